@@ -105,12 +105,12 @@ func (s *server) operator(r *http.Request, given string, ok bool) (string, error
 		if !s.accepts(r, "operator", s.operators, given) {
 			return "", errWrongToken
 		}
-		return named(r, "operator token"), nil
+		return withName(r.Header.Get(OperatorHeader), "operator token"), nil
 	}
 	if err := s.atTheMachine(r); err != nil {
 		return "", err
 	}
-	return named(r, LocalOperator), nil
+	return withName(r.Header.Get(OperatorHeader), LocalOperator), nil
 }
 
 // atTheMachine says why a request does not come from a person at this machine.
@@ -132,14 +132,19 @@ func (a *access) atTheMachine(r *http.Request) error {
 // the settings show it; it is not checked.
 const OperatorHeader = "X-Operator-Name"
 
-func named(r *http.Request, by string) string {
-	name := strings.Map(func(c rune) rune {
+// maxOperatorName limits the name that a caller gives, in bytes.
+const maxOperatorName = 64
+
+// withName puts a caller's unverified name before the way in which the caller was authorised, as
+// in "alice (operator token)". The name may be empty.
+func withName(name, by string) string {
+	name = strings.Map(func(c rune) rune {
 		if c < ' ' || c == 0x7f || c == '"' {
 			return -1
 		}
 		return c
-	}, r.Header.Get(OperatorHeader))
-	if name = human.Truncate(name, 64); name == "" {
+	}, name)
+	if name = human.Truncate(name, maxOperatorName); name == "" {
 		return by
 	}
 	return name + " (" + by + ")"

@@ -23,7 +23,7 @@ type act struct {
 	// outlook is what would happen, a sentence each; an error says why it cannot be done.
 	outlook func(s *server, now v1.Status, f fields) ([]string, error)
 	// details are shown above the outlook of a mute; nil: none. They may take some seconds.
-	details func(s *server, ctx context.Context, now v1.Status, f fields) (*page.MuteForm, error)
+	details func(s *server, r *http.Request, now v1.Status, f fields) (*page.MuteForm, error)
 	// choices are further fields of the form; nil: none.
 	choices func(now v1.Status, f fields) []page.Choice
 	button  string
@@ -41,6 +41,7 @@ type fields map[string]string
 var acts = map[string]act{
 	"send":     sendAct,
 	"mute":     muteAct,
+	"new-mute": newMuteAct,
 	"end-mute": endMuteAct,
 	"transfer": {
 		title: "Planned failover", button: "Fail over now", outlook: handingOver, choices: whoMayLead,

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,10 +10,19 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
+// Sentences about the end of a mute of alerts.
+const (
+	rulesStayQuiet = "A pager does not get the alerts of rules that failed during this mute, " +
+		"and they are not counted for it. Such a rule pages at its next failure."
+	remindersResume = "Reminders resume, so more alerts that were sent before the mute may page soon."
+	howToAvoidPage  = "To keep an alert from paging, close it in SCOM first. " +
+		"Acknowledging it there silences only the present fault: a rule that fails again after a pause pages."
+)
+
 // endMuteAct ends a mute before its time.
 var endMuteAct = act{
 	title: "End a mute", names: []string{"id"}, button: "End it now", outlook: endingMute,
-	details: func(_ *server, _ context.Context, now v1.Status, f fields) (*page.MuteForm, error) {
+	details: func(_ *server, _ *http.Request, now v1.Status, f fields) (*page.MuteForm, error) {
 		m, err := endableMute(now, f["id"])
 		return &page.MuteForm{What: m.String(), Comment: m.Comment}, err
 	},
@@ -24,7 +32,7 @@ var endMuteAct = act{
 			return d, page.Outcome{}, err
 		}
 		m := d.body.(v1.Mute)
-		is := page.Outcome{Text: fmt.Sprintf("Mute `%s` has ended.", m.ID)}
+		is := page.Outcome{Text: fmt.Sprintf("Mute `%s` has ended.", m.ID), Warning: m.Warning}
 		if count, _ := v1.HeldBackBy([]v1.Mute{m}); count > 0 {
 			is.Text += " It held back " + human.Count(count, "open alert", "open alerts") + "."
 			is.Next = "Check the delivery on the Alerts page."
@@ -55,7 +63,11 @@ func endingMute(_ *server, now v1.Status, f fields) ([]string, error) {
 	}
 	text := []string{fmt.Sprintf("Mute `%s` ends now, instead of at %s.", m.ID, page.InText(m.Until))}
 	if m.MutesAlerts() {
-		text = append(text, releasedBy(m, now.Mutes), "Reminders of monitors that fell due during the mute are sent, too.")
+		text = append(text, releasedBy(m, now.Mutes))
+		if m.AtEnd == v1.AtEndMonitors {
+			text = append(text, rulesStayQuiet)
+		}
+		text = append(text, remindersResume, howToAvoidPage)
 	}
 	if m.MutesAlerts() && now.Verdict.Level == v1.Stopped {
 		text = append(text, "Delivery is stopped at present, so more alerts may be waiting, and they are sent only when it resumes.")
@@ -66,7 +78,8 @@ func endingMute(_ *server, now v1.Status, f fields) ([]string, error) {
 	return text, nil
 }
 
-// releasedBy says how many alerts the end of an active mute sends. Its count may include alerts that a shorter mute covers, too.
+// releasedBy says how many alerts the end of an active mute sends, whether for the first time or as
+// a postponed reminder. The count may include alerts that a shorter mute covers, too.
 func releasedBy(m v1.Mute, all []v1.Mute) string {
 	unless := ""
 	if slices.ContainsFunc(all, func(other v1.Mute) bool { return other.ID != m.ID && other.Active && other.MutesAlerts() }) {
@@ -76,7 +89,8 @@ func releasedBy(m v1.Mute, all []v1.Mute) string {
 	case m.HeldBack == nil:
 		return "The open alerts that it holds back are then sent" + unless + ". The leader has not told how many they are."
 	case *m.HeldBack == 0:
-		return "No open alert waits for this mute to end, so none is then sent."
+		return "No open alert or postponed reminder waits for this mute to end, so none is then sent."
 	}
-	return human.Count(*m.HeldBack, "open alert is", "open alerts are") + " then sent" + unless + ". That may page somebody."
+	return human.Count(*m.HeldBack, "open alert is", "open alerts are") + " then sent" + unless +
+		". That includes postponed reminders, and may page somebody."
 }

@@ -136,7 +136,7 @@ func (s *server) showAct(w http.ResponseWriter, r *http.Request, code int, a act
 	if asked := v.Ask == nil || f[v.Ask.Name] != ""; asked && (is == nil || is.Refused) {
 		text, err := a.outlook(s, v.Status, f)
 		if err == nil && a.details != nil {
-			v.Mute, err = a.details(s, r.Context(), v.Status, f)
+			v.Mute, err = a.details(s, r, v.Status, f)
 		}
 		if v.Outlook = text; err == nil {
 			v.Button, v.Code = a.button, s.codes.issue(a.form(f), r.RemoteAddr)

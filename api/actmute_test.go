@@ -1,6 +1,7 @@
 package api
 
 import (
+	"net/http"
 	"net/url"
 	"strings"
 	"testing"
@@ -10,27 +11,35 @@ import (
 )
 
 func TestAnAlertIsOfferedOnlyTheMutesThatCanSelectIt(t *testing.T) {
-	for _, c := range []struct{ host, name, want string }{
-		{"web01.contoso.com", "Disk full", "both host name"},
-		{"10.0.0.7", "Disk full", "both host name"},
-		{"Order Processing", "Disk full", "name"},
-		{"web*", "Disk full", "name"},
-		{`sql07\PROD`, "Disk full", "name"},
-		{"unknown", "Disk full", "name"},
-		{"", "Disk full", "name"},
-		{"web01", strings.Repeat("語", 256), "both host name"},
-		{"web01", strings.Repeat("語", 257), "host"},
-		{"web01", "Bell \uFFFD", "host"},
-		{"web01", " ", "host"},
-		{"a b", "", ""},
+	clipped := strings.Repeat("x", 199) + "…"
+	for _, c := range []struct{ host, name, object, want string }{
+		{"web01.contoso.com", "Disk full", "C:", "object both host name"},
+		{"web01.contoso.com", "Disk full", "", "both host name"},
+		{"10.0.0.7", "Disk full", "", "both host name"},
+		{"2001:db8::7", "Disk full", "", "both host name"},
+		{"IF-12", "Interface Status", "IF-12 (00-1B-54-C2-10-80)", "object whole-object name"},
+		{"Order Processing", "Slow", "", "object whole-object name"},
+		{"web*", "Disk full", "", "object whole-object name"},
+		{"Port:1", "Disk full", "", "object whole-object name"},
+		{"unknown", "Disk full", "C:", "object whole-object name"},
+		{"unknown", "Disk full", "", "name"},
+		{"", "Disk full", "", "name"},
+		{"web01", strings.Repeat("語", 256), "", "both host name"},
+		{"web01", strings.Repeat("語", 257), "", "host"},
+		{"web01", clipped, "C:", "whole-object host"},
+		{"web01", "Disk full", clipped, "both host name"},
+		{"web01", "Disk full", strings.Repeat("x", 256), "both host name"},
+		{"web01", "Disk full", "Bell \uFFFD", "both host name"},
+		{"web01", "Bell \uFFFD", "", "host"},
+		{"web01", " ", "", "host"},
+		{"unknown", "", "", ""},
 	} {
-		scopes, _ := muteScopes(fields{"host": c.host, "alert": c.name})
 		var names []string
-		for _, s := range scopes {
+		for _, s := range newMuteTarget(fields{"host": c.host, "alert": c.name, "object": c.object}).scopes() {
 			names = append(names, s.name)
 		}
 		if got := strings.Join(names, " "); got != c.want {
-			t.Errorf("%q on %q: got %q, want %q", c.name, c.host, got, c.want)
+			t.Errorf("%q on %q: %q: got %q, want %q", c.name, c.host, c.object, got, c.want)
 		}
 	}
 }
@@ -45,6 +54,8 @@ func TestTheFormOfAMuteIsValidOnlyForWhatItShows(t *testing.T) {
 		{"unchanged", url.Values{"for": {"2 hours"}}, 200},
 		{"a wider choice", url.Values{"for": {"2 hours"}, "scope": {"name"}}, 403},
 		{"another end of the name", url.Values{"for": {"2 hours"}, "alert": {long + "y"}}, 403},
+		{"another object", url.Values{"for": {"2 hours"}, "object": {"D:"}}, 403},
+		{"an end that is not offered", url.Values{"for": {"2 hours"}, "end": {"none"}}, 400},
 		{"a duration that is not offered", url.Values{"for": {"31 days"}}, 400},
 		{"a field that is not there", url.Values{"for": {"2 hours"}, "all": {"true"}}, 400},
 	} {
@@ -54,13 +65,74 @@ func TestTheFormOfAMuteIsValidOnlyForWhatItShows(t *testing.T) {
 	}
 }
 
-func TestReadersCannotKeepSCOMBusyWithPreviews(t *testing.T) {
-	h := acted().handler("")
-	for i := range previewsPerMinute + 1 {
-		page := openAct(h, "/act/mute?host=web01").Body.String()
-		if got, want := strings.Contains(page, "opened too often"), i == previewsPerMinute; got != want || !codeField.MatchString(page) {
-			t.Errorf("page %d: got the limit %v, want %v, and a form", i+1, got, want)
+func TestOnlyAnOperatorsOwnViewOfAPageReadsSCOM(t *testing.T) {
+	operator := header("Authorization", "Bearer s3cret")
+	crossSite := header("Sec-Fetch-Site", "cross-site")
+	for _, c := range []struct {
+		name, token, method string
+		change              []func(*http.Request)
+		wantReads           int32
+	}{
+		{"an operator", "s3cret", "GET", []func(*http.Request){operator}, 1},
+		{"the node's machine without a token set", "", "GET", nil, 1},
+		{"a reader", "s3cret", "GET", nil, 0},
+		{"another machine without a token set", "", "GET", []func(*http.Request){from("192.0.2.9:5000")}, 0},
+		{"another site's page", "", "GET", []func(*http.Request){crossSite}, 0},
+		{"HEAD", "s3cret", "HEAD", []func(*http.Request){operator}, 0},
+	} {
+		n := acted()
+		n.operators = c.token
+		h := n.handler("")
+		change := append([]func(*http.Request){from("127.0.0.1:50000")}, c.change...)
+		for name := range acts {
+			ask(h, c.method, "http://localhost:8085/act/"+name+"?host=web01", change...)
 		}
+		if got := n.previews.Load(); got != c.wantReads {
+			t.Errorf("%s: got %d reads, want %d", c.name, got, c.wantReads)
+		}
+	}
+}
+
+func TestARefusedFormDoesNotReadSCOMAndKeepsWhatWasTyped(t *testing.T) {
+	for _, target := range []string{"/act/mute?host=web01", "/act/new-mute?host=web01"} {
+		n := acted()
+		n.operators = "s3cret"
+		typed := url.Values{"token": {"wrong"}, "for": {"1 day"}, "end": {"monitors"}, "author": {"<Ann>"}}
+		got := press(t, n.handler(""), target, typed)
+		if got.Code != 401 || n.previews.Load() != 0 {
+			t.Errorf("%s: got %d and %d reads, want 401 and none", target, got.Code, n.previews.Load())
+		}
+		for _, want := range []string{`value="web01"`, `"1 day" selected`, `value="monitors" checked`, `value="&lt;Ann&gt;"`} {
+			if !strings.Contains(got.Body.String(), want) {
+				t.Errorf("%s: the new form lacks %s", target, want)
+			}
+		}
+	}
+}
+
+func TestBothFormsAuditTheAuthorBesideTheTokenAndShowAWarning(t *testing.T) {
+	for _, target := range []string{"/act/mute?host=split", "/act/new-mute?host=split"} {
+		n := acted()
+		n.operators = "s3cret"
+		typed := url.Values{"token": {"s3cret"}, "for": {"1 hour"}, "end": {"monitors"}, "author": {" Ann\n"}}
+		got := text(press(t, n.handler(""), target, typed).Body.String())
+		for _, want := range []string{"Then only unhealthy monitors page.", "has not received it"} {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s: got %s, want %q", target, got, want)
+			}
+		}
+		for _, want := range []string{`who="operator token"`, "at its end: monitors; author: Ann (operator token)"} {
+			if !strings.Contains(n.log.String(), want) {
+				t.Errorf("%s: got the audit %s, want %q", target, n.log.String(), want)
+			}
+		}
+	}
+}
+
+func TestANewMuteMustSelectSomething(t *testing.T) {
+	got := press(t, acted().handler(""), "/act/new-mute", url.Values{"for": {"1 hour"}, "host": {" "}})
+	if page := text(got.Body.String()); got.Code != 422 || !strings.Contains(page, "enter a host") {
+		t.Errorf("got %d %s, want a refusal that names the fields", got.Code, page)
 	}
 }
 
@@ -69,12 +141,16 @@ func TestThePageThatEndsAMuteSaysWhatIsThenSent(t *testing.T) {
 		return v1.Mute{ID: id, MuteSelection: s, Active: true, From: before(time.Hour), Until: before(-time.Hour), HeldBack: heldBack}
 	}
 	web01 := v1.MuteSelection{Host: "web01"}
+	monitors := of("a", web01, new(0))
+	monitors.AtEnd = v1.AtEndMonitors
 	for _, c := range []struct {
 		mutes []v1.Mute
 		code  int
 		want  string
 	}{
-		{[]v1.Mute{of("a", web01, new(3))}, 200, "3 open alerts are then sent. That may page somebody."},
+		{[]v1.Mute{of("a", web01, new(3))}, 200, "3 open alerts are then sent. That includes postponed reminders"},
+		{[]v1.Mute{of("a", web01, new(3))}, 200, "silences only the present fault"},
+		{[]v1.Mute{monitors}, 200, "Such a rule pages at its next failure."},
 		{[]v1.Mute{of("a", web01, new(1)), of("b", web01, new(0))}, 200, "1 open alert is then sent, except any that another mute covers."},
 		{[]v1.Mute{of("a", web01, new(0))}, 200, "none is then sent"},
 		{[]v1.Mute{of("a", web01, nil)}, 200, "has not told how many"},

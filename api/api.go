@@ -247,7 +247,6 @@ type server struct {
 	waiting   chan struct{} // a slot for each that waits for SCOM's answer
 	listeners chan struct{} // a slot for each listener of the events
 	live      live
-	previews  previewLimit
 	parsed    atomic.Pointer[parsedSettings]
 }
 

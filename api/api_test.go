@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,7 @@ type node struct {
 	parked    fakeParked
 	office    fakeOffice
 	closes    fakeCloses
+	previews  atomic.Int32 // calls of PreviewMute
 	levels    fakeLevels
 	cursors   fakeCursors
 	try       fakeTry

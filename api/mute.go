@@ -31,11 +31,18 @@ func (s *server) mutes(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (done, error) {
-	m, err := s.deps.Actions.Mute(r.Context(), o, by)
+	return s.addMuteAs(r.Context(), by, o)
+}
+
+func (s *server) addMuteAs(ctx context.Context, author string, o v1.MuteOrder) (done, error) {
+	m, err := s.deps.Actions.Mute(ctx, o, author)
 	if err != nil {
 		return done{what: "mute " + orderedSelection(o)}, err
 	}
 	what := fmt.Sprintf("mute %s set: %s, from %s until %s", m.ID, m.MuteSelection, human.UTC(m.From), human.UTC(m.Until))
+	if m.AtEnd == v1.AtEndMonitors {
+		what += "; at its end: monitors"
+	}
 	if m.Comment != "" {
 		what += "; comment: " + v1.OneLine(m.Comment)
 	}

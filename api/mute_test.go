@@ -17,7 +17,14 @@ func (*node) Mute(_ context.Context, o v1.MuteOrder, by string) (v1.Mute, error)
 	}
 	from := before(0)
 	until := from.Add(time.Duration(o.Seconds) * time.Second)
-	return v1.Mute{ID: "1a2b3c4d", MuteSelection: o.MuteSelection, From: from, Until: until, Active: true, By: by, Comment: o.Comment}, nil
+	m := v1.Mute{ID: "1a2b3c4d", MuteSelection: o.MuteSelection, From: from, Until: until, Active: true, By: by, Comment: o.Comment}
+	if o.AtEnd == v1.AtEndMonitors {
+		m.AtEnd = o.AtEnd
+	}
+	if o.Host == "split" {
+		m.Warning = "secondary has not received it"
+	}
+	return m, nil
 }
 
 func (*node) EndMute(_ context.Context, id, _ string) (v1.Mute, error) {
@@ -31,6 +38,7 @@ func (*node) EndMute(_ context.Context, id, _ string) (v1.Mute, error) {
 }
 
 func (n *node) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
+	n.previews.Add(1)
 	m, err := n.Mute(ctx, o, "")
 	m.ID = ""
 	return v1.MutePreview{Mute: m}, err

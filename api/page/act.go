@@ -4,8 +4,9 @@ package page
 type Outcome struct {
 	Refused    bool
 	Away       bool   // it was tried and did not work
-	Warning    string // it was done, but delivery may stop
+	Warning    string // it was done, but with a risk, such as that delivery may stop
 	Text, Next string
+	Mute       *MuteForm // the mute that was added, if the form could not show its matches; else nil
 }
 
 // titled is the title of a page with this outcome, which may be nil.
@@ -24,11 +25,18 @@ func (o *Outcome) titled(title string) string {
 // Choice is a field of a form: one of several, a box to tick, or a text.
 type Choice struct {
 	Name, Label string
-	Options     []string // none: a box, or a text
+	Options     []string // of a drop-down list
+	Radios      []Radio  // options that need an explanation each
 	Selected    string
 	Hint        string // of a text
-	MaxLength   int    // of a text that may stay empty, in characters; 0 for the other fields
-	Required    bool   // of a box: it must be ticked
+	MaxLength   int    // of a text, in characters; 0 for the other fields
+	Required    bool   // a box must be ticked, and a text must be filled in
+	Verbatim    bool   // a phone must not correct or capitalise the text
+}
+
+// Radio is one option of a Choice.
+type Radio struct {
+	Value, Label, Hint string
 }
 
 // Access is what a form needs from its reader.

@@ -26,18 +26,30 @@ type muteRow struct {
 	v1.Mute
 	What   string
 	Held   string // how many alerts it holds back; empty for a mute of alarms alone
+	Ending string // what is sent at its end; empty for a mute of alarms alone
 	EndURL string // empty: it cannot be ended here
 }
 
 func (f Frame) muteRows(mutes []v1.Mute) []muteRow {
 	rows := make([]muteRow, len(mutes))
 	for i, m := range mutes {
-		rows[i] = muteRow{Mute: m, What: m.String(), Held: v1.HeldBackText(m)}
+		rows[i] = muteRow{Mute: m, What: m.String(), Held: v1.HeldBackText(m), Ending: MuteEnding(m)}
 		if m.Schedule == "" && f.CanMute() {
 			rows[i].EndURL = "/act/end-mute?id=" + url.QueryEscape(m.ID)
 		}
 	}
 	return rows
+}
+
+// MuteEnding says what happens at the mute's end. It is empty for a mute of alarms alone.
+func MuteEnding(m v1.Mute) string {
+	switch {
+	case !m.MutesAlerts():
+		return ""
+	case m.AtEnd == v1.AtEndMonitors:
+		return "Then only unhealthy monitors page."
+	}
+	return "Then all open alerts are sent."
 }
 
 // CanMute is false on a witness.
@@ -79,16 +91,19 @@ func (a Alerts) muteURL(r *alertRow) string {
 	if r.State != "Open" || first.Name+first.Host == "" || !a.CanMute() {
 		return ""
 	}
-	form := url.Values{"host": {first.Host}, "alert": {human.Truncate(first.Name, maxLinkedName)}}
+	form := url.Values{"host": {first.Host}, "alert": {human.Truncate(first.Name, maxLinkedText)}}
+	if first.Object != "" {
+		form.Set("object", human.Truncate(first.Object, maxLinkedText))
+	}
 	if slices.ContainsFunc(r.Lines, outcomeLine.arrived) {
 		form.Set("sent", "true")
 	}
 	return "/act/mute?" + form.Encode()
 }
 
-// maxLinkedName keeps an address within the limit of a request's header. It is more bytes than a mute's name may have, so a name that
-// is cut here is not offered.
-const maxLinkedName = 1024
+// maxLinkedText keeps an address within the limit of a request's header. A name or an object that is
+// cut to this many bytes is still too long for the form to offer it.
+const maxLinkedText = 1024
 
 // arrived reports whether the destination has the alert. The list of the latest alerts has only outcomes, and no receipts.
 func (l outcomeLine) arrived() bool {
@@ -97,18 +112,20 @@ func (l outcomeLine) arrived() bool {
 
 // MuteForm is what the pages that add and end a mute show besides their sentences. Its texts may be anybody's, and stay as they are.
 type MuteForm struct {
-	What    string      // of a mute that exists
-	Comment string      // of that mute
-	Scopes  []MuteScope // of a new one
-	Sent    bool        // the alert whose button was pressed has been sent
-	Notes   []string    // on what cannot be chosen, and on what the choice may miss
-	Matches string      // how many alerts match
-	Alerts  []v1.MuteMatch
-	More    int // that match, and are not in Alerts
+	What    string          // of a mute that exists
+	Comment string          // of that mute
+	Scopes  []MuteScope     // of a new one
+	Sent    bool            // the alert whose button was pressed has been sent
+	Notes   []string        // on what cannot be chosen
+	Preview *v1.MutePreview // nil: SCOM was not read
 }
+
+// Unlisted counts the alerts that match and are not in the preview's list.
+func (f MuteForm) Unlisted() int { return f.Preview.Open + f.Preview.Closed - len(f.Preview.Alerts) }
 
 // MuteScope is a link to the same form with another selection.
 type MuteScope struct {
 	URL, Label, What string
+	Reach            string // which other alerts it covers
 	Current          bool
 }

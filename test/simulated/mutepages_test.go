@@ -154,10 +154,13 @@ func TestANewLeaderThatCannotReadSCOMDoesNotCountZeroMutedAlerts(t *testing.T) {
 
 func TestTheButtonMutesAlertsWithUnusualHostsAndNames(t *testing.T) {
 	for name, c := range map[string]struct {
-		alert scomtest.Alert
-		host  string
+		alert        scomtest.Alert
+		host, object string
 	}{
-		"a host with blanks":    {alert: scomtest.Alert{Name: "Slow <b>checkout</b> & `more` + 100%", ObjectDisplayName: "Order Processing"}},
+		"a host with blanks": {
+			alert:  scomtest.Alert{Name: "Slow <b>checkout</b> & `more` + 100%", ObjectDisplayName: "Order Processing"},
+			object: "Order Processing",
+		},
 		"no host":               {alert: scomtest.Alert{Name: "Licence expires"}},
 		"a name beyond a title": {alert: scomtest.Alert{Name: strings.Repeat("語", 256), PrincipalName: "web01"}, host: "web01"},
 	} {
@@ -168,7 +171,7 @@ func TestTheButtonMutesAlertsWithUnusualHostsAndNames(t *testing.T) {
 				w.pass(5 * time.Second)
 				form, _ := w.submitAct("primary", w.linkTo(w.get("primary", "/alerts"), "/act/mute"), url.Values{"for": {"1 hour"}})
 				w.textHas(form, "It matches 1 open alert.", c.alert.Name)
-				want := v1.MuteSelection{Host: c.host, Alert: c.alert.Name}
+				want := v1.MuteSelection{Host: c.host, Alert: c.alert.Name, Object: c.object}
 				if got := w.status("primary").Mutes; len(got) != 1 || got[0].MuteSelection != want {
 					t.Fatalf("got %+v, want %+v", got, want)
 				}
@@ -177,6 +180,60 @@ func TestTheButtonMutesAlertsWithUnusualHostsAndNames(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheButtonMutesOneObjectAndSparesItsNeighbour(t *testing.T) {
+	const name = "It is offline"
+	object := func(path, displayName string) scomtest.Alert {
+		return scomtest.Alert{Name: name, ObjectPath: path, ObjectDisplayName: displayName}
+	}
+	const instance = "sql07.contoso.com;SALES"
+	long := strings.Repeat("語", 300)
+	for what, c := range map[string]struct {
+		muted, neighbour scomtest.Alert
+		offersHost       bool
+	}{
+		"a database":      {object(instance, "TestCopy"), object(instance, "Payroll"), true},
+		"a long name":     {object(instance, long+"1"), object(instance, long+"2"), true},
+		"a switch's port": {object("00-1B-54-C2-10-80", "IF-12"), object("00-1B-54-77-A3-00", "IF-12"), false},
+		"an application":  {object("", "Order Processing"), object("", "Web Shop"), false},
+		"no host":         {object("", "C:"), object("web01.contoso.com", "C:"), false},
+	} {
+		t.Run(what, func(t *testing.T) {
+			inWorld(t, site{settings: quick}, func(w *world) {
+				w.group.Raise(c.muted)
+				w.awaitDelivered(time.Minute)
+				w.pass(5 * time.Second)
+				button := w.linkTo(w.get("primary", "/alerts"), `/act/mute\?`)
+				form, _ := w.submitAct("primary", button, url.Values{"for": {"1 hour"}})
+				w.textHas(form, "It matches 1 open alert.")
+				if got := strings.Contains(form, "on this host"); got != c.offersHost {
+					t.Errorf("got %s, want a choice of the host: %t", form, c.offersHost)
+				}
+
+				neighbour := strings.ToLower(w.group.Raise(c.neighbour))
+				w.group.Raise(c.muted)
+				w.awaitHeldBack("primary", 1)
+				w.traced(neighbour, neighbour, "Delivered")
+			})
+		})
+	}
+}
+
+func TestAnOperatorMutesAHealthyServerFromTheMutesPage(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		button := w.linkTo(w.get("primary", "/mutes"), "/act/new-mute")
+		typed := url.Values{"host": {"sql07 "}, "object": {"C:"}, "for": {"8 hours"}, "end": {"monitors"}, "author": {"<b>Ann</b>"}}
+		_, result := w.submitAct("primary", button, typed)
+		w.textHas(result, "is active until", "No alert matches")
+		w.textHas(mainText(w.get("primary", "/mutes")),
+			`alerts of "C:" on sql07`, "Then only unhealthy monitors page.", "<b>Ann</b> (somebody on primary)")
+
+		w.group.Raise(scomtest.Alert{Name: "Disk is full", PrincipalName: "sql07.contoso.com", ObjectDisplayName: "C:"})
+		w.awaitHeldBack("primary", 1)
+	})
 }
 
 func TestTraceFollowsAnAlertThroughItsMutes(t *testing.T) {
@@ -251,7 +308,7 @@ func mutedPages(w *world) map[string]string {
 	w.pass(5 * time.Second)
 	pages := map[string]string{
 		"alerts": w.get("primary", "/alerts"), "trace": w.get("primary", "/alerts?q="+held), "mutes": w.get("primary", "/mutes"),
-		"end": w.get("primary", "/act/end-mute?id="+m.ID),
+		"end": w.get("primary", "/act/end-mute?id="+m.ID), "new": w.get("primary", "/act/new-mute"),
 	}
 	pages["mute"] = w.get("primary", w.linkTo(pages["alerts"], `/act/mute\?[^"]*sql07[^"]*sent=true`))
 	w.consoles[0].Set(scomtest.Faults{Status: http.StatusServiceUnavailable})
@@ -283,6 +340,7 @@ func TestThePagesOf500MutesFitALaptopAndAPhone(t *testing.T) {
 		"alerts":   {".alert-list .mute a", "Mute…"},
 		"trace":    {".alert-list tbody th", "<script>alert(1)</script>"},
 		"mute":     {".scopes [aria-current]", "<script>alert(1)</script>"},
+		"new":      {"label[for=host]", "Host"},
 		"end":      {"main section p", "<script>alert(1)</script>"},
 	} {
 		for _, screen := range []browser.Screen{browser.Laptop, browser.Phone} {

@@ -1,0 +1,160 @@
+package api
+
+import (
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// unknownHost is the host in the title of an alert that names none.
+const unknownHost = "unknown"
+
+// minClippedLength is the fewest characters to which the record clips a part of a title.
+const minClippedLength = 200
+
+// hostNamePattern excludes blanks, and characters that a mute would take for a wildcard.
+var hostNamePattern = regexp.MustCompile(`^[\p{L}\p{N}][\p{L}\p{N}._-]*$`)
+
+// muteScope is one way to select an alert and others like it.
+type muteScope struct {
+	name      string // in the page's address
+	label     string
+	reach     string // which other alerts the scope covers, in a sentence or two
+	selection v1.MuteSelection
+}
+
+// muteTarget holds the parts of an alert's title that a mute can select. The others are empty.
+type muteTarget struct {
+	name   string
+	host   string
+	object string
+	// objectHost is the host that is selected together with the object. Unlike host, it may be
+	// unknownHost, so that a mute of an unplaced "C:" spares the C: of every known server.
+	objectHost string
+	notes      []string // why a part cannot be selected
+}
+
+// newMuteTarget reads an alert's title from the page's address.
+func newMuteTarget(f fields) muteTarget {
+	name := strings.TrimSpace(f["alert"])
+	host := strings.TrimSpace(f["host"])
+	object := strings.TrimSpace(f["object"])
+
+	var t muteTarget
+	switch {
+	case alert.HostIsObjectName(host, object):
+		t.notes = append(t.notes, "SCOM names no computer for this object, so there is no host to mute.")
+	case host == unknownHost:
+		t.objectHost = host
+		t.notes = append(t.notes, "This alert has no host name, so there is no host to mute.")
+	case isSingleHost(host):
+		t.host = host
+		t.objectHost = host
+	case object == "": // the title's host is the object, such as a distributed application
+		object = host
+	default:
+		t.notes = append(t.notes, "A mute cannot select this alert's host, so each choice covers every host.")
+	}
+
+	if isSelectable(name) && len(name) <= maxMuteAlert {
+		t.name = name
+	} else {
+		t.notes = append(t.notes, "This alert's name is missing, is too long or has control characters, so a mute cannot select it.")
+	}
+
+	if isSelectable(object) && utf8.RuneCountInString(object) <= alert.MaxTitle {
+		t.object = object
+	} else if object != "" {
+		t.notes = append(t.notes, "This alert's object is too long or has control characters, so a mute cannot select it.")
+	}
+	return t
+}
+
+func isSingleHost(host string) bool {
+	if _, err := netip.ParseAddr(host); err == nil {
+		return true
+	}
+	return len(host) <= maxMuteHost && hostNamePattern.MatchString(host)
+}
+
+// isSelectable reports whether a part of a title is still SCOM's text, so that a mute would match
+// it. The record may have clipped the text, or replaced its control characters.
+func isSelectable(text string) bool {
+	clipped := strings.HasSuffix(text, "…") && utf8.RuneCountInString(text) >= minClippedLength
+	printable := text == v1.OneLine(text) && !strings.ContainsRune(text, utf8.RuneError)
+	return text != "" && printable && !clipped
+}
+
+// scopes are the possible selections, the narrowest first.
+func (t muteTarget) scopes() []muteScope {
+	hasName, hasHost, hasObject := t.name != "", t.host != "", t.object != ""
+
+	var scopes []muteScope
+	if hasName && hasObject {
+		scopes = append(scopes, muteScope{
+			name:      "object",
+			label:     "This alert for this object",
+			reach:     "Objects with another name still send this alert.",
+			selection: v1.MuteSelection{Host: t.objectHost, Alert: t.name, Object: t.object},
+		})
+	}
+	lacksUsualScopes := !hasName || !hasHost
+	if hasObject && lacksUsualScopes {
+		scopes = append(scopes, muteScope{
+			name:      "whole-object",
+			label:     "Everything for this object",
+			reach:     "Also mutes every other alert of this object.",
+			selection: v1.MuteSelection{Host: t.objectHost, Object: t.object},
+		})
+	}
+	if hasName && hasHost {
+		scopes = append(scopes, muteScope{
+			name:      "both",
+			label:     "This alert on this host",
+			reach:     "Mutes this alert for every database, disk or service on the host.",
+			selection: v1.MuteSelection{Host: t.host, Alert: t.name},
+		})
+	}
+	if hasHost {
+		scopes = append(scopes, muteScope{
+			name:      "host",
+			label:     "Everything on this host",
+			reach:     "Also mutes every other alert of the host, even that it is down.",
+			selection: v1.MuteSelection{Host: t.host},
+		})
+	}
+	if hasName {
+		scopes = append(scopes, muteScope{
+			name:      "name",
+			label:     "This alert on every host",
+			reach:     "Mutes this alert for every object on every server and device.",
+			selection: v1.MuteSelection{Alert: t.name},
+		})
+	}
+	return scopes
+}
+
+// chosenScope is the scope that the address names, or else the narrowest.
+func chosenScope(f fields) (muteScope, error) {
+	scopes := newMuteTarget(f).scopes()
+	if len(scopes) == 0 {
+		err := fmt.Errorf("%w: the alert has no host, name or object that a mute can select", ErrMute)
+		return muteScope{}, &Unfit{Err: err, Hint: "exclude such alerts with a Filter, or use SCOM's maintenance mode"}
+	}
+	if f["scope"] == "" {
+		return scopes[0], nil
+	}
+
+	i := slices.IndexFunc(scopes, func(s muteScope) bool { return s.name == f["scope"] })
+	if i < 0 {
+		return muteScope{}, fmt.Errorf("%w: %q is not a choice for this alert", errRequest, human.Clip(f["scope"], 40))
+	}
+	return scopes[i], nil
+}

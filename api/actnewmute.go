@@ -1,0 +1,78 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+
+	"scomconnector/api/page"
+	v1 "scomconnector/api/v1"
+)
+
+// newMuteAct mutes a typed selection, such as a server that has no alert yet.
+var newMuteAct = act{
+	title:   "New mute",
+	button:  "Mute",
+	limit:   tryDeadline, // the result includes a preview
+	outlook: muting,
+	choices: newMuteChoices,
+	write:   (*server).addTypedMute,
+}
+
+func newMuteChoices(now v1.Status, f fields) []page.Choice {
+	selection := []page.Choice{
+		{
+			Name:      "host",
+			Label:     "Host",
+			Hint:      "Such as `web01`, or `web*` for several. Leave it empty for every host.",
+			Selected:  f["host"],
+			MaxLength: maxMuteHost,
+			Verbatim:  true,
+		},
+		{
+			Name:      "alert",
+			Label:     "Alert (optional)",
+			Hint:      "The alert's whole name. Leave it empty for every alert.",
+			Selected:  f["alert"],
+			MaxLength: maxMuteAlert,
+			Verbatim:  true,
+		},
+		{
+			Name:      "object",
+			Label:     "Object (optional)",
+			Hint:      "As it follows the host in an alert's title, such as `C:` or `Orders (SALES)`.",
+			Selected:  f["object"],
+			MaxLength: maxMuteObject,
+			Verbatim:  true,
+		},
+	}
+	return append(selection, muteChoices(now, f)...)
+}
+
+// addTypedMute adds the mute, and then shows which alerts it matches, so that a typing error is
+// noticed. A preview needs the operator token, which arrives only with the form.
+func (s *server) addTypedMute(r *http.Request, by string, f fields) (done, page.Outcome, error) {
+	selection := v1.MuteSelection{
+		Host:   strings.TrimSpace(f["host"]),
+		Alert:  strings.TrimSpace(f["alert"]),
+		Object: strings.TrimSpace(f["object"]),
+	}
+	if selection == (v1.MuteSelection{}) {
+		err := fmt.Errorf("%w: the form selects nothing", ErrMute)
+		return done{}, page.Outcome{}, &Unfit{Err: err, Hint: "enter a host, an alert's name or an object"}
+	}
+
+	added, outcome, err := s.addMuteFromForm(r.Context(), by, selection, f)
+	if err != nil {
+		return added, outcome, err
+	}
+
+	mute := added.body.(v1.Mute)
+	outcome.Mute = &page.MuteForm{What: mute.String(), Comment: mute.Comment}
+	if preview, err := s.previewSelection(r.Context(), selection); err == nil {
+		outcome.Mute.Preview = preview
+	} else {
+		outcome.Mute.Notes = []string{"It is not known which alerts match. The mute works all the same."}
+	}
+	return added, outcome, nil
+}
