@@ -3,32 +3,47 @@ package normalise
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"scomconnector/poller/alert"
 )
 
 // Computer is one entry of Computers, or the host of a mute.
 type Computer struct {
-	name   *regexp.Regexp
-	short  bool // without a dot: it also names the host of that name in any domain
-	single bool // without a wildcard
+	pattern         wildcardPattern
+	short           bool // without a dot: it also names the host of that name in any domain
+	ignoresFinalDot bool
 }
 
 // ParseComputer reads a host's name, in which * replaces any part. The error follows the name in a sentence.
 func ParseComputer(text string) (Computer, error) {
 	text = strings.TrimSpace(text)
-	invalid := errors.New("is not a host name: give one name, without a domain and backslash; * may replace any part")
-	if text == "" || strings.ContainsAny(text, `\/ ,;`) {
-		return Computer{}, invalid
+	switch {
+	case text == "":
+		return Computer{}, errors.New("is not a host name: it is empty")
+	case !utf8.ValidString(text):
+		return Computer{}, errors.New("is not a host name: it is not valid UTF-8")
+	case strings.ContainsAny(text, `\/`):
+		return Computer{}, errors.New("is not a host name: it has a slash or backslash; give only the server, such as web01 or web01.contoso.com")
+	case strings.ContainsAny(text, " ,;"):
+		return Computer{}, errors.New("is not a host name: give each host an entry of its own; * may replace any part, also a blank")
 	}
-	name, err := regexp.Compile("(?i)^" + strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") + "$")
-	if err != nil { // it is not UTF-8
-		return Computer{}, invalid
+	return Computer{pattern: newWildcardPattern(text), short: !strings.Contains(text, ".")}, nil
+}
+
+// ParseMuteHost is ParseComputer, but ignores a final dot, which DNS tools print. It accepts the
+// same texts as ParseComputer, because a stored mute whose host is rejected would stop muting.
+func ParseMuteHost(text string) (Computer, error) {
+	name, hasFinalDot := strings.CutSuffix(strings.TrimSpace(text), ".")
+	if !hasFinalDot || name == "" {
+		return ParseComputer(text)
 	}
-	return Computer{name: name, short: !strings.Contains(text, "."), single: !strings.Contains(text, "*")}, nil
+
+	computer, err := ParseComputer(name)
+	computer.ignoresFinalDot = true
+	return computer, err
 }
 
 func compileComputers(all []string) ([]Computer, []error) {
@@ -43,8 +58,16 @@ func compileComputers(all []string) ([]Computer, []error) {
 	return out, nil
 }
 
-// IsSingle reports whether c has no wildcard. It then has only alerts with its name among their ComputerNames.
-func (c Computer) IsSingle() bool { return c.single }
+// IsSingle reports whether c has only the alerts with its text among their ComputerNames.
+func (c Computer) IsSingle() bool { return c.pattern.isLiteral() && !c.ignoresFinalDot }
+
+// HasName reports whether c selects the computer with this name in SCOM's list of computers.
+func (c Computer) HasName(name string) bool {
+	if c.matches(name) {
+		return true
+	}
+	return c.short && c.matches(withoutDomain(name))
+}
 
 // Has reports whether the alert is about the computer.
 func (c Computer) Has(a *alert.Alert) bool { return c.isAmong(ComputerNames(a)) }
@@ -76,5 +99,12 @@ func (c Computer) isAmong(names [5]string) bool {
 	if c.short {
 		compared = names[:]
 	}
-	return slices.ContainsFunc(compared, func(name string) bool { return name != "" && c.name.MatchString(name) })
+	return slices.ContainsFunc(compared, c.matches)
+}
+
+func (c Computer) matches(name string) bool {
+	if c.ignoresFinalDot {
+		name = strings.TrimSuffix(name, ".")
+	}
+	return name != "" && c.pattern.matches(name)
 }
