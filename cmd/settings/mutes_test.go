@@ -1,33 +1,38 @@
 package settings
 
 import (
+	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestAWindowIsRefusedWithItsCause(t *testing.T) {
 	const times = `"Days": "Mon-Fri", "Hours": "08:00-18:00", "TimeZone": "Europe/Berlin"`
 	const host = `, "Host": "web01"`
 	for window, want := range map[string]string{
-		times + host:                          "",
-		times + `, "Destination": "default"`:  "",
-		times + `, "Alarms": true`:            "",
-		times + `, "All": true`:               "",
-		times:                                 "mutes nothing",
-		times + `, "Host": "*"`:               `set "All" to true`,
-		times + host + `, "All": true`:        "cannot be combined",
-		times + `, "Host": "web01, web02"`:    `Host: "web01, web02" is not a host name`,
-		times + `, "Host": "web0?"`:           "the only wildcard is *",
-		times + `, "Destination": "pager"`:    `"pager" is not a destination of alerts: choose default`,
-		times + `, "Destination": "my pager"`: "cannot be used as a name",
+		times + host:                            "",
+		times + `, "Destination": "default"`:    "",
+		times + `, "Alarms": true`:              "",
+		times + `, "All": true`:                 "",
+		times:                                   "mutes nothing",
+		times + `, "Host": "*"`:                 `set "All" to true`,
+		times + host + `, "All": true`:          "cannot be combined",
+		times + `, "Host": "web01, web02"`:      `Host: "web01, web02" is not a host name`,
+		times + `, "Object": "C:"`:              "",
+		times + `, "Object": "C:", "All": true`: "or an Object",
+		times + `, "Host": "web0?"`:             "the only wildcard is *",
+		times + `, "Destination": "pager"`:      `"pager" is not a destination of alerts: choose default`,
+		times + `, "Destination": "my pager"`:   "cannot be used as a name",
 
 		`"Days": "Mo-Fr", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:   `"Mo-Fr" is not a day of the week`,
 		`"Days": "", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:        "is empty",
 		`"Days": "Mon", "Hours": "8-18", "TimeZone": "UTC"` + host:            "24-hour clock",
 		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "CET"` + host:     "Europe/Berlin",
+		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "utc"` + host:     "IANA name in its own letter case",
+		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "UTC+1"` + host:   "is an offset",
 		`"Days": "Mon", "Hours": "08:00-18:00"` + host:                        "TimeZone",
 		`"Days": "Mon-Sun", "Hours": "00:00-24:00", "TimeZone": "UTC"` + host: "never ends",
 	} {
@@ -41,22 +46,135 @@ func TestAWindowIsRefusedWithItsCause(t *testing.T) {
 	}
 }
 
-func TestTheManualsWindowMutesThePagerByDay(t *testing.T) {
+const pagerEntry = `"Destinations": [{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "file:key"}], `
+
+// parseWithPager returns valid settings with a LAM, a pager and the given keys.
+func parseWithPager(t *testing.T, keys string) *Cluster {
+	t.Helper()
+	c, faults := ParseCluster("f", []byte(with(pagerEntry+keys)), Options{Dir: t.TempDir()})
+	if len(faults) > 0 {
+		t.Fatal(faults)
+	}
+	return c
+}
+
+func windowWarnings(c *Cluster) []string {
+	return slices.DeleteFunc(c.Warnings.Strings(), func(warning string) bool { return !strings.Contains(warning, "MuteWindows") })
+}
+
+func TestAWindowThatProbablyMeansSomethingElseGetsAWarning(t *testing.T) {
+	window := func(times, keys string) string {
+		words := strings.Fields(times)
+		return fmt.Sprintf(`{"Days": %q, "Hours": %q, "TimeZone": %q, %s},`, words[0], words[1], words[2], keys)
+	}
+	const (
+		day      = "Mon-Fri 08:00-18:00 UTC"
+		morning  = "Mon-Sun 00:00-07:00 UTC"
+		evening  = "Mon-Sun 22:00-23:59 UTC"
+		host     = `"Host": "web01"`
+		monitors = `, "AtEnd": "monitors"`
+	)
+
+	for _, c := range []struct{ windows, want string }{
+		{window(morning, host) + window(evening, `"Host": "WEB01"`), "[1].Hours: leaves a gap from Mon 23:59 to Tue 00:00 (1 min), and 6 more"},
+		{window("Sat,Sun 00:00-23:59 UTC", host), "[0].Hours: leaves a gap from Sat 23:59 to Sun 00:00 (1 min). "},
+		{window("Mon 00:00-07:00 UTC", host) + window("Sun 22:00-23:59 UTC", host), "[1].Hours: leaves a gap from Sun 23:59 to Mon 00:00"},
+		{window(morning, host) + window(evening, `"Host": "web02"`), ""},
+		{window(morning, host) + window("Mon-Sun 22:00-24:00 UTC", host), ""},
+		{window(morning, host) + window("Mon-Sun 07:00-24:00 UTC", host), "[0]: never ends"},
+
+		{window("Mon 08:00-18:00 Etc/GMT+1", host), `"Etc/GMT+1" means UTC-1`},
+		{window("Mon 08:00-18:00 Etc/GMT-10", host), `"Etc/GMT-10" means UTC+10`},
+		{window("Mon 08:00-18:00 Etc/GMT+0", host), ""},
+
+		{window(day, `"Host": "web01|web02"`), "each host needs its own mute"},
+		{window(day, `"Host": "web01:5723"`), "leave out the port"},
+		{window(day, `"Host": "web01.contoso.com."`), ""},
+
+		{window(day, `"Alarms": true`+monitors), "mutes only alarms"},
+		{window(day, `"Destination": "default"`+monitors), "default gets all open alerts"},
+		{window(day, `"Destination": "pagerduty"`+monitors), ""},
+		{window(day, host+monitors), ""},
+	} {
+		got := windowWarnings(parseWithPager(t, `"MuteWindows": [`+c.windows+`]`))
+		if c.want == "" && len(got) == 0 {
+			continue
+		}
+		if c.want == "" || len(got) != 1 || !strings.Contains(got[0], c.want) {
+			t.Errorf("%s\ngot %q, want %q", c.windows, got, c.want)
+		}
+	}
+}
+
+func TestTheHostOfANewMuteIsRefusedWithItsCause(t *testing.T) {
+	for host, want := range map[string]string{
+		"web01.contoso.com.": "",
+		"sql*_b-1":           "",
+		"münchen01":          "",
+		"10.1.2.3":           "",
+		"fe80::1":            "",
+		"web01,web02":        "each host needs its own mute",
+		"web01 web02":        "each host needs its own mute",
+		"web01|web02":        "each host needs its own mute",
+		"'web01'":            "quotation marks",
+		"web01:5723":         "the port",
+		"web01..":            "two dots",
+		"^web01":             "the character '^'",
+		"web\u201101":        `the character '\u2011'`,
+		`CONTOSO\web01`:      "backslash",
+	} {
+		err := CheckMuteHost(host)
+		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", host, err, want)
+		}
+	}
+}
+
+func TestAnEditOfAWindowsObjectOrEndAffectsThePager(t *testing.T) {
+	windowsOfPager := func(keys string) []string {
+		c := parseWithPager(t, `"MuteWindows": [{"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "UTC", "Host": "web01"`+keys+`}]`)
+		i := slices.IndexFunc(c.OfAlerts(), Destination.isPager)
+		return c.WindowsOf(c.OfAlerts()[i])
+	}
+
+	for keys, wantSame := range map[string]bool{`, "Object": "C:"`: false, `, "AtEnd": "monitors"`: false, `, "AtEnd": "all"`: true} {
+		if same := slices.Equal(windowsOfPager(""), windowsOfPager(keys)); same != wantSame {
+			t.Errorf("%s: the windows are the same: got %t, want %t", keys, same, wantSame)
+		}
+	}
+}
+
+func TestTheManualsWindowsMuteThePagerAtTheRightTimes(t *testing.T) {
 	page, err := os.ReadFile("../../docs/noise.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	recipe := regexp.MustCompile("(?s)# Page only outside office hours.*?```jsonc(.*?)```").FindSubmatch(page)
-	if recipe == nil {
-		t.Fatal("docs/noise.md has no such recipe")
-	}
-	const pager = `"Destinations": [{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "file:key"}], `
-	c, faults := ParseCluster("noise.md", []byte(with(pager+string(recipe[1]))), Options{Dir: t.TempDir()})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
-	w, monday := c.MuteWindows[0], time.Date(2027, 1, 4, 12, 0, 0, 0, time.UTC)
-	if got := w.Week.Last(monday).Until.Sub(monday); got != 5*time.Hour || !w.EveryAlert() || w.Destination != "pagerduty" {
-		t.Errorf("got %+v, which ends %v after noon in UTC", w, got)
+
+	for _, c := range []struct {
+		heading          string
+		lastPeriod       string
+		endsWithMonitors bool
+	}{
+		{heading: "Page only outside office hours", lastPeriod: "Fri 08:00 to Fri 18:00 (10 h)", endsWithMonitors: true},
+		{heading: "Page only in office hours", lastPeriod: "Fri 18:00 to Mon 08:00 (62 h)"},
+	} {
+		recipe := regexp.MustCompile("(?s)# " + c.heading + ".*?```jsonc(.*?)```").FindSubmatch(page)
+		if recipe == nil {
+			t.Fatalf("docs/noise.md has no recipe %q", c.heading)
+		}
+		cluster := parseWithPager(t, string(recipe[1]))
+		plans := MutePlans(cluster.MuteWindows)
+		if warnings := windowWarnings(cluster); len(warnings) > 0 || len(plans) != 1 {
+			t.Fatalf("%s: got %d plans and the warnings %q", c.heading, len(plans), warnings)
+		}
+
+		if periods := plans[0].Periods(); len(periods) != 5 || periods[4].String() != c.lastPeriod {
+			t.Errorf("%s: got %v, want five periods up to %s", c.heading, periods, c.lastPeriod)
+		}
+		for _, w := range plans[0].Windows {
+			if !w.EveryAlert() || w.Destination != "pagerduty" || w.EndsWithMonitors() != c.endsWithMonitors {
+				t.Errorf("%s: got %+v", c.heading, w)
+			}
+		}
 	}
 }

@@ -3,7 +3,6 @@ package weekly
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -159,15 +158,21 @@ func sinceMidnight(hours, minutes string) time.Duration {
 // And it insists on capitals, because only some systems find a zone in another letter case.
 var zoneForm = regexp.MustCompile(`^(UTC|[A-Z][A-Za-z]+(/[A-Z][A-Za-z0-9_+-]*){1,2})$`)
 
+// offsetForm matches an offset such as "UTC+1" or "-05:00".
+var offsetForm = regexp.MustCompile(`^(?i:UTC|GMT)? ?[+-]\d`)
+
 // ParseZone reads a zone's name in the IANA database.
 func ParseZone(name string) (*time.Location, error) {
-	const unknown = "is not the name of a time zone"
-	if !zoneForm.MatchString(name) {
-		return nil, errors.New(unknown)
+	if offsetForm.MatchString(name) {
+		return nil, errors.New("is an offset, which does not follow summer time: give the IANA name of a city's zone")
 	}
+	if !zoneForm.MatchString(name) {
+		return nil, errors.New("cannot be used: give the zone's IANA name in its own letter case, not an abbreviation or a name of Windows")
+	}
+
 	zone, err := time.LoadLocation(name)
 	if err != nil {
-		return nil, fmt.Errorf("%s that this program knows", unknown)
+		return nil, errors.New("is not in the IANA database of time zones: check its spelling and its letter case")
 	}
 	return zone, nil
 }
