@@ -12,7 +12,8 @@ type MuteSelection struct {
 	Object      string `json:"object,omitempty"` // the whole object as an alert's title shows it, in any letter case
 	Destination string `json:"destination,omitempty"`
 	All         bool   `json:"all,omitempty"` // every alert is meant
-	// Alarms covers scom-outage, scom-logon and noleader. With nothing but a Destination, the mute then covers no alert.
+	// Alarms covers scom-outage, scom-logon, noleader, and destination-outage of any destination
+	// but a pager. With nothing but a Destination, the mute then covers no alert.
 	Alarms bool `json:"alarms,omitempty"`
 }
 
@@ -23,7 +24,7 @@ func (s MuteSelection) MutesAlerts() bool {
 
 // String says what is muted, such as `alerts on web01 at pagerduty`.
 func (s MuteSelection) String() string {
-	const alarms = "the alarms about SCOM and the leader"
+	const alarms = "the alarms about outages"
 	text := "all alerts"
 	if s.Host != "" || s.Alert != "" || s.Object != "" {
 		text = "alerts"
@@ -58,6 +59,15 @@ const (
 	AtEndMonitors AtEnd = "monitors"
 )
 
+// Effect says in whole sentences what is sent when a mute with this choice ends.
+func (a AtEnd) Effect() string {
+	if a == AtEndMonitors {
+		return "When the mute ends, a pager gets only the open alerts of monitors, and a rule pages at its next failure. " +
+			"Other destinations get all open alerts that the mute held back."
+	}
+	return "When the mute ends, the open alerts that it held back are sent, also those of rules whose failure is over."
+}
+
 // Mute is an operator's mute, or a weekly window of the settings.
 type Mute struct {
 	ID string `json:"id"`
@@ -70,8 +80,8 @@ type Mute struct {
 	Schedule string    `json:"schedule,omitempty"` // set for a window, such as "Mon-Fri 08:00-18:00 Europe/Berlin"
 	By       string    `json:"by,omitempty"`
 	Comment  string    `json:"comment,omitempty"`
-	// HeldBack counts the open alerts that are sent at its end. An alert under several mutes counts for the one that ends last.
-	// It is nil if the leader has not told.
+	// HeldBack counts the open alerts that are sent at its end, also as a postponed reminder. An alert
+	// under several mutes counts for the one that ends last. It is nil if the leader has not reported it.
 	HeldBack *int `json:"heldBack,omitempty"`
 	// Warning is set only in the response to a change, such as for a node that has not received it.
 	// It is a string and not a list, because a Mute must stay comparable.

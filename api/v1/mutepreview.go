@@ -18,8 +18,12 @@ type MutePreview struct {
 	// Missed counts the alerts that do not match because they name the host without a domain. ShortHost would match them.
 	Missed    int    `json:"missed,omitempty"`
 	ShortHost string `json:"shortHost,omitempty"`
-	// HostListed is set if SCOM's list of computers has a computer that the mute's host matches.
+	// HostListed is set if SCOM's list of computers has a computer that the mute's host matches. The
+	// list is searched only if no alert matches.
 	HostListed bool `json:"hostListed,omitempty"`
+	// Objects are those that the author may have meant, the most similar first. They are given only
+	// if no alert matches the mute's object.
+	Objects []string `json:"objects,omitempty"`
 }
 
 // MuteMatch is an alert that a mute selects.
@@ -36,7 +40,7 @@ type MuteMatch struct {
 // Title is AlertTitle, followed by the object.
 func (m MuteMatch) Title() string { return quotedTitle(m.Name, m.Host, m.Object, m.Alert) }
 
-// Matches says in a sentence how many alerts match. It is empty if none does.
+// Matches says in a sentence how many alerts match. If none does, it is empty unless that is as expected.
 func (p MutePreview) Matches() string {
 	var parts []string
 	if p.Open > 0 {
@@ -45,17 +49,30 @@ func (p MutePreview) Matches() string {
 	if p.Closed > 0 {
 		parts = append(parts, human.Count(p.Closed, "alert", "alerts")+" closed in the last 24 hours")
 	}
-	if len(parts) == 0 {
-		return ""
+	switch {
+	case len(parts) > 0:
+		return "It matches " + human.List(parts, "and") + "."
+	case p.isQuietServer():
+		return "SCOM lists this server. It has no open alert, and none that was closed in the last 24 hours."
 	}
-	return "It matches " + human.List(parts, "and") + "."
+	return ""
+}
+
+// isQuietServer reports whether the mute selects just a server that SCOM lists, and no alert. That is
+// the usual case before maintenance, so a warning would teach people to ignore warnings.
+func (p MutePreview) isQuietServer() bool {
+	selectsOnlyHost := p.Mute.Alert == "" && p.Mute.Object == ""
+	hasNoAlerts := p.Open+p.Closed+p.Missed == 0 && p.Unread == ""
+	return p.HostListed && selectsOnlyHost && hasNoAlerts
 }
 
 // Warnings are sentences about why the mute may not select what its author means.
 func (p MutePreview) Warnings() (all []string) {
 	none := p.Open+p.Closed == 0
 	switch {
-	case !p.Mute.MutesAlerts():
+	case !p.Mute.MutesAlerts() && p.Mute.AtEnd == AtEndMonitors:
+		all = append(all, `The choice "monitors" has no effect, because the mute covers only alarms.`)
+	case !p.Mute.MutesAlerts(), p.isQuietServer():
 	case p.Unread != "" && none:
 		all = append(all, "It is not known which alerts match: "+human.Sentence(OneLine(p.Unread))+" The mute works all the same.")
 	case p.Unread != "":
@@ -71,27 +88,42 @@ func (p MutePreview) Warnings() (all []string) {
 }
 
 func (p MutePreview) spellingAdvice() string {
-	switch {
-	case p.Missed > 0:
+	if p.Missed > 0 {
 		return ""
-	case p.Mute.Alert != "":
-		return " Check the spelling: an alert's name must be given in full, and has no wildcards."
-	case p.Mute.Host != "":
-		return " Check the spelling of the host."
 	}
-	return ""
+	if len(p.Objects) > 0 { // these objects have alerts with the mute's host and name
+		var quoted []string
+		for _, object := range p.Objects {
+			quoted = append(quoted, `"`+OneLine(object)+`"`)
+		}
+		return " Give the object in full, as an alert's title shows it. Did you mean " + human.List(quoted, "or") + "?"
+	}
+
+	advice := ""
+	if p.Mute.Host != "" && !p.HostListed {
+		advice += " Check the spelling of the host."
+	}
+	if p.Mute.Alert != "" {
+		advice += " An alert's name must be given in full, and has no wildcards."
+	}
+	if p.Mute.Object != "" {
+		advice += " An object must be given as an alert's title shows it, with any part in brackets, and has no wildcards."
+	}
+	return advice
 }
 
 // Effects are sentences about what the mute does, and what it does not.
 func (p MutePreview) Effects() (all []string) {
 	if p.Mute.MutesAlerts() {
 		all = append(all,
-			"A muted alert is not sent. If it is still open when the mute ends, it is sent then.",
+			"A muted alert is not sent. "+p.Mute.AtEnd.Effect(),
 			"Alerts already sent stay open, and are still updated and closed. A mute does not withdraw a page that was made.",
 			"Alerts that are already queued for a slow destination are still sent, except to PagerDuty.")
 	}
 	if p.Mute.Alarms {
-		all = append(all, "The alarms scom-outage, scom-logon and noleader are not sent. If the fault outlasts the mute, its alarm is sent then.")
+		all = append(all,
+			"The alarms scom-outage, scom-logon and noleader are not sent, nor the alarm about a destination's outage, except a pager's.",
+			"If the fault outlasts the mute, its alarm is sent then.")
 	}
 	return all
 }

@@ -143,6 +143,30 @@ func (c *Lists) Has(group, name string) bool {
 	return l.names[name]
 }
 
+// HasMatch reports whether any name in the list of all computers matches, given in lower case. It is
+// false if the list cannot be read.
+//
+// If the list is not in memory, HasMatch reads it without keeping it. A kept list would be renewed for
+// good, and its faults would show in the status although no alert needs it.
+func (c *Lists) HasMatch(ctx context.Context, matches func(name string) bool) bool {
+	var names map[string]bool
+	c.mu.Lock()
+	if l := c.lists[All]; l != nil {
+		names = l.names // a read replaces the map, and never changes it
+	}
+	c.mu.Unlock()
+
+	if names == nil {
+		names, _ = c.read(ctx, All) // after a failure there are no names
+	}
+	for name := range names {
+		if matches(name) {
+			return true
+		}
+	}
+	return false
+}
+
 // State is what is known of a list. The zero value is that of one which nobody has wanted.
 type State struct {
 	Computers int

@@ -162,6 +162,50 @@ func TestThePreviewOfAMuteSuggestsTheNameWithoutTheDomain(t *testing.T) {
 	})
 }
 
+func TestThePreviewOfAMuteDoubtsOnlyAHostThatSCOMDoesNotList(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		w.group.SetComputers("WEB01.contoso.com", "web02.contoso.com")
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+
+		for host, listed := range map[string]bool{"web02": true, "web02.contoso.com.": true, "*02": true, "wbe02": false, "web02.fabrikam.com": false} {
+			p := w.previewedMute("primary", v1.MuteSelection{Host: host})
+			if p.HostListed != listed || (len(p.Warnings()) == 0) != listed {
+				w.t.Errorf("%s: got %+v and %q, want listed to be %t", host, p, p.Warnings(), listed)
+			}
+		}
+
+		p := w.previewedMute("primary", v1.MuteSelection{Host: "web02", Alert: "Disk"})
+		if warnings := fmt.Sprint(p.Warnings()); !strings.Contains(warnings, "An alert's name") || strings.Contains(warnings, "host") {
+			w.t.Errorf("got %s, want advice about the name alone", warnings)
+		}
+	})
+}
+
+func TestThePreviewOfAMuteSuggestsObjects(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		for _, database := range []string{"Billing", "Orders", "Orders"} {
+			w.group.Raise(scomtest.Alert{
+				Name: "Log is full", Severity: scomtest.Error, ObjectDisplayName: database, ObjectPath: "sql07.contoso.com;SALES",
+			})
+		}
+		w.awaitDelivered(time.Minute)
+
+		for selection, want := range map[v1.MuteSelection]string{
+			{Host: "sql07", Object: "orders"}:         "[Orders (SALES) Billing (SALES)]",
+			{Host: "sql07", Object: "orders (sales)"}: "[]",
+			{Host: "sql08", Object: "Orders"}:         "[]",
+			{Object: "Odrers"}:                        "[Orders (SALES)]",
+		} {
+			p := w.previewedMute("primary", selection)
+			advised := strings.Contains(fmt.Sprint(p.Warnings()), `Did you mean "Orders (SALES)"`)
+			if got := fmt.Sprint(p.Objects); got != want || advised != (want != "[]") {
+				w.t.Errorf("%v: got %s and %q, want %s", selection, got, p.Warnings(), want)
+			}
+		}
+	})
+}
+
 func TestAMuteIsSetWhileSCOMCannotBeRead(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]scomtest.Faults{"down": {Down: true}, "hanging": {Hang: true}} {

@@ -69,6 +69,13 @@ func (r *Runner) Alerts() (poller.Source, error) {
 	return withHosts{Source: f.scom, lists: f.computers, blockFor: traceWaits}, nil
 }
 
+// HasComputer reports whether any name in SCOM's list of computers matches. It is false if the list
+// cannot be read.
+func (r *Runner) HasComputer(ctx context.Context, matches func(name string) bool) bool {
+	f, err := r.readableFeed()
+	return err == nil && f.computers.HasMatch(ctx, matches)
+}
+
 // sorting is what becomes of a row.
 type sorting uint8
 

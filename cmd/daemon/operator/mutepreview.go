@@ -84,7 +84,21 @@ func (a *Actions) previewOf(m v1.Mute, now time.Time) muteAnswer {
 	default:
 		matches.preview.Unread = human.Clip(err.Error(), 400)
 	}
-	return muteAnswer{Preview: &matches.preview}
+
+	preview := &matches.preview
+	if preview.Open+preview.Closed == 0 && preview.Unread == "" {
+		preview.HostListed = a.isHostListed(ctx, m.Host)
+		if matches.objects != nil {
+			preview.Objects = matches.objects.names()
+		}
+	}
+	return muteAnswer{Preview: preview}
+}
+
+// isHostListed is false for a mute without a host, and if SCOM's list of computers cannot be read.
+func (a *Actions) isHostListed(ctx context.Context, host string) bool {
+	computer, err := normalise.ParseMuteHost(host)
+	return err == nil && a.delivery.HasComputer(ctx, computer.HasName)
 }
 
 // readRecent shows the open alerts, and those that changed lately. One preview reads at a time, to spare SCOM.
@@ -117,7 +131,8 @@ var errTooManyMatches = fmt.Errorf("the count stopped at %s", human.Number(previ
 type muteMatches struct {
 	preview v1.MutePreview
 	rule    mute.Rule
-	short   *mute.Rule // the same with the host's name alone; nil if the host has no domain
+	short   *mute.Rule         // the same with the host's name alone; nil if the host has no domain
+	objects *objectSuggestions // nil if the mute has no object
 	seen    map[alert.ID]bool
 }
 
@@ -128,8 +143,15 @@ func newMuteMatches(m v1.Mute) (*muteMatches, error) {
 		return nil, err
 	}
 	matches := &muteMatches{preview: v1.MutePreview{Mute: m, Alerts: []v1.MuteMatch{}}, rule: rule, seen: map[alert.ID]bool{}}
+	if s.Object != "" {
+		matches.objects, err = newObjectSuggestions(s)
+		if err != nil {
+			return nil, err
+		}
+	}
+
 	name, _, hasDomain := strings.Cut(s.Host, ".")
-	_, notAddress := netip.ParseAddr(s.Host)
+	_, notAddress := netip.ParseAddr(strings.TrimSuffix(s.Host, "."))
 	if !hasDomain || notAddress == nil || strings.Trim(name, "*") == "" {
 		return matches, nil
 	}
@@ -151,6 +173,9 @@ func (m *muteMatches) add(row alert.Row) error {
 		m.preview.Missed++
 		m.preview.ShortHost = m.short.Host
 	default:
+		if m.objects != nil {
+			m.objects.add(a)
+		}
 		return nil
 	}
 	m.seen[a.ID] = true
