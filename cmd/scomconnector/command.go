@@ -82,16 +82,49 @@ func (c *command) parse(fs *flag.FlagSet, args []string) (arg string, err error)
 		return "", err
 	case err != nil:
 		return "", usageError{plainFlagError(err)}
-	case fs.NArg() > 0 && len(c.subs) > 0:
-		return "", c.noSub(fs.Args())
-	case fs.NArg() > 0 && strings.HasPrefix(c.name, "secret "): // the argument may be the secret
-		return "", usageError{errors.New("too many arguments: the secret is asked for, or read from standard input")}
 	case fs.NArg() > 0:
-		return "", usageError{fmt.Errorf("unexpected argument %q", clip(fs.Arg(0), 60))}
+		return "", c.unexpectedArgument(fs, args)
 	case arg == "" && c.arg != "" && c.arg[0] != '[':
 		return "", usageError{fmt.Errorf("%s needs %s", c.name, c.arg)}
 	}
 	return arg, nil
+}
+
+// unexpectedArgument returns the error for the first of args that fs has left over.
+func (c *command) unexpectedArgument(fs *flag.FlagSet, args []string) error {
+	if strings.HasPrefix(c.name, "secret ") { // the argument may be the secret
+		return usageError{errors.New("too many arguments: the secret is asked for, or read from standard input")}
+	}
+
+	word := fs.Arg(0)
+	flagName := lastFlagWithValue(fs, args[:len(args)-fs.NArg()])
+	resemblesSubcommand := len(c.subs) > 0 && didYouMean(word, c.name, c.subs) != ""
+	switch {
+	case flagName != "" && !resemblesSubcommand:
+		return usageError{fmt.Errorf("unexpected argument %q: --%s takes one value, and a value with blanks needs quotation marks", clip(word, 60), flagName)}
+	case len(c.subs) > 0:
+		return c.noSub(fs.Args())
+	}
+	return usageError{fmt.Errorf("unexpected argument %q", clip(word, 60))}
+}
+
+// lastFlagWithValue returns the name of the flag whose value ends the parsed arguments, if any does.
+func lastFlagWithValue(fs *flag.FlagSet, parsed []string) string {
+	name := ""
+	for i := 0; i < len(parsed); i++ {
+		typed, _, includesValue := strings.Cut(parsed[i], "=")
+		f := fs.Lookup(strings.TrimLeft(typed, "-"))
+		if f == nil || isSwitch(f) || !strings.HasPrefix(typed, "-") {
+			name = ""
+			continue
+		}
+
+		name = f.Name
+		if !includesValue {
+			i++
+		}
+	}
+	return name
 }
 
 // noSub is for arguments that do not begin with a subcommand.

@@ -168,6 +168,8 @@ func valuesOf(name string) []string {
 		return []string{someFile}
 	case "LEVEL":
 		return logging.Levels
+	case "all|monitors":
+		return strings.Split(name, "|")
 	case "OUTCOME":
 		return slices.Concat(v1.Traces, slices.Sorted(maps.Keys(outcomeAliases)))
 	}

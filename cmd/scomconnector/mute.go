@@ -6,18 +6,24 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"time"
 
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
 
 var muteCommand = command{
 	group: operateGroup, name: "mute", short: "keep a server's alerts, or one alert, from being sent for a while",
-	about: `A muted alert is not sent. If it is still open when the mute ends, it is sent then. An alert that was sent before is
-still updated and closed. An alert must match each of --host, --alert and --destination that is given. The command shows
-the open and recent alerts that match, and asks for confirmation. It works through any Primary or Secondary.
+	about: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent. With --at-end monitors, a
+pager gets only the alerts of monitors, and a rule pages at its next failure. An alert that was sent before is still
+updated and closed.
+
+An alert must match each of --host, --alert, --object and --destination that is given. The command shows the open and
+recent alerts that match, and asks for confirmation. With both --yes and --json, it does not read those alerts. It works
+through any Primary or Secondary.
 
 A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
 	subs: []command{
@@ -25,6 +31,8 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
 		{name: "remove", arg: "ID", about: "asks for confirmation, and ends the mute now; the open alerts that it holds back are sent", flags: changing(removeMute)},
 	},
 	notes: `example: scomconnector mute --host web01 --for 8h --comment "disk swap"
+         scomconnector mute --host web01 --for 2h --at-end monitors --comment "patching"
+         scomconnector mute --host sql07 --object "Orders (SALES)" --for 2d
          scomconnector mute --alert "Logical Disk Free Space is low" --destination pagerduty --until 07:00
          scomconnector mute --alarms --from 22:00 --until 02:00 --comment "patching SCOM"
          scomconnector mute remove 1a2b3c4d`,
@@ -44,40 +52,57 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
 
 // muteFlags are as they were typed.
 type muteFlags struct {
-	host, alert, destination onlyText
-	all, alarms              bool
-	length, from, until      onlyText
-	comment                  string
+	host, alert, object, destination onlyText
+	all, alarms                      bool
+	length, from, until              onlyText
+	atEnd                            onlyText
+	comment                          string
 }
 
 func (f *muteFlags) define(fs *flag.FlagSet) {
 	fs.Var(&f.host, "host", "`HOST` the server, as in Computers: a name without a domain matches in any domain, and * replaces any part")
 	fs.Var(&f.alert, "alert", "`NAME` the alert's whole name, in any letter case")
+	fs.Var(&f.object, "object", "`OBJECT` the whole object, such as a disk or a database, as the alert's title shows it, in any letter case")
 	fs.Var(&f.destination, "destination", "`NAME` only at this destination; alone, it selects all alerts there")
 	fs.BoolVar(&f.all, "all", false, "every alert")
 	fs.BoolVar(&f.alarms, "alarms", false,
-		"the alarms that SCOM cannot be read or that there is no leader; no alert is muted unless --host, --alert or --all is given too")
-	fs.Var(&f.length, "for", "`DURATION` how long, such as 90m, 8h, 2d or 1d12h")
+		"the alarms that SCOM cannot be read, that there is no leader, or that a destination other than a pager is down; "+
+			"no alert is muted unless --host, --alert, --object or --all is given too")
+	fs.Var(&f.length, "for", "`DURATION` how long, such as 90m, 8h, 2d, 1d12h or 1w")
 	fs.Var(&f.from, "from", "`TIME` when it begins, written as for --until; the default is now")
 	fs.Var(&f.until, "until", "`TIME` when it ends, instead of --for: "+muteTimeForms)
+	fs.Var(&f.atEnd, "at-end", "`all|monitors` which of the held-back alerts a pager gets when the mute ends (default all)")
 	fs.StringVar(&f.comment, "comment", "", "`TEXT` why, for the other operators")
 }
 
 // order reads times in the zone of now.
 func (f *muteFlags) order(now time.Time) (o v1.MuteOrder, err error) {
-	selection := v1.MuteSelection{Host: string(f.host), Alert: string(f.alert), Destination: string(f.destination), All: f.all, Alarms: f.alarms}
+	selection := v1.MuteSelection{
+		Host:        string(f.host),
+		Alert:       string(f.alert),
+		Object:      string(f.object),
+		Destination: string(f.destination),
+		All:         f.all,
+		Alarms:      f.alarms,
+	}
 	o = v1.MuteOrder{MuteSelection: selection, Comment: f.comment}
 	length, from, until := string(f.length), string(f.from), string(f.until)
 	switch {
 	case o.MuteSelection == v1.MuteSelection{}:
-		return o, errors.New("mute needs --host, --alert, --destination, --alarms or --all; mute list shows the mutes")
+		return o, errors.New("mute needs --host, --alert, --object, --destination, --alarms or --all; mute list shows the mutes")
 	case length == "" && until == "":
 		return o, errors.New("mute needs --for or --until, such as --for 8h")
 	case length != "" && until != "":
 		return o, errors.New("--for and --until cannot be used together")
 	}
+
+	o.AtEnd, err = parseAtEnd(string(f.atEnd))
+	if err != nil {
+		return o, err
+	}
+
 	start := now
-	if from != "" {
+	if from != "" && !strings.EqualFold(strings.TrimSpace(from), "now") {
 		if o.From, err = parseMuteTime(from, now); err != nil {
 			return o, fmt.Errorf("--from %q: %w", clip(from, 60), err)
 		}
@@ -93,6 +118,17 @@ func (f *muteFlags) order(now time.Time) (o v1.MuteOrder, err error) {
 		return o, fmt.Errorf("--for %q: %w", clip(length, 60), err)
 	}
 	return o, nil
+}
+
+// parseAtEnd returns the empty choice for "all", because a node of release 0.6.0 rejects the field.
+func parseAtEnd(text string) (v1.AtEnd, error) {
+	switch v1.AtEnd(strings.ToLower(text)) {
+	case "", v1.AtEndAll:
+		return "", nil
+	case v1.AtEndMonitors:
+		return v1.AtEndMonitors, nil
+	}
+	return "", fmt.Errorf("--at-end %q: expected all or monitors", clip(text, 60))
 }
 
 // onlyText refuses a second value, which would be dropped, and an empty one: a script's unset variable must not widen the mute.
@@ -112,27 +148,41 @@ func (t *onlyText) Set(value string) error {
 }
 
 func addMute(t terminal, n *node, o v1.MuteOrder) error {
-	preview, err := n.PreviewMute(context.Background(), o)
-	if notFound(err) {
-		return withoutMutes(n)
+	// A preview makes SCOM send all open alerts, and a script would not see them. The node checks the
+	// order again when it sets the mute.
+	if isScripted := n.yes && n.json; !isScripted {
+		if err := confirmMute(t, n, o); err != nil {
+			return err
+		}
 	}
+
+	m, err := n.Mute(context.Background(), o)
 	if err != nil {
-		return err
+		return explainOldNode(n, err)
 	}
+	printMuteWarning(t, m)
+	return n.say(t, m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
+}
+
+func confirmMute(t terminal, n *node, o v1.MuteOrder) error {
+	preview, err := n.PreviewMute(context.Background(), o)
+	if err != nil {
+		return explainOldNode(n, err)
+	}
+
 	if !n.json {
 		printMutePreview(t.out, preview, time.Now())
 	}
 	for _, warning := range preview.Warnings() {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	if err := n.agreed(t, "Set this mute?"); err != nil {
-		return err
+	return n.agreed(t, "Set this mute?")
+}
+
+func printMuteWarning(t terminal, m v1.Mute) {
+	if m.Warning != "" {
+		fmt.Fprintln(t.err, "warning:", v1.OneLine(m.Warning))
 	}
-	m, err := n.Mute(context.Background(), o)
-	if err != nil {
-		return err
-	}
-	return n.say(t, m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
 }
 
 func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
@@ -144,10 +194,13 @@ func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
 	for _, effect := range p.Effects() {
 		fmt.Fprintln(w, human.Wrap(effect, 0, helpWidth))
 	}
+	if matches := p.Matches(); matches != "" {
+		fmt.Fprintf(w, "\n%s\n", matches)
+	}
 	if len(p.Alerts) == 0 {
 		return
 	}
-	fmt.Fprintf(w, "\n%s\n", p.Matches())
+
 	table := newTable(w, "STATE\tSEVERITY\tCHANGED\tALERT")
 	for _, a := range p.Alerts {
 		state := "closed"
@@ -163,14 +216,26 @@ func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
 	fmt.Fprintln(w)
 }
 
-// withoutMutes is the error for a node that does not know the routes of mutes.
-func withoutMutes(n *node) error {
+// explainOldNode replaces the error of a node whose release cannot serve the request. It returns any
+// other error unchanged.
+func explainOldNode(n *node, err error) error {
+	refusal, isRefusal := errors.AsType[*client.Error](err)
+	switch {
+	case notFound(err):
+		return newOldNodeError(n, "which has no mutes")
+	case isRefusal && refusal.Code == http.StatusBadRequest && strings.Contains(refusal.Message, "unknown field"):
+		return newOldNodeError(n, "whose mutes have no --object and no --at-end")
+	}
+	return err
+}
+
+func newOldNodeError(n *node, lack string) error {
 	s, err := n.Status(context.Background())
 	if err != nil {
 		return err
 	}
 	return hinted{
-		err:  fmt.Errorf("%s runs %s, which has no mutes", s.Node, s.Version),
+		err:  fmt.Errorf("%s runs %s, %s", s.Node, s.Version, lack),
 		hint: "finish the upgrade of all members first; scomconnector members shows their versions",
 	}
 }

@@ -18,8 +18,9 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	says := func(answer, line string, wantCode int, wants ...string) string {
 		t.Helper()
 		out, errs, code := typed(answer, append(words(line), "--url", url)...)
+		unwrapped := oneLine(out + errs)
 		for _, want := range wants {
-			if code != wantCode || !strings.Contains(out+errs, want) {
+			if code != wantCode || !strings.Contains(unwrapped, want) {
 				t.Fatalf("%s: got %d and\n%s%s\nwant %d and %q", line, code, out, errs, wantCode, want)
 			}
 		}
@@ -36,11 +37,14 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	}
 	says("", "mute --host mute01 --for 8h --json", exitFail, "add --yes")
 	says("", "mute --host '*' --for 8h --yes", exitFail, "use --all")
+	says("", "mute --host '*' --for 8h --yes --json", exitFail, "use --all")
+	says("", "mute --host mute01:5723 --for 8h --yes --json", exitFail, "leave out the port")
+	says("n\n", "mute --host mute02 --for 8h", exitFail, "warning: No alert matches")
 	says("", "mute list", exitOK, "Nothing is muted.")
 	says("", "mute list --json", exitOK, `"mutes": []`)
 
 	var m v1.Mute
-	out = says("", "mute --host mute02 --for 8h --comment 'disk swap' --yes --json", exitOK, "warning: No alert matches")
+	out = says("", "mute --host mute02 --for 8h --comment 'disk swap' --yes --json", exitOK, `"host": "mute02"`)
 	if err := json.Unmarshal([]byte(out), &m); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}
@@ -48,9 +52,53 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	eventually(t, "the list counts the alert", func() bool {
 		return strings.Contains(says("", "mute list", exitOK, m.ID, "disk swap"), "do not close themselves")
 	})
-	says("n\n", "mute remove "+m.ID, exitFail, "Ending it sends 1 open alert.", "do not close themselves", "Nothing was changed.")
+	says("n\n", "mute remove "+m.ID, exitFail, "Ending it sends 1 open alert.", "More reminders follow", "do not close themselves", "Nothing was changed.")
 	says("y\n", "mute remove "+m.ID, exitOK, "has ended. The leader now sends 1 open alert.")
 	says("", "mute remove "+m.ID, exitFail, "or it has ended")
+
+	says("y\n", "mute --host mute03 --object C: --at-end monitors --for 8h", exitOK, "a pager gets only the open alerts of monitors")
+	var list v1.MuteList
+	if err := json.Unmarshal([]byte(says("", "mute list --json", exitOK, `"atEnd": "monitors"`)), &list); err != nil {
+		t.Fatal(err)
+	}
+	says("", "mute list", exitOK, `alerts of "C:" on mute03`, "AT END monitors:")
+	says("y\n", "mute remove "+list.Mutes[0].ID, exitOK, "a rule pages at its next failure", "More reminders follow")
+}
+
+func TestAScriptsMuteReadsNoAlertsAndPrintsTheNodesWarning(t *testing.T) {
+	const mute = `{"id": "1a2b3c4d", "host": "web01", "warning": "secondary has not received it"}`
+	node := http.NewServeMux()
+	node.HandleFunc("/api/v1/mutes/preview", func(http.ResponseWriter, *http.Request) { t.Error("the command requested a preview") })
+	node.HandleFunc("GET /api/v1/mutes", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"mutes": [{"id": "1a2b3c4d"}]}`) })
+	node.HandleFunc("POST /api/v1/mutes", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, mute) })
+	node.HandleFunc("/api/v1/mutes/1a2b3c4d", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, mute) })
+	server := httptest.NewServer(node)
+	defer server.Close()
+
+	for _, line := range []string{"mute --host web01 --for 8h --yes --json", "mute remove 1a2b3c4d --yes"} {
+		_, errs, code := typed("", append(words(line), "--url", server.URL)...)
+		if code != exitOK || !strings.Contains(errs, "warning: secondary has not received it") {
+			t.Errorf("%s: got %d and %q", line, code, errs)
+		}
+	}
+}
+
+func TestMuteNamesANodeThatRejectsTheObject(t *testing.T) {
+	old := http.NewServeMux()
+	old.HandleFunc("/api/v1/status", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"node": "secondary", "version": "0.6.0"}`)
+	})
+	old.HandleFunc("POST /api/v1/mutes/preview", func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusBadRequest)
+		fmt.Fprint(w, `{"error": "the body must be a JSON object as in openapi.yaml, such as {}: json: unknown field \"object\""}`)
+	})
+	server := httptest.NewServer(old)
+	defer server.Close()
+
+	_, errs, code := typed("", append(words("mute --object C: --for 8h"), "--url", server.URL)...)
+	if code != exitFail || !strings.Contains(errs, "secondary runs 0.6.0, whose mutes have no --object") {
+		t.Errorf("got %d and %q", code, errs)
+	}
 }
 
 func TestMuteNamesANodeWithAnEarlierRelease(t *testing.T) {
@@ -60,7 +108,7 @@ func TestMuteNamesANodeWithAnEarlierRelease(t *testing.T) {
 	})
 	server := httptest.NewServer(old)
 	defer server.Close()
-	for _, line := range []string{"mute --host web01 --for 8h", "mute list", "mute remove 1a2b3c4d"} {
+	for _, line := range []string{"mute --host web01 --for 8h", "mute --host web01 --for 8h --yes --json", "mute list", "mute remove 1a2b3c4d"} {
 		_, errs, code := typed("", append(words(line), "--url", server.URL)...)
 		if code != exitFail || !strings.Contains(errs, "secondary runs 0.5.0, which has no mutes") {
 			t.Errorf("%s: got %d and %q", line, code, errs)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,14 +12,15 @@ import (
 )
 
 // heldBackAdvice is for the night's reboot alerts, which would all page at the end of a mute.
-const heldBackAdvice = "Alerts of rules do not close themselves. To keep an alert from being sent, close it in SCOM first; " +
-	"for a pager, acknowledging it is normally enough."
+const heldBackAdvice = "Alerts of rules do not close themselves. To keep an alert from being sent, close it in SCOM first. " +
+	"For a pager, acknowledging it is normally enough; with RemindMinutes, a rule that fails again after a pause still pages. " +
+	`Next time, --at-end monitors, or "AtEnd": "monitors" in a window, lets a rule page only at its next failure.`
 
 // allMutes warns if the list may be incomplete: a node that restarts gets the newest state only from a leader.
 func allMutes(t terminal, n *node) ([]v1.Mute, error) {
 	all, err := n.Mutes(context.Background())
 	if notFound(err) {
-		return nil, withoutMutes(n)
+		return nil, explainOldNode(n, err)
 	}
 	if s, statusErr := n.Status(context.Background()); statusErr == nil && s.Leader == "" {
 		fmt.Fprintln(t.err, "warning: there is no leader, so this node may not know all mutes")
@@ -37,8 +39,8 @@ func listMutes(t terminal, n *node, _ string) error {
 		fmt.Fprintln(t.out, "Nothing is muted.")
 		return nil
 	}
-	table := newTable(t.out, "ID\tMUTES\tBEGINS\tENDS\tSENT AT END\tSET BY\tCOMMENT")
-	holding := false
+
+	table := newTable(t.out, "ID\tMUTES\tBEGINS\tENDS\tAT END\tSENT AT END\tSET BY\tCOMMENT")
 	for _, m := range all {
 		begins, held, by := muteStamp(m.From), "unknown", m.By
 		if m.Active {
@@ -46,20 +48,42 @@ func listMutes(t terminal, n *node, _ string) error {
 		}
 		if m.HeldBack != nil {
 			held = human.Number(*m.HeldBack)
-			holding = holding || *m.HeldBack > 0
 		}
 		if m.Schedule != "" {
 			by = "the settings: " + m.Schedule
 		}
-		row(table, m.ID, m.String(), begins, muteStamp(m.Until), held, by, m.Comment)
+		row(table, m.ID, m.String(), begins, muteStamp(m.Until), string(cmp.Or(m.AtEnd, v1.AtEndAll)), held, by, m.Comment)
 	}
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	if holding {
-		fmt.Fprintf(t.out, "\nSENT AT END counts the open alerts that are sent when the mute ends.\n%s\n", human.Wrap(heldBackAdvice, 0, helpWidth))
+
+	for _, note := range muteListNotes(all) {
+		fmt.Fprintf(t.out, "\n%s\n", human.Wrap(note, 0, helpWidth))
 	}
 	return nil
+}
+
+func muteListNotes(all []v1.Mute) []string {
+	var notes []string
+	if slices.ContainsFunc(all, mutesAlertsNow) {
+		notes = append(notes, "SENT AT END counts the open alerts that are sent when the mute ends. "+v1.RemindersAfterMute)
+	}
+	if slices.ContainsFunc(all, func(m v1.Mute) bool { return m.AtEnd == v1.AtEndMonitors }) {
+		notes = append(notes, "AT END monitors: "+v1.AtEndMonitors.Effect())
+	}
+	if slices.ContainsFunc(all, mayPageForRules) {
+		notes = append(notes, heldBackAdvice)
+	}
+	return notes
+}
+
+func mutesAlertsNow(m v1.Mute) bool { return m.Active && m.MutesAlerts() }
+
+// mayPageForRules reports whether the end of the mute is known to send alerts, and would page for
+// those of rules too.
+func mayPageForRules(m v1.Mute) bool {
+	return m.HeldBack != nil && *m.HeldBack > 0 && m.AtEnd != v1.AtEndMonitors
 }
 
 func removeMute(t terminal, n *node, id string) error {
@@ -85,6 +109,8 @@ func removeMute(t terminal, n *node, id string) error {
 	if err != nil {
 		return err
 	}
+	printMuteWarning(t, ended)
+
 	text := "Mute " + ended.ID + " has ended."
 	if ended.HeldBack != nil && *ended.HeldBack > 0 {
 		text += " The leader now sends " + openAlerts(*ended.HeldBack) + exceptStillMuted(m, all) + "."
@@ -94,27 +120,38 @@ func removeMute(t terminal, n *node, id string) error {
 
 // endingEffect says what is sent if the mute ends now.
 func endingEffect(m v1.Mute, all []v1.Mute) string {
-	var alerts, alarms string
-	switch {
-	case !m.Active:
+	if !m.Active {
 		return "It has not begun, so it holds back nothing."
-	case !m.MutesAlerts():
-	case m.HeldBack == nil:
-		alerts = "Ending it sends the open alerts that it holds back. This node does not know their number. " + heldBackAdvice
-	case *m.HeldBack == 0:
-		alerts = "It holds back no open alert that would be sent."
-	default:
-		alerts = "Ending it sends " + openAlerts(*m.HeldBack) + exceptStillMuted(m, all) + ". " + heldBackAdvice
+	}
+
+	var sentences []string
+	if m.MutesAlerts() {
+		sentences = append(sentences, releasedAlerts(m, all), v1.RemindersAfterMute)
+		if m.AtEnd == v1.AtEndMonitors {
+			sentences = append(sentences, m.AtEnd.Effect())
+		} else if m.HeldBack == nil || *m.HeldBack > 0 {
+			sentences = append(sentences, heldBackAdvice)
+		}
 	}
 	if m.Alarms {
-		alarms = "If SCOM cannot be read, or there is no leader, that alarm is sent."
+		sentences = append(sentences, "If SCOM cannot be read, a destination is down, or there is no leader, that alarm is sent.")
 	}
-	return human.Join(" ", alerts, alarms)
+	return strings.Join(sentences, " ")
+}
+
+func releasedAlerts(m v1.Mute, all []v1.Mute) string {
+	switch {
+	case m.HeldBack == nil:
+		return "Ending it sends the open alerts that it holds back. This node does not know their number."
+	case *m.HeldBack == 0:
+		return "It holds back no open alert that would be sent."
+	}
+	return "Ending it sends " + openAlerts(*m.HeldBack) + exceptStillMuted(m, all) + "."
 }
 
 // exceptStillMuted qualifies the count of m, which includes the alerts that a shorter mute covers too.
 func exceptStillMuted(m v1.Mute, all []v1.Mute) string {
-	mayOverlap := func(other v1.Mute) bool { return other.ID != m.ID && other.Active && other.MutesAlerts() }
+	mayOverlap := func(other v1.Mute) bool { return other.ID != m.ID && mutesAlertsNow(other) }
 	if slices.ContainsFunc(all, mayOverlap) {
 		return ", except any that another mute covers"
 	}

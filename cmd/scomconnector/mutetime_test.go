@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -19,7 +20,18 @@ func TestAMutesTimesAreReadAsPeopleTypeThem(t *testing.T) {
 		"7am":                       "03-29 05:00",
 		"11:15 pm":                  "03-28 22:15",
 		"22:00 UTC":                 "03-28 22:00",
-		"07:00-05:00":               "03-29 12:00",
+		"07:00 -05:00":              "03-29 12:00",
+		"07:00+05:00":               "03-29 02:00",
+		"7am UTC+01":                "03-29 06:00",
+		"22:00Z":                    "03-28 22:00",
+		"24:00":                     "03-28 23:00",
+		"2026-03-29 24:00":          "03-29 22:00",
+		"23:00 CET":                 "03-28 22:00",
+		"07:00 cest":                "03-29 05:00",
+		"07:00 EEST":                "03-29 04:00",
+		"2026-10-25 02:30 CEST":     "10-25 00:30",
+		"2026-10-25 02:30 CET":      "10-25 01:30",
+		"24:01":                     "",
 		"2026-04-01 07:00":          "04-01 05:00",
 		"2026-04-01T07:00:00":       "04-01 05:00",
 		"2026-04-01T07:00:00Z":      "04-01 07:00",
@@ -43,6 +55,43 @@ func TestAMutesTimesAreReadAsPeopleTypeThem(t *testing.T) {
 	}
 }
 
+func TestAMutesTimeIsRefusedWithItsCause(t *testing.T) {
+	now := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
+	for text, want := range map[string]string{
+		"22:00-06:00":     "not a range",
+		"12:00 - 14:00":   "not a range",
+		"22:00-06:00 CET": "not a range",
+		"10pm-6am":        "not a range",
+		"07:00 CET":       "the clocks show CEST",
+		"07:00 CST":       "ambiguous",
+		"2026-08-01":      "expected 07:00",
+		"next week":       "expected 07:00",
+	} {
+		if _, err := parseMuteTime(text, now); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestAMutesTimeMayHaveTheZoneThatTheCommandPrints(t *testing.T) {
+	chicago, err := time.LoadLocation("America/Chicago")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got, err := parseMuteTime("07:00 CST", time.Date(2026, 1, 2, 3, 0, 0, 0, chicago))
+	if want := time.Date(2026, 1, 2, 7, 0, 0, 0, chicago); err != nil || !got.Equal(want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
+
+func TestAMuteFromNowBeginsByTheLeadersClock(t *testing.T) {
+	typed := muteFlags{alarms: true, from: "now", length: "1h"}
+	if o, err := typed.order(time.Now()); err != nil || !o.From.IsZero() {
+		t.Errorf("got %+v, %v; want no start", o, err)
+	}
+}
+
 func TestAMutesEndIsTheNextAfterItsStart(t *testing.T) {
 	typed := muteFlags{alarms: true, from: "22:00", until: "23:00"}
 	o, err := typed.order(time.Date(2026, 1, 2, 22, 30, 0, 0, time.UTC))
@@ -54,7 +103,8 @@ func TestAMutesEndIsTheNextAfterItsStart(t *testing.T) {
 func TestAMutesLengthMayHaveDays(t *testing.T) {
 	for text, want := range map[string]int64{
 		"90m": 5400, "8H": 28800, "2d": 172800, "1d12h": 129600, "1h 30m": 5400,
-		"8": 0, "-1h": 0, "0s": 0, "5ms": 0, "1w": 0,
+		"8 hours": 28800, "90min": 5400, "1 day": 86400, "1.5 days": 129600, "1w": 604800, "1 week 2 days": 777600, "45s": 45,
+		"8": 0, "-1h": 0, "0s": 0, "5ms": 0, "1 month": 0, "99999999999w": 0,
 	} {
 		if got, err := parseMuteSeconds(text); got != want || (err == nil) != (want > 0) {
 			t.Errorf("%q: got %d, %v; want %d", text, got, err, want)

@@ -26,7 +26,7 @@ func TestStatusShowsAMuteOfAlarmsFirstAmong500(t *testing.T) {
 	}
 	for _, want := range []string{
 		"STOPPED: SCOM unreachable\n\n" +
-			"mute patch: the alarms about SCOM and the leader, until 2026-03-01 15:00:00Z (in 3 h)\n" +
+			"mute patch: the alarms about outages, until 2026-03-01 15:00:00Z (in 3 h)\n" +
 			"mute m300: alerts on web300, until 2026-03-01 13:00:00Z (in 1 h); 7 alerts held back\n",
 		"490 more active mutes; 490 alerts held back: scomconnector mute list\n",
 	} {
