@@ -1,0 +1,32 @@
+package mute
+
+import (
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/publisher/normalise"
+)
+
+// candidate is an alert that is being compared with rules. It computes each part of the title at
+// most once, because hundreds of rules may select the ports of switches.
+type candidate struct {
+	alert        *alert.Alert
+	cachedName   string
+	cachedObject string
+}
+
+// name is the alert's name as the pages show it, with blanks in place of line breaks and tabs.
+func (c *candidate) name() string {
+	if c.cachedName == "" {
+		c.cachedName = v1.OneLine(strings.TrimSpace(c.alert.Name))
+	}
+	return c.cachedName
+}
+
+func (c *candidate) object() string {
+	if c.cachedObject == "" {
+		c.cachedObject = normalise.SelectableObject(c.alert)
+	}
+	return c.cachedObject
+}
