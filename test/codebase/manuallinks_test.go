@@ -31,7 +31,7 @@ var linkSubjects = map[string][]string{
 // Installed programs, their settings files and loaded rules keep their links when the manual changes.
 func TestTheLinksOfEveryReleaseLeadToTheirSubject(t *testing.T) {
 	link := regexp.MustCompile(`docs[/\\]([a-z-]+\.md)(?:#([a-z0-9-]+))?`)
-	for _, commit := range []string{rig.SecondRelease, rig.ThirdRelease, rig.FourthRelease, rig.LastRelease, "HEAD"} {
+	for _, commit := range []string{rig.SecondRelease, rig.ThirdRelease, rig.FourthRelease, rig.FifthRelease, rig.LastRelease, "HEAD"} {
 		t.Run(commit, func(t *testing.T) {
 			rig.Need(t, exec.Command("git", "cat-file", "-e", commit).Run() == nil, "git history with the commit "+commit)
 			lines, err := exec.Command("git", "-C", "../..", "grep", "-hF", ".md", commit, "--",

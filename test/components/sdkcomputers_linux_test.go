@@ -21,7 +21,7 @@ func TestPollsGoOnBehindAGatewayThatCannotListComputers(t *testing.T) {
 	built := sdktest.Build(t)
 	p := rig.NewPlant(t, rig.PlantOptions{SCOM: scomtest.Options{GroupComputers: map[string][]string{"Print servers": {"prn1.contoso.com"}}}})
 	service := sdktest.Serve(t, p.Group)
-	gateway := behindGateway(p, built, service, rig.ReleasedProgram(t, "ede64c4e"))
+	gateway := behindGateway(p, built, service, rig.ReleasedProgram(t, rig.FifthRelease))
 	client, err := scom.New(scom.Config{Consoles: []scom.Console{{
 		URL: gateway.URL + "/OperationsManager", CAFile: filepath.Join(gateway.Dir, "cluster-ca.crt"), Domain: "CONTOSO", User: "svc-moogsoft", Password: "simulated",
 	}}}, hclog.NewNullLogger())

@@ -19,7 +19,7 @@ import (
 	"scomconnector/test/rig"
 )
 
-// fieldChanges are all that each destination's request for one alert differs in from the last release's: + is a new field, ~ another value.
+// fieldChanges are all that each destination's request for one alert differs in from the fifth release's: + is a new field, ~ another value.
 // A chat's layout is left to the golden files of publisher.
 var fieldChanges = []struct {
 	entry map[string]any
@@ -35,7 +35,7 @@ var fieldChanges = []struct {
 	{map[string]any{"Name": "slack", "Type": "slack"}, "+blocks ~text"},
 }
 
-// The last release sends an alert. After the upgrade, this one sends a second alert that differs only in its id and times.
+// The fifth release sends an alert. After the upgrade, this one sends a second alert that differs only in its id and times.
 func TestAnUpgradeOnlyAddsFieldsAndSendsNoOpenAlertAgain(t *testing.T) {
 	rig.Long(t)
 	r := &requestLog{bodies: map[string][]string{}}
@@ -80,7 +80,7 @@ func TestAnUpgradeOnlyAddsFieldsAndSendsNoOpenAlertAgain(t *testing.T) {
 		}
 		return id
 	}
-	older := sendWith(rig.ReleasedProgram(t, rig.LastRelease))
+	older := sendWith(rig.ReleasedProgram(t, rig.FifthRelease))
 	sent := map[any][]string{}
 	for _, e := range entries {
 		sent[e["Name"]] = r.about(e["Name"], older)

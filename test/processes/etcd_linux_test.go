@@ -152,7 +152,7 @@ func etcdPairReportsARestore(t *testing.T, v etcdrig.Version) {
 func TestAnEtcdPairIsUpgradedNodeByNode(t *testing.T) {
 	etcdrig.Need(t)
 	// TestTheCuresOpenTheWayBackToEachRelease upgrades the second release.
-	full := []string{rig.FirstRelease, rig.ThirdRelease, rig.FourthRelease, rig.LastRelease}
+	full := []string{rig.FirstRelease, rig.ThirdRelease, rig.FourthRelease, rig.FifthRelease, rig.LastRelease}
 	forReleases(t, testmain.Size([]string{rig.FirstRelease, rig.LastRelease}, full), upgradeEtcdPair)
 }
 

@@ -33,7 +33,7 @@ func TestTheCuresOpenTheWayBackToEachRelease(t *testing.T) {
 		{rig.FirstRelease, "etcd", []compat.Cause{compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
 		{rig.SecondRelease, "pair", []compat.Cause{compat.CauseLog, compat.CauseSettings, compat.CauseState}},
 		{rig.SecondRelease, "etcd", []compat.Cause{compat.CauseSettings, compat.CauseState}},
-		{rig.LastRelease, "etcd", []compat.Cause{compat.CauseState}},
+		{rig.FifthRelease, "etcd", []compat.Cause{compat.CauseState}},
 	} {
 		t.Run(c.release+"/"+c.shape, func(t *testing.T) {
 			rig.Long(t)

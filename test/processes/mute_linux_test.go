@@ -75,10 +75,10 @@ func TestAnAlertPagesOnceIfTheLeaderIsKilledJustBeforeItsMuteEnds(t *testing.T) 
 	})
 }
 
-// Nodes of the last release refuse a mute until all are upgraded. Then a mute prevents going back until it is removed and forgotten.
+// Nodes of the fifth release refuse a mute until all are upgraded. Then a mute prevents going back until it is removed and forgotten.
 func TestAMuteBetweenARollingUpgradeAndTheWayBack(t *testing.T) {
 	onRaftAndEtcd(t, func(t *testing.T, o rig.PlantOptions) {
-		older := rig.ReleasedProgram(t, rig.LastRelease)
+		older := rig.ReleasedProgram(t, rig.FifthRelease)
 		newer, err := rig.Program()
 		if err != nil {
 			t.Fatal(err)
@@ -115,7 +115,7 @@ func TestAMuteBetweenARollingUpgradeAndTheWayBack(t *testing.T) {
 		p.Group.SetState(gone, scomtest.Closed, "System")
 		mustRun(p, "compact", "--url", primary.URL)
 		for _, pr := range p.Procs {
-			code, out := rig.RunProgram(t, nil, "upgrade-check", "--to", rig.LastRelease, "--url", pr.URL)
+			code, out := rig.RunProgram(t, nil, "upgrade-check", "--to", rig.FifthRelease, "--url", pr.URL)
 			if code != 1 || !strings.Contains(out, "mute "+mute.ID) || !strings.Contains(out, "mute remove") {
 				t.Errorf("upgrade-check at %s: exit code %d, want the mute and its cure\n%s", pr.ID, code, out)
 			}
@@ -125,14 +125,14 @@ func TestAMuteBetweenARollingUpgradeAndTheWayBack(t *testing.T) {
 		}
 
 		mustRun(p, "mute", "remove", mute.ID, "--yes", "--url", secondary.URL)
-		if _, found := obstacles(p, secondary, rig.LastRelease); !found[compat.CauseState] {
+		if _, found := obstacles(p, secondary, rig.FifthRelease); !found[compat.CauseState] {
 			t.Errorf("before compact the obstacles are %v, want the state", found)
 		}
 		mustRun(p, "compact", "--url", primary.URL)
 		s.awaitPage(open)
 		s.open = append(s.open, open)
 		s.change()
-		rollBy(p, older, newer, "--to", rig.LastRelease)
+		rollBy(p, older, newer, "--to", rig.FifthRelease)
 		s.change()
 		p.FlowsBy(p.Assembled())
 		s.awaitPage(s.open...)
@@ -162,7 +162,7 @@ func (s *pagedSite) muteWeb01(asked *rig.Process, length string) v1.Mute {
 func (s *pagedSite) muteIsRefused(asked, older *rig.Process) {
 	s.T.Helper()
 	code, out := rig.RunProgram(s.T, nil, slices.Concat(muteWeb01, []string{"--for", "8h", "--url", asked.URL})...)
-	if code != 1 || !strings.Contains(out, older.ID) || !strings.Contains(out, rig.LastRelease) {
+	if code != 1 || !strings.Contains(out, older.ID) || !strings.Contains(out, rig.FifthRelease) {
 		s.T.Errorf("mute: exit code %d, want a refusal that names %s and its release\n%s", code, older.ID, out)
 	}
 }

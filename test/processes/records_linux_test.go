@@ -9,10 +9,10 @@ import (
 	"scomconnector/test/rig"
 )
 
-// The last release knows no objects. It copies the record of a newer leader and is copied by it, and each program reads the other's files.
-func TestTheLastReleaseAndThisOneReadEachOthersRecords(t *testing.T) {
+// The fifth release knows no objects. It copies the record of a newer leader and is copied by it, and each program reads the other's files.
+func TestTheFifthReleaseAndThisOneReadEachOthersRecords(t *testing.T) {
 	rig.Long(t)
-	older := rig.ReleasedProgram(t, rig.LastRelease)
+	older := rig.ReleasedProgram(t, rig.FifthRelease)
 	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, Node: `"Timing": "relaxed",`, More: rig.Haste})
 	primary, secondary := p.Procs[0], p.Procs[1]
 	secondary.Runs = older

@@ -34,7 +34,7 @@ func commitOf(program string) string {
 }
 
 var (
-	allReleases = []string{rig.FirstRelease, rig.SecondRelease, rig.ThirdRelease, rig.FourthRelease, rig.LastRelease}
+	allReleases = []string{rig.FirstRelease, rig.SecondRelease, rig.ThirdRelease, rig.FourthRelease, rig.FifthRelease, rig.LastRelease}
 	// earlyReleases know no rewind, tell no public key and cannot compare passwords.
 	earlyReleases = []string{rig.FirstRelease, rig.SecondRelease}
 )
@@ -64,6 +64,7 @@ var rolledShapes = map[string]map[string]int{
 	rig.SecondRelease: {"pair with a witness": 3},
 	rig.ThirdRelease:  {"pair": 2},
 	rig.FourthRelease: {"pair": 2},
+	rig.FifthRelease:  {"pair": 2},
 	rig.LastRelease:   {"pair": 2},
 }
 

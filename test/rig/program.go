@@ -71,7 +71,8 @@ const (
 	SecondRelease = "8674215"
 	ThirdRelease  = "854f264"
 	FourthRelease = "4abbe0e5"
-	LastRelease   = "ede64c4e"
+	FifthRelease  = "ede64c4e"
+	LastRelease   = "c19557cb"
 )
 
 // releaseVersions are what the Makefile of each release calls it.
@@ -80,7 +81,8 @@ var releaseVersions = map[string]string{
 	SecondRelease: "0.0.0~git20261225064113.86742157d03a",
 	ThirdRelease:  "0.0.0~git20261226184808.854f2645d6e0",
 	FourthRelease: "0.0.0~git20261231012558.4abbe0e57e6e",
-	LastRelease:   "0.0.0~git20270102204304.ede64c4e0176",
+	FifthRelease:  "0.0.0~git20270102204304.ede64c4e0176",
+	LastRelease:   "0.0.0~git20270104054111.c19557cb7ae2",
 }
 
 // ProgramOf builds the program of a commit from git's history.

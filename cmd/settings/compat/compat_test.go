@@ -16,6 +16,7 @@ const (
 	thirdLong  = "0.0.0~git20261226184808.854f2645d6e0"
 	fourthLong = "0.0.0~git20261231012558.4abbe0e57e6e"
 	fifthLong  = "0.0.0~git20270102204304.ede64c4e0176"
+	sixthLong  = "0.0.0~git20270104054111.c19557cb7ae2"
 )
 
 func with(keys string) []byte {
@@ -26,7 +27,7 @@ func with(keys string) []byte {
 func TestVersionsNameReleases(t *testing.T) {
 	for version, want := range map[string]string{
 		first: first, second: second, secondLong: second, thirdLong: third, fourthLong: fourth, fifthLong: fifth, "dev": "", own: "", "": "",
-		"7742a0b-dirty": first, "4abbe0e5": "0.4.0", "v0.3.0": third, "0.4.1": "", "v0.4.0-3-gabcdef0": "",
+		sixthLong: sixth, "7742a0b-dirty": first, "4abbe0e5": "0.4.0", "v0.3.0": third, "0.4.1": "", "v0.4.0-3-gabcdef0": "",
 	} {
 		if r, known := Find(version); r.Name != want || known != (want != "") {
 			t.Errorf("%q is the release %q, want %q", version, r.Name, want)

@@ -32,6 +32,7 @@ const (
 	third  = "0.3.0"
 	fourth = "0.4.0"
 	fifth  = "0.5.0"
+	sixth  = "0.6.0"
 )
 
 //go:embed releases/*.json
@@ -44,6 +45,7 @@ var releases = sync.OnceValue(func() []Release {
 		{Name: third, Commit: "854f264"},
 		{Name: fourth, Commit: "4abbe0e5"},
 		{Name: fifth, Commit: "ede64c4e"},
+		{Name: sixth, Commit: "c19557cb"},
 	}
 	for i := range all {
 		all[i].rank = i
