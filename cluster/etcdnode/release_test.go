@@ -18,6 +18,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
+	"scomconnector/cluster/state/statetest"
 	"scomconnector/poller/alert"
 )
 
@@ -259,6 +260,9 @@ func filled(t *testing.T, c *clustertest.Cluster) {
 	}
 	for i := range 64 {
 		do(state.NoteLogon{Account: fmt.Sprintf(`CONTOSO\svc%d`, i), Secret: uint16(i * 1000), Event: state.LogonRefused, At: at, Until: at.Add(time.Hour), Reason: "wrong password", Console: "scom1", Node: "primary"})
+	}
+	for _, op := range statetest.MutesAndMarks("kept") {
+		do(op)
 	}
 	for i := range 55 {
 		do(state.AdoptNote{Node: "secondary", Epoch: state.Epoch{Number: uint64(i + 1), Node: "secondary"}, Text: long(fmt.Sprint("note ", i), 2048), At: at})

@@ -20,6 +20,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
+	"scomconnector/cluster/state/statetest"
 	"scomconnector/poller/alert"
 )
 
@@ -99,12 +100,14 @@ func keep(t *testing.T, name string) {
 		commitN(t, term, 0, 200)
 		fillToLimits(t, n, term, "before")
 		amendToLimits(t, n, term, 'b')
+		addMutesAndMarks(t, term, "before")
 		if err := n.raft.inst.Load().raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 		commitN(t, term, 200, 230)
 		fillToLimits(t, n, term, "after")
 		amendToLimits(t, n, term, 'a')
+		addMutesAndMarks(t, term, "after")
 		archiveNow(t, n)
 	})
 	pack(t, dir, name+".tar.gz")
@@ -218,6 +221,14 @@ func amendToLimits(t *testing.T, n *Node, term cluster.Term, part byte) {
 	p, _ := s.Pipeline("p")
 	if v, _ := s.Sent("p", first.ID); v != first || p.Cursor != amend.SetBack || s.Severity("p", first.ID) != alert.Error {
 		t.Errorf("the state lacks the amendment: %+v, %+v", p, v)
+	}
+}
+
+func addMutesAndMarks(t *testing.T, term cluster.Term, part string) {
+	for _, op := range statetest.MutesAndMarks(part) {
+		if res, err := term.Propose(t.Context(), op); err != nil || res.Err != nil {
+			t.Fatalf("%T: %v, %v", op, err, res.Err)
+		}
 	}
 }
 

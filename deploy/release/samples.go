@@ -20,6 +20,7 @@ var samples = append([]sample{
 	{"cluster/etcdnode/testdata/keys", ".json.gz", "TestAFullPrefixIsReadBack", "-keep-keys"},
 	{"cluster/peer/testdata/machines", "", "TestMachineFilesOfEveryReleaseOpenWhole", "-keep-machines"},
 	{"cluster/state/testdata/frozen", "", "TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere", "-keep-commands"},
+	{"cmd/daemon/testdata/alarm-mutes", "", "TestAlarmMutesOfEveryReleaseKeepTheirEffect", "-keep-alarm-mutes"},
 	{"cmd/daemon/recorder/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
 	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
 	{"test/simulated/testdata/nodes/pager", ".zip", "TestANodeResumesFromTheFolderOfEveryReleaseWithAPager", "-keep-node"},
@@ -27,10 +28,11 @@ var samples = append([]sample{
 	{"test/processes/testdata/files", "", "TestJoinFilesAndBackupsOfEveryReleaseOpen", "-keep-files"},
 }, factSamples()...)
 
-// factSamples are the data folders with a pager's baselines, and with each flag of a pipeline.
+// factSamples are the data folders with a pager's baselines, with each flag of a pipeline, with mutes, and with a password mark.
 func factSamples() (all []sample) {
 	for _, fact := range []string{
 		"baselines", "replay", "selection", "new-filter", "reconcile-fails", "vanished", "skipped", "console", "shown", "closes-since",
+		"posts-fail", "unread-for", "away-for", "mutes", "password-mark",
 	} {
 		all = append(all, sample{"test/simulated/testdata/nodes/" + fact, ".zip", "TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect", "-keep-node"})
 	}

@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -39,6 +40,7 @@ func TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect(t *testing.T) {
 	for _, f := range []frozenFact{
 		frozenBaselines, frozenReplay, frozenSelection, frozenNewFilter, frozenReconcileFails,
 		frozenVanished, frozenSkipped, frozenConsole, frozenShown, frozenClosesSince,
+		frozenPostsFail, frozenUnreadFor, frozenAwayFor, frozenMutes, frozenPasswordMark,
 	} {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
@@ -66,7 +68,7 @@ func (f frozenFact) afterPast(t *testing.T, dataDir string, then func(v *vendorS
 		access = `"Username": "scom", "Password": "plain:` + recipeSecrets["servicenow-password"] + `"`
 	}
 	s := f.site
-	s.lams = noLAM
+	s.lams = cmp.Or(s.lams, noLAM)
 	s.home = t.TempDir()
 	s.settings += fmt.Sprintf(`"Destinations": [{"Name": "d", "Type": %q, "Url": "http://127.0.0.9", %s %s}],`, vendor, f.keys, access)
 	synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,10 +22,10 @@ var keepRecord = flag.String("keep-record", "", "write testdata/frozen/`VERSION`
 // The files in testdata/frozen are never written again.
 func TestRecordsOfEveryReleaseOpenWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // its clock always starts at the same time, so the entries never expire
-		want := frozenEntries(time.Now())
+		start := time.Now()
 		time.Sleep(time.Hour)
 		if *keepRecord != "" {
-			freezeRecord(t, filepath.Join("testdata", "frozen", *keepRecord+".zip"), want)
+			freezeRecord(t, filepath.Join("testdata", "frozen", *keepRecord+".zip"), withObjectsAndReminders(frozenEntries(start)))
 		}
 		paths, err := filepath.Glob(filepath.Join("testdata", "frozen", "*.zip"))
 		if err != nil || len(paths) == 0 {
@@ -38,6 +39,10 @@ func TestRecordsOfEveryReleaseOpenWhole(t *testing.T) {
 			dir := t.TempDir()
 			if err := errors.Join(os.CopyFS(dir, archive), archive.Close()); err != nil {
 				t.Fatal(err)
+			}
+			want := frozenEntries(start)
+			if name := filepath.Base(path); name != "v0.5.0.zip" && !strings.HasPrefix(name, "v0-") {
+				want = withObjectsAndReminders(want)
 			}
 			got := everything(Open(config(dir)))
 			if len(got) != len(want) {
@@ -70,6 +75,15 @@ func frozenEntries(start time.Time) []Entry {
 		e.LAM, e.Pipeline, e.Said, e.Why = "lam1", "alerts/default", "no", `"priority != \"Low\"" priority="Low"`
 	}
 	return all
+}
+
+// withObjectsAndReminders adds the fields that the records have from 0.6.0 on. It must not change either.
+func withObjectsAndReminders(entries []Entry) []Entry {
+	for i := range entries {
+		entries[i].Object = []string{"", "C:", "Verkäufe"}[i%3]
+		entries[i].Reminder = entries[i].Fate == alert.FateDelivered && i > 0
+	}
+	return entries
 }
 
 func freezeRecord(t *testing.T, path string, entries []Entry) {
