@@ -39,11 +39,13 @@ func factSamples() (all []sample) {
 	return all
 }
 
+func (s sample) exists(version string) bool {
+	_, err := os.Stat(path.Join(s.dir, version+s.ext))
+	return err == nil
+}
+
 func missingSamples(version string) []sample {
-	return slices.DeleteFunc(slices.Clone(samples), func(s sample) bool {
-		_, err := os.Stat(path.Join(s.dir, version+s.ext))
-		return err == nil
-	})
+	return slices.DeleteFunc(slices.Clone(samples), func(s sample) bool { return s.exists(version) })
 }
 
 // keeps reports which samples of the version are missing.
@@ -60,7 +62,10 @@ func takeSamples(ctx context.Context, version string) error {
 	if !released.MatchString(version) {
 		return fmt.Errorf("%s is not a release's version, such as v1.2.3", version)
 	}
-	for _, s := range missingSamples(version) {
+	for _, s := range samples {
+		if s.exists(version) { // one run of a test may write several samples
+			continue
+		}
 		pkg, _, _ := strings.Cut(s.dir, "/testdata")
 		cmd := exec.CommandContext(ctx, "go", "test", "./"+pkg, "-run", "^"+s.test+"$", s.flag, version)
 		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "SCOMCONNECTOR_REAL=1"), os.Stdout, os.Stderr
