@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"strings"
 	"time"
 )
 
@@ -36,7 +37,7 @@ func (s MuteSelection) String() string {
 		text += ` of "` + s.Object + `"`
 	}
 	if s.Host != "" {
-		text += " on " + s.Host
+		text += " on " + strings.TrimSuffix(s.Host, ".") // a mute ignores a final dot
 	}
 	if !s.MutesAlerts() {
 		text = alarms

@@ -32,9 +32,6 @@ func (m Mute) heldBack() int {
 	return *m.HeldBack
 }
 
-// RemindersAfterMute follows a count of the alerts that are sent at the end of a mute.
-const RemindersAfterMute = "Postponed reminders are counted. More reminders follow for alerts that were already sent, if their faults last."
-
 // HeldBackBy sums the counts of the mutes. known is false if one of them has none.
 func HeldBackBy(mutes []Mute) (count int, known bool) {
 	for _, m := range mutes {

@@ -70,8 +70,6 @@ func (p MutePreview) isQuietServer() bool {
 func (p MutePreview) Warnings() (all []string) {
 	none := p.Open+p.Closed == 0
 	switch {
-	case !p.Mute.MutesAlerts() && p.Mute.AtEnd == AtEndMonitors:
-		all = append(all, `The choice "monitors" has no effect, because the mute covers only alarms.`)
 	case !p.Mute.MutesAlerts(), p.isQuietServer():
 	case p.Unread != "" && none:
 		all = append(all, "It is not known which alerts match: "+human.Sentence(OneLine(p.Unread))+" The mute works all the same.")

@@ -40,6 +40,7 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	says("", "mute --host '*' --for 8h --yes --json", exitFail, "use --all")
 	says("", "mute --host mute01:5723 --for 8h --yes --json", exitFail, "leave out the port")
 	says("n\n", "mute --host mute02 --for 8h", exitFail, "warning: No alert matches")
+	says("n\n", "mute --host mute01.contoso.com. --for 8h", exitFail, "on mute01.contoso.com. It lasts", "It matches 1 open alert.")
 	says("", "mute list", exitOK, "Nothing is muted.")
 	says("", "mute list --json", exitOK, `"mutes": []`)
 

@@ -335,8 +335,8 @@ func TestThePagesOf500MutesFitALaptopAndAPhone(t *testing.T) {
 	t.Cleanup(server.Close)
 	b := browser.New(t)
 	for name, c := range map[string]struct{ selector, want string }{
-		"overview": {".muting li", "alarms about SCOM and the leader"},
-		"mutes":    {"#active tbody tr", "alarms about SCOM and the leader"},
+		"overview": {".muting li", "alarms about outages"},
+		"mutes":    {"#active tbody tr", "alarms about outages"},
 		"alerts":   {".alert-list .mute a", "Mute…"},
 		"trace":    {".alert-list tbody th", "<script>alert(1)</script>"},
 		"mute":     {".scopes [aria-current]", "<script>alert(1)</script>"},
