@@ -181,3 +181,46 @@ func TestMutesAndWindowsPreventGoingBack(t *testing.T) {
 		t.Errorf("got %q, want the key MuteWindows", refused)
 	}
 }
+
+func TestOnlyAnExtendedMutePreventsGoingBackToTheSixthRelease(t *testing.T) {
+	found := Cluster{Status: v1.Status{Members: []v1.Member{{Role: "Primary", Version: sixthLong}}, Mutes: []v1.Mute{
+		{ID: "plain", MuteSelection: v1.MuteSelection{Host: "web01"}},
+		{ID: "object", MuteSelection: v1.MuteSelection{Object: "Sales"}},
+		{ID: "monitors", MuteSelection: v1.MuteSelection{Host: "web01"}, AtEnd: v1.AtEndMonitors},
+		{ID: "window-1", Schedule: "Sun 02:00-06:00 UTC", AtEnd: v1.AtEndMonitors},
+	}}}
+	got := Judge(found, sixth, own).Obstacles
+	if len(got) != 2 || !strings.Contains(got[0].Text, "mute object") || !strings.Contains(got[1].Text, "mute monitors") {
+		t.Errorf("got %+v, want the two extended mutes", got)
+	}
+	if got := Judge(found, own, own).Obstacles; len(got) > 0 {
+		t.Errorf("for this program: got %+v, want no obstacle", got)
+	}
+
+	found.Status.Mutes = nil
+	found.Stored = &v1.Compatibility{Snapshot: state.Known().Snapshot}
+	got = Judge(found, sixth, own).Obstacles
+	if len(got) != 1 || !strings.Contains(got[0].Text, "--object") || !strings.Contains(got[0].Cure, "compact") {
+		t.Errorf("after their end: got %+v, want the state and its cure", got)
+	}
+}
+
+func TestSettingsThatTheSixthReleaseRefuses(t *testing.T) {
+	const (
+		chat   = `{"Name": "chat", "Type": "Slack", "UrlSecret": "plain:https://hooks.slack.com/x"`
+		pager  = `{"Name": "pager", "Type": "pagerduty", "RoutingKey": "plain:x", "RemindMinutes": 60}`
+		window = `"MuteWindows": [{"Days": "Sun", "Hours": "02:00-06:00", "TimeZone": "UTC", "Host": "sql07"`
+	)
+	release, _ := Find(sixth)
+	for keys, want := range map[string]string{
+		`"Destinations": [` + pager + `, ` + chat + `}],`:                     "",
+		`"Destinations": [` + pager + `, ` + chat + `, "RemindMinutes": 0}],`: "Destinations[1].RemindMinutes is unknown for the type slack, so remove it",
+		window + `}],`:                    "",
+		window + `, "AtEnd": "all"}],`:    "MuteWindows[0].AtEnd is unknown, so remove it",
+		window + `, "Object": "Sales"}],`: "MuteWindows[0].Object is unknown, so remove that window: without the key, it would mute other objects too",
+	} {
+		if got := strings.Join(release.RefusedSettings(with(keys)), "\n"); got != want {
+			t.Errorf("%s: got %q, want %q", keys, got, want)
+		}
+	}
+}

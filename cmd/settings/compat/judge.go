@@ -124,16 +124,20 @@ func (v *Verdict) etcd(e *v1.Etcd, target Release) {
 
 // mutes names those that compact would keep. A window is a key of the settings, and is refused as that.
 func (v *Verdict) mutes(shown []v1.Mute, target Release) {
-	if target.Command >= state.KindOf(state.SetMute{}) {
-		return
+	lack, cure := "knows no mutes", "end each mute"
+	if target.CanStore(state.Mute{}) {
+		lack, cure = "knows neither --object nor --at-end monitors", "end each such mute"
 	}
+
 	for _, m := range shown {
-		if m.Schedule != "" {
+		stored := state.Mute{Object: m.Object, AtEndMonitors: m.AtEnd == v1.AtEndMonitors}
+		if m.Schedule != "" || target.CanStore(stored) {
 			continue
 		}
 		v.add(Finding{
-			Cause: CauseMute, Text: fmt.Sprintf("%s knows no mutes, and mute %s lasts until %s: %s", target.Name, m.ID, human.UTC(m.Until), m.MuteSelection),
-			Cure: "end each mute with scomconnector mute remove ID, which sends the alerts that it holds back; then run scomconnector compact",
+			Cause: CauseMute,
+			Text:  fmt.Sprintf("%s %s, and mute %s lasts until %s: %s", target.Name, lack, m.ID, human.UTC(m.Until), m.MuteSelection),
+			Cure:  cure + " with scomconnector mute remove ID, which sends the alerts that it holds back; then run scomconnector compact",
 		})
 	}
 }
@@ -148,6 +152,12 @@ func (v *Verdict) state(s v1.Compatibility, target Release) {
 		v.add(Finding{
 			Cause: CauseState, Text: fmt.Sprintf("the state has pending requests of scomconnector send (%d)", s.Orders),
 			Cure: "wait until they are delivered, or remove their destination from the settings; then run scomconnector compact",
+		})
+	case s.Snapshot <= state.Known().Snapshot && target.Name == sixth:
+		v.add(Finding{
+			Cause: CauseState,
+			Text:  "the state has a mute with --object or --at-end monitors, which is kept for a week after its end",
+			Cure:  "once no such mute is left in scomconnector mute list, run scomconnector compact",
 		})
 	case s.Snapshot <= state.Known().Snapshot:
 		v.add(Finding{

@@ -81,6 +81,11 @@ func Same(a, b string) bool {
 	return strings.TrimPrefix(a, "v") == strings.TrimPrefix(b, "v") || known && ra.Name == rb.Name
 }
 
+// CanStore reports whether the release can read this mute in the replicated state.
+func (r Release) CanStore(m state.Mute) bool {
+	return r.Command >= state.KindOf(state.SetMute{Mute: m})
+}
+
 // rankOf takes a version that is no earlier release for this one.
 func rankOf(version string) int {
 	if r, known := Find(version); known {

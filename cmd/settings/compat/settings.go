@@ -34,6 +34,9 @@ func (r Release) RefusedSettings(text []byte) []string {
 		return nil
 	}
 	refused := append(r.refusedText(r.Settings, text), r.laterFields(text)...)
+	if r.Name == sixth { // earlier releases refuse the key for every type
+		refused = append(refused, r.refusedReminders(text)...)
+	}
 	if r.rank <= rankOf(fourth) {
 		refused = append(refused, emptyDestinations(text)...)
 	}
@@ -63,6 +66,29 @@ func (r Release) laterFields(text []byte) (refused []string) {
 			if x.usesAny(field) && !slices.Contains(known, field) {
 				refused = append(refused, fmt.Sprintf("%s uses the unknown field %s, so remove that", x.key, field))
 			}
+		}
+	}
+	return refused
+}
+
+// AcceptsReminders reports whether the release accepts RemindMinutes for a type of destination.
+func (r Release) AcceptsReminders(destinationType string) bool {
+	if r.Name == sixth {
+		return slices.Contains([]string{settings.TypePagerDuty, settings.TypeServiceNow, settings.TypeApex}, destinationType)
+	}
+	return r.rank > rankOf(sixth)
+}
+
+// refusedReminders names each RemindMinutes that the release refuses for its type, even with the value 0.
+func (r Release) refusedReminders(text []byte) (refused []string) {
+	root, fault := settings.Parse("", text)
+	if fault != nil { // refusedText reports it
+		return nil
+	}
+	for i, d := range parse(text).Destinations {
+		hasKey := root.Find(fmt.Sprintf("/Destinations/%d/%s", i, settings.RemindKey)) != nil
+		if hasKey && !r.AcceptsReminders(d.Type) {
+			refused = append(refused, fmt.Sprintf("Destinations[%d].%s is unknown for the type %s, so remove it", i, settings.RemindKey, d.Type))
 		}
 	}
 	return refused
@@ -118,7 +144,7 @@ func (r Release) refusedText(known map[string]string, text []byte) (refused []st
 			for i := range v.Members {
 				name := v.Members[i].Name.Value.(hujson.Literal).String()
 				if _, is := known[join(key, name)]; !is {
-					refused = append(refused, join(at, settings.Clip(name))+" is unknown, so remove it")
+					refused = append(refused, join(at, settings.Clip(name))+" is unknown, so "+cureOfUnknown(join(key, name)))
 					continue
 				}
 				walk(join(at, name), join(key, name), &v.Members[i].Value)
@@ -134,6 +160,13 @@ func (r Release) refusedText(known map[string]string, text []byte) (refused []st
 	}
 	walk("", "", &root)
 	return refused
+}
+
+func cureOfUnknown(key string) string {
+	if key == "MuteWindows[].Object" {
+		return "remove that window: without the key, it would mute other objects too"
+	}
+	return "remove it"
 }
 
 // isListed reports whether the accepted words of a key, such as "lam, webhook", have this one.
