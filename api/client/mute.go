@@ -2,8 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	v1 "scomconnector/api/v1"
 )
@@ -16,7 +19,8 @@ func (c *Client) Mutes(ctx context.Context) ([]v1.Mute, error) {
 
 // Mute adds a mute. After a lost answer it is safe to repeat at once.
 func (c *Client) Mute(ctx context.Context, o v1.MuteOrder) (v1.Mute, error) {
-	return fetch[v1.Mute](ctx, c, call{method: http.MethodPost, path: "/api/v1/mutes", payload: o})
+	m, err := fetch[v1.Mute](ctx, c, call{method: http.MethodPost, path: "/api/v1/mutes", payload: withoutDefaults(o)})
+	return m, c.explainOldNode(ctx, o, err)
 }
 
 // EndMute ends a mute now. The open alerts that it held back are then sent.
@@ -26,5 +30,34 @@ func (c *Client) EndMute(ctx context.Context, id string) (v1.Mute, error) {
 
 // PreviewMute refuses what Mute would refuse, and says which of SCOM's alerts match. It changes nothing.
 func (c *Client) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
-	return fetch[v1.MutePreview](ctx, c, call{method: http.MethodPost, path: "/api/v1/mutes/preview", payload: o, deadline: tryDeadline})
+	request := call{method: http.MethodPost, path: "/api/v1/mutes/preview", payload: withoutDefaults(o), deadline: tryDeadline}
+	preview, err := fetch[v1.MutePreview](ctx, c, request)
+	return preview, c.explainOldNode(ctx, o, err)
+}
+
+// withoutDefaults omits AtEndAll, because a node of 0.6.0 rejects the field whatever its value.
+func withoutDefaults(o v1.MuteOrder) v1.MuteOrder {
+	if o.AtEnd == v1.AtEndAll {
+		o.AtEnd = ""
+	}
+	return o
+}
+
+// explainOldNode names the node and its version if it has rejected the new fields of an order as
+// unknown, as 0.6.0 does. It returns any other error unchanged.
+func (c *Client) explainOldNode(ctx context.Context, o v1.MuteOrder, err error) error {
+	rejection, is := errors.AsType[*Error](err)
+	if !is || !o.IsExtended() || rejection.Code != http.StatusBadRequest || !strings.Contains(rejection.Message, "unknown field") {
+		return err
+	}
+
+	node, version := c.base, "an earlier release"
+	if s, err := c.Status(ctx); err == nil {
+		node, version = s.Node, s.Version
+	}
+	return &Error{
+		Code:    rejection.Code,
+		Message: fmt.Sprintf("nothing was muted: %s runs %s, which knows neither --object nor --at-end monitors", node, version),
+		Hint:    "finish the upgrade of all members first; scomconnector members shows their versions",
+	}
 }
