@@ -12,6 +12,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/mute"
+	"scomconnector/cmd/settings/compat"
 	"scomconnector/poller/kit/human"
 )
 
@@ -78,10 +79,31 @@ func (a *Actions) plannedMute(o v1.MuteOrder, now time.Time) (state.Mute, error)
 		return state.Mute{}, fmt.Errorf("%w: %w", api.ErrStalled, err)
 	}
 	m, err := muteOf(o, cfg, now)
+	if err != nil {
+		return state.Mute{}, err
+	}
 	if m.Destination != "" {
 		m.Settings = version
 	}
-	return m, err
+	return m, a.checkMembersKnowExtension(m)
+}
+
+// checkMembersKnowExtension rejects an extended mute in its preview already. It goes by the members'
+// versions, so the cluster's check of the proposal remains the guarantee.
+func (a *Actions) checkMembersKnowExtension(m state.Mute) error {
+	if !m.IsExtended() {
+		return nil
+	}
+	for _, member := range a.View().Members {
+		release, isEarlier := compat.Find(member.Version)
+		if isEarlier && member.Retired == "" && !release.CanStore(m) {
+			return &api.Unfit{
+				Err:  fmt.Errorf("%w: %s runs %s, %s", api.ErrStalled, member.NodeID, member.Version, lacksExtension),
+				Hint: upgradeFirst,
+			}
+		}
+	}
+	return nil
 }
 
 func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mute, error) {

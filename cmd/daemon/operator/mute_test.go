@@ -26,8 +26,9 @@ type mutePair struct {
 	leader  *rpc.Peers
 	standby *Actions
 
-	lostAnswers int   // so many answers of the leader do not arrive
-	refusal     error // of each proposal
+	version     string // of the leader
+	lostAnswers int    // so many answers of the leader do not arrive
+	refusal     error  // of each proposal
 }
 
 var pairMembers = []cluster.Member{{NodeID: "primary", Role: cluster.Primary}, {NodeID: "secondary", Role: cluster.Secondary}}
@@ -39,7 +40,7 @@ func (noPipelines) HeldBack() map[string]int { return map[string]int{} }
 
 func inMutePair(t *testing.T, test func(t *testing.T, p *mutePair)) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &mutePair{t: t, state: state.New()}
+		p := &mutePair{t: t, state: state.New(), version: "0.5.0"}
 		p.commit(state.TermStart{Node: "primary", ClusterID: "c", At: time.Now()})
 		p.commit(state.SetConfig{Text: []byte(twoDestinations), Author: "ann", At: time.Now()})
 		p.leader = p.node("primary").Peers
@@ -76,7 +77,7 @@ func (p *mutePair) Propose(_ context.Context, op state.Op) (state.Result, error)
 }
 
 func (p *mutePair) View() cluster.View {
-	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0], Version: "0.5.0"}}}
+	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0], Version: p.version}}}
 }
 
 func (p *mutePair) Ask(ctx context.Context, _ string, request []byte) ([]byte, error) {
@@ -189,5 +190,74 @@ func TestAMemberWithAnEarlierReleaseIsNamed(t *testing.T) {
 		refusedFor("witness runs 0.5.0")
 		p.leader = rpc.New(p, "primary", "0.5.0")
 		refusedFor("the leader, primary, runs 0.5.0")
+	})
+}
+
+func extendedOrders() []v1.MuteOrder {
+	object, monitors := muteOfHost("sql07", time.Hour), muteOfHost("sql07", time.Hour)
+	object.Object = "Sales"
+	monitors.AtEnd = v1.AtEndMonitors
+	return []v1.MuteOrder{object, monitors}
+}
+
+func TestAnOrderWithAnotherObjectOrEndIsNoRepeat(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		p.version = "test"
+		p.mustMute(muteOfHost("sql07", time.Hour))
+		for _, order := range extendedOrders() {
+			m := p.mustMute(order)
+			if m.Object != order.Object || m.AtEnd != order.AtEnd {
+				t.Errorf("got %+v, want what %+v orders", m, order)
+			}
+			if again := p.mustMute(order); again.ID != m.ID {
+				t.Errorf("the repeat of %+v has added a mute", order)
+			}
+		}
+		if got := p.state.Mutes(); len(got) != 3 {
+			t.Errorf("got %+v, want three mutes", got)
+		}
+	})
+}
+
+func (p *mutePair) refusesExtendedOrders(want string) {
+	p.t.Helper()
+	for _, order := range extendedOrders() {
+		_, muteErr := p.mute(order)
+		_, previewErr := p.standby.PreviewMute(p.t.Context(), order)
+		for _, err := range []error{muteErr, previewErr} {
+			unfit, is := errors.AsType[*api.Unfit](err)
+			if !is || !strings.Contains(err.Error(), want) || unfit.Hint != upgradeFirst {
+				p.t.Errorf("%+v: got %v, want %q and the advice to upgrade", order, err, want)
+			}
+		}
+	}
+	if got := p.state.Mutes(); len(got) > 0 {
+		p.t.Errorf("got %+v, want no mute", got)
+	}
+}
+
+func TestAnExtendedMuteIsRefusedWhileAMemberRunsTheSixthRelease(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		p.version = "0.6.0"
+		p.refusesExtendedOrders("primary runs 0.6.0, " + lacksExtension)
+
+		plain := muteOfHost("sql07", time.Hour)
+		plain.AtEnd = v1.AtEndAll
+		p.mustMute(plain)
+	})
+}
+
+func TestALeaderOfTheSixthReleaseNeverGetsAnExtendedOrder(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		p.version = "0.6.0"
+		p.leader = rpc.New(p, "primary", p.version)
+		dropFields := func(_ context.Context, q muteQuestion) (muteAnswer, error) {
+			t.Errorf("the leader has got %+v, and would drop its new fields", q.Order)
+			return refusedMute(api.ErrMute), nil
+		}
+		muteCall.Serve(p.leader, dropFields)
+		previewMuteCall.Serve(p.leader, dropFields)
+
+		p.refusesExtendedOrders("the leader, primary, runs 0.6.0, " + lacksExtension)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -89,7 +90,34 @@ func (a *Actions) changeMute(ctx context.Context, call rpc.Call[muteQuestion, mu
 		m, found := a.State.Mute(answer.Mute.ID)
 		return found && !m.Until.After(answer.Mute.Until)
 	})
-	return *answer.Mute, nil
+	m := *answer.Mute
+	m.Warning = a.splitWarning(call)
+	return m, nil
+}
+
+// splitWarning names the members that lack a change of a mute, and may be leading on their own.
+// That is impossible with an etcd, and for a voter, since the change has reached a quorum without it.
+func (a *Actions) splitWarning(call rpc.Call[muteQuestion, muteAnswer]) string {
+	if _, isRaft := a.Coordinator.(cluster.Log); !isRaft {
+		return ""
+	}
+	var unreachable []string
+	for _, m := range a.View().Members {
+		mayLeadAlone := m.Role != cluster.Witness && m.Retired == "" && !m.Candidate()
+		if mayLeadAlone && m.NodeID != a.Node.NodeID && !m.Present() {
+			unreachable = append(unreachable, m.NodeID)
+		}
+	}
+	if len(unreachable) == 0 {
+		return ""
+	}
+
+	effect := "sends what is muted here"
+	if call == endMuteCall {
+		effect = "keeps the mute"
+	}
+	return fmt.Sprintf("not received by %s, which is unreachable: if it leads too, it %s until the nodes are in contact again",
+		human.List(unreachable, "and"), effect)
 }
 
 // askAboutMute asks the leader until it has a result or a refusal.

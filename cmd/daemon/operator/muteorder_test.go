@@ -55,6 +55,12 @@ func TestAMuteSelectsSomethingAndNotEverythingByAccident(t *testing.T) {
 		{Host: "*.*", Alarms: true}:            "use --all",
 		{All: true, Host: "web01"}:             "cannot be combined",
 		{All: true, Alert: "Disk is full"}:     "cannot be combined",
+		{Object: "Sales"}:                      "",
+		{Host: "*", Object: "C:"}:              "",
+		{All: true, Object: "Sales"}:           "cannot be combined",
+		{Host: "sql07", Object: " "}:           "the object has only blanks",
+		{Object: "Sales\n"}:                    "the object has a line break",
+		{Object: strings.Repeat("x", 1025)}:    "1025 bytes, and may have 1024",
 		{Host: `CONTOSO\web01`}:                "is not a host name",
 		{Host: "web01,web02"}:                  "is not a host name",
 		{Host: "web0?"}:                        `"web0?"`,
@@ -86,6 +92,26 @@ func TestMutingTheOnlyDestinationNeedsAll(t *testing.T) {
 		o := v1.MuteOrder{MuteSelection: selection, Seconds: 60}
 		_, err := muteOf(o, cfg, orderTime)
 		checkRefusal(t, o, err, want)
+	}
+}
+
+func TestTheChoiceForTheEndIsKnownAndHasAnEffect(t *testing.T) {
+	cfg := parsedSettings(t, twoDestinations)
+	alerts, alarms := v1.MuteSelection{Host: "web01", Alarms: true}, v1.MuteSelection{Destination: "hook", Alarms: true}
+	for _, c := range []struct {
+		selection v1.MuteSelection
+		atEnd     v1.AtEnd
+		refusal   string
+	}{
+		{alerts, v1.AtEndAll, ""},
+		{alerts, v1.AtEndMonitors, ""},
+		{alerts, "rules", `"rules" is no choice`},
+		{alarms, v1.AtEndAll, ""},
+		{alarms, v1.AtEndMonitors, "only alarms"},
+	} {
+		o := v1.MuteOrder{MuteSelection: c.selection, AtEnd: c.atEnd, Seconds: 60}
+		_, err := muteOf(o, cfg, orderTime)
+		checkRefusal(t, o, err, c.refusal)
 	}
 }
 

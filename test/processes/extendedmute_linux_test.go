@@ -1,0 +1,112 @@
+package processes
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/api/client"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings/compat"
+	"scomconnector/test/rig"
+)
+
+// sixthRelease knows mutes, but neither their object nor their choice for the end.
+const sixthRelease = rig.LastRelease
+
+// A plain mute lasts through the upgrade and the way back. An extended mute is refused until all
+// members are upgraded, and then prevents going back until it is removed and forgotten.
+func TestAnExtendedMuteBetweenARollingUpgradeAndTheWayBack(t *testing.T) {
+	onRaftAndEtcd(t, func(t *testing.T, o rig.PlantOptions) {
+		older := rig.ReleasedProgram(t, sixthRelease)
+		newer, err := rig.Program()
+		if err != nil {
+			t.Fatal(err)
+		}
+		pager := rig.NewPager(t)
+		o.More += `"Failback": "manual", "Destinations": [` + pager.Entry + "],"
+		p := rig.NewPlant(t, o)
+		for _, pr := range p.Procs {
+			pr.Runs = older
+		}
+		s := &pagedSite{Plant: p, pager: pager}
+		s.begin()
+
+		primary, secondary := p.Procs[0], p.Procs[1]
+		for _, pr := range p.Procs[1:] {
+			replaceProgram(p, pr.ID, newer)
+			p.Follows(pr, primary)
+		}
+		s.extendedMutesAreRefused(primary, primary)
+		s.extendedMutesAreRefused(secondary, primary) // which leads
+		plain := s.muteWeb01(secondary, "8h")
+		muted := s.raiseOnWeb01("stays muted")
+
+		if err := primary.Stop(); err != nil {
+			t.Error(err)
+		}
+		next := p.NewLeader(primary)
+		s.extendedMutesAreRefused(secondary, primary) // which is down
+		primary.Runs = newer
+		primary.Start()
+		p.Follows(primary, next)
+		if code, found := obstacles(p, secondary, sixthRelease); code != 0 {
+			t.Errorf("with a plain mute: the obstacles are %v", found)
+		}
+
+		s.extendedMutePreventsGoingBackUntilForgotten(primary, secondary)
+		rollBy(p, older, newer, "--to", sixthRelease)
+		leader := p.Assembled()
+		s.awaitPage(p.Group.Raise(rig.AlertOf("marker")))
+		mutes, err := client.New(leader.URL, "").Mutes(t.Context())
+		if err != nil || len(mutes) != 1 || mutes[0].ID != plain.ID {
+			t.Errorf("got the mutes %+v and the error %v, want only %s", mutes, err, plain.ID)
+		}
+		if times := pager.Triggers()[muted]; len(times) > 0 {
+			t.Errorf("the muted alert paged at %v", times)
+		}
+	})
+}
+
+// extendedMutesAreRefused tries the command with its preview, and with --json without one.
+func (s *pagedSite) extendedMutesAreRefused(asked, older *rig.Process) {
+	s.T.Helper()
+	for _, flags := range [][]string{
+		{"--object", "Sales"}, {"--object", "Sales", "--json"}, {"--at-end", "monitors"}, {"--at-end", "monitors", "--json"},
+	} {
+		code, out := rig.RunProgram(s.T, nil, slices.Concat(muteWeb01, flags, []string{"--for", "8h", "--url", asked.URL})...)
+		if code != 1 || !strings.Contains(out, older.ID+" runs") && !strings.Contains(out, older.ID+", runs") || !strings.Contains(out, sixthRelease) {
+			s.T.Errorf("mute %v at %s: exit code %d, want a refusal that names %s and its release\n%s", flags, asked.ID, code, older.ID, out)
+		}
+		s.T.Logf("at %s: %s", asked.ID, out)
+	}
+}
+
+func (s *pagedSite) extendedMutePreventsGoingBackUntilForgotten(primary, secondary *rig.Process) {
+	t := s.T
+	order := v1.MuteOrder{MuteSelection: v1.MuteSelection{Object: "Sales"}, AtEnd: v1.AtEndMonitors, Seconds: 8 * 3600}
+	mute, err := client.New(primary.URL, "").Mute(t.Context(), order)
+	if err != nil || mute.Object != order.Object || mute.AtEnd != order.AtEnd {
+		t.Fatalf("got %+v, %v; want what %+v orders", mute, err, order)
+	}
+
+	mustRun(s.Plant, "compact", "--url", primary.URL)
+	for _, pr := range s.Procs {
+		code, out := rig.RunProgram(t, nil, "upgrade-check", "--to", "0.6.0", "--url", pr.URL)
+		if code != 1 || strings.Count(out, " lasts until ") != 1 || !strings.Contains(out, "mute "+mute.ID) {
+			t.Errorf("upgrade-check at %s: exit code %d, want only mute %s named\n%s", pr.ID, code, mute.ID, out)
+		}
+		t.Log(out)
+	}
+
+	mustRun(s.Plant, "mute", "remove", mute.ID, "--yes", "--url", secondary.URL)
+	if _, found := obstacles(s.Plant, secondary, sixthRelease); !found[compat.CauseState] {
+		t.Errorf("before compact the obstacles are %v, want the state", found)
+	}
+	mustRun(s.Plant, "compact", "--url", primary.URL)
+	rig.Await(t, "upgrade-check allows going back", time.Minute, func() bool {
+		code, _ := obstacles(s.Plant, secondary, sixthRelease)
+		return code == 0
+	})
+}
