@@ -10,14 +10,14 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Sentences about the end of a mute of alerts.
-const (
-	rulesStayQuiet = "A pager does not get the alerts of rules that failed during this mute, " +
-		"and they are not counted for it. Such a rule pages at its next failure."
-	remindersResume = "Reminders resume, so more alerts that were sent before the mute may page soon."
-	howToAvoidPage  = "To keep an alert from paging, close it in SCOM first. " +
-		"Acknowledging it there silences only the present fault: a rule that fails again after a pause pages."
-)
+// remindersNote follows the count of the alerts that the end of a mute sends.
+const remindersNote = "Postponed reminders are counted. " +
+	"More reminders follow for alerts that were already sent, if their faults last."
+
+// howToAvoidPage is for an operator who ends a mute that holds back alerts of faults that are over.
+const howToAvoidPage = "To keep an alert from being sent, close it in SCOM first. " +
+	"Acknowledging it there normally keeps a pager quiet, but silences only the present fault: " +
+	"with `RemindMinutes`, a rule that fails again after a pause still pages."
 
 // endMuteAct ends a mute before its time.
 var endMuteAct = act{
@@ -63,17 +63,18 @@ func endingMute(_ *server, now v1.Status, f fields) ([]string, error) {
 	}
 	text := []string{fmt.Sprintf("Mute `%s` ends now, instead of at %s.", m.ID, page.InText(m.Until))}
 	if m.MutesAlerts() {
-		text = append(text, releasedBy(m, now.Mutes))
+		text = append(text, releasedBy(m, now.Mutes), remindersNote)
 		if m.AtEnd == v1.AtEndMonitors {
-			text = append(text, rulesStayQuiet)
+			text = append(text, m.AtEnd.Effect())
+		} else if m.HeldBack == nil || *m.HeldBack > 0 {
+			text = append(text, howToAvoidPage)
 		}
-		text = append(text, remindersResume, howToAvoidPage)
 	}
 	if m.MutesAlerts() && now.Verdict.Level == v1.Stopped {
 		text = append(text, "Delivery is stopped at present, so more alerts may be waiting, and they are sent only when it resumes.")
 	}
 	if m.Alarms {
-		text = append(text, "If SCOM cannot be read, its alarm may be sent at once.")
+		text = append(text, "If SCOM cannot be read or a destination is down, its alarm may be sent at once.")
 	}
 	return text, nil
 }
@@ -89,8 +90,7 @@ func releasedBy(m v1.Mute, all []v1.Mute) string {
 	case m.HeldBack == nil:
 		return "The open alerts that it holds back are then sent" + unless + ". The leader has not told how many they are."
 	case *m.HeldBack == 0:
-		return "No open alert or postponed reminder waits for this mute to end, so none is then sent."
+		return "No open alert waits for this mute to end, so none is then sent."
 	}
-	return human.Count(*m.HeldBack, "open alert is", "open alerts are") + " then sent" + unless +
-		". That includes postponed reminders, and may page somebody."
+	return human.Count(*m.HeldBack, "open alert is", "open alerts are") + " then sent" + unless + ". That may page somebody."
 }

@@ -114,9 +114,9 @@ func (s *server) muteDetails(r *http.Request, _ v1.Status, f fields) (*page.Mute
 	}
 
 	if s.mayPreviewMute(r) {
-		form.Preview, err = s.previewSelection(r.Context(), chosen.selection)
+		s.addMutePreview(r.Context(), form, chosen.selection)
 	}
-	return form, err
+	return form, nil
 }
 
 // mayPreviewMute reports whether showing a page may read all open alerts from SCOM. Through the SDK
@@ -126,15 +126,18 @@ func (s *server) mayPreviewMute(r *http.Request) bool {
 	return r.Method == http.MethodGet && !foreignPage(r) && s.isOperator(r)
 }
 
-// previewSelection reads all open alerts from SCOM. The caller must be acting for an operator.
-func (s *server) previewSelection(ctx context.Context, selection v1.MuteSelection) (*v1.MutePreview, error) {
+// addMutePreview reads all open alerts from SCOM, so it must be called only for an operator. A
+// failure becomes a note, because the leader may reject one scope and accept another.
+func (s *server) addMutePreview(ctx context.Context, form *page.MuteForm, selection v1.MuteSelection) {
 	// The duration does not affect which alerts match.
 	order := v1.MuteOrder{MuteSelection: selection, Seconds: int64(time.Hour / time.Second)}
 	preview, err := s.deps.Actions.PreviewMute(ctx, order)
 	if err != nil {
-		return nil, err
+		reason := strings.TrimPrefix(err.Error(), ErrMute.Error()+": ")
+		form.Notes = append(form.Notes, human.Sentence("The matching alerts are not shown: "+page.Brief(reason)))
+		return
 	}
-	return &preview, nil
+	form.Preview = &preview
 }
 
 // muteChoices are the fields that every form for a new mute has.

@@ -20,7 +20,7 @@ const unknownHost = "unknown"
 const minClippedLength = 200
 
 // hostNamePattern excludes blanks, and characters that a mute would take for a wildcard.
-var hostNamePattern = regexp.MustCompile(`^[\p{L}\p{N}][\p{L}\p{N}._-]*$`)
+var hostNamePattern = regexp.MustCompile(`^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*$`)
 
 // muteScope is one way to select an alert and others like it.
 type muteScope struct {
@@ -81,7 +81,7 @@ func isSingleHost(host string) bool {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return true
 	}
-	return len(host) <= maxMuteHost && hostNamePattern.MatchString(host)
+	return len(host) <= maxMuteHost && hostNamePattern.MatchString(host) && !strings.Contains(host, "..")
 }
 
 // isSelectable reports whether a part of a title is still SCOM's text, so that a mute would match
@@ -126,7 +126,7 @@ func (t muteTarget) scopes() []muteScope {
 		scopes = append(scopes, muteScope{
 			name:      "host",
 			label:     "Everything on this host",
-			reach:     "Also mutes every other alert of the host, even that it is down.",
+			reach:     "Also mutes every other alert of the host, even if the host goes down.",
 			selection: v1.MuteSelection{Host: t.host},
 		})
 	}

@@ -15,12 +15,14 @@ func TestAnAlertIsOfferedOnlyTheMutesThatCanSelectIt(t *testing.T) {
 	for _, c := range []struct{ host, name, object, want string }{
 		{"web01.contoso.com", "Disk full", "C:", "object both host name"},
 		{"web01.contoso.com", "Disk full", "", "both host name"},
+		{"सर्वर1.contoso.com", "Disk full", "", "both host name"},
 		{"10.0.0.7", "Disk full", "", "both host name"},
 		{"2001:db8::7", "Disk full", "", "both host name"},
 		{"IF-12", "Interface Status", "IF-12 (00-1B-54-C2-10-80)", "object whole-object name"},
 		{"Order Processing", "Slow", "", "object whole-object name"},
 		{"web*", "Disk full", "", "object whole-object name"},
 		{"Port:1", "Disk full", "", "object whole-object name"},
+		{"Ports1..4", "Disk full", "", "object whole-object name"},
 		{"unknown", "Disk full", "C:", "object whole-object name"},
 		{"unknown", "Disk full", "", "name"},
 		{"", "Disk full", "", "name"},
@@ -129,6 +131,14 @@ func TestBothFormsAuditTheAuthorBesideTheTokenAndShowAWarning(t *testing.T) {
 	}
 }
 
+// The leader rejects an object while a member runs 0.6.0, but accepts the wider choices.
+func TestARejectedPreviewLeavesTheOtherChoices(t *testing.T) {
+	got := openAct(acted().handler(""), "/act/mute?host=web01&alert=Full&object=rejected").Body.String()
+	if !strings.Contains(got, "secondary runs 0.6.0") || !strings.Contains(got, "scope=both") {
+		t.Errorf("got %s, want the reason and the other choices", text(got))
+	}
+}
+
 func TestANewMuteMustSelectSomething(t *testing.T) {
 	got := press(t, acted().handler(""), "/act/new-mute", url.Values{"for": {"1 hour"}, "host": {" "}})
 	if page := text(got.Body.String()); got.Code != 422 || !strings.Contains(page, "enter a host") {
@@ -148,9 +158,10 @@ func TestThePageThatEndsAMuteSaysWhatIsThenSent(t *testing.T) {
 		code  int
 		want  string
 	}{
-		{[]v1.Mute{of("a", web01, new(3))}, 200, "3 open alerts are then sent. That includes postponed reminders"},
+		{[]v1.Mute{of("a", web01, new(3))}, 200, "3 open alerts are then sent. That may page somebody."},
+		{[]v1.Mute{of("a", web01, new(3))}, 200, "Postponed reminders are counted."},
 		{[]v1.Mute{of("a", web01, new(3))}, 200, "silences only the present fault"},
-		{[]v1.Mute{monitors}, 200, "Such a rule pages at its next failure."},
+		{[]v1.Mute{monitors}, 200, "a rule pages at its next failure."},
 		{[]v1.Mute{of("a", web01, new(1)), of("b", web01, new(0))}, 200, "1 open alert is then sent, except any that another mute covers."},
 		{[]v1.Mute{of("a", web01, new(0))}, 200, "none is then sent"},
 		{[]v1.Mute{of("a", web01, nil)}, 200, "has not told how many"},

@@ -69,10 +69,6 @@ func (s *server) addTypedMute(r *http.Request, by string, f fields) (done, page.
 
 	mute := added.body.(v1.Mute)
 	outcome.Mute = &page.MuteForm{What: mute.String(), Comment: mute.Comment}
-	if preview, err := s.previewSelection(r.Context(), selection); err == nil {
-		outcome.Mute.Preview = preview
-	} else {
-		outcome.Mute.Notes = []string{"It is not known which alerts match. The mute works all the same."}
-	}
+	s.addMutePreview(r.Context(), outcome.Mute, selection)
 	return added, outcome, nil
 }

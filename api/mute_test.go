@@ -15,6 +15,9 @@ func (*node) Mute(_ context.Context, o v1.MuteOrder, by string) (v1.Mute, error)
 	if o.Destination == "nowhere" {
 		return v1.Mute{}, fmt.Errorf("%w: there is no such destination", ErrMute)
 	}
+	if o.Object == "rejected" {
+		return v1.Mute{}, fmt.Errorf("%w: secondary runs 0.6.0", ErrMute)
+	}
 	from := before(0)
 	until := from.Add(time.Duration(o.Seconds) * time.Second)
 	m := v1.Mute{ID: "1a2b3c4d", MuteSelection: o.MuteSelection, From: from, Until: until, Active: true, By: by, Comment: o.Comment}
