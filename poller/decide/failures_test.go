@@ -1,0 +1,102 @@
+package decide
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// This file adds the failures of rules to the exhaustive test.
+
+const (
+	// longPause is longer than the quiet interval of an hourly reminder. All other steps of a history
+	// together are shorter.
+	longPause = 2 * time.Hour
+	// hourAndATenth is the quiet interval as the manual states it.
+	hourAndATenth = 66 * time.Minute
+)
+
+// failures is what the checks remember of a rule's repeats, as queries have shown them.
+type failures struct {
+	failedAt   alert.Millis // the last failure, or the acknowledgement if that hides the time of it
+	quietSince alert.Millis // failedAt, unless that was a new fault which has not paged yet
+	isNewFault bool         // the last row has shown a repeat after a quiet interval
+	faultBack  bool         // an Acknowledged alert has had a new fault that must page
+	dropped    bool         // a mute has dropped the last failure
+	droppedAt  alert.Severity
+}
+
+func (s *site) tracksFaults() bool { return s.variant == failing || s.variant == oldAndFailing }
+
+// isDropping reports whether a mute with AtEnd "monitors" covers the alert, or has covered its last change.
+func (s *site) isDropping(w *world) bool { return s.dropsRules && (w.muted || w.changedMuted) }
+
+// remindsOfFailure does what the reader does with a sighting.
+func (s *site) remindsOfFailure(w *world, k Known, t *Times) bool {
+	waitsToPage := w.queued > 0 && !s.IsOpen(w.known())
+	if !s.tracksFaults() || !s.IsOpen(k) || waitsToPage {
+		return false
+	}
+	a := s.row(w)
+	return s.FailureOf(a, s.sightingOf(w, k), w.now) == FailsAgain && s.MayRemind(a, k, t)
+}
+
+func (s *site) sightingOf(w *world, k Known) Sighting {
+	if w.sighting != (Sighting{}) {
+		return w.sighting
+	}
+	return s.FirstSighting(s.row(w), k, w.now)
+}
+
+// noteFailure follows the rule's failures. It runs before noteRow updates what people know.
+func (s *site) noteFailure(w *world) {
+	repeated := w.repeats != w.knownRepeats
+	if w.open {
+		w.quietSince = w.failedAt
+	}
+	afterPause := w.modified.Sub(max(w.quietSince, raised)) >= hourAndATenth
+	w.isNewFault = s.tracksFaults() && repeated && afterPause
+	staysAcknowledged := w.acknowledged && w.state == alert.StateAcknowledged
+	dropping := s.isDropping(w)
+
+	pending := w.faultBack || w.isNewFault
+	w.faultBack = staysAcknowledged && pending && !dropping
+	becomesAcknowledged := !w.acknowledged && w.state == alert.StateAcknowledged && s.HeedsAcknowledged()
+	hidesLastFailure := becomesAcknowledged && w.repeats > 0 && !w.dropped && !s.IsOpen(w.known())
+	if repeated || hidesLastFailure {
+		w.failedAt = w.modified
+		if !staysAcknowledged || !pending {
+			w.quietSince = w.modified
+		}
+	}
+
+	if dropping && w.state == alert.StateAcknowledged {
+		w.knownAt = w.severity
+	}
+	switch {
+	case w.state != alert.StateNew:
+		w.dropped = false
+	case dropping && s.selects(w):
+		w.dropped = true
+	case repeated, w.severity > w.droppedAt:
+		w.dropped = false
+	}
+	w.droppedAt = w.severity
+}
+
+// checkFailure judges a row of an alert that the destination has in the same state.
+func (s *site) checkFailure(w *world, k Known, d Decision) {
+	calm := !w.disturbed && !w.stepped && w.queued == 0
+	sameState := w.open && w.entry.State == w.state && w.sentSeverity >= w.severity
+	if !s.tracksFaults() || !calm || !sameState || w.state >= alert.StateResolved || !s.selects(w) {
+		return
+	}
+	onlyNewFaults := s.IsChat() || w.state == alert.StateAcknowledged
+	reminded := d.Action == Send && k.Reminder
+	switch {
+	case w.isNewFault && !w.muted && !reminded:
+		w.fault = "a new fault reaches nobody"
+	case !w.isNewFault && onlyNewFaults && reminded:
+		w.fault = "a rule that keeps failing interrupts people who know of it"
+	}
+}
