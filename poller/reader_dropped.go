@@ -55,10 +55,9 @@ func surelyPrecedes(changed, muteEnd time.Time) bool {
 	return changed.Add(closeTimeError).Before(muteEnd)
 }
 
-// changeTime is a.LastModified by this node's clock. Unlike localTime, it can be after the start of
-// the query: a slow response may show a failure from after a mute's end.
+// changeTime is a.LastModified by this node's clock. It errs on the late side, and unlike localTime it
+// can be after the start of the query: a slow response may show a failure from after a mute's end.
 func (r *reader) changeTime(a *alert.Alert) time.Time {
-	now := time.Now()
-	age := r.scomNow().Sub(alert.MillisOf(a.LastModified))
-	return now.Add(-max(age, 0))
+	age := r.scomNow().Sub(alert.MillisOf(a.LastModified)) - r.maxClockLead
+	return time.Now().Add(-max(age, 0))
 }
