@@ -23,9 +23,10 @@
 //     takeover.
 //   - SyncBack (people_test.go): people at PagerDuty and ServiceNow resolve, acknowledge, take that back and merge. Timers and tools end
 //     alerts, and other senders use the same ids. The vendor's API fails, its events and log entries are late, and its clock is wrong.
-//   - Reminders (remind_test.go): RemindMinutes, alerts of monitors, resolves that SCOM does not follow, and maintenance windows that drop
-//     triggers.
-//   - Mutes (mutes_test.go): of a server, a name, a destination or everything, some of which are removed early; a weekly window.
+//   - Reminders (remind_test.go): RemindMinutes, also at chats; alerts of monitors, resolves that SCOM does not follow, and maintenance
+//     windows that drop triggers.
+//   - Mutes (mutes_test.go): of a server, a name, an object, a destination or everything, some of which are removed early; a weekly window.
+//     Half of them have AtEnd "monitors".
 //   - Nodes: stop, crash, are cut off, far apart or behind a one-way firewall, and come back with their own, old or empty data; a pair is
 //     left with its older copy, or has two leaders, of which one may not reach SCOM.
 //
@@ -49,7 +50,7 @@
 // wrong (amber_test.go).
 //
 // With reminders, each monitor's alert that is due for them must be open at the receiver after two more intervals. A rule's alert may never
-// have been sent again without a repeat.
+// have been sent again without a repeat. Then some rules fail again, which must reach people once (failures_test.go).
 //
 // A feature that affects delivery joins this test with a setting in drawSettings, a row in actions, or a dialect of receiver.
 //

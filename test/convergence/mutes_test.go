@@ -15,6 +15,8 @@ import (
 type muting struct {
 	server, name string    // empty: any
 	to           *receiver // nil: any
+	ofInstance   bool      // it selects only the object of the named instances
+	dropsRules   bool      // its AtEnd is "monitors"
 	// possible is when some node may obey it: a request may have failed after its commit, and an old copy of the data may bring it back.
 	possible span
 	// certain is when the operator was told that it holds; the zero value: never.
@@ -27,20 +29,31 @@ func (m *muting) selects(a *alert, to *receiver) bool {
 	onServer := m.server == "" || m.server == a.server
 	named := m.name == "" || m.name == a.name
 	there := m.to == nil || m.to == to
-	return onServer && named && there
+	ofObject := !m.ofInstance || a.form == ofInstance
+	return onServer && named && there && ofObject
 }
 
 // weeklyWindow mutes one server for whole minutes of the history. The zero value is none.
 type weeklyWindow struct {
-	server string
+	server     string
+	dropsRules bool // its AtEnd is "monitors"
 	span
 }
 
+func (w weeklyWindow) muting() *muting {
+	return &muting{server: w.server, dropsRules: w.dropsRules, possible: w.span, certain: w.span}
+}
+
 func (w weeklyWindow) addTo(file object) {
-	if w.server != "" {
-		from, to := w.from.UTC(), w.to.UTC()
-		file["MuteWindows"] = []object{{"Days": from.Format("Mon"), "Hours": from.Format("15:04-") + to.Format("15:04"), "TimeZone": "UTC", "Host": w.server}}
+	if w.server == "" {
+		return
 	}
+	from, to := w.from.UTC(), w.to.UTC()
+	entry := object{"Days": from.Format("Mon"), "Hours": from.Format("15:04-") + to.Format("15:04"), "TimeZone": "UTC", "Host": w.server}
+	if w.dropsRules {
+		entry["AtEnd"] = "monitors"
+	}
+	file["MuteWindows"] = []object{entry}
 }
 
 // hasMutes is true for two of five seeds. Mutes draw from streams of their own.
@@ -55,8 +68,9 @@ func (s *site) drawWindow() weeklyWindow {
 	}
 	from := s.began.Add(s.between(0, historyTime)).Truncate(time.Minute)
 	w := weeklyWindow{server: pick(s, db1, app2, web3), span: span{from, from.Add(pick(s, time.Minute, 2*time.Minute, 3*time.Minute))}}
-	s.mutings = append(s.mutings, &muting{server: w.server, possible: w.span, certain: w.span})
-	s.note("", "a window mutes %s from %s to %s", w.server, clock(w.from), clock(w.to))
+	w.dropsRules = s.oneIn(2)
+	s.mutings = append(s.mutings, w.muting())
+	s.note("", "a window mutes %s from %s to %s (drops rules: %t)", w.server, clock(w.from), clock(w.to), w.dropsRules)
 	return w
 }
 
@@ -84,8 +98,10 @@ func (s *site) drawMute() {
 		v1.MuteSelection{Alert: pick(s, s.alerts...).name},
 		v1.MuteSelection{All: true, Destination: d.name},
 		v1.MuteSelection{All: true, Alarms: true},
+		v1.MuteSelection{Object: instanceObject},
 	)
-	id := s.muteThrough(n, selection, lasts)
+	order := v1.MuteOrder{MuteSelection: selection, AtEnd: pick(s, v1.AtEndAll, v1.AtEndMonitors)}
+	id := s.muteThrough(n, order, lasts)
 	if id != "" && s.oneIn(3) {
 		m := s.mutings[len(s.mutings)-1]
 		s.after(s.between(time.Second, lasts), func() { s.endMute(n, id, m) })
@@ -93,15 +109,23 @@ func (s *site) drawMute() {
 }
 
 // muteThrough returns the mute's id; empty if the request has failed.
-func (s *site) muteThrough(n *node, selection v1.MuteSelection, lasts time.Duration) (id string) {
+func (s *site) muteThrough(n *node, order v1.MuteOrder, lasts time.Duration) (id string) {
+	selection := order.MuteSelection
 	asked := time.Now()
 	until := asked.Add(lasts).Truncate(time.Second)
-	m := &muting{server: selection.Host, name: selection.Alert, possible: span{asked, until}}
+	order.Until = until
+	m := &muting{
+		server:     selection.Host,
+		name:       selection.Alert,
+		ofInstance: selection.Object != "",
+		dropsRules: order.AtEnd == v1.AtEndMonitors,
+		possible:   span{asked, until},
+	}
 	if d, named := s.destinationOf("alerts/" + selection.Destination); named {
 		m.to = d.receiver
 	}
-	added, err := n.api.Mute(s.t.Context(), v1.MuteOrder{MuteSelection: selection, Until: until})
-	s.note("", "operator: mute %s until %s (error: %.150v)", selection, clock(until), err)
+	added, err := n.api.Mute(s.t.Context(), order)
+	s.note("", "operator: mute %s until %s (drops rules: %t, error: %.150v)", selection, clock(until), m.dropsRules, err)
 	if err == nil {
 		m.certain = span{time.Now(), until}
 	}
@@ -182,7 +206,7 @@ func (s *site) breachOfMute(m *muting, a *alert, d destination) (why string) {
 	if s.excused.overlap(span{from, a.raised()}) { // a slow query keeps the mutes that it began with
 		from = from.Add(overdue)
 	}
-	hostIsGuessed := m.server != "" && a.form == ofInstance // while the list of computers fails
+	hostIsGuessed := (m.server != "" || m.ofInstance) && a.form == ofInstance // while the list of computers fails
 	if !m.selects(a, d.receiver) || a.ordered[d.receiver] || a.raised().Before(from) || hostIsGuessed {
 		return ""
 	}
@@ -190,8 +214,10 @@ func (s *site) breachOfMute(m *muting, a *alert, d destination) (why string) {
 	if slices.ContainsFunc(received, func(e event) bool { return !e.closes && e.at.Before(m.certain.to) }) {
 		return "was sent it before the end"
 	}
-	isChat := d.news && d.dialect != pagerDuty
-	if isChat && len(received) > 0 && s.cameAndWent(a, m.certain.to) {
+	if s.pagesDespiteDrop(m, a, d) {
+		return "was paged although the rule has not failed again"
+	}
+	if d.isChat() && len(received) > 0 && s.cameAndWent(a, m.certain.to) {
 		return fmt.Sprintf("heard of it at %s, although it had closed before the end", clock(received[0].at))
 	}
 	return ""

@@ -10,7 +10,7 @@ import (
 
 func (s *site) muteFor(lasts time.Duration, selection v1.MuteSelection) (id string) {
 	s.t.Helper()
-	if id = s.muteThrough(s.awaitWhole(), selection, lasts); id == "" {
+	if id = s.muteThrough(s.awaitWhole(), v1.MuteOrder{MuteSelection: selection}, lasts); id == "" {
 		s.fail("", "the mute was refused")
 	}
 	return id
@@ -20,7 +20,7 @@ func (s *site) expectHeldBack(want int) {
 	s.t.Helper()
 	_, status := s.leader()
 	if len(status.Mutes) != 1 || *status.Mutes[0].HeldBack != want || status.Verdict.Level != v1.OK {
-		s.t.Fatalf("got %+v under %+v, want one mute that holds back %d alerts", status.Mutes, status.Verdict, want)
+		s.t.Fatalf("got %v with %s under %+v, want one mute that holds back %d alerts", status.Mutes, v1.HeldBackText(status.Mutes...), status.Verdict, want)
 	}
 }
 

@@ -23,6 +23,7 @@ type event struct {
 	at       time.Time // of its arrival
 
 	escalated  bool // a chat says so
+	again      bool // a chat says that its rule has failed again
 	resolved   bool // it closes because of SCOM's state Resolved
 	needsOpen  bool // it opens nothing, as a pager's acknowledge
 	unanswered bool // the connection was dropped after it was stored

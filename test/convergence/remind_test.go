@@ -21,9 +21,14 @@ func (s *site) drawReminders(all []destination) {
 	for i, d := range all {
 		if slices.Contains([]*dialect{pagerDuty, serviceNow, apex}, d.dialect) {
 			all[i].remind = pick(s, 0, 0, time.Minute, 2*time.Minute)
-			s.monitors = s.monitors || all[i].remind > 0
 		}
 	}
+	for i, d := range all {
+		if d.isChat() {
+			all[i].remind = pick(s, 0, time.Minute, 2*time.Minute)
+		}
+	}
+	s.monitors = s.hasMutes() || slices.ContainsFunc(all, func(d destination) bool { return d.remind > 0 })
 }
 
 // reminded are the destinations with RemindMinutes.
@@ -37,7 +42,7 @@ func (s *site) planForgetting() {
 		if d.dialect == pagerDuty {
 			s.after(s.between(0, historyTime), func() { s.openWindow(d, s.faultTime()) })
 		}
-		if d.account != nil {
+		if d.account != nil || d.isChat() {
 			continue
 		}
 		for range endsEach {
@@ -56,7 +61,7 @@ func (s *site) openWindow(d destination, lasts time.Duration) {
 // endUnasked ends an open alert at the receiver in a way that SCOM does not follow.
 func (s *site) endUnasked(d destination, a *alert) {
 	switch open, _ := d.state(d.key(a)); {
-	case !open, a.untouched:
+	case !open, a.untouched, d.isChat():
 	case d.account != nil:
 		s.timeOut(d, a)
 	default:
@@ -103,13 +108,25 @@ func (s *site) checkReminders() {
 			}
 		}
 		s.checkRulesRepeated(c, d)
+		if d.isChat() {
+			s.checkChatHeardOnlyOfRules(d)
+		}
 	}
+	s.checkNewFaults(c)
+}
+
+// ignoresAcknowledged reports whether the destination gets timed reminders of an Acknowledged alert.
+func (c config) ignoresAcknowledged(d destination) bool {
+	syncsAcknowledged := slices.ContainsFunc(c.syncedBack(), func(o destination) bool { return slices.Contains(o.account.verbs, toAcknowledge) })
+	return syncsAcknowledged || d.dialect != pagerDuty || d.changes == "open-close"
 }
 
 // lastingFaults are the monitors' alerts that are due for reminders at the destination.
 func (s *site) lastingFaults(c config, d destination) (due []*alert) {
-	syncsAcknowledged := slices.ContainsFunc(c.syncedBack(), func(o destination) bool { return slices.Contains(o.account.verbs, toAcknowledge) })
-	ignoresAcknowledged := syncsAcknowledged || d.dialect != pagerDuty || d.changes == "open-close"
+	if d.isChat() {
+		return nil
+	}
+	ignoresAcknowledged := c.ignoresAcknowledged(d)
 	for _, a := range s.alerts {
 		s.observe(a)
 		now := a.now()
@@ -164,7 +181,5 @@ func (d difference) mayLookRepeated(before, e event) bool {
 	sent := d.alert.versions[max(d.alert.index(e.modified), 0)]
 	unsent := span{sent.at, e.at}
 	restarted := d.restarts.overlap(unsent) || d.excused.overlap(unsent)
-	inWindow := d.window.server == d.alert.server && d.window.to.Add(moment).After(sent.at) // there, a recorded change counts too
-	counts := !e.modified.Equal(before.modified) || inWindow
-	return sent.RepeatCount > 0 && restarted && counts
+	return sent.RepeatCount > 0 && restarted && !e.modified.Equal(before.modified)
 }

@@ -21,6 +21,9 @@ const (
 // instance has so few letters that no guess from its spelling finds the server.
 const instance = ".HR"
 
+// instanceObject is the object of an ofInstance alert, as its title shows it.
+const instanceObject = "Orders (HR)"
+
 // groupComputers do not change with regroup: the connector reads them less often than a history lasts.
 var groupComputers = map[string][]string{databases: {db1}, backends: {db1, app2}, webServers: {web3}}
 

@@ -1,0 +1,222 @@
+package convergence
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+)
+
+const (
+	storyRemind = 10 * time.Minute
+	// storyPause is longer than the quiet interval of storyRemind.
+	storyPause = 12 * time.Minute
+)
+
+// failureStory runs a story at a destination with reminders, once for each value of crash. The story
+// calls maybeCrash where the leader's memory must not matter.
+func failureStory(t *testing.T, kind *dialect, tell func(s *site, to destination, maybeCrash func())) {
+	for _, crash := range []bool{false, true} {
+		t.Run(fmt.Sprint("crash=", crash), func(t *testing.T) {
+			adjust := func(d *destination) { d.remind = storyRemind }
+			adjustedStory(t, 1, kind, adjust, func(s *site, to destination) {
+				tell(s, to, func() {
+					if crash {
+						s.crashLeader()
+					}
+				})
+			})
+		})
+	}
+}
+
+func (s *site) failOnce(alerts ...*alert) { s.do((*site).repeat, alerts...) }
+
+// keepFailing lets the rules fail each minute.
+func (s *site) keepFailing(lasts time.Duration, alerts ...*alert) {
+	for end := time.Now().Add(lasts); time.Now().Before(end); s.pass(time.Minute - moment) {
+		s.failOnce(alerts...)
+	}
+}
+
+// beginWindow applies a window for db1, and returns when it has begun.
+func (s *site) beginWindow(lasts time.Duration, dropsRules bool) (end time.Time) {
+	leader := s.awaitWhole()
+	c, inUse := s.settingsAt(leader, 0)
+	from := time.Now().Add(2 * time.Minute).Truncate(time.Minute)
+	c.window = weeklyWindow{server: db1, dropsRules: dropsRules, span: span{from, from.Add(lasts)}}
+	s.putSettings(leader, "apply", c, inUse)
+	s.mutings = append(s.mutings, c.window.muting())
+	s.pass(time.Until(from) + moment)
+	return c.window.to
+}
+
+func (s *site) raiseMonitor() *alert {
+	row := selectedByAll
+	row.IsMonitorAlert = true
+	return s.raise(row)
+}
+
+func TestAnAcknowledgedRulePagesOnlyAfterAPause(t *testing.T) {
+	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
+		paged := s.delivered()
+		unpaged := s.raise(inState(selectedByAll, acknowledged))
+		s.do(setState(acknowledged), paged)
+		s.keepFailing(storyPause, paged, unpaged)
+		maybeCrash()
+		s.keepFailing(2*time.Minute, paged, unpaged)
+		s.expectRequests(to, paged, "trigger acknowledge")
+		s.expectRequests(to, unpaged, "")
+
+		s.pass(storyPause)
+		maybeCrash()
+		s.keepFailing(storyPause, paged, unpaged)
+		s.expectRequests(to, paged, "trigger acknowledge trigger")
+		s.expectRequests(to, unpaged, "trigger")
+	})
+}
+
+func TestAChatHearsOfANewFaultAndGetsNoTimedReminder(t *testing.T) {
+	failureStory(t, slack, func(s *site, to destination, maybeCrash func()) {
+		monitor := s.raiseMonitor()
+		rule, scheduled := s.delivered(), s.delivered()
+		s.do(setState(assigned), scheduled)
+		s.keepFailing(storyPause, rule)
+		s.pass(storyPause)
+		maybeCrash()
+		s.keepFailing(2*time.Minute, rule, scheduled, monitor)
+		s.expect(to, rule, "open open")
+		s.expect(to, scheduled, "open")
+		s.expect(to, monitor, "open")
+		if _, events := to.state(to.key(rule)); !events[1].again {
+			s.fail(rule.name, `the second message does not begin with "Again"`)
+		}
+	})
+}
+
+func TestAWindowForMonitorsLeavesRulesToTheirNextFailure(t *testing.T) {
+	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
+		paged, pagedAndAcknowledged := s.delivered(), s.delivered()
+		s.do(setState(acknowledged), pagedAndAcknowledged)
+		unpagedAndAcknowledged := s.raise(inState(selectedByAll, acknowledged))
+		end := s.beginWindow(15*time.Minute, true)
+		monitor := s.raiseMonitor()
+		unpaged := s.delivered()
+		rules := []*alert{paged, pagedAndAcknowledged, unpaged, unpagedAndAcknowledged}
+
+		// The new faults begin so late that the next failure follows no pause.
+		s.pass(time.Until(end) - 2*time.Minute)
+		s.failOnce(rules...)
+		s.expectHeldBack(1)
+		s.pass(time.Until(end) + moment)
+		s.expectRequests(to, monitor, "trigger")
+		maybeCrash()
+		s.do(assign, unpaged, unpagedAndAcknowledged)
+		s.expectRequests(to, paged, "trigger")
+		s.expectRequests(to, pagedAndAcknowledged, "trigger acknowledge")
+		s.expectRequests(to, unpaged, "")
+		s.expectRequests(to, unpagedAndAcknowledged, "")
+
+		s.failOnce(rules...)
+		s.expectRequests(to, paged, "trigger trigger")
+		s.expectRequests(to, pagedAndAcknowledged, "trigger acknowledge trigger")
+		s.expectRequests(to, unpaged, "trigger")
+		s.expectRequests(to, unpagedAndAcknowledged, "trigger")
+	})
+}
+
+func TestOneMuteForMonitorsIsEnoughAndOnlyAffectsAPager(t *testing.T) {
+	for kind, want := range map[*dialect]string{pagerDuty: "", slack: "open", lam: "open"} {
+		adjustedStory(t, 1, kind, func(*destination) {}, func(s *site, to destination) {
+			s.muteFor(5*time.Minute, onDB1)
+			a := s.delivered()
+			s.muteThrough(s.awaitWhole(), v1.MuteOrder{MuteSelection: onDB1, AtEnd: v1.AtEndMonitors}, time.Minute)
+			s.pass(6 * time.Minute)
+			s.expect(to, a, want)
+		})
+	}
+}
+
+// No leader sees the failure before the mute has ended.
+func TestAFailureIsJudgedByItsOwnTime(t *testing.T) {
+	adjustedStory(t, 1, pagerDuty, func(d *destination) { d.remind = storyRemind }, func(s *site, to destination) {
+		paged := s.delivered()
+		s.muteThrough(s.awaitWhole(), v1.MuteOrder{MuteSelection: onDB1, AtEnd: v1.AtEndMonitors}, time.Minute)
+		s.kill(s.nodes[0])
+		during := s.raise(selectedByAll)
+		s.repeat(paged)
+		<-time.After(time.Minute + time.Second)
+		after := s.raise(selectedByAll)
+		s.startAfter(moment, s.nodes[0], ownData)
+		s.pass(2 * time.Minute)
+		s.expectRequests(to, paged, "trigger")
+		s.expectRequests(to, during, "")
+		s.expectRequests(to, after, "trigger")
+	})
+}
+
+func TestASlowQueryDropsNoFailureFromAfterTheMute(t *testing.T) {
+	adjustedStory(t, 1, pagerDuty, func(*destination) {}, func(s *site, to destination) {
+		s.muteThrough(s.awaitWhole(), v1.MuteOrder{MuteSelection: onDB1, AtEnd: v1.AtEndMonitors}, time.Minute)
+		end := s.mutings[0].certain.to
+		<-time.After(time.Until(end) - 5*time.Second)
+		s.setConsole(scomtest.Faults{Latency: 9 * time.Second})
+		<-time.After(time.Until(end) + time.Second)
+		a := s.raise(selectedByAll)
+		s.pass(3 * time.Minute)
+		s.expectRequests(to, a, "trigger")
+	})
+}
+
+func TestAnOperatorsMuteDropsANewFaultAndTheNextFailurePages(t *testing.T) {
+	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
+		a := s.delivered()
+		s.do(setState(acknowledged), a)
+		s.pass(storyPause)
+		s.muteFor(time.Minute, onDB1)
+		s.failOnce(a)
+		s.expectHeldBack(0)
+		s.pass(time.Minute)
+		maybeCrash()
+		s.expectRequests(to, a, "trigger acknowledge")
+		s.failOnce(a)
+		s.expectRequests(to, a, "trigger acknowledge trigger")
+	})
+}
+
+func TestAWindowCountsAndSendsOnlyTheRepeatsThatNobodyHasAcknowledged(t *testing.T) {
+	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
+		fails, edited, dealtWith, scheduled := s.delivered(), s.delivered(), s.delivered(), s.delivered()
+		s.raiseMonitor()
+		s.pass(moment)
+		end := s.beginWindow(15*time.Minute, false)
+		s.pass(storyPause - time.Minute)
+		s.failOnce(fails, dealtWith, scheduled)
+		s.do(assign, edited)
+		s.expectHeldBack(4)
+		s.do(setState(acknowledged), dealtWith)
+		s.do(setState(assigned), scheduled)
+		maybeCrash()
+		s.expectHeldBack(2)
+
+		s.pass(time.Until(end) + time.Minute)
+		s.expectRequests(to, fails, "trigger trigger")
+		s.expectRequests(to, edited, "trigger")
+		s.expectRequests(to, dealtWith, "trigger acknowledge")
+		s.expectRequests(to, scheduled, "trigger")
+	})
+}
+
+func TestAMuteOfAnObjectLeavesItsNeighboursAlone(t *testing.T) {
+	adjustedStory(t, 1, pagerDuty, func(*destination) {}, func(s *site, to destination) {
+		s.muteFor(2*time.Minute, v1.MuteSelection{Host: db1, Object: instanceObject})
+		database := s.raiseAs(ofInstance, selectedByAll)
+		server := s.delivered()
+		s.expectRequests(to, server, "trigger")
+		s.expectRequests(to, database, "")
+		s.pass(2 * time.Minute)
+		s.expectRequests(to, database, "trigger")
+	})
+}
