@@ -50,7 +50,7 @@ func (s *stage) openChat(_ string, ip netip.Addr) (string, error) {
 	s.chat = publishertest.NewSlack()
 	s.chat.Serve(ln)
 	s.others = append(s.others, demoReceiver{name: "Slack", demoSimulator: s.chat})
-	return fmt.Sprintf(`{"Name": "slack", "Type": "slack", "Url": "http://%s", "UrlSecret": "plain:%s",
+	return fmt.Sprintf(`{"Name": "slack", "Type": "slack", "Url": "http://%s", "UrlSecret": "plain:%s", "RemindMinutes": 60,
       %s}`, ln.Addr(), s.chat.URL(), siteKeys()), nil
 }
 

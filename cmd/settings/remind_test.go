@@ -21,7 +21,7 @@ func TestOnlyCheckSuggestsRemindersAndOnlyWithoutTheKey(t *testing.T) {
 }
 
 func TestANewEntryIsProposedTheRemindersOfItsType(t *testing.T) {
-	want := map[string]string{TypePagerDuty: "60", TypeServiceNow: "1440", TypeApex: "1440"}
+	want := map[string]string{TypePagerDuty: "60", TypeServiceNow: "1440", TypeApex: "1440", TypeSlack: "60", TypeTeams: "60"}
 	for _, typ := range TypeNames() {
 		entry, err := AddDestination([]byte(goodCluster), typ, "new")
 		if err != nil {
