@@ -241,6 +241,11 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			quiet["closes of alerts that the destination did not have"]++
 			return
 		}
+		if e.MinorUpdate() && e.RepeatCause != alert.NoRepeatCause {
+			h.NothingNew++
+			quiet["repeats that were not sent as a reminder"]++
+			return
+		}
 		switch e.Fate {
 		case alert.FateDelivered:
 			h.Delivered++
@@ -257,7 +262,7 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			heldFrom[destination]++
 			first, _, _ := strings.Cut(e.Why, "\n")
 			by[cmp.Or(normalise.ReadFalse(first).Part, "the settings")]++
-		case alert.FateMuted:
+		case alert.FateMuted, alert.FateAwaitsFailure:
 			h.Muted++
 		case alert.FateRepeat:
 			h.NothingNew++

@@ -64,7 +64,7 @@ func factsOf(a *alert.Alert) alert.Facts {
 	}
 	return alert.Facts{
 		Host: normalise.HostOf(a), Name: a.Name, By: a.LastModifiedBy, Severity: a.Severity, Priority: a.Priority, InMaintenance: a.InMaintenance,
-		Object: normalise.ObjectOf(a), Repeats: a.RepeatCount, Raised: alert.MillisOf(a.TimeAdded),
+		Object: normalise.ObjectOf(a), Repeats: a.RepeatCount, Raised: alert.MillisOf(a.TimeAdded), Monitor: a.IsMonitorAlert,
 	}
 }
 

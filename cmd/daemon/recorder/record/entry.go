@@ -58,6 +58,10 @@ type number struct {
 
 func milliseconds(d time.Duration) int64 { return int64(d / time.Millisecond) }
 
+// repeatCauseShift places the eight bits of RepeatCause in the column of flags, because an earlier
+// release ignores unknown bits there, but could not read another column.
+const repeatCauseShift = 16
+
 // numbers are the columns. They are the format on disk, together with texts: another set needs another magic.
 var numbers = []number{
 	{func(e *Entry) int64 { return int64(e.At) }, func(e *Entry, v int64) { e.At = alert.Millis(v) }},
@@ -71,11 +75,14 @@ var numbers = []number{
 	{func(e *Entry) int64 { return int64(e.Severity) }, func(e *Entry, v int64) { e.Severity = alert.Severity(v) }},
 	{func(e *Entry) int64 { return int64(e.Priority) }, func(e *Entry, v int64) { e.Priority = alert.Priority(v) }},
 	{func(e *Entry) int64 {
-		return flags(e.InMaintenance, e.Gone, e.First, e.Written, e.Unneeded, e.FieldsOnly, e.NoWorkflow, e.Reminder)
+		bits := flags(e.InMaintenance, e.Gone, e.First, e.Written, e.Unneeded, e.FieldsOnly, e.NoWorkflow, e.Reminder, e.Monitor)
+		return bits | int64(e.RepeatCause)<<repeatCauseShift
 	}, func(e *Entry, v int64) {
 		e.InMaintenance, e.Gone, e.First = v&1 != 0, v&2 != 0, v&4 != 0
 		e.Written, e.Unneeded, e.FieldsOnly, e.NoWorkflow = v&8 != 0, v&16 != 0, v&32 != 0, v&64 != 0
 		e.Reminder = v&128 != 0
+		e.Monitor = v&256 != 0
+		e.RepeatCause = alert.RepeatCause(v >> repeatCauseShift)
 	}},
 	{func(e *Entry) int64 { return e.Repeats }, func(e *Entry, v int64) { e.Repeats = v }},
 	{func(e *Entry) int64 { return int64(e.As) }, func(e *Entry, v int64) { e.As = int(v) }},

@@ -56,7 +56,7 @@ func (m *Memory) First(v alert.Version, fate alert.Fate, pipeline string, settin
 
 // IsNews reports whether the record needs the entry, and remembers it.
 func (m *Memory) IsNews(e *Entry) bool {
-	if e.Fate == alert.FateMuted {
+	if e.Fate == alert.FateMuted || e.Provisional || e.RepeatCause.IsMute() {
 		return m.newMuting(e)
 	}
 	return !e.Fate.Repeats() || m.First(e.Version, e.Fate, e.Pipeline, e.Settings)

@@ -11,15 +11,17 @@ import (
 // endJitter is more than the end of one mute differs between two reads: each converts it to SCOM's clock anew.
 const endJitter = time.Minute
 
-// muting is the newest entry with FateMuted about one change at one destination.
+// muting is the newest entry about one change at one destination that a mute has withheld.
 type muting struct {
+	fate     alert.Fate
+	cause    alert.RepeatCause
 	mute     string
 	settings uint64 // the ID of a window is its place in that version
 	end      alert.Millis
 	at       alert.Millis
 }
 
-// newMuting reports whether an entry with FateMuted has another mute or end than the one before it, and remembers the entry.
+// newMuting reports whether such an entry has another cause, mute or end than the one before it, and remembers the entry.
 // First would not do: a change returns to an earlier mute when a longer one is removed, and a window returns each week.
 func (m *Memory) newMuting(e *Entry) bool {
 	type change struct {
@@ -32,7 +34,9 @@ func (m *Memory) newMuting(e *Entry) bool {
 	defer m.mu.Unlock()
 	last, known := m.mutings[key]
 	sameMute := known && last.mute == e.Said && last.settings == e.Settings
-	if sameMute && end.Sub(last.end).Abs() < endJitter {
+	sameCause := last.fate == e.Fate && last.cause == e.RepeatCause
+	sameEnd := e.Said == "" || end.Sub(last.end).Abs() < endJitter // without a mute, Delay is no end
+	if sameMute && sameCause && sameEnd {
 		return false
 	}
 	if e.At < last.at { // the record is read backwards after a start
@@ -41,6 +45,13 @@ func (m *Memory) newMuting(e *Entry) bool {
 	if len(m.mutings) >= maxMutings {
 		clear(m.mutings)
 	}
-	m.mutings[key] = muting{mute: strings.Clone(e.Said), settings: e.Settings, end: end, at: e.At} // a copy, so that no block stays in memory
+	m.mutings[key] = muting{
+		fate:     e.Fate,
+		cause:    e.RepeatCause,
+		mute:     strings.Clone(e.Said), // a copy, so that no block stays in memory
+		settings: e.Settings,
+		end:      end,
+		at:       e.At,
+	}
 	return true
 }

@@ -65,6 +65,10 @@ func (s *story) decided(out *v1.TracedAlert) {
 		s.held(out)
 	case e.Fate == alert.FateMuted:
 		s.muted(out)
+	case e.Fate == alert.FateAwaitsFailure:
+		s.awaitsFailure(out)
+	case e.MinorUpdate() && s.unsentRepeat() != nil:
+		s.explainUnsentRepeat(out, s.unsentRepeat())
 	case e.Fate == alert.FateNoRoom:
 		s.reason = "too many alerts are open"
 		out.Why = "At " + s.at(e.At) + " the limit of open alerts was reached."
@@ -137,7 +141,7 @@ func (s *story) noEntry(out *v1.TracedAlert) {
 		s.skipped(out)
 		out.Why = "It was last changed before " + s.at(s.dest.Floor) + ", and `FirstStart` selects only later changes."
 		if s.dest.OnlyNews && s.latest.State != alert.StateClosed {
-			out.Why += " " + olderRule
+			out.Why += " " + s.olderRule()
 		}
 	case len(s.dest.Groups) > 0:
 		out.Why += " The destination gets only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) + "; other alerts are not recorded."

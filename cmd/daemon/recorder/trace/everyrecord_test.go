@@ -21,9 +21,11 @@ func TestEveryRecordHasAnAnswer(t *testing.T) {
 		return alert.MillisOf(now.Add(-time.Duration(rnd.Int64N(int64(48 * time.Hour)))))
 	}
 	entry := func(id alert.ID) record.Entry {
-		c := alert.Change{Fate: alert.Fate(rnd.IntN(int(alert.FateMuted) + 2)), At: some(), LAM: pick("", "lam1"), Said: pick("", "no"), Status: rnd.IntN(600)}
+		fate := alert.Fate(rnd.IntN(int(alert.FateAwaitsFailure) + 2))
+		c := alert.Change{Fate: fate, At: some(), LAM: pick("", "lam1"), Said: pick("", "no"), Status: rnd.IntN(600)}
 		c.ID, c.LastModified, c.State, c.Delay = id, some(), uint8(255*rnd.IntN(2)), time.Duration(rnd.Int64N(int64(time.Hour)))
 		c.Host, c.Name, c.By, c.Gone, c.As, c.Raised, c.Read = pick("", "sql07"), pick("", "disk"), pick("", "ann"), rnd.IntN(5) == 0, rnd.IntN(9), some(), some()
+		c.Repeats, c.Monitor, c.RepeatCause = rnd.Int64N(3), rnd.IntN(2) == 0, alert.RepeatCause(rnd.IntN(int(alert.RepeatOverQuota)+2))
 		return record.Entry{
 			Change: c, Pipeline: pick("", "alerts/default", "alerts/hook", "events/default", "odd"), Number: rnd.Uint64N(9), Node: pick("a", "b"),
 			Why: pick("", "x", `"priority != \"Low\"" priority="Low"`, `"not inMaintenance" inMaintenance="true"`),
@@ -49,7 +51,7 @@ func TestEveryRecordHasAnAnswer(t *testing.T) {
 		k := oneLAM()
 		k.Parked = func(string, alert.ID) (string, bool) { return "key", rnd.IntN(2) == 0 }
 		k.Handled = func(string, alert.ID) (alert.Version, bool) { return alert.Version{}, rnd.IntN(2) == 0 }
-		k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/hook", Cursor: some()})[:rnd.IntN(3)]
+		k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/hook", Cursor: some(), Pager: rnd.IntN(2) == 0})[:rnd.IntN(3)]
 		k.Waiting = []Waiting{{Pipeline: pick("alerts/hook", "odd"), Version: entry(alert.ID{1}).Version}}
 		if got := Answer(q, k, func(record.Query) record.Found { return f }); got.Summary == "" {
 			t.Fatalf("no answer to %+v", f)

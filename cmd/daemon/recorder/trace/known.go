@@ -33,7 +33,7 @@ type Known struct {
 	Away []v1.NextTry
 	// Ask asks SCOM for an alert that the record does not have. AskRule also looks up its Workflow.
 	Ask, AskRule func(id alert.ID) Shown
-	// Mute is the mute of an entry with FateMuted, while the node has it. A window has an Until only if it was active at the entry's time.
+	// Mute is the mute whose ID is in the entry's Said, while the node has it. A window has an Until only if it was active at the entry's time.
 	Mute func(e *record.Entry) (_ v1.Mute, known bool)
 }
 
@@ -58,6 +58,10 @@ type Destination struct {
 	Forgets       bool // open alerts are repeated to it
 	Vanished      int  // open alerts that SCOM no longer shows, and that wait for a confirmation
 	removed       bool
+
+	Remind                     time.Duration // RemindMinutes
+	QuietInterval              time.Duration // the pause after which a rule's repeat is a new fault
+	AcknowledgedStopsReminders bool
 }
 
 // Rename says that a version of the settings gave a pipeline another name.

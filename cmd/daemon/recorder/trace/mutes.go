@@ -35,11 +35,45 @@ func (s *story) muted(out *v1.TracedAlert) {
 	}
 	s.reason = "it is muted"
 	out.Why = sentences(fmt.Sprintf("It is held back by %s until %s, and is sent if it is still open then.", muteName(e), s.at(end)), s.aboutMute(e))
-	out.Do = "to end the mute: " + code("scomconnector mute remove "+e.Said)
-	if isWindow(e) {
-		out.Do = "to change the window, edit `MuteWindows` in the settings"
+	out.Do = endMute(e) + ". To send only this alert now: " + send
+}
+
+// awaitsFailure explains a last entry with FateAwaitsFailure.
+func (s *story) awaitsFailure(out *v1.TracedAlert) {
+	e := s.last
+	out.Fate = v1.TracedMuted
+	s.excluded = true
+	out.Do = "to send it now: " + code(s.sendCommand(out))
+
+	end := s.muteEnd(e)
+	if end.Time().After(s.now) {
+		out.Word = "Muted"
+		s.reason = "it is muted"
+		out.Why = fmt.Sprintf("It is held back by %s until %s. At its end, that mute sends a pager only the alerts of monitors.", muteName(e), s.at(end))
+	} else {
+		out.Word = "Dropped by mute"
+		s.reason = "it was muted"
+		out.Why = fmt.Sprintf("It was held back by %s until %s. At its end, that mute sent a pager only the alerts of monitors.", muteName(e), s.at(end))
 	}
-	out.Do += ". To send only this alert now: " + send
+
+	outlook := "This alert is a rule's, so it pages when the rule fails again outside a mute."
+	if e.RepeatCause == alert.RepeatStoppedByState {
+		outlook = stateStopsFailures(e)
+	}
+	out.Why = sentences(out.Why, s.aboutMute(e), outlook)
+}
+
+// endMute is the remedy for the active mute that the entry names.
+func endMute(e *record.Entry) string {
+	if isWindow(e) {
+		return "to change the window, edit `MuteWindows` in the settings"
+	}
+	return "to end the mute: " + code("scomconnector mute remove "+e.Said)
+}
+
+// isMuted reports whether the entry is about an alert that a mute has kept from the destination.
+func isMuted(e *record.Entry) bool {
+	return e.Fate == alert.FateMuted || e.Fate == alert.FateAwaitsFailure
 }
 
 // endedMuted is about an entry with FateMuted of an alert that is resolved or closed.
@@ -89,10 +123,10 @@ func (s *story) afterMute() bool {
 	return wait != nil && wait.Fate == alert.FateMuted
 }
 
-// muteBeforeReceipt is the last entry with FateMuted before the first receipt; nil: there is none.
+// muteBeforeReceipt is the last muted entry before the first receipt; nil: there is none.
 func (s *story) muteBeforeReceipt() *record.Entry {
 	for i := range slices.Backward(s.entries) {
-		if e := &s.entries[i]; e.Fate == alert.FateMuted && e.At <= s.first.At {
+		if e := &s.entries[i]; isMuted(e) && e.At <= s.first.At {
 			return e
 		}
 	}

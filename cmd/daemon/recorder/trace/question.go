@@ -179,7 +179,7 @@ func (q *Question) time(word string) (at time.Time, is bool, err error) {
 // fates are what the record calls what a person asks for.
 var fates = map[string][]alert.Fate{
 	v1.TracedHeld:      {alert.FateHeld},
-	v1.TracedMuted:     {alert.FateMuted},
+	v1.TracedMuted:     {alert.FateMuted, alert.FateAwaitsFailure},
 	v1.TracedWaiting:   {alert.FateRefused, alert.FateNoRoom, alert.FateOrdered, alert.FateHolding},
 	v1.TracedParked:    {alert.FateParked},
 	v1.TracedLate:      {alert.FateDelivered},

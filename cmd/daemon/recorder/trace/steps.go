@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/recorder/record"
@@ -50,6 +51,9 @@ func (s *story) steps() []v1.TracedStep {
 
 // step is one of the destination's entries in words.
 func (s *story) step(e *record.Entry) string {
+	if e.MinorUpdate() && e.RepeatCause != alert.NoRepeatCause && s.repeatTime(e) == e.LastModified {
+		return fmt.Sprintf("skipped as repeat %d: %s", e.Repeats, strings.ReplaceAll(s.repeatCause(e), "`", ""))
+	}
 	switch e.Fate {
 	case alert.FateDelivered:
 		if e.NotFound() {
@@ -86,6 +90,8 @@ func (s *story) step(e *record.Entry) string {
 		return "on hold until " + s.at(holdEnd(e))
 	case alert.FateMuted:
 		return mutedStep(e)
+	case alert.FateAwaitsFailure:
+		return "held back by mute " + v1.OneLine(e.Said) + ", until the rule fails again"
 	case alert.FateSpared:
 		return "skipped: it was closed while on hold"
 	case alert.FateNeverOpened:

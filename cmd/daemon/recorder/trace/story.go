@@ -173,7 +173,7 @@ func (in *inquiry) storyOf(sub *subject, d Destination) *story {
 			s.order = e
 			continue
 		}
-		heldBack := e.Fate == alert.FateHeld || e.Fate == alert.FateMuted
+		heldBack := e.Fate == alert.FateHeld || isMuted(e)
 		if !heldBack {
 			s.order = nil
 		}
@@ -249,7 +249,7 @@ func (s *story) tell() v1.TracedAlert {
 		}
 	}
 	doubt := s.delivery(&out)
-	out.Why = sentences(out.Why, s.reminders(), doubt)
+	out.Why = sentences(out.Why, s.reminders(), s.missingReminder(), doubt)
 	if s.first != nil && (s.first.NoWorkflow || s.receipt.NoWorkflow) {
 		out.Why = sentences(out.Why, unlooked)
 	}

@@ -1,0 +1,29 @@
+package record
+
+import (
+	"testing"
+
+	"scomconnector/poller/alert"
+)
+
+func TestABlockKeepsTheCauseOfARepeatBesideTheFlags(t *testing.T) {
+	entries := make([]Entry, 3)
+	entries[0].RepeatCause = alert.RepeatOverQuota
+	entries[1].Monitor = true
+	entries[2].Reminder = true
+
+	block := new(packer).pack(nil, entries, 0)
+	head, err := readHead(block)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := new(unpacker).read(&head, block)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range entries {
+		if got[i].Change != entries[i].Change {
+			t.Errorf("entry %d: got %+v, want %+v", i, got[i].Change, entries[i].Change)
+		}
+	}
+}

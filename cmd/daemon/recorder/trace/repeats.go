@@ -1,0 +1,188 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// This file explains why a pager or chat was not sent a rule's repeat, or a monitor's reminder.
+
+// shortPause names the quiet interval by its setting, whose value may have changed since an entry.
+const shortPause = "the pause before it was shorter than `RemindMinutes` plus a tenth"
+
+// unsentRepeat returns the newest entry that explains why the alert's last repeat was not sent. It
+// returns nil if there is none, or if the destination has accepted an event with that repeat.
+func (s *story) unsentRepeat() *record.Entry {
+	var explained *record.Entry
+	for i := range s.entries {
+		switch e := &s.entries[i]; {
+		case e.Repeats != s.last.Repeats:
+		case e.Receipt():
+			return nil
+		case e.MinorUpdate() && e.RepeatCause != alert.NoRepeatCause:
+			explained = e
+		}
+	}
+	return explained
+}
+
+// repeatTime returns the time of the first recorded change with e's repeat count. Later changes
+// with that count are edits.
+func (s *story) repeatTime(e *record.Entry) alert.Millis {
+	first := slices.IndexFunc(s.entries, func(other record.Entry) bool { return other.Repeats == e.Repeats })
+	return s.entries[first].LastModified
+}
+
+// explainUnsentRepeat sets the cause and the remedy from an entry that unsentRepeat has returned.
+func (s *story) explainUnsentRepeat(out *v1.TracedAlert, e *record.Entry) {
+	out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
+	repeated := s.repeatTime(e)
+	out.Why = fmt.Sprintf("Its repeat of %s was not sent: %s.", s.at(repeated), s.repeatCause(e))
+	if e.RepeatCause.IsMute() {
+		out.Why = sentences(out.Why, s.aboutMute(e))
+	}
+	outlook, remedy := s.repeatOutlook(e)
+	out.Why = sentences(out.Why, outlook)
+	if s.last.LastModified != repeated {
+		out.Why = sentences(out.Why, s.unselectedChange(s.last))
+	}
+
+	out.Do = "to send it now: " + code(s.sendCommand(out))
+	if remedy != "" {
+		out.Do = remedy + ". To send it now: " + code(s.sendCommand(out))
+	}
+}
+
+// repeatCause returns e.RepeatCause as a clause.
+func (s *story) repeatCause(e *record.Entry) string {
+	switch e.RepeatCause {
+	case alert.RepeatNoReminders:
+		return "the destination had no `RemindMinutes`"
+	case alert.RepeatWithinInterval:
+		return "the rule kept failing, and its next reminder was not due"
+	case alert.RepeatTooSoon:
+		if s.dest.Pager {
+			return "the alert was Acknowledged, and " + shortPause
+		}
+		return shortPause
+	case alert.RepeatStoppedByState:
+		return "the state " + stateName(e.State) + " stops reminders"
+	case alert.RepeatInMaintenance:
+		return "SCOM had the object in maintenance mode"
+	case alert.RepeatFiltered:
+		return "the alert no longer matched the destination's `Filter` or `Computers`"
+	case alert.RepeatOutsideGroups:
+		return "the alert had left the destination's `Groups`"
+	case alert.RepeatPostponed:
+		return muteName(e) + " postponed it"
+	case alert.RepeatDroppedByOperator, alert.RepeatDroppedForPager:
+		return muteName(e) + " dropped it"
+	case alert.RepeatAwaitsSyncBack:
+		return "`SyncBack` may have been about to close the alert, which a reminder would undo"
+	case alert.RepeatWithNewState:
+		return "it was read together with a change of the alert's state"
+	case alert.RepeatOverQuota:
+		return "too many reminders were due at once"
+	}
+	return "this release does not know the recorded cause"
+}
+
+// repeatOutlook says when the rule is sent again, and what the operator can change. Either may be empty.
+func (s *story) repeatOutlook(e *record.Entry) (outlook, remedy string) {
+	switch e.RepeatCause {
+	case alert.RepeatNoReminders:
+		if s.dest.Remind > 0 {
+			return "It has that setting now.", ""
+		}
+		return "", "to send a rule's later failures, set the destination's `RemindMinutes`"
+	case alert.RepeatWithinInterval:
+		return "Such a rule is sent once in each interval of `RemindMinutes`.", "for more reminders, lower `RemindMinutes`"
+	case alert.RepeatTooSoon:
+		remedy = "to hear of failures after a shorter pause, lower `RemindMinutes`"
+		if s.dest.Pager {
+			remedy = "to page while it keeps failing, set the alert to New in SCOM"
+		}
+		return s.newFaultRule(), remedy
+	case alert.RepeatStoppedByState:
+		return "", "to send its next failure, set the alert to New in SCOM"
+	case alert.RepeatInMaintenance:
+		return "", "to send its next failure, stop maintenance mode in SCOM"
+	case alert.RepeatFiltered, alert.RepeatOutsideGroups:
+		return "", "to send such repeats, change that setting"
+	case alert.RepeatPostponed, alert.RepeatDroppedByOperator, alert.RepeatDroppedForPager:
+		return s.mutedRepeatOutlook(e)
+	case alert.RepeatOverQuota:
+		return "One of the rule's next repeats is sent instead.", ""
+	}
+	return "", ""
+}
+
+func (s *story) mutedRepeatOutlook(e *record.Entry) (outlook, remedy string) {
+	end := s.muteEnd(e)
+	isActive := end.Time().After(s.now)
+	if isActive {
+		remedy = endMute(e)
+	}
+	switch {
+	case e.RepeatCause == alert.RepeatPostponed && isActive:
+		return "The repeat is sent when the mute ends, at " + s.at(end) + ".", remedy
+	case e.RepeatCause == alert.RepeatPostponed:
+		return sentences("The mute ended at "+s.at(end)+", and no reminder is recorded since.", s.obstacle(s.dest)), ""
+	case isActive:
+		return "The mute ends at " + s.at(end) + ". Only a failure after that is sent.", remedy
+	}
+	return "The mute ended at " + s.at(end) + ". The rule's next failure outside a mute is sent.", ""
+}
+
+// newFaultRule says after which pause a rule's failure is sent again. It is empty without reminders.
+func (s *story) newFaultRule() string {
+	if s.dest.Remind == 0 {
+		return ""
+	}
+	return "A rule that fails again after a pause of " + human.Duration(s.dest.QuietInterval) + " is sent as a new fault."
+}
+
+// stateName names the states of SCOM that stop reminders, and gives the number of any other.
+func stateName(state uint8) string {
+	if name, stops := statesWithoutReminders[state]; stops {
+		return name
+	}
+	return fmt.Sprint(state)
+}
+
+var statesWithoutReminders = map[uint8]string{247: "Awaiting Evidence", 248: "Assigned to Engineering", 250: "Scheduled"}
+
+// reminderSlack is how long a reminder may wait for its turn before it counts as missing.
+const reminderSlack = 2 * time.Minute
+
+// missingReminder explains why a pager gets no reminders of a monitor's open alert. It is empty
+// unless a reminder is overdue, or none can be due. A skipped reminder leaves no entry, so only the
+// settings and the alert's state give a certain cause.
+func (s *story) missingReminder() string {
+	if !s.dest.Pager || s.receipt == nil || !s.receipt.Monitor || s.notOpen() {
+		return ""
+	}
+	if s.dest.Remind == 0 {
+		return "It gets no reminders, because the destination has no `RemindMinutes`."
+	}
+	if s.now.Sub(s.receipt.At.Time()) <= s.dest.Remind+reminderSlack {
+		return ""
+	}
+
+	if s.latest.State == alert.StateAcknowledged && s.dest.AcknowledgedStopsReminders {
+		return "It gets no reminders while it is Acknowledged."
+	}
+	if name, stops := statesWithoutReminders[s.latest.State]; stops {
+		return "The state " + name + " normally stops its reminders."
+	}
+	if obstacle := s.obstacle(s.dest); obstacle != "" {
+		return "A reminder is overdue. " + obstacle
+	}
+	return "No recent reminder is recorded. A mute, maintenance mode or the `Filter` stops reminders, and a restart can skip one."
+}

@@ -1,0 +1,27 @@
+package decide
+
+import "scomconnector/poller/alert"
+
+// RepeatBlocker returns the property of a rule's alert that keeps all its repeats from being sent,
+// whatever their time. It explains wantsReminders for the record, and decides nothing.
+func (p *Policy) RepeatBlocker(a *alert.Alert, outsideGroups bool) alert.RepeatCause {
+	switch {
+	case !p.admitsNewFault(a):
+		return alert.RepeatStoppedByState
+	case a.InMaintenance:
+		return alert.RepeatInMaintenance
+	case outsideGroups:
+		return alert.RepeatOutsideGroups
+	case !p.Filter.Wants(a):
+		return alert.RepeatFiltered
+	}
+	return alert.NoRepeatCause
+}
+
+// EarlyRepeatCause explains a repeat for which FailureOf has returned NoFailure.
+func (p *Policy) EarlyRepeatCause(a *alert.Alert) alert.RepeatCause {
+	if p.remindsOnlyOfNewFaults(a) {
+		return alert.RepeatTooSoon
+	}
+	return alert.RepeatWithinInterval
+}

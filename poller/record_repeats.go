@@ -1,0 +1,115 @@
+package poller
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+// This file records why a rule's repeat did not reach a pager or chat. The trace command cannot
+// work that out later: the record has neither the fields for the Filter nor the reminders' state.
+
+// recordDecision records a row that is not sent. The caller has called judgeReminder for the row.
+func (r *reader) recordDecision(a *alert.Alert, k decide.Known, d decide.Decision) {
+	change := r.change(a, d.Fate)
+	change.Provisional = d.Action == decide.Covered
+	if r.p.policy.OnlyNews && !a.IsMonitorAlert && a.ResolutionState < alert.StateResolved {
+		change.RepeatCause = r.repeatCause(a, k, d.Fate)
+	}
+	if change.RepeatCause.IsMute() || d.Fate == alert.FateAwaitsFailure {
+		id, end := r.responsibleMute(a, change.RepeatCause)
+		change.Said = id
+		change.Delay = r.clock.at(end).Sub(change.LastModified)
+	}
+	r.p.record.Note(change)
+}
+
+func (r *reader) repeatCause(a *alert.Alert, k decide.Known, fate alert.Fate) alert.RepeatCause {
+	switch fate {
+	case alert.FateUnchanged, alert.FateRepeat:
+		return r.repeatCauseOfSentAlert(a, k)
+	case alert.FateAcknowledged, alert.FateAwaitsFailure:
+		if r.p.policy.RepeatBlocker(a, false) == alert.RepeatStoppedByState {
+			return alert.RepeatStoppedByState
+		}
+		if k.DroppedByMute {
+			return alert.RepeatDroppedForPager
+		}
+	}
+	return alert.NoRepeatCause
+}
+
+// repeatCauseOfSentAlert mirrors judgeReminder. If several causes apply, it prefers a lasting one,
+// because that also stops the next repeat.
+func (r *reader) repeatCauseOfSentAlert(a *alert.Alert, k decide.Known) alert.RepeatCause {
+	policy := &r.p.policy
+	if a.RepeatCount == 0 || !policy.IsOpen(k) {
+		return alert.NoRepeatCause
+	}
+	if policy.Remind == 0 {
+		// Without reminders no repeat count is kept, so the row may also be an edit after a repeat.
+		return alert.RepeatNoReminders
+	}
+
+	now := r.scomNow()
+	x := r.reminderOf(a, k, now)
+	isRepeat := a.RepeatCount > x.Repeats
+	if !isRepeat && !x.Unreported {
+		return alert.NoRepeatCause
+	}
+	if blocker := policy.RepeatBlocker(a, r.ignoresGroups); blocker != alert.NoRepeatCause {
+		return blocker
+	}
+	if x.Unreported {
+		if cause := r.mutedRepeatCause(a, x); cause != alert.NoRepeatCause || !isRepeat {
+			return cause
+		}
+	}
+
+	failure := policy.FailureOf(a, x.Sighting, now)
+	switch {
+	case failure == decide.NoFailure:
+		return policy.EarlyRepeatCause(a)
+	case a.ResolutionState != k.Last.State:
+		return alert.RepeatWithNewState
+	case r.p.mayCloseBack(a.ID):
+		return alert.RepeatAwaitsSyncBack
+	case failure == decide.KeepsFailing:
+		return alert.RepeatOverQuota
+	}
+	return alert.NoRepeatCause
+}
+
+// mutedRepeatCause returns NoRepeatCause for an edit after the mute. The entry of the repeat itself
+// has the cause.
+func (r *reader) mutedRepeatCause(a *alert.Alert, x reminder) alert.RepeatCause {
+	_, isResumed := r.reminders.held[a.ID]
+	switch {
+	case isResumed && r.p.mayCloseBack(a.ID):
+		return alert.RepeatAwaitsSyncBack
+	case isResumed, x.postponed:
+		return alert.RepeatPostponed
+	case r.isDroppedByMute(a):
+		return alert.RepeatDroppedForPager
+	case r.dropsRepeat(a):
+		return alert.RepeatDroppedByOperator
+	}
+	return alert.NoRepeatCause
+}
+
+// responsibleMute returns the mute that has postponed or dropped a's failure, and the mute's end.
+func (r *reader) responsibleMute(a *alert.Alert, cause alert.RepeatCause) (id string, end time.Time) {
+	latest := r.lastMuting(a, r.queryStart)
+	switch cause {
+	case alert.RepeatPostponed:
+		return latest.ID, latest.End
+	case alert.RepeatDroppedByOperator:
+		changed := r.changeTime(a)
+		if then := r.lastMuting(a, changed); then.End.After(changed) {
+			return then.ID, then.End
+		}
+		return latest.ID, latest.End
+	}
+	return latest.RulesDroppedBy, latest.RulesDroppedUntil
+}
