@@ -89,3 +89,26 @@ func TestWithAnOldMemberAMuteCanEndButNotBegin(t *testing.T) {
 		}
 	})
 }
+
+func TestAMemberOfTheSixthReleasePreventsOnlyAnExtendedMute(t *testing.T) {
+	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
+		n := c.Node("primary").(*Node)
+		until := time.Now().UTC().Add(time.Hour)
+		earlier := state.Mute{ID: "earlier", Until: until, Object: "Sales"}
+		must(t, n, state.SetMute{Mute: earlier})
+
+		synctest.Wait() // no true greeting is on its way
+		member := n.members.others["secondary"]
+		greeting := member.Now().Greeting
+		greeting.Knows = state.KindOf(state.SetMute{})
+		n.members.greeted(member, greeting)
+
+		_, err := n.Propose(t.Context(), state.SetMute{Mute: state.Mute{ID: "extended", Until: until, Object: "Sales"}})
+		if !errors.Is(err, cluster.ErrOldMember) {
+			t.Errorf("got %v, want %v", err, cluster.ErrOldMember)
+		}
+		must(t, n, state.SetMute{Mute: state.Mute{ID: "plain", Until: until, Host: "sql07"}})
+		earlier.Until = until.Add(-time.Hour)
+		must(t, n, state.SetMute{Mute: earlier})
+	})
+}

@@ -13,7 +13,7 @@ var compactCommand = command{
 	about: `Makes every member take a snapshot and drop the log entries that an earlier release cannot read, such as those of send
 and cursors rewind. Their effect stays, and delivery continues. Pending send requests for a destination that was removed
 from the settings are dropped, and so are the mark of the SCOM password that has worked and the mutes that have ended.
-upgrade-check --to says when this is needed.
+Mutes that have not ended stay. upgrade-check --to says when this is needed, and which mutes must end first.
 
 For an hour afterwards, the nodes write nothing new that would prevent going back. In that time a rise in severity is sent
 only where Changes is all.`,

@@ -76,10 +76,10 @@ func (s *pagedSite) extendedMutesAreRefused(asked, older *rig.Process) {
 		{"--object", "Sales"}, {"--object", "Sales", "--json"}, {"--at-end", "monitors"}, {"--at-end", "monitors", "--json"},
 	} {
 		code, out := rig.RunProgram(s.T, nil, slices.Concat(muteWeb01, flags, []string{"--for", "8h", "--url", asked.URL})...)
-		if code != 1 || !strings.Contains(out, older.ID+" runs") && !strings.Contains(out, older.ID+", runs") || !strings.Contains(out, sixthRelease) {
+		namesOlder := strings.Contains(out, older.ID+" runs") || strings.Contains(out, older.ID+", runs")
+		if code != 1 || !namesOlder || !strings.Contains(out, sixthRelease) {
 			s.T.Errorf("mute %v at %s: exit code %d, want a refusal that names %s and its release\n%s", flags, asked.ID, code, older.ID, out)
 		}
-		s.T.Logf("at %s: %s", asked.ID, out)
 	}
 }
 
@@ -97,7 +97,6 @@ func (s *pagedSite) extendedMutePreventsGoingBackUntilForgotten(primary, seconda
 		if code != 1 || strings.Count(out, " lasts until ") != 1 || !strings.Contains(out, "mute "+mute.ID) {
 			t.Errorf("upgrade-check at %s: exit code %d, want only mute %s named\n%s", pr.ID, code, mute.ID, out)
 		}
-		t.Log(out)
 	}
 
 	mustRun(s.Plant, "mute", "remove", mute.ID, "--yes", "--url", secondary.URL)
