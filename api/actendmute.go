@@ -10,10 +10,6 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// remindersNote follows the count of the alerts that the end of a mute sends.
-const remindersNote = "Postponed reminders are counted. " +
-	"More reminders follow for alerts that were already sent, if their faults last."
-
 // howToAvoidPage is for an operator who ends a mute that holds back alerts of faults that are over.
 const howToAvoidPage = "To keep an alert from being sent, close it in SCOM first. " +
 	"Acknowledging it there normally keeps a pager quiet, but silences only the present fault: " +
@@ -63,7 +59,7 @@ func endingMute(_ *server, now v1.Status, f fields) ([]string, error) {
 	}
 	text := []string{fmt.Sprintf("Mute `%s` ends now, instead of at %s.", m.ID, page.InText(m.Until))}
 	if m.MutesAlerts() {
-		text = append(text, releasedBy(m, now.Mutes), remindersNote)
+		text = append(text, releasedBy(m, now.Mutes), v1.RemindersNote)
 		if m.AtEnd == v1.AtEndMonitors {
 			text = append(text, m.AtEnd.Effect())
 		} else if m.HeldBack == nil || *m.HeldBack > 0 {

@@ -7,6 +7,9 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
+// RemindersNote follows a count of the alerts that are sent at the end of a mute.
+const RemindersNote = "Postponed reminders are counted. More reminders follow for alerts that were already sent, if their faults last."
+
 // ActiveMutes are those that have begun, in the order for a list that is cut short. Mutes of alarms come first, because they hide an
 // outage. Those of every alert follow, and then those that hold back most.
 func ActiveMutes(all []Mute) []Mute {

@@ -16,9 +16,6 @@ const heldBackAdvice = "Alerts of rules do not close themselves. To keep an aler
 	"For a pager, acknowledging it is normally enough; with RemindMinutes, a rule that fails again after a pause still pages. " +
 	`Next time, --at-end monitors, or "AtEnd": "monitors" in a window, lets a rule page only at its next failure.`
 
-// remindersNote follows a count of the alerts that are sent at the end of a mute.
-const remindersNote = "Postponed reminders are counted. More reminders follow for alerts that were already sent, if their faults last."
-
 // allMutes warns if the list may be incomplete: a node that restarts gets the newest state only from a leader.
 func allMutes(t terminal, n *node) ([]v1.Mute, error) {
 	all, err := n.Mutes(context.Background())
@@ -70,7 +67,7 @@ func listMutes(t terminal, n *node, _ string) error {
 func muteListNotes(all []v1.Mute) []string {
 	var notes []string
 	if slices.ContainsFunc(all, mutesAlertsNow) {
-		notes = append(notes, "SENT AT END counts the open alerts that are sent when the mute ends. "+remindersNote)
+		notes = append(notes, "SENT AT END counts the open alerts that are sent when the mute ends. "+v1.RemindersNote)
 	}
 	if slices.ContainsFunc(all, func(m v1.Mute) bool { return m.AtEnd == v1.AtEndMonitors }) {
 		notes = append(notes, "AT END monitors: "+v1.AtEndMonitors.Effect())
@@ -129,7 +126,7 @@ func endingEffect(m v1.Mute, all []v1.Mute) string {
 
 	var sentences []string
 	if m.MutesAlerts() {
-		sentences = append(sentences, releasedAlerts(m, all), remindersNote)
+		sentences = append(sentences, releasedAlerts(m, all), v1.RemindersNote)
 		if m.AtEnd == v1.AtEndMonitors {
 			sentences = append(sentences, m.AtEnd.Effect())
 		} else if m.HeldBack == nil || *m.HeldBack > 0 {
