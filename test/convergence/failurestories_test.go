@@ -209,6 +209,17 @@ func TestAWindowCountsAndSendsOnlyTheRepeatsThatNobodyHasAcknowledged(t *testing
 	})
 }
 
+func TestARepeatThatIsSentAsAnUpdateIsNotSentAgainAfterTheWindow(t *testing.T) {
+	failureStory(t, apex, func(s *site, to destination, maybeCrash func()) {
+		a := s.delivered()
+		end := s.beginWindow(5*time.Minute, false)
+		s.failOnce(a)
+		maybeCrash()
+		s.pass(time.Until(end) + time.Minute)
+		s.expect(to, a, "open open")
+	})
+}
+
 func TestAMuteOfAnObjectLeavesItsNeighboursAlone(t *testing.T) {
 	adjustedStory(t, 1, pagerDuty, func(*destination) {}, func(s *site, to destination) {
 		s.muteFor(2*time.Minute, v1.MuteSelection{Host: db1, Object: instanceObject})
