@@ -6,11 +6,9 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 
-	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -219,23 +217,15 @@ func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
 // explainOldNode replaces the error of a node whose release cannot serve the request. It returns any
 // other error unchanged.
 func explainOldNode(n *node, err error) error {
-	refusal, isRefusal := errors.AsType[*client.Error](err)
-	switch {
-	case notFound(err):
-		return newOldNodeError(n, "which has no mutes")
-	case isRefusal && refusal.Code == http.StatusBadRequest && strings.Contains(refusal.Message, "unknown field"):
-		return newOldNodeError(n, "whose mutes have no --object and no --at-end")
+	if !notFound(err) {
+		return err
 	}
-	return err
-}
-
-func newOldNodeError(n *node, lack string) error {
 	s, err := n.Status(context.Background())
 	if err != nil {
 		return err
 	}
 	return hinted{
-		err:  fmt.Errorf("%s runs %s, %s", s.Node, s.Version, lack),
+		err:  fmt.Errorf("%s runs %s, which has no mutes", s.Node, s.Version),
 		hint: "finish the upgrade of all members first; scomconnector members shows their versions",
 	}
 }

@@ -97,7 +97,7 @@ func TestMuteNamesANodeThatRejectsTheObject(t *testing.T) {
 	defer server.Close()
 
 	_, errs, code := typed("", append(words("mute --object C: --for 8h"), "--url", server.URL)...)
-	if code != exitFail || !strings.Contains(errs, "secondary runs 0.6.0, whose mutes have no --object") {
+	if code != exitFail || !strings.Contains(errs, "secondary runs 0.6.0, which knows neither --object") {
 		t.Errorf("got %d and %q", code, errs)
 	}
 }
