@@ -7,42 +7,46 @@ import (
 )
 
 // This file decides which failures of rules a mute drops, instead of sending them at its end. The
-// time of the failure counts too, so that a leader that begins after the mute comes to the same result.
+// time of the failure decides, so a leader that begins after the mute comes to the same result.
 
 // isDroppedByMute reports whether a is a rule's alert that a mute with AtEnd "monitors" keeps from a pager.
 func (r *reader) isDroppedByMute(a *alert.Alert) bool {
 	if r.mutes == nil || !r.p.policy.SilentEnds {
 		return false
 	}
-	return dropsRuleAlert(r.mutes, a, r.changeTime(a), r.queryStart)
+	return dropsRuleAlert(r.mutes, a, r.changeTime(a))
 }
 
-// dropsRuleAlert reports whether a is a rule's alert that a mute with AtEnd "monitors" covers now,
-// or covered when the alert last changed.
-func dropsRuleAlert(mutes Mutes, a *alert.Alert, changed, now time.Time) bool {
+// dropsRuleAlert reports whether a's rule has last failed during a mute with AtEnd "monitors".
+// changed is a.LastModified by this node's clock. It stands for the time of a repeat, which SCOM
+// does not show.
+func dropsRuleAlert(mutes Mutes, a *alert.Alert, changed time.Time) bool {
 	if a.IsMonitorAlert {
 		return false
 	}
-	for _, t := range []time.Time{changed, now} {
-		end := mutes.Last(a, t).RulesDroppedUntil
-		if end.After(t) && surelyPrecedes(changed, end) {
-			return true
-		}
+	isCovered := func(t time.Time) bool { return surelyPrecedes(t, mutes.Last(a, t).RulesDroppedUntil) }
+	if !isCovered(changed) {
+		return false
 	}
-	return false
+	// An edit during the mute must not drop an only failure from before it.
+	raised := changed.Add(a.TimeAdded.Sub(a.LastModified))
+	return a.RepeatCount > 0 || isCovered(raised)
 }
 
 // dropsRepeat reports whether a mute drops the latest repeat of an alert that the destination has.
-//
-// An operator's mute drops it, because it would page after the fix. A window does so only with
-// AtEnd "monitors": otherwise a job that always fails within the window would never page again.
 func (r *reader) dropsRepeat(a *alert.Alert) bool {
-	if r.isDroppedByMute(a) {
-		return true
+	if r.mutes == nil {
+		return false
 	}
-	changed := r.changeTime(a)
-	for _, t := range []time.Time{changed, r.queryStart} {
-		if m := r.lastMuting(a, t); m.End.After(t) {
+	return r.isDroppedByMute(a) || operatorDropsRepeat(r.mutes, a, r.changeTime(a), r.queryStart)
+}
+
+// operatorDropsRepeat reports whether an operator's mute withholds a's latest repeat, which would
+// otherwise page after the fix. A window postpones the repeat instead, or a job that always fails
+// within the window would never page again.
+func operatorDropsRepeat(mutes Mutes, a *alert.Alert, changed, now time.Time) bool {
+	for _, t := range []time.Time{changed, now} {
+		if m := mutes.Last(a, t); m.End.After(t) {
 			return !m.Weekly && surelyPrecedes(changed, m.End)
 		}
 	}

@@ -28,6 +28,16 @@ func (p *Policy) showsNewFault(a *alert.Alert, b Baseline) bool {
 	return b.isRepeatedBy(a) && p.followsQuietInterval(a, b.Repeated) && p.admitsNewFault(a)
 }
 
+// olderShowsNewFault is showsNewFault for a BaselineOlder. Such a baseline has no time if 0.6.0 or a
+// pipeline without reminders has taken it. A pause then counts only from the start of this pipeline.
+func (p *Policy) olderShowsNewFault(a *alert.Alert, b Baseline, t *Times) bool {
+	hasEarlierRepeats := b.Repeats != 0
+	if b.Repeated == 0 && hasEarlierRepeats {
+		b.Repeated = t.Began
+	}
+	return p.showsNewFault(a, b)
+}
+
 // lastRepeat returns Baseline.Repeated for the baseline that follows b. If b has no repeat count,
 // the alert's last change stands for its last repeat.
 func (p *Policy) lastRepeat(a *alert.Alert, b Baseline) alert.Millis {
@@ -64,6 +74,9 @@ func (p *Policy) acknowledgedBaseline(a *alert.Alert, k Known) Baseline {
 	next.Repeats = repeatTag(a)
 	next.Repeated = p.lastRepeat(a, b)
 	if b.Kind != BaselineAcknowledged || !p.showsNewFault(a, b) {
+		return next
+	}
+	if !p.Filter.Wants(a) && !p.wantedAfterMaintenance(a) { // a wider Filter must not page for this failure later
 		return next
 	}
 	// A new fault does not restart the quiet interval, so the next failure pages if a mute drops this one.

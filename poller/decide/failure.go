@@ -14,6 +14,37 @@ import (
 // waiting for the end of the reminder interval.
 const newFailureAfter = 5 * time.Minute
 
+// RepeatCounts is the number of values of Repeat.Count.
+const RepeatCounts = 64
+
+// Repeat is the last repeat that a pipeline has finished with, in the short form that is stored for
+// the next pipeline. The zero value means that none is known.
+type Repeat struct {
+	At    alert.Millis
+	Count uint8 // the repeat count modulo RepeatCounts
+}
+
+// LastRepeat returns the sighting's repeat in the form that is stored.
+func (s Sighting) LastRepeat() Repeat {
+	return Repeat{At: s.Repeated, Count: uint8(s.Repeats % RepeatCounts)}
+}
+
+// CorrectedBy replaces the guesses of FirstSighting with a stored repeat. It ignores a repeat that
+// is further behind a, because a leader that stores none may have run since.
+func (s Sighting) CorrectedBy(stored Repeat, a *alert.Alert) Sighting {
+	if stored.At == 0 {
+		return s
+	}
+	for _, count := range []int64{a.RepeatCount, s.Repeats} {
+		if uint8(count%RepeatCounts) == stored.Count {
+			s.Repeats = count
+			s.Repeated = stored.At
+			break
+		}
+	}
+	return s
+}
+
 // Failure is what a row of a rule's alert says about its fault.
 type Failure uint8
 

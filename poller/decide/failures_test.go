@@ -28,8 +28,8 @@ type failures struct {
 
 func (s *site) tracksFaults() bool { return s.variant == failing || s.variant == oldAndFailing }
 
-// isDropping reports whether a mute with AtEnd "monitors" covers the alert, or has covered its last change.
-func (s *site) isDropping(w *world) bool { return s.dropsRules && (w.muted || w.changedMuted) }
+// isDropping reports whether a mute with AtEnd "monitors" has covered the alert's last change.
+func (s *site) isDropping(w *world) bool { return s.dropsRules && w.changedMuted }
 
 // remindsOfFailure does what the reader does with a sighting.
 func (s *site) remindsOfFailure(w *world, k Known, t *Times) bool {
@@ -59,7 +59,7 @@ func (s *site) noteFailure(w *world) {
 	staysAcknowledged := w.acknowledged && w.state == alert.StateAcknowledged
 	dropping := s.isDropping(w)
 
-	pending := w.faultBack || w.isNewFault
+	pending := (w.faultBack || w.isNewFault) && s.selects(w)
 	w.faultBack = staysAcknowledged && pending && !dropping
 	becomesAcknowledged := !w.acknowledged && w.state == alert.StateAcknowledged && s.HeedsAcknowledged()
 	hidesLastFailure := becomesAcknowledged && w.repeats > 0 && !w.dropped && !s.IsOpen(w.known())

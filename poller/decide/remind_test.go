@@ -81,6 +81,20 @@ func TestOldRepeatsPageNobodyAtAnUpgrade(t *testing.T) {
 	}
 }
 
+func TestAnOlderRuleThatKeepsFailingPagesNobodyAtAnUpgrade(t *testing.T) {
+	const stateOfATeam = 10
+	p := Policy{LifeCycle: receivers["pager"], Changes: ChangesState, Filter: filters["none"], Remind: time.Hour}
+	times := &Times{Floor: raisedAt.Add(time.Hour), Began: raisedAt.Add(48 * time.Hour)}
+	k := Known{Baseline: Baseline{Kind: BaselineOlder, Severity: alert.Error, Repeats: 7}}
+	for sinceUpgrade, want := range map[time.Duration]Action{time.Minute: Skipped, 24 * time.Hour: Send} {
+		a := &alert.Alert{ResolutionState: stateOfATeam, Severity: alert.Error, RepeatCount: 8, TimeAdded: raisedAt.Time()}
+		a.LastModified = times.Began.Add(sinceUpgrade).Time()
+		if d := p.Row(a, k, times); d.Action != want {
+			t.Errorf("a repeat %v after the upgrade gives %+v, want %d", sinceUpgrade, d, want)
+		}
+	}
+}
+
 func TestIntervalsCountFromWhenTheAlertWasRaised(t *testing.T) {
 	p := Policy{Remind: time.Hour}
 	for age, want := range map[time.Duration]time.Duration{

@@ -49,6 +49,24 @@ func TestADroppedBaselineAndItsLastRepeatAreReadBack(t *testing.T) {
 	}
 }
 
+func TestASentRepeatSurvivesItsEncodingAndRewinds(t *testing.T) {
+	id := alert.ID{1}
+	for _, count := range []uint8{0, 1, decide.RepeatCounts - 1} {
+		want := decide.Repeat{At: 1<<40 + 700, Count: count}
+		entry := alert.Version{LastModified: EncodeSentRepeat(want), State: alert.StateClosed}
+		for range sentRepeatSpare {
+			entry = entry.Due()
+		}
+		got := ReadSentRepeat(id, func(key alert.ID) (alert.Version, bool) { return entry, key == SentRepeatKey(id) })
+		if got.Count != want.Count || got.At.Sub(want.At).Abs() > 1024*time.Millisecond {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+	if key := SentRepeatKey(alert.ID{}).String(); key != "72657065-6174-2077-6865-6e2073656e74" {
+		t.Errorf("got the key %s", key)
+	}
+}
+
 // Later releases must find the baselines that this one has stored.
 func TestTheStoredFormOfABaselineStays(t *testing.T) {
 	packed := EncodeBaseline(decide.Baseline{Kind: decide.BaselineOlder, Severity: alert.Warning, Repeats: 3}, 1<<40)

@@ -78,6 +78,56 @@ func TestAnAcknowledgedRulePagesOnlyAfterAPause(t *testing.T) {
 	})
 }
 
+func TestOnlyARepeatCountsAcrossARestart(t *testing.T) {
+	for kind, opened := range map[*dialect]string{pagerDuty: "open open", slack: "open"} { // a pager's acknowledge reads as "open"
+		adjustedStory(t, 1, kind, func(d *destination) { d.remind = storyRemind }, func(s *site, to destination) {
+			edited, fails := s.delivered(), s.delivered()
+			s.do(setState(acknowledged), edited)
+			s.pass(storyPause)
+			s.do(setState(acknowledged), fails)
+			s.kill(s.nodes[0])
+			assign(s, edited)
+			s.repeat(fails)
+			s.startAfter(moment, s.nodes[0], ownData)
+			s.pass(time.Minute)
+			s.expect(to, edited, opened)
+			s.expect(to, fails, opened+" open")
+		})
+	}
+}
+
+func TestAWiderFilterPagesForNoOldFailureOfAnAcknowledgedAlert(t *testing.T) {
+	adjust := func(d *destination) {
+		d.remind = storyRemind
+		d.filter = onlyErrors
+	}
+	adjustedStory(t, 1, pagerDuty, adjust, func(s *site, to destination) {
+		a := s.raise(inState(aWarning, acknowledged))
+		s.pass(storyPause)
+		s.failOnce(a)
+		s.edit(func(d *destination) { d.filter = notInMaintenance })
+		s.pass(time.Minute)
+		s.expectRequests(to, a, "")
+	})
+}
+
+func TestThePreviewOfARemovedWindowCountsItsPostponedRepeats(t *testing.T) {
+	for dropsRules, want := range map[bool]int{false: 1, true: 0} {
+		adjustedStory(t, 1, pagerDuty, func(d *destination) { d.remind = storyRemind }, func(s *site, _ destination) {
+			fails, edited := s.delivered(), s.delivered()
+			s.beginWindow(time.Hour, dropsRules)
+			s.pass(storyPause)
+			s.failOnce(fails)
+			s.do(assign, edited)
+			all, err := s.awaitWhole().api.Simulate(s.t.Context(), s.versions[0].text(), v1.SimulateQuery{})
+			s.must(err)
+			if got := all.Destinations[0].Effect.Opened; got != want {
+				t.Errorf("with dropsRules %t, the preview counts %d pages, want %d", dropsRules, got, want)
+			}
+		})
+	}
+}
+
 func TestAChatHearsOfANewFaultAndGetsNoTimedReminder(t *testing.T) {
 	failureStory(t, slack, func(s *site, to destination, maybeCrash func()) {
 		monitor := s.raiseMonitor()
@@ -127,14 +177,20 @@ func TestAWindowForMonitorsLeavesRulesToTheirNextFailure(t *testing.T) {
 	})
 }
 
-func TestOneMuteForMonitorsIsEnoughAndOnlyAffectsAPager(t *testing.T) {
+func TestOneMuteForMonitorsDropsTheFailuresOfItsTimeAtAPager(t *testing.T) {
 	for kind, want := range map[*dialect]string{pagerDuty: "", slack: "open", lam: "open"} {
 		adjustedStory(t, 1, kind, func(*destination) {}, func(s *site, to destination) {
 			s.muteFor(5*time.Minute, onDB1)
-			a := s.delivered()
+			failsOnce := selectedByAll
+			failsOnce.RepeatCount = 0
+			before := s.raise(failsOnce)
+			s.pass(moment)
 			s.muteThrough(s.awaitWhole(), v1.MuteOrder{MuteSelection: onDB1, AtEnd: v1.AtEndMonitors}, time.Minute)
+			during := s.raise(failsOnce)
+			s.do(assign, before)
 			s.pass(6 * time.Minute)
-			s.expect(to, a, want)
+			s.expect(to, before, "open")
+			s.expect(to, during, want)
 		})
 	}
 }
