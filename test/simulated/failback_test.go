@@ -1,0 +1,116 @@
+package simulated
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+)
+
+// newPair is a pair with the settings that init writes.
+func newPair() site { return patchSite(false) }
+
+// isFailbackPostponed reports whether the Secondary's status gives this reason.
+func (w *world) isFailbackPostponed(reason string) bool {
+	return slices.ContainsFunc(w.status("secondary").Warnings, func(warning string) bool {
+		return strings.Contains(warning, "back to primary is postponed") && strings.Contains(warning, reason)
+	})
+}
+
+func (w *world) awaitLeader(id string, limit time.Duration) {
+	w.t.Helper()
+	w.await(id+" leads", limit, func() bool { return w.leader() == id })
+}
+
+func TestFailbackWaitsWhileDeliveryIsBehind(t *testing.T) {
+	inWorld(t, newPair(), func(w *world) {
+		w.formed()
+		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Latency: 45 * time.Second})
+		w.crash("primary")
+		w.raise(1)
+		w.pass(20 * time.Second)
+		w.start("primary")
+		w.await("the status says why failback waits", 30*time.Second, func() bool {
+			return w.isFailbackPostponed("delivery is behind")
+		})
+		w.awaitDelivered(3 * time.Minute)
+		w.pass(5 * time.Minute)
+		if c := w.lastChange("secondary"); c.Node != "secondary" {
+			t.Fatalf("got the change %+v while SCOM is slow, want that the Secondary stays", c)
+		}
+
+		w.consoles[0].Heal()
+		w.awaitLeader("primary", 3*time.Minute)
+	})
+}
+
+func TestFailbackDoesNotWaitForTheEndOfAnOutage(t *testing.T) {
+	t.Parallel()
+	for name, begin := range map[string]func(*world){
+		"SCOM":     func(w *world) { w.consoles[0].Set(scomtest.Faults{ServiceDown: true}) },
+		"Moogsoft": func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 503}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, newPair(), func(w *world) {
+				w.formed()
+				begin(w)
+				w.raise(1)
+				w.stop("primary")
+				w.pass(2 * time.Minute)
+				w.start("primary")
+				w.awaitLeader("primary", 90*time.Second)
+			})
+		})
+	}
+}
+
+func TestALateDeliveryDoesNotRestartALongFailbackDelay(t *testing.T) {
+	s := newPair()
+	s.settings = `"FailbackDelay": 600,`
+	inWorld(t, s, func(w *world) {
+		w.formed()
+		w.stop("primary")
+		w.start("primary")
+		w.pass(4 * time.Minute)
+		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Latency: 45 * time.Second})
+		w.await("delivery is behind", 3*time.Minute, func() bool { return w.isFailbackPostponed("delivery is behind") })
+		w.consoles[0].Heal()
+		w.awaitLeader("primary", 6*time.Minute)
+	})
+}
+
+// The Primary could deliver through the first LAM, but transfer refuses it all the same.
+func TestFailbackWaitsForTheSecretOfASpareLAM(t *testing.T) {
+	s := site{nodes: 2, node: fewHeartbeats(), lams: 2, home: t.TempDir()}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, s)
+		defer w.close()
+		w.lamAddress = `"MoogUrl": "http://lam%[1]d:80/events/scom", "Username": "u", "Password": "file:lam%[1]d-password"`
+		for _, id := range w.members {
+			rig.WriteSecret(t, w.folder(id), "lam1-password", "p")
+			rig.WriteSecret(t, w.folder(id), "lam2-password", "p")
+			w.start(id)
+		}
+		w.formed()
+		w.stop("primary")
+		if err := os.Remove(filepath.Join(w.folder("primary"), "lam2-password")); err != nil {
+			t.Fatal(err)
+		}
+		w.start("primary")
+		w.pass(3 * time.Minute)
+		if w.leader() != "secondary" || !w.isFailbackPostponed("lam2-password") {
+			t.Fatalf("%s leads, and the Secondary warns %q", w.leader(), w.status("secondary").Warnings)
+		}
+
+		rig.WriteSecret(t, w.folder("primary"), "lam2-password", "p")
+		w.awaitLeader("primary", 90*time.Second)
+	})
+}
