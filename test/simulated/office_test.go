@@ -238,7 +238,7 @@ func TestTransferAsksWhetherTheOtherNodeCanWork(t *testing.T) {
 	}
 }
 
-// A leader that has not reached SCOM, or no LAM, for five minutes hands over to a node that does; once it could work again for
+// A leader that has not reached SCOM, or no LAM, for a minute hands over to a node that does; once it could work again for
 // long enough the Primary takes over again.
 func TestLeaderThatCannotWorkHandsOver(t *testing.T) {
 	testmain.Long(t)
@@ -249,11 +249,11 @@ func TestLeaderThatCannotWorkHandsOver(t *testing.T) {
 				w.formed()
 				w.sever("primary", link)
 				w.raise(5)
-				w.pass(4*time.Minute + 30*time.Second)
+				w.pass(59 * time.Second)
 				if l := w.leader(); l != "primary" {
-					w.t.Fatalf("%s leads before the five minutes are over", l)
+					w.t.Fatalf("%s leads before the minute is over", l)
 				}
-				w.await("the Secondary leads", 3*time.Minute, func() bool { return w.leader() == "secondary" })
+				w.await("the Secondary leads", time.Minute, func() bool { return w.leader() == "secondary" })
 				w.awaitDelivered(15 * time.Second)
 				if c := w.lastChange("secondary"); c.Cause != "work" || !strings.Contains(c.Reason, "primary cannot reach") {
 					w.t.Errorf("the change was recorded as %+v", c)
