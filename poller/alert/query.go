@@ -23,6 +23,9 @@ type Query struct {
 	InGroups bool
 	// Slow marks a query that may keep SCOM busy, so that pipelines run few of them at a time: slices and full reads.
 	Slow bool
+	// Provisional lets a console answer while its first test is still running. Such an answer is
+	// Incomplete. A query by id may be provisional only if its rows do not matter.
+	Provisional bool
 }
 
 // MaxQueryIDs bounds Query.IDs, so that the criteria text stays far below IIS' limits; 100 are 4 KB.
@@ -50,8 +53,8 @@ type Answer struct {
 	Preparation time.Duration
 	// MissingGroups names the groups of a source that SCOM could not identify. The answer has the rows of the others.
 	MissingGroups string
-	// Incomplete: rows were left out that cannot be judged yet, so the query must be repeated. That lasts for less than 30 s.
-	// It is never set for a query by id.
+	// Incomplete: rows were left out that cannot be judged yet, so the query must be repeated. That lasts for less than 30 s,
+	// or for a Provisional query until the console's test ends. It is never set for a query by id.
 	Incomplete bool
 	Hosts      Hosts
 }

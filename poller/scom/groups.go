@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -213,19 +214,14 @@ func (u *querier) testGroups(ctx context.Context) error {
 	var limited, ignored bool
 	u.session.withGroups(func(g *groups) { limited, ignored = g.limited, g.ignored })
 	if !limited && !ignored && u.session.sdk == "" {
-		found, err := u.samples(ctx)
-		if err != nil || len(found.alerts) == 0 {
+		use, err := u.groupUseByKnownAlerts(ctx)
+		if err == nil && use == groupUseUnknown {
+			use, err = u.groupUseBySample(ctx)
+		}
+		if err != nil || use == groupUseUnknown {
 			return err
 		}
-		criteria := rest.IDCriteria([]alert.ID{found.alerts[0].id}, "")
-		answer, err := u.ask(ctx, criteria, alert.Query{Group: noGroup}, skipRow)
-		if rest.Rejected(err) { // that is expected. While the next query is slow, other callers would renew a session in doubt.
-			u.session.doubted.Store(false)
-		}
-		if err != nil && !u.rejectsOnlyThat(ctx, err) {
-			return err
-		}
-		ignored = answer.Rows > 0
+		ignored = use == groupIgnored
 		u.session.withGroups(func(g *groups) { g.limited, g.ignored = !ignored, ignored })
 	}
 	if !ignored {
@@ -234,6 +230,81 @@ func (u *querier) testGroups(ctx context.Context) error {
 	f := rest.Failf(alert.CauseGroups, "it returns alerts of all groups when it is queried for one")
 	f.Plain = "does not support SCOM's groups"
 	return f
+}
+
+// groupUse is what a console does with the group in a query.
+type groupUse uint8
+
+const (
+	groupUseUnknown groupUse = iota // there was no alert to test it on
+	groupApplied
+	groupIgnored
+)
+
+// groupUseByKnownAlerts tests with alerts that were delivered, which takes the time of one query.
+// SCOM may have deleted them, so a control query without a group runs at the same time.
+func (u *querier) groupUseByKnownAlerts(ctx context.Context) (groupUse, error) {
+	client := u.console.client
+	if client.cfg.OpenAlerts == nil {
+		return groupUseUnknown, nil
+	}
+	known := client.knownAlerts()
+	if len(known) == 0 {
+		return groupUseUnknown, nil
+	}
+
+	var control alert.Answer
+	var controlErr error
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		control, controlErr = u.console.querier(u.session).query(ctx, alert.Query{IDs: known}, skipRow)
+	})
+	rows, err := u.countInNoGroup(ctx, known)
+	wg.Wait()
+
+	switch {
+	case rows > 0:
+		return groupIgnored, nil
+	case err != nil && !rest.Rejected(err):
+		return groupUseUnknown, err
+	case controlErr != nil && !rest.Rejected(controlErr):
+		return groupUseUnknown, controlErr
+	case control.Rows == 0: // also after a rejection, which the test with a sample then explains
+		return groupUseUnknown, nil
+	}
+	return groupApplied, nil
+}
+
+// groupUseBySample tests with any alert that the console shows.
+func (u *querier) groupUseBySample(ctx context.Context) (groupUse, error) {
+	found, err := u.samples(ctx)
+	if err != nil || len(found.alerts) == 0 {
+		return groupUseUnknown, err
+	}
+	rows, err := u.countInNoGroup(ctx, []alert.ID{found.alerts[0].id})
+	switch {
+	case err != nil && !u.rejectsOnlyThat(ctx, err):
+		return groupUseUnknown, err
+	case rows > 0:
+		return groupIgnored, nil
+	}
+	return groupApplied, nil
+}
+
+// countInNoGroup queries these alerts in a group that does not exist.
+func (u *querier) countInNoGroup(ctx context.Context, ids []alert.ID) (rows int, err error) {
+	answer, err := u.query(ctx, alert.Query{IDs: ids, Group: noGroup}, skipRow)
+	// A rejection is expected. While the next query is slow, other callers would renew a session in doubt.
+	if rest.Rejected(err) {
+		u.session.doubted.Store(false)
+	}
+	return answer.Rows, err
+}
+
+// limitsGroups reports whether the console has passed testGroups on an alert.
+func (s *session) limitsGroups() (limited bool) {
+	s.withGroups(func(g *groups) { limited = g.limited })
+	return limited
 }
 
 func unknownGroup(name, format string, args ...any) *rest.Failure {

@@ -92,6 +92,11 @@ var errUntested = errors.New("the console is not tested yet")
 
 // read asks the session's console for q and hands the rows over, after a test of the console if that is due.
 func (c *console) read(ctx context.Context, s *session, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
+	if q.Provisional {
+		if answer, err := c.readBesideTest(ctx, s, q, row); !errors.Is(err, errUntested) {
+			return answer, err
+		}
+	}
 	for try := range 3 { // the first alert of all may come between test and poll
 		if err := c.testIfDue(ctx, s); err != nil {
 			return alert.Answer{}, err

@@ -45,6 +45,9 @@ type session struct {
 	groups   groups
 
 	datesDoubted time.Time // when a row outside its query's range last started a test
+
+	background        *backgroundTest // nil unless it is running, or no query has got its verdict yet
+	backgroundStarted bool            // a session has at most one such test
 }
 
 // sign adds the cookies to a request, and the CSRF token as a header where the server has one.

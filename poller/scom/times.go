@@ -22,6 +22,7 @@ import (
 // A column that is not UTC is refused and not corrected, because its offset changes with summer time.
 //
 // The test follows each log-on. It is repeated every hour, since some zones are UTC in winter, and when an answer casts doubt on it (doubts.go).
+// Only provisional queries do not wait for the first test (provisional.go).
 
 const (
 	testEvery = time.Hour
@@ -83,6 +84,14 @@ func (s *session) beginTest() (last consoleTest, due bool) {
 
 // testIfDue returns an error if the console's answers cannot be used.
 func (c *console) testIfDue(ctx context.Context, s *session) error {
+	if test := s.backgroundTest(); test != nil {
+		return s.awaitTest(ctx, test)
+	}
+	return c.runDueTest(ctx, s)
+}
+
+// runDueTest is testIfDue without regard to a test in the background.
+func (c *console) runDueTest(ctx context.Context, s *session) error {
 	last, due := s.beginTest()
 	if !due {
 		return nil

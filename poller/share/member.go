@@ -164,6 +164,7 @@ func (m *Member) join(req Request) (*round, *subscriber) {
 	}
 	rd, me := s.gathering[i], &subscriber{Member: m, own: req.Query}
 	rd.Query.From, rd.Query.To, rd.Query.Slow = min(rd.Query.From, req.Query.From), max(rd.Query.To, req.Query.To), rd.Query.Slow || req.Query.Slow
+	rd.Query.Provisional = rd.Query.Provisional && req.Query.Provisional
 	rd.subscribers = append(rd.subscribers, me)
 	m.asking, m.long, m.resting, m.expected, m.quorum = true, req.Long, false, false, 0
 	s.proceed(b)

@@ -188,3 +188,14 @@ func TestAMeetingAgreesOnAllThatAnyMemberNeeds(t *testing.T) {
 		}
 	})
 }
+
+func TestASharedQueryIsProvisionalOnlyIfAllMembersAllowThat(t *testing.T) {
+	var b Budget
+	cfg := Config{Members: 3} // the round waits for a third member, and so does not begin
+	first, second := NewMember(&b, cfg, &console{}), NewMember(&b, cfg, &console{})
+	first.join(Request{Query: alert.Query{From: t0, Provisional: true}})
+	rd, _ := second.join(Request{Query: alert.Query{From: t0}})
+	if len(rd.subscribers) != 2 || rd.Query.Provisional {
+		t.Errorf("got %+v for %d members", rd.Query, len(rd.subscribers))
+	}
+}
