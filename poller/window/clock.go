@@ -60,6 +60,7 @@ func (w *Window) FollowClock(date alert.Millis, began, end time.Time) (to alert.
 	to = to.Add(-lasted) // the step may have come while the last answer was being read
 	w.cursor, w.floor = min(w.cursor, to), min(w.floor, to)
 	w.date, w.seen, w.through, w.whole, w.newest, w.edge, w.skipped = date, min(w.seen, to), 0, 0, 0, 0, 0
+	w.CancelLeap()
 	w.calm, w.catching, w.lastFull, w.limit.passed = false, false, time.Time{}, 0
 	return to, guessed
 }

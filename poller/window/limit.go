@@ -101,6 +101,10 @@ func (w *Window) Failed(p Plan, tooMuch bool, server alert.Millis) (smaller bool
 	case p.Kind == Probe:
 		w.limit.silent()
 		return false, Span{}
+	case p.leaps(): // the failure of a guess sets no limit, and halving would take a timeout for each step
+		w.CancelLeap()
+		w.ProbeAgain()
+		return true, Span{}
 	case tooMuch && !w.limit.away: // else an outage would leave tiny slices, each of which a slow console takes long to answer
 		smaller = w.halve(p, server)
 	}

@@ -1,7 +1,7 @@
 // Package window chooses a pipeline's next query to SCOM, and moves the cursor by the answers. It has no clock, lock or I/O.
 //
 // The caller asks what Next returns, and reports the result to Answered or Failed. A query that SCOM does not answer is made smaller
-// (limit.go, span.go).
+// (limit.go, span.go). A quiet time before the term is read in one query (leap.go).
 package window
 
 import (
@@ -81,6 +81,8 @@ type Plan struct {
 	Old alert.Millis
 	// Narrow marks a fast poll that leaves out the rows of the last long answer; see NarrowUntil.
 	Narrow bool
+	// Quiet is the time in which a leap expects hardly any rows; zero for other queries.
+	Quiet Span
 }
 
 // Depth is how far back a poll reads.
@@ -139,11 +141,16 @@ type Window struct {
 
 	step  step
 	limit limit
+	leap  leapState
 }
 
 // New begins at the committed position.
 func New(cfg Config, pos Position) *Window {
-	return &Window{cfg: cfg, started: pos.Started, floor: pos.Floor, cursor: pos.Cursor, slice: cfg.Slice}
+	w := &Window{cfg: cfg, started: pos.Started, floor: pos.Floor, cursor: pos.Cursor, slice: cfg.Slice}
+	if pos.Started && !cfg.Events {
+		w.leap = leapUndecided
+	}
+	return w
 }
 
 // Position is what may be committed once everything that was read is delivered.
@@ -213,6 +220,8 @@ func (w *Window) next(now time.Time, server alert.Millis) Plan {
 		reach = from
 	}
 	switch {
+	case w.leap == leapDue:
+		return w.leapPlan(from, server)
 	case server == 0 || server.Sub(reach) > w.slice:
 		p := Plan{Kind: Slice, Query: alert.Query{From: from, To: wholeSecond(reach.Add(w.slice), from), Slow: true}, Left: 1}
 		if server != 0 {
@@ -354,6 +363,9 @@ func (w *Window) Answered(p Plan, s Answer, at time.Time) {
 	case FirstPart:
 		w.partDone()
 		return
+	}
+	if p.leaps() {
+		w.leap, w.slice = noLeap, maxSlice
 	}
 	if !w.catching {
 		w.began, w.rows = at, 0

@@ -1,0 +1,66 @@
+package window
+
+import "scomconnector/poller/alert"
+
+// The cursor is the time of the last change, so an old cursor can mean a backlog or just a quiet
+// night. A term's first slice tells them apart. If nothing changed after the cursor, the next query
+// leaps: it covers up to maxSlice at once, where slices would take a query and a pause for each
+// doubling.
+//
+// A leap is only a guess about the size of an answer, and skips no time. If it fails or meets a
+// backlog after all, it moves nothing, and the same time is read in slices.
+
+type leapState uint8
+
+const (
+	noLeap        leapState = iota
+	leapUndecided           // the term's first slice is still to come
+	leapDue
+)
+
+// MaxQuietRows is how many rows within Plan.Quiet prove a backlog. The caller then ends the query
+// and calls CancelLeap. No console has a lower limit of rows.
+const MaxQuietRows = leastRows
+
+// DecideLeap takes the greatest lastModified in the answer to p, and reports whether a leap has
+// become due. An incomplete answer will do, since a wrong guess loses nothing.
+func (w *Window) DecideLeap(p Plan, newest, server alert.Millis) bool {
+	if w.leap != leapUndecided || p.Kind == Date || p.Kind == Probe {
+		return false
+	}
+	w.leap = noLeap
+
+	// A slice that was halved is too short to show a quiet time.
+	wholeSlice := p.Kind == Slice && w.slice >= w.cfg.Slice
+	// The last term may have ended before its cursor had reached the last change.
+	quiet := newest.Sub(w.cursor) <= w.cfg.Overlap+w.cfg.Settle
+	if !wholeSlice || !quiet || p.Query.To >= server {
+		return false
+	}
+	w.leap = leapDue
+	return true
+}
+
+// CancelLeap has the time of a leap read in slices.
+func (w *Window) CancelLeap() { w.leap = noLeap }
+
+// leapPlan reads on from the given time.
+func (w *Window) leapPlan(from, server alert.Millis) Plan {
+	p := Plan{Kind: Last, Query: alert.Query{From: from, Slow: true}, Left: 1}
+	if server.Sub(from) > maxSlice {
+		p.Kind = Slice
+		p.Query.To = wholeSecond(from.Add(maxSlice), from)
+		p.Left = int((server.Sub(from) + maxSlice - 1) / maxSlice)
+	}
+	// A storm at either end is no backlog: an ordinary slice would have to read it too.
+	p.Quiet = Span{From: w.Reach().Add(w.cfg.Slice), To: server.Add(-w.cfg.Slice)}
+	return p
+}
+
+// leaps reports whether p is a leap.
+func (p Plan) leaps() bool { return p.Quiet != Span{} }
+
+// InQuietTime reports whether a row of that time counts towards MaxQuietRows.
+func (p Plan) InQuietTime(modified alert.Millis) bool {
+	return p.Quiet.From <= modified && modified < p.Quiet.To
+}
