@@ -55,7 +55,7 @@ figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput BenchmarkM
 figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
 figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps BenchmarkALargeListOfComputers
 figures-failover: BenchmarkLeaderLost BenchmarkLeaderKilled BenchmarkHandover BenchmarkPairFollowerKilled BenchmarkPairLeaderKilled \
-	BenchmarkEtcdLeaderKilled BenchmarkEtcdHandover BenchmarkOverload BenchmarkPageAfterAMute
+	BenchmarkEtcdLeaderKilled BenchmarkEtcdHandover BenchmarkOverload BenchmarkPageAfterAMute BenchmarkFirstAlertAfterALoss
 figures-closes: BenchmarkCloses BenchmarkClosesDrained
 figures-syncback:
 	SCOMCONNECTOR_REAL=1 SCOMCONNECTOR_FULL=1 go test ./test/simulated -run '^TestSyncBackOnALargeAccount$$' -count 1 -v
