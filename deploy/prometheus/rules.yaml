@@ -9,32 +9,52 @@
 #
 # With ReadTokenFile set, give it to Prometheus as authorization.credentials_file. Each alert has its steps in docs/alerts.md.
 # critical: SCOM's alerts wake nobody, so page somebody by another route. warning: fix it in working hours.
-# The critical rules wait five minutes, as the connector's own alarms do. If you change OutageAlertAfter, change their "for" too.
+# Only ScomconnectorNotDelivering is critical, so that one outage pages once.
 groups:
   - name: scomconnector
     rules:
-      - alert: ScomconnectorNotDelivering
-        # A node that has a leader repeats its verdict. Releases up to 0.4.0 lack has_leader.
+      - record: job:scomconnector:outage
+        # Exists while no node of the job reports delivery, whatever the cause. One delivering leader is enough: a former leader may be
+        # cut off beside it. Other nodes repeat their leader's verdict, and count only if no leader can be scraped. Releases up to 0.4.0
+        # lack has_leader.
         expr: |
-          max by (job) (
-            scomconnector_verdict{level="stopped"} and on (job, instance) (scomconnector_is_leader == 1 or scomconnector_has_leader == 1)
-          ) == 1
-        for: 5m
+          group by (job) (up{job=~"scomconnector.*"} or up and on (job, instance) last_over_time(scomconnector_build_info[7d]))
+            unless on (job) (
+              scomconnector_verdict{level="stopped"} == 0 and on (job, instance) scomconnector_is_leader == 1
+            )
+            unless on (job) (
+              scomconnector_verdict{level="stopped"} == 0
+                unless on (job, instance) scomconnector_has_leader == 0
+                unless on (job) scomconnector_is_leader == 1
+            )
+
+      - alert: ScomconnectorNotDelivering
+        # A new leader can report delivery until it finds the fault again, which would restart a "for". So the rule fires once an outage
+        # has filled five of the last six minutes (20 steps of 15 s), and resolves after five minutes without an outage.
+        # The extra second gives Prometheus 2 and 3 the same result.
+        # If you change OutageAlertAfter, set the 20 to four times its minutes, and the 6m to one minute more than it.
+        expr: |
+          (job:scomconnector:outage and on (job) count_over_time(job:scomconnector:outage[6m:15s]) >= 20)
+            or on (job) (
+              group by (job) (ALERTS{alertname="ScomconnectorNotDelivering", alertstate="firing"})
+                and on (job) count_over_time(job:scomconnector:outage[5m1s])
+            )
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.job }}: alerts are not reaching the people on call"
-          description: "The leader reports that a destination which pages people gets no alerts, or that no destination does. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
+          description: "For five minutes, a destination which pages people has got no alerts, or no destination has. The Overview page of any node shows the cause and what to do; if no page opens, start the service on each machine. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed. This alert resolves five minutes later."
           runbook_url: "docs/alerts.md#scomconnectornotdelivering"
 
       - alert: ScomconnectorNoLeader
+        # Names a cause of ScomconnectorNotDelivering.
         # Where only the leader cannot be scraped the other nodes still have it: then ScomconnectorDown is enough.
         expr: |
           sum by (job) (scomconnector_is_leader) == 0
             and on (job) max by (job) (scomconnector_verdict{level="stopped"} unless on (job, instance) scomconnector_has_leader == 1) == 1
         for: 5m
         labels:
-          severity: critical
+          severity: warning
         annotations:
           summary: "{{ $labels.job }}: no leader, so alerts are not being delivered"
           description: "There is no majority, or none of the reachable nodes can become the leader. Start the nodes that are down and repair the network between them (port 8086). If a machine will stay down, run scomconnector takeover on the remaining node, or use its page /maintenance."
@@ -62,10 +82,11 @@ groups:
           runbook_url: "docs/alerts.md#scomconnectorleaderflapping"
 
       - alert: ScomconnectorAllDown
+        # Names a cause of ScomconnectorNotDelivering.
         expr: max by (job) (up{job=~"scomconnector.*"} or up and on (job, instance) last_over_time(scomconnector_build_info[7d])) == 0
         for: 5m
         labels:
-          severity: critical
+          severity: warning
         annotations:
           summary: "{{ $labels.job }}: all nodes are unreachable, so alerts are probably not being delivered"
           description: "All nodes are stopped, their machines are down, or Prometheus cannot reach port 8085 on any of them. Open the status page of any node; if none responds, start the service on each machine. Nothing is lost: SCOM keeps the alerts."

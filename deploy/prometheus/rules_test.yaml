@@ -1,4 +1,5 @@
 # promtool test rules rules_test.yaml: each alert fires when it should, and not before. A healthy cluster is quiet.
+# outage_test.yaml has the cases of ScomconnectorNotDelivering.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -56,24 +57,7 @@ tests:
       - {eval_time: 5m, alertname: ScomconnectorEtcdLeaseNotRenewed}
       - {eval_time: 110m, alertname: ScomconnectorEtcdLeaseNotRenewed}
       - {eval_time: 110m, alertname: ScomconnectorEtcdDatabaseLarge}
-  - name: the leader does not deliver; a follower that says so alone does not count
-    interval: 1m
-    input_series:
-      - {series: 'scomconnector_verdict{job="scomconnector", instance="a", level="stopped"}', values: '0x9 1x20'}
-      - {series: 'scomconnector_is_leader{job="scomconnector", instance="a"}', values: '1x29'}
-      - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '1x29'}
-      - {series: 'scomconnector_is_leader{job="scomconnector", instance="b"}', values: '0x29'}
-    alert_rule_test:
-      - {eval_time: 14m, alertname: ScomconnectorNotDelivering}
-      - eval_time: 15m
-        alertname: ScomconnectorNotDelivering
-        exp_alerts:
-          - exp_labels: {severity: critical, job: "scomconnector"}
-            exp_annotations:
-              summary: "scomconnector: alerts are not reaching the people on call"
-              description: "The leader reports that a destination which pages people gets no alerts, or that no destination does. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
-              runbook_url: "docs/alerts.md#scomconnectornotdelivering"
-  - name: the pager is down, and only a standby can be scraped
+  - name: the pager is down, and only a standby can be scraped, which has a leader
     interval: 1m
     input_series:
       - {series: 'scomconnector_is_leader{job="scomconnector", instance="b"}', values: '0x29'}
@@ -81,14 +65,6 @@ tests:
       - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '0x9 1x20'}
     alert_rule_test:
       - {eval_time: 15m, alertname: ScomconnectorNoLeader}
-      - eval_time: 15m
-        alertname: ScomconnectorNotDelivering
-        exp_alerts:
-          - exp_labels: {severity: critical, job: "scomconnector"}
-            exp_annotations:
-              summary: "scomconnector: alerts are not reaching the people on call"
-              description: "The leader reports that a destination which pages people gets no alerts, or that no destination does. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
-              runbook_url: "docs/alerts.md#scomconnectornotdelivering"
   - name: nobody leads
     interval: 1m
     input_series:
@@ -101,7 +77,7 @@ tests:
       - eval_time: 15m
         alertname: ScomconnectorNoLeader
         exp_alerts:
-          - exp_labels: {severity: critical, job: "scomconnector"}
+          - exp_labels: {severity: warning, job: "scomconnector"}
             exp_annotations:
               summary: "scomconnector: no leader, so alerts are not being delivered"
               description: "There is no majority, or none of the reachable nodes can become the leader. Start the nodes that are down and repair the network between them (port 8086). If a machine will stay down, run scomconnector takeover on the remaining node, or use its page /maintenance."
@@ -136,7 +112,7 @@ tests:
       - eval_time: 15m
         alertname: ScomconnectorAllDown
         exp_alerts:
-          - exp_labels: {severity: critical, job: "scomconnector"}
+          - exp_labels: {severity: warning, job: "scomconnector"}
             exp_annotations:
               summary: "scomconnector: all nodes are unreachable, so alerts are probably not being delivered"
               description: "All nodes are stopped, their machines are down, or Prometheus cannot reach port 8085 on any of them. Open the status page of any node; if none responds, start the service on each machine. Nothing is lost: SCOM keeps the alerts."
@@ -175,7 +151,7 @@ tests:
       - eval_time: 15m
         alertname: ScomconnectorAllDown
         exp_alerts:
-          - exp_labels: {severity: critical, job: "moogsoft-connector"}
+          - exp_labels: {severity: warning, job: "moogsoft-connector"}
             exp_annotations:
               summary: "moogsoft-connector: all nodes are unreachable, so alerts are probably not being delivered"
               description: "All nodes are stopped, their machines are down, or Prometheus cannot reach port 8085 on any of them. Open the status page of any node; if none responds, start the service on each machine. Nothing is lost: SCOM keeps the alerts."

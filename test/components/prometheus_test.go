@@ -23,20 +23,28 @@ import (
 
 const dashboardFile = "../../deploy/grafana/dashboard.json"
 
+// ruleTestFiles are promtool's tests, beside rig.RulesFile.
+var ruleTestFiles = []string{"rules_test.yaml", "outage_test.yaml"}
+
 // The alert itself says what is the matter and what to do, and each has a test. TestEachAlertHasItsSection looks at the manual.
 func TestEveryAlertSaysWhatToDo(t *testing.T) {
-	tested, err := os.ReadFile("../../deploy/prometheus/rules_test.yaml")
-	if err != nil {
-		t.Fatal(err)
+	var tested []byte
+	for _, name := range ruleTestFiles {
+		text, err := os.ReadFile(filepath.Join(filepath.Dir(rig.RulesFile), name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		tested = append(tested, text...)
 	}
+	const waits = `(?m)^        for: \d+[mh]$|\[\d+m:15s\]\) >= \d+`
 	for _, r := range rig.AlertRules(t) {
-		for _, part := range []string{`(?m)^        for: \d+[mh]$`, `(?m)^          severity: (critical|warning)$`, `summary: ".{20,120}"`, `description: ".{80,}"`} {
+		for _, part := range []string{waits, `(?m)^          severity: (critical|warning)$`, `summary: ".{20,120}"`, `description: ".{80,}"`} {
 			if !regexp.MustCompile(part).MatchString(r.Text) {
 				t.Errorf("%s has nothing like %s", r.Name, part)
 			}
 		}
 		if !regexp.MustCompile(`alertname: ` + r.Name + `\n        exp_alerts:\n`).Match(tested) {
-			t.Errorf("rules_test.yaml never has %s fire", r.Name)
+			t.Errorf("no test of promtool has %s fire", r.Name)
 		}
 	}
 }
@@ -99,10 +107,11 @@ func TestRulesAndDashboardAskForWhatThereIs(t *testing.T) {
 			shown[base] = true
 		}
 	}
-	for _, r := range rig.AlertRules(t) {
-		expr, _, _ := strings.Cut(r.Text, "        for: ")
-		check("the rule "+r.Name, expr)
+	rules, err := os.ReadFile(rig.RulesFile)
+	if err != nil {
+		t.Fatal(err)
 	}
+	check("a rule", string(rules))
 	clear(shown)
 	for panel, exprs := range expressions(t) {
 		for _, e := range exprs {
@@ -122,7 +131,7 @@ func TestPromtoolAcceptsTheRules(t *testing.T) {
 	rig.Parallel(t)
 	promtool, err := exec.LookPath("promtool")
 	rig.Need(t, err == nil, "promtool")
-	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, {"test", "rules", "rules_test.yaml"}} {
+	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, append([]string{"test", "rules"}, ruleTestFiles...)} {
 		cmd := exec.Command(promtool, args...)
 		cmd.Dir = filepath.Dir(rig.RulesFile)
 		if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("SUCCESS")) {
@@ -140,13 +149,14 @@ type watcher struct {
 	url string
 }
 
-// scraped starts a Prometheus for the plant's nodes, with our rules; none of them waits, since a test does not.
+// scraped starts a Prometheus for the plant's nodes, with our rules; none of them waits for minutes, since a test does not.
 func scraped(p *rig.Plant) *watcher {
 	t := p.T.(*testing.T)
 	t.Helper()
 	program, err := exec.LookPath("prometheus")
 	rig.Need(t, err == nil, "prometheus")
-	rules := string(p.Read(rig.RulesFile))
+	hurry := strings.NewReplacer("outage[6m:15s]", "outage[6s:250ms]", "outage[5m1s]", "outage[2s]")
+	rules := hurry.Replace(string(p.Read(rig.RulesFile)))
 	p.Put(p.Path("rules.yaml"), regexp.MustCompile(`(?m)^        for: .*$`).ReplaceAllString(rules, "        for: 0s"))
 	var targets []string
 	for _, pr := range p.Procs {
@@ -277,6 +287,7 @@ func TestPrometheusSeesWhatHappens(t *testing.T) {
 	})
 	p.Procs[1].Kill()
 	rig.Await(t, "ScomconnectorNoLeader fires", 90*time.Second, func() bool { return slices.Contains(q.firing(), "ScomconnectorNoLeader") })
+	rig.Await(t, "the lack of a leader pages", 60*time.Second, func() bool { return slices.Contains(q.firing(), "ScomconnectorNotDelivering") })
 }
 
 func TestPromtoolAcceptsTheMetrics(t *testing.T) {
