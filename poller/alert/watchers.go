@@ -2,10 +2,25 @@ package alert
 
 import "strings"
 
-// WatchersPath is the path of every agent's watcher. SCOM does not translate it.
-const WatchersPath = "Microsoft.SystemCenter.AgentWatchersGroup"
+// A watcher's path is the class name of its group, which SCOM does not translate. Agents, gateways and
+// management servers have separate groups. Only the agents' path is confirmed by a real console's
+// response, so the paths are matched by their beginning and end.
+const (
+	WatchersPathPrefix = "Microsoft.SystemCenter."
+	WatchersPathSuffix = "WatchersGroup"
 
-// OfWatcher reports whether the alert is about an agent's watcher. No group of computers contains one.
+	// WatchersPath is the path of every agent's watcher.
+	WatchersPath = WatchersPathPrefix + "Agent" + WatchersPathSuffix
+)
+
+// OfWatcher reports whether the alert is about the watcher of an agent, a gateway or a management
+// server. No group of computers contains a watcher.
 func (a *Alert) OfWatcher() bool {
-	return strings.EqualFold(strings.TrimSpace(a.ObjectPath), WatchersPath)
+	path := strings.TrimSpace(a.ObjectPath)
+	suffixStart := len(path) - len(WatchersPathSuffix)
+	if suffixStart < len(WatchersPathPrefix) {
+		return false
+	}
+	return strings.EqualFold(path[:len(WatchersPathPrefix)], WatchersPathPrefix) &&
+		strings.EqualFold(path[suffixStart:], WatchersPathSuffix)
 }

@@ -72,7 +72,7 @@ func (c *console) optionalFault(err error) error {
 	return err
 }
 
-// pollWatchers is Poll for the alerts of the agents' watchers.
+// pollWatchers is Poll for the alerts of the watchers.
 func (c *Client) pollWatchers(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
 	began := time.Now()
 	answers := make([]alert.Answer, len(c.consoles))

@@ -100,6 +100,21 @@ func TestADeadServersAlertReachesTheGroupThatHasTheComputer(t *testing.T) {
 	}
 }
 
+func TestADeadGatewayOrManagementServerReachesItsGroup(t *testing.T) {
+	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
+		w.awaitLevelOK(time.Minute)
+		for _, path := range []string{scomtest.GatewayWatchersPath, scomtest.ManagementServerWatchersPath} {
+			heartbeat := scomtest.Alert{Name: "Heartbeat", Severity: scomtest.Error, ObjectPath: path, ObjectDisplayName: sqlServer}
+			other := w.group.Raise(heartbeat)
+			heartbeat.ObjectDisplayName = "prn1.contoso.corp"
+			ours := w.group.Raise(heartbeat)
+
+			w.awaitEvents(ours, 5*time.Second, "prn1.contoso.corp 0")
+			w.awaitEvents(other, 0)
+		}
+	})
+}
+
 func TestAFailingQueryForWatchersIsOnlyAWarning(t *testing.T) {
 	for name, f := range map[string]scomtest.Faults{
 		"error": {Path: scomtest.Watchers, Status: 500}, "hang": {Path: scomtest.Watchers, Hang: true}, "no list": {Path: scomtest.ComputersPath, Status: 404},

@@ -61,7 +61,7 @@ func (p *part) watchers(ctx context.Context, client *scom.Client, i int) {
 		}
 		return nil
 	})
-	f := ok("the agents' watchers, which report dead servers, have %s", human.Count(len(open), "open alert", "open alerts"))
+	f := ok("the watchers, which report dead servers, have %s", human.Count(len(open), "open alert", "open alerts"))
 	if err != nil {
 		f = finding{Warning, "their alerts cannot be read, so Groups miss the alerts about dead servers: " + unwrapFault(err), reportAnswers}
 	}

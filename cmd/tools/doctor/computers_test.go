@@ -31,7 +31,7 @@ func TestComputersAreCountedAndTheirErrorsAreWarnings(t *testing.T) {
 		faults scomtest.Faults
 		want   []string
 	}{
-		{want: []string{`ok: SCOM lists 4 computers`, `ok: "Print" has 2 computers`, "ok: the agents' watchers, which report dead servers, have 1 open alert"}},
+		{want: []string{`ok: SCOM lists 4 computers`, `ok: "Print" has 2 computers`, "ok: the watchers, which report dead servers, have 1 open alert"}},
 		{form: scomtest.ComputersMissing, want: []string{"warning: they cannot be read", "ok: "}},
 		{form: scomtest.ComputersAnyGroup, want: []string{"ok: ", `warning: those of "Print" cannot be read`, "ok: "}},
 		{faults: scomtest.Faults{Path: scomtest.Watchers, Status: 500}, want: []string{"ok: ", "ok: ", "warning: their alerts cannot be read"}},

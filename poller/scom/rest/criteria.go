@@ -74,8 +74,8 @@ func criteriaTime(t time.Time, form string) string {
 	return t.Format("2006-01-02T15:04:05Z")
 }
 
-// OfWatchers selects the alerts of the agents' watchers. Criteria has no OR outside brackets, so AND can join the two.
-const OfWatchers = "(MonitoringObjectPath = '" + alert.WatchersPath + "')"
+// OfWatchers selects the alerts of all watchers. Criteria has no OR outside brackets, so AND can join the two.
+const OfWatchers = "(MonitoringObjectPath LIKE '" + alert.WatchersPathPrefix + "%" + alert.WatchersPathSuffix + "')"
 
 // NoAlerts is criteria that no alert meets, made only of what Microsoft's examples show.
 const NoAlerts = "(ResolutionState < '0')"

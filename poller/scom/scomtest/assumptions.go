@@ -172,7 +172,7 @@ func aboutComputers() []Assumption {
 			ofGroup("computers in another form", func(o *Options) { o.ComputersForm = ComputersOtherForm }),
 		}},
 		{"A computer's display name is its DNS name, and the display name of its watcher.", nil},
-		{"The computers of a group include those of its subgroups.", nil},                      // doctor counts them
-		{"MonitoringObjectPath in criteria finds the watchers' alerts in each language.", nil}, // doctor counts them
+		{"The computers of a group include those of its subgroups.", nil},                              // doctor counts them
+		{"Every watcher's path is like Microsoft.SystemCenter.%WatchersGroup, in each language.", nil}, // doctor counts them
 	}
 }

@@ -12,6 +12,10 @@ import (
 const (
 	// ManagementServer is among the computers of every management group.
 	ManagementServer = "scom-ms1.contoso.com"
+	// GatewayWatchersPath and ManagementServerWatchersPath are the paths of those servers' watchers. They
+	// are inferred from the names of relationships in Microsoft.SystemCenter.Library.
+	GatewayWatchersPath          = "Microsoft.SystemCenter.GatewayManagementServerWatchersGroup"
+	ManagementServerWatchersPath = "Microsoft.SystemCenter.CollectionManagementServerWatchersGroup"
 	// ComputersPath as Faults.Path selects the requests for computers. It is also their key in Counters.Requests.
 	ComputersPath = "data/state"
 )

@@ -172,8 +172,10 @@ func TestTheWatchersAlertsAreSelectedByTheirPath(t *testing.T) {
 	}
 	w.service.Set(sdktest.Faults{})
 	w.wantPolls()
-	dead := w.raise(scomtest.Alert{Name: "Heartbeat", ObjectPath: alert.WatchersPath, ObjectDisplayName: printers[0]})
-	if got, err := w.poll(watchers); err != nil || len(got) != 1 || got[dead.String()].ObjectDisplayName != printers[0] {
-		t.Errorf("got %v, %v", got, err)
+	for i, path := range []string{alert.WatchersPath, scomtest.GatewayWatchersPath, scomtest.ManagementServerWatchersPath} {
+		dead := w.raise(scomtest.Alert{Name: "Heartbeat", ObjectPath: path, ObjectDisplayName: printers[0]})
+		if got, err := w.poll(watchers); err != nil || len(got) != i+1 || got[dead.String()].ObjectDisplayName != printers[0] {
+			t.Errorf("%s: got %v, %v", path, got, err)
+		}
 	}
 }

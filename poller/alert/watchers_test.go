@@ -1,0 +1,20 @@
+package alert
+
+import "testing"
+
+func TestAWatcherIsRecognisedByItsPath(t *testing.T) {
+	for path, want := range map[string]bool{
+		"Microsoft.SystemCenter.AgentWatchersGroup":                      true,
+		" microsoft.systemcenter.agentwatchersgroup ":                    true,
+		"Microsoft.SystemCenter.GatewayManagementServerWatchersGroup":    true,
+		"Microsoft.SystemCenter.CollectionManagementServerWatchersGroup": true,
+		"Microsoft.SystemCenter.AllComputersGroup":                       false,
+		"Contoso.Monitoring.Web.SiteWatchersGroup":                       false,
+		"WatchersGroup": false,
+		"":              false,
+	} {
+		if got := (&Alert{ObjectPath: path}).OfWatcher(); got != want {
+			t.Errorf("%q: got %v, want %v", path, got, want)
+		}
+	}
+}
