@@ -1,6 +1,7 @@
 package scom
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ func readComputers(group string, names *[]string) optionalRead {
 }
 
 func (c *console) allComputers(ctx context.Context, s *session) ([]string, error) {
-	names, err := c.askComputers(ctx, s, "")
+	names, err := c.askComputers(ctx, s, rest.ComputersScope{})
 	if err == nil && len(names) == 0 {
 		return nil, rest.Failf(alert.CauseAnswer, "it lists no computers, not even a management server")
 	}
@@ -60,51 +61,81 @@ func (c *console) groupComputers(ctx context.Context, s *session, group string) 
 	if err != nil {
 		return nil, err
 	}
-	names, err := c.askComputers(ctx, s, id)
-	if err != nil {
-		q := alert.Query{Group: group}
-		s.noteGroup(q, 0, err)
-		return nil, u.blameGroup(ctx, q, err)
+
+	var firstErr error
+	for _, field := range s.groupFields(id) {
+		names, err := c.askGroupComputers(ctx, s, rest.ComputersScope{Field: field, Group: id})
+		if err == nil {
+			return names, nil
+		}
+		firstErr = cmp.Or(firstErr, err)
+		if !rest.Rejected(err) && !errors.Is(err, errGroupIgnored) {
+			break
+		}
 	}
-	if len(names) == 0 {
-		return nil, nil
+
+	q := alert.Query{Group: group}
+	s.noteGroup(q, 0, firstErr)
+	return nil, u.blameGroup(ctx, q, firstErr)
+}
+
+// groupFields lists the fields that may select the computers of a group, in the order to try them.
+func (s *session) groupFields(group string) []rest.GroupField {
+	if _, err := alert.ParseID(group); err != nil || s.sdk != "" {
+		return []rest.GroupField{rest.InGroupID}
 	}
-	if err := c.testGroupComputers(ctx, s); err != nil {
+	if proven := s.computersField(); proven != 0 {
+		return []rest.GroupField{proven}
+	}
+	return []rest.GroupField{rest.InObjectIDs, rest.InGroupID}
+}
+
+func (s *session) computersField() (field rest.GroupField) {
+	s.withGroups(func(g *groups) { field = g.computersField })
+	return field
+}
+
+func (c *console) askGroupComputers(ctx context.Context, s *session, scope rest.ComputersScope) ([]string, error) {
+	names, err := c.askComputers(ctx, s, scope)
+	if err != nil || len(names) == 0 {
+		return nil, err
+	}
+	if err := c.testGroupField(ctx, s, scope.Field); err != nil {
 		return nil, err
 	}
 	return names, nil
 }
 
-// testGroupComputers makes sure, once in a session, that the console limits its computers to a group. Otherwise each team would be told of
-// every dead server.
-func (c *console) testGroupComputers(ctx context.Context, s *session) error {
-	var limited bool
-	s.withGroups(func(g *groups) { limited = g.limitsComputers })
-	if limited || s.sdk != "" {
+var errGroupIgnored = errors.New("it returns the computers of all groups when it is queried for one")
+
+// testGroupField verifies, once in a session, that the field limits the console's computers to a group.
+// Otherwise each team would get the alerts of every dead server.
+func (c *console) testGroupField(ctx context.Context, s *session, field rest.GroupField) error {
+	if s.sdk != "" || s.computersField() == field {
 		return nil
 	}
-	names, err := c.askComputers(ctx, s, noGroup)
+	names, err := c.askComputers(ctx, s, rest.ComputersScope{Field: field, Group: noGroup})
 	if err != nil && !rest.Rejected(err) {
 		return err
 	}
 	if len(names) > 0 {
-		return rest.Failf(alert.CauseAnswer, "it returns the computers of all groups when it is queried for one")
+		return rest.Failf(alert.CauseAnswer, "%w", errGroupIgnored)
 	}
-	s.withGroups(func(g *groups) { g.limitsComputers = true })
+	s.withGroups(func(g *groups) { g.computersField = field })
 	return nil
 }
 
 // askComputers asks in the session s of the polls, unless that is a gateway's: its process for polls answers one request at a time.
-func (c *console) askComputers(ctx context.Context, s *session, groupID string) (names []string, err error) {
+func (c *console) askComputers(ctx context.Context, s *session, scope rest.ComputersScope) (names []string, err error) {
 	if s.sdk == "" {
-		return c.requestComputers(ctx, s, groupID)
+		return c.requestComputers(ctx, s, scope)
 	}
 	var own *session
 	for range 2 { // once more if the session has ended
 		if own, err = c.computers.current(ctx, own); err != nil {
 			return nil, err
 		}
-		if names, err = c.requestComputers(ctx, own, groupID); !errors.Is(err, errSessionOver) {
+		if names, err = c.requestComputers(ctx, own, scope); !errors.Is(err, errSessionOver) {
 			break
 		}
 	}
@@ -116,9 +147,9 @@ func (c *console) openForComputers(ctx context.Context) (*session, error) {
 	return c.authenticate(ctx, rest.HeaderComputers)
 }
 
-// requestComputers sends one request. The console takes groupID as it is.
-func (c *console) requestComputers(ctx context.Context, s *session, groupID string) ([]string, error) {
-	body, err := rest.ComputersRequest(groupID)
+// requestComputers sends one request.
+func (c *console) requestComputers(ctx context.Context, s *session, scope rest.ComputersScope) ([]string, error) {
+	body, err := rest.ComputersRequest(scope)
 	if err != nil {
 		return nil, rest.Failf(alert.CauseQuery, "compose the query for computers: %w", err)
 	}

@@ -59,6 +59,41 @@ func TestComputersAreListedInAllAndByGroup(t *testing.T) {
 	}
 }
 
+func TestAGroupIsNamedInTheFieldThatTheConsoleSupports(t *testing.T) {
+	for scope, wantRequests := range map[scomtest.ComputersScope]int{
+		scomtest.ScopeByBoth:           2, // the list, and the test with an unknown group
+		scomtest.ScopeIgnoresGroupID:   2,
+		scomtest.ScopeIgnoresObjectIDs: 4,
+		scomtest.ScopeRefusesObjectIDs: 3,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			opt := withPrinters()
+			opt.ComputersScope = scope
+			w := newWorld(t, opt, single, nil)
+			for renewals := range 2 {
+				w.wantComputers("Print Servers", printers)
+				if got := w.consoles[0].Counters().Requests[scomtest.ComputersPath]; got != wantRequests+renewals {
+					t.Errorf("scope %d: got %d requests, want %d", scope, got, wantRequests+renewals)
+				}
+			}
+			w.wantComputers("Contoso.Empty", nil)
+		})
+	}
+}
+
+func TestAGroupWithoutAKnownIDIsSelectedByItsName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const printer = "00000000-0000-4000-a000-000000000001"
+		opt := withPrinters()
+		opt.NoGroupList = true
+		opt.Groups = map[string][]string{"Contoso.Print": {printer}}
+		w := newWorld(t, opt, single, nil)
+		w.group.Raise(scomtest.Alert{Name: "any", ObjectID: printer})
+		w.wantComputers(scomtest.GroupID("Contoso.Print"), printers)
+		w.wantComputers("Contoso.Print", printers)
+	})
+}
+
 func TestAConsoleThatIgnoresTheGroupGivesItNoComputers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		opt := withPrinters()

@@ -26,8 +26,8 @@ const (
 
 // groups is what a session knows of SCOM's groups. Guarded by session.mu.
 type groups struct {
-	limited, ignored bool // answers can be limited to a group; they cannot
-	limitsComputers  bool // its computers can be, too
+	limited, ignored bool            // answers can be limited to a group; they cannot
+	computersField   rest.GroupField // proven to limit computers to a group; zero: none yet
 	found            map[string]foundGroup
 	list             []rest.Group // nil: the console did not give one
 	listed           time.Time    // when it was asked for

@@ -100,6 +100,25 @@ func TestADeadServersAlertReachesTheGroupThatHasTheComputer(t *testing.T) {
 	}
 }
 
+func TestADeadServerReachesItsGroupWhicheverFieldSelectsComputers(t *testing.T) {
+	for name, scope := range map[string]scomtest.ComputersScope{
+		"groupId is ignored":   scomtest.ScopeIgnoresGroupID,
+		"objectIds is ignored": scomtest.ScopeIgnoresObjectIDs,
+		"objectIds is refused": scomtest.ScopeRefusesObjectIDs,
+	} {
+		t.Run(name, func(t *testing.T) {
+			options := withComputers(0)
+			options.ComputersScope = scope
+			inWorld(t, site{scom: options, settings: ofPrinters}, func(w *world) {
+				other, ours := w.serverDies(sqlServer), w.serverDies("prn2.contoso.corp")
+				w.awaitEvents(ours, time.Minute, "prn2.contoso.corp 0")
+				w.awaitEvents(other, 0)
+				w.awaitLevelOK(time.Minute)
+			})
+		})
+	}
+}
+
 func TestADeadGatewayOrManagementServerReachesItsGroup(t *testing.T) {
 	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
 		w.awaitLevelOK(time.Minute)

@@ -18,6 +18,9 @@ const (
 	// anyHealth is the criteria of Microsoft's example for computers. None of its examples has no criteria.
 	anyHealth = "((HealthState = '0') OR (HealthState = '1') OR (HealthState = '2') OR (HealthState = '3') OR HealthState is null)"
 
+	// objectIsGroup is the value in objectIds that selects a group's members instead of the object itself.
+	objectIsGroup = -1
+
 	// A management group supports 15,000 agents, and a row takes some 170 bytes. Clusters add computers, and languages may repeat rows.
 	maxComputerRows  = 200_000
 	maxComputerBytes = 64 << 20
@@ -39,12 +42,38 @@ type ComputerRow struct {
 	DisplayName string `json:"displayname"`
 }
 
-// ComputersRequest asks for all computers, or for those in a group. It names the columns that all known clients name.
-func ComputersRequest(group string) ([]byte, error) {
-	return json.Marshal(StateRequest{
-		ClassID: ComputerClass, GroupID: group, ObjectIDs: map[string]int{}, Criteria: anyHealth,
-		Columns: []string{"healthstate", "displayname", "path", "maintenancemode"},
-	})
+// GroupField is the field of a StateRequest that names a group.
+type GroupField uint8
+
+// The fields. The zero value is none.
+const (
+	// InObjectIDs is the form of Microsoft's example. It takes only an id, and SDK gateways reject it.
+	InObjectIDs GroupField = iota + 1
+	// InGroupID is listed in Microsoft's reference, and also takes a name.
+	InGroupID
+)
+
+// ComputersScope limits a query for computers to a group. The zero value selects all computers.
+type ComputersScope struct {
+	Field GroupField
+	Group string
+}
+
+// ComputersRequest is the body of a query for computers. It names the columns that all known clients name.
+func ComputersRequest(scope ComputersScope) ([]byte, error) {
+	request := StateRequest{
+		ClassID:   ComputerClass,
+		ObjectIDs: map[string]int{},
+		Criteria:  anyHealth,
+		Columns:   []string{"healthstate", "displayname", "path", "maintenancemode"},
+	}
+	switch scope.Field {
+	case InObjectIDs:
+		request.ObjectIDs[scope.Group] = objectIsGroup
+	case InGroupID:
+		request.GroupID = scope.Group
+	}
+	return json.Marshal(request)
 }
 
 // ReadComputers returns the sorted names in an answer of PathState, each once. A row without a usable name is left out, unless all are.

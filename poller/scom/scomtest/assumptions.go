@@ -171,6 +171,11 @@ func aboutComputers() []Assumption {
 		{"data/state lists computers in the form of Microsoft's sample, which shows a group.", []Alternative{
 			ofGroup("computers in another form", func(o *Options) { o.ComputersForm = ComputersOtherForm }),
 		}},
+		{"data/state selects a group's computers by objectIds, and by groupId.", []Alternative{
+			ofGroup("groupId is ignored for computers", func(o *Options) { o.ComputersScope = ScopeIgnoresGroupID }),
+			ofGroup("objectIds is ignored for computers", func(o *Options) { o.ComputersScope = ScopeIgnoresObjectIDs }),
+			ofGroup("objectIds is refused for computers", func(o *Options) { o.ComputersScope = ScopeRefusesObjectIDs }),
+		}},
 		{"A computer's display name is its DNS name, and the display name of its watcher.", nil},
 		{"The computers of a group include those of its subgroups.", nil},                              // doctor counts them
 		{"Every watcher's path is like Microsoft.SystemCenter.%WatchersGroup, in each language.", nil}, // doctor counts them

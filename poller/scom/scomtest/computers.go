@@ -2,6 +2,8 @@ package scomtest
 
 import (
 	"bufio"
+	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"regexp"
@@ -30,7 +32,18 @@ const (
 	ComputersEmpty                    // no rows
 	ComputersMissing                  // 404
 	ComputersError                    // 500
-	ComputersAnyGroup                 // groupId is ignored
+	ComputersAnyGroup                 // groupId and objectIds are ignored
+)
+
+// ComputersScope is which fields of data/state select a group.
+type ComputersScope int
+
+// The scopes. Microsoft's example has a group in objectIds, and its reference lists groupId too.
+const (
+	ScopeByBoth           ComputersScope = iota
+	ScopeIgnoresGroupID                  // only objectIds works
+	ScopeIgnoresObjectIDs                // only groupId works
+	ScopeRefusesObjectIDs                // only groupId works, and a group in objectIds is an error
 )
 
 // computers are replaced, never changed. The group's mutex guards them.
@@ -107,30 +120,76 @@ func (c *Console) state(w http.ResponseWriter, r *request) {
 	case err != nil:
 		refuse(w, http.StatusBadRequest, "The request is invalid: "+err.Error())
 		return
-	case q.ClassID == nil || *q.ClassID != "System.Library!System.Computer" || len(q.ObjectIDs) > 0:
-		refuse(w, http.StatusBadRequest, "The simulator has only the class of computers, and takes no objectIds.")
+	case q.ClassID == nil || *q.ClassID != "System.Library!System.Computer":
+		refuse(w, http.StatusBadRequest, "The simulator has only the class of computers.")
 		return
 	case q.Criteria == nil || !healthCriteria.MatchString(*q.Criteria):
 		refuse(w, c.group.opt.RefusalStatus, "The criteria could not be parsed.")
 		return
 	}
-	names := c.group.Computers("")
-	if q.GroupID != nil && *q.GroupID != "" && c.group.atLeast("2022") && form != ComputersAnyGroup {
-		name, err := c.group.groupCalled(*q.GroupID)
-		if err != nil {
-			refuse(w, c.group.opt.RefusalStatus, err.Error())
-			return
-		}
-		names = nil
-		if name != "" {
-			names = c.group.Computers(name)
-		}
+	names, err := c.group.computersInScope(q)
+	if err != nil {
+		refuse(w, c.group.opt.RefusalStatus, err.Error())
+		return
 	}
 	if form == ComputersEmpty || !strings.Contains(*q.Criteria, "'1'") {
 		names = nil
 	}
 	w.Header().Set("Content-Type", jsonType)
 	writeComputers(bufio.NewWriterSize(w, chunk), names, q.DisplayColumns, form == ComputersOtherForm)
+}
+
+// computersInScope returns the computers that both objectIds and groupId select.
+func (g *Group) computersInScope(q *alertQuery) ([]string, error) {
+	names := g.Computers("")
+	if g.ComputersForm() == ComputersAnyGroup {
+		return names, nil
+	}
+
+	scope := g.opt.ComputersScope
+	if len(q.ObjectIDs) > 0 && scope == ScopeRefusesObjectIDs {
+		return nil, errors.New("objectIds: not supported")
+	}
+	if len(q.ObjectIDs) > 0 && scope != ScopeIgnoresObjectIDs {
+		var err error
+		if names, err = g.computersOfObjects(q.ObjectIDs); err != nil {
+			return nil, err
+		}
+	}
+
+	if q.GroupID == nil || *q.GroupID == "" || !g.atLeast("2022") || scope == ScopeIgnoresGroupID {
+		return names, nil
+	}
+	members, err := g.computersOfGroup(*q.GroupID)
+	return slices.DeleteFunc(names, func(name string) bool {
+		_, isMember := slices.BinarySearch(members, name)
+		return !isMember
+	}), err
+}
+
+// computersOfObjects returns the computers in the groups of objectIds.
+func (g *Group) computersOfObjects(objectIDs map[string]int) ([]string, error) {
+	var names []string
+	for id, kind := range objectIDs {
+		if !validGUID(id) || kind != group {
+			return nil, fmt.Errorf("objectIds: the simulator takes only GUIDs of groups, not %q: %d", id, kind)
+		}
+		members, err := g.computersOfGroup(id)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, members...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+func (g *Group) computersOfGroup(key string) ([]string, error) {
+	name, err := g.groupCalled(key)
+	if name == "" {
+		return nil, err
+	}
+	return g.Computers(name), nil
 }
 
 // writeComputers prints the known columns that were asked for, and the id, which comes unasked.

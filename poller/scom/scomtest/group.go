@@ -81,6 +81,7 @@ type Options struct {
 	// GroupComputers are the names of the computers in each group, by its key in Groups. A group that is only here has no alerts.
 	GroupComputers map[string][]string
 	ComputersForm  ComputersForm
+	ComputersScope ComputersScope
 
 	// CacheBytes bounds the encoded rows that are kept, default 64 MiB; negative: none.
 	CacheBytes int64
