@@ -29,8 +29,9 @@ const (
 	renewEvery = 10 * time.Minute
 	// The pause after a failure doubles from the first to the longest.
 	firstPause, longestPause = time.Minute, 16 * time.Minute
-	// readTime bounds a read, so that one which hangs is tried again.
-	readTime = 5 * time.Minute
+	// readTimeout ends a read that hangs, so that it is retried. The Source allows each of its queries
+	// five minutes, and the first read of a group can take four queries.
+	readTimeout = 20 * time.Minute
 	// outdatedAfter is when a list that cannot be renewed counts as a fault: it lacks the servers that were added since.
 	outdatedAfter = time.Hour
 	// unusedAfter is when the list of a group is forgotten that nobody renews.
@@ -221,7 +222,7 @@ func (c *Lists) readIfDue(group string, l *list) {
 }
 
 func (c *Lists) read(ctx context.Context, group string) (map[string]bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTime)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	all, err := c.source.Computers(ctx, group)
 	if err != nil {

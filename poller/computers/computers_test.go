@@ -113,7 +113,7 @@ func TestOnlyTheFirstReadIsWaitedForAndNotForLong(t *testing.T) {
 			t.Errorf("got %+v, want a fault and no wait", state)
 		}
 		s.set(func() { s.hangs = false })
-		if state := s.poll(7 * time.Minute); state.Computers != 2 {
+		if state := s.poll(22 * time.Minute); state.Computers != 2 {
 			t.Errorf("got %+v: a read that hangs is not tried again", state)
 		}
 	})

@@ -153,7 +153,14 @@ func (c *console) requestComputers(ctx context.Context, s *session, scope rest.C
 	if err != nil {
 		return nil, rest.Failf(alert.CauseQuery, "compose the query for computers: %w", err)
 	}
-	rep, err := c.do(ctx, request{method: http.MethodPost, path: rest.PathState, body: body, session: s, repeatable: true})
+	rep, err := c.do(ctx, request{
+		method:           http.MethodPost,
+		path:             rest.PathState,
+		body:             body,
+		session:          s,
+		repeatable:       true,
+		firstByteTimeout: rest.ComputersTimeout,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
@@ -200,6 +201,56 @@ func TestComputersAreReadWhileAPollWaitsForThem(t *testing.T) {
 			if err != nil || answer.Rows != 1 {
 				t.Errorf("got %+v, %v", answer, err)
 			}
+		})
+	}
+}
+
+func TestAListOfComputersMayTakeFiveMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, withPrinters(), single, nil)
+		w.consoles[0].Set(scomtest.Faults{Path: scomtest.ComputersPath, Latency: 299 * time.Second})
+		w.wantComputers("", everyComputer)
+
+		w.consoles[0].Set(scomtest.Faults{Path: scomtest.ComputersPath, Hang: true})
+		began := time.Now()
+		if _, err := w.client.Computers(t.Context(), ""); err == nil || time.Since(began) != 5*time.Minute {
+			t.Errorf("got %v after %v, want a timeout after five minutes", err, time.Since(began))
+		}
+	})
+}
+
+func TestASlowListOfComputersDoesNotHoldUpTheLogonsOfPolls(t *testing.T) {
+	for name, c := range map[string]struct {
+		modeForm string
+		slowPath string
+		maxDelay time.Duration
+		isListed bool
+	}{
+		"the list is slow":                     {slowPath: scomtest.ComputersPath, maxDelay: time.Second, isListed: true},
+		"its logon is slow":                    {slowPath: "authenticationMode", maxDelay: time.Minute},
+		"only the list can prove the password": {modeForm: "anonymous", slowPath: scomtest.ComputersPath, maxDelay: time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				console := scomtest.ConsoleOptions{NTLM: &scomtest.NTLMOptions{EachRequest: true}, ModeForm: c.modeForm}
+				w := newWorld(t, withPrinters(), []scomtest.ConsoleOptions{console}, windowsAuth)
+				w.wantComputers("", everyComputer)
+				w.consoles[0].Set(scomtest.Faults{Path: c.slowPath, Latency: 4 * time.Minute})
+				listErr := make(chan error)
+				go func() {
+					_, err := w.client.Computers(t.Context(), "")
+					listErr <- err
+				}()
+				synctest.Wait()
+
+				began := time.Now()
+				if _, _, err := w.poll(alert.Query{Open: true}); err != nil || time.Since(began) > c.maxDelay {
+					t.Errorf("the poll: got %v after %v", err, time.Since(began))
+				}
+				if err := <-listErr; (err == nil) != c.isListed {
+					t.Errorf("the list: got %v", err)
+				}
+			})
 		})
 	}
 }

@@ -118,6 +118,8 @@ type request struct {
 	anonymous    bool     // never logs on, not even the connection
 	purpose      string   // the header that tells a gateway what a log-on is for; empty: alerts
 	most         int64    // bytes of an answer that is read whole; zero: maxResponse
+
+	firstByteTimeout time.Duration // zero: Config.FirstByte
 }
 
 // modeRequest asks how the console wants to be logged on to. It needs no log-on.
@@ -129,7 +131,7 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 	reqCtx, dog := newWatchdog(ctx)
 	cfg := &c.client.cfg
 	connect := &rest.Timeout{Text: noConnection, After: cfg.ConnectTimeout}
-	answer := &rest.Timeout{Text: noAnswer, After: cfg.FirstByte}
+	answer := &rest.Timeout{Text: noAnswer, After: cmp.Or(r.firstByteTimeout, cfg.FirstByte)}
 	if r.logOn && c.gateway.Load() {
 		answer.After = rest.SDKLogOn + cfg.Prompt // the gateway gives up first, and says why
 	}

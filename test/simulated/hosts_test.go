@@ -119,6 +119,27 @@ func TestADeadServerReachesItsGroupWhicheverFieldSelectsComputers(t *testing.T) 
 	}
 }
 
+func TestAListOfComputersThatTakesMinutesIsUsed(t *testing.T) {
+	slow := scomtest.Faults{Path: scomtest.ComputersPath, Latency: 290 * time.Second}
+	t.Run("for Groups", func(t *testing.T) {
+		inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
+			w.consoles[0].Set(slow)
+			dead := w.serverDies("prn2.contoso.corp")
+			w.awaitWarning(alert.CauseNoWatchers, time.Minute)
+			w.awaitEvents(w.printerFails(), 5*time.Second, "prn1.contoso.corp 0")
+			w.awaitEvents(dead, 2*slow.Latency, "prn2.contoso.corp 0") // the list, and the test with an unknown group
+			w.awaitLevelOK(time.Minute)
+		})
+	})
+	t.Run("for a Filter", func(t *testing.T) {
+		inWorld(t, site{scom: withComputers(0), settings: ofOurDomain}, func(w *world) {
+			w.consoles[0].Set(slow)
+			w.awaitEvents(w.databaseFails(sqlServer+".SALES"), slow.Latency+time.Minute, sqlServer+" 0")
+			w.awaitLevelOK(time.Minute)
+		})
+	})
+}
+
 func TestADeadGatewayOrManagementServerReachesItsGroup(t *testing.T) {
 	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
 		w.awaitLevelOK(time.Minute)

@@ -24,7 +24,8 @@ func (p *part) computers(ctx context.Context, client *scom.Client, i int, groups
 	start := time.Now()
 	names, err := client.ComputersAt(ctx, i, "")
 	if err != nil && ctx.Err() != nil {
-		p.timed("computers", finding{Warning, "SCOM has not listed them in time", "a node waits longer, so check that its status has no warning about them"}, start)
+		advice := "a node waits up to five minutes, so check that its status has no warning about them after that"
+		p.timed("computers", finding{Warning, "SCOM has not listed them in time", advice}, start)
 		return
 	}
 	if err != nil {

@@ -180,7 +180,13 @@ func (p *pool) send(c *conn, req *http.Request) (*http.Response, error) {
 	// Logged on a moment ago, and asked again: either a log-on does not outlast a request here, or
 	// the 401 is SCOM's own, to which IIS has added its schemes. The account is good either way,
 	// unless the console has answered the request of no effect without checking the password.
-	resp, err = p.handshake(c, req, scheme, c.unchecked)
+	if IsOptional(req.Context()) && !c.unchecked {
+		// This response can take minutes, and other logons must not wait for it. It needs no Attempt, since
+		// the password was just accepted.
+		resp, err = p.retryHandshake(c, req, scheme)
+	} else {
+		resp, err = p.handshake(c, req, scheme, c.unchecked)
+	}
 	if err == nil && resp.StatusCode != http.StatusUnauthorized {
 		p.noKeep.Store(true)
 	}
@@ -234,7 +240,16 @@ func (p *pool) handshake(c *conn, req *http.Request, scheme string, judge bool) 
 	if err != nil {
 		return nil, err
 	}
+	if IsOptional(ctx) { // its own timeout may be minutes, and the polls' logons wait for this attempt
+		var cancel context.CancelCauseFunc
+		ctx, cancel = context.WithCancelCause(ctx) // not cancelled on return: the body is still to be read
+		timeout := &rest.Timeout{Text: "no response", After: p.to.MaxWait}
+		timer := time.AfterFunc(timeout.After, func() { cancel(timeout) })
+		defer timer.Stop()
+		req = req.WithContext(ctx)
+	}
 	defer attempt.End(ctx)
+
 	resp, err := p.retryHandshake(c, req, scheme)
 	noVerdict := err == nil && (c.unchecked || !judge)
 	if noVerdict || rest.Unseen(err) || errors.Is(err, errMoved) {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 )
@@ -14,6 +15,9 @@ const (
 	PathState = "/data/state"
 	// ComputerClass is the base class of Windows and UNIX computers.
 	ComputerClass = "System.Library!System.Computer"
+	// ComputersTimeout is how long SCOM may take to begin its response. It is longer than a poll's
+	// timeout, because a list cannot be cut into slices.
+	ComputersTimeout = 5 * time.Minute
 
 	// anyHealth is the criteria of Microsoft's example for computers. None of its examples has no criteria.
 	anyHealth = "((HealthState = '0') OR (HealthState = '1') OR (HealthState = '2') OR (HealthState = '3') OR HealthState is null)"

@@ -21,6 +21,7 @@ import (
 type limits struct {
 	connect   time.Duration // a log-on
 	first     time.Duration // until a call returns its first row; more than the minute that clients wait for a large answer
+	computers time.Duration // replaces first for a list of computers; more than clients wait for that
 	next      time.Duration // between two rows
 	abandoned time.Duration // for a call whose caller has gone: an answer that nobody reads must not hold up the next question
 	write     time.Duration // for a caller to take a part of the answer
@@ -28,7 +29,13 @@ type limits struct {
 }
 
 var defaultLimits = limits{
-	connect: rest.SDKLogOn, first: 90 * time.Second, next: 30 * time.Second, abandoned: 15 * time.Second, write: 30 * time.Second, stop: 2 * time.Second,
+	connect:   rest.SDKLogOn,
+	first:     90 * time.Second,
+	computers: rest.ComputersTimeout + 30*time.Second,
+	next:      30 * time.Second,
+	abandoned: 15 * time.Second,
+	write:     30 * time.Second,
+	stop:      2 * time.Second,
 }
 
 const (
@@ -177,8 +184,11 @@ func (b *bridge) lost(err error) error {
 
 func (b *bridge) exchange(ctx context.Context, request string, line []byte, row func([]byte) error) ([]byte, error) {
 	first := b.limits.first
-	if request == "connect" {
+	switch request {
+	case "connect":
 		first = b.limits.connect
+	case "computers":
+		first = b.limits.computers
 	}
 	dog := watch(ctx, first, b.limits.abandoned, func(after time.Duration) {
 		b.hung.Store(&hungError{request, after})

@@ -20,6 +20,12 @@ import (
 	"scomconnector/test/logbuf"
 )
 
+func TestAListOfComputersOutlastsTheTimeoutOfOtherCalls(t *testing.T) {
+	w := newComputersWorld(t, nil)
+	w.gateway.HurryFirstRow(time.Nanosecond) // only the process for computers starts after this
+	w.wantComputers(printServers, printers)
+}
+
 // A program in the place of scomsdk.exe that ends, hangs or talks nonsense never hangs a caller, and its
 // half answers do not look whole.
 func TestBridgesThatMakeNoSense(t *testing.T) {
