@@ -43,7 +43,8 @@ func (n *node) test(t terminal, text []byte, force bool) ([]v1.ServerTest, error
 	}
 	if len(obstacles) > 0 {
 		return nil, hinted{fmt.Errorf("nothing was changed:\n%w", errors.Join(obstacles...)),
-			"check the secret or group, and that the server or Active Directory has it already; if you are sure, --force applies it. A wrong one can stop delivery"}
+			"check the secret or group, and that the server or Active Directory has it already; the account may have to be unlocked. " +
+				"If you are sure, --force applies it. A wrong one can stop delivery"}
 	}
 	if !force && slices.ContainsFunc(all, func(s v1.ServerTest) bool { return s.Result == v1.TestFailed }) {
 		return all, n.confirmed(t, "The test has failed. Apply the change anyway? [y/N]", "y", "yes")

@@ -93,9 +93,19 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 		printMoves(t.out, result.Moves)
 	}
 	if slices.ContainsFunc(result.Tests, func(s v1.ServerTest) bool { return s.Result == v1.TestRejected }) {
-		return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret. But that secret was rejected: check it.", result.Version))
+		advice := rejectedSecretAdvice(places)
+		return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret. But that secret was rejected: %s.", result.Version, advice))
 	}
 	return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret.", result.Version))
+}
+
+// rejectedSecretAdvice mentions a lockout, because a server rejects a locked account as it does a wrong secret.
+func rejectedSecretAdvice(places []settings.SecretPlace) string {
+	const advice = "check it. If it is right, the account may have to be unlocked"
+	if slices.ContainsFunc(places, settings.SecretPlace.IsScomPassword) {
+		return advice + "; then run scomconnector try scom --unlocked"
+	}
+	return advice
 }
 
 // accountProxies are the ProxyUrls that get a SCOM server's new password too.

@@ -60,3 +60,24 @@ func TestASecretIsSetBesideAnOlderNode(t *testing.T) {
 		p.Settled(rig.BatchSize)
 	})
 }
+
+// Without a password history, the outdated password locks the account. SCOM then rejects the right one too.
+func TestTheAdviceForALockedAccountSaysToUnlockIt(t *testing.T) {
+	rig.Parallel(t)
+	const password, advice = "the new password", "have to be unlocked"
+	p := rig.NewPlant(t, rig.PlantOptions{More: rig.Haste, SCOM: scomtest.Options{LockAfter: 1, NoPasswordHistory: true}})
+	node := p.Works()
+	p.Tool("secret", "keygen", "--node", filepath.Join(node.Dir, "node.json"))
+
+	p.Group.SetPassword(scomtest.DefaultAccount.User, password)
+	p.Console.DropSessions()
+	rig.Await(t, "the account is locked, and the status is red", time.Minute, func() bool {
+		s, err := node.Status()
+		return err == nil && p.Group.Locked(scomtest.DefaultAccount.User) && s.Verdict.Level == v1.Stopped
+	})
+
+	out, err := setPassword(t, node, password)
+	if err != nil || !strings.Contains(out, advice+"; then run scomconnector try scom --unlocked") {
+		t.Errorf("got %v, want the advice to unlock the account", err)
+	}
+}

@@ -1,7 +1,8 @@
 // Package auth logs on to web consoles, and does not lock an account.
 //
 // Directories lock an account after a few bad log-ons, wherever they were made. But Active Directory does not count a log-on with
-// either of the two previous passwords, so a password that has worked is safe to repeat. Hence one rule:
+// either of the two previous passwords, so a password that has worked is safe to repeat. (Not so with a password history below 3, which
+// a fine-grained policy can set, and perhaps not on Windows Server 2025. Such sites turn QuickLogonRetry off.) Hence one rule:
 //
 //	After a failed log-on, a password that has worked waits one minute, at that console only.
 //	Any other password waits 5 minutes, then 35 each time, at all consoles and on all nodes.

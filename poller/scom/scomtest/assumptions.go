@@ -177,6 +177,7 @@ func aboutComputers() []Assumption {
 			ofGroup("objectIds is refused for computers", func(o *Options) { o.ComputersScope = ScopeRefusesObjectIDs }),
 		}},
 		{"A computer's display name is its DNS name, and the display name of its watcher.", nil},
+		{"data/state lists all computers, however many.", nil},                                         // doctor counts them
 		{"The computers of a group include those of its subgroups.", nil},                              // doctor counts them
 		{"Every watcher's path is like Microsoft.SystemCenter.%WatchersGroup, in each language.", nil}, // doctor counts them
 	}
