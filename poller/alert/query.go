@@ -54,7 +54,7 @@ type Answer struct {
 	// MissingGroups names the groups of a source that SCOM could not identify. The answer has the rows of the others.
 	MissingGroups string
 	// Incomplete: rows were left out that cannot be judged yet, so the query must be repeated. That lasts for less than 30 s,
-	// or for a Provisional query until the console's test ends. It is never set for a query by id.
+	// or for a Provisional query until the console's test has ended. It is never set for a query by id.
 	Incomplete bool
 	Hosts      Hosts
 }

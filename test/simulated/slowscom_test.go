@@ -63,7 +63,7 @@ func (w *world) keepMoving(toClose []string, latency time.Duration) {
 	}
 }
 
-// A new leader tests the console first, which takes several queries.
+// No poll of a new leader is complete before the test of the console, which takes several queries.
 func TestANodeThatStartsBesideASlowSCOMRaisesNoAlarm(t *testing.T) {
 	for consoles := 1; consoles <= 2; consoles++ {
 		t.Run(fmt.Sprint(consoles), func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestASCOMThatReturnsSlowlyRaisesNoAlarm(t *testing.T) {
 	}
 }
 
-// With Groups, a new leader needs eight queries for its first poll.
+// With Groups, a new leader needs several queries for its first poll.
 func TestANodeWithGroupsThatStartsBesideASlowSCOMIsNeverRed(t *testing.T) {
 	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
 		w.awaitEvents(w.printerFails(), time.Minute, "prn1.contoso.corp 0")
