@@ -56,15 +56,15 @@ var muteLengths = []muteLength{
 var muteEndings = []page.Radio{
 	{
 		Value: string(v1.AtEndAll),
-		Label: "Send every alert that is still open",
-		Hint: "A backup that failed during the mute pages then. So does a one-off error that is long over, " +
+		Label: "Send every open alert that was held back",
+		Hint: "A new alert of a failed backup pages then. So does a one-off error that is long over, " +
 			"because a rule's alert never closes by itself.",
 	},
 	{
 		Value: string(v1.AtEndMonitors),
-		Label: "Page only for monitors that are still unhealthy",
+		Label: "Page for unhealthy monitors, but not for rules that failed meanwhile",
 		Hint: "For patching and reboots. A backup that failed during the mute pages only if it fails again, " +
-			"as does any rule. Destinations that do not page still get every open alert.",
+			"as does any rule. Destinations that do not page still get every open alert that was held back.",
 	},
 }
 
@@ -73,6 +73,7 @@ func muting(_ *server, now v1.Status, _ fields) ([]string, error) {
 	return []string{
 		"While the mute lasts, no destination gets a new alert that matches.",
 		"Alerts that were already sent get no reminders, but are still updated and closed.",
+		v1.RepeatsNote,
 	}, mayChangeMutes(now)
 }
 
@@ -181,8 +182,9 @@ func (s *server) addMuteFromForm(ctx context.Context, by string, selection v1.Mu
 	}
 
 	mute := added.body.(v1.Mute)
+	period := fmt.Sprintf("Mute `%s` is active until %s.", mute.ID, page.InText(mute.Until))
 	return added, page.Outcome{
-		Text:    fmt.Sprintf("Mute `%s` is active until %s. %s", mute.ID, page.InText(mute.Until), page.MuteEnding(mute)),
+		Text:    human.Join(" ", period, page.MuteEnding(mute), v1.RepeatsNote),
 		Warning: mute.Warning,
 		Next:    "Nothing: it ends by itself. To end it earlier, use the Mutes page.",
 	}, nil

@@ -118,7 +118,7 @@ func TestBothFormsAuditTheAuthorBesideTheTokenAndShowAWarning(t *testing.T) {
 		n.operators = "s3cret"
 		typed := url.Values{"token": {"s3cret"}, "for": {"1 hour"}, "end": {"monitors"}, "author": {" Ann\n"}}
 		got := text(press(t, n.handler(""), target, typed).Body.String())
-		for _, want := range []string{"Then only unhealthy monitors page.", "has not received it"} {
+		for _, want := range []string{"Then unhealthy monitors page", "has not received it"} {
 			if !strings.Contains(got, want) {
 				t.Errorf("%s: got %s, want %q", target, got, want)
 			}
@@ -127,6 +127,20 @@ func TestBothFormsAuditTheAuthorBesideTheTokenAndShowAWarning(t *testing.T) {
 			if !strings.Contains(n.log.String(), want) {
 				t.Errorf("%s: got the audit %s, want %q", target, n.log.String(), want)
 			}
+		}
+	}
+}
+
+func TestBothFormsAndTheirResultsSayThatRepeatsAreDropped(t *testing.T) {
+	const want = "its repeats during the mute are dropped"
+	for _, target := range []string{"/act/mute?host=web01", "/act/new-mute?host=web01"} {
+		h := acted().handler("")
+		if form := text(openAct(h, target).Body.String()); !strings.Contains(form, want) {
+			t.Errorf("%s: got the form %s, want %q", target, form, want)
+		}
+		result := press(t, h, target, url.Values{"for": {"1 hour"}})
+		if got := text(result.Body.String()); result.Code != 200 || !strings.Contains(got, want) {
+			t.Errorf("%s: got the result %d %s, want %q", target, result.Code, got, want)
 		}
 	}
 }
@@ -161,7 +175,7 @@ func TestThePageThatEndsAMuteSaysWhatIsThenSent(t *testing.T) {
 		{[]v1.Mute{of("a", web01, new(3))}, 200, "3 open alerts are then sent. That may page somebody."},
 		{[]v1.Mute{of("a", web01, new(3))}, 200, "Postponed reminders are counted."},
 		{[]v1.Mute{of("a", web01, new(3))}, 200, "silences only the present fault"},
-		{[]v1.Mute{monitors}, 200, "a rule pages at its next failure."},
+		{[]v1.Mute{monitors}, 200, "A rule that failed during the mute pages at its next failure."},
 		{[]v1.Mute{of("a", web01, new(1)), of("b", web01, new(0))}, 200, "1 open alert is then sent, except any that another mute covers."},
 		{[]v1.Mute{of("a", web01, new(0))}, 200, "none is then sent"},
 		{[]v1.Mute{of("a", web01, nil)}, 200, "has not told how many"},

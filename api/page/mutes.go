@@ -47,9 +47,9 @@ func MuteEnding(m v1.Mute) string {
 	case !m.MutesAlerts():
 		return ""
 	case m.AtEnd == v1.AtEndMonitors:
-		return "Then only unhealthy monitors page."
+		return "Then unhealthy monitors page, but not rules that failed meanwhile."
 	}
-	return "Then all open alerts are sent."
+	return "Then the open alerts that it held back are sent."
 }
 
 // CanMute is false on a witness.

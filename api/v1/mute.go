@@ -56,18 +56,24 @@ type AtEnd string
 // The choices of AtEnd. The empty string means AtEndAll.
 const (
 	AtEndAll AtEnd = "all"
-	// AtEndMonitors sends a pager only the alerts of monitors. A rule pages at its next failure.
+	// AtEndMonitors does not page for a rule's failures during the mute. The rule pages at its next failure.
 	AtEndMonitors AtEnd = "monitors"
 )
 
 // Effect says in whole sentences what is sent when a mute with this choice ends.
 func (a AtEnd) Effect() string {
 	if a == AtEndMonitors {
-		return "When the mute ends, a pager gets only the open alerts of monitors, and a rule pages at its next failure. " +
+		return "When the mute ends, a pager gets the open alerts of monitors. " +
+			"A rule that failed during the mute pages at its next failure. " +
 			"Other destinations get all open alerts that the mute held back."
 	}
 	return "When the mute ends, the open alerts that it held back are sent, also those of rules whose failure is over."
 }
+
+// RepeatsNote is true of an operator's mute with either AtEnd. It is not true of a weekly window,
+// which with AtEndAll sends such a repeat at its end.
+const RepeatsNote = "If a rule's alert was already sent, its repeats during the mute are dropped. " +
+	"It pages at the rule's next failure after the mute, if the destination has RemindMinutes."
 
 // Mute is an operator's mute, or a weekly window of the settings.
 type Mute struct {

@@ -16,8 +16,8 @@ import (
 var muteCommand = command{
 	group: operateGroup, name: "mute", short: "keep a server's alerts, or one alert, from being sent for a while",
 	about: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent. With --at-end monitors, a
-pager gets only the alerts of monitors, and a rule pages at its next failure. An alert that was sent before is still
-updated and closed.
+rule that failed during the mute pages only at its next failure. An alert that was sent before is still updated and
+closed, but a rule's repeats of it are dropped.
 
 An alert must match each of --host, --alert, --object and --destination that is given. The command shows the open and
 recent alerts that match, and asks for confirmation. With both --yes and --json, it does not read those alerts. It works

@@ -35,6 +35,7 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	if strings.Contains(out, "\x1b") {
 		t.Errorf("an alert's name reaches the terminal as it is: %q", out)
 	}
+	says("n\n", "mute --host mute01 --for 8h", exitFail, v1.RepeatsNote)
 	says("", "mute --host mute01 --for 8h --json", exitFail, "add --yes")
 	says("", "mute --host '*' --for 8h --yes", exitFail, "use --all")
 	says("", "mute --host '*' --for 8h --yes --json", exitFail, "use --all")
@@ -57,13 +58,13 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	says("y\n", "mute remove "+m.ID, exitOK, "has ended. The leader now sends 1 open alert.")
 	says("", "mute remove "+m.ID, exitFail, "or it has ended")
 
-	says("y\n", "mute --host mute03 --object C: --at-end monitors --for 8h", exitOK, "a pager gets only the open alerts of monitors")
+	says("y\n", "mute --host mute03 --object C: --at-end monitors --for 8h", exitOK, "a pager gets the open alerts of monitors")
 	var list v1.MuteList
 	if err := json.Unmarshal([]byte(says("", "mute list --json", exitOK, `"atEnd": "monitors"`)), &list); err != nil {
 		t.Fatal(err)
 	}
 	says("", "mute list", exitOK, `alerts of "C:" on mute03`, "AT END monitors:")
-	says("y\n", "mute remove "+list.Mutes[0].ID, exitOK, "a rule pages at its next failure", "More reminders follow")
+	says("y\n", "mute remove "+list.Mutes[0].ID, exitOK, "failed during the mute pages at its next failure", "More reminders follow")
 }
 
 func TestAScriptsMuteReadsNoAlertsAndPrintsTheNodesWarning(t *testing.T) {

@@ -229,7 +229,7 @@ func TestAnOperatorMutesAHealthyServerFromTheMutesPage(t *testing.T) {
 		_, result := w.submitAct("primary", button, typed)
 		w.textHas(result, "is active until", "No alert matches")
 		w.textHas(mainText(w.get("primary", "/mutes")),
-			`alerts of "C:" on sql07`, "Then only unhealthy monitors page.", "<b>Ann</b> (somebody on primary)")
+			`alerts of "C:" on sql07`, "Then unhealthy monitors page", "<b>Ann</b> (somebody on primary)")
 
 		w.group.Raise(scomtest.Alert{Name: "Disk is full", PrincipalName: "sql07.contoso.com", ObjectDisplayName: "C:"})
 		w.awaitHeldBack("primary", 1)
