@@ -191,7 +191,10 @@ func TestOnlyAnExtendedMutePreventsGoingBackToTheSixthRelease(t *testing.T) {
 	}}}
 	got := Judge(found, sixth, own).Obstacles
 	if len(got) != 2 || !strings.Contains(got[0].Text, "mute object") || !strings.Contains(got[1].Text, "mute monitors") {
-		t.Errorf("got %+v, want the two extended mutes", got)
+		t.Fatalf("got %+v, want the two extended mutes", got)
+	}
+	if strings.Contains(got[0].Cure, closeRulesFirst) || !strings.Contains(got[1].Cure, closeRulesFirst) {
+		t.Errorf("got %+v, want the advice about rules only for --at-end monitors", got)
 	}
 	if got := Judge(found, own, own).Obstacles; len(got) > 0 {
 		t.Errorf("for this program: got %+v, want no obstacle", got)
@@ -202,6 +205,8 @@ func TestOnlyAnExtendedMutePreventsGoingBackToTheSixthRelease(t *testing.T) {
 	got = Judge(found, sixth, own).Obstacles
 	if len(got) != 1 || !strings.Contains(got[0].Text, "--object") || !strings.Contains(got[0].Cure, "compact") {
 		t.Errorf("after their end: got %+v, want the state and its cure", got)
+	} else if !strings.Contains(got[0].Cure, closeRulesFirst) {
+		t.Errorf("after their end: got %q, want the advice about rules", got[0].Cure)
 	}
 }
 
@@ -215,9 +220,11 @@ func TestSettingsThatTheSixthReleaseRefuses(t *testing.T) {
 	for keys, want := range map[string]string{
 		`"Destinations": [` + pager + `, ` + chat + `}],`:                     "",
 		`"Destinations": [` + pager + `, ` + chat + `, "RemindMinutes": 0}],`: "Destinations[1].RemindMinutes is unknown for the type slack, so remove it",
-		window + `}],`:                    "",
-		window + `, "AtEnd": "all"}],`:    "MuteWindows[0].AtEnd is unknown, so remove it",
-		window + `, "Object": "Sales"}],`: "MuteWindows[0].Object is unknown, so remove that window: without the key, it would mute other objects too",
+		window + `}],`:                      "",
+		window + `, "AtEnd": "all"}],`:      "MuteWindows[0].AtEnd is unknown, so remove it",
+		window + `, "AtEnd": "monitors"}],`: "MuteWindows[0].AtEnd is unknown, so remove it; " + closeRulesFirst,
+		window + `, "AtEnd": []}],`:         "MuteWindows[0].AtEnd is unknown, so remove it",
+		window + `, "Object": "Sales"}],`:   "MuteWindows[0].Object is unknown, so remove that window: without the key, it would mute other objects too",
 	} {
 		if got := strings.Join(release.RefusedSettings(with(keys)), "\n"); got != want {
 			t.Errorf("%s: got %q, want %q", keys, got, want)

@@ -134,11 +134,15 @@ func (v *Verdict) mutes(shown []v1.Mute, target Release) {
 		if m.Schedule != "" || target.CanStore(stored) {
 			continue
 		}
-		v.add(Finding{
+		finding := Finding{
 			Cause: CauseMute,
 			Text:  fmt.Sprintf("%s %s, and mute %s lasts until %s: %s", target.Name, lack, m.ID, human.UTC(m.Until), m.MuteSelection),
 			Cure:  cure + " with scomconnector mute remove ID, which sends the alerts that it holds back; then run scomconnector compact",
-		})
+		}
+		if stored.AtEndMonitors {
+			finding.Cure = closeRulesFirst + "; " + finding.Cure
+		}
+		v.add(finding)
 	}
 }
 
@@ -157,7 +161,7 @@ func (v *Verdict) state(s v1.Compatibility, target Release) {
 		v.add(Finding{
 			Cause: CauseState,
 			Text:  "the state has a mute with --object or --at-end monitors, which is kept for a week after its end",
-			Cure:  "once no such mute is left in scomconnector mute list, run scomconnector compact",
+			Cure:  "once no such mute is left in scomconnector mute list, run scomconnector compact; after --at-end monitors, " + closeRulesFirst,
 		})
 	case s.Snapshot <= state.Known().Snapshot:
 		v.add(Finding{

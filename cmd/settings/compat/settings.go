@@ -144,7 +144,7 @@ func (r Release) refusedText(known map[string]string, text []byte) (refused []st
 			for i := range v.Members {
 				name := v.Members[i].Name.Value.(hujson.Literal).String()
 				if _, is := known[join(key, name)]; !is {
-					refused = append(refused, join(at, settings.Clip(name))+" is unknown, so "+cureOfUnknown(join(key, name)))
+					refused = append(refused, join(at, settings.Clip(name))+" is unknown, so "+cureOfUnknown(join(key, name), v.Members[i].Value))
 					continue
 				}
 				walk(join(at, name), join(key, name), &v.Members[i].Value)
@@ -162,9 +162,16 @@ func (r Release) refusedText(known map[string]string, text []byte) (refused []st
 	return refused
 }
 
-func cureOfUnknown(key string) string {
+// closeRulesFirst is part of each cure that gives up AtEnd monitors.
+const closeRulesFirst = "first close in SCOM the open alerts of rules that were held back, or the earlier release pages for them"
+
+func cureOfUnknown(key string, value hujson.Value) string {
 	if key == "MuteWindows[].Object" {
 		return "remove that window: without the key, it would mute other objects too"
+	}
+	literal, _ := value.Value.(hujson.Literal)
+	if key == "MuteWindows[].AtEnd" && isListed(string(settings.AtEndMonitors), literal.String()) {
+		return "remove it; " + closeRulesFirst
 	}
 	return "remove it"
 }
