@@ -173,6 +173,11 @@ func (s *server) addMuteFromForm(ctx context.Context, by string, selection v1.Mu
 
 	// The typed name is not verified, so the author also says how the caller was authorised.
 	author := withName(strings.TrimSpace(f["author"]), by)
+	if f["author"] != "" && author == by {
+		err := fmt.Errorf("%w: the author's name is blank", ErrMute)
+		return done{}, page.Outcome{}, &Unfit{Err: err, Hint: "enter your name"}
+	}
+
 	added, err := s.addMuteAs(ctx, author, order)
 	if author != by {
 		added.what += "; author: " + v1.OneLine(author)

@@ -160,6 +160,26 @@ func TestANewMuteMustSelectSomething(t *testing.T) {
 	}
 }
 
+func TestANewMuteIsRefusedInTheFormsOwnTerms(t *testing.T) {
+	for _, c := range []struct {
+		host, alert, author string
+		code                int
+		want                string
+	}{
+		{host: "*", author: "Ann", code: 422, want: "a narrower host"},
+		{host: "*.*", author: "Ann", code: 422, want: "a narrower host"},
+		{host: "*", alert: "Disk full", author: "Ann", code: 200, want: "is active until"},
+		{host: "web*", author: "Ann", code: 200, want: "is active until"},
+		{host: "web01", author: " \u00a0 ", code: 422, want: "name is blank"},
+	} {
+		typed := url.Values{"for": {"1 hour"}, "host": {c.host}, "alert": {c.alert}, "author": {c.author}}
+		got := press(t, acted().handler(""), "/act/new-mute", typed)
+		if page := text(got.Body.String()); got.Code != c.code || !strings.Contains(page, c.want) {
+			t.Errorf("%+v: got %d %s", c, got.Code, page)
+		}
+	}
+}
+
 func TestThePageThatEndsAMuteSaysWhatIsThenSent(t *testing.T) {
 	of := func(id string, s v1.MuteSelection, heldBack *int) v1.Mute {
 		return v1.Mute{ID: id, MuteSelection: s, Active: true, From: before(time.Hour), Until: before(-time.Hour), HeldBack: heldBack}

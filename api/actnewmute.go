@@ -7,6 +7,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
 )
 
 // newMuteAct mutes a typed selection, such as a server that has no alert yet.
@@ -61,6 +62,12 @@ func (s *server) addTypedMute(r *http.Request, by string, f fields) (done, page.
 		err := fmt.Errorf("%w: the form selects nothing", ErrMute)
 		return done{}, page.Outcome{}, &Unfit{Err: err, Hint: "enter a host, an alert's name or an object"}
 	}
+	// The leader would refuse this too, but name a flag that the form does not have.
+	if selection.Alert == "" && selection.Object == "" && matchesEveryHost(selection.Host) {
+		err := fmt.Errorf("%w: the host %q matches every alert", ErrMute, human.Clip(selection.Host, 40))
+		hint := "enter a narrower host, an alert's name or an object; to mute every alert, run `scomconnector mute --all`"
+		return done{}, page.Outcome{}, &Unfit{Err: err, Hint: hint}
+	}
 
 	added, outcome, err := s.addMuteFromForm(r.Context(), by, selection, f)
 	if err != nil {
@@ -71,4 +78,8 @@ func (s *server) addTypedMute(r *http.Request, by string, f fields) (done, page.
 	outcome.Mute = &page.MuteForm{What: mute.String(), Comment: mute.Comment}
 	s.addMutePreview(r.Context(), outcome.Mute, selection)
 	return added, outcome, nil
+}
+
+func matchesEveryHost(host string) bool {
+	return strings.Contains(host, "*") && strings.Trim(host, "*.") == ""
 }
