@@ -24,6 +24,8 @@ type act struct {
 	outlook func(s *server, now v1.Status, f fields) ([]string, error)
 	// details are shown above the outlook of a mute; nil: none. They may take some seconds.
 	details func(s *server, r *http.Request, now v1.Status, f fields) (*page.MuteForm, error)
+	// detailFields are the form's fields that details show. Unlike names, the reader may change them.
+	detailFields []string
 	// choices are further fields of the form; nil: none.
 	choices func(now v1.Status, f fields) []page.Choice
 	button  string

@@ -40,6 +40,11 @@ func (s *server) actForm(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	f, formErr := readFields(r, append(a.allowed(s.deps.Status(), nil), "code", "token"))
+	if formErr == nil && f[previewField] != "" {
+		s.redirectToPreview(w, r, a, f)
+		return
+	}
+
 	var is page.Outcome
 	_, err := s.carryOut(r, f["token"], f["token"] != "", cmp.Or(a.limit, writeDeadline), func(r *http.Request, by string) (done, error) {
 		what := done{what: "page: " + strings.TrimSpace(name+" "+a.target(f))}
@@ -68,9 +73,25 @@ func (s *server) actForm(w http.ResponseWriter, r *http.Request) {
 	s.showAct(w, r, http.StatusOK, a, f, &is)
 }
 
+// previewField is the button that shows a form again with what was entered, and changes nothing.
+const previewField = "preview"
+
+// redirectToPreview leads to the form's page, which checks the reader's access. The button cannot
+// send the form with GET, because the token would then be in the address.
+func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a act, f fields) {
+	query := url.Values{}
+	for _, name := range a.allowed(s.deps.Status(), nil) {
+		if name != previewField && f[name] != "" {
+			query.Set(name, f[name])
+		}
+	}
+	address := url.URL{Path: r.URL.Path, RawQuery: query.Encode()}
+	http.Redirect(w, r, address.String(), http.StatusSeeOther)
+}
+
 // allowed are the fields that the form may have in addition to code and token.
 func (a act) allowed(now v1.Status, f fields) []string {
-	all := slices.Clone(a.names)
+	all := slices.Concat(a.names, a.detailFields)
 	if a.choices != nil {
 		for _, c := range a.choices(now, f) {
 			all = append(all, c.Name)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -17,12 +16,13 @@ import (
 
 // muteAct mutes the alert whose title is in the address, or a wider selection.
 var muteAct = act{
-	title:   "Mute alerts",
-	names:   []string{"host", "alert", "object", "scope", "sent"},
-	button:  "Mute",
-	outlook: muting,
-	details: (*server).muteDetails,
-	choices: muteChoices,
+	title:        "Mute alerts",
+	names:        []string{"host", "alert", "object", "sent"},
+	button:       "Mute",
+	outlook:      muting,
+	details:      (*server).muteDetails,
+	detailFields: []string{"scope", previewField},
+	choices:      muteChoices,
 	write: func(s *server, r *http.Request, by string, f fields) (done, page.Outcome, error) {
 		scope, err := chosenScope(f)
 		if err != nil {
@@ -98,15 +98,8 @@ func (s *server) muteDetails(r *http.Request, _ v1.Status, f fields) (*page.Mute
 	target := newMuteTarget(f)
 	form := &page.MuteForm{Sent: f["sent"] == "true", Notes: target.notes}
 	for _, scope := range target.scopes() {
-		address := url.Values{
-			"host":   {f["host"]},
-			"alert":  {f["alert"]},
-			"object": {f["object"]},
-			"sent":   {f["sent"]},
-			"scope":  {scope.name},
-		}
 		form.Scopes = append(form.Scopes, page.MuteScope{
-			URL:     "/act/mute?" + address.Encode(),
+			Name:    scope.name,
 			Label:   scope.label,
 			What:    scope.selection.String(),
 			Reach:   scope.reach,
@@ -115,6 +108,7 @@ func (s *server) muteDetails(r *http.Request, _ v1.Status, f fields) (*page.Mute
 	}
 
 	if s.mayPreviewMute(r) {
+		form.CanPreview = true
 		s.addMutePreview(r.Context(), form, chosen.selection)
 	}
 	return form, nil
@@ -135,7 +129,7 @@ func (s *server) addMutePreview(ctx context.Context, form *page.MuteForm, select
 	preview, err := s.deps.Actions.PreviewMute(ctx, order)
 	if err != nil {
 		reason := strings.TrimPrefix(err.Error(), ErrMute.Error()+": ")
-		form.Notes = append(form.Notes, human.Sentence("The matching alerts are not shown: "+page.Brief(reason)))
+		form.PreviewFailure = human.Sentence("The matching alerts are not shown: " + page.Brief(reason))
 		return
 	}
 	form.Preview = &preview

@@ -24,7 +24,7 @@ var hostNamePattern = regexp.MustCompile(`^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*$`)
 
 // muteScope is one way to select an alert and others like it.
 type muteScope struct {
-	name      string // in the page's address
+	name      string // in the form, and in the page's address
 	label     string
 	reach     string // which other alerts the scope covers, in a sentence or two
 	selection v1.MuteSelection
@@ -141,7 +141,7 @@ func (t muteTarget) scopes() []muteScope {
 	return scopes
 }
 
-// chosenScope is the scope that the address names, or else the narrowest.
+// chosenScope is the scope that the form or the address names, or else the narrowest.
 func chosenScope(f fields) (muteScope, error) {
 	scopes := newMuteTarget(f).scopes()
 	if len(scopes) == 0 {

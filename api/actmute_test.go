@@ -54,7 +54,8 @@ func TestTheFormOfAMuteIsValidOnlyForWhatItShows(t *testing.T) {
 		want int
 	}{
 		{"unchanged", url.Values{"for": {"2 hours"}}, 200},
-		{"a wider choice", url.Values{"for": {"2 hours"}, "scope": {"name"}}, 403},
+		{"a wider choice", url.Values{"for": {"2 hours"}, "scope": {"name"}}, 200},
+		{"a choice that is not offered", url.Values{"for": {"2 hours"}, "scope": {"object"}}, 400},
 		{"another end of the name", url.Values{"for": {"2 hours"}, "alert": {long + "y"}}, 403},
 		{"another object", url.Values{"for": {"2 hours"}, "object": {"D:"}}, 403},
 		{"an end that is not offered", url.Values{"for": {"2 hours"}, "end": {"none"}}, 400},
@@ -112,6 +113,28 @@ func TestARefusedFormDoesNotReadSCOMAndKeepsWhatWasTyped(t *testing.T) {
 	}
 }
 
+func TestAPreviewKeepsWhatWasTypedExceptTheToken(t *testing.T) {
+	n := acted()
+	n.operators = "s3cret"
+	h := n.handler("")
+	typed := url.Values{"preview": {"true"}, "token": {"s3cret"}, "scope": {"host"}, "for": {"30 minutes"}, "author": {"Ann"}}
+	got := press(t, h, "/act/mute?host=web01&alert=Full", typed)
+	const want = "/act/mute?alert=Full&author=Ann&for=30+minutes&host=web01&scope=host"
+	if address := got.Header().Get("Location"); got.Code != 303 || address != want {
+		t.Fatalf("got %d to %s, want 303 to %s", got.Code, address, want)
+	}
+	if n.previews.Load() != 0 || strings.Contains(n.log.String(), "page: mute") {
+		t.Errorf("got %d reads and the audit %s, want no effect", n.previews.Load(), n.log.String())
+	}
+
+	form := openAct(h, want).Body.String()
+	for _, kept := range []string{`name="scope" value="host" checked`, `"30 minutes" selected`, `value="Ann"`} {
+		if !strings.Contains(form, kept) {
+			t.Errorf("the new form lacks %s", kept)
+		}
+	}
+}
+
 func TestBothFormsAuditTheAuthorBesideTheTokenAndShowAWarning(t *testing.T) {
 	for _, target := range []string{"/act/mute?host=split", "/act/new-mute?host=split"} {
 		n := acted()
@@ -148,7 +171,7 @@ func TestBothFormsAndTheirResultsSayThatRepeatsAreDropped(t *testing.T) {
 // The leader rejects an object while a member runs 0.6.0, but accepts the wider choices.
 func TestARejectedPreviewLeavesTheOtherChoices(t *testing.T) {
 	got := openAct(acted().handler(""), "/act/mute?host=web01&alert=Full&object=rejected").Body.String()
-	if !strings.Contains(got, "secondary runs 0.6.0") || !strings.Contains(got, "scope=both") {
+	if !strings.Contains(got, "secondary runs 0.6.0") || !strings.Contains(got, `name="scope" value="both"`) {
 		t.Errorf("got %s, want the reason and the other choices", text(got))
 	}
 }

@@ -112,20 +112,24 @@ func (l outcomeLine) arrived() bool {
 
 // MuteForm is what the pages that add and end a mute show besides their sentences. Its texts may be anybody's, and stay as they are.
 type MuteForm struct {
-	What    string          // of a mute that exists
-	Comment string          // of that mute
-	Scopes  []MuteScope     // of a new one
-	Sent    bool            // the alert whose button was pressed has been sent
-	Notes   []string        // on what cannot be chosen
-	Preview *v1.MutePreview // nil: SCOM was not read
+	What    string      // of a mute that exists
+	Comment string      // of that mute
+	Scopes  []MuteScope // of a new one
+	Sent    bool        // the alert whose button was pressed has been sent
+	Notes   []string    // on what cannot be chosen
+
+	// The preview is of the current scope.
+	Preview        *v1.MutePreview // nil: SCOM was not read
+	PreviewFailure string          // why it is missing, if it was requested
+	CanPreview     bool            // the reader may request it for another scope
 }
 
 // Unlisted counts the alerts that match and are not in the preview's list.
 func (f MuteForm) Unlisted() int { return f.Preview.Open + f.Preview.Closed - len(f.Preview.Alerts) }
 
-// MuteScope is a link to the same form with another selection.
+// MuteScope is a radio button that chooses what to mute.
 type MuteScope struct {
-	URL, Label, What string
-	Reach            string // which other alerts it covers
-	Current          bool
+	Name, Label, What string
+	Reach             string // which other alerts it covers
+	Current           bool
 }

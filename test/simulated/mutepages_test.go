@@ -99,8 +99,8 @@ func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
 		w.pass(5 * time.Second)
 
 		button := w.linkTo(w.get("secondary", "/alerts"), `/act/mute\?[^"]*sql07`)
-		wholeHost := w.linkTo(w.get("secondary", button), `/act/mute\?[^"]*scope=host`)
-		form, result := w.submitAct("secondary", wholeHost, url.Values{"for": {"8 hours"}, "comment": {"<i>disk</i> swap"}})
+		typed := url.Values{"scope": {"host"}, "for": {"8 hours"}, "comment": {"<i>disk</i> swap"}}
+		form, result := w.submitAct("secondary", button, typed)
 		w.textHas(form, "It matches 1 open alert.", "does not withdraw it or its page", "a rise in severity and its close are still sent")
 		w.textHas(result, "is active until")
 		m := w.status("secondary").Mutes[0]
@@ -339,7 +339,7 @@ func TestThePagesOf500MutesFitALaptopAndAPhone(t *testing.T) {
 		"mutes":    {"#active tbody tr", "alarms about outages"},
 		"alerts":   {".alert-list .mute a", "Mute…"},
 		"trace":    {".alert-list tbody th", "<script>alert(1)</script>"},
-		"mute":     {".scopes [aria-current]", "<script>alert(1)</script>"},
+		"mute":     {".scopes :checked + label", "<script>alert(1)</script>"},
 		"new":      {"label[for=host]", "Host"},
 		"end":      {"main section p", "<script>alert(1)</script>"},
 	} {
