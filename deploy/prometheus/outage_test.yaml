@@ -297,3 +297,11 @@ tests:
         exp_samples:
           - {labels: '{job="scomconnector-east"}', value: 10}
           - {labels: '{job="scomconnector-west"}', value: 10}
+  - name: a job with a similar name scrapes the machines
+    interval: 1m
+    input_series:
+      - {series: 'up{job="scomconnector-hosts", instance="a:9182"}', values: '1x20'}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples: []

@@ -16,9 +16,13 @@ groups:
       - record: job:scomconnector:outage
         # Exists while no node of the job reports delivery, whatever the cause. One delivering leader is enough: a former leader may be
         # cut off beside it. Other nodes repeat their leader's verdict, and count only if no leader can be scraped. Releases up to 0.4.0
-        # lack has_leader.
+        # lack has_leader. A job that only has the name counts while all its targets are down: it may scrape something else.
         expr: |
-          group by (job) (up{job=~"scomconnector.*"} or up and on (job, instance) last_over_time(scomconnector_build_info[7d]))
+          group by (job) (
+            scomconnector_verdict
+              or up and on (job, instance) last_over_time(scomconnector_build_info[7d])
+              or max by (job) (up{job=~"scomconnector.*"}) == 0
+          )
             unless on (job) (
               scomconnector_verdict{level="stopped"} == 0 and on (job, instance) scomconnector_is_leader == 1
             )
