@@ -47,6 +47,7 @@ func TestFailbackWaitsWhileDeliveryIsBehind(t *testing.T) {
 		}
 
 		w.consoles[0].Heal()
+		w.await("the status promises no time yet", 2*time.Minute, func() bool { return w.isFailbackPostponed("a moment ago") })
 		w.awaitLeader("primary", 3*time.Minute)
 	})
 }
