@@ -63,15 +63,23 @@ func (c *console) groupComputers(ctx context.Context, s *session, group string) 
 	}
 
 	var firstErr error
+	answeredEmpty := false
 	for _, field := range s.groupFields(id) {
 		names, err := c.askGroupComputers(ctx, s, rest.ComputersScope{Field: field, Group: id})
-		if err == nil {
+		if len(names) > 0 {
 			return names, nil
+		}
+		if err == nil { // the group has no computers, or the console does not understand this field
+			answeredEmpty = true
+			continue
 		}
 		firstErr = cmp.Or(firstErr, err)
 		if !rest.Rejected(err) && !errors.Is(err, errGroupIgnored) {
 			break
 		}
+	}
+	if answeredEmpty {
+		return nil, nil
 	}
 
 	q := alert.Query{Group: group}

@@ -62,10 +62,11 @@ func TestComputersAreListedInAllAndByGroup(t *testing.T) {
 
 func TestAGroupIsNamedInTheFieldThatTheConsoleSupports(t *testing.T) {
 	for scope, wantRequests := range map[scomtest.ComputersScope]int{
-		scomtest.ScopeByBoth:           2, // the list, and the test with an unknown group
-		scomtest.ScopeIgnoresGroupID:   2,
-		scomtest.ScopeIgnoresObjectIDs: 4,
-		scomtest.ScopeRefusesObjectIDs: 3,
+		scomtest.ScopeByBoth:            2, // the list, and the test with an unknown group
+		scomtest.ScopeIgnoresGroupID:    2,
+		scomtest.ScopeIgnoresObjectIDs:  4,
+		scomtest.ScopeRefusesObjectIDs:  3,
+		scomtest.ScopeMisreadsObjectIDs: 3,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			opt := withPrinters()

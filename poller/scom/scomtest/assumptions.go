@@ -175,6 +175,7 @@ func aboutComputers() []Assumption {
 			ofGroup("groupId is ignored for computers", func(o *Options) { o.ComputersScope = ScopeIgnoresGroupID }),
 			ofGroup("objectIds is ignored for computers", func(o *Options) { o.ComputersScope = ScopeIgnoresObjectIDs }),
 			ofGroup("objectIds is refused for computers", func(o *Options) { o.ComputersScope = ScopeRefusesObjectIDs }),
+			ofGroup("objectIds selects no computers", func(o *Options) { o.ComputersScope = ScopeMisreadsObjectIDs }),
 		}},
 		{"A computer's display name is its DNS name, and the display name of its watcher.", nil},
 		{"data/state lists all computers, however many.", nil},                                         // doctor counts them

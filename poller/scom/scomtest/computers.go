@@ -40,10 +40,11 @@ type ComputersScope int
 
 // The scopes. Microsoft's example has a group in objectIds, and its reference lists groupId too.
 const (
-	ScopeByBoth           ComputersScope = iota
-	ScopeIgnoresGroupID                  // only objectIds works
-	ScopeIgnoresObjectIDs                // only groupId works
-	ScopeRefusesObjectIDs                // only groupId works, and a group in objectIds is an error
+	ScopeByBoth            ComputersScope = iota
+	ScopeIgnoresGroupID                   // only objectIds works
+	ScopeIgnoresObjectIDs                 // only groupId works
+	ScopeRefusesObjectIDs                 // only groupId works, and a group in objectIds is an error
+	ScopeMisreadsObjectIDs                // only groupId works, and a group in objectIds selects nothing
 )
 
 // computers are replaced, never changed. The group's mutex guards them.
@@ -149,6 +150,9 @@ func (g *Group) computersInScope(q *alertQuery) ([]string, error) {
 	scope := g.opt.ComputersScope
 	if len(q.ObjectIDs) > 0 && scope == ScopeRefusesObjectIDs {
 		return nil, errors.New("objectIds: not supported")
+	}
+	if len(q.ObjectIDs) > 0 && scope == ScopeMisreadsObjectIDs {
+		return nil, nil
 	}
 	if len(q.ObjectIDs) > 0 && scope != ScopeIgnoresObjectIDs {
 		var err error
