@@ -4,8 +4,8 @@ import "scomconnector/poller/alert"
 
 // The cursor is the time of the last change, so an old cursor can mean a backlog or just a quiet
 // night. A term's first slice tells them apart. If nothing changed after the cursor, the next query
-// leaps: it covers up to maxSlice at once, where slices would take a query and a pause for each
-// doubling.
+// leaps: it reaches the present at once, where slices would take a query and a pause for each
+// doubling, and then for each day.
 //
 // A leap is only a guess about the size of an answer, and skips no time. If it fails or meets a
 // backlog after all, it moves nothing, and the same time is read in slices.
@@ -44,17 +44,11 @@ func (w *Window) DecideLeap(p Plan, newest, server alert.Millis) bool {
 // CancelLeap has the time of a leap read in slices.
 func (w *Window) CancelLeap() { w.leap = noLeap }
 
-// leapPlan reads on from the given time.
+// leapPlan reads from the given time to the present. MaxQuietRows bounds its answer.
 func (w *Window) leapPlan(from, server alert.Millis) Plan {
-	p := Plan{Kind: Last, Query: alert.Query{From: from, Slow: true}, Left: 1}
-	if server.Sub(from) > maxSlice {
-		p.Kind = Slice
-		p.Query.To = wholeSecond(from.Add(maxSlice), from)
-		p.Left = int((server.Sub(from) + maxSlice - 1) / maxSlice)
-	}
 	// A storm at either end is no backlog: an ordinary slice would have to read it too.
-	p.Quiet = Span{From: w.Reach().Add(w.cfg.Slice), To: server.Add(-w.cfg.Slice)}
-	return p
+	quiet := Span{From: w.Reach().Add(w.cfg.Slice), To: server.Add(-w.cfg.Slice)}
+	return Plan{Kind: Last, Query: alert.Query{From: from, Slow: true}, Left: 1, Quiet: quiet}
 }
 
 // leaps reports whether p is a leap.

@@ -23,11 +23,11 @@ func TestOnlyAQuietFirstSliceIsFollowedByALeap(t *testing.T) {
 		newest, server alert.Millis
 		to             alert.Millis
 	}{
-		"a quiet night":                 {newest: t0, server: t0.Add(20 * time.Hour)},
-		"the cursor had not settled":    {newest: t0 + 30_000, server: t0.Add(20 * time.Hour)},
-		"a quiet weekend, a day a time": {newest: t0, server: t0.Add(60 * time.Hour), to: firstEnd.Add(24 * time.Hour)},
-		"a backlog":                     {newest: t0 + 600_000, server: t0.Add(20 * time.Hour), to: firstEnd.Add(30 * time.Minute)},
-		"events":                        {events: true, newest: t0, server: t0.Add(20 * time.Hour), to: firstEnd.Add(30 * time.Minute)},
+		"a quiet night":              {newest: t0, server: t0.Add(20 * time.Hour)},
+		"the cursor had not settled": {newest: t0 + 30_000, server: t0.Add(20 * time.Hour)},
+		"a quiet week":               {newest: t0, server: t0.Add(7 * 24 * time.Hour)},
+		"a backlog":                  {newest: t0 + 600_000, server: t0.Add(20 * time.Hour), to: firstEnd.Add(30 * time.Minute)},
+		"events":                     {events: true, newest: t0, server: t0.Add(20 * time.Hour), to: firstEnd.Add(30 * time.Minute)},
 	} {
 		cfg := defaults
 		cfg.Events = c.events

@@ -365,7 +365,7 @@ func (w *Window) Answered(p Plan, s Answer, at time.Time) {
 		return
 	}
 	if p.leaps() {
-		w.leap, w.slice = noLeap, maxSlice
+		w.leap = noLeap
 	}
 	if !w.catching {
 		w.began, w.rows = at, 0

@@ -29,6 +29,7 @@ func TestANewLeaderDeliversSoonBesideASlowSCOM(t *testing.T) {
 		"a busy site":            {latency: 45 * time.Second, within: 70 * time.Second},
 		"six quiet hours":        {quiet: 6 * time.Hour, latency: 45 * time.Second, within: 165 * time.Second},
 		"Groups, 20 quiet hours": {settings: ofPrinters, quiet: 20 * time.Hour, latency: 12 * time.Second, within: 100 * time.Second},
+		"Groups, a quiet week":   {settings: ofPrinters, quiet: 7 * 24 * time.Hour, latency: 12 * time.Second, within: 100 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{nodes: 2, scom: withComputers(0), settings: c.settings}, func(w *world) {
