@@ -26,6 +26,9 @@ type Query struct {
 	// Provisional lets a console answer while its first test is still running. Such an answer is
 	// Incomplete. A query by id may be provisional only if its rows do not matter.
 	Provisional bool
+	// DateOnly marks a query by id of which only Answer.ServerDate matters. A console may answer it
+	// without its database, so the answer does not prove that alerts can be read.
+	DateOnly bool
 }
 
 // MaxQueryIDs bounds Query.IDs, so that the criteria text stays far below IIS' limits; 100 are 4 KB.

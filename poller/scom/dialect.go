@@ -49,6 +49,11 @@ func (u *querier) believed() bool { return u.utc || u.session.sdk != "" }
 
 // query asks for q, whose Group the console takes as it is. An error of row is returned as a rest.CallbackError.
 func (u *querier) query(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
+	if q.DateOnly {
+		if answer, err := u.console.readDate(ctx, u.session); !errors.Is(err, errNoQuickDate) {
+			return answer, err
+		}
+	}
 	switch {
 	case len(q.IDs) > 0 && q.Watchers:
 		return u.byIDs(ctx, q, rest.OfWatchers, row)

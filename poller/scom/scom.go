@@ -177,7 +177,9 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	case err != nil:
 		return alert.Answer{}, err
 	}
-	c.succeeded(con, time.Now())
+	if !q.DateOnly { // a date does not prove a recovery
+		c.succeeded(con, time.Now())
+	}
 	if len(q.IDs) == 0 && time.Since(began) <= c.cfg.Prompt {
 		con.health.notePromptPoll()
 	}

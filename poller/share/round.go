@@ -67,7 +67,7 @@ func (rd *round) fits(req Request) bool {
 	a, b := rd.Query, req.Query
 	switch {
 	case rd.Likeness != req.Likeness, rd.Lane != req.Lane, rd.Long != req.Long,
-		a.InGroups != b.InGroups, a.Open != b.Open, a.OpenOr != b.OpenOr, !slices.Equal(a.IDs, b.IDs),
+		a.InGroups != b.InGroups, a.Open != b.Open, a.OpenOr != b.OpenOr, a.DateOnly != b.DateOnly, !slices.Equal(a.IDs, b.IDs),
 		(a.From == 0) != (b.From == 0), (a.To == 0) != (b.To == 0):
 		return false
 	case req.Likeness == Identical:

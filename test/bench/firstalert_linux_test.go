@@ -20,6 +20,7 @@ const (
 	// The ports of the simulators, in each site's own network namespace.
 	consolePort = "8080"
 	lamPort     = "8888"
+	pagerPort   = "8889"
 	// primaryGID is the group of the Primary's process. iptables selects its packets by that.
 	primaryGID = 4242
 	// printerID is the only object of the SCOM group "Print Servers".
@@ -35,11 +36,13 @@ type lossCase struct {
 	quietFor  time.Duration // age of the last change in SCOM; zero at a busy site
 	queryTime time.Duration
 	losesSCOM bool // the leader keeps running, but its packets to SCOM are dropped; otherwise it freezes
+	pages     bool // the time counts until PagerDuty has the alert, with the manual's recipe and its Filter
 	aim       time.Duration
 }
 
 var lossCases = []lossCase{
 	{name: "busy", queryTime: 45 * time.Second, aim: 70 * time.Second},
+	{name: "pager", queryTime: 45 * time.Second, pages: true, aim: 70 * time.Second},
 	{name: "quiet", quietFor: 6 * time.Hour, queryTime: 45 * time.Second, aim: 165 * time.Second},
 	{
 		name:      "groups",
@@ -51,9 +54,9 @@ var lossCases = []lossCase{
 	{name: "cut-off", losesSCOM: true, aim: 140 * time.Second},
 }
 
-// BenchmarkFirstAlertAfterALoss measures the time from the loss of the leader until the LAM has an
-// alert that was raised just afterwards, in pairs with the settings that init writes. It fails if a
-// pair raises an alarm. The cases mostly wait, so they run side by side. It needs root and iptables.
+// BenchmarkFirstAlertAfterALoss measures the time from the loss of the leader until a destination
+// has an alert that was raised just afterwards, in pairs with the settings that init writes. It fails
+// if a pair raises an alarm. The cases mostly wait, so they run side by side. It needs root and iptables.
 func BenchmarkFirstAlertAfterALoss(b *testing.B) {
 	for range b.N {
 		var sites []*lossSite
@@ -83,6 +86,7 @@ type lossSite struct {
 	lossCase
 	network *rig.Namespace
 	plant   *rig.Plant
+	pager   *rig.Pager // nil unless the case pages
 
 	lostAt   time.Time
 	newAlert string // ID of the alert that was raised at lostAt
@@ -98,7 +102,13 @@ func startLossSite(b *testing.B, c lossCase) *lossSite {
 		Groups: map[string][]string{"Print Servers": {printerID}},
 	})
 	s := &lossSite{lossCase: c, network: rig.NewNamespace(b)}
+	if c.pages {
+		s.startPager(b)
+	}
 	s.startPair(b, group)
+	if c.pages { // a pager gets only the changes after its first poll
+		rig.Await(b, c.name+": all destinations have polled", time.Minute, s.allHavePolled)
+	}
 	s.awaitAlert(s.raiseAlert())
 	clockLag.Store(0)
 
@@ -111,6 +121,31 @@ func startLossSite(b *testing.B, c lossCase) *lossSite {
 		return err == nil && status.Verdict.Level == v1.OK && status.Pipelines[0].LastPoll.After(steadyAt)
 	})
 	return s
+}
+
+// startPager starts PagerDuty's stand-in, and adds it to the settings.
+func (s *lossSite) startPager(b *testing.B) {
+	const key = "simulatedRoutingKey0123456789abc"
+	s.pager = &rig.Pager{PagerDuty: publishertest.NewPagerDuty(key)}
+	s.pager.Serve(s.network.Listen(b, "127.0.0.1:"+pagerPort))
+	b.Cleanup(s.pager.Close)
+
+	entry := strings.Replace(rig.DestinationEntry(b, "pagerduty"), "file:pagerduty-key", "plain:"+key, 1)
+	entry = strings.Replace(entry, "{", `{"Url": "http://127.0.0.1:`+pagerPort+`", `, 1)
+	s.settings += `"Destinations": [` + entry + `],`
+}
+
+func (s *lossSite) allHavePolled() bool {
+	status, err := s.plant.Procs[0].Status()
+	if err != nil {
+		return false
+	}
+	for _, pipeline := range status.Pipelines {
+		if pipeline.LastPoll.IsZero() {
+			return false
+		}
+	}
+	return len(status.Pipelines) > 0
 }
 
 func (s *lossSite) startPair(b *testing.B, group *scomtest.Group) {
@@ -169,9 +204,16 @@ func (s *lossSite) raiseAlert() (id string) {
 	return strings.ToLower(s.plant.Group.Raise(alert))
 }
 
-// awaitAlert returns the time at which the alert arrived at the LAM.
+// awaitAlert returns the time at which the alert arrived at the pager, or else at the LAM.
 func (s *lossSite) awaitAlert(id string) (arrivedAt time.Time) {
 	rig.Await(s.plant.T, s.name+": the alert arrives", 10*time.Minute, func() bool {
+		if s.pages {
+			triggers := s.pager.Triggers()[id]
+			if len(triggers) > 0 {
+				arrivedAt = triggers[0]
+			}
+			return len(triggers) > 0
+		}
 		event, ok := s.plant.LAM.Latest(id)
 		arrivedAt = event.At
 		return ok

@@ -1,11 +1,14 @@
 package simulated
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
 )
 
 // quietFor has SCOM's only alert delivered, which was last changed d ago. That leaves the
@@ -54,6 +57,28 @@ func TestANewLeaderDeliversSoonBesideASlowSCOM(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A destination with a Filter needs SCOM's date before its first row.
+func TestANewLeaderPagesSoonBesideASlowSCOM(t *testing.T) {
+	withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 2}, func(v *vendorSite) {
+		isPaged := func(id string) bool {
+			return slices.ContainsFunc(v.server.Received(), func(e publishertest.Event) bool {
+				return strings.Contains(strings.ToLower(string(e.Body)), strings.ToLower(id))
+			})
+		}
+		earlier := v.group.Raise(diskFull)
+		v.await("the earlier alert pages", 5*time.Minute, func() bool { return isPaged(earlier) })
+		v.awaitVoters()
+		v.pass(2 * time.Minute)
+		v.consoles[0].Set(scomtest.Faults{Path: "data/alert", Latency: 45 * time.Second})
+
+		lost := time.Now()
+		v.switchOff("primary")
+		id := v.group.Raise(diskFull)
+		v.await("the new alert pages", 70*time.Second-time.Since(lost), func() bool { return isPaged(id) })
+		v.t.Logf("the first page took %v", time.Since(lost).Round(time.Second))
+	})
 }
 
 // switchOff crashes a node whose machine then stays silent, so that its partner has to wait for timeouts.
