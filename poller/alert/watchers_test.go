@@ -3,9 +3,10 @@ package alert
 import "testing"
 
 func TestAWatcherIsRecognisedByItsPath(t *testing.T) {
+	const padded = " microsoft.systemcenter.agentwatchersgroup "
 	for path, want := range map[string]bool{
-		"Microsoft.SystemCenter.AgentWatchersGroup":                      true,
-		" microsoft.systemcenter.agentwatchersgroup ":                    true,
+		"Microsoft.SystemCenter.AgentWatchersGroup": true,
+		padded: true,
 		"Microsoft.SystemCenter.GatewayManagementServerWatchersGroup":    true,
 		"Microsoft.SystemCenter.CollectionManagementServerWatchersGroup": true,
 		"Microsoft.SystemCenter.AllComputersGroup":                       false,

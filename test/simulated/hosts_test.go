@@ -127,7 +127,7 @@ func TestAListOfComputersThatTakesMinutesIsUsed(t *testing.T) {
 			dead := w.serverDies("prn2.contoso.corp")
 			w.awaitWarning(alert.CauseNoWatchers, time.Minute)
 			w.awaitEvents(w.printerFails(), 5*time.Second, "prn1.contoso.corp 0")
-			w.awaitEvents(dead, 2*slow.Latency, "prn2.contoso.corp 0") // the list, and the test with an unknown group
+			w.awaitEvents(dead, 2*slow.Latency+time.Minute, "prn2.contoso.corp 0") // the list, the test with an unknown group, and a poll
 			w.awaitLevelOK(time.Minute)
 		})
 	})

@@ -107,7 +107,10 @@ func TestAnAcknowledgementThatExpiresWhileSCOMIsDownSilencesNothing(t *testing.T
 }
 
 func TestAnAcknowledgedAlertThatGetsWorseAfterItsResolvePagesAgain(t *testing.T) {
-	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+	t.Parallel()
+	withWarnings := syncBackRecipe(t, "pagerduty")
+	delete(withWarnings, "Filter")
+	withRecipe(t, withWarnings, site{}, func(v *vendorSite) {
 		warning := unhealthyDisk()
 		warning.Severity = scomtest.Warning
 		id := v.incident(warning)
