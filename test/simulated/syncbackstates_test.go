@@ -107,7 +107,6 @@ func TestAnAcknowledgementThatExpiresWhileSCOMIsDownSilencesNothing(t *testing.T
 }
 
 func TestAnAcknowledgedAlertThatGetsWorseAfterItsResolvePagesAgain(t *testing.T) {
-	t.Parallel()
 	withWarnings := syncBackRecipe(t, "pagerduty")
 	delete(withWarnings, "Filter")
 	withRecipe(t, withWarnings, site{}, func(v *vendorSite) {
