@@ -207,9 +207,12 @@ func TestTraceOfFailuresThatAWindowDrops(t *testing.T) {
 func TestTraceNamesTheMuteThatDropsAFailureAmongSeveral(t *testing.T) {
 	withOnly(t, "pagerduty", 60, pagerWindow("monitors"), func(v *vendorSite) {
 		v.muteForMinutes(30, v1.MuteSelection{Host: "sql01"})
-		id := v.group.Raise(diskFull)
+		beforeWindow := v.group.Raise(diskFull)
 		v.pass(3 * time.Minute)
-		v.expectTrace(id, "Muted", "held back by the weekly mute `window-1`", "only the alerts of monitors")
+		inWindow := v.group.Raise(diskFull)
+		v.pass(time.Minute)
+		v.expectTrace(beforeWindow, "Muted", "is sent if it is still open then")
+		v.expectTrace(inWindow, "Muted", "held back by the weekly mute `window-1`", "only the alerts of monitors")
 	})
 }
 
