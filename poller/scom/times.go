@@ -22,7 +22,7 @@ import (
 // A column that is not UTC is refused and not corrected, because its offset changes with summer time.
 //
 // The test follows each log-on. It is repeated every hour, since some zones are UTC in winter, and when an answer casts doubt on it (doubts.go).
-// Only provisional queries do not wait for the first test (provisional.go).
+// Each query waits for the first test, unless it is provisional (provisional.go).
 
 const (
 	testEvery = time.Hour
