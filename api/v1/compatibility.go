@@ -1,20 +1,22 @@
 package v1
 
-// Compatibility is what a program must know to run in this cluster.
+// Compatibility describes the formats and settings that a release of the connector must support to
+// run in this cluster.
 type Compatibility struct {
-	// Snapshot is the format that the present state needs, and Orders how many alerts wait because of send.
+	// Snapshot is the snapshot format that the current replicated state needs.
 	Snapshot uint8 `json:"snapshot"`
-	Orders   int   `json:"orders"`
-	// Refused is what the release that was asked about cannot use of the settings in use, each with its cure.
+	// Orders counts the alerts that wait to be sent at an operator's request (the send command).
+	Orders int `json:"orders"`
+	// Refused lists the current settings that the queried release cannot use, each with a remedy.
 	Refused []string      `json:"refused"`
 	Members []MemberStore `json:"members"`
 }
 
-// MemberStore is what a program must know to start with one member's files.
+// MemberStore describes what a release must support to start from one member's files.
 type MemberStore struct {
 	Node     string   `json:"node"`
-	Command  uint8    `json:"command"`  // the highest kind in its log; 0: it has none
-	Snapshot uint8    `json:"snapshot"` // the format of its newest one; 0: it has none
-	Refused  []string `json:"refused"`  // the same as in Compatibility, of its node.json
-	Fault    string   `json:"fault"`    // why nothing is known; empty: it has answered
+	Command  uint8    `json:"command"`  // highest kind of command in the member's Raft log; 0 if the log has none
+	Snapshot uint8    `json:"snapshot"` // format of the member's newest snapshot; 0 if it has none
+	Refused  []string `json:"refused"`  // settings in the member's node.json that the release cannot use
+	Fault    string   `json:"fault"`    // why the member's data is missing; empty if the member responded
 }

@@ -6,52 +6,55 @@ import (
 	"time"
 )
 
-// CursorList answers GET /api/v1/cursors.
+// CursorList is the response to GET /api/v1/cursors.
 type CursorList struct {
 	Cursors []Cursor `json:"cursors"`
 }
 
-// Cursor is a pipeline's position.
+// Cursor is a pipeline's position: the time in SCOM up to which it has delivered every change.
 type Cursor struct {
 	Pipeline   string    `json:"pipeline"`
-	Cursor     time.Time `json:"cursor"`     // SCOM's time up to which all was delivered
-	Earliest   time.Time `json:"earliest"`   // how far back it may be put
-	Rewinds    uint64    `json:"rewinds"`    // how often it was put back
-	Remembered int       `json:"remembered"` // stored entries, also of alerts that were not sent
-	// Again is how many open alerts were sent with a state from ?to=TIME on, and would be sent again; closed and skipped
-	// ones come on top of them. 0 without ?to.
+	Cursor     time.Time `json:"cursor"`     // by SCOM's clock
+	Earliest   time.Time `json:"earliest"`   // earliest time to which the cursor can be rewound
+	Rewinds    uint64    `json:"rewinds"`    // how often the cursor was rewound
+	Remembered int       `json:"remembered"` // entries that the pipeline stores, including those of unsent alerts
+	// Again counts the open alerts that a rewind to the query's ?to=TIME would send again. Closed
+	// and skipped alerts are not counted. Again is 0 without ?to.
 	Again int `json:"again"`
 }
 
-// RewindSlack has the earliest time that was shown, and "7d", stay good while somebody thinks about it.
+// RewindSlack is how far before Cursor.Earliest a rewind is still accepted. Earliest moves with the
+// clock, and a displayed time or "7d" should stay valid while the operator decides.
 const RewindSlack = time.Hour
 
-// OfEvents reports whether it is that of SCOM's events, which the cluster forgets once they are sent: Again does not count them.
+// OfEvents reports whether the cursor belongs to a pipeline of SCOM's events. The cluster does not
+// remember sent events, so Again does not count them.
 func (c Cursor) OfEvents() bool { return strings.HasPrefix(c.Pipeline, "events/") }
 
-// Accepts says why the cursor cannot be put to that time, with what is accepted; nil: it can.
+// Accepts returns nil if the cursor can be rewound to the given time. Otherwise the error gives the
+// reason and the valid range.
 func (c Cursor) Accepts(to, now time.Time) error {
-	const form = "2006-01-02T15:04:05Z"
-	accepted := fmt.Sprintf("use a time between %s and now", c.Earliest.UTC().Format(form))
+	const layout = "2006-01-02T15:04:05Z"
+	hint := fmt.Sprintf("use a time between %s and now", c.Earliest.UTC().Format(layout))
 	switch {
 	case to.After(now):
-		return fmt.Errorf("%s is in the future, and a cursor cannot skip undelivered alerts; %s", to.UTC().Format(form), accepted)
+		return fmt.Errorf("%s is in the future, and a cursor cannot skip undelivered alerts; %s", to.UTC().Format(layout), hint)
 	case to.Before(c.Earliest.Add(-RewindSlack)):
-		return fmt.Errorf("%s is too long ago: SCOM has groomed the alerts that were resolved then; %s", to.UTC().Format(form), accepted)
+		return fmt.Errorf("%s is too long ago: SCOM has groomed the alerts that were resolved then; %s", to.UTC().Format(layout), hint)
 	}
 	return nil
 }
 
 // RewindOrder is the body of POST /api/v1/cursors/rewind.
 type RewindOrder struct {
-	Pipeline string    `json:"pipeline"` // empty: the only one of alerts
-	To       time.Time `json:"to"`
+	Pipeline string    `json:"pipeline"` // may be empty if there is only one pipeline of alerts
+	To       time.Time `json:"to"`       // the new cursor
 }
 
-// Rewound answers it.
+// Rewound is the response to a RewindOrder.
 type Rewound struct {
 	Pipeline string    `json:"pipeline"`
-	From     time.Time `json:"from"` // the cursor before
-	To       time.Time `json:"to"`
-	Again    int       `json:"again"` // as in Cursor
+	From     time.Time `json:"from"`  // the cursor before the rewind
+	To       time.Time `json:"to"`    // the cursor after the rewind
+	Again    int       `json:"again"` // open alerts that are sent again; see Cursor.Again
 }

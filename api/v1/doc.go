@@ -1,3 +1,8 @@
-// Package v1 holds the wire types of /api/v1. It is what the CLI, the status page and
-// anybody's scripts read; it imports only the standard library.
+// Package v1 defines the JSON requests and responses of the HTTP API under /api/v1, and a few
+// helpers that format them for display. The node fills these types in, and the pages, the command
+// line and third-party programs read them. Start with status.go.
+//
+// Other programs may import the package, so its exported names are frozen and it has no third-party
+// dependencies. Some names use older words: a "LAM" is an endpoint of any destination, an "order"
+// is a request body, and "held back" means filtered out or muted.
 package v1

@@ -2,33 +2,34 @@ package v1
 
 import "time"
 
-// FailedHandshakes are the TLS handshakes that have failed for one cause on a node's API port, since the node started.
+// FailedHandshakes counts the TLS handshakes on one node's API port that have failed for one cause
+// since the node started.
 type FailedHandshakes struct {
 	Node    string         `json:"node"`
 	Cause   HandshakeFault `json:"cause"`
 	Count   int            `json:"count"`
-	Address string         `json:"address"` // of the last sender
-	Last    time.Time      `json:"last"`
+	Address string         `json:"address"` // address of the last client that failed
+	Last    time.Time      `json:"last"`    // time of the last failure
 }
 
-// HandshakeFault is why a TLS handshake failed. More may be added.
+// HandshakeFault is the reason why a TLS handshake failed. Later releases may add values.
 type HandshakeFault string
 
-// The causes.
+// The values of HandshakeFault.
 const (
-	HandshakeUntrusted         HandshakeFault = "untrusted" // the sender rejects the CA, or the certificate's name or dates
-	HandshakeAborted           HandshakeFault = "aborted"   // it disconnected, as some clients do that do not trust the CA
+	HandshakeUntrusted         HandshakeFault = "untrusted" // the client rejects the CA, or the certificate's name or dates
+	HandshakeAborted           HandshakeFault = "aborted"   // the client disconnected, as some do when they do not trust the CA
 	HandshakePlainHTTP         HandshakeFault = "plain_http"
 	HandshakeClientCertificate HandshakeFault = "client_certificate" // missing, expired, or not signed by Tls.CaFile
 	HandshakeOther             HandshakeFault = "other"              // such as TLS before 1.2; the log has the error at level DEBUG
 )
 
-// HandshakeFaults are all causes.
+// HandshakeFaults returns every value of HandshakeFault.
 func HandshakeFaults() []HandshakeFault {
 	return []HandshakeFault{HandshakeUntrusted, HandshakeAborted, HandshakePlainHTTP, HandshakeClientCertificate, HandshakeOther}
 }
 
-// Words is the cause for people.
+// Words describes the cause for display.
 func (f HandshakeFault) Words() string {
 	switch f {
 	case HandshakeUntrusted:

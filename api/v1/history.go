@@ -2,99 +2,103 @@ package v1
 
 import "time"
 
-// NoNode is the Level of a time in which no node ran.
+// NoNode is the Level of a period in which no node was running.
 const NoNode Level = "none"
 
-// History is how the last 24 hours and 7 days went.
+// History describes the cluster's health and throughput over the last 24 hours and the last week.
 type History struct {
-	Time  time.Time `json:"time"`
-	Since time.Time `json:"since,omitzero"` // the beginning of the history; zero: there is none yet
-	// Spans follow each other, without a gap, for 8 days or since the beginning.
+	Time  time.Time `json:"time"`           // when the response was made
+	Since time.Time `json:"since,omitzero"` // start of the history; zero if there is no history yet
+	// Spans cover the last 8 days, or the whole history if it is shorter, without gaps.
 	Spans []HistorySpan `json:"spans"`
-	// Slots are the last 24 hours in quarters of an hour, the present one included.
+	// Slots cover the last 24 hours in quarters of an hour, including the current quarter.
 	Slots []HistorySlot `json:"slots"`
-	// FineSlots are all of a history that is too young to fill a chart with Slots. Each is FineMinutes long.
-	FineSlots   []HistorySlot  `json:"fineSlots,omitempty"`
-	FineMinutes int            `json:"fineMinutes,omitempty"`
-	Faults      []HistoryFault `json:"faults"` // of the last 8 days: those that stopped delivery first, the newest first
-	Hour        HistoryHour    `json:"hour"`
+	// FineSlots cover the whole history while it is too short to fill a chart with Slots.
+	FineSlots   []HistorySlot `json:"fineSlots,omitempty"`
+	FineMinutes int           `json:"fineMinutes,omitempty"` // length of each of the FineSlots
+	// Faults are the faults of the last 8 days. Faults that stopped delivery come first, and within
+	// each group the newest.
+	Faults []HistoryFault `json:"faults"`
+	Hour   HistoryHour    `json:"hour"` // outcomes of the last hour's changes
 }
 
-// HistorySpan is a time in which nothing changed.
+// HistorySpan is a period in which the level and the leaders did not change.
 type HistorySpan struct {
 	From    time.Time `json:"from"`
 	To      time.Time `json:"to"`
 	Level   Level     `json:"level"`
-	Leaders []string  `json:"leaders"` // several: by turns, or at the same time behind a cut link
+	Leaders []string  `json:"leaders"` // several if they took turns, or led at once during a network partition
 }
 
-// HistorySlot is a quarter of an hour, or one of FineSlots.
+// HistorySlot summarises one interval of a chart: a quarter of an hour, or History.FineMinutes.
 type HistorySlot struct {
 	From         time.Time `json:"from"`
-	Level        Level     `json:"level"` // the worst in it
-	Delivered    int       `json:"delivered"`
-	HeldBack     int       `json:"heldBack"`
-	Late         int       `json:"late"`         // delivered more than a minute after their time
-	DelaySeconds float64   `json:"delaySeconds"` // the longest
-	Settings     int       `json:"settings"`     // their version; 0: not known
+	Level        Level     `json:"level"`        // worst level in the interval
+	Delivered    int       `json:"delivered"`    // changes that were delivered
+	HeldBack     int       `json:"heldBack"`     // changes that were filtered out
+	Late         int       `json:"late"`         // changes that were delivered more than a minute late
+	DelaySeconds float64   `json:"delaySeconds"` // longest delay of a delivery
+	Settings     int       `json:"settings"`     // version of the settings in use; 0 if unknown
 }
 
-// HistoryFault is a time in which something was wrong.
+// HistoryFault is a period in which the status was not OK.
 type HistoryFault struct {
 	From         time.Time `json:"from"`
 	To           time.Time `json:"to"`
 	Level        Level     `json:"level"`
-	Seconds      int       `json:"seconds"` // in which it was so
-	Why          string    `json:"why"`     // all causes in one text
-	Late         int       `json:"late"`    // alerts that came late by it
-	DelaySeconds float64   `json:"delaySeconds"`
-	Now          bool      `json:"now"`      // it is still so
-	CaughtUp     bool      `json:"caughtUp"` // all that SCOM showed from this time is delivered
-	// Causes are each listed once, in the order of their appearance.
+	Seconds      int       `json:"seconds"`      // how long the fault was in effect
+	Why          string    `json:"why"`          // all causes in one text
+	Late         int       `json:"late"`         // alerts that the fault delayed
+	DelaySeconds float64   `json:"delaySeconds"` // longest delay of a delivery
+	Now          bool      `json:"now"`          // the fault continues
+	CaughtUp     bool      `json:"caughtUp"`     // everything that SCOM returned for this period has been delivered
+	// Causes lists each cause once, in the order of appearance.
 	Causes []HistoryCause `json:"causes,omitempty"`
 }
 
 // HistoryCause is one reason for a fault.
 type HistoryCause struct {
-	From time.Time `json:"from"` // the minute in which it appeared
+	From time.Time `json:"from"` // the minute in which the cause appeared
 	Why  string    `json:"why"`
 }
 
-// HistoryHour has the outcomes of the last hour's changes. Each change counts once for each destination, and Read is the sum of the
-// six outcomes.
+// HistoryHour counts the outcomes of the last hour's alert changes. A change counts once for each
+// destination.
 type HistoryHour struct {
-	Known      bool           `json:"known"` // the node that answers keeps a record
-	More       bool           `json:"more"`  // there were more than could be counted
-	Read       int            `json:"read"`
+	Known      bool           `json:"known"` // the responding node keeps a record of alerts, which the counts come from
+	More       bool           `json:"more"`  // there were more changes than could be counted
+	Read       int            `json:"read"`  // sum of the next six fields
 	Delivered  int            `json:"delivered"`
-	HeldBack   int            `json:"heldBack"`
+	HeldBack   int            `json:"heldBack"` // filtered out
 	Muted      int            `json:"muted,omitempty"`
-	NothingNew int            `json:"nothingNew"`
+	NothingNew int            `json:"nothingNew"` // not sent, because the destination needed no update
 	Parked     int            `json:"parked"`
 	Waiting    int            `json:"waiting"`
-	Late       int            `json:"late"`  // of those delivered
-	To         []HistoryCount `json:"to"`    // who accepted them
-	By         []HistoryCount `json:"by"`    // parts of the Filter that filtered them out
-	Quiet      []HistoryCount `json:"quiet"` // why there was nothing new
-	// HeldFrom is HeldBack by destination.
+	Late       int            `json:"late"`  // the part of Delivered that arrived late
+	To         []HistoryCount `json:"to"`    // Delivered, by the server that accepted the change
+	By         []HistoryCount `json:"by"`    // HeldBack, by the part of the Filter that excluded the change
+	Quiet      []HistoryCount `json:"quiet"` // NothingNew, by reason
+	// HeldFrom breaks HeldBack down by destination.
 	HeldFrom []HistoryCount `json:"heldFrom,omitempty"`
 	// Changes counts each change once, however many destinations there are.
 	Changes int `json:"changes"`
-	// MedianDelaySeconds is from the change in SCOM to its delivery, without alerts that are older than their destination. nil: there were none.
+	// MedianDelaySeconds is the median time from a change in SCOM to its delivery. It ignores
+	// alerts that were raised before their destination's first start, and is nil if no others were
+	// delivered.
 	MedianDelaySeconds *float64 `json:"medianDelaySeconds,omitempty"`
 }
 
-// HistoryCount is a part of a number.
+// HistoryCount is one labelled share of a total in HistoryHour.
 type HistoryCount struct {
-	What  string `json:"what"`
+	What  string `json:"what"` // the label, such as a server or a reason
 	Count int    `json:"count"`
 }
 
-// HistoryMinute is a row of the history as a table.
+// HistoryMinute is one minute of the history, as a row of the exported table.
 type HistoryMinute struct {
 	HistorySlot
 	StoppedSeconds  int
 	DegradedSeconds int
 	Leaders         []string
-	Why             string
+	Why             string // causes of the faults in this minute
 }

@@ -1,6 +1,7 @@
 package v1
 
-// Label is the destination's name for people. LAMs that name no destination belong to "default", which is called by its product.
+// Label returns the destination's display name. The destination "default", which holds the LAMs
+// that name no destination, is displayed under its product's name.
 func (d Destination) Label() string {
 	if d.Name == "default" && d.Product != "" {
 		return d.Product

@@ -11,47 +11,52 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// What a member's Part may be.
+// The values of Member.Part.
 const (
-	PartReady   = "ready"
-	PartWithout = "without etcd"
-	PartAway    = "out of contact"
+	PartReady   = "ready"          // the member could lead
+	PartWithout = "without etcd"   // the member runs, but cannot use etcd
+	PartAway    = "out of contact" // the member is unreachable
 )
 
-// CauseRetired is the Cause of each Error of a retired machine.
+// CauseRetired is the Error.Cause in the responses of a machine that has left the cluster.
 const CauseRetired = "retired"
 
-// Member is one node of the cluster, as seen by the node that answers.
+// Member is one node of the cluster, as seen by the responding node.
 type Member struct {
 	Node        string    `json:"node"`
 	Role        string    `json:"role"`
 	URL         string    `json:"url"`
-	Host        string    `json:"host,omitempty"` // of its ClusterAddress; empty from releases up to 854f264
-	Voter       bool      `json:"voter"`          // it has a vote; with an etcd: it is in contact with it, and could lead
-	Part        string    `json:"part,omitempty"` // only with an etcd: what the member could do there
+	Host        string    `json:"host,omitempty"` // host of the member's ClusterAddress; empty from releases up to 854f264
+	Voter       bool      `json:"voter"`          // the member has a Raft vote; with etcd, it reaches etcd and could lead
+	Part        string    `json:"part,omitempty"` // only with etcd: PartReady, PartWithout or PartAway
 	Leader      bool      `json:"leader"`
 	LastContact time.Time `json:"lastContact,omitzero"`
 	Version     string    `json:"version"`
-	Maintenance bool      `json:"maintenance"`
-	Sticky      bool      `json:"sticky"` // maintenance that only an operator ends
-	Behind      uint64    `json:"behind"` // log entries it has not applied that the answering node has
-	Fault       string    `json:"fault"`  // why it is out of contact; empty while it is in contact
-	Slow        string    `json:"slow"`   // that its machine is too slow for the cluster's Timing, as what follows "its machine"; empty: nothing is known of it
-	// NotReady is why a planned handover to it is refused unless forced: it cannot reach SCOM or a destination, lacks a file or a secret,
-	// or has another password for SCOM than the leader.
+	Maintenance bool      `json:"maintenance"` // the member must not lead
+	Sticky      bool      `json:"sticky"`      // only an operator can end the maintenance
+	Behind      uint64    `json:"behind"`      // log entries that the responding node has applied and the member has not
+	Fault       string    `json:"fault"`       // why the member is unreachable; empty while it is reachable
+	// Slow is set if the member's machine is known to be too slow for the cluster's Timing. The
+	// text completes a sentence that begins with "its machine".
+	Slow string `json:"slow"`
+	// NotReady is the reason why a planned handover to the member needs force: the member cannot
+	// reach SCOM or a destination, lacks a file or a secret, or has a different SCOM password from
+	// the leader's.
 	NotReady string `json:"notReady,omitempty"`
-	// SafeToStop is whether delivery goes on without it, and WhyUnsafe the reason if not; nil from releases up to 854f264.
+	// SafeToStop is true if delivery would continue without the member. It is nil from releases up
+	// to 854f264.
 	SafeToStop *bool  `json:"safeToStop,omitempty"`
-	WhyUnsafe  string `json:"whyUnsafe,omitempty"`
-	// Unreached names the members that it cannot reach, separated by spaces: with a slice, callers could no longer compare a Member.
-	// ClaimFault is why it cannot use ClaimDir.
+	WhyUnsafe  string `json:"whyUnsafe,omitempty"` // the reason, if SafeToStop is false
+	// Unreached lists the members that this member cannot reach, separated by spaces. It is not a
+	// slice, because a Member must stay comparable.
 	Unreached  string `json:"unreached,omitempty"`
-	ClaimFault string `json:"claimFault,omitempty"`
-	// Retired is "removed" or "replaced" if its machine has left the cluster, although the answering node still lists it.
+	ClaimFault string `json:"claimFault,omitempty"` // why the member cannot use ClaimDir
+	// Retired is "removed" or "replaced" if the member's machine has left the cluster, although the
+	// responding node still lists it.
 	Retired string `json:"retired,omitempty"`
 }
 
-// Machine is the member's host name; empty: it is unknown.
+// Machine returns the member's host name, or "" if it is unknown.
 func (m Member) Machine() string {
 	if u, err := url.Parse(m.URL); m.Host == "" && err == nil {
 		return u.Hostname()
@@ -59,10 +64,10 @@ func (m Member) Machine() string {
 	return m.Host
 }
 
-// Label is the member's name for people: "secondary (scomc2.contoso.com)".
+// Label returns the member's display name, such as "secondary (scomc2.contoso.com)".
 func (m Member) Label() string { return human.NodeWithHost(m.Node, m.Machine()) }
 
-// Member returns the member with this NodeID. One that is unknown has only that name.
+// Member returns the member with the given NodeID. For an unknown node, only Node is set.
 func (s *Status) Member(node string) Member {
 	for _, m := range s.Members {
 		if m.Node == node {
@@ -72,23 +77,25 @@ func (s *Status) Member(node string) Member {
 	return Member{Node: node}
 }
 
-// FindMember returns the member that a person means: by its NodeID, or by its host with or without the domain, in any letter case.
+// FindMember returns the member that matches a name typed by a user. The name is a NodeID, or a
+// host with or without its domain, in any letter case.
 func FindMember(members []Member, name string) (Member, error) {
-	labels := func(of []Member) string {
+	labels := func(listed []Member) string {
 		var all []string
-		for _, m := range of {
+		for _, m := range listed {
 			all = append(all, OneLine(m.Label()))
 		}
 		return strings.Join(all, ", ")
 	}
+
 	for _, matches := range []func(Member) bool{
 		func(m Member) bool { return m.Node == name },
 		func(m Member) bool { return strings.EqualFold(m.Node, name) },
 		func(m Member) bool { return strings.EqualFold(m.Machine(), name) },
 		func(m Member) bool {
-			_, notIP := netip.ParseAddr(m.Machine())
+			_, parseErr := netip.ParseAddr(m.Machine())
 			short, _, _ := strings.Cut(m.Machine(), ".")
-			return notIP != nil && strings.EqualFold(short, name)
+			return parseErr != nil && strings.EqualFold(short, name)
 		},
 	} {
 		switch found := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !matches(m) }); {

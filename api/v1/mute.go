@@ -8,22 +8,23 @@ import (
 // MuteSelection is what a mute covers. An alert must match each of Host, Alert, Object and
 // Destination that is given.
 type MuteSelection struct {
-	Host        string `json:"host,omitempty"`   // as an entry of Computers
-	Alert       string `json:"alert,omitempty"`  // the whole name, in any letter case
-	Object      string `json:"object,omitempty"` // the whole object as an alert's title shows it, in any letter case
-	Destination string `json:"destination,omitempty"`
-	All         bool   `json:"all,omitempty"` // every alert is meant
-	// Alarms covers scom-outage, scom-logon, noleader, and destination-outage of any destination
-	// but a pager. With nothing but a Destination, the mute then covers no alert.
+	Host        string `json:"host,omitempty"`        // a pattern, as in the setting Computers
+	Alert       string `json:"alert,omitempty"`       // the whole name, in any letter case
+	Object      string `json:"object,omitempty"`      // the whole object as an alert's title shows it, in any letter case
+	Destination string `json:"destination,omitempty"` // name of the only destination that is muted
+	All         bool   `json:"all,omitempty"`         // confirms that every alert is to be muted
+	// Alarms mutes the connector's alarms scom-outage, scom-logon and noleader, and
+	// destination-outage for any destination but a pager. If the only other field set is
+	// Destination, the mute covers no alert.
 	Alarms bool `json:"alarms,omitempty"`
 }
 
-// MutesAlerts is false for a selection of alarms alone.
+// MutesAlerts reports whether the selection covers alerts, and not just alarms.
 func (s MuteSelection) MutesAlerts() bool {
 	return s != MuteSelection{Destination: s.Destination, Alarms: true}
 }
 
-// String says what is muted, such as `alerts on web01 at pagerduty`.
+// String describes the selection, such as `alerts on web01 at pagerduty`.
 func (s MuteSelection) String() string {
 	const alarms = "the alarms about outages"
 	text := "all alerts"
@@ -50,7 +51,7 @@ func (s MuteSelection) String() string {
 	return OneLine(text)
 }
 
-// AtEnd says which of the open alerts that a mute has held back are sent when the mute ends.
+// AtEnd selects which of the open, muted alerts are sent when their mute ends.
 type AtEnd string
 
 // The choices of AtEnd. The empty string means AtEndAll.
@@ -60,7 +61,7 @@ const (
 	AtEndMonitors AtEnd = "monitors"
 )
 
-// Effect says in whole sentences what is sent when a mute with this choice ends.
+// Effect describes, in whole sentences, what is sent when a mute with this choice ends.
 func (a AtEnd) Effect() string {
 	if a == AtEndMonitors {
 		return "When the mute ends, a pager gets the open alerts of monitors. " +
@@ -70,45 +71,47 @@ func (a AtEnd) Effect() string {
 	return "When the mute ends, the open alerts that it held back are sent, also those of rules whose failure is over."
 }
 
-// RepeatsNote is true of an operator's mute with either AtEnd. It is not true of a weekly window,
-// which with AtEndAll sends such a repeat at its end.
+// RepeatsNote explains what happens to a rule's repeats during an operator's mute, with either
+// AtEnd. It does not apply to a weekly window, which with AtEndAll sends such a repeat at its end.
 const RepeatsNote = "If a rule's alert was already sent, its repeats during the mute are dropped. " +
 	"It pages at the rule's next failure after the mute, if the destination has RemindMinutes."
 
-// Mute is an operator's mute, or a weekly window of the settings.
+// Mute suppresses alerts for a period. It is set by an operator, or is a weekly window in the
+// settings.
 type Mute struct {
 	ID string `json:"id"`
 	MuteSelection
-	// From and Until are of a window's present period, or else of its next one.
+	// From and Until bound the mute. For a window, they bound its current period, or else its next.
 	From     time.Time `json:"from"`
 	Until    time.Time `json:"until"`
-	Active   bool      `json:"active"`             // it has begun
+	Active   bool      `json:"active"`             // the mute has begun
 	AtEnd    AtEnd     `json:"atEnd,omitempty"`    // left out for AtEndAll
 	Schedule string    `json:"schedule,omitempty"` // set for a window, such as "Mon-Fri 08:00-18:00 Europe/Berlin"
-	By       string    `json:"by,omitempty"`
+	By       string    `json:"by,omitempty"`       // who set the mute
 	Comment  string    `json:"comment,omitempty"`
-	// HeldBack counts the open alerts that are sent at its end, also as a postponed reminder. An alert
-	// under several mutes counts for the one that ends last. It is nil if the leader has not reported it.
+	// HeldBack counts the open alerts that will be sent when the mute ends, including postponed
+	// reminders. An alert under several mutes counts for the mute that ends last. HeldBack is nil
+	// if the leader has not reported a count.
 	HeldBack *int `json:"heldBack,omitempty"`
-	// Warning is set only in the response to a change, such as for a node that has not received it.
-	// It is a string and not a list, because a Mute must stay comparable.
+	// Warning is set only in the response to a change, for example if a node has not received the
+	// change. It is not a slice, because a Mute must stay comparable.
 	Warning string `json:"warning,omitempty"`
 }
 
-// MuteList is the mutes that have not ended, the active ones first.
+// MuteList lists the mutes that have not ended, active mutes first.
 type MuteList struct {
 	Mutes []Mute `json:"mutes"`
 }
 
-// MuteOrder asks for a mute. It has either Until or Seconds.
+// MuteOrder is a request to create a mute. Either Until or Seconds must be set.
 type MuteOrder struct {
 	MuteSelection
 	Comment string    `json:"comment,omitempty"`
-	From    time.Time `json:"from,omitzero"` // zero: now, by the leader's clock
+	From    time.Time `json:"from,omitzero"` // zero means now, by the leader's clock
 	Until   time.Time `json:"until,omitzero"`
-	Seconds int64     `json:"seconds,omitempty"` // counted from From
+	Seconds int64     `json:"seconds,omitempty"` // duration of the mute, counted from From
 	AtEnd   AtEnd     `json:"atEnd,omitempty"`
 }
 
-// IsExtended reports whether the order needs a field that nodes of 0.6.0 do not know.
+// IsExtended reports whether the request uses a field that nodes of release 0.6.0 do not support.
 func (o MuteOrder) IsExtended() bool { return o.Object != "" || o.AtEnd == AtEndMonitors }

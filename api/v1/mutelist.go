@@ -7,17 +7,19 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// RemindersNote follows a count of the alerts that are sent at the end of a mute.
+// RemindersNote is displayed after the number of alerts that are sent at the end of a mute.
 const RemindersNote = "Postponed reminders are counted. More reminders follow for alerts that were already sent, if their faults last."
 
-// ActiveMutes are those that have begun, in the order for a list that is cut short. Mutes of alarms come first, because they hide an
-// outage. Those of every alert follow, and then those that hold back most.
+// ActiveMutes returns the mutes that have begun, the most important first, for lists that may be
+// truncated. Mutes of alarms come first, because they hide an outage. Mutes of all alerts follow.
+// Within each group, mutes that suppress more alerts come first.
 func ActiveMutes(all []Mute) []Mute {
 	active := slices.DeleteFunc(slices.Clone(all), func(m Mute) bool { return !m.Active })
 	slices.SortStableFunc(active, func(a, b Mute) int { return cmp.Or(b.breadth()-a.breadth(), b.mutedCount()-a.mutedCount()) })
 	return active
 }
 
+// breadth ranks the mute by how much it can hide. A higher value is listed earlier.
 func (m Mute) breadth() int {
 	switch {
 	case m.Alarms:
@@ -35,7 +37,8 @@ func (m Mute) mutedCount() int {
 	return *m.HeldBack
 }
 
-// HeldBackBy sums the counts of the mutes. known is false if one of them has none.
+// HeldBackBy returns the sum of the mutes' HeldBack. known is false if a mute of alerts has no
+// count.
 func HeldBackBy(mutes []Mute) (count int, known bool) {
 	for _, m := range mutes {
 		if m.HeldBack == nil && m.MutesAlerts() {
@@ -46,7 +49,8 @@ func HeldBackBy(mutes []Mute) (count int, known bool) {
 	return count, true
 }
 
-// HeldBackText is HeldBackBy for people, such as "3 alerts held back". It is empty if the mutes are of alarms alone.
+// HeldBackText formats HeldBackBy for display, such as "3 alerts held back". It returns "" if the
+// mutes cover only alarms.
 func HeldBackText(mutes ...Mute) string {
 	count, known := HeldBackBy(mutes)
 	switch {

@@ -7,28 +7,30 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// MutePreview is what a MuteOrder would mute. It counts SCOM's alerts whatever a destination's Filter says.
+// MutePreview shows which alerts a MuteOrder would mute. It counts the alerts in SCOM, regardless
+// of any destination's Filter.
 type MutePreview struct {
-	Mute   Mute        `json:"mute"`   // as it would be now, without an ID
+	Mute   Mute        `json:"mute"`   // the mute that would be created, without an ID
 	Open   int         `json:"open"`   // the open alerts that match
 	Closed int         `json:"closed"` // the matching alerts that were closed within the last day
-	Alerts []MuteMatch `json:"alerts"` // some of both: the open ones first, then the newest
-	// Unread says why SCOM's alerts were not read to their end. More may then match.
+	Alerts []MuteMatch `json:"alerts"` // a sample of both groups: open alerts first, then the newest
+	// Unread is the reason why SCOM's alerts could not be read completely. If it is set, more
+	// alerts may match.
 	Unread string `json:"unread,omitempty"`
-	// Missed counts the alerts that do not match because they name the host without a domain. ShortHost would match them.
+	// Missed counts the alerts that do not match because they name the host without a domain.
 	Missed    int    `json:"missed,omitempty"`
-	ShortHost string `json:"shortHost,omitempty"`
+	ShortHost string `json:"shortHost,omitempty"` // the host that would match the Missed alerts too
 	// HostListed is set if SCOM's list of computers has a computer that the mute's host matches. The
 	// list is searched only if no alert matches.
 	HostListed bool `json:"hostListed,omitempty"`
-	// Objects are those that the author may have meant, the most similar first. They are given only
+	// Objects suggests objects that the user may have meant, the most similar first. It is set only
 	// if no alert matches the mute's object.
 	Objects []string `json:"objects,omitempty"`
 }
 
 // MuteMatch is an alert that a mute selects.
 type MuteMatch struct {
-	Alert    string    `json:"alert"` // its id
+	Alert    string    `json:"alert"` // the alert's ID
 	Name     string    `json:"name"`
 	Host     string    `json:"host,omitempty"`
 	Object   string    `json:"object,omitempty"`
@@ -37,10 +39,11 @@ type MuteMatch struct {
 	Modified time.Time `json:"modified"`
 }
 
-// Title is AlertTitle, followed by the object.
+// Title returns the AlertTitle, followed by the object.
 func (m MuteMatch) Title() string { return quotedTitle(m.Name, m.Host, m.Object, m.Alert) }
 
-// Matches says in a sentence how many alerts match. If none does, it is empty unless that is as expected.
+// Matches returns a sentence that gives the number of matching alerts. If no alert matches, it
+// returns "", unless the mute is for a known server that simply has no alerts.
 func (p MutePreview) Matches() string {
 	var parts []string
 	if p.Open > 0 {
@@ -66,25 +69,26 @@ func (p MutePreview) isQuietServer() bool {
 	return p.HostListed && selectsOnlyHost && hasNoAlerts
 }
 
-// Warnings are sentences about why the mute may not select what its author means.
-func (p MutePreview) Warnings() (all []string) {
-	none := p.Open+p.Closed == 0
+// Warnings returns sentences that explain why the mute may not select what the user intends.
+func (p MutePreview) Warnings() (warnings []string) {
+	noMatches := p.Open+p.Closed == 0
 	switch {
 	case !p.Mute.MutesAlerts(), p.isQuietServer():
-	case p.Unread != "" && none:
-		all = append(all, "It is not known which alerts match: "+human.Sentence(OneLine(p.Unread))+" The mute works all the same.")
+	case p.Unread != "" && noMatches:
+		warnings = append(warnings, "It is not known which alerts match: "+human.Sentence(OneLine(p.Unread))+" The mute works all the same.")
 	case p.Unread != "":
-		all = append(all, "More alerts may match: "+human.Sentence(OneLine(p.Unread)))
-	case none:
-		all = append(all, "No alert matches, neither an open one nor one closed in the last 24 hours."+p.spellingAdvice())
+		warnings = append(warnings, "More alerts may match: "+human.Sentence(OneLine(p.Unread)))
+	case noMatches:
+		warnings = append(warnings, "No alert matches, neither an open one nor one closed in the last 24 hours."+p.spellingAdvice())
 	}
 	if p.Missed > 0 {
-		all = append(all, fmt.Sprintf("The mute misses %s that SCOM has only under the name %s, without a domain. To include %s, give the host as %[2]s.",
+		warnings = append(warnings, fmt.Sprintf("The mute misses %s that SCOM has only under the name %s, without a domain. To include %s, give the host as %[2]s.",
 			human.Count(p.Missed, "alert", "alerts"), OneLine(p.ShortHost), human.Plural(p.Missed, "it", "them")))
 	}
-	return all
+	return warnings
 }
 
+// spellingAdvice suggests what to check when no alert matches. Each sentence begins with a space.
 func (p MutePreview) spellingAdvice() string {
 	if p.Missed > 0 {
 		return ""
@@ -110,19 +114,19 @@ func (p MutePreview) spellingAdvice() string {
 	return advice
 }
 
-// Effects are sentences about what the mute does, and what it does not.
-func (p MutePreview) Effects() (all []string) {
+// Effects returns sentences that explain what the mute does and does not do.
+func (p MutePreview) Effects() (effects []string) {
 	if p.Mute.MutesAlerts() {
-		all = append(all,
+		effects = append(effects,
 			"A muted alert is not sent. "+p.Mute.AtEnd.Effect(),
 			"Alerts already sent stay open, and are still updated and closed. A mute does not withdraw a page that was made.",
 			RepeatsNote,
 			"Alerts that are already queued for a slow destination are still sent, except to a pager.")
 	}
 	if p.Mute.Alarms {
-		all = append(all,
+		effects = append(effects,
 			"The alarms scom-outage, scom-logon and noleader are not sent, nor the alarm about a destination's outage, except a pager's.",
 			"If the fault outlasts the mute, its alarm is sent then.")
 	}
-	return all
+	return effects
 }

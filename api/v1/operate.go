@@ -2,140 +2,148 @@ package v1
 
 import "time"
 
-// Settings is one version of the cluster-wide settings, as GET /api/v1/config shows it.
+// Settings is one version of the cluster-wide settings. It is the response to GET /api/v1/config.
 type Settings struct {
 	Version uint64    `json:"version"`
-	Author  string    `json:"author"`
+	Author  string    `json:"author"` // who applied the version, and from where
 	At      time.Time `json:"at"`
-	// Text is SCOMConnectorConfig.json with its comments; what follows plain: is hidden.
+	// Text is SCOMConnectorConfig.json with its comments. Secrets that begin with "plain:" are
+	// masked.
 	Text string `json:"text"`
-	// Shortened: the caller lacks the operator token, so Text has no comments, and plain:(hidden) in place of sealed values.
+	// Shortened is set if the caller lacks the operator token. Text then has no comments, and
+	// sealed values read "plain:(hidden)".
 	Shortened bool `json:"shortened,omitempty"`
 }
 
-// SettingsVersion is a version without its text.
+// SettingsVersion describes a version of the settings, without its text.
 type SettingsVersion struct {
 	Version uint64    `json:"version"`
 	Author  string    `json:"author"`
 	At      time.Time `json:"at"`
 }
 
-// SettingsVersions lists the versions that are kept.
+// SettingsVersions lists the versions of the settings that the cluster keeps.
 type SettingsVersions struct {
 	Versions []SettingsVersion `json:"versions"` // newest first
 }
 
-// SettingsApplied answers PUT /api/v1/config.
+// SettingsApplied is the response to PUT /api/v1/config.
 type SettingsApplied struct {
-	Version uint64 `json:"version"` // in use now; the same as before if the text was
-	// Unchecked are the members that were out of contact, so that nobody knows whether they can use it.
+	Version uint64 `json:"version"` // the version now in use; unchanged if the text was already in use
+	// Unchecked lists the members that were unreachable, and so could not check the new settings.
 	Unchecked []string `json:"unchecked"`
 	Moves     []Move   `json:"moves,omitempty"`
-	Warnings  []string `json:"warnings,omitempty"` // those of SettingsPreview
+	Warnings  []string `json:"warnings,omitempty"` // as in SettingsPreview
 }
 
-// SettingsPreview answers POST /api/v1/config/preview.
+// SettingsPreview is the response to POST /api/v1/config/preview.
 type SettingsPreview struct {
-	// Warnings name each existing secret that would go to another host or proxy, and say if the text is a shortened one.
+	// Warnings name each existing secret that would be sent to another host or proxy. There is also
+	// a warning if the text is a shortened copy (see Settings.Shortened).
 	Warnings []string `json:"warnings"`
-	// Faults are reasons why the change would be refused. Applying it may find more.
+	// Faults are reasons why the change would be rejected. Applying the change may find more.
 	Faults []string `json:"faults,omitempty"`
-	// Notes say which destinations are new, continue another one, or are removed.
+	// Notes list the destinations that are new, that continue another destination, or that are
+	// removed.
 	Notes []string `json:"notes,omitempty"`
 	Moves []Move   `json:"moves,omitempty"`
 }
 
-// SettingsTested answers POST /api/v1/config/test.
+// SettingsTested is the response to POST /api/v1/config/test.
 type SettingsTested struct {
-	Servers  []ServerTest `json:"servers"`            // those with a new address or secret
-	Warnings []string     `json:"warnings,omitempty"` // those of SettingsPreview
+	Servers  []ServerTest `json:"servers"`            // the servers that have a new address or secret
+	Warnings []string     `json:"warnings,omitempty"` // as in SettingsPreview
 }
 
-// ServerTest is the test of one console, LAM or other destination, or of a new entry of Groups.
+// ServerTest is the result of testing a SCOM console, a destination's server, or a new entry of the
+// setting Groups.
 type ServerTest struct {
 	Server string     `json:"server"`
 	Result TestResult `json:"result"`
 	Text   string     `json:"text"`
-	// NeedsForce says that the settings should not be applied: the secret is rejected, unlike the one in use, or could lock the account.
-	// An unknown group needs force too.
+	// NeedsForce is set if the settings should not be applied: the new secret is rejected while the
+	// current one is not, the secret could lock the account, or a group is unknown.
 	NeedsForce bool `json:"needsForce"`
 }
 
-// TestResult is how a ServerTest has ended.
+// TestResult is the outcome of a ServerTest.
 type TestResult string
 
-// The results.
+// The values of TestResult.
 const (
 	TestPassed   TestResult = "passed"
-	TestRejected TestResult = "rejected" // the server refuses the secret or the account, or does not know the group
-	TestFailed   TestResult = "failed"   // it is unreachable, or has another fault
+	TestRejected TestResult = "rejected" // the server rejects the secret or the account, or has no such group
+	TestFailed   TestResult = "failed"   // the server is unreachable, or fails in another way
 	NotTested    TestResult = "not tested"
 )
 
-// PublicKeys answers GET /api/v1/config/public-keys: for which keys a secret of the settings must be encrypted.
+// PublicKeys is the response to GET /api/v1/config/public-keys. It lists the keys for which a
+// secret in the settings must be encrypted.
 type PublicKeys struct {
 	Members []MemberKey `json:"members"` // without the witness, which needs no secrets
 }
 
-// MemberKey has one of PublicKey, Fault and Unanswered.
+// MemberKey is one member's public key, or the reason why it is missing. Only one of PublicKey,
+// Fault and Unanswered is set.
 type MemberKey struct {
 	Node       string `json:"node"`
-	PublicKey  string `json:"publicKey,omitempty"`  // age1...
+	PublicKey  string `json:"publicKey,omitempty"`  // an age recipient, which begins with "age1"
 	Fault      string `json:"fault,omitempty"`      // why the member has no usable key
-	Unanswered string `json:"unanswered,omitempty"` // why nothing is known: it is out of contact, or of an earlier release
+	Unanswered string `json:"unanswered,omitempty"` // why the key is unknown: the member is unreachable, or runs an older release
 	Replaced   bool   `json:"replaced,omitempty"`   // another member had the same key, and has replaced it
 }
 
 // ProxyPasswordOrder is the body of POST /api/v1/config/proxy-passwords.
 type ProxyPasswordOrder struct {
-	Key      string `json:"key"`                // of a SCOM server's password
-	Password string `json:"password,omitempty"` // the new one, as sealed:...; without it, the answer has no references
+	Key      string `json:"key"`                // settings key of a SCOM server's password, such as ScomServers[0].Password
+	Password string `json:"password,omitempty"` // the new password, as "sealed:..."; if empty, the response has no references
 }
 
-// ProxyPasswords answers a ProxyPasswordOrder.
+// ProxyPasswords is the response to a ProxyPasswordOrder.
 type ProxyPasswords struct {
 	Proxies []ProxyPassword `json:"proxies"`
 }
 
-// ProxyPassword is a ProxyUrl that has the SCOM server's account, or that the node cannot read.
+// ProxyPassword describes a ProxyUrl setting that contains the SCOM server's account, or that the
+// node cannot read.
 type ProxyPassword struct {
-	Key       string `json:"key"`
-	Reference string `json:"reference,omitempty"` // its value with the new password, as sealed:...
-	Unchanged string `json:"unchanged,omitempty"` // why it cannot be given the new password
+	Key       string `json:"key"`                 // settings key of the ProxyUrl
+	Reference string `json:"reference,omitempty"` // the URL with the new password, as "sealed:..."
+	Unchanged string `json:"unchanged,omitempty"` // why the URL cannot be given the new password
 }
 
-// ParkedList is all that is parked.
+// ParkedList lists all parked entries.
 type ParkedList struct {
 	Count   int           `json:"count"`
 	Entries []ParkedEntry `json:"entries"` // newest first
 }
 
-// How a parked entry that was sent again has left the shelf.
+// The values of ParkedRetried.Status.
 const (
-	RetryDelivered = "delivered" // a LAM has accepted it
+	RetryDelivered = "delivered" // the destination has accepted the event
 	RetryOvertaken = "overtaken" // a newer state of the alert was delivered already, so nothing was sent
 )
 
-// ParkedRetried answers POST /api/v1/parked/{pipeline}/{key}/retry.
+// ParkedRetried is the response to POST /api/v1/parked/{pipeline}/{key}/retry.
 type ParkedRetried struct {
 	Status string      `json:"status"` // RetryDelivered or RetryOvertaken
-	Entry  ParkedEntry `json:"entry"`  // as it was
+	Entry  ParkedEntry `json:"entry"`  // the entry before the retry
 }
 
-// ParkedPayload is one parked entry with what was refused.
+// ParkedPayload is a parked entry together with the rejected data.
 type ParkedPayload struct {
 	Entry ParkedEntry `json:"entry"`
-	// Payload is the event, or the row of SCOM's, as it was; bytes that are not UTF-8 are replaced.
+	// Payload is the original event, or SCOM's original row. Bytes that are not UTF-8 are replaced.
 	Payload string `json:"payload"`
 }
 
-// Vanished is the answer of POST /api/v1/reconcile/confirm.
+// Vanished is the response to POST /api/v1/reconcile/confirm.
 type Vanished struct {
-	Vanished int `json:"vanished"`          // alerts that were held back for that word; a reconcile closes them now
+	Vanished int `json:"vanished"`          // vanished alerts that were waiting for the confirmation; a reconcile now closes them
 	Skipped  int `json:"skipped,omitempty"` // alerts that were skipped after a restore, and stay unsent; summed over the destinations
 }
 
-// LogLevel is how much a node logs: OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL.
+// LogLevel is a node's log level: OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL.
 type LogLevel struct {
 	Level string `json:"level"`
 }

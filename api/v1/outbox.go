@@ -2,76 +2,87 @@ package v1
 
 import "time"
 
-// CloseAnswer answers POST /event_post/, whatever the result. Without Success, Error and Hint say why.
+// CloseAnswer is the response to a close request (POST /event_post/). If Success is false, Error
+// and Hint give the reason.
 type CloseAnswer struct {
 	Success bool   `json:"success"`
-	ID      string `json:"id,omitempty"` // of the alert, as SCOM writes it; empty if none could be read
-	// Status is queued, closed (done), already_closed (it was so before, or SCOM does not know the alert: see Reason) or refused (by SCOM, and parked). Where something else than
-	// closing was asked for, done and already_done replace the two in the middle. Empty: it was not accepted.
+	ID      string `json:"id,omitempty"` // the alert's ID in SCOM's format; empty if the request has no readable ID
+	// Status is empty if the request was not accepted. Otherwise it is one of:
+	//   - "queued"
+	//   - "closed", or "done" for a change other than a close
+	//   - "already_closed" or "already_done", also if SCOM has no such alert (see Reason)
+	//   - "refused": SCOM rejected the request, and it is parked
 	Status string `json:"status,omitempty"`
-	Reason string `json:"reason,omitempty"` // SCOM's own words with refused; with already_closed, if SCOM does not know the alert, that
-	// Request names the request itself, as scomconnector outbox shows it.
+	// Reason is SCOM's message if Status is "refused". With "already_closed", it is set if SCOM has
+	// no such alert.
+	Reason string `json:"reason,omitempty"`
+	// Request is the request's ID, as the outbox command lists it.
 	Request string `json:"request,omitempty"`
-	// Ignored are keys of the request that mean nothing here, at most 10: one of them may be a mistyped one. What the original's moobot
-	// sends is not named.
+	// Ignored lists up to 10 unknown keys of the request, which may be typing errors. The keys that
+	// Moogsoft's original moobot sends are not listed.
 	Ignored []string `json:"ignored,omitempty"`
 	Error   string   `json:"error,omitempty"`
 	Hint    string   `json:"hint,omitempty"`
-	// Addresses are those of all nodes of this connector, with HTTP 421. They tell a moobot which of its addresses belong together.
+	// Addresses lists the addresses of all nodes of this connector. It is sent with HTTP 421, so
+	// that a moobot can find out which of its addresses belong to one cluster.
 	Addresses []string `json:"addresses,omitempty"`
 }
 
-// CloseVerdict is the result of a request: closed, already_closed or refused, whatever was asked for.
+// CloseVerdict is the outcome of a close request.
 type CloseVerdict struct {
-	Status string    `json:"status"`
+	Status string    `json:"status"`           // "closed", "already_closed" or "refused", whichever change was requested
 	Reason string    `json:"reason,omitempty"` // as in CloseAnswer
 	At     time.Time `json:"at"`
 }
 
-// OutboxEntry is an accepted request that is not settled.
+// OutboxEntry is an accepted close request that has not been completed yet.
 type OutboxEntry struct {
-	ID      string            `json:"id"`
-	Alert   string            `json:"alert"`
-	State   int               `json:"state"` // resolution state asked for; -1: unchanged
+	ID      string            `json:"id"`    // the request's ID
+	Alert   string            `json:"alert"` // the alert's ID
+	State   int               `json:"state"` // requested resolution state; -1 leaves it unchanged
 	Comment string            `json:"comment,omitempty"`
-	Fields  map[string]string `json:"fields,omitempty"`
-	From    string            `json:"from"`
-	Node    string            `json:"node"`
-	At      time.Time         `json:"at"`
-	// Stands is its state in words: "waiting for SCOM since ...", "waiting behind 3 of the same alert".
+	Fields  map[string]string `json:"fields,omitempty"` // alert fields to set in SCOM
+	From    string            `json:"from"`             // who sent the request, and from where
+	Node    string            `json:"node"`             // the node that accepted the request
+	At      time.Time         `json:"at"`               // when the request was accepted
+	// Stands describes the request's state, such as "waiting for SCOM since ..." or "waiting behind
+	// 3 of the same alert".
 	Stands string `json:"stands"`
 }
 
-// SettledEntry is a request that has come to its end.
+// SettledEntry is a completed close request. Its first fields are those of OutboxEntry.
 type SettledEntry struct {
 	ID     string            `json:"id"`
 	Alert  string            `json:"alert"`
-	State  int               `json:"state"` // asked for, as in OutboxEntry
+	State  int               `json:"state"` // requested resolution state; -1 left it unchanged
 	Fields map[string]string `json:"fields,omitempty"`
 	From   string            `json:"from"`
-	Status string            `json:"status"` // closed, already_closed, refused, or skipped (only SyncBack); done and already_done for other changes than a close
-	Reason string            `json:"reason,omitempty"`
-	Asked  time.Time         `json:"asked"`
-	At     time.Time         `json:"at"`
+	// Status is "closed", "already_closed", "refused", or "skipped" (only for SyncBack). For a
+	// change other than a close, "done" and "already_done" replace the first two.
+	Status string    `json:"status"`
+	Reason string    `json:"reason,omitempty"`
+	Asked  time.Time `json:"asked"` // when the request was accepted
+	At     time.Time `json:"at"`    // when the request was completed
 }
 
-// OutboxList answers GET /api/v1/outbox.
+// OutboxList is the response to GET /api/v1/outbox. The outbox holds the close requests that wait
+// to be written to SCOM.
 type OutboxList struct {
 	Pending int            `json:"pending"`
-	Oldest  time.Time      `json:"oldest,omitzero"`
-	Error   string         `json:"error"`   // why nothing moves; empty while it does
-	Entries []OutboxEntry  `json:"entries"` // oldest first, at most 1,000
-	Settled []SettledEntry `json:"settled"` // newest first, at most 100
+	Oldest  time.Time      `json:"oldest,omitzero"` // when the oldest pending request was accepted
+	Error   string         `json:"error"`           // why the requests are blocked; empty if they are not
+	Entries []OutboxEntry  `json:"entries"`         // oldest first, at most 1,000
+	Settled []SettledEntry `json:"settled"`         // newest first, at most 100
 }
 
-// ParkedRequest is a request that SCOM has refused permanently.
+// ParkedRequest is a close request that SCOM has rejected permanently.
 type ParkedRequest struct {
 	OutboxEntry
-	Reason   string    `json:"reason"` // SCOM's own words
+	Reason   string    `json:"reason"` // SCOM's message
 	ParkedAt time.Time `json:"parkedAt"`
 }
 
-// ParkedRequestList answers GET /api/v1/parked-requests.
+// ParkedRequestList is the response to GET /api/v1/parked-requests.
 type ParkedRequestList struct {
 	Count    int             `json:"count"`
 	Requests []ParkedRequest `json:"requests"` // newest first

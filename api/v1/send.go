@@ -1,42 +1,45 @@
 package v1
 
-// How an order to send an alert has ended, or not yet.
+// The values of Sent.Status.
 const (
-	SentDelivered = "delivered" // the destination has taken it
-	SentParked    = "parked"    // it was refused, and is kept for a person
-	SentWaiting   = "waiting"   // the cluster keeps the order, and its leader carries it out
+	SentDelivered = "delivered" // the destination has accepted the alert
+	SentParked    = "parked"    // the destination rejected the alert, which is kept for an operator
+	SentWaiting   = "waiting"   // the cluster has stored the request, and the leader will send the alert
 )
 
-// SendOrder names an alert that is to be sent whatever the Filter says.
+// SendOrder is a request to send one alert, regardless of the Filter.
 type SendOrder struct {
-	Alert       string `json:"alert"`
-	Destination string `json:"destination"` // its name; may be empty if there is only one
+	Alert       string `json:"alert"`       // the alert's ID
+	Destination string `json:"destination"` // may be empty if there is only one destination
 }
 
-// Sent is the answer.
+// Sent is the response to a SendOrder.
 type Sent struct {
 	SendOrder
-	Status string `json:"status"` // one of those above
-	Text   string `json:"text"`   // that in a sentence
+	Status string `json:"status"` // SentDelivered, SentParked or SentWaiting
+	Text   string `json:"text"`   // the status as a sentence
 }
 
-// OpenOrder asks that every alert which is open at a destination be sent to it again.
+// OpenOrder is a request to resend every alert that is open at a destination.
 type OpenOrder struct {
-	Destination string `json:"destination,omitempty"` // its name; may be empty if there is only one
-	DryRun      bool   `json:"dryRun,omitempty"`      // only count them
-	// Ended limits it to the alerts that SyncBack has found ended there, and still open in SCOM.
+	Destination string `json:"destination,omitempty"` // may be empty if there is only one destination
+	DryRun      bool   `json:"dryRun,omitempty"`      // count the alerts without sending them
+	// Ended limits the request to the alerts that SyncBack has found ended at the destination, but
+	// that are still open in SCOM.
 	Ended bool `json:"ended,omitempty"`
 }
 
-// OpenSent is the answer. Unless it is a dry run, the cluster keeps the request, and its leader carries it out.
+// OpenSent is the response to an OpenOrder. Unless it is a dry run, the cluster has stored the
+// request, and the leader will send the alerts.
 type OpenSent struct {
 	OpenOrder
-	Open       int `json:"open"`
-	Uncompared int `json:"uncompared,omitempty"` // with Ended: more may have ended among these; see SyncBack
+	Open       int `json:"open"`                 // number of alerts that the request covers
+	Uncompared int `json:"uncompared,omitempty"` // with Ended: alerts that SyncBack has not compared yet, which may have ended too
 }
 
-// Move is a destination to which other settings give another address or key. Its open alerts stay at the old receiver.
+// Move is a destination whose address or key changes with new settings. Its open alerts stay at the
+// old receiver.
 type Move struct {
-	Destination string `json:"destination"`    // its name in the other settings
-	Open        *int   `json:"open,omitempty"` // nil: no running node was asked
+	Destination string `json:"destination"`    // name in the new settings
+	Open        *int   `json:"open,omitempty"` // number of open alerts; nil if no running node was queried
 }

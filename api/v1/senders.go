@@ -5,40 +5,41 @@ import (
 	"time"
 )
 
-// RefusedSender is an address whose close requests were refused.
+// RefusedSender is a client address whose close requests were rejected.
 type RefusedSender struct {
 	Address string `json:"address"`
-	Count   int    `json:"count"`
-	// Node and Cause are those of the refusal that has blocked it, or else of the last one.
+	Count   int    `json:"count"` // rejected requests
+	// Node and Cause describe the rejection that set Blocked, or else the last rejection.
 	Node  string       `json:"node"`
 	Cause CloseRefusal `json:"cause"`
-	Last  time.Time    `json:"last"`
-	// Blocked: it has named an open alert without the right token, and no request of it was accepted since. The status is degraded.
-	// While the nodes' callback tokens differ, only a request that Node has accepted counts.
+	Last  time.Time    `json:"last"` // time of the last rejection
+	// Blocked is set if the client has named an open alert without the right token, and none of its
+	// requests was accepted since. This degrades the status. While the nodes' callback tokens
+	// differ, only a request that Node accepts clears Blocked.
 	Blocked bool `json:"blocked"`
 }
 
-// CloseRefusal is why a close request was not accepted. More may be added.
+// CloseRefusal is the reason why a close request was not accepted. Later releases may add values.
 type CloseRefusal string
 
-// The causes.
+// The values of CloseRefusal.
 const (
 	RefusedMissingToken CloseRefusal = "missing_token"
 	RefusedWrongToken   CloseRefusal = "wrong_token"
-	RefusedForeignPage  CloseRefusal = "foreign_page" // a browser sent it for another site
+	RefusedForeignPage  CloseRefusal = "foreign_page" // a browser sent the request on behalf of another site
 	RefusedMalformed    CloseRefusal = "malformed"
 	RefusedTooLarge     CloseRefusal = "too_large"
-	RefusedUnknownAlert CloseRefusal = "unknown_alert" // it names another management group, or CloseUnknownIds refuses it
+	RefusedUnknownAlert CloseRefusal = "unknown_alert" // the request names another management group, or CloseUnknownIds rejects it
 	RefusedOutboxFull   CloseRefusal = "outbox_full"
 	RefusedUnavailable  CloseRefusal = "unavailable" // there is no leader, or the node is busy
 )
 
-// CloseRefusals are all causes.
+// CloseRefusals returns every value of CloseRefusal.
 func CloseRefusals() []CloseRefusal {
 	return []CloseRefusal{
 		RefusedMissingToken, RefusedWrongToken, RefusedForeignPage, RefusedMalformed, RefusedTooLarge, RefusedUnknownAlert, RefusedOutboxFull, RefusedUnavailable,
 	}
 }
 
-// Words is the cause for people.
+// Words returns the cause for display.
 func (c CloseRefusal) Words() string { return strings.ReplaceAll(string(c), "_", " ") }

@@ -7,48 +7,55 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// What can be tried by hand.
+// The kinds of server that an operator can retry.
 const (
-	TryLAM  = "lam"
+	TryLAM  = "lam" // a server of any destination
 	TrySCOM = "scom"
 )
 
-// TryOrder is the body of POST /api/v1/try.
+// TryOrder is the body of POST /api/v1/try, which retries failing servers at once.
 type TryOrder struct {
 	What string `json:"what"` // TryLAM or TrySCOM
-	// Destination limits TryLAM to the destination of this name. Leaders of releases up to 854f264 try all.
+	// Destination limits TryLAM to the named destination. Leaders of releases up to 854f264 retry
+	// all destinations.
 	Destination string `json:"destination,omitempty"`
-	// Unlocked is the operator's word that the account whose log-on SCOM refuses was unlocked, or its password put right in the directory.
-	// Without it a refused log-on is not tried: one too many locks the account.
+	// Unlocked confirms that the account that SCOM rejects has been unlocked, or its password
+	// corrected in the directory. Without it a rejected logon is not retried, because too many
+	// attempts lock the account.
 	Unlocked bool `json:"unlocked,omitempty"`
 }
 
-// Tried is how a try by hand ended.
+// Tried is the response to a TryOrder.
 type Tried struct {
-	Works bool   `json:"works"` // it answers as it should
-	Text  string `json:"text"`  // that in a sentence, or why it does not and when it is tried again
+	Works bool   `json:"works"` // the retry succeeded
+	Text  string `json:"text"`  // the result as a sentence; after a failure, the reason and the next retry
 }
 
-// NextTry is a server that is away, and when it is tried again by itself.
+// NextTry describes a server that is down, and its next automatic retry.
 type NextTry struct {
 	What     string    `json:"what"` // TryLAM or TrySCOM
-	Name     string    `json:"name"` // of the LAM or the console
+	Name     string    `json:"name"` // name of the destination's server or of the SCOM console
 	Pipeline string    `json:"pipeline"`
-	At       time.Time `json:"at,omitzero"`    // zero: it is being tried now
-	Since    time.Time `json:"since,omitzero"` // it was away
-	Why      string    `json:"why"`            // in a few words; of a LAM or another destination
-	Try      int       `json:"try"`            // how many there were in a row, with this one
-	// Watched: connections to its port are tried all the time, and it is tried at once when they succeed again.
+	At       time.Time `json:"at,omitzero"`    // time of the next retry; zero while a retry is in progress
+	Since    time.Time `json:"since,omitzero"` // start of the outage
+	Why      string    `json:"why"`            // the reason in a few words; only for a destination
+	Try      int       `json:"try"`            // number of consecutive attempts, including the next
+	// Watched is set if the server's port is probed continuously, so that the server is retried as
+	// soon as it accepts connections.
 	Watched bool `json:"watched"`
-	// Account is whose log-on SCOM refuses, and At when the next one is; empty: none is refused.
+	// Account is the account whose logon SCOM rejects, if any. At is then the time of the next
+	// logon.
 	Account string `json:"account"`
-	// LogOn is the number that this log-on has with the same password. A directory that locks accounts counts them, too.
+	// LogOn numbers the next logon among the attempts with the same password. A directory that
+	// locks accounts counts these attempts too.
 	LogOn int `json:"logOn"`
-	// OnlyGroups: the console works, but cannot select the Groups of the pipelines that wait for it.
+	// OnlyGroups is set if the console works, but cannot select the Groups of the pipelines that
+	// wait for it.
 	OnlyGroups bool `json:"onlyGroups,omitempty"`
 }
 
-// Words are the sentence about it, in two parts: the time belongs between them, unless it is zero. Page and command line say the same.
+// Words returns a sentence about the retry, in two parts. The caller puts the formatted At between
+// them, unless At is zero. The page and the command line share this wording.
 func (n NextTry) Words(now time.Time) (before, after string) {
 	switch {
 	case n.At.IsZero() && n.What == TryLAM:
@@ -61,17 +68,17 @@ func (n NextTry) Words(now time.Time) (before, after string) {
 	case n.What != TryLAM:
 		return n.Name + " will be polled again at ", ", in " + human.Duration(n.At.Sub(now)) + "."
 	}
-	more := ""
+	watchNote := ""
 	if n.Watched {
-		more = "; sooner if its port becomes reachable"
+		watchNote = "; sooner if its port becomes reachable"
 	}
-	return n.Name + " will be retried at ", fmt.Sprintf(", in %s (attempt %d%s).", human.Duration(n.At.Sub(now)), n.Try, more)
+	return n.Name + " will be retried at ", fmt.Sprintf(", in %s (attempt %d%s).", human.Duration(n.At.Sub(now)), n.Try, watchNote)
 }
 
-// LogOnWarning is what to know before a refused log-on is tried by hand.
-func LogOnWarning(number int) string {
-	return fmt.Sprintf("This is logon attempt %d with the same password. Many domains lock an account after 5.", number)
+// LogOnWarning returns the warning to show before an operator retries a rejected logon.
+func LogOnWarning(attempt int) string {
+	return fmt.Sprintf("This is logon attempt %d with the same password. Many domains lock an account after 5.", attempt)
 }
 
-// Span is a duration for people: 45 s, 2 min 33 s, 29 min, 3 h 5 min, 2 days.
+// Span formats a duration for display: 45 s, 2 min 33 s, 29 min, 3 h 5 min, 2 days.
 func Span(d time.Duration) string { return human.Duration(d) }
