@@ -98,7 +98,8 @@ func FindMember(members []Member, name string) (Member, error) {
 			return parseErr != nil && strings.EqualFold(short, name)
 		},
 	} {
-		switch found := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !matches(m) }); {
+		found := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !matches(m) })
+		switch {
 		case len(found) == 1:
 			return found[0], nil
 		case len(found) > 1:

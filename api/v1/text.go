@@ -24,7 +24,8 @@ func OneLine(text string) string {
 // Harmless replaces the control characters in untrusted text, but keeps line breaks and tabs.
 func Harmless(text string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) && r != '\n' && r != '\t' || isBidiControl(r) {
+		isUnsafeControl := unicode.IsControl(r) && r != '\n' && r != '\t'
+		if isUnsafeControl || isBidiControl(r) {
 			return '\uFFFD'
 		}
 		return r
@@ -34,7 +35,9 @@ func Harmless(text string) string {
 // isBidiControl reports whether r changes the direction of writing. In an alert's name, such a
 // character could reverse the rest of the line.
 func isBidiControl(r rune) bool {
-	return '\u202a' <= r && r <= '\u202e' || '\u2066' <= r && r <= '\u2069'
+	isEmbeddingOrOverride := '\u202a' <= r && r <= '\u202e'
+	isIsolate := '\u2066' <= r && r <= '\u2069'
+	return isEmbeddingOrOverride || isIsolate
 }
 
 // AlertTitle names an alert for use in a sentence, such as `"Disk is full" on sql07.contoso.com`.
