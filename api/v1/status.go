@@ -2,7 +2,6 @@ package v1
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"scomconnector/poller/kit/human"
@@ -135,183 +134,6 @@ type Totals struct {
 	Parked    uint64 `json:"parked"`    // entries that were ever parked
 }
 
-// Pipeline is the status of the delivery of alerts, or of SCOM's events, to one destination. Fields
-// that only the leader can fill in are zero on other nodes.
-type Pipeline struct {
-	Name       string    `json:"name"`
-	Cursor     time.Time `json:"cursor,omitzero"` // time in SCOM up to which everything was delivered
-	LagSeconds float64   `json:"lagSeconds"`      // age of the oldest undelivered row
-	LagKnown   bool      `json:"lagKnown"`        // LagSeconds is valid; false before the first complete poll, or if another node leads
-	Sent       uint64    `json:"sent"`
-	Parked     int       `json:"parked"`
-	Remembered int       `json:"remembered"`        // entries that the pipeline stores, including those of unsent alerts
-	LastPoll   time.Time `json:"lastPoll,omitzero"` // last complete poll, under this or an earlier leader; zero if unknown
-	LastSent   time.Time `json:"lastSent,omitzero"` // last accepted event, under this or an earlier leader; zero if unknown
-	Phase      string    `json:"phase"`             // "idle", "polling", "catching up", "waiting for SCOM", ...
-	Progress   string    `json:"progress,omitempty"`
-	LastError  string    `json:"lastError"`
-	Flow       Flow      `json:"flow"`
-	Filter     Filtered  `json:"filter"`
-	// LatenessSeconds is the longest delay in this term between a change and SCOM first returning
-	// it.
-	LatenessSeconds float64 `json:"latenessSeconds"`
-	// OnHold counts the alerts that the destination's HoldSeconds delays. They are not in Flow.Waiting.
-	OnHold int `json:"onHold,omitempty"`
-	// Retrying counts the alerts that the destination has rejected and that are not parked yet. It
-	// is 0 from releases up to 854f264.
-	Retrying int `json:"retrying,omitempty"`
-	// LastAlert is like LastSent, but ignores heartbeats and alarms. It is zero from releases up to
-	// 4abbe0e5.
-	LastAlert time.Time `json:"lastAlert,omitzero"`
-	// Paced is set if changes wait because of MaxRequestsPerMinute, except during the first read.
-	// It is false from releases up to 4abbe0e5.
-	Paced bool `json:"paced,omitempty"`
-	// Finding is the headline of a fault that affects the pipeline. It is empty from releases up to
-	// 4abbe0e5.
-	Finding string `json:"finding,omitempty"`
-	// RereadSeconds is the interval at which maintenance modes or groups are read again for the
-	// alerts that depend on them. It is 0 if there are no such alerts.
-	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
-	// Open counts the alerts that were sent or parked, and whose close was not. It is nil for a
-	// pipeline of events, on a node without settings, and from releases up to 0.5.0.
-	Open *int `json:"open,omitempty"`
-	// Skipped counts the open alerts that FirstStart has left out. It is 0 from releases up to
-	// 0.5.0.
-	Skipped int `json:"skipped,omitempty"`
-}
-
-// OfEvents reports whether the pipeline carries SCOM's events rather than its alerts.
-func (p Pipeline) OfEvents() bool { return strings.HasPrefix(p.Name, "events/") }
-
-// Destination returns the name of the pipeline's destination.
-func (p Pipeline) Destination() string {
-	_, name, _ := strings.Cut(p.Name, "/")
-	return name
-}
-
-// Destination is the delivery status of one destination.
-type Destination struct {
-	Name      string    `json:"name"`
-	Product   string    `json:"product"` // display name of the type, such as "PagerDuty"; empty while the servers are unknown
-	State     string    `json:"state"`   // "Up to date", "Catching up", "Retrying", "Down", ...
-	Condition Condition `json:"condition"`
-	Detail    string    `json:"detail"`          // the backlog, the last alert or the cause of a fault, as of Status.Time
-	Pager     bool      `json:"pager,omitempty"` // the destination is PagerDuty, or a webhook with Pages; false from releases up to 0.5.0
-}
-
-// Condition is how much attention a destination needs.
-type Condition string
-
-// The values of Condition.
-const (
-	ConditionOK      Condition = "ok"
-	ConditionUnknown Condition = "unknown" // no fault is known, but the destination is not known to be up to date
-	ConditionCaution Condition = "caution"
-	ConditionFailing Condition = "failing"
-)
-
-// Filtered counts the Filter's decisions on alerts that were not sent before. Each alert counts
-// once. The value is zero if there is no Filter, or if the counts are unknown.
-type Filtered struct {
-	Since  time.Time `json:"since,omitzero"` // when the counting began
-	Passed int       `json:"passed"`
-	Held   int       `json:"held"` // filtered out
-}
-
-// HeldAlert is an alert that the Filter excludes.
-type HeldAlert struct {
-	Alert    string `json:"alert"` // the alert's ID in SCOM
-	Name     string `json:"name"`
-	Host     string `json:"host"`
-	Object   string `json:"object,omitempty"` // as in TracedAlert
-	Severity string `json:"severity"`
-}
-
-// Flow counts the changes at each step of a pipeline. The counts restart with the leader's term,
-// and when the pipeline's settings, secrets or cursor change. The value is zero if the counts are
-// unknown.
-type Flow struct {
-	Since      time.Time `json:"since,omitzero"` // when the counting began
-	RatesKnown bool      `json:"ratesKnown"`     // Step.PerMinute is valid; false just after the start
-	Polls      Step      `json:"polls"`          // responses from SCOM that were read completely
-	Read       Step      `json:"read"`           // new changes in those responses that had to be sent
-	Sent       Step      `json:"sent"`           // events posted to the destination; a retry counts again
-	Accepted   Step      `json:"accepted"`       // events that the destination accepted
-	Waiting    int       `json:"waiting"`        // changes that were read, but not yet accepted
-	// MoreWaiting is set if SCOM has not been read up to the present, so more changes may wait
-	// there.
-	MoreWaiting bool `json:"moreWaiting"`
-}
-
-// Step is the total and the rate of one step of a Flow.
-type Step struct {
-	Count     uint64  `json:"count"`
-	PerMinute float64 `json:"perMinute"` // over the last minute
-}
-
-// Console is the status of one SCOM web console.
-type Console struct {
-	Name     string `json:"name"`
-	URL      string `json:"url"`
-	Priority int    `json:"priority"`
-	InUse    bool   `json:"inUse"`
-	// State is "ok", "failing", "unknown" or "reachable". A reachable console has failed and was
-	// replaced by another, but responds to probes again.
-	State      string    `json:"state"`
-	LastOK     time.Time `json:"lastOk,omitzero"` // last success, under this or an earlier leader; zero if unknown
-	LatencyMS  float64   `json:"latencyMs"`
-	LastError  string    `json:"lastError"`
-	Brief      string    `json:"brief,omitempty"`     // LastError in a few words, to follow the name
-	Do         string    `json:"do,omitempty"`        // the remedy for LastError
-	LastFailed time.Time `json:"lastFailed,omitzero"` // time of LastError
-	Cause      string    `json:"cause,omitempty"`     // machine-readable cause of LastError
-	Warning    string    `json:"warning,omitempty"`
-	LastTry    time.Time `json:"lastTry,omitzero"` // last query or probe, whatever its result
-	NextTry    time.Time `json:"nextTry,omitzero"` // next probe, if one is scheduled
-	// Features lists the console's optional features, as of the responding node's last logon there.
-	// It is nil before the first logon.
-	Features *ConsoleFeatures `json:"features,omitempty"`
-}
-
-// ConsoleFeatures describes the features that differ between versions of SCOM. The six fields from
-// CSRF to UTCColumns are "yes", "no" or "unknown".
-type ConsoleFeatures struct {
-	LogOn           time.Time `json:"logOn,omitzero"` // time of the logon at which the features were detected
-	Version         string    `json:"version"`        // SCOM's version in words, as far as it can be detected
-	Role            string    `json:"role"`           // SCOM's name for the account's role
-	Group           string    `json:"group"`          // the management group; empty if the console does not report it
-	CSRF            string    `json:"csrf"`
-	AlertColumns    string    `json:"alertColumns"`
-	ManagementGroup string    `json:"managementGroup"`
-	AlertDetails    string    `json:"alertDetails"`
-	ResetMonitor    string    `json:"resetMonitorByAlertId"`
-	UTCColumns      string    `json:"utcColumns"`
-	DateForm        string    `json:"dateForm"` // date format in queries: iso, space or us
-	Times           string    `json:"times"`    // the evidence that the times in rows are UTC
-}
-
-// LAM is the status of one server of a destination. The name comes from Moogsoft's receiver of
-// events, but the type serves every kind of destination.
-type LAM struct {
-	Name        string    `json:"name"`
-	URL         string    `json:"url"`
-	Destination string    `json:"destination"`
-	Type        string    `json:"type"` // the Type in the settings: "lam", "webhook", ...
-	InUse       bool      `json:"inUse"`
-	State       string    `json:"state"`           // as in Console
-	LastOK      time.Time `json:"lastOk,omitzero"` // last success, under this or an earlier leader; zero if unknown
-	LatencyMS   float64   `json:"latencyMs"`
-	LastError   string    `json:"lastError"`
-	Brief       string    `json:"brief,omitempty"`     // LastError in a few words, to follow the name
-	Do          string    `json:"do,omitempty"`        // the remedy for LastError
-	LastFailed  time.Time `json:"lastFailed,omitzero"` // time of LastError
-	Warning     string    `json:"warning,omitempty"`
-}
-
-// IsLAM reports whether the server is a Moogsoft LAM. A leader of an older release supports only
-// LAMs, and leaves Type empty.
-func (l LAM) IsLAM() bool { return l.Type == "" || l.Type == "lam" }
-
 // Etcd is the status of the etcd cluster, as seen by the responding node.
 type Etcd struct {
 	Prefix           string         `json:"prefix"`           // prefix of the connector's keys
@@ -353,51 +175,6 @@ type Archive struct {
 	Name  string    `json:"name"` // name of the file or folder
 	At    time.Time `json:"at"`
 	Epoch uint64    `json:"epoch"`
-}
-
-// Parked summarises the events that were rejected and are kept for an operator.
-type Parked struct {
-	Count  int           `json:"count"`
-	Newest []ParkedEntry `json:"newest"` // at most 20, newest first
-}
-
-// ParkedEntry is a rejected event, or an undecodable row from SCOM, that is kept for an operator.
-type ParkedEntry struct {
-	Key      string    `json:"key"` // identifies the entry within its pipeline
-	Pipeline string    `json:"pipeline"`
-	Alert    string    `json:"alert"`            // the alert's ID; empty if it could not be read
-	Name     string    `json:"name"`             // the alert's name, from the record or else from the event; empty if neither has it
-	Host     string    `json:"host"`             // from the same sources as Name
-	Object   string    `json:"object,omitempty"` // as in TracedAlert
-	At       time.Time `json:"at"`
-	Reason   string    `json:"reason"`
-	LAM      string    `json:"lam"` // the server that rejected the event
-	Status   int       `json:"httpStatus"`
-	Answer   string    `json:"answer"`          // text of the server's response
-	Close    bool      `json:"close,omitempty"` // the event is the alert's close, so the destination may still show the alert open
-}
-
-// SetAside summarises the rejected alerts that are retried, because it is not yet clear whether the
-// alert or the destination is at fault.
-type SetAside struct {
-	Count  int            `json:"count"`
-	Oldest []RefusedAlert `json:"oldest"` // at most 20, the oldest first
-}
-
-// RefusedAlert is a rejected alert that is retried automatically. It is parked once the server has
-// accepted another alert.
-type RefusedAlert struct {
-	Pipeline string    `json:"pipeline"`
-	Alert    string    `json:"alert"` // the alert's ID in SCOM
-	Name     string    `json:"name"`
-	Host     string    `json:"host"`
-	Object   string    `json:"object,omitempty"` // as in TracedAlert
-	Since    time.Time `json:"since"`
-	Reason   string    `json:"reason"`     // a sentence that names the rejecting server
-	Do       string    `json:"do"`         // the remedy; may be empty
-	LAM      string    `json:"lam"`        // the server that rejected the alert
-	Status   int       `json:"httpStatus"` // 0 if there was no response
-	Answer   string    `json:"answer"`     // text of the server's response
 }
 
 // ConfigState identifies the version of the settings that is in use.
@@ -448,11 +225,7 @@ type Error struct {
 // settings.
 const CauseInvalidSettings = "invalid settings"
 
-// LastDelivery returns when an alert was last delivered. A leader of an older release does not
-// report LastAlert, so LastSent is used instead.
-func (p Pipeline) LastDelivery() time.Time {
-	if p.LastAlert.IsZero() && p.Flow.Accepted.Count > 0 {
-		return p.LastSent
-	}
-	return p.LastAlert
+// LogLevel is a node's log level: OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL.
+type LogLevel struct {
+	Level string `json:"level"`
 }

@@ -111,39 +111,3 @@ type ProxyPassword struct {
 	Reference string `json:"reference,omitempty"` // the URL with the new password, as "sealed:..."
 	Unchanged string `json:"unchanged,omitempty"` // why the URL cannot be given the new password
 }
-
-// ParkedList lists all parked entries.
-type ParkedList struct {
-	Count   int           `json:"count"`
-	Entries []ParkedEntry `json:"entries"` // newest first
-}
-
-// The values of ParkedRetried.Status.
-const (
-	RetryDelivered = "delivered" // the destination has accepted the event
-	RetryOvertaken = "overtaken" // a newer state of the alert was delivered already, so nothing was sent
-)
-
-// ParkedRetried is the response to POST /api/v1/parked/{pipeline}/{key}/retry.
-type ParkedRetried struct {
-	Status string      `json:"status"` // RetryDelivered or RetryOvertaken
-	Entry  ParkedEntry `json:"entry"`  // the entry before the retry
-}
-
-// ParkedPayload is a parked entry together with the rejected data.
-type ParkedPayload struct {
-	Entry ParkedEntry `json:"entry"`
-	// Payload is the original event, or SCOM's original row. Bytes that are not UTF-8 are replaced.
-	Payload string `json:"payload"`
-}
-
-// Vanished is the response to POST /api/v1/reconcile/confirm.
-type Vanished struct {
-	Vanished int `json:"vanished"`          // vanished alerts that were waiting for the confirmation; a reconcile now closes them
-	Skipped  int `json:"skipped,omitempty"` // alerts that were skipped after a restore, and stay unsent; summed over the destinations
-}
-
-// LogLevel is a node's log level: OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL.
-type LogLevel struct {
-	Level string `json:"level"`
-}

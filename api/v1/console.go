@@ -1,0 +1,44 @@
+package v1
+
+import "time"
+
+// Console is the status of one SCOM web console.
+type Console struct {
+	Name     string `json:"name"`
+	URL      string `json:"url"`
+	Priority int    `json:"priority"`
+	InUse    bool   `json:"inUse"`
+	// State is "ok", "failing", "unknown" or "reachable". A reachable console has failed and was
+	// replaced by another, but responds to probes again.
+	State      string    `json:"state"`
+	LastOK     time.Time `json:"lastOk,omitzero"` // last success, under this or an earlier leader; zero if unknown
+	LatencyMS  float64   `json:"latencyMs"`
+	LastError  string    `json:"lastError"`
+	Brief      string    `json:"brief,omitempty"`     // LastError in a few words, to follow the name
+	Do         string    `json:"do,omitempty"`        // the remedy for LastError
+	LastFailed time.Time `json:"lastFailed,omitzero"` // time of LastError
+	Cause      string    `json:"cause,omitempty"`     // machine-readable cause of LastError
+	Warning    string    `json:"warning,omitempty"`
+	LastTry    time.Time `json:"lastTry,omitzero"` // last query or probe, whatever its result
+	NextTry    time.Time `json:"nextTry,omitzero"` // next probe, if one is scheduled
+	// Features lists the console's optional features, as of the responding node's last logon there.
+	// It is nil before the first logon.
+	Features *ConsoleFeatures `json:"features,omitempty"`
+}
+
+// ConsoleFeatures describes the features that differ between versions of SCOM. The six fields from
+// CSRF to UTCColumns are "yes", "no" or "unknown".
+type ConsoleFeatures struct {
+	LogOn           time.Time `json:"logOn,omitzero"` // time of the logon at which the features were detected
+	Version         string    `json:"version"`        // SCOM's version in words, as far as it can be detected
+	Role            string    `json:"role"`           // SCOM's name for the account's role
+	Group           string    `json:"group"`          // the management group; empty if the console does not report it
+	CSRF            string    `json:"csrf"`
+	AlertColumns    string    `json:"alertColumns"`
+	ManagementGroup string    `json:"managementGroup"`
+	AlertDetails    string    `json:"alertDetails"`
+	ResetMonitor    string    `json:"resetMonitorByAlertId"`
+	UTCColumns      string    `json:"utcColumns"`
+	DateForm        string    `json:"dateForm"` // date format in queries: iso, space or us
+	Times           string    `json:"times"`    // the evidence that the times in rows are UTC
+}

@@ -1,0 +1,114 @@
+package v1
+
+import (
+	"strings"
+	"time"
+)
+
+// Pipeline is the status of the delivery of alerts, or of SCOM's events, to one destination. Fields
+// that only the leader can fill in are zero on other nodes.
+type Pipeline struct {
+	Name       string    `json:"name"`
+	Cursor     time.Time `json:"cursor,omitzero"` // time in SCOM up to which everything was delivered
+	LagSeconds float64   `json:"lagSeconds"`      // age of the oldest undelivered row
+	LagKnown   bool      `json:"lagKnown"`        // LagSeconds is valid; false before the first complete poll, or if another node leads
+	Sent       uint64    `json:"sent"`
+	Parked     int       `json:"parked"`
+	Remembered int       `json:"remembered"`        // entries that the pipeline stores, including those of unsent alerts
+	LastPoll   time.Time `json:"lastPoll,omitzero"` // last complete poll, under this or an earlier leader; zero if unknown
+	LastSent   time.Time `json:"lastSent,omitzero"` // last accepted event, under this or an earlier leader; zero if unknown
+	Phase      string    `json:"phase"`             // "idle", "polling", "catching up", "waiting for SCOM", ...
+	Progress   string    `json:"progress,omitempty"`
+	LastError  string    `json:"lastError"`
+	Flow       Flow      `json:"flow"`
+	Filter     Filtered  `json:"filter"`
+	// LatenessSeconds is the longest delay in this term between a change and SCOM first returning
+	// it.
+	LatenessSeconds float64 `json:"latenessSeconds"`
+	// OnHold counts the alerts that the destination's HoldSeconds delays. They are not in Flow.Waiting.
+	OnHold int `json:"onHold,omitempty"`
+	// Retrying counts the alerts that the destination has rejected and that are not parked yet. It
+	// is 0 from releases up to 854f264.
+	Retrying int `json:"retrying,omitempty"`
+	// LastAlert is like LastSent, but ignores heartbeats and alarms. It is zero from releases up to
+	// 4abbe0e5.
+	LastAlert time.Time `json:"lastAlert,omitzero"`
+	// Paced is set if changes wait because of MaxRequestsPerMinute, except during the first read.
+	// It is false from releases up to 4abbe0e5.
+	Paced bool `json:"paced,omitempty"`
+	// Finding is the headline of a fault that affects the pipeline. It is empty from releases up to
+	// 4abbe0e5.
+	Finding string `json:"finding,omitempty"`
+	// RereadSeconds is the interval at which maintenance modes or groups are read again for the
+	// alerts that depend on them. It is 0 if there are no such alerts.
+	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
+	// Open counts the alerts that were sent or parked, and whose close was not. It is nil for a
+	// pipeline of events, on a node without settings, and from releases up to 0.5.0.
+	Open *int `json:"open,omitempty"`
+	// Skipped counts the open alerts that FirstStart has left out. It is 0 from releases up to
+	// 0.5.0.
+	Skipped int `json:"skipped,omitempty"`
+}
+
+// OfEvents reports whether the pipeline carries SCOM's events rather than its alerts.
+func (p Pipeline) OfEvents() bool { return strings.HasPrefix(p.Name, "events/") }
+
+// Destination returns the name of the pipeline's destination.
+func (p Pipeline) Destination() string {
+	_, name, _ := strings.Cut(p.Name, "/")
+	return name
+}
+
+// Filtered counts the Filter's decisions on alerts that were not sent before. Each alert counts
+// once. The value is zero if there is no Filter, or if the counts are unknown.
+type Filtered struct {
+	Since  time.Time `json:"since,omitzero"` // when the counting began
+	Passed int       `json:"passed"`
+	Held   int       `json:"held"` // filtered out
+}
+
+// HeldAlert is an alert that the Filter excludes.
+type HeldAlert struct {
+	Alert    string `json:"alert"` // the alert's ID in SCOM
+	Name     string `json:"name"`
+	Host     string `json:"host"`
+	Object   string `json:"object,omitempty"` // as in TracedAlert
+	Severity string `json:"severity"`
+}
+
+// Flow counts the changes at each step of a pipeline. The counts restart with the leader's term,
+// and when the pipeline's settings, secrets or cursor change. The value is zero if the counts are
+// unknown.
+type Flow struct {
+	Since      time.Time `json:"since,omitzero"` // when the counting began
+	RatesKnown bool      `json:"ratesKnown"`     // Step.PerMinute is valid; false just after the start
+	Polls      Step      `json:"polls"`          // responses from SCOM that were read completely
+	Read       Step      `json:"read"`           // new changes in those responses that had to be sent
+	Sent       Step      `json:"sent"`           // events posted to the destination; a retry counts again
+	Accepted   Step      `json:"accepted"`       // events that the destination accepted
+	Waiting    int       `json:"waiting"`        // changes that were read, but not yet accepted
+	// MoreWaiting is set if SCOM has not been read up to the present, so more changes may wait
+	// there.
+	MoreWaiting bool `json:"moreWaiting"`
+}
+
+// Step is the total and the rate of one step of a Flow.
+type Step struct {
+	Count     uint64  `json:"count"`
+	PerMinute float64 `json:"perMinute"` // over the last minute
+}
+
+// LastDelivery returns when an alert was last delivered. A leader of an older release does not
+// report LastAlert, so LastSent is used instead.
+func (p Pipeline) LastDelivery() time.Time {
+	if p.LastAlert.IsZero() && p.Flow.Accepted.Count > 0 {
+		return p.LastSent
+	}
+	return p.LastAlert
+}
+
+// Vanished is the response to POST /api/v1/reconcile/confirm.
+type Vanished struct {
+	Vanished int `json:"vanished"`          // vanished alerts that were waiting for the confirmation; a reconcile now closes them
+	Skipped  int `json:"skipped,omitempty"` // alerts that were skipped after a restore, and stay unsent; summed over the destinations
+}
