@@ -15,111 +15,119 @@ import (
 
 // access decides who may read, who may change things, and who may close alerts.
 type access struct {
-	readers   token
-	operators token
-	callers   token
-	addresses func() ([]net.Addr, error) // of this machine
-	names     func() []string            // hosts by which others know this node
+	readToken      token
+	operatorToken  token
+	callbackToken  token
+	localAddresses func() ([]net.Addr, error) // the IP addresses of this machine
+	hostNames      func() []string            // the host names under which others reach this node
 }
 
-// mayRead accepts the operator token too, so that a command needs only one token.
+// mayRead reports whether a request has read access. It accepts the operator token too, so that a
+// command needs only one token.
 func (s *server) mayRead(r *http.Request) bool {
-	if !s.readers.set() {
+	if !s.readToken.isConfigured() {
 		return true
 	}
-	given := readersToken(r)
-	return s.accepts(r, "read", s.readers, given) || s.accepts(r, "operator", s.operators, given)
+	given := bearerOrBasicToken(r)
+	return s.checkToken(r, "read", s.readToken, given) || s.checkToken(r, "operator", s.operatorToken, given)
 }
 
-// isOperator reports whether a reader could also change things.
+// isOperator reports whether a read request comes from a client that may also write.
 func (s *server) isOperator(r *http.Request) bool {
-	if !s.operators.set() {
+	if !s.operatorToken.isConfigured() {
 		return s.checkLocal(r) == nil
 	}
-	return s.accepts(r, "operator", s.operators, readersToken(r))
+	return s.checkToken(r, "operator", s.operatorToken, bearerOrBasicToken(r))
 }
 
-// readersToken is sent as Bearer or, since a browser cannot do that, as the password of Basic.
-func readersToken(r *http.Request) string {
-	given, ok := bearer(r)
+// bearerOrBasicToken returns the Bearer token or, since a browser cannot send that, the password of
+// Basic authentication.
+func bearerOrBasicToken(r *http.Request) string {
+	given, ok := bearerToken(r)
 	if !ok {
 		_, given, _ = r.BasicAuth()
 	}
 	return given
 }
 
-// bearer is the token of the Authorization header.
-func bearer(r *http.Request) (string, bool) {
+// bearerToken returns the credentials in the Authorization header, and whether its scheme is
+// Bearer.
+func bearerToken(r *http.Request) (string, bool) {
 	scheme, given, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	return strings.TrimSpace(given), strings.EqualFold(scheme, "Bearer")
 }
 
-// token is a secret that requests must carry. Hashes are compared, so that neither its content nor its
-// length can be learnt from the time it takes.
-type token struct{ now TokenFunc }
+// token is a secret that requests must carry. It is compared by its hash, so that timing reveals
+// neither its content nor its length.
+type token struct{ load TokenFunc }
 
-func (t token) set() bool { return t.now != nil }
+func (t token) isConfigured() bool { return t.load != nil }
 
-func (t token) is(given string) bool { return t.line(given) >= 0 }
+func (t token) matches(given string) bool { return t.matchingLine(given) >= 0 }
 
-// line is 0 for the current token, 1 for the old one, and -1 for any other.
-func (t token) line(given string) int {
-	if t.now == nil {
+// matchingLine returns 0 if given is the current token, 1 if it is the old token, and -1 otherwise.
+func (t token) matchingLine(given string) int {
+	if t.load == nil {
 		return -1
 	}
-	theirs := sha256.Sum256([]byte(given))
-	return slices.IndexFunc(strings.Split(t.now(), "\n"), func(valid string) bool {
-		ours := sha256.Sum256([]byte(valid))
-		return subtle.ConstantTimeCompare(theirs[:], ours[:]) == 1
+	givenHash := sha256.Sum256([]byte(given))
+	return slices.IndexFunc(strings.Split(t.load(), "\n"), func(valid string) bool {
+		validHash := sha256.Sum256([]byte(valid))
+		return subtle.ConstantTimeCompare(givenHash[:], validHash[:]) == 1
 	})
 }
 
-// accepts checks the token of a request. It audits who still sends the old one, since that sender is locked out when it is removed.
-func (s *server) accepts(r *http.Request, kind string, t token, given string) bool {
-	line := t.line(given)
-	if line > 0 && s.audit.shouldLog(attempt{host: hostOf(r.RemoteAddr), what: kind}) {
+// checkToken reports whether given is valid for t. It logs clients that still send the old token,
+// since they will be locked out when that token is removed.
+func (s *server) checkToken(r *http.Request, kind string, t token, given string) bool {
+	line := t.matchingLine(given)
+	if line > 0 && s.audit.claimLogEntry(attemptKey{host: hostOf(r.RemoteAddr), action: kind}) {
 		s.audit.log.Warn("old token used", "kind", kind, "from", r.RemoteAddr, "what", r.Method+" "+human.Clip(r.URL.EscapedPath(), 200))
 	}
 	return line >= 0
 }
 
-// maySee reports whether somebody who has sent a form with this token may see the page.
-func (s *server) maySee(r *http.Request, token string) bool {
-	return s.mayRead(r) || s.operators.is(token)
+// maySeeFormPage reports whether a client that submitted a form with this token may see the form's
+// page.
+func (s *server) maySeeFormPage(r *http.Request, token string) bool {
+	return s.mayRead(r) || s.operatorToken.matches(token)
 }
 
-// operator names the writer, or says why the request may not change anything; given is its token.
+// authorizeOperator checks that a request may write, and returns the operator's name for the audit
+// log.
 //
-// If there is an operator token, it decides. Without one, a request from this machine may write. Three
-// things could make a stranger's request look local: a proxy on this machine, which says so in a header;
-// a page open in a browser on this machine, which sends its origin; and a foreign host name that resolves
-// to this machine, which shows in Host.
-func (s *server) operator(r *http.Request, given string, ok bool) (string, error) {
-	if foreignPage(r) {
+// If an operator token is configured, the request must carry it. Otherwise the request must come
+// from this machine. Three kinds of remote request can appear to be local, and each is recognised
+// by a header: a request through a local proxy (X-Forwarded-For and similar), a request from
+// another site's page in a local browser (Origin), and a request to a foreign host name that
+// resolves to this machine (Host).
+func (s *server) authorizeOperator(r *http.Request, given string, hasToken bool) (string, error) {
+	if isCrossOrigin(r) {
 		return "", errForeignPage
 	}
-	if s.operators.set() {
-		if !ok {
+	if s.operatorToken.isConfigured() {
+		if !hasToken {
 			return "", errNoToken
 		}
-		if !s.accepts(r, "operator", s.operators, given) {
+		if !s.checkToken(r, "operator", s.operatorToken, given) {
 			return "", errWrongToken
 		}
-		return withName(r.Header.Get(operatorHeader), "operator token"), nil
+		return operatorLabel(r.Header.Get(operatorHeader), "operator token"), nil
 	}
 	if err := s.checkLocal(r); err != nil {
 		return "", err
 	}
-	return withName(r.Header.Get(operatorHeader), LocalOperator), nil
+	return operatorLabel(r.Header.Get(operatorHeader), LocalOperator), nil
 }
 
-// checkLocal says why a request does not come from a person at this machine.
+// checkLocal returns an error unless the request comes directly from this machine and is addressed
+// to one of this node's names.
 func (a *access) checkLocal(r *http.Request) error {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || !peer.Addr().Unmap().IsLoopback() {
 		return errNotLocal
 	}
-	if forwarded(r) {
+	if isForwarded(r) {
 		return errForwarded
 	}
 	if !a.isLocalName(r.Host) {
@@ -128,16 +136,16 @@ func (a *access) checkLocal(r *http.Request) error {
 	return nil
 }
 
-// operatorHeader may carry the name of the person who uses a shared token. The audit log and the history of
-// the settings show it; it is not checked.
+// operatorHeader may carry the name of the person who uses a shared token. The name is not
+// verified. It appears in the audit log and in the history of the settings.
 const operatorHeader = "X-Operator-Name"
 
 // maxOperatorName limits the name that a caller gives, in bytes.
 const maxOperatorName = 64
 
-// withName puts a caller's unverified name before the way in which the caller was authorised, as
-// in "alice (operator token)". The name may be empty.
-func withName(name, by string) string {
+// operatorLabel combines a client's unverified name with the way in which the client was
+// authorised, as in "alice (operator token)". The name may be empty.
+func operatorLabel(name, authorization string) string {
 	name = strings.Map(func(c rune) rune {
 		if c < ' ' || c == 0x7f || c == '"' {
 			return -1
@@ -146,33 +154,34 @@ func withName(name, by string) string {
 	}, name)
 	name = human.Truncate(name, maxOperatorName)
 	if name == "" {
-		return by
+		return authorization
 	}
-	return name + " (" + by + ")"
+	return name + " (" + authorization + ")"
 }
 
-// foreignPage reports whether a browser sends this for another site's page. Commands send neither header.
-func foreignPage(r *http.Request) bool {
+// isCrossOrigin reports whether a browser sent the request on behalf of another site's page. The
+// command line sends neither of the headers that are checked.
+func isCrossOrigin(r *http.Request) bool {
 	if !slices.Contains([]string{"", "none", "same-origin"}, strings.ToLower(r.Header.Get("Sec-Fetch-Site"))) {
 		return true
 	}
 	for _, origin := range r.Header.Values("Origin") {
 		u, err := url.Parse(origin)
-		if err != nil || u.Host == "" || !strings.EqualFold(withoutPort(u.Host, u.Scheme), withoutPort(r.Host, u.Scheme)) {
+		if err != nil || u.Host == "" || !strings.EqualFold(trimDefaultPort(u.Host, u.Scheme), trimDefaultPort(r.Host, u.Scheme)) {
 			return true
 		}
 	}
 	return false
 }
 
-// withoutPort removes the scheme's default port, which browsers leave out.
-func withoutPort(host, scheme string) string {
-	own := map[string]string{"http": ":80", "https": ":443"}
-	return strings.TrimSuffix(host, own[scheme])
+// trimDefaultPort removes the scheme's default port, which browsers leave out.
+func trimDefaultPort(host, scheme string) string {
+	defaultPorts := map[string]string{"http": ":80", "https": ":443"}
+	return strings.TrimSuffix(host, defaultPorts[scheme])
 }
 
-// forwarded reports whether a proxy has passed this on.
-func forwarded(r *http.Request) bool {
+// isForwarded reports whether the request has a header that proxies add.
+func isForwarded(r *http.Request) bool {
 	for name := range r.Header {
 		if strings.HasPrefix(name, "X-Forwarded-") || name == "Forwarded" || name == "X-Real-Ip" || name == "Via" {
 			return true
@@ -181,7 +190,8 @@ func forwarded(r *http.Request) bool {
 	return false
 }
 
-// isLocalName reports whether Host is a name of this node's: a loopback name, an IP of this machine, or a host of its settings.
+// isLocalName reports whether a Host header names this node: by a loopback name, an IP address of
+// this machine, or a host name from the node's settings.
 func (a *access) isLocalName(hostPort string) bool {
 	host := hostPort
 	if h, _, err := net.SplitHostPort(hostPort); err == nil {
@@ -194,39 +204,42 @@ func (a *access) isLocalName(hostPort string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.Unmap().IsLoopback() || a.isLocalAddress(ip.Unmap())
 	}
-	return host != "" && slices.ContainsFunc(a.names(), func(name string) bool { return strings.EqualFold(name, host) })
+	return host != "" && slices.ContainsFunc(a.hostNames(), func(name string) bool { return strings.EqualFold(name, host) })
 }
 
 func (a *access) isLocalAddress(ip netip.Addr) bool {
-	all, err := a.addresses()
+	addresses, err := a.localAddresses()
 	if err != nil {
 		return false
 	}
-	return slices.ContainsFunc(all, func(a net.Addr) bool {
+	return slices.ContainsFunc(addresses, func(a net.Addr) bool {
 		prefix, err := netip.ParsePrefix(a.String())
 		return err == nil && prefix.Addr().Unmap() == ip
 	})
 }
 
-// caller names the sender of a close request, or says why it may not send any.
-func (s *server) caller(r *http.Request) (string, error) {
-	if foreignPage(r) {
+// authorizeCloseSender checks that a client may send close requests, and returns a description of
+// the client: its host, preceded by the user name of Basic authentication if there is one.
+func (s *server) authorizeCloseSender(r *http.Request) (string, error) {
+	if isCrossOrigin(r) {
 		return "", errForeignPage
 	}
+
 	name, password, _ := r.BasicAuth()
-	if s.callers.set() {
-		given, ok := bearer(r)
+	if s.callbackToken.isConfigured() {
+		given, ok := bearerToken(r)
 		if !ok {
 			given = password
 		}
 		if given == "" {
 			return "", errNoCallbackToken
 		}
-		if !s.accepts(r, "callback", s.callers, given) {
+		if !s.checkToken(r, "callback", s.callbackToken, given) {
 			return "", errWrongCallbackToken
 		}
 	}
-	if s.callers.is(name) { // readers see the name
+
+	if s.callbackToken.matches(name) { // the name is shown to readers, so it must not be the token
 		name = ""
 	}
 	host := hostOf(r.RemoteAddr)
@@ -237,9 +250,10 @@ func (s *server) caller(r *http.Request) (string, error) {
 	return host, nil
 }
 
-// formDeniedReason says why a form would be refused from where it is read; empty if it would not.
+// formDeniedReason returns why a form from this client would be rejected, or "" if it can be
+// accepted.
 func (a *access) formDeniedReason(r *http.Request) string {
-	if a.operators.set() {
+	if a.operatorToken.isConfigured() {
 		return ""
 	}
 	err := a.checkLocal(r)
@@ -250,5 +264,6 @@ func (a *access) formDeniedReason(r *http.Request) string {
 	return err.Error() + ": " + hint
 }
 
-// LocalOperator is who has made a change that needed no token, since it came from the node's own machine.
+// LocalOperator is recorded as the author of a change that needed no token because it came from the
+// node's own machine.
 const LocalOperator = "somebody on this machine"

@@ -18,122 +18,146 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Config is what an operator may set.
+// Config holds the node's settings for the HTTP API.
 type Config struct {
-	ReadToken     TokenFunc      // nil: reading is open
-	OperatorToken TokenFunc      // nil: only requests from this machine may write
-	CallbackToken TokenFunc      // nil: any client may send close requests, as with Moogsoft's connector
-	Location      *time.Location // the zone shown next to UTC; nil: the machine's
-	// OperatorTokenFile is where OperatorToken comes from. Forms name it.
+	ReadToken     TokenFunc      // if nil, reading needs no token
+	OperatorToken TokenFunc      // if nil, only requests from this machine may write
+	CallbackToken TokenFunc      // if nil, any client may send close requests, as with Moogsoft's connector
+	Location      *time.Location // the default time zone of the pages; if nil, the machine's
+	// OperatorTokenFile is the path from which OperatorToken is read. Forms display it.
 	OperatorTokenFile string
-	// Addresses are those of this machine; nil: net.InterfaceAddrs.
+	// Addresses returns the IP addresses of this machine. The default is net.InterfaceAddrs.
 	Addresses func() ([]net.Addr, error)
 }
 
-// TokenFunc returns the current token, never empty, and on a second line the old one if that is still accepted. Each request calls it; calls may overlap.
+// TokenFunc returns the current token, which must not be empty. A second line holds the old token
+// while that is still accepted. It is called for each request, possibly concurrently.
 type TokenFunc func() string
 
-// Deps are the sources of the answers. All functions may be called concurrently and must not block; the
-// handler keeps what they return.
+// Deps connects the handler to the rest of the node. Its functions may be called concurrently and
+// must not block. The handler may keep the values that they return.
 type Deps struct {
-	Status            func() v1.Status
-	LivenessProblems  func() []string // why this process cannot work, whatever the other nodes do; empty: it can
-	ReadinessProblems func() []string // why this node cannot take a close request; empty: it can
-	IsLeader          func() bool     // this node polls
+	Status func() v1.Status
+	// LivenessProblems returns the reasons why this process cannot work, regardless of the other
+	// nodes.
+	LivenessProblems func() []string
+	// ReadinessProblems returns the reasons why this node cannot accept a close request.
+	ReadinessProblems func() []string
+	IsLeader          func() bool // reports whether this node polls SCOM
 	Gatherer          prometheus.Gatherer
 	Settings          Settings
 	Parked            Parked
 	Cursors           Cursors
 	Leadership        Leadership
 	Closes            CloseSubmitter
-	Senders           SenderTracker // nil: nobody is told
+	Senders           SenderTracker // optional
 	LogLevels         LogLevels
 	Stores            Stores
 	Records           Records
 	Actions           Actions
-	HostNames         func() []string // hosts by which this node is known to others, without ports
-	Log               hclog.Logger    // gets the audit of all writes
-	// ExchangeMemberHeader takes the MemberHeader of a request from that host, and returns the one of the response; nil: there is none.
+	HostNames         func() []string // the host names under which others reach this node, without ports
+	Log               hclog.Logger    // receives the audit log of all writes
+	// ExchangeMemberHeader, if set, receives the MemberHeader of a request from host, and returns
+	// the MemberHeader for the response.
 	ExchangeMemberHeader func(header, host string) string
 }
 
-// Records says what has happened. Calls may overlap.
+// Records gives access to the record of alerts and the history of delivery. It must be safe for
+// concurrent use.
 type Records interface {
-	// Trace says what became of alerts. ErrTooManySearches, ErrInvalidQuery and ErrNoRecord, wrapped.
+	// Trace reports what happened to the alerts that match q. Its error may wrap
+	// ErrTooManySearches, ErrInvalidQuery or ErrNoRecord.
 	Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
-	// Latest lists the alerts that changed last, with outcomes only. It uses the time zone of q, and is cheap. ErrNoRecord, wrapped.
+	// Latest lists the most recently changed alerts, with their outcomes only. It uses the time
+	// zone of q, and is cheap. Its error may wrap ErrNoRecord.
 	Latest(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
-	// History is how the last days went.
+	// History summarises the delivery of the last days.
 	History(ctx context.Context) v1.History
-	// Minutes calls each for every minute that is known, oldest first, until it returns an error.
+	// Minutes calls each for every recorded minute, oldest first, until each returns an error.
 	Minutes(each func(v1.HistoryMinute) error) error
 }
 
-// Actions are carried out by the leader's pipelines. Calls may overlap, and block until the result is known or ctx ends.
+// Actions are the operations that the leader performs for an operator. Its methods may be called
+// concurrently, and block until the result is known or ctx is done. Those that write can also
+// return the errors of any write, such as ErrNoLeader.
 type Actions interface {
-	// Try tries an unreachable server now. ErrRetryTooSoon, ErrLogonRejected and ErrRetryNotRun, wrapped.
+	// Try retries an unreachable server now. Its error may wrap ErrRetryTooSoon, ErrLogonRejected
+	// or ErrRetryNotRun.
 	Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error)
-	// Send has an alert sent whatever the Filter says. ErrAlertNotFound, ErrUnknownDestination and those of any write, wrapped.
+	// Send sends an alert regardless of the Filter. Its error may wrap ErrAlertNotFound or
+	// ErrUnknownDestination.
 	Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error)
-	// SendOpen has the alerts that are open at a destination sent to it again. ErrUnknownDestination and ErrSendUnconfirmed, wrapped.
+	// SendOpen sends a destination its open alerts again. Its error may wrap ErrUnknownDestination
+	// or ErrSendUnconfirmed.
 	SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error)
-	// Simulate says what a text of the settings would do with SCOM's alerts. ErrSimulationNotRun, wrapped.
+	// Simulate reports what the settings in text would do with SCOM's alerts. Its error may wrap
+	// ErrSimulationNotRun.
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
-	// TestSettings tries the new addresses and secrets in a text of the settings. ErrTestNotRun and ErrInvalid, wrapped.
+	// TestSettings tests the new addresses and secrets in the settings in text. Its error may wrap
+	// ErrTestNotRun or ErrInvalid.
 	TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error)
-	// ConfirmVanished confirms that the alerts which SCOM no longer shows are really gone, and that those skipped after a restore need not be
-	// sent. It returns how many were waiting for that. ErrNotLeader, wrapped, on a node that does not poll; those of any write.
+	// ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone, and
+	// that the alerts skipped after a restore need not be sent. It returns how many alerts were
+	// waiting for confirmation. On a node that does not poll, its error wraps ErrNotLeader.
 	ConfirmVanished(ctx context.Context) (v1.Vanished, error)
-	// Mute adds a mute. An order that repeats one of a moment ago returns the mute of that one. ErrInvalidMute and those of any write, wrapped.
+	// Mute adds a mute. If the same request was made a moment ago, it returns the existing mute.
+	// Its error may wrap ErrInvalidMute.
 	Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute, error)
-	// EndMute ends a mute now, and returns it with the number of alerts that it held back. A mute that has ended stays as it is.
-	// ErrMuteNotFound, ErrMuteWindow and those of any write, wrapped.
+	// EndMute ends a mute now, and returns it with the number of alerts that it held back. A mute
+	// that has already ended is left unchanged. The error may wrap ErrMuteNotFound or
+	// ErrMuteWindow.
 	EndMute(ctx context.Context, id, by string) (v1.Mute, error)
-	// PreviewMute checks an order as Mute does, and says which alerts match. It waits up to 8 s for SCOM, and does not fail without SCOM.
+	// PreviewMute validates a request as Mute does, and reports which alerts match. It waits up to
+	// 8 s for SCOM, and succeeds even if SCOM is unreachable.
 	PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error)
 }
 
 // Limits of a request.
 const (
-	// The settings are the largest body that is kept: 60 KiB, since they are one command of the replicated log. A close request may be
+	// maxBodyBytes leaves room for the settings, the largest body that is kept in memory. They are
+	// limited to 60 KiB because they are one command in the replicated log. A close request may be
 	// larger: see maxCloseBytes.
 	maxBodyBytes   = 64 << 10
 	maxHeaderBytes = 16 << 10
-	// A scrape gathers every series; more than a few at a time are a mistake in someone's settings.
+	// maxScrapes limits concurrent requests for /metrics. Each gathers every series, and more than
+	// a few at a time indicate a misconfigured scraper.
 	maxScrapes = 4
 )
 
-// New returns the handler of all HTTP addresses of a node.
+// New returns the handler for all HTTP routes of a node.
 func New(cfg Config, deps Deps) http.Handler {
 	s := &server{
-		deps: deps, zone: cmp.Or(cfg.Location, time.Local), audit: &audit{log: deps.Log}, codes: newCodes(),
+		deps: deps, defaultZone: cmp.Or(cfg.Location, time.Local), audit: &auditLog{log: deps.Log}, codes: newFormCodes(),
 		access: &access{
-			readers:   token{cfg.ReadToken},
-			operators: token{cfg.OperatorToken},
-			callers:   token{cfg.CallbackToken},
-			addresses: cfg.Addresses,
-			names:     deps.HostNames,
+			readToken:      token{cfg.ReadToken},
+			operatorToken:  token{cfg.OperatorToken},
+			callbackToken:  token{cfg.CallbackToken},
+			localAddresses: cfg.Addresses,
+			hostNames:      deps.HostNames,
 		},
 		invalidLimiter: newInvalidLimiter(), submitSlots: make(chan struct{}, maxSubmitting), waitSlots: make(chan struct{}, maxWaiting),
-		listenerSlots: make(chan struct{}, maxListeners), tokenFile: cfg.OperatorTokenFile,
+		listenerSlots: make(chan struct{}, maxListeners), operatorTokenFile: cfg.OperatorTokenFile,
 	}
 	if deps.Senders == nil {
 		s.deps.Senders = nopSenderTracker{}
 	}
 	if cfg.Addresses == nil {
-		s.addresses = net.InterfaceAddrs
+		s.localAddresses = net.InterfaceAddrs
 	}
+
 	metrics := promhttp.HandlerFor(deps.Gatherer, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes, Timeout: 10 * time.Second})
 
-	return s.guarded(eventPostAnySlash(routes(s, metrics)))
+	return s.secure(normalizeClosePath(routes(s, metrics)))
 }
 
-// routes is what openapi.yaml describes.
+// routes returns the router for the API that openapi.yaml describes.
 func routes(s *server, metrics http.Handler) *mux.Router {
-	// Doubled slashes never redirect: moobots join addresses carelessly and do not follow.
+	// Do not redirect paths with doubled slashes: moobots produce such paths, and do not follow
+	// redirects.
 	r := mux.NewRouter().SkipClean(true)
 	r.NotFoundHandler = http.HandlerFunc(s.notFound)
 	r.MethodNotAllowedHandler = methodNotAllowed(r)
+
 	get := func(path string, h http.Handler) { r.Handle(path, h).Methods(http.MethodGet, http.MethodHead) }
 	get("/healthz", http.HandlerFunc(s.healthz))
 	get("/readyz", http.HandlerFunc(s.readyz))
@@ -158,8 +182,8 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/mutes", s.requireReader(s.livePageHandler("mutes")))
 	get("/scom", s.requireReader(s.livePageHandler("scom")))
 	get("/cluster", s.requireReader(s.livePageHandler("cluster")))
-	get("/page.js", s.requireReader(script(page.Script)))
-	get("/zone.js", s.requireReader(script(page.ZoneScript)))
+	get("/page.js", s.requireReader(scriptHandler(page.Script)))
+	get("/zone.js", s.requireReader(scriptHandler(page.ZoneScript)))
 	get("/settings", s.requireReader(http.HandlerFunc(s.settingsPage)))
 	get("/help", s.requireReader(http.HandlerFunc(s.helpPage)))
 	get("/openapi.yaml", s.requireReader(http.HandlerFunc(serveOpenAPI)))
@@ -170,7 +194,8 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/history", s.requireReader(http.HandlerFunc(s.history)))
 	get("/alerts", s.requireReader(http.HandlerFunc(s.alertsPage)))
 	get("/api/v1/events", s.requireReader(http.HandlerFunc(s.events)))
-	r.Handle(eventPost, http.HandlerFunc(s.handleClose)).Methods(http.MethodPost)
+
+	r.Handle(closePath, http.HandlerFunc(s.handleClose)).Methods(http.MethodPost)
 	r.Handle("/api/v1/parked-requests/{id}/retry", s.requireOperator(writeTimeout, s.retryRequest)).Methods(http.MethodPost)
 	r.Handle("/api/v1/parked-requests/{id}", s.requireOperator(writeTimeout, s.discardRequest)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/config", s.requireOperator(writeTimeout, s.applyConfig)).Methods(http.MethodPut)
@@ -194,15 +219,17 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/takeover", s.requireOperator(takeoverTimeout, withJSONBody(s.takeOver))).Methods(http.MethodPost)
 	r.Handle("/api/v1/loglevel", s.requireOperator(writeTimeout, withJSONBody(s.setLogLevel))).Methods(http.MethodPut, http.MethodPost)
 	r.Handle("/api/v1/members/{id}", s.requireOperator(writeTimeout, s.removeMember)).Methods(http.MethodDelete)
-	r.Handle("/maintenance", http.HandlerFunc(s.maintenanceForm)).Methods(http.MethodPost)
+	r.Handle("/maintenance", http.HandlerFunc(s.submitMaintenanceForm)).Methods(http.MethodPost)
 	r.Handle("/act/{act}", http.HandlerFunc(s.submitActionForm)).Methods(http.MethodPost)
 	return r
 }
 
-// parkedPath is one entry: a pipeline's name has a slash in it, a key has none.
+// parkedPath is the route of one parked entry. A pipeline's name contains a slash, but a key does
+// not.
 const parkedPath = "/api/v1/parked/{pipeline:.+}/{key}"
 
-// methodNotAllowed names the methods that the address takes.
+// methodNotAllowed returns a handler that responds with 405 and lists the route's methods in the
+// Allow header.
 func methodNotAllowed(r *mux.Router) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodDelete} {
@@ -217,43 +244,45 @@ func methodNotAllowed(r *mux.Router) http.Handler {
 	})
 }
 
-// NewServer returns an http.Server with limits for untrusted connections. The caller sets ErrorLog and
-// TLSConfig, and shuts it down. Requests that wait for SCOM's answer are then answered that it is not known
-// yet; their connections are not cut.
+// NewServer returns an http.Server with limits for untrusted connections. The caller sets ErrorLog
+// and TLSConfig, and shuts the server down. At shutdown, close requests that wait for SCOM's result
+// get the response "queued" instead of a cut connection.
 func NewServer(h http.Handler) *http.Server {
-	closing, shut := context.WithCancel(context.Background())
+	shutdownCtx, signalShutdown := context.WithCancel(context.Background())
 	srv := &http.Server{
 		Handler:           h,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       30 * time.Second,
-		WriteTimeout:      60 * time.Second, // longer than any answer that waits for something; close requests see to it themselves
-		IdleTimeout:       2 * time.Minute,  // two scrapes of Prometheus' default interval
+		WriteTimeout:      60 * time.Second, // longer than any handler waits, except close requests, which extend it
+		IdleTimeout:       2 * time.Minute,  // two scrapes at Prometheus's default interval
 		MaxHeaderBytes:    maxHeaderBytes,
 		BaseContext: func(net.Listener) context.Context {
-			return context.WithValue(context.Background(), closingKey{}, closing)
+			return context.WithValue(context.Background(), shutdownKey{}, shutdownCtx)
 		},
 	}
-	srv.RegisterOnShutdown(shut)
+	srv.RegisterOnShutdown(signalShutdown)
 	return srv
 }
 
-// closingKey is where a request's context holds the one that ends when the server is shut down.
-type closingKey struct{}
+// shutdownKey is the key under which a request's context holds a second context, which is cancelled
+// when the server shuts down.
+type shutdownKey struct{}
 
+// server holds the state that the HTTP handlers share.
 type server struct {
 	deps Deps
 	*access
-	pages          page.Pages
-	zone           *time.Location // of pages for a browser that does not tell its own
-	tokenFile      string         // of the operator token
-	invalidLimiter *invalidLimiter
-	audit          *audit
-	codes          *codes
-	submitSlots    chan struct{} // a slot for each close request that is being submitted
-	waitSlots      chan struct{} // a slot for each that waits for SCOM's answer
-	listenerSlots  chan struct{} // a slot for each listener of the events
-	live           live
-	parsed         atomic.Pointer[parsedSettings]
+	pages             page.Pages
+	defaultZone       *time.Location // for a browser that does not send its time zone
+	operatorTokenFile string
+	invalidLimiter    *invalidLimiter
+	audit             *auditLog
+	codes             *formCodes
+	submitSlots       chan struct{} // semaphore for close requests that are being submitted
+	waitSlots         chan struct{} // semaphore for close requests that wait for SCOM's result or for the settings
+	listenerSlots     chan struct{} // semaphore for clients of the event stream
+	eventCache        eventCache
+	settingsCache     atomic.Pointer[parsedSettings]
 }
 
 func (s *server) confirmVanished(r *http.Request, _ string) (writeResult, error) {
@@ -261,35 +290,37 @@ func (s *server) confirmVanished(r *http.Request, _ string) (writeResult, error)
 	if err != nil {
 		return writeResult{}, err
 	}
-	what := "reconcile: vanished alerts confirmed as gone"
+	auditText := "reconcile: vanished alerts confirmed as gone"
 	if confirmed.Skipped > 0 {
-		what += fmt.Sprintf("; alerts skipped after a restore accepted as not sent: %d", confirmed.Skipped)
+		auditText += fmt.Sprintf("; alerts skipped after a restore accepted as not sent: %d", confirmed.Skipped)
 	}
-	return writeResult{body: confirmed, what: what}, nil
+	return writeResult{body: confirmed, auditText: auditText}, nil
 }
 
-// MemberHeader lets nodes that have no contact on the cluster port tell each other which cluster they belong to.
+// MemberHeader lets nodes that cannot connect on the cluster port exchange the identity of their
+// clusters through /healthz.
 const MemberHeader = "X-Scomconnector-Member"
 
 func (s *server) healthz(w http.ResponseWriter, r *http.Request) {
-	if theirs := r.Header.Get(MemberHeader); theirs != "" && s.deps.ExchangeMemberHeader != nil {
-		w.Header().Set(MemberHeader, s.deps.ExchangeMemberHeader(theirs, hostOf(r.RemoteAddr)))
+	if header := r.Header.Get(MemberHeader); header != "" && s.deps.ExchangeMemberHeader != nil {
+		w.Header().Set(MemberHeader, s.deps.ExchangeMemberHeader(header, hostOf(r.RemoteAddr)))
 	}
-	s.probe(w, r, "alive", s.deps.LivenessProblems())
+	s.writeProbeResult(w, r, "alive", s.deps.LivenessProblems())
 }
 
 func (s *server) readyz(w http.ResponseWriter, r *http.Request) {
-	s.probe(w, r, "ready", s.deps.ReadinessProblems())
+	s.writeProbeResult(w, r, "ready", s.deps.ReadinessProblems())
 }
 
-// probe answers with the word, or with the reasons against it for clients that may read them.
-func (s *server) probe(w http.ResponseWriter, r *http.Request, word string, reasons []string) {
+// writeProbeResult responds with 200 if there are no reasons for failure, and otherwise with 503.
+// Only clients with read access get the reasons.
+func (s *server) writeProbeResult(w http.ResponseWriter, r *http.Request, healthyText string, reasons []string) {
 	if len(reasons) == 0 {
-		writeText(w, http.StatusOK, word)
+		writeText(w, http.StatusOK, healthyText)
 		return
 	}
 	if !s.mayRead(r) {
-		reasons = []string{"not " + word}
+		reasons = []string{"not " + healthyText}
 	}
 	writeText(w, http.StatusServiceUnavailable, reasons...)
 }
@@ -303,36 +334,38 @@ func (s *server) leader(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *server) status(w http.ResponseWriter, _ *http.Request) {
-	writeJSON(w, http.StatusOK, filled(s.deps.Status()))
+	writeJSON(w, http.StatusOK, statusWithEmptyLists(s.deps.Status()))
 }
 
-// filled replaces nil lists by empty ones, so that readers of the JSON need no check for null.
-func filled(s v1.Status) v1.Status {
-	fill(&s.Pipelines)
-	fill(&s.SCOM)
-	fill(&s.LAMs)
-	fill(&s.Destinations)
-	fill(&s.NextTries)
-	fill(&s.Members)
-	fill(&s.Parked.Newest)
-	fill(&s.SetAside.Oldest)
-	fill(&s.HeldBack)
-	fill(&s.Mutes)
-	fill(&s.Refused.Requests)
-	fill(&s.Outbox.Entries)
-	fill(&s.Outbox.Settled)
-	fill(&s.Config.Versions)
-	fill(&s.Certificates)
-	fill(&s.Maintenance)
-	fill(&s.Changes)
-	fill(&s.Takeover.Warnings)
-	fill(&s.Notes)
-	fill(&s.Archives)
-	fill(&s.Warnings)
-	return s
+// statusWithEmptyLists replaces nil lists with empty ones, so that consumers of the JSON need no
+// check for null.
+func statusWithEmptyLists(status v1.Status) v1.Status {
+	ensureNonNil(&status.Pipelines)
+	ensureNonNil(&status.SCOM)
+	ensureNonNil(&status.LAMs)
+	ensureNonNil(&status.Destinations)
+	ensureNonNil(&status.NextTries)
+	ensureNonNil(&status.Members)
+	ensureNonNil(&status.Parked.Newest)
+	ensureNonNil(&status.SetAside.Oldest)
+	ensureNonNil(&status.HeldBack)
+	ensureNonNil(&status.Mutes)
+	ensureNonNil(&status.Refused.Requests)
+	ensureNonNil(&status.Outbox.Entries)
+	ensureNonNil(&status.Outbox.Settled)
+	ensureNonNil(&status.Config.Versions)
+	ensureNonNil(&status.Certificates)
+	ensureNonNil(&status.Maintenance)
+	ensureNonNil(&status.Changes)
+	ensureNonNil(&status.Takeover.Warnings)
+	ensureNonNil(&status.Notes)
+	ensureNonNil(&status.Archives)
+	ensureNonNil(&status.Warnings)
+	return status
 }
 
-func fill[T any](list *[]T) {
+// ensureNonNil replaces a nil slice with an empty one, which is encoded as [] instead of null.
+func ensureNonNil[T any](list *[]T) {
 	if *list == nil {
 		*list = []T{}
 	}

@@ -11,78 +11,82 @@ import (
 )
 
 const (
-	// rejectionLogInterval is how long the same attempt of the same sender is counted instead of logged, and suppressedLogInterval how often the count is.
-	rejectionLogInterval  = 10 * time.Minute
+	// rejectionLogInterval is how long repeats of a logged attempt are only counted.
+	rejectionLogInterval = 10 * time.Minute
+	// suppressedLogInterval is how often the count of unlogged attempts is logged.
 	suppressedLogInterval = time.Minute
-	// maxLoggedAttempts are distinguished.
+	// maxLoggedAttempts is how many distinct attempts are remembered.
 	maxLoggedAttempts = 1000
 )
 
-// audit logs all writes. Attempts by strangers are logged up to a limit and counted beyond it: they must not fill the log, and none may
-// leave no trace.
-type audit struct {
+// auditLog logs all writes. Rejected attempts are logged up to a limit and counted beyond it, so
+// that they can neither fill the log nor go unnoticed. It is safe for concurrent use.
+type auditLog struct {
 	log hclog.Logger
 
-	mu         sync.Mutex // guards what follows
-	loggedAt   map[attempt]time.Time
-	suppressed int    // since the count was logged last
-	lastFrom   string // of those
-	lastText   string
+	mu                 sync.Mutex // guards the fields below
+	loggedAt           map[attemptKey]time.Time
+	suppressed         int // attempts not logged since the last summary
+	lastSuppressedFrom string
+	lastSuppressedText string
 }
 
-// attempt is what equal attempts have in common.
-type attempt struct {
-	host, what, text string
+// attemptKey identifies attempts that the audit log treats as repeats of each other.
+type attemptKey struct {
+	host, action, errorText string
 }
 
-// logRejectedWrite logs an attempt by somebody who may not write, each kind once in a while.
-func (a *audit) logRejectedWrite(r *http.Request, err error, s *invalidLimiter) {
-	what := r.Method + " " + human.Clip(r.URL.EscapedPath(), 200)
-	if !a.shouldLog(attempt{host: hostOf(r.RemoteAddr), what: what, text: err.Error()}) || !s.allow(r.RemoteAddr) {
+// logRejectedWrite logs an unauthorised write. It only counts a recent repeat, or an attempt over
+// the client's rate limit.
+func (a *auditLog) logRejectedWrite(r *http.Request, err error, limiter *invalidLimiter) {
+	action := r.Method + " " + human.Clip(r.URL.EscapedPath(), 200)
+	if !a.claimLogEntry(attemptKey{host: hostOf(r.RemoteAddr), action: action, errorText: err.Error()}) || !limiter.allow(r.RemoteAddr) {
 		a.countSuppressed(r, err)
 		return
 	}
-	a.log.Warn("operator write refused", "from", r.RemoteAddr, "what", what, "error", err)
+	a.log.Warn("operator write refused", "from", r.RemoteAddr, "what", action, "error", err)
 }
 
-// logRejectedClose logs, if that is allowed, a close request that cannot be understood or is not permitted.
-func (a *audit) logRejectedClose(r *http.Request, err error, allowed bool) {
-	if !allowed {
+// logRejectedClose logs a malformed or unauthorised close request. It only counts a request over
+// the client's rate limit.
+func (a *auditLog) logRejectedClose(r *http.Request, err error, withinLimit bool) {
+	if !withinLimit {
 		a.countSuppressed(r, err)
 		return
 	}
 	a.log.Warn("close request refused", "from", r.RemoteAddr, "error", err)
 }
 
-func (a *audit) shouldLog(what attempt) bool {
+// claimLogEntry reports whether an attempt is due to be logged, and if so records that it was.
+func (a *auditLog) claimLogEntry(key attemptKey) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if at, known := a.loggedAt[what]; known && time.Since(at) < rejectionLogInterval {
+	if at, known := a.loggedAt[key]; known && time.Since(at) < rejectionLogInterval {
 		return false
 	}
 	if a.loggedAt == nil || len(a.loggedAt) >= maxLoggedAttempts {
-		a.loggedAt = make(map[attempt]time.Time)
+		a.loggedAt = make(map[attemptKey]time.Time)
 	}
-	a.loggedAt[what] = time.Now()
+	a.loggedAt[key] = time.Now()
 	return true
 }
 
-func (a *audit) countSuppressed(r *http.Request, err error) {
+func (a *auditLog) countSuppressed(r *http.Request, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.suppressed++
 	if a.suppressed == 1 {
 		time.AfterFunc(suppressedLogInterval, a.logSuppressed)
 	}
-	a.lastFrom, a.lastText = r.RemoteAddr, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200)+": "+err.Error()
+	a.lastSuppressedFrom, a.lastSuppressedText = r.RemoteAddr, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200)+": "+err.Error()
 }
 
-func (a *audit) logSuppressed() {
+func (a *auditLog) logSuppressed() {
 	a.mu.Lock()
-	n := a.suppressed
-	from := a.lastFrom
-	text := a.lastText
+	count := a.suppressed
+	from := a.lastSuppressedFrom
+	text := a.lastSuppressedText
 	a.suppressed = 0
 	a.mu.Unlock()
-	a.log.Warn("more requests refused", "count", n, "last_from", from, "last", text)
+	a.log.Warn("more requests refused", "count", count, "last_from", from, "last", text)
 }

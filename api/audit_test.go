@@ -43,7 +43,7 @@ func TestWhatIsRefusedIsToldOrCounted(t *testing.T) {
 		tries()
 		lines("POST /api/v1/transfer", "POST /api/v1/takeover", "PUT /api/v1/config")
 		for range 60 {
-			served{http.MethodPost, eventPost}.ask(h, from("192.0.2.7:1"))
+			served{http.MethodPost, closePath}.ask(h, from("192.0.2.7:1"))
 		}
 		if got := strings.Count(n.log.String(), "\n"); got != invalidBurst {
 			t.Errorf("60 broken close requests make %d lines, want %d", got, invalidBurst)

@@ -15,30 +15,37 @@ import (
 
 // Limits of close requests.
 const (
-	// maxWait is how long a moobot may ask to wait for SCOM's answer: its thread is blocked for that time.
+	// maxWait is the longest wait for SCOM's result that a moobot may request. The moobot's thread
+	// is blocked meanwhile.
 	maxWait = 30 * time.Second
 	// minSubmitTimeout is how long a commit may take even if CloseWaitSeconds allows no waiting for a leader.
 	minSubmitTimeout = time.Second
-	// settingsTimeout is how long a node that has just started may take to learn the settings, which say how long to wait for anything.
+	// settingsTimeout is how long a request waits for a newly started node to receive the settings,
+	// which define the other timeouts.
 	settingsTimeout = 5 * time.Second
-	// maxSubmitting are submitted at a time. One Moogsoft sends at most 200 at a time (maximum_rest_requests); ten may hang on a cluster.
+	// maxSubmitting limits concurrent submissions. One Moogsoft sends at most 200 at a time
+	// (maximum_rest_requests), and ten may share a cluster.
 	maxSubmitting = 2000
-	// maxWaiting requests wait for SCOM's answer, or for the settings, at a time; further ones are answered at once with the current state.
+	// maxWaiting limits the requests that wait for SCOM's result or for the settings. Further
+	// requests get an immediate response.
 	maxWaiting = 1000
 )
 
-const eventPost = "/event_post/"
+// closePath is the route of close requests.
+const closePath = "/event_post/"
 
-// isEventPost ignores slashes at both ends: moobots put "/event_post/" behind an address that may end in one.
-func isEventPost(path string) bool { return strings.Trim(path, "/") == "event_post" }
+// isClosePath reports whether path is closePath, ignoring slashes at both ends. Moobots append
+// "/event_post/" to an address that may already end in a slash.
+func isClosePath(path string) bool { return strings.Trim(path, "/") == "event_post" }
 
-// eventPostAnySlash accepts close requests with any number of slashes, without redirects, which moobots do not follow.
-func eventPostAnySlash(h http.Handler) http.Handler {
+// normalizeClosePath wraps h so that it sees closePath however many slashes the request had. It
+// rewrites the path because moobots do not follow redirects.
+func normalizeClosePath(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isEventPost(r.URL.Path) {
+		if isClosePath(r.URL.Path) {
 			clean := *r
 			url := *r.URL
-			url.Path = eventPost
+			url.Path = closePath
 			url.RawPath = ""
 			clean.URL = &url
 			r = &clean
@@ -47,93 +54,100 @@ func eventPostAnySlash(h http.Handler) http.Handler {
 	})
 }
 
-// handleClose takes one request. What is answered 200 is in the replicated outbox, or needs nothing done.
+// handleClose serves a close request. Status 200 means that the request is in the replicated
+// outbox, or needs no action.
 func (s *server) handleClose(w http.ResponseWriter, r *http.Request) {
-	caller, err := s.caller(r)
+	caller, err := s.authorizeCloseSender(r)
 	if err != nil {
 		logged := err
-		if named := s.recordRejection(w, r, alert.ID{}, err); len(named) > 0 { // somebody may have to close it by hand
+		if named := s.recordRejection(w, r, alert.ID{}, err); len(named) > 0 { // somebody may have to close the alert by hand
 			logged = fmt.Errorf("alert %s: %w", named[0], err)
 		}
 		s.audit.logRejectedClose(r, logged, s.invalidLimiter.allow(r.RemoteAddr))
 		writeCloseError(w, "", err)
 		return
 	}
-	o, err := readClose(r)
-	if err == nil && !o.isSelfOrSCOMEvent {
+
+	parsed, err := parseClose(r)
+	if err == nil && !parsed.isSelfOrSCOMEvent {
 		var rules CloseRules
-		if rules, err = s.rules(w, r); err == nil {
-			err = applyCloseRules(&o, rules)
+		if rules, err = s.awaitCloseRules(w, r); err == nil {
+			err = applyCloseRules(&parsed, rules)
 		}
 	}
 	if err != nil {
-		s.recordRejection(w, r, o.alert, err)
+		s.recordRejection(w, r, parsed.alert, err)
 	}
+
 	if errors.Is(err, errMalformed) || errors.Is(err, errTooLarge) {
-		allowed := s.invalidLimiter.allow(r.RemoteAddr)
+		withinLimit := s.invalidLimiter.allow(r.RemoteAddr)
 		logged := err
-		if id := o.id(); id != "" {
+		if id := parsed.id(); id != "" {
 			logged = fmt.Errorf("alert %s: %w", id, err)
 		}
-		s.audit.logRejectedClose(r, logged, allowed)
-		if !allowed {
+		s.audit.logRejectedClose(r, logged, withinLimit)
+		if !withinLimit {
 			err = errTooManyInvalid
 		}
-		writeCloseError(w, o.id(), err)
+		writeCloseError(w, parsed.id(), err)
 		return
 	}
 	if err != nil {
-		s.audit.logClose(r, caller, o, "not accepted", err)
-		writeCloseError(w, o.id(), err)
+		s.audit.logClose(r, caller, parsed, "not accepted", err)
+		writeCloseError(w, parsed.id(), err)
 		return
 	}
-	o.request.From = caller
-	s.submitAndRespond(w, r, caller, o)
+
+	parsed.request.From = caller
+	s.submitAndRespond(w, r, caller, parsed)
 }
 
-// submitAndRespond submits a valid request and answers with the result.
-func (s *server) submitAndRespond(w http.ResponseWriter, r *http.Request, caller string, o parsedClose) {
-	a := v1.CloseAnswer{Success: true, ID: o.id(), Status: "already_closed", Ignored: o.ignored}
+// submitAndRespond submits a valid request and writes the result.
+func (s *server) submitAndRespond(w http.ResponseWriter, r *http.Request, caller string, parsed parsedClose) {
+	response := v1.CloseAnswer{Success: true, ID: parsed.id(), Status: "already_closed", Ignored: parsed.ignoredKeys}
 	var err error
-	if o.isSelfOrSCOMEvent {
-		s.deps.Senders.RecordAccepted(hostOf(r.RemoteAddr), o.alert)
+	if parsed.isSelfOrSCOMEvent {
+		s.deps.Senders.RecordAccepted(hostOf(r.RemoteAddr), parsed.alert)
 	} else {
-		a, err = s.submit(w, r, o)
+		response, err = s.submit(w, r, parsed)
 	}
 	if err != nil {
-		s.recordRejection(w, r, o.alert, err)
-		s.audit.logClose(r, caller, o, "not accepted", err)
-		writeCloseError(w, o.id(), err)
+		s.recordRejection(w, r, parsed.alert, err)
+		s.audit.logClose(r, caller, parsed, "not accepted", err)
+		writeCloseError(w, parsed.id(), err)
 		return
 	}
-	outcome := a.Status + " " + a.Request
-	if a.Reason != "" {
-		outcome += ": " + a.Reason
+
+	outcome := response.Status + " " + response.Request
+	if response.Reason != "" {
+		outcome += ": " + response.Reason
 	}
-	s.audit.logClose(r, caller, o, outcome, nil)
-	if a.Status != "refused" {
-		writeJSON(w, http.StatusOK, a)
+	s.audit.logClose(r, caller, parsed, outcome, nil)
+	if response.Status != "refused" {
+		writeJSON(w, http.StatusOK, response)
 		return
 	}
 	code, hint := classifyError(errSCOMRejected)
-	a.Success, a.Error, a.Hint = false, fmt.Sprintf("%v: %s", errSCOMRejected, a.Reason), hint
-	writeJSON(w, code, a)
+	response.Success, response.Error, response.Hint = false, fmt.Sprintf("%v: %s", errSCOMRejected, response.Reason), hint
+	writeJSON(w, code, response)
 }
 
-// rules are the settings for close requests. A node that has just started learns them within moments, which is worth waiting for: the
-// moobot of Moogsoft's manual asks only once.
-func (s *server) rules(w http.ResponseWriter, r *http.Request) (CloseRules, error) {
+// awaitCloseRules returns the settings for close requests. On a node that has just started, it
+// waits briefly for them, because the moobot in Moogsoft's manual does not retry.
+func (s *server) awaitCloseRules(w http.ResponseWriter, r *http.Request) (CloseRules, error) {
 	if rules, known := s.deps.Closes.Rules(); known {
 		return rules, nil
 	}
+
 	select {
 	case s.waitSlots <- struct{}{}:
 		defer func() { <-s.waitSlots }()
 	default:
 		return CloseRules{}, errNoSettings
 	}
+
 	extendDeadlines(w, settingsTimeout)
-	ctx, cancel := within(r.Context(), settingsTimeout)
+	ctx, cancel := withTimeoutOrShutdown(r.Context(), settingsTimeout)
 	defer cancel()
 	for range retry.Every(ctx, 50*time.Millisecond) {
 		if rules, known := s.deps.Closes.Rules(); known {
@@ -143,49 +157,54 @@ func (s *server) rules(w http.ResponseWriter, r *http.Request) (CloseRules, erro
 	return CloseRules{}, errNoSettings
 }
 
-// submit puts a request into the outbox, and waits for SCOM's answer if the request asks for that.
-func (s *server) submit(w http.ResponseWriter, r *http.Request, o parsedClose) (v1.CloseAnswer, error) {
-	extendDeadlines(w, o.leaderTimeout+o.wait)
-	id, err := s.commit(r.Context(), o)
+// submit puts a request into the outbox, and waits for SCOM's result if the request has a wait
+// parameter.
+func (s *server) submit(w http.ResponseWriter, r *http.Request, parsed parsedClose) (v1.CloseAnswer, error) {
+	extendDeadlines(w, parsed.leaderTimeout+parsed.wait)
+	id, err := s.commit(r.Context(), parsed)
 	if errors.Is(err, ErrInvalid) {
 		return v1.CloseAnswer{}, fmt.Errorf("%w: %w", errMalformed, err)
 	}
 	if err != nil {
 		return v1.CloseAnswer{}, err
 	}
-	s.deps.Senders.RecordAccepted(hostOf(r.RemoteAddr), o.alert)
-	a := v1.CloseAnswer{Success: true, ID: o.id(), Request: id, Status: "queued", Ignored: o.ignored}
-	if verdict, settled := s.await(r.Context(), id, o.wait); settled {
-		a.Status, a.Reason = o.statusWord(verdict.Status), verdict.Reason
+	s.deps.Senders.RecordAccepted(hostOf(r.RemoteAddr), parsed.alert)
+
+	response := v1.CloseAnswer{Success: true, ID: parsed.id(), Request: id, Status: "queued", Ignored: parsed.ignoredKeys}
+	if verdict, settled := s.awaitResult(r.Context(), id, parsed.wait); settled {
+		response.Status, response.Reason = parsed.responseStatus(verdict.Status), verdict.Reason
 	}
-	return a, nil
+	return response, nil
 }
 
-// commit waits for a leader as long as the settings say.
-func (s *server) commit(ctx context.Context, o parsedClose) (string, error) {
+// commit stores a request in the outbox and returns its ID. It waits up to leaderTimeout for a
+// leader.
+func (s *server) commit(ctx context.Context, parsed parsedClose) (string, error) {
 	select {
 	case s.submitSlots <- struct{}{}:
 		defer func() { <-s.submitSlots }()
 	default:
 		return "", errTooManyCloses
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.leaderTimeout)
+	ctx, cancel := context.WithTimeout(ctx, parsed.leaderTimeout)
 	defer cancel()
-	return s.deps.Closes.Submit(ctx, o.request)
+	return s.deps.Closes.Submit(ctx, parsed.request)
 }
 
-// extendDeadlines extends the deadlines of the connection to as long as the answer may take. The server's deadline for reading counts from the request's
-// first byte, and would cancel a handler that waits after it has read everything.
+// extendDeadlines extends the connection's deadlines so that the handler can wait for d. The
+// server's read deadline counts from the request's first byte, and would cancel a waiting handler
+// even after it has read the whole body.
 func extendDeadlines(w http.ResponseWriter, d time.Duration) {
-	const transfer = 15 * time.Second
-	c := http.NewResponseController(w)
+	const transferMargin = 15 * time.Second
+	controller := http.NewResponseController(w)
 	// A writer without a connection has no deadlines and needs none.
-	_ = c.SetReadDeadline(time.Now().Add(d + transfer))
-	_ = c.SetWriteDeadline(time.Now().Add(d + transfer))
+	_ = controller.SetReadDeadline(time.Now().Add(d + transferMargin))
+	_ = controller.SetWriteDeadline(time.Now().Add(d + transferMargin))
 }
 
-// await waits for SCOM's answer, until the node stops.
-func (s *server) await(ctx context.Context, id string, wait time.Duration) (v1.CloseVerdict, bool) {
+// awaitResult waits for SCOM's result until wait has passed or the server shuts down. It reports
+// whether there is a result.
+func (s *server) awaitResult(ctx context.Context, id string, wait time.Duration) (v1.CloseVerdict, bool) {
 	if wait == 0 {
 		return v1.CloseVerdict{}, false
 	}
@@ -195,42 +214,44 @@ func (s *server) await(ctx context.Context, id string, wait time.Duration) (v1.C
 	default:
 		return v1.CloseVerdict{}, false
 	}
-	ctx, cancel := within(ctx, wait)
+	ctx, cancel := withTimeoutOrShutdown(ctx, wait)
 	defer cancel()
 	return s.deps.Closes.AwaitResult(ctx, id)
 }
 
-// within is ctx for at most d, and until the node stops.
-func within(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+// withTimeoutOrShutdown is like context.WithTimeout, but also cancels the context when the server
+// shuts down.
+func withTimeoutOrShutdown(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, d)
-	closing, ok := ctx.Value(closingKey{}).(context.Context) // without one nothing is ever shut down
+	shutdownCtx, ok := ctx.Value(shutdownKey{}).(context.Context) // absent unless the server came from NewServer
 	if !ok {
 		return ctx, cancel
 	}
-	stop := context.AfterFunc(closing, cancel)
+	stop := context.AfterFunc(shutdownCtx, cancel)
 	return ctx, func() { stop(); cancel() }
 }
 
-// writeCloseError answers for a request that was not accepted; id is empty if none could be read.
+// writeCloseError responds to a close request that was not accepted. id is empty if none could be
+// read.
 func writeCloseError(w http.ResponseWriter, id string, err error) {
 	code, hint := classifyError(err)
 	setErrorHeaders(w, code, err)
-	a := v1.CloseAnswer{ID: id, Error: err.Error(), Hint: hint}
-	if m, is := errors.AsType[*MisdirectedError](err); is {
-		a.Addresses = m.Addresses
+	response := v1.CloseAnswer{ID: id, Error: err.Error(), Hint: hint}
+	if misdirected, ok := errors.AsType[*MisdirectedError](err); ok {
+		response.Addresses = misdirected.Addresses
 	}
-	writeJSON(w, code, a)
+	writeJSON(w, code, response)
 }
 
-// logClose logs a request and its result.
-func (a *audit) logClose(r *http.Request, caller string, o parsedClose, outcome string, err error) {
+// logClose logs a close request and its outcome.
+func (a *auditLog) logClose(r *http.Request, caller string, parsed parsedClose, outcome string, err error) {
 	if errors.Is(err, errMisdirected) { // routine where connectors share a moobot
 		outcome = outcome + ": " + err.Error()
 		err = nil
 	}
 	if err != nil {
-		a.log.Warn("close request", "who", caller, "from", r.RemoteAddr, "what", o.auditText(), "outcome", outcome, "error", err)
+		a.log.Warn("close request", "who", caller, "from", r.RemoteAddr, "what", parsed.auditText(), "outcome", outcome, "error", err)
 		return
 	}
-	a.log.Info("close request", "who", caller, "from", r.RemoteAddr, "what", o.auditText(), "outcome", strings.TrimSpace(outcome))
+	a.log.Info("close request", "who", caller, "from", r.RemoteAddr, "what", parsed.auditText(), "outcome", strings.TrimSpace(outcome))
 }

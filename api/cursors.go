@@ -10,11 +10,14 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Cursors are the positions of the pipelines. Calls may overlap. Errors are those of this package.
+// Cursors lets an operator read and rewind the pipelines' cursors. It must be safe for concurrent
+// use, and return the errors of this package.
 type Cursors interface {
-	// List is the cursor of each pipeline that the settings want. With to not zero, Again is counted from there on.
+	// List returns the cursor of each configured pipeline. If to is not zero, Cursor.Again counts
+	// the open alerts that a rewind to that time would send again.
 	List(to time.Time) []v1.Cursor
-	// Rewind has a pipeline deliver again what SCOM shows from a time on; it returns once this node knows of it.
+	// Rewind makes a pipeline deliver SCOM's data again from a given time. It returns once this
+	// node has applied the request.
 	Rewind(ctx context.Context, o v1.RewindOrder, by string) (v1.Rewound, error)
 }
 
@@ -28,21 +31,21 @@ func (s *server) cursors(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	list := v1.CursorList{Cursors: s.deps.Cursors.List(to)}
-	fill(&list.Cursors)
+	ensureNonNil(&list.Cursors)
 	writeJSON(w, http.StatusOK, list)
 }
 
-func (s *server) rewind(r *http.Request, by string, o v1.RewindOrder) (writeResult, error) {
-	if o.To.IsZero() {
+func (s *server) rewind(r *http.Request, by string, order v1.RewindOrder) (writeResult, error) {
+	if order.To.IsZero() {
 		return writeResult{}, fmt.Errorf("%w: to is missing: a time such as 2026-01-02T03:04:05Z", errBadRequest)
 	}
-	what := fmt.Sprintf("cursors: rewind of %q to %s", human.Clip(o.Pipeline, 200), o.To.UTC().Format(time.RFC3339Nano))
-	back, err := s.deps.Cursors.Rewind(r.Context(), o, by)
+	auditText := fmt.Sprintf("cursors: rewind of %q to %s", human.Clip(order.Pipeline, 200), order.To.UTC().Format(time.RFC3339Nano))
+	rewound, err := s.deps.Cursors.Rewind(r.Context(), order, by)
 	if err != nil {
-		return writeResult{what: what}, err
+		return writeResult{auditText: auditText}, err
 	}
 	return writeResult{
-		body: back,
-		what: fmt.Sprintf("%s, from %s; at least %d alerts are sent again", what, back.From.UTC().Format(time.RFC3339Nano), back.Again),
+		body:      rewound,
+		auditText: fmt.Sprintf("%s, from %s; at least %d alerts are sent again", auditText, rewound.From.UTC().Format(time.RFC3339Nano), rewound.Again),
 	}, nil
 }

@@ -86,7 +86,7 @@ func TestEveryRouteCarriesTheGuards(t *testing.T) {
 	h := (&node{status: healthy()}).handler("")
 	for _, s := range append(everyRoute(t), served{"GET", "/nothing"}, served{"PATCH", "/"}, served{"GET", "/event_post/"}) {
 		head := s.ask(h).Header()
-		for _, g := range guards {
+		for _, g := range securityHeaders {
 			got := head.Get(g.name)
 			switch g.name {
 			case "Content-Security-Policy":
@@ -158,7 +158,7 @@ func TestEveryRouteThatChangesIsGuardedAndAudited(t *testing.T) {
 			n := &node{status: healthy(), operators: c.token, callers: "m00bot"}
 			w := s.ask(n.handler(""), c.change...)
 			code := c.code
-			if s.path == eventPost && code == 403 && !strings.Contains(c.name, "another site's page") {
+			if s.path == closePath && code == 403 && !strings.Contains(c.name, "another site's page") {
 				code = 401 // it never asks for this machine
 			}
 			if w.Code != code {
@@ -180,7 +180,7 @@ func TestEveryRouteThatChangesIsAudited(t *testing.T) {
 		n := &node{status: healthy(), operators: "s3cret"}
 		w := s.ask(n.handler(""), header("Authorization", "Bearer s3cret"), header(operatorHeader, "alice"), s.formWith("s3cret"))
 		log := n.log.String()
-		if !strings.Contains(log, "from=192.0.2.9:50000") || s.path != eventPost && !strings.Contains(log, "alice (operator token)") || strings.Contains(log, "s3cret") {
+		if !strings.Contains(log, "from=192.0.2.9:50000") || s.path != closePath && !strings.Contains(log, "alice (operator token)") || strings.Contains(log, "s3cret") {
 			t.Errorf("%s %s, answered %d: the audit is %q", s.method, s.path, w.Code, log)
 		}
 	}
@@ -205,7 +205,7 @@ func TestEveryRouteBoundsItsBody(t *testing.T) {
 	token := header("Authorization", "Bearer s3cret")
 	for _, s := range everyRoute(t) {
 		most := maxBodyBytes
-		if isEventPost(s.path) {
+		if isClosePath(s.path) {
 			most = maxCloseBytes
 		}
 		big := func(r *http.Request) { r.ContentLength = int64(most) + 1 }
@@ -295,16 +295,16 @@ func TestSlowAndEndlessRequestsAreCutOff(t *testing.T) {
 // Both tokens are compared in a time that does not depend on them: see token. What can be tested is that neither length nor
 // beginning is looked at before.
 func TestTokensAreComparedByTheirHashes(t *testing.T) {
-	if (token{}).is("") || (token{secret("x")}).is("") {
+	if (token{}).matches("") || (token{secret("x")}).matches("") {
 		t.Error("the empty token is every token")
 	}
 	long := strings.Repeat("x", 1<<16)
 	for _, given := range []string{"", "s", "s3cre", "s3cret ", "S3CRET", "s3crett", long} {
-		if (token{secret("s3cret")}).is(given) {
+		if (token{secret("s3cret")}).matches(given) {
 			t.Errorf("%.10q is taken", given)
 		}
 	}
-	if !(token{secret("s3cret")}).is("s3cret") || !(token{secret(long)}).is(long) {
+	if !(token{secret("s3cret")}).matches("s3cret") || !(token{secret(long)}).matches(long) {
 		t.Error("the right token is refused")
 	}
 }

@@ -7,38 +7,41 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// guards are headers of every answer. They tell browsers to do nothing with it but show it. A page that needs more sets its own value, as
-// the pages with a form or a script do with the policy.
-var guards = []struct{ name, value string }{
+// securityHeaders are set on every response, and restrict browsers to displaying it. A page that
+// needs more overrides a header, as pages with a form or a script do with the content security
+// policy.
+var securityHeaders = []struct{ name, value string }{
 	{"Content-Security-Policy", page.StaticPolicy},
-	{"X-Content-Type-Options", "nosniff"},           // text from a stranger is never taken for a page
-	{"X-Frame-Options", "DENY"},                     // for browsers that do not know frame-ancestors
+	{"X-Content-Type-Options", "nosniff"},           // untrusted text is never interpreted as a page
+	{"X-Frame-Options", "DENY"},                     // for browsers that do not support frame-ancestors
 	{"Referrer-Policy", "no-referrer"},              // other sites do not learn the address of a node
-	{"Cross-Origin-Resource-Policy", "same-origin"}, // no other site shows or measures what is here
+	{"Cross-Origin-Resource-Policy", "same-origin"}, // other sites cannot embed or measure a response
 	{"Cross-Origin-Opener-Policy", "same-origin"},
 	{"Permissions-Policy", "camera=(), geolocation=(), microphone=()"},
-	{"Cache-Control", "no-store"}, // alerts do not stay in a browser's folder
+	{"Cache-Control", "no-store"}, // alerts do not stay in a browser's cache
 }
 
-// guarded limits every request and sets the guards of every answer.
-func (s *server) guarded(h http.Handler) http.Handler {
+// secure wraps h to set securityHeaders and to limit the size of the request body.
+func (s *server) secure(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for _, g := range guards {
-			w.Header().Set(g.name, g.value)
+		for _, header := range securityHeaders {
+			w.Header().Set(header.name, header.value)
 		}
-		most := int64(maxBodyBytes)
-		if isEventPost(r.URL.Path) {
-			most = maxCloseBytes
+
+		maxBytes := int64(maxBodyBytes)
+		if isClosePath(r.URL.Path) {
+			maxBytes = maxCloseBytes
 		}
-		if r.ContentLength > most {
-			if isEventPost(r.URL.Path) {
+		if r.ContentLength > maxBytes {
+			if isClosePath(r.URL.Path) {
 				s.recordRejection(w, r, alert.ID{}, errTooLarge)
 				s.audit.logRejectedClose(r, errTooLarge, s.invalidLimiter.allow(r.RemoteAddr))
 			}
 			rejectRequest(w, r, errTooLarge)
 			return
 		}
-		r.Body = http.MaxBytesReader(w, r.Body, most)
+
+		r.Body = http.MaxBytesReader(w, r.Body, maxBytes)
 		h.ServeHTTP(w, r)
 	})
 }

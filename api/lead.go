@@ -16,57 +16,60 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// maintain carries out an order of maintenance, from the API and from the form.
-func (s *server) maintain(r *http.Request, by string, o v1.MaintenanceOrder) (writeResult, error) {
-	if o.Action != "enter" && o.Action != "leave" {
-		return writeResult{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errBadRequest, human.Clip(o.Action, 40))
+// maintain puts a node into maintenance or takes it out. It serves both the API and the form.
+func (s *server) maintain(r *http.Request, by string, order v1.MaintenanceOrder) (writeResult, error) {
+	if order.Action != "enter" && order.Action != "leave" {
+		return writeResult{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errBadRequest, human.Clip(order.Action, 40))
 	}
 	status := s.deps.Status()
-	o.Node = cmp.Or(o.Node, status.Node)
-	if err := resolve(status, "node", &o.Node); err != nil {
+	order.Node = cmp.Or(order.Node, status.Node)
+	if err := resolveNodeID(status, "node", &order.Node); err != nil {
 		return writeResult{}, err
 	}
-	what := "maintenance: " + o.Action + " " + o.Node + flagged(o.Force, "forced") + flagged(o.Action == "enter" && o.Sticky, "sticky")
-	return leadershipResult(what)(s.deps.Leadership.SetMaintenance(r.Context(), o, by))
+	auditText := "maintenance: " + order.Action + " " + order.Node + auditFlag(order.Force, "forced") + auditFlag(order.Action == "enter" && order.Sticky, "sticky")
+	return leadershipResult(auditText)(s.deps.Leadership.SetMaintenance(r.Context(), order, by))
 }
 
-func (s *server) transferTo(r *http.Request, by string, o v1.TransferOrder) (writeResult, error) {
-	if o.To != "" {
-		if err := resolve(s.deps.Status(), "to", &o.To); err != nil {
+func (s *server) transferTo(r *http.Request, by string, order v1.TransferOrder) (writeResult, error) {
+	if order.To != "" {
+		if err := resolveNodeID(s.deps.Status(), "to", &order.To); err != nil {
 			return writeResult{}, err
 		}
 	}
-	return leadershipResult("transfer to " + cmp.Or(o.To, "the other node") + flagged(o.Force, "forced"))(s.deps.Leadership.Transfer(r.Context(), o, by))
+	return leadershipResult("transfer to " + cmp.Or(order.To, "the other node") + auditFlag(order.Force, "forced"))(s.deps.Leadership.Transfer(r.Context(), order, by))
 }
 
-func (s *server) takeOver(r *http.Request, by string, o v1.TakeoverOrder) (writeResult, error) {
-	return leadershipResult("takeover by " + s.deps.Status().Node + flagged(o.Force, "forced"))(s.deps.Leadership.TakeOver(r.Context(), o, by))
+func (s *server) takeOver(r *http.Request, by string, order v1.TakeoverOrder) (writeResult, error) {
+	return leadershipResult("takeover by " + s.deps.Status().Node + auditFlag(order.Force, "forced"))(s.deps.Leadership.TakeOver(r.Context(), order, by))
 }
 
-// leadershipResult returns the answer to an order and its line for the audit, also if it failed.
-func leadershipResult(what string) func(v1.Leadership, error) (writeResult, error) {
+// leadershipResult returns a function that converts the result of a Leadership method into a
+// writeResult. The audit text is set even if the method failed.
+func leadershipResult(auditText string) func(v1.Leadership, error) (writeResult, error) {
 	return func(l v1.Leadership, err error) (writeResult, error) {
 		if err != nil {
-			return writeResult{what: what}, err
+			return writeResult{auditText: auditText}, err
 		}
-		fill(&l.Maintenance)
-		return writeResult{body: l, what: human.Join("; ", what, "leader: "+cmp.Or(l.Leader, "none"), l.Warning)}, nil
+		ensureNonNil(&l.Maintenance)
+		return writeResult{body: l, auditText: human.Join("; ", auditText, "leader: "+cmp.Or(l.Leader, "none"), l.Warning)}, nil
 	}
 }
 
-func flagged(set bool, word string) string {
+// auditFlag returns ", word" if set is true, to be appended to an audit text.
+func auditFlag(set bool, word string) string {
 	if set {
 		return ", " + word
 	}
 	return ""
 }
 
-// resolve replaces a host by its NodeID. It refuses a name that no member has, before a mistyped one waits for an election.
-func resolve(s v1.Status, key string, node *string) error {
-	if len(s.Members) == 0 {
+// resolveNodeID replaces a host name in *node with that member's NodeID. It rejects an unknown name
+// early, so that a typing error does not wait for an election. key names the field in the error.
+func resolveNodeID(status v1.Status, key string, node *string) error {
+	if len(status.Members) == 0 {
 		return nil
 	}
-	m, err := v1.FindMember(s.Members, *node)
+	m, err := v1.FindMember(status.Members, *node)
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", errBadRequest, key, err)
 	}
@@ -74,29 +77,29 @@ func resolve(s v1.Status, key string, node *string) error {
 	return nil
 }
 
-// withJSONBody reads the JSON body of an order and carries it out.
-func withJSONBody[O any](carryOut func(*http.Request, string, O) (writeResult, error)) func(*http.Request, string) (writeResult, error) {
+// withJSONBody adapts a write handler that takes a decoded JSON body.
+func withJSONBody[O any](handle func(*http.Request, string, O) (writeResult, error)) func(*http.Request, string) (writeResult, error) {
 	return func(r *http.Request, by string) (writeResult, error) {
-		var o O
-		if err := readJSONBody(r, &o); err != nil {
+		var body O
+		if err := readJSONBody(r, &body); err != nil {
 			return writeResult{}, err
 		}
-		return carryOut(r, by, o)
+		return handle(r, by, body)
 	}
 }
 
 // readJSONBody decodes a small JSON body strictly: a mistyped "force" must not be silently ignored.
 func readJSONBody(r *http.Request, into any) error {
-	if err := mayBeJSON(r); err != nil {
+	if err := checkJSONContentType(r); err != nil {
 		return err
 	}
 	dec := json.NewDecoder(r.Body)
 	dec.DisallowUnknownFields()
 	err := dec.Decode(into)
 	if err == nil {
-		if _, more := dec.Token(); tooLarge(more) != nil {
+		if _, trailingErr := dec.Token(); asTooLarge(trailingErr) != nil {
 			return errTooLarge
-		} else if !errors.Is(more, io.EOF) {
+		} else if !errors.Is(trailingErr, io.EOF) {
 			err = errors.New("there is more after the object")
 		}
 	}
@@ -104,21 +107,23 @@ func readJSONBody(r *http.Request, into any) error {
 		err = errors.New("it is empty")
 	}
 	if err != nil {
-		return cmp.Or(tooLarge(err), fmt.Errorf("%w: the body must be a JSON object as in openapi.yaml, such as {}: %w", errBadRequest, err))
+		return cmp.Or(asTooLarge(err), fmt.Errorf("%w: the body must be a JSON object as in openapi.yaml, such as {}: %w", errBadRequest, err))
 	}
 	return nil
 }
 
-func tooLarge(err error) error {
+// asTooLarge returns errTooLarge if err comes from the limit on the body's size, and otherwise nil.
+func asTooLarge(err error) error {
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return errTooLarge
 	}
 	return nil
 }
 
-// mayBeJSON refuses the types under which a form of another site's page can send JSON. Old browsers, which servers still have, send
-// no Origin with it. The third type of forms, which is curl's default too, can stay: there a browser encodes the braces.
-func mayBeJSON(r *http.Request) error {
+// checkJSONContentType rejects the content types with which a form on another site could send JSON.
+// Old browsers, which are still found on servers, send no Origin with a form. The URL-encoded type,
+// which is also curl's default, is safe because a browser encodes the braces.
+func checkJSONContentType(r *http.Request) error {
 	given := r.Header.Get("Content-Type")
 	media, _, err := mime.ParseMediaType(given)
 	if given == "" || err == nil && (media == "application/x-www-form-urlencoded" || strings.HasSuffix(media, "json")) {
@@ -129,13 +134,13 @@ func mayBeJSON(r *http.Request) error {
 
 func (s *server) members(w http.ResponseWriter, _ *http.Request) {
 	status := s.deps.Status()
-	all := v1.Members{Leader: status.Leader, Members: status.Members}
-	fill(&all.Members)
-	writeJSON(w, http.StatusOK, all)
+	response := v1.Members{Leader: status.Leader, Members: status.Members}
+	ensureNonNil(&response.Members)
+	writeJSON(w, http.StatusOK, response)
 }
 
 func (s *server) removeMember(r *http.Request, by string) (writeResult, error) {
 	id := mux.Vars(r)["id"]
-	d := writeResult{what: fmt.Sprintf("members: %q removed", human.Clip(id, 64))}
-	return d, s.deps.Leadership.RemoveMember(r.Context(), id, by)
+	result := writeResult{auditText: fmt.Sprintf("members: %q removed", human.Clip(id, 64))}
+	return result, s.deps.Leadership.RemoveMember(r.Context(), id, by)
 }

@@ -11,26 +11,29 @@ import (
 
 // Limits of open connections.
 const (
-	// One Moogsoft sends at most 200 close requests at a time; twice that, and a few browsers, may come through one proxy.
-	maxFromOneNetwork = 500
-	// A process may open a thousand files at least, and SCOM, the LAMs, the other nodes and the store need some of them.
+	// One Moogsoft sends at most 200 close requests at a time. This allows for twice that number,
+	// and a few browsers, behind one proxy.
+	maxConnectionsPerNetwork = 500
+	// A process can open only a limited number of files, and SCOM, the destinations, the other
+	// nodes and the store need some of them.
 	maxConnections = 2000
 )
 
-// LimitListener returns a listener that closes connections beyond the limits at once, so that a client that opens connections without end takes
-// nothing from others. Connections from this machine are always accepted: an operator needs them to fix things.
+// LimitListener returns a listener that immediately closes connections beyond the limits, so that a
+// client that keeps opening connections cannot starve others. Loopback connections are always
+// accepted, because an operator needs them for repairs.
 func LimitListener(ln net.Listener, log hclog.Logger) net.Listener {
-	return &limitListener{Listener: ln, log: log, from: map[string]int{}}
+	return &limitListener{Listener: ln, log: log, openByNetwork: map[string]int{}}
 }
 
 type limitListener struct {
 	net.Listener
 	log hclog.Logger
 
-	mu           sync.Mutex // guards what follows
-	open         int
-	from         map[string]int // by network
-	lastLoggedAt time.Time      // when the log last said that connections are closed
+	mu            sync.Mutex // guards the fields below
+	open          int
+	openByNetwork map[string]int // keyed by clientNetwork
+	lastLoggedAt  time.Time      // time of the last warning about closed connections
 }
 
 // Accept waits for a connection within the limits.
@@ -40,59 +43,60 @@ func (b *limitListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		who := network(conn.RemoteAddr().String())
-		if b.enter(who) {
-			return &limitedConn{Conn: conn, leave: sync.OnceFunc(func() { b.leave(who) })}, nil
+		network := clientNetwork(conn.RemoteAddr().String())
+		if b.acquire(network) {
+			return &limitedConn{Conn: conn, release: sync.OnceFunc(func() { b.release(network) })}, nil
 		}
 		conn.Close()
 	}
 }
 
-// limitLogInterval is how often the log says that connections are closed.
+// limitLogInterval is the minimum time between warnings about closed connections.
 const limitLogInterval = 10 * time.Minute
 
-// enter counts a connection if it is within the limits.
-func (b *limitListener) enter(who string) bool {
+// acquire counts a new connection, or returns false if it exceeds the limits.
+func (b *limitListener) acquire(network string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !local(who) && (b.open >= maxConnections || b.from[who] >= maxFromOneNetwork) {
+	if !isLoopbackNetwork(network) && (b.open >= maxConnections || b.openByNetwork[network] >= maxConnectionsPerNetwork) {
 		if b.lastLoggedAt.IsZero() || time.Since(b.lastLoggedAt) >= limitLogInterval {
 			b.lastLoggedAt = time.Now()
-			b.log.Warn("too many connections, new ones are closed", "from", who, "open", b.open, "from_there", b.from[who])
+			b.log.Warn("too many connections, new ones are closed", "from", network, "open", b.open, "from_there", b.openByNetwork[network])
 		}
 		return false
 	}
 	b.open++
-	b.from[who]++
+	b.openByNetwork[network]++
 	return true
 }
 
-func (b *limitListener) leave(who string) {
+func (b *limitListener) release(network string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.open--
-	b.from[who]--
-	if b.from[who] == 0 {
-		delete(b.from, who)
+	b.openByNetwork[network]--
+	if b.openByNetwork[network] == 0 {
+		delete(b.openByNetwork, network)
 	}
 }
 
-// local reports whether a network is this machine.
-func local(who string) bool {
-	addr, err := netip.ParseAddr(who)
+// isLoopbackNetwork reports whether a result of clientNetwork stands for this machine.
+func isLoopbackNetwork(network string) bool {
+	addr, err := netip.ParseAddr(network)
 	if err == nil {
 		return addr.IsLoopback()
 	}
-	prefix, err := netip.ParsePrefix(who)
+	prefix, err := netip.ParsePrefix(network)
 	return err == nil && prefix.Contains(netip.IPv6Loopback())
 }
 
+// limitedConn releases its place in the limits when it is closed.
 type limitedConn struct {
 	net.Conn
-	leave func()
+	release func()
 }
 
 func (c *limitedConn) Close() error {
-	c.leave()
+	c.release()
 	return c.Conn.Close()
 }

@@ -83,13 +83,13 @@ func (g *gate) comes(from string) net.Conn {
 func TestOneNetworkCannotTakeAllConnections(t *testing.T) {
 	g := newGate(t)
 	var in []net.Conn
-	for i := range maxFromOneNetwork + 50 {
+	for i := range maxConnectionsPerNetwork + 50 {
 		if c := g.comes(fmt.Sprintf("[2001:db8::%x]:1000", i)); c != nil {
 			in = append(in, c)
 		}
 	}
-	if len(in) != maxFromOneNetwork {
-		t.Errorf("%d were let in from one network, want %d", len(in), maxFromOneNetwork)
+	if len(in) != maxConnectionsPerNetwork {
+		t.Errorf("%d were let in from one network, want %d", len(in), maxConnectionsPerNetwork)
 	}
 	if g.comes("192.0.2.1:7") == nil || g.comes("[2001:db8:0:1::1]:7") == nil {
 		t.Error("another network was turned away")

@@ -7,10 +7,10 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// LogLevels is how much this node logs. Calls may overlap.
+// LogLevels reads and sets this node's log level. It must be safe for concurrent use.
 type LogLevels interface {
 	Level() string
-	// SetLevel holds until the next start. Its error names the words that there are.
+	// SetLevel changes the level until the next restart. Its error lists the valid levels.
 	SetLevel(level string) error
 }
 
@@ -23,6 +23,6 @@ func (s *server) setLogLevel(r *http.Request, _ string, o v1.LogLevel) (writeRes
 	if err := s.deps.LogLevels.SetLevel(o.Level); err != nil {
 		return writeResult{}, fmt.Errorf("%w: %w", errBadRequest, err)
 	}
-	now := s.deps.LogLevels.Level()
-	return writeResult{body: v1.LogLevel{Level: now}, what: fmt.Sprintf("log level: %s in place of %s", now, before)}, nil
+	after := s.deps.LogLevels.Level()
+	return writeResult{body: v1.LogLevel{Level: after}, auditText: fmt.Sprintf("log level: %s in place of %s", after, before)}, nil
 }

@@ -12,26 +12,26 @@ import (
 
 func (s *server) outbox(w http.ResponseWriter, _ *http.Request) {
 	list := s.deps.Closes.Outbox()
-	fill(&list.Entries)
-	fill(&list.Settled)
+	ensureNonNil(&list.Entries)
+	ensureNonNil(&list.Settled)
 	writeJSON(w, http.StatusOK, list)
 }
 
 func (s *server) parkedRequests(w http.ResponseWriter, _ *http.Request) {
 	list := v1.ParkedRequestList{Requests: s.deps.Closes.ParkedRequests()}
-	fill(&list.Requests)
+	ensureNonNil(&list.Requests)
 	list.Count = len(list.Requests)
 	writeJSON(w, http.StatusOK, list)
 }
 
 func (s *server) retryRequest(r *http.Request, _ string) (writeResult, error) {
 	id := mux.Vars(r)["id"]
-	d := writeResult{what: fmt.Sprintf("parked request %q put back into the outbox", human.Clip(id, 64))}
-	return d, s.deps.Closes.Retry(r.Context(), id)
+	result := writeResult{auditText: fmt.Sprintf("parked request %q put back into the outbox", human.Clip(id, 64))}
+	return result, s.deps.Closes.Retry(r.Context(), id)
 }
 
 func (s *server) discardRequest(r *http.Request, _ string) (writeResult, error) {
 	id := mux.Vars(r)["id"]
-	d := writeResult{what: fmt.Sprintf("parked request %q removed", human.Clip(id, 64))}
-	return d, s.deps.Closes.Discard(r.Context(), id)
+	result := writeResult{auditText: fmt.Sprintf("parked request %q removed", human.Clip(id, 64))}
+	return result, s.deps.Closes.Discard(r.Context(), id)
 }

@@ -10,81 +10,87 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// frame is what every page begins with. An address with a bad time zone gets the node's, with the error.
+// frame returns the data that all pages share. If the URL has an invalid time zone, the frame has
+// the node's zone and an error is returned too.
 func (s *server) frame(r *http.Request) (page.Frame, error) {
 	zone, err := s.zoneOf(r)
 	return page.Frame{Status: s.deps.Status(), Zone: zone, Paused: r.URL.Query().Get("refresh") == "off"}, err
 }
 
-// lenientFrame is frame for a page that does not depend on the zone: its footer names the one in use.
+// lenientFrame is frame for a page that can ignore an invalid time zone. The page's footer names
+// the zone in use.
 func (s *server) lenientFrame(r *http.Request) page.Frame {
 	f, _ := s.frame(r)
 	return f
 }
 
-// livePage renders a page whose content follows the status. The other pages' updates have only the state line.
-func (s *server) livePage(ctx context.Context, name string, f page.Frame) (string, error) {
+// renderLivePage renders a page whose content follows the status. For any other page, it renders
+// only the state line.
+func (s *server) renderLivePage(ctx context.Context, name string, frame page.Frame) (string, error) {
 	switch name {
 	case "", "overview":
-		return s.pages.Overview(f, s.deps.Records.History(ctx))
+		return s.pages.Overview(frame, s.deps.Records.History(ctx))
 	case "alerts":
-		return s.latestAlerts(ctx, f)
+		return s.latestAlerts(ctx, frame)
 	case "history":
-		return s.pages.History(f, s.deps.Records.History(ctx))
+		return s.pages.History(frame, s.deps.Records.History(ctx))
 	case "destinations":
-		return s.pages.Destinations(f, s.deps.Records.History(ctx).Hour, s.readerValues(f.Config))
+		return s.pages.Destinations(frame, s.deps.Records.History(ctx).Hour, s.redactedSettingValues(frame.Config))
 	case "mutes":
-		return s.pages.Mutes(f)
+		return s.pages.Mutes(frame)
 	case "scom":
-		return s.pages.SCOM(f)
+		return s.pages.SCOM(frame)
 	case "cluster":
-		return s.pages.Cluster(f)
+		return s.pages.Cluster(frame)
 	}
-	return s.pages.StateLine(f)
+	return s.pages.StateLine(frame)
 }
 
-// parsedSettings are the values of one version, which take longer to parse than a page to render.
+// parsedSettings caches the values of one version of the settings, because parsing them takes
+// longer than rendering a page.
 type parsedSettings struct {
-	version uint64
-	at      time.Time // two versions can have one number after a rejoin
-	values  []page.Setting
+	version   uint64
+	appliedAt time.Time // tells apart two versions that have the same number after a rejoin
+	values    []page.Setting
 }
 
-// readerValues are those of the settings in use. All listeners share an update, so they are as a reader without the operator token sees them.
-func (s *server) readerValues(c v1.ConfigState) []page.Setting {
-	p := s.parsed.Load()
-	if p == nil || p.version != c.Version || !p.at.Equal(c.At) {
+// redactedSettingValues returns the values of the settings in use, as a client without the operator
+// token may see them. All listeners share an update, so it cannot contain more.
+func (s *server) redactedSettingValues(config v1.ConfigState) []page.Setting {
+	cached := s.settingsCache.Load()
+	if cached == nil || cached.version != config.Version || !cached.appliedAt.Equal(config.At) {
 		inUse, _ := s.deps.Settings.Version(0) // without settings there are no values
-		p = &parsedSettings{
-			version: inUse.Version,
-			at:      inUse.At,
-			values:  s.deps.Settings.Values(s.deps.Settings.Redact(inUse).Text),
+		cached = &parsedSettings{
+			version:   inUse.Version,
+			appliedAt: inUse.At,
+			values:    s.deps.Settings.Values(s.deps.Settings.Redact(inUse).Text),
 		}
-		s.parsed.Store(p)
+		s.settingsCache.Store(cached)
 	}
-	return slices.Clone(p.values)
+	return slices.Clone(cached.values)
 }
 
-// livePageHandler serves a live page.
+// livePageHandler returns a handler for the named live page.
 func (s *server) livePageHandler(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		text, err := s.livePage(r.Context(), name, s.lenientFrame(r))
+		text, err := s.renderLivePage(r.Context(), name, s.lenientFrame(r))
 		writePage(w, http.StatusOK, text, err)
 	}
 }
 
-// overviewPage also gives a single update of any page to a script whose event stream does not work.
+// overviewPage serves the Overview. With as=update it serves one update of any page, for a script
+// whose event stream does not work.
 func (s *server) overviewPage(w http.ResponseWriter, r *http.Request) {
-	f := s.lenientFrame(r)
+	frame := s.lenientFrame(r)
 	name := "overview"
 	if form := r.URL.Query(); form.Get("as") == "update" {
-		f.Update, name = true, form.Get("page")
+		frame.Update, name = true, form.Get("page")
 	}
-	text, err := s.livePage(r.Context(), name, f)
+	text, err := s.renderLivePage(r.Context(), name, frame)
 	writePage(w, http.StatusOK, text, err)
 }
 
-func script(text string) http.HandlerFunc {
+func scriptHandler(text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
 		w.Write([]byte(text))
@@ -93,38 +99,41 @@ func script(text string) http.HandlerFunc {
 
 // settingsPage shows the settings in use, or an earlier version.
 func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
-	v := page.Settings{Frame: s.lenientFrame(r), Versions: s.deps.Settings.Versions()}
+	view := page.Settings{Frame: s.lenientFrame(r), Versions: s.deps.Settings.Versions()}
 	var err error
 	code := http.StatusOK
-	v.Shown, err = s.requestedVersion(r)
+	view.Shown, err = s.requestedVersion(r)
 	if err != nil {
-		code, v.Outcome = errorOutcome(err)
+		code, view.Outcome = errorOutcome(err)
 	}
-	v.Values = s.deps.Settings.Values(v.Shown.Text)
-	v.Kept = map[uint64][]page.Setting{}
-	for _, version := range v.Versions {
-		if kept, err := s.deps.Settings.Version(version.Version); err == nil { // else it was dropped just now
-			v.Kept[version.Version] = s.deps.Settings.Values(kept.Text)
+	view.Values = s.deps.Settings.Values(view.Shown.Text)
+
+	view.Kept = map[uint64][]page.Setting{}
+	for _, version := range view.Versions {
+		if kept, err := s.deps.Settings.Version(version.Version); err == nil { // fails if the version was dropped a moment ago
+			view.Kept[version.Version] = s.deps.Settings.Values(kept.Text)
 		}
 	}
-	text, err := s.pages.Settings(v)
+
+	text, err := s.pages.Settings(view)
 	writePage(w, code, text, err)
 }
 
-// errorOutcome is the status of an error, and the error as a page shows it.
+// errorOutcome returns the HTTP status for an error, and the error in the form that a page
+// displays.
 func errorOutcome(err error) (int, *page.Outcome) {
 	code, hint := classifyError(err)
 	return code, &page.Outcome{Refused: true, Text: err.Error(), Next: hint}
 }
 
-// writePage sends a page, or the error of making it.
+// writePage writes a page, or err if rendering the page failed.
 func writePage(w http.ResponseWriter, code int, text string, err error) {
 	sendHTML(w, page.LivePolicy, code, text, err)
 }
 
-// writeFormPage sends a page with a form, which the browser may send back.
+// writeFormPage is writePage with the headers that let the browser submit a form.
 func writeFormPage(w http.ResponseWriter, code int, text string, err error) {
-	// With no-referrer browsers give "null" as the origin of a form, and that could be any page's.
+	// With no-referrer, browsers send "null" as a form's origin, which could be any site.
 	w.Header().Set("Referrer-Policy", "same-origin")
 	sendHTML(w, page.FormPolicy, code, text, err)
 }

@@ -10,21 +10,23 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Parked is what was refused and kept for a person. Calls may overlap. Errors are those of this package.
+// Parked gives access to the rejected alerts that are kept for an operator. It must be safe for
+// concurrent use, and return the errors of this package.
 type Parked interface {
-	// List is all entries, newest first, without what was refused.
+	// List returns all entries, newest first, without their payloads.
 	List() []v1.ParkedEntry
-	// Entry is one of them with what was refused.
+	// Entry returns one entry with its rejected payload.
 	Entry(pipeline, key string) (v1.ParkedPayload, error)
-	// Remove takes an entry away, because somebody has dealt with it. Nothing is sent again.
+	// Remove deletes an entry that an operator has dealt with. Nothing is sent.
 	Remove(ctx context.Context, pipeline, key string) error
-	// Resend has the leader send an entry again, and waits for the LAM's answer. ErrNoEvent, ErrDestinationDown, ErrRejectedAgain: it stays parked.
+	// Resend makes the leader send an entry again, and waits for the destination's response. After
+	// ErrNoEvent, ErrDestinationDown or ErrRejectedAgain, the entry stays parked.
 	Resend(ctx context.Context, pipeline, key string) (v1.ParkedRetried, error)
 }
 
 func (s *server) parked(w http.ResponseWriter, _ *http.Request) {
 	list := v1.ParkedList{Entries: s.deps.Parked.List()}
-	fill(&list.Entries)
+	ensureNonNil(&list.Entries)
 	list.Count = len(list.Entries)
 	writeJSON(w, http.StatusOK, list)
 }
@@ -44,12 +46,12 @@ func (s *server) removeParked(r *http.Request, _ string) (writeResult, error) {
 	if err := s.deps.Parked.Remove(r.Context(), vars["pipeline"], vars["key"]); err != nil {
 		return writeResult{}, err
 	}
-	return writeResult{what: "parked: " + vars["pipeline"] + "/" + vars["key"] + " removed"}, nil
+	return writeResult{auditText: "parked: " + vars["pipeline"] + "/" + vars["key"] + " removed"}, nil
 }
 
 func (s *server) retryParked(r *http.Request, _ string) (writeResult, error) {
 	vars := mux.Vars(r)
-	what := "parked: " + human.Clip(vars["pipeline"]+"/"+vars["key"], 300) + " sent again"
-	d, err := s.deps.Parked.Resend(r.Context(), vars["pipeline"], vars["key"])
-	return writeResult{body: d, what: what + ": " + d.Status}, err
+	auditText := "parked: " + human.Clip(vars["pipeline"]+"/"+vars["key"], 300) + " sent again"
+	retried, err := s.deps.Parked.Resend(r.Context(), vars["pipeline"], vars["key"])
+	return writeResult{body: retried, auditText: auditText + ": " + retried.Status}, err
 }

@@ -8,19 +8,21 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// RetiredHeader tells other nodes how the machine has left its cluster.
+// RetiredHeader reports to other nodes how a retired machine has left its cluster.
 const RetiredHeader = "X-Scomconnector-Retired"
 
-// RetiredHandler answers each request to a retired machine with 503, the reason, and what to do. It needs no token, so neither may hold a secret.
-func RetiredHandler(how, text, do string) http.Handler {
-	refusal := &HintedError{Err: newStatusError(http.StatusServiceUnavailable, text, do), Cause: v1.CauseRetired}
-	html, err := page.Retired(text, do)
+// RetiredHandler returns the handler of a retired machine, which responds to every request with
+// 503, the reason and the hint. how is the value of RetiredHeader. No token is required, so the
+// arguments must not contain a secret.
+func RetiredHandler(how, reason, hint string) http.Handler {
+	rejection := &HintedError{Err: newStatusError(http.StatusServiceUnavailable, reason, hint), Cause: v1.CauseRetired}
+	html, err := page.Retired(reason, hint)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(RetiredHeader, how)
 		if r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html") {
 			writePage(w, http.StatusServiceUnavailable, html, err)
 			return
 		}
-		rejectRequest(w, r, refusal)
+		rejectRequest(w, r, rejection)
 	})
 }

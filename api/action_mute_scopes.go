@@ -24,57 +24,58 @@ var hostNamePattern = regexp.MustCompile(`^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*$`)
 
 // muteScope is one way to select an alert and others like it.
 type muteScope struct {
-	name      string // in the form, and in the page's address
+	name      string // identifies the scope in the form and in the URL
 	label     string
 	coverage  string // which other alerts the scope covers, in a sentence or two
 	selection v1.MuteSelection
 }
 
-// muteTarget holds the parts of an alert's title that a mute can select. The others are empty.
+// muteTarget holds the parts of an alert's title that a mute can select. A part that cannot be
+// selected is empty.
 type muteTarget struct {
 	name   string
 	host   string
 	object string
 	// objectHost is the host that is selected together with the object. Unlike host, it may be
-	// unknownHost, so that a mute of an unplaced "C:" spares the C: of every known server.
+	// unknownHost, so that muting a "C:" without a host does not mute the C: of every known server.
 	objectHost string
 	notes      []string // why a part cannot be selected
 }
 
-// newMuteTarget reads an alert's title from the page's address.
-func newMuteTarget(f fields) muteTarget {
+// newMuteTarget reads an alert's title from the form or the URL.
+func newMuteTarget(f formValues) muteTarget {
 	name := strings.TrimSpace(f["alert"])
 	host := strings.TrimSpace(f["host"])
 	object := strings.TrimSpace(f["object"])
 
-	var t muteTarget
+	var target muteTarget
 	switch {
 	case alert.HostIsObjectName(host, object):
-		t.notes = append(t.notes, "SCOM names no computer for this object, so there is no host to mute.")
+		target.notes = append(target.notes, "SCOM names no computer for this object, so there is no host to mute.")
 	case host == unknownHost:
-		t.objectHost = host
-		t.notes = append(t.notes, "This alert has no host name, so there is no host to mute.")
+		target.objectHost = host
+		target.notes = append(target.notes, "This alert has no host name, so there is no host to mute.")
 	case isSingleHost(host):
-		t.host = host
-		t.objectHost = host
+		target.host = host
+		target.objectHost = host
 	case object == "": // the title's host is the object, such as a distributed application
 		object = host
 	default:
-		t.notes = append(t.notes, "A mute cannot select this alert's host, so each choice covers every host.")
+		target.notes = append(target.notes, "A mute cannot select this alert's host, so each choice covers every host.")
 	}
 
 	if isSelectable(name) && len(name) <= maxMuteAlert {
-		t.name = name
+		target.name = name
 	} else {
-		t.notes = append(t.notes, "This alert's name is missing, is too long or has control characters, so a mute cannot select it.")
+		target.notes = append(target.notes, "This alert's name is missing, is too long or has control characters, so a mute cannot select it.")
 	}
 
 	if isSelectable(object) && utf8.RuneCountInString(object) <= alert.MaxTitleLength {
-		t.object = object
+		target.object = object
 	} else if object != "" {
-		t.notes = append(t.notes, "This alert's object is too long or has control characters, so a mute cannot select it.")
+		target.notes = append(target.notes, "This alert's object is too long or has control characters, so a mute cannot select it.")
 	}
-	return t
+	return target
 }
 
 func isSingleHost(host string) bool {
@@ -92,7 +93,7 @@ func isSelectable(text string) bool {
 	return text != "" && printable && !clipped
 }
 
-// scopes are the possible selections, the narrowest first.
+// scopes returns the possible selections, the narrowest first.
 func (t muteTarget) scopes() []muteScope {
 	hasName := t.name != ""
 	hasHost := t.host != ""
@@ -143,8 +144,8 @@ func (t muteTarget) scopes() []muteScope {
 	return scopes
 }
 
-// chosenScope is the scope that the form or the address names, or else the narrowest.
-func chosenScope(f fields) (muteScope, error) {
+// chosenScope returns the scope that the form or the URL names, or else the narrowest scope.
+func chosenScope(f formValues) (muteScope, error) {
 	scopes := newMuteTarget(f).scopes()
 	if len(scopes) == 0 {
 		err := fmt.Errorf("%w: the alert has no host, name or object that a mute can select", ErrInvalidMute)

@@ -9,8 +9,8 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// statusError is an error with its HTTP status and what to do about it. Callers wrap one with the cause; the outermost one decides.
-// Any other error is answered 500.
+// statusError is an error with an HTTP status and a hint for the client. Callers wrap it to add the
+// cause. If an error chain has several, the outermost decides.
 type statusError struct {
 	code       int
 	text, hint string
@@ -22,42 +22,42 @@ func newStatusError(code int, text, hint string) error {
 
 func (r *statusError) Error() string { return r.text }
 
-// Errors that several routes share. Those of one route are next to its handler.
+// Errors that several routes share. An error of a single route is declared next to its handler.
 var (
-	// ErrNotFound: there is no such version or entry.
+	// ErrNotFound means that there is no such version or entry.
 	ErrNotFound = newStatusError(http.StatusNotFound, "not found",
 		"see the lists: /api/v1/config/versions, /api/v1/parked, /api/v1/parked-requests, /api/v1/members")
-	// ErrStaleVersion: the settings are not the ones that were changed.
+	// ErrStaleVersion means that a change is based on an outdated version of the settings.
 	ErrStaleVersion = newStatusError(http.StatusPreconditionFailed, "the settings were changed by someone else",
 		"read /api/v1/config again, make the change there, and send its version")
-	// ErrInvalid: the settings cannot be used; all faults are wrapped.
+	// ErrInvalid means that the settings cannot be used. The wrapping error lists the problems.
 	ErrInvalid = newStatusError(http.StatusUnprocessableEntity, "the settings are not usable",
 		"fix the problems named above and send the text again; nothing was changed")
-	// ErrInvalidRewind: a cursor cannot be moved there.
+	// ErrInvalidRewind means that a cursor cannot be moved to the requested time.
 	ErrInvalidRewind = newStatusError(http.StatusUnprocessableEntity, "the cursor was not moved",
 		"scomconnector cursors show and /api/v1/cursors list the pipelines and how far each can be rewound")
-	// ErrNoLeader: no node could take the write; nothing was changed.
+	// ErrNoLeader means that no leader was available for the write. Nothing was changed.
 	ErrNoLeader = newStatusError(http.StatusServiceUnavailable, "the cluster has no leader",
 		"nothing was changed; the status page shows why there is no leader; retry when there is one")
-	// ErrStalled: no node can take writes at present; nothing was changed.
+	// ErrStalled means that no node can accept writes at present. Nothing was changed.
 	ErrStalled = newStatusError(http.StatusServiceUnavailable, "nothing was changed", "fix the problem that the status page shows, then retry")
-	// ErrNotLeader: another node must be asked; the wrapping names it.
+	// ErrNotLeader means that the request must go to another node, which the wrapping error names.
 	ErrNotLeader = newStatusError(http.StatusConflict, "this node does not poll", "send the request to the leader, which /api/v1/status names")
-	// ErrNoEvent: a parked entry has no event that a LAM could be sent.
+	// ErrNoEvent means that a parked entry has no event that could be sent.
 	ErrNoEvent = newStatusError(http.StatusConflict, "this cannot be sent again",
 		"after the cause is fixed, scomconnector cursors rewind reads SCOM again from a given time; parked remove deletes the entry")
-	// ErrDestinationDown: the destination takes nothing at present.
+	// ErrDestinationDown means that the destination accepts no events at present.
 	ErrDestinationDown = newStatusError(http.StatusServiceUnavailable, "the destination has not accepted it",
 		"it stays parked; retry when the status page shows that SCOM and the destination are up")
-	// ErrRejectedAgain: a LAM refuses what was sent again.
+	// ErrRejectedAgain means that the destination rejected a parked entry that was sent again.
 	ErrRejectedAgain = newStatusError(http.StatusConflict, "it was sent again and rejected",
 		"it stays parked, with the new response; fix what the destination reports, or remove it")
-	// ErrUnknownOutcome: the write may or may not have happened.
+	// ErrUnknownOutcome means that the write may or may not have happened.
 	ErrUnknownOutcome = newStatusError(http.StatusServiceUnavailable, "it is not known whether this was done",
 		"send the same request again: what was done already is not done twice")
 )
 
-// What this package refuses by itself.
+// Errors that this package's own checks produce.
 var (
 	errNoRoute   = newStatusError(http.StatusNotFound, "there is nothing at this address", "the status page is at /, and /openapi.yaml describes the API")
 	errMethod    = newStatusError(http.StatusMethodNotAllowed, "this address does not allow that method", "the Allow header lists the allowed methods")
@@ -95,54 +95,55 @@ var (
 		"it is parked: scomconnector parked list shows it, and parked retry sends it again after the cause is fixed")
 )
 
-// When a refused client should come again, in seconds.
+// Values of the Retry-After header, in seconds.
 const (
-	retryAfter     = "5"  // a cluster without a leader: an election takes a few seconds
-	retryLongAfter = "30" // what is too much now
+	shortRetryAfter = "5"  // enough for an election
+	longRetryAfter  = "30" // for an exceeded limit
 )
 
-// classifyError returns the status of an error and what to do about it.
+// classifyError returns the HTTP status and the hint for an error.
 func classifyError(err error) (code int, hint string) {
 	code = http.StatusInternalServerError
 	hint = "look at this node's log, and report this as a bug"
-	if r, ok := errors.AsType[*statusError](err); ok {
-		code = r.code
-		hint = r.hint
+	if statusErr, ok := errors.AsType[*statusError](err); ok {
+		code = statusErr.code
+		hint = statusErr.hint
 	} else if errors.Is(err, context.DeadlineExceeded) {
 		code = http.StatusServiceUnavailable
 		hint = "the node is busy; retry later"
 	}
-	if u, ok := errors.AsType[*HintedError](err); ok && u.Hint != "" {
-		hint = u.Hint
+	if hinted, ok := errors.AsType[*HintedError](err); ok && hinted.Hint != "" {
+		hint = hinted.Hint
 	}
 	return code, hint
 }
 
-// writeError answers with the error's status, its text and what to do.
+// writeError responds with the error's status, text and hint.
 func writeError(w http.ResponseWriter, err error) {
 	code, hint := classifyError(err)
 	setErrorHeaders(w, code, err)
 	body := v1.Error{Error: err.Error(), Hint: hint}
-	if u, ok := errors.AsType[*HintedError](err); ok {
-		body.Cause = u.Cause
+	if hinted, ok := errors.AsType[*HintedError](err); ok {
+		body.Cause = hinted.Cause
 	}
 	writeJSON(w, code, body)
 }
 
-// setErrorHeaders sets the headers that say when to try again, or with which credentials.
+// setErrorHeaders sets Retry-After or WWW-Authenticate if the status calls for it.
 func setErrorHeaders(w http.ResponseWriter, code int, err error) {
 	switch code {
 	case http.StatusServiceUnavailable:
-		w.Header().Set("Retry-After", retryAfter)
+		w.Header().Set("Retry-After", shortRetryAfter)
 	case http.StatusTooManyRequests:
-		after := retryLongAfter
+		after := longRetryAfter
 		if errors.Is(err, ErrRetryTooSoon) {
-			after = retryAfter
+			after = shortRetryAfter
 		}
 		w.Header().Set("Retry-After", after)
 	case http.StatusUnauthorized:
 		scheme := `Bearer realm="scomconnector"`
-		// Browsers know Basic only, and a moobot sends its user and password only when asked for them.
+		// Browsers support only Basic, and a moobot sends its user and password only after a
+		// challenge.
 		if errors.Is(err, errReadToken) || errors.Is(err, errNoCallbackToken) {
 			scheme = `Basic realm="scomconnector", charset="UTF-8"`
 		}
@@ -150,16 +151,18 @@ func setErrorHeaders(w http.ResponseWriter, code int, err error) {
 	}
 }
 
-// rejectRequest refuses a request in the form that its address answers in.
+// rejectRequest writes an error in the format of the request's route. Close requests have a format
+// of their own.
 func rejectRequest(w http.ResponseWriter, r *http.Request, err error) {
-	if isEventPost(r.URL.Path) {
+	if isClosePath(r.URL.Path) {
 		writeCloseError(w, "", err)
 		return
 	}
 	writeError(w, err)
 }
 
-// notFound gives a browser a page, and programs JSON. The page shows the status, so it needs the same token as the others.
+// notFound responds with a page to a browser, and with JSON to other clients. The page shows the
+// status, so it needs read access.
 func (s *server) notFound(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || strings.HasPrefix(r.URL.Path+"/", "/api/") || !strings.Contains(r.Header.Get("Accept"), "text/html") {
 		writeError(w, errNoRoute)

@@ -14,7 +14,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// muteAction mutes the alert whose title is in the address, or a wider selection.
+// muteAction mutes the alert whose title is in the URL, or a wider selection.
 var muteAction = pageAction{
 	title:        "Mute alerts",
 	targetFields: []string{"host", "alert", "object", "sent"},
@@ -23,7 +23,7 @@ var muteAction = pageAction{
 	details:      (*server).muteDetails,
 	detailFields: []string{"scope", previewField},
 	choices:      muteChoices,
-	runAudited: func(s *server, r *http.Request, by string, f fields) (writeResult, page.Outcome, error) {
+	runAudited: func(s *server, r *http.Request, by string, f formValues) (writeResult, page.Outcome, error) {
 		scope, err := chosenScope(f)
 		if err != nil {
 			return writeResult{}, page.Outcome{}, err
@@ -32,7 +32,8 @@ var muteAction = pageAction{
 	},
 }
 
-// The limits of package settings, in bytes. The leader checks them again.
+// Maximum lengths of a mute's fields, in bytes. They repeat the limits of package settings, which
+// the leader checks again.
 const (
 	maxMuteHost    = 256
 	maxMuteAlert   = 768
@@ -40,15 +41,16 @@ const (
 	maxMuteComment = 256
 )
 
+// muteLength is one of the durations that the form offers.
 type muteLength struct {
 	label  string
 	length time.Duration
 }
 
-const usualMuteLength = "2 hours"
+const defaultMuteLength = "2 hours"
 
 var muteLengths = []muteLength{
-	{"30 minutes", 30 * time.Minute}, {"1 hour", time.Hour}, {usualMuteLength, 2 * time.Hour}, {"4 hours", 4 * time.Hour},
+	{"30 minutes", 30 * time.Minute}, {"1 hour", time.Hour}, {defaultMuteLength, 2 * time.Hour}, {"4 hours", 4 * time.Hour},
 	{"8 hours", 8 * time.Hour}, {"12 hours", 12 * time.Hour}, {"1 day", 24 * time.Hour}, {"3 days", 3 * 24 * time.Hour},
 	{"7 days", 7 * 24 * time.Hour}, {"14 days", 14 * 24 * time.Hour}, {"30 days", 30 * 24 * time.Hour},
 }
@@ -68,28 +70,30 @@ var muteEndings = []page.Radio{
 	},
 }
 
-// previewMuteEffects says what any mute does while it lasts. The form's choices say what happens at its end.
-func previewMuteEffects(_ *server, now v1.Status, _ fields) ([]string, error) {
+// previewMuteEffects describes what any mute does while it lasts. The form's choices describe what
+// happens at its end.
+func previewMuteEffects(_ *server, status v1.Status, _ formValues) ([]string, error) {
 	return []string{
 		"While the mute lasts, no destination gets a new alert that matches.",
 		"Alerts that were already sent get no reminders, but are still updated and closed.",
 		v1.RepeatsNote,
-	}, mayChangeMutes(now)
+	}, checkCanChangeMutes(status)
 }
 
-// mayChangeMutes spares the reader a form that would be refused, and the wait for a leader.
-func mayChangeMutes(now v1.Status) error {
+// checkCanChangeMutes returns an error if this node cannot change mutes at present. That spares the
+// user a form that would be rejected, and the wait for a leader.
+func checkCanChangeMutes(status v1.Status) error {
 	switch {
-	case now.Role == "Witness":
+	case status.Role == "Witness":
 		return ErrWitnessMute
-	case now.Leader == "":
+	case status.Leader == "":
 		return ErrNoLeader
 	}
 	return nil
 }
 
 // muteDetails lists the scopes, and for an operator also the alerts that the chosen scope matches.
-func (s *server) muteDetails(r *http.Request, _ v1.Status, f fields) (*page.MuteForm, error) {
+func (s *server) muteDetails(r *http.Request, _ v1.Status, f formValues) (*page.MuteForm, error) {
 	chosen, err := chosenScope(f)
 	if err != nil {
 		return nil, err
@@ -118,7 +122,7 @@ func (s *server) muteDetails(r *http.Request, _ v1.Status, f fields) (*page.Mute
 // such a read delays the polls, so neither a reader nor another site's page in an operator's browser
 // may cause it.
 func (s *server) mayPreviewMute(r *http.Request) bool {
-	return r.Method == http.MethodGet && !foreignPage(r) && s.isOperator(r)
+	return r.Method == http.MethodGet && !isCrossOrigin(r) && s.isOperator(r)
 }
 
 // addMutePreview reads all open alerts from SCOM, so it must be called only for an operator. A
@@ -136,8 +140,8 @@ func (s *server) addMutePreview(ctx context.Context, form *page.MuteForm, select
 }
 
 // muteChoices are the fields that every form for a new mute has.
-func muteChoices(_ v1.Status, f fields) []page.Choice {
-	length := page.Choice{Name: "for", Label: "For how long", Selected: usualMuteLength}
+func muteChoices(_ v1.Status, f formValues) []page.Choice {
+	length := page.Choice{Name: "for", Label: "For how long", Selected: defaultMuteLength}
 	for _, l := range muteLengths {
 		length.Options = append(length.Options, l.label)
 	}
@@ -158,15 +162,16 @@ func muteChoices(_ v1.Status, f fields) []page.Choice {
 	}
 }
 
-// addMuteFromForm mutes the selection with the values of muteChoices. The body of done is the v1.Mute.
-func (s *server) addMuteFromForm(ctx context.Context, by string, selection v1.MuteSelection, f fields) (writeResult, page.Outcome, error) {
-	order, err := muteRequestOf(selection, f)
+// addMuteFromForm mutes the selection with the values entered for muteChoices. The result's body is
+// the new v1.Mute.
+func (s *server) addMuteFromForm(ctx context.Context, by string, selection v1.MuteSelection, f formValues) (writeResult, page.Outcome, error) {
+	order, err := newMuteOrder(selection, f)
 	if err != nil {
 		return writeResult{}, page.Outcome{}, err
 	}
 
 	// The typed name is not verified, so the author also says how the caller was authorised.
-	author := withName(strings.TrimSpace(f["author"]), by)
+	author := operatorLabel(strings.TrimSpace(f["author"]), by)
 	if f["author"] != "" && author == by {
 		err := fmt.Errorf("%w: the author's name is blank", ErrInvalidMute)
 		return writeResult{}, page.Outcome{}, &HintedError{Err: err, Hint: "enter your name"}
@@ -174,7 +179,7 @@ func (s *server) addMuteFromForm(ctx context.Context, by string, selection v1.Mu
 
 	added, err := s.addMuteAs(ctx, author, order)
 	if author != by {
-		added.what += "; author: " + v1.OneLine(author)
+		added.auditText += "; author: " + v1.OneLine(author)
 	}
 	if err != nil {
 		return added, page.Outcome{}, err
@@ -189,7 +194,7 @@ func (s *server) addMuteFromForm(ctx context.Context, by string, selection v1.Mu
 	}, nil
 }
 
-func muteRequestOf(selection v1.MuteSelection, f fields) (v1.MuteOrder, error) {
+func newMuteOrder(selection v1.MuteSelection, f formValues) (v1.MuteOrder, error) {
 	i := slices.IndexFunc(muteLengths, func(l muteLength) bool { return l.label == f["for"] })
 	if i < 0 {
 		return v1.MuteOrder{}, fmt.Errorf("%w: %q is not one of the form's durations", errBadRequest, human.Clip(f["for"], 40))

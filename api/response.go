@@ -8,13 +8,13 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// writeText answers a probe, one line each.
+// writeText writes a plain-text response, with each string on one line.
 func writeText(w http.ResponseWriter, code int, lines ...string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(code)
 	var text strings.Builder
-	for _, l := range lines {
-		text.WriteString(strings.NewReplacer("\r", " ", "\n", " ").Replace(l)) // a reason is one line
+	for _, line := range lines {
+		text.WriteString(strings.NewReplacer("\r", " ", "\n", " ").Replace(line))
 		text.WriteByte('\n')
 	}
 	w.Write([]byte(text.String()))
@@ -22,7 +22,7 @@ func writeText(w http.ResponseWriter, code int, lines ...string) {
 
 func writeJSON(w http.ResponseWriter, code int, body any) {
 	text, err := json.Marshal(body)
-	if err != nil { // only by a NaN or an impossible date in our own values
+	if err != nil { // caused only by a NaN or an impossible date in our own values
 		writeInternalError(w, "the response cannot be written as JSON: "+err.Error(), "report this as a bug")
 		return
 	}
@@ -31,12 +31,12 @@ func writeJSON(w http.ResponseWriter, code int, body any) {
 	w.Write(append(text, '\n'))
 }
 
-// writeInternalError answers for faults of this program, which are in no table.
-func writeInternalError(w http.ResponseWriter, what, hint string) {
-	writeJSON(w, http.StatusInternalServerError, v1.Error{Error: what, Hint: hint})
+// writeInternalError reports a bug in this program with status 500.
+func writeInternalError(w http.ResponseWriter, message, hint string) {
+	writeJSON(w, http.StatusInternalServerError, v1.Error{Error: message, Hint: hint})
 }
 
-// requireReader serves clients that may read.
+// requireReader wraps h so that it serves only clients with read access.
 func (s *server) requireReader(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !s.mayRead(r) {

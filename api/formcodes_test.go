@@ -11,7 +11,7 @@ import (
 
 func TestCodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCodes()
+		c := newFormCodes()
 		made := map[string]bool{}
 		for range 100 {
 			made[c.issue("maintenance", "127.0.0.1:1")] = true
@@ -21,43 +21,43 @@ func TestCodes(t *testing.T) {
 		}
 		code := slices.Collect(maps.Keys(made))[0]
 		for name, err := range map[string]error{
-			"for another form":      c.use(code, "takeover", "127.0.0.1:1"),
-			"from another machine":  c.use(code, "maintenance", "192.0.2.9:1"),
-			"a little longer":       c.use(code+"A", "maintenance", "127.0.0.1:1"),
-			"a little shorter":      c.use(code[1:], "maintenance", "127.0.0.1:1"),
-			"with an end of choice": c.use("_"+code[1:], "maintenance", "127.0.0.1:1"),
-			"nothing":               c.use("", "maintenance", "127.0.0.1:1"),
+			"for another form":      c.redeem(code, "takeover", "127.0.0.1:1"),
+			"from another machine":  c.redeem(code, "maintenance", "192.0.2.9:1"),
+			"a little longer":       c.redeem(code+"A", "maintenance", "127.0.0.1:1"),
+			"a little shorter":      c.redeem(code[1:], "maintenance", "127.0.0.1:1"),
+			"with an end of choice": c.redeem("_"+code[1:], "maintenance", "127.0.0.1:1"),
+			"nothing":               c.redeem("", "maintenance", "127.0.0.1:1"),
 		} {
 			if !errors.Is(err, errFormExpired) {
 				t.Errorf("%s: %v, want %v", name, err, errFormExpired)
 			}
 		}
-		if err := c.use(code, "maintenance", "[::1]:2"); err != nil { // a browser may change between the two
+		if err := c.redeem(code, "maintenance", "[::1]:2"); err != nil { // a browser may change between the two
 			t.Errorf("over IPv6: %v", err)
 		}
-		if err := c.use(code, "maintenance", "127.0.0.1:1"); !errors.Is(err, errFormReused) {
+		if err := c.redeem(code, "maintenance", "127.0.0.1:1"); !errors.Is(err, errFormReused) {
 			t.Errorf("again: %v, want %v", err, errFormReused)
 		}
 		late := c.issue("maintenance", "192.0.2.9:1")
-		time.Sleep(codeLife - 1)
-		if err := c.use(late, "maintenance", "192.0.2.9:2"); err != nil {
+		time.Sleep(codeLifetime - 1)
+		if err := c.redeem(late, "maintenance", "192.0.2.9:2"); err != nil {
 			t.Errorf("just in time: %v", err)
 		}
 		late = c.issue("maintenance", "192.0.2.9:1")
-		time.Sleep(codeLife)
-		if err := c.use(late, "maintenance", "192.0.2.9:1"); !errors.Is(err, errFormExpired) {
+		time.Sleep(codeLifetime)
+		if err := c.redeem(late, "maintenance", "192.0.2.9:1"); !errors.Is(err, errFormExpired) {
 			t.Errorf("too late: %v, want %v", err, errFormExpired)
 		}
 		for range maxUsedCodes {
-			if err := c.use(c.issue("maintenance", "x"), "maintenance", "x"); err != nil {
+			if err := c.redeem(c.issue("maintenance", "x"), "maintenance", "x"); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := c.use(c.issue("maintenance", "x"), "maintenance", "x"); !errors.Is(err, errTooManyForms) || len(c.used) != maxUsedCodes {
+		if err := c.redeem(c.issue("maintenance", "x"), "maintenance", "x"); !errors.Is(err, errTooManyForms) || len(c.used) != maxUsedCodes {
 			t.Errorf("one more: %v with %d remembered", err, len(c.used))
 		}
-		time.Sleep(codeLife)
-		if err := c.use(c.issue("maintenance", "x"), "maintenance", "x"); err != nil || len(c.used) != 1 {
+		time.Sleep(codeLifetime)
+		if err := c.redeem(c.issue("maintenance", "x"), "maintenance", "x"); err != nil || len(c.used) != 1 {
 			t.Errorf("later: %v with %d remembered", err, len(c.used))
 		}
 	})
@@ -65,11 +65,11 @@ func TestCodes(t *testing.T) {
 
 // A form that is sent from many windows at once is taken once.
 func TestACodeIsTakenOnceHoweverManySendIt(t *testing.T) {
-	c := newCodes()
+	c := newFormCodes()
 	code := c.issue("takeover", "127.0.0.1:1")
 	results := make(chan error)
 	for range 16 {
-		go func() { results <- c.use(code, "takeover", "127.0.0.1:1") }()
+		go func() { results <- c.redeem(code, "takeover", "127.0.0.1:1") }()
 	}
 	taken := 0
 	for range 16 {

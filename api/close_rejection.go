@@ -12,24 +12,26 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// SenderTracker learns what became of each close request. Calls may overlap and must not block.
+// SenderTracker records which clients had close requests accepted or rejected. Its methods may be
+// called concurrently and must not block.
 type SenderTracker interface {
-	// RecordRejected gets the alerts that the request names, if it lacks the token or is malformed.
+	// RecordRejected records a rejection. named holds the alerts that the request mentions, if it
+	// lacked a valid token or was malformed.
 	RecordRejected(address string, cause v1.CloseRefusal, named []alert.ID)
 	RecordAccepted(address string, id alert.ID)
 }
 
-// nopSenderTracker stands in where Deps has none.
+// nopSenderTracker is used if Deps.Senders is nil.
 type nopSenderTracker struct{}
 
 func (nopSenderTracker) RecordRejected(string, v1.CloseRefusal, []alert.ID) {}
 func (nopSenderTracker) RecordAccepted(string, alert.ID)                    {}
 
-// errWrongCallbackToken is answered like errNoCallbackToken.
+// errWrongCallbackToken has the same status and hint as errNoCallbackToken.
 var errWrongCallbackToken = fmt.Errorf("%w, and the one that was sent does not match", errNoCallbackToken)
 
-// recordRejection tells Senders of a close request that was not accepted; id is zero if none was read.
-// It returns the alerts that one without the token names.
+// recordRejection reports a rejected close request to Deps.Senders. id is zero if none was read. It
+// returns the alerts that the request mentions, if it lacked a valid token or was malformed.
 func (s *server) recordRejection(w http.ResponseWriter, r *http.Request, id alert.ID, err error) (named []alert.ID) {
 	cause := v1.RefusedUnavailable
 	switch {
@@ -37,10 +39,10 @@ func (s *server) recordRejection(w http.ResponseWriter, r *http.Request, id aler
 		return nil
 	case errors.Is(err, errWrongCallbackToken):
 		cause = v1.RefusedWrongToken
-		named = namedAlerts(w, r)
+		named = scanAlertIDs(w, r)
 	case errors.Is(err, errNoCallbackToken):
 		cause = v1.RefusedMissingToken
-		named = namedAlerts(w, r)
+		named = scanAlertIDs(w, r)
 	case errors.Is(err, errForeignPage):
 		cause = v1.RefusedForeignPage
 	case errors.Is(err, errMalformed):
@@ -53,12 +55,12 @@ func (s *server) recordRejection(w http.ResponseWriter, r *http.Request, id aler
 	case errors.Is(err, ErrOutboxFull):
 		cause = v1.RefusedOutboxFull
 	}
-	// Behind a load balancer, all senders have its address.
+	// Behind a load balancer, all senders have the balancer's address.
 	s.deps.Senders.RecordRejected(hostOf(r.RemoteAddr), cause, named)
 	return named
 }
 
-// Limits of what a request without the token may make a node read.
+// Limits on reading the body of a close request that has no valid token.
 const (
 	maxUnauthenticatedBytes    = 4 << 10
 	unauthenticatedReadTimeout = 2 * time.Second
@@ -66,8 +68,9 @@ const (
 
 var guidPattern = regexp.MustCompile(`[[:xdigit:]]{8}(-?[[:xdigit:]]{4}){3}-?[[:xdigit:]]{12}`)
 
-// namedAlerts finds the ids at the start of the body. That may end in the middle of its JSON, so it is not parsed.
-func namedAlerts(w http.ResponseWriter, r *http.Request) []alert.ID {
+// scanAlertIDs returns the GUIDs at the start of the body. It does not parse the JSON, because it
+// may read only part of it.
+func scanAlertIDs(w http.ResponseWriter, r *http.Request) []alert.ID {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(unauthenticatedReadTimeout)) // a writer without a connection needs none
 	start, _ := io.ReadAll(io.LimitReader(r.Body, maxUnauthenticatedBytes))                       // the part that has arrived will do
 	var ids []alert.ID

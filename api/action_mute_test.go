@@ -37,7 +37,7 @@ func TestAnAlertIsOfferedOnlyTheMutesThatCanSelectIt(t *testing.T) {
 		{"unknown", "", "", ""},
 	} {
 		var names []string
-		for _, s := range newMuteTarget(fields{"host": c.host, "alert": c.name, "object": c.object}).scopes() {
+		for _, s := range newMuteTarget(formValues{"host": c.host, "alert": c.name, "object": c.object}).scopes() {
 			names = append(names, s.name)
 		}
 		if got := strings.Join(names, " "); got != c.want {

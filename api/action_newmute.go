@@ -10,7 +10,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// newMuteAction mutes a typed selection, such as a server that has no alert yet.
+// newMuteAction mutes a selection that the operator types in, such as a server that has no alert
+// yet.
 var newMuteAction = pageAction{
 	title:      "New mute",
 	button:     "Mute",
@@ -20,7 +21,7 @@ var newMuteAction = pageAction{
 	runAudited: (*server).addTypedMute,
 }
 
-func newMuteChoices(now v1.Status, f fields) []page.Choice {
+func newMuteChoices(status v1.Status, f formValues) []page.Choice {
 	selection := []page.Choice{
 		{
 			Name:      "host",
@@ -47,12 +48,12 @@ func newMuteChoices(now v1.Status, f fields) []page.Choice {
 			Verbatim:  true,
 		},
 	}
-	return append(selection, muteChoices(now, f)...)
+	return append(selection, muteChoices(status, f)...)
 }
 
 // addTypedMute adds the mute, and then shows which alerts it matches, so that a typing error is
 // noticed. A preview needs the operator token, which arrives only with the form.
-func (s *server) addTypedMute(r *http.Request, by string, f fields) (writeResult, page.Outcome, error) {
+func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeResult, page.Outcome, error) {
 	selection := v1.MuteSelection{
 		Host:   strings.TrimSpace(f["host"]),
 		Alert:  strings.TrimSpace(f["alert"]),
@@ -62,7 +63,8 @@ func (s *server) addTypedMute(r *http.Request, by string, f fields) (writeResult
 		err := fmt.Errorf("%w: the form selects nothing", ErrInvalidMute)
 		return writeResult{}, page.Outcome{}, &HintedError{Err: err, Hint: "enter a host, an alert's name or an object"}
 	}
-	// The leader would refuse this too, but name a flag that the form does not have.
+	// The leader would reject this too, but its error names a command-line flag that the form does
+	// not have.
 	if selection.Alert == "" && selection.Object == "" && matchesEveryHost(selection.Host) {
 		err := fmt.Errorf("%w: the host %q matches every alert", ErrInvalidMute, human.Clip(selection.Host, 40))
 		hint := "enter a narrower host, an alert's name or an object; to mute every alert, run `scomconnector mute --all`"

@@ -1,0 +1,213 @@
+package api
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"mime"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/gorilla/mux"
+
+	"scomconnector/api/page"
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
+)
+
+// actionPage serves an action's preview and form.
+func (s *server) actionPage(w http.ResponseWriter, r *http.Request) {
+	action, ok := pageActions[mux.Vars(r)["act"]]
+	if !ok {
+		s.notFound(w, r)
+		return
+	}
+	f := formValues{}
+	for _, name := range action.fieldNames(s.deps.Status(), nil) {
+		f[name] = r.URL.Query().Get(name)
+	}
+	s.renderAction(w, r, http.StatusOK, action, f, nil)
+}
+
+// submitActionForm performs an action from its submitted form.
+func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
+	name := mux.Vars(r)["act"]
+	action, ok := pageActions[name]
+	if !ok {
+		writeError(w, errNoRoute)
+		return
+	}
+	form, formErr := readForm(r, append(action.fieldNames(s.deps.Status(), nil), "code", "token"))
+	if formErr == nil && form[previewField] != "" {
+		s.redirectToPreview(w, r, action, form)
+		return
+	}
+
+	var outcome page.Outcome
+	_, err := s.executeWrite(r, form["token"], form["token"] != "", cmp.Or(action.timeout, writeTimeout), func(r *http.Request, by string) (writeResult, error) {
+		result := writeResult{auditText: "page: " + strings.TrimSpace(name+" "+action.describeTarget(form))}
+		if formErr != nil {
+			return result, formErr
+		}
+		if err := s.codes.redeem(form["code"], action.formID(form), r.RemoteAddr); err != nil {
+			return result, err
+		}
+
+		var err error
+		if action.runAudited == nil {
+			outcome, err = action.run(s, r.Context(), by, form)
+			return result, err
+		}
+		var audited writeResult
+		audited, outcome, err = action.runAudited(s, r, by, form)
+		if audited.auditText != "" {
+			result.auditText = "page: " + audited.auditText
+		}
+		return result, err
+	})
+	if err != nil {
+		s.rejectForm(w, r, form["token"], err, func(code int, outcome *page.Outcome) { s.renderAction(w, r, code, action, form, outcome) })
+		return
+	}
+	s.renderAction(w, r, http.StatusOK, action, form, &outcome)
+}
+
+// previewField names the button that shows a form again with the entered values, and changes
+// nothing.
+const previewField = "preview"
+
+// redirectToPreview redirects to the form's page, which checks the client's read access. The button
+// cannot submit the form with GET, because the token would then be in the URL.
+func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a pageAction, f formValues) {
+	query := url.Values{}
+	for _, name := range a.fieldNames(s.deps.Status(), nil) {
+		if name != previewField && f[name] != "" {
+			query.Set(name, f[name])
+		}
+	}
+	address := url.URL{Path: r.URL.Path, RawQuery: query.Encode()}
+	http.Redirect(w, r, address.String(), http.StatusSeeOther)
+}
+
+// fieldNames returns the fields that the form may have in addition to code and token.
+func (a pageAction) fieldNames(status v1.Status, f formValues) []string {
+	names := slices.Concat(a.targetFields, a.detailFields)
+	if a.choices != nil {
+		for _, c := range a.choices(status, f) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// describeTarget formats the target fields for the audit log.
+func (a pageAction) describeTarget(f formValues) string {
+	var pairs []string
+	for _, name := range a.targetFields {
+		pairs = append(pairs, fmt.Sprintf("%s=%q", name, human.Clip(f[name], 80)))
+	}
+	return strings.Join(pairs, " ")
+}
+
+// formID identifies this action with this target. A one-time code is valid for a single formID.
+func (a pageAction) formID(f formValues) string {
+	form := a.title
+	for _, name := range a.targetFields {
+		form += fmt.Sprintf("\x00%q", f[name])
+	}
+	return form
+}
+
+// rejectForm responds to a failed form by calling render with the error. A client that may not read
+// the page gets only the error, as JSON.
+func (s *server) rejectForm(w http.ResponseWriter, r *http.Request, token string, err error, render func(code int, outcome *page.Outcome)) {
+	if !s.maySeeFormPage(r, token) {
+		writeError(w, err)
+		return
+	}
+	code, outcome := errorOutcome(err)
+	outcome.Next = formHint(err, outcome.Next)
+	setErrorHeaders(w, code, err)
+	render(code, outcome)
+}
+
+// formHint replaces a hint that is meant for API clients with one that fits a form.
+func formHint(err error, hint string) string {
+	switch {
+	case errors.Is(err, errNoToken), errors.Is(err, errWrongToken):
+		return "paste the content of the token file, which is named below the field"
+	case errors.Is(err, ErrForceRequired):
+		return "review the reasons; tick Force to accept them"
+	}
+	return hint
+}
+
+func (s *server) formAccess(r *http.Request) page.Access {
+	return page.Access{Barred: s.formDeniedReason(r), AsksToken: s.operatorToken.isConfigured(), TokenFile: s.operatorTokenFile}
+}
+
+// renderAction writes an action's page. outcome is nil until the form has been submitted.
+func (s *server) renderAction(w http.ResponseWriter, r *http.Request, code int, action pageAction, f formValues, outcome *page.Outcome) {
+	view := page.Form{Frame: s.lenientFrame(r), Title: action.title, Outcome: outcome, Hidden: formValues{}, Access: s.formAccess(r), Path: r.URL.EscapedPath()}
+	for _, name := range action.targetFields {
+		view.Hidden[name] = f[name]
+	}
+	if action.requiredField != nil && (outcome == nil || outcome.Refused) {
+		c := action.requiredField(s, f, view.Zone)
+		view.Ask = &c
+	}
+	if asked := view.Ask == nil || f[view.Ask.Name] != ""; asked && (outcome == nil || outcome.Refused) {
+		text, err := action.preview(s, view.Status, f)
+		if err == nil && action.details != nil {
+			view.Mute, err = action.details(s, r, view.Status, f)
+		}
+		view.Outlook = text
+		if err == nil {
+			view.Button, view.Code = action.button, s.codes.issue(action.formID(f), r.RemoteAddr)
+			if action.choices != nil {
+				view.Choices = action.choices(view.Status, f)
+			}
+		} else if view.Outlook = nil; outcome == nil {
+			code, view.Outcome = errorOutcome(err)
+		}
+	}
+	page, err := s.pages.Form(view)
+	writeFormPage(w, code, page, err)
+}
+
+// readForm parses a posted form, and rejects unknown and repeated fields. Along with an error, it
+// returns the fields that it could read.
+func readForm(r *http.Request, names []string) (formValues, error) {
+	form := formValues{}
+	media, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if err != nil || media != "application/x-www-form-urlencoded" {
+		return form, fmt.Errorf("%w: %q", errMediaType, human.Clip(r.Header.Get("Content-Type"), 40))
+	}
+
+	err = r.ParseForm()
+	for _, name := range names {
+		form[name] = r.PostForm.Get(name)
+	}
+	form["token"] = strings.TrimSpace(form["token"])
+	if err != nil {
+		if err := asTooLarge(err); err != nil {
+			return form, err
+		}
+		return form, fmt.Errorf("%w: the form cannot be read: %w", errBadRequest, err)
+	}
+	return form, checkFieldNames(r.PostForm, names)
+}
+
+func checkFieldNames(form url.Values, names []string) error {
+	for name, values := range form {
+		if !slices.Contains(names, name) {
+			return fmt.Errorf("%w: the form has no field %q", errBadRequest, human.Clip(name, 40))
+		}
+		if len(values) > 1 {
+			return fmt.Errorf("%w: the field %q is there %d times", errBadRequest, name, len(values))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,456 @@
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+	"scomconnector/publisher/normalise"
+)
+
+// parsedClose is a close request after parsing, with the options that affect only its handling.
+type parsedClose struct {
+	alert alert.ID
+	// isSelfOrSCOMEvent means that there is nothing to close. The id belongs to one of the
+	// connector's own events or to an event of SCOM, and neither has a state.
+	isSelfOrSCOMEvent bool
+	eventID           string // the id, if isSelfOrSCOMEvent
+	detail            string // the requested action; empty means "Closed"
+	request           CloseRequest
+	ignoredKeys       []string      // unknown keys, for the response and the audit log
+	unknownMembers    []jsonMember  // every value of the unknown keys, for checkMeansClose
+	wait              time.Duration // how long to wait for SCOM's result
+	leaderTimeout     time.Duration
+}
+
+func malformed(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", errMalformed, fmt.Sprintf(format, args...))
+}
+
+// eventIDPrefixes begin the ids that have no alert in SCOM: those of the connector's own events,
+// such as heartbeats, and those of SCOM's events.
+var eventIDPrefixes = []string{"scomconnector::", "event::"}
+
+// isEventID reports whether id has one of eventIDPrefixes, or is the signature of a SCOM event,
+// GROUP::event::LOG::...
+func isEventID(id string) bool {
+	return strings.Contains(id, "::"+normalise.EventIDPrefix) ||
+		slices.ContainsFunc(eventIDPrefixes, func(p string) bool { return len(id) >= len(p) && strings.EqualFold(id[:len(p)], p) })
+}
+
+// parseClose parses a close request. applyCloseRules adds the parts that depend on the settings.
+func parseClose(r *http.Request) (parsedClose, error) {
+	parsed := parsedClose{}
+	body, err := readTruncatedJSON(r.Body)
+	if errors.Is(err, errTooLarge) {
+		return parsed, err
+	}
+	if err != nil {
+		return parsed, cmp.Or(asTooLarge(err), malformed("its body was cut off: %v", err))
+	}
+	members, err := parseMembers(body)
+	if err != nil {
+		return parsed, err
+	}
+
+	values := firstValues(members)
+	parsed.ignoredKeys, parsed.unknownMembers = unknownKeys(values), unknownMembers(members)
+	if err := parsed.setID(values["id"]); err != nil {
+		return parsed, err
+	}
+	parsed.wait, err = parseWait(r)
+	if err != nil {
+		return parsed, err
+	}
+	parsed.request.IdempotencyKey, err = parseIdempotencyKey(r)
+	if err != nil {
+		return parsed, err
+	}
+
+	if detail, ok := values["detail"]; ok {
+		if detail.kind != '"' {
+			return parsed, malformed(`"detail" must be a string, such as "Closed"`)
+		}
+		parsed.detail = strings.TrimSpace(detail.text)
+	}
+	if err := parsed.setConditions(values); err != nil {
+		return parsed, err
+	}
+	return parsed, parsed.setFields(values)
+}
+
+// setConditions reads the conditions that keep the connector of another management group from
+// accepting the request.
+func (o *parsedClose) setConditions(values map[string]jsonMember) error {
+	if m := values["managementgroup"]; m.kind == '"' { // workflows that post whole alerts may have something else under this name
+		o.request.OnlyForGroup = strings.TrimSpace(m.text)
+	}
+	m, ok := values["onlyifsent"]
+	if ok && m.kind != 't' && m.kind != 'f' {
+		return malformed(`"onlyIfSent" must be true or false`)
+	}
+	o.request.OnlyIfSent = m.kind == 't'
+	return nil
+}
+
+// jsonMember is one key and value of the body's JSON object.
+type jsonMember struct {
+	kind jsontext.Kind
+	text string // the value, if it is a string or a number
+	name string // the key, in its original case
+}
+
+// parseMembers returns the body's members by their lower-case keys. It replaces invalid UTF-8,
+// because Java may write Latin-1 by default, and an umlaut in a description must not keep an alert
+// open.
+func parseMembers(body []byte) (map[string][]jsonMember, error) {
+	body = bytes.TrimPrefix(body, []byte("\xef\xbb\xbf"))
+	if len(bytes.TrimSpace(body)) == 0 {
+		return nil, malformed("its body is empty")
+	}
+
+	dec := jsontext.NewDecoder(bytes.NewReader(body), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+	if dec.PeekKind() != '{' {
+		return nil, malformed("its body is not a JSON object")
+	}
+	members, err := decodeMembers(dec)
+	if err != nil {
+		return nil, malformed("its body is not JSON: %s", human.Clip(err.Error(), 200))
+	}
+	if name := findConflictingKey(members); name != "" {
+		return nil, malformed("%q is given twice", human.Clip(name, 40))
+	}
+	return members, nil
+}
+
+// firstValues returns the first value of each key. A null counts as missing.
+func firstValues(members map[string][]jsonMember) map[string]jsonMember {
+	first := map[string]jsonMember{}
+	for name, values := range members {
+		if values[0].kind != 'n' {
+			first[name] = values[0]
+		}
+	}
+	return first
+}
+
+// unknownMembers returns every value of the unknown keys, sorted by key.
+func unknownMembers(members map[string][]jsonMember) []jsonMember {
+	var unknown []jsonMember
+	for name, values := range members {
+		if !isKnownKey(name) {
+			unknown = append(unknown, values...)
+		}
+	}
+	slices.SortStableFunc(unknown, func(a, b jsonMember) int { return strings.Compare(a.name, b.name) })
+	return unknown
+}
+
+// isKnownKey reports whether the connector uses a lower-case key, or the payload for Moogsoft's
+// connector contains it.
+func isKnownKey(name string) bool {
+	return isRequestKey(name) || name == "externalid" || name == "description" || name == "managementgroup"
+}
+
+// maxIgnoredKeys is how many unknown keys a response lists.
+const maxIgnoredKeys = 10
+
+// unknownKeys returns the first maxIgnoredKeys unknown keys, in their original case. A request with
+// a mistyped key is still carried out unless checkMeansClose rejects it, so the response lists
+// these keys.
+func unknownKeys(values map[string]jsonMember) []string {
+	var keys []string
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if !isKnownKey(name) && len(keys) < maxIgnoredKeys {
+			keys = append(keys, human.Clip(withoutControls(values[name].name), 40))
+		}
+	}
+	return keys
+}
+
+// isRequestKey reports whether a lower-case key is a parameter of a close request that must have a
+// single value.
+func isRequestKey(name string) bool {
+	return name == "id" || name == "detail" || scomFieldName(name) != "" || name == "comment" || name == "onlyifsent"
+}
+
+// findConflictingKey returns a parameter that occurs several times with different values, or "".
+func findConflictingKey(members map[string][]jsonMember) string {
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if isRequestKey(name) && slices.ContainsFunc(members[name], func(m jsonMember) bool { return m.kind != members[name][0].kind || m.text != members[name][0].text }) {
+			return name
+		}
+	}
+	return ""
+}
+
+func decodeMembers(dec *jsontext.Decoder) (map[string][]jsonMember, error) {
+	if _, err := dec.ReadToken(); err != nil {
+		return nil, err
+	}
+
+	members := map[string][]jsonMember{}
+	for dec.PeekKind() != '}' {
+		name, err := dec.ReadToken()
+		if err != nil {
+			return nil, err
+		}
+		originalKey := strings.TrimSpace(name.String())
+		key := strings.ToLower(originalKey)
+		m := jsonMember{kind: dec.PeekKind(), name: originalKey}
+		if m.kind == '"' || m.kind == '0' {
+			value, err := dec.ReadToken()
+			if err != nil {
+				return nil, err
+			}
+			m.text = value.String()
+		} else if err := dec.SkipValue(); err != nil {
+			return nil, err
+		}
+		members[key] = append(members[key], m)
+	}
+
+	if _, err := dec.ReadToken(); err != nil {
+		return nil, err
+	}
+	if _, err := dec.ReadToken(); !errors.Is(err, io.EOF) {
+		return nil, errors.New("there is more after the object")
+	}
+	return members, nil
+}
+
+// setID reads the alert's id, or its default signature GROUP::ID, which is all that some
+// destinations keep.
+func (o *parsedClose) setID(m jsonMember) error {
+	text := strings.TrimSpace(m.text)
+	switch {
+	case m.kind == 0 || m.kind == '"' && text == "":
+		return malformed(`"id" is missing: the alert's id in SCOM (external_id), or its signature`)
+	case m.kind != '"':
+		return malformed(`"id" must be a string: the alert's id in SCOM (external_id), or its signature`)
+	case isEventID(text):
+		o.isSelfOrSCOMEvent, o.eventID = true, human.Truncate(withoutControls(text), 200)
+		return nil
+	}
+
+	group := ""
+	guid := text
+	if i := strings.LastIndex(text, "::"); i > 0 {
+		group = text[:i]
+		guid = text[i+len("::"):]
+	}
+	id, err := alert.ParseID(guid)
+	if err != nil || id.IsZero() {
+		return malformed(`"id" is neither an alert's id in SCOM, which is a GUID, nor its signature GROUP::GUID: %q`, human.Clip(text, 64))
+	}
+	o.alert, o.request.Alert, o.request.Group = id, id.String(), group
+	return nil
+}
+
+// id returns the id of the alert or event, or "" if none could be read.
+func (o *parsedClose) id() string { return cmp.Or(o.eventID, o.request.Alert) }
+
+// parseWait reads how long to wait for SCOM's result, as a duration such as "5s" or as a number of
+// seconds.
+func parseWait(r *http.Request) (time.Duration, error) {
+	query := r.URL.Query()
+	if !query.Has("wait") {
+		return 0, nil
+	}
+	text := strings.TrimSpace(query.Get("wait"))
+	wait, err := time.ParseDuration(text)
+	if seconds, numberErr := strconv.ParseFloat(text, 64); numberErr == nil && seconds >= 0 && seconds <= maxWait.Seconds() {
+		wait = time.Duration(seconds * float64(time.Second))
+		err = nil
+	}
+	if err != nil || wait < 0 || wait > maxWait {
+		return 0, malformed("wait must be a duration from 0s to %.0fs, such as wait=5s, not %q", maxWait.Seconds(), human.Clip(text, 20))
+	}
+	return wait, nil
+}
+
+func parseIdempotencyKey(r *http.Request) (string, error) {
+	const maxKeyBytes = 128
+	key := strings.TrimSpace(r.Header.Get("Idempotency-Key"))
+	if len(key) > maxKeyBytes || !utf8.ValidString(key) {
+		return "", malformed("Idempotency-Key must be a string of at most %d bytes", maxKeyBytes)
+	}
+	return key, nil
+}
+
+// scomFieldName maps a lower-case key to SCOM's name of a field that a request may change. It
+// returns "" for any other key.
+func scomFieldName(name string) string {
+	switch name {
+	case "ticketid":
+		return "TicketId"
+	case "owner":
+		return "Owner"
+	}
+	n, err := strconv.Atoi(strings.TrimPrefix(name, "customfield"))
+	if err != nil || n < 1 || n > 10 || name != fmt.Sprintf("customfield%d", n) {
+		return ""
+	}
+	return fmt.Sprintf("CustomField%d", n)
+}
+
+// Lengths of SCOM's columns, in UTF-16 code units, which SQL Server counts.
+const (
+	maxFieldLength  = 255
+	maxTicketLength = 150
+	// maxCommentLength leaves room for the tag that the connector adds to its comments. A longer
+	// comment is truncated, because it must not keep an alert open.
+	maxCommentLength = 1000
+)
+
+func (o *parsedClose) setFields(values map[string]jsonMember) error {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		field, m := scomFieldName(name), values[name]
+		if field == "" && name != "comment" {
+			continue
+		}
+		if m.kind != '"' && m.kind != '0' {
+			return malformed("%q must be a string", name)
+		}
+		if name == "comment" {
+			o.request.Comment = truncateUTF16(withoutControls(m.text), maxCommentLength)
+			continue
+		}
+		if err := o.setField(name, field, strings.TrimSpace(m.text)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setField rejects a value that does not fit instead of truncating it, because half a ticket number
+// is worse than none.
+func (o *parsedClose) setField(name, field, value string) error {
+	maxLength := maxFieldLength
+	if field == "TicketId" {
+		maxLength = maxTicketLength
+	}
+	if len(utf16.Encode([]rune(value))) > maxLength {
+		return malformed("%q has more than the %d characters that SCOM keeps", name, maxLength)
+	}
+	if withoutControls(value) != value {
+		return malformed("%q has line breaks or other control characters in it", name)
+	}
+	if o.request.Fields == nil {
+		o.request.Fields = map[string]string{}
+	}
+	o.request.Fields[field] = value
+	return nil
+}
+
+// withoutControls replaces control characters by spaces.
+func withoutControls(s string) string {
+	return strings.TrimSpace(strings.Map(func(c rune) rune {
+		if unicode.IsControl(c) {
+			return ' '
+		}
+		return c
+	}, s))
+}
+
+// truncateUTF16 shortens s to at most maxUnits UTF-16 code units, and marks a cut with an ellipsis.
+func truncateUTF16(s string, maxUnits int) string {
+	units := utf16.Encode([]rune(s))
+	if len(units) <= maxUnits {
+		return s
+	}
+	return strings.TrimRight(string(utf16.Decode(units[:maxUnits-1])), "\uFFFD") + "…"
+}
+
+// keepStateDetail is the "detail" of a request that changes only fields, unless the settings define
+// an action of that name.
+const keepStateDetail = "Update"
+
+// applyCloseRules sets the parts of a request that depend on the settings: the resolution state
+// that its "detail" stands for, and how long to wait for a leader.
+func applyCloseRules(parsed *parsedClose, rules CloseRules) error {
+	parsed.leaderTimeout = max(rules.LeaderTimeout, minSubmitTimeout)
+	if parsed.detail == "" {
+		if err := checkMeansClose(parsed.unknownMembers, rules.Actions); err != nil {
+			return err
+		}
+	}
+	parsed.unknownMembers = nil // free the memory before the request waits
+
+	detail := cmp.Or(parsed.detail, "Closed")
+	state, ok := lookupState(rules.Actions, detail)
+	switch {
+	case ok:
+		parsed.request.State = state
+	case !strings.EqualFold(detail, keepStateDetail):
+		return malformed(`"detail" %q is not one of the CallbackActions in the settings: %s; or %s, to change fields only`,
+			human.Clip(detail, 40), strings.Join(slices.Sorted(maps.Keys(rules.Actions)), ", "), keepStateDetail)
+	case len(parsed.request.Fields) == 0:
+		return malformed(`"detail" %s needs something to change: ticketId, owner, customField1 to customField10`, keepStateDetail)
+	default:
+		parsed.request.KeepState = true
+	}
+	return nil
+}
+
+// lookupState returns the resolution state for a "detail". It prefers an exact match, and otherwise
+// ignores case.
+func lookupState(actions map[string]int, detail string) (uint8, bool) {
+	if state, ok := actions[detail]; ok {
+		return uint8(state), true //nolint:gosec // the settings allow 0 to 255
+	}
+	for _, name := range slices.Sorted(maps.Keys(actions)) {
+		if strings.EqualFold(name, detail) {
+			return uint8(actions[name]), true //nolint:gosec // as above
+		}
+	}
+	return 0, false
+}
+
+// responseStatus returns the status for the response. It replaces "closed" with "done" if the
+// request was not for a close.
+func (o *parsedClose) responseStatus(status string) string {
+	if o.request.KeepState || o.request.State != alert.StateClosed {
+		switch status {
+		case "closed":
+			return "done"
+		case "already_closed":
+			return "already_done"
+		}
+	}
+	return status
+}
+
+// auditText describes the request for the audit log. It includes the names of changed fields, but
+// not their values.
+func (o *parsedClose) auditText() string {
+	text := fmt.Sprintf("set %s to resolution state %d", o.id(), o.request.State)
+	switch {
+	case o.isSelfOrSCOMEvent:
+		text = "close " + o.id()
+	case o.request.KeepState:
+		text = "change " + o.id()
+	}
+	if len(o.request.Fields) > 0 {
+		text += ", set " + strings.Join(slices.Sorted(maps.Keys(o.request.Fields)), ", ")
+	}
+	if len(o.ignoredKeys) > 0 {
+		text += ", ignored " + strings.Join(o.ignoredKeys, ", ")
+	}
+	return text
+}

@@ -1,0 +1,85 @@
+package api
+
+import (
+	"maps"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+// Rate limits for malformed and unauthorised requests.
+const (
+	// invalidBurst is how many may arrive at once, which leaves room for somebody who experiments.
+	invalidBurst = 20
+	// invalidRefillInterval is the time after which one more is allowed.
+	invalidRefillInterval = 3 * time.Second
+	// maxLimitedAddresses is how many networks get a limit of their own. All others share one
+	// limit.
+	maxLimitedAddresses = 1000
+)
+
+// invalidLimiter limits the rate of malformed and unauthorised requests from each network, and thus
+// how much a faulty or hostile client can write to the log. It never affects a valid request. It is
+// safe for concurrent use.
+type invalidLimiter struct {
+	createdAt time.Time // times count from here, on the monotonic clock
+
+	mu sync.Mutex // guards drainedAt
+	// drainedAt holds, for each network, the time at which its leaky bucket is empty again. A time
+	// in the past is equivalent to no entry.
+	drainedAt map[string]time.Duration
+}
+
+func newInvalidLimiter() *invalidLimiter {
+	return &invalidLimiter{createdAt: time.Now(), drainedAt: map[string]time.Duration{}}
+}
+
+// allow counts an invalid request, and reports whether it is within the limit.
+func (s *invalidLimiter) allow(remoteAddr string) bool {
+	key := clientNetwork(remoteAddr)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	now := time.Since(s.createdAt)
+	if _, known := s.drainedAt[key]; !known && len(s.drainedAt) >= maxLimitedAddresses {
+		maps.DeleteFunc(s.drainedAt, func(_ string, drained time.Duration) bool { return drained <= now })
+		if len(s.drainedAt) >= maxLimitedAddresses {
+			key = "all others"
+		}
+	}
+
+	drained := max(s.drainedAt[key], now) + invalidRefillInterval
+	if drained > now+invalidBurst*invalidRefillInterval {
+		return false
+	}
+	s.drainedAt[key] = drained
+	return true
+}
+
+// clientNetwork returns the key by which a client is limited: its IPv4 address, or the /64 prefix
+// of its IPv6 address, since a client can choose the rest.
+func clientNetwork(remoteAddr string) string {
+	peer, err := netip.ParseAddr(hostOf(remoteAddr))
+	if err != nil {
+		return "unknown"
+	}
+	peer = peer.Unmap().WithZone("")
+	if peer.Is4() {
+		return peer.String()
+	}
+	prefix, err := peer.Prefix(64)
+	if err != nil {
+		return "unknown"
+	}
+	return prefix.String()
+}
+
+// hostOf returns an address without its port.
+func hostOf(remoteAddr string) string {
+	host, _, err := net.SplitHostPort(remoteAddr)
+	if err != nil {
+		return remoteAddr
+	}
+	return host
+}

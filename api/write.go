@@ -1,0 +1,78 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+
+	"scomconnector/poller/kit/human"
+)
+
+// Timeouts of writes.
+const (
+	// An election and a commit take a few seconds, and so does a handover.
+	writeTimeout = 10 * time.Second
+	// A takeover may wait for a slow share before its election.
+	takeoverTimeout = 20 * time.Second
+	// A destination's endpoint may take half a minute to respond, and another endpoint may be tried
+	// first.
+	resendTimeout = 45 * time.Second
+	// A manual retry is awaited for 30 seconds, and an election may precede it.
+	tryTimeout = 40 * time.Second
+)
+
+// writeResult is what a write handler returns for the response and the audit log.
+type writeResult struct {
+	body      any    // encoded as JSON; nil gives status 204
+	auditText string // must not contain a secret
+	etag      string
+
+	warnings []string // each gets a line in the audit log
+}
+
+// requireOperator turns a write handler into an http.Handler that authorises and audits the
+// request. The handler's parameter by names the operator.
+func (s *server) requireOperator(timeout time.Duration, h func(r *http.Request, by string) (writeResult, error)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		token, hasToken := bearerToken(r)
+		result, err := s.executeWrite(r, token, hasToken, timeout, h)
+		if err != nil {
+			writeError(w, err)
+			return
+		}
+		if result.etag != "" {
+			w.Header().Set("ETag", result.etag)
+		}
+		if result.body == nil {
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		writeJSON(w, http.StatusOK, result.body)
+	})
+}
+
+// executeWrite checks that the client may write, runs h with a timeout, and audits the result.
+func (s *server) executeWrite(r *http.Request, token string, hasToken bool, timeout time.Duration,
+	h func(r *http.Request, by string) (writeResult, error)) (writeResult, error) {
+	by, err := s.authorizeOperator(r, token, hasToken)
+	if err != nil {
+		s.audit.logRejectedWrite(r, err, s.invalidLimiter)
+		return writeResult{}, err
+	}
+
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	result, err := h(r.WithContext(ctx), by)
+
+	for _, warning := range result.warnings { // also after an error: a test that was cut off may have sent the secret
+		s.audit.log.Warn("operator write with a warning", "who", by, "from", r.RemoteAddr, "what", result.auditText, "warning", warning)
+	}
+	if err != nil {
+		auditText := cmp.Or(result.auditText, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200)) // without the query, where somebody may have put a token
+		s.audit.log.Warn("operator write failed", "who", by, "from", r.RemoteAddr, "what", auditText, "error", err)
+		return writeResult{}, err
+	}
+	s.audit.log.Info("operator write", "who", by, "from", r.RemoteAddr, "what", result.auditText)
+	return result, nil
+}
