@@ -154,27 +154,33 @@ func (s *server) renderAction(w http.ResponseWriter, r *http.Request, code int, 
 	for _, name := range action.targetFields {
 		view.Hidden[name] = f[name]
 	}
-	if action.requiredField != nil && (outcome == nil || outcome.Refused) {
-		c := action.requiredField(s, f, view.Zone)
-		view.Ask = &c
+	offersForm := outcome == nil || outcome.Refused
+	if action.requiredField != nil && offersForm {
+		input := action.requiredField(s, f, view.Zone)
+		view.Ask = &input
 	}
-	if asked := view.Ask == nil || f[view.Ask.Name] != ""; asked && (outcome == nil || outcome.Refused) {
-		text, err := action.preview(s, view.Status, f)
+
+	hasTarget := view.Ask == nil || f[view.Ask.Name] != ""
+	if hasTarget && offersForm {
+		preview, err := action.preview(s, view.Status, f)
 		if err == nil && action.details != nil {
 			view.Mute, err = action.details(s, r, view.Status, f)
 		}
-		view.Outlook = text
-		if err == nil {
-			view.Button, view.Code = action.button, s.codes.issue(action.formID(f), r.RemoteAddr)
+		switch {
+		case err == nil:
+			view.Outlook = preview
+			view.Button = action.button
+			view.Code = s.codes.issue(action.formID(f), r.RemoteAddr)
 			if action.choices != nil {
 				view.Choices = action.choices(view.Status, f)
 			}
-		} else if view.Outlook = nil; outcome == nil {
+		case outcome == nil:
 			code, view.Outcome = errorOutcome(err)
 		}
 	}
-	page, err := s.pages.Form(view)
-	writeFormPage(w, code, page, err)
+
+	html, err := s.pages.Form(view)
+	writeFormPage(w, code, html, err)
 }
 
 // readForm parses a posted form, and rejects unknown and repeated fields. Along with an error, it

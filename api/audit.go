@@ -78,7 +78,8 @@ func (a *auditLog) countSuppressed(r *http.Request, err error) {
 	if a.suppressed == 1 {
 		time.AfterFunc(suppressedLogInterval, a.logSuppressed)
 	}
-	a.lastSuppressedFrom, a.lastSuppressedText = r.RemoteAddr, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200)+": "+err.Error()
+	a.lastSuppressedFrom = r.RemoteAddr
+	a.lastSuppressedText = r.Method + " " + human.Clip(r.URL.EscapedPath(), 200) + ": " + err.Error()
 }
 
 func (a *auditLog) logSuppressed() {

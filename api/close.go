@@ -128,7 +128,9 @@ func (s *server) submitAndRespond(w http.ResponseWriter, r *http.Request, caller
 		return
 	}
 	code, hint := classifyError(errSCOMRejected)
-	response.Success, response.Error, response.Hint = false, fmt.Sprintf("%v: %s", errSCOMRejected, response.Reason), hint
+	response.Success = false
+	response.Error = fmt.Sprintf("%v: %s", errSCOMRejected, response.Reason)
+	response.Hint = hint
 	writeJSON(w, code, response)
 }
 
@@ -172,7 +174,8 @@ func (s *server) submit(w http.ResponseWriter, r *http.Request, parsed parsedClo
 
 	response := v1.CloseAnswer{Success: true, ID: parsed.id(), Request: id, Status: "queued", Ignored: parsed.ignoredKeys}
 	if verdict, settled := s.awaitResult(r.Context(), id, parsed.wait); settled {
-		response.Status, response.Reason = parsed.responseStatus(verdict.Status), verdict.Reason
+		response.Status = parsed.responseStatus(verdict.Status)
+		response.Reason = verdict.Reason
 	}
 	return response, nil
 }

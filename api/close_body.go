@@ -57,7 +57,9 @@ func (t *stringTruncator) write(chunk []byte) {
 			t.inString = false
 			t.truncating = false
 		default:
-			t.truncating = t.truncating || startsCharacter && t.length >= maxCloseStringBytes
+			if startsCharacter && t.length >= maxCloseStringBytes {
+				t.truncating = true
+			}
 			t.length++
 			switch {
 			case t.escaped && c == 'u':

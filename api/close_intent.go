@@ -42,7 +42,8 @@ func checkMeansClose(unknown []jsonMember, actions map[string]int) error {
 // contradictsClose reports whether an unknown key appears to request a state that leaves the alert
 // open.
 func (m jsonMember) contradictsClose(actions map[string]int) bool {
-	key, value := normalizeWord(m.name), strings.TrimSpace(m.text)
+	key := normalizeWord(m.name)
+	value := strings.TrimSpace(m.text)
 	if value == "" {
 		return false
 	}
@@ -51,12 +52,14 @@ func (m jsonMember) contradictsClose(actions map[string]int) bool {
 		state, _ := lookupState(actions, value)
 		return !strings.EqualFold(value, "Closed") && value != "255" && state != alert.StateClosed
 	}
-	resolution := resolutionKeyPattern.MatchString(key) || key != "resolutiondate" && editDistance(key, "resolutionstate") <= 2
-	if !resolution && !stateKeyPattern.MatchString(key) {
+
+	isMistypedResolution := key != "resolutiondate" && editDistance(key, "resolutionstate") <= 2
+	isResolutionKey := resolutionKeyPattern.MatchString(key) || isMistypedResolution
+	if !isResolutionKey && !stateKeyPattern.MatchString(key) {
 		return false
 	}
 	if number, err := strconv.ParseFloat(value, 64); err == nil {
-		return resolution && number < stateResolved // other systems count differently: Moogsoft's Closed is status 9
+		return isResolutionKey && number < stateResolved // other systems count differently: Moogsoft's Closed is status 9
 	}
 	if state, known := lookupState(actions, value); known {
 		closed, _ := lookupState(actions, "Closed") // a site may close with a state of its own

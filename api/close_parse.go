@@ -69,7 +69,8 @@ func parseClose(r *http.Request) (parsedClose, error) {
 	}
 
 	values := firstValues(members)
-	parsed.ignoredKeys, parsed.unknownMembers = unknownKeys(values), unknownMembers(members)
+	parsed.ignoredKeys = unknownKeys(values)
+	parsed.unknownMembers = unknownMembers(members)
 	if err := parsed.setID(values["id"]); err != nil {
 		return parsed, err
 	}
@@ -238,13 +239,15 @@ func decodeMembers(dec *jsontext.Decoder) (map[string][]jsonMember, error) {
 // destinations keep.
 func (o *parsedClose) setID(m jsonMember) error {
 	text := strings.TrimSpace(m.text)
+	isBlank := m.kind == '"' && text == ""
 	switch {
-	case m.kind == 0 || m.kind == '"' && text == "":
+	case m.kind == 0 || isBlank:
 		return malformed(`"id" is missing: the alert's id in SCOM (external_id), or its signature`)
 	case m.kind != '"':
 		return malformed(`"id" must be a string: the alert's id in SCOM (external_id), or its signature`)
 	case isEventID(text):
-		o.isSelfOrSCOMEvent, o.eventID = true, human.Truncate(withoutControls(text), 200)
+		o.isSelfOrSCOMEvent = true
+		o.eventID = human.Truncate(withoutControls(text), 200)
 		return nil
 	}
 
@@ -258,7 +261,9 @@ func (o *parsedClose) setID(m jsonMember) error {
 	if err != nil || id.IsZero() {
 		return malformed(`"id" is neither an alert's id in SCOM, which is a GUID, nor its signature GROUP::GUID: %q`, human.Clip(text, 64))
 	}
-	o.alert, o.request.Alert, o.request.Group = id, id.String(), group
+	o.alert = id
+	o.request.Alert = id.String()
+	o.request.Group = group
 	return nil
 }
 
@@ -320,7 +325,8 @@ const (
 
 func (o *parsedClose) setFields(values map[string]jsonMember) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		field, m := scomFieldName(name), values[name]
+		field := scomFieldName(name)
+		m := values[name]
 		if field == "" && name != "comment" {
 			continue
 		}

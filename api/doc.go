@@ -1,8 +1,12 @@
-// Package api serves a node's pages, probes, metrics and JSON over HTTP, and takes close requests and operators' orders.
+// Package api serves a node's web pages, probes, metrics and JSON API over HTTP, and accepts close
+// requests and operators' commands. Package daemon creates the handler, and its subpackages
+// implement the interfaces in Deps. Start with api.go and routes.go.
 //
-//	h := api.New(api.Config{ReadToken: token}, api.Deps{Status: ..., Ready: ..., Settings: ..., Log: ...})
+//	h := api.New(api.Config{ReadToken: token}, api.Deps{Status: ..., Settings: ..., Log: ...})
 //	srv := api.NewServer(h)
 //	go srv.Serve(listener)
+//
+// The routes are:
 //
 //	GET /                the Overview, with /page.js to keep it up to date
 //	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /scom, /cluster, /settings, /help
@@ -17,34 +21,37 @@
 //	POST /event_post/    a moobot's request to close an alert, or to change it, on any node
 //	PUT, POST, DELETE    an operator's changes: settings, parked entries, leadership
 //
-// The package does not know the parts that it shows. One function returns the status as types of api/v1, so
-// that a page never needs a lock of the poller and a slow browser never holds one. Changes go through the
-// small interfaces Settings, Parked, Cursors, Office and Actions, close requests through Submitter. An error
-// carries its own HTTP status and hint.
+// The package does not depend on the components that it displays. One function returns the whole
+// status as api/v1 types, so a page never needs a lock of the poller and a slow browser never holds
+// one. Changes go through small interfaces such as Settings, Leadership and Actions, and close
+// requests through CloseSubmitter. Each error carries its own HTTP status and hint.
 //
-// The pages (package page) work without JavaScript and load nothing from other hosts, because the machines
-// that show them often have no access to the internet. Names in alerts come from strangers. A content
-// security policy that allows no script except the node's own, and none on pages with a form, keeps them text.
+// The pages (package page) work without JavaScript and load nothing from other hosts, because the
+// machines that show them often have no internet access. The text of alerts is untrusted. To keep
+// it from being executed, the content security policy allows only the node's own scripts, and no
+// script on a page with a form.
 //
-// One template makes a page and the part of it that an event carries; the script only puts that
-// part in place. Scripts add what only a browser knows: the reader's time zone, and that the node no
-// longer responds, with links to the other nodes. Without the script the browser reloads the page. Each
-// action has a page of its own, so that no reload removes a half-typed token.
+// The same template renders a page and the fragment that a server-sent event carries; the script
+// only inserts the fragment. Scripts also supply the reader's time zone, and show links to the
+// other nodes when this node stops responding. Without scripts, the browser reloads the page. Each
+// action has a page of its own, so that a reload cannot erase a half-typed token.
 //
-// Reading is open unless a read token is configured, as with Moogsoft's connector. The three probes stay
-// open even then, since a load balancer cannot log on; without the token they give no reasons.
+// Reading is open unless a read token is configured, as with Moogsoft's connector. The three probes
+// stay open even then, since a load balancer cannot log on, but give no reasons without the token.
 //
-// Changes need the operator token. If none is configured, they must come from the node's own machine, where
-// anyone logged on could change the files anyway. A browser on that machine could be misused, since any
-// page that it shows can send requests to localhost. So a foreign Origin is refused, and so is a host name
-// that is not this node's. The token is never read from Basic, which browsers send automatically. Every
-// change and every refused one is logged.
+// Changes need the operator token. If none is configured, they must come from the node's own
+// machine, where anyone logged on could change the files anyway. Any page in a browser on that
+// machine can send requests to localhost, so a foreign Origin or Host header is rejected. A write
+// never takes its token from Basic authentication, which browsers send automatically. Every change
+// is logged, and every rejected change is logged or counted.
 //
-// Close requests have rules of their own, since moobots send no credentials by default and seldom repeat a
-// request: any number of slashes, any Content-Type, any text except for the id. Any client that reaches the
-// node may send them, unless a callback token is configured. Only requests that cannot be understood are
-// limited in rate. Every answer is JSON with "success"; 200 means that the request is in the replicated outbox.
+// Close requests have more lenient rules, since moobots send no credentials by default and seldom
+// retry: any number of slashes and any Content-Type are accepted. Any client that reaches the node
+// may send them, unless a callback token is configured. Only invalid requests are rate-limited.
+// Every response is JSON with a "success" field, and status 200 means that the request is in the
+// replicated outbox or needs no action.
 //
-// Forms follow the rules of changes. They carry the token in a field, and a one-time code for that form and
-// the machine that was shown the page, since old browsers send no Origin with a form.
+// Forms follow the rules for changes, and carry the token in a field. Since old browsers send no
+// Origin with a form, they also carry a one-time code, which is valid only for that form and for
+// the machine that loaded the page.
 package api

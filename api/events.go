@@ -66,9 +66,13 @@ func (s *server) latestEvent(ctx context.Context, t topic) (changeKey string, re
 	defer cache.mu.Unlock()
 	if cache.events == nil || time.Since(cache.fetchedAt) >= statusCheckInterval*9/10 {
 		cache.status = s.deps.Status()
-		cache.fetchedAt, cache.changeKey, cache.events = time.Now(), changeKeyOf(cache.status), map[topicKey]func() (string, error){}
+		cache.fetchedAt = time.Now()
+		cache.changeKey = changeKeyOf(cache.status)
+		cache.events = map[topicKey]func() (string, error){}
 	}
-	key, status := topicKey{format: t.format, page: t.page, zone: t.zone.String() + cache.fetchedAt.In(t.zone).Format("-0700")}, cache.status
+
+	key := topicKey{format: t.format, page: t.page, zone: t.zone.String() + cache.fetchedAt.In(t.zone).Format("-0700")}
+	status := cache.status
 	if cache.events[key] == nil {
 		cache.events[key] = sync.OnceValues(func() (string, error) {
 			text, err := s.renderEventData(context.WithoutCancel(ctx), t, status) // other listeners may outlast this one

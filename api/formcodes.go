@@ -78,7 +78,9 @@ func (c *formCodes) redeem(code, form, remoteAddr string) error {
 	if err != nil || len(raw) != signedBytes+sha256.Size || !hmac.Equal(raw[signedBytes:], c.sign(raw[:signedBytes], form, remoteAddr)) {
 		return errFormExpired
 	}
-	now, expiry := time.Since(c.createdAt), time.Duration(binary.BigEndian.Uint64(raw))
+
+	now := time.Since(c.createdAt)
+	expiry := time.Duration(binary.BigEndian.Uint64(raw))
 	if now >= expiry {
 		return errFormExpired
 	}

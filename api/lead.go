@@ -126,7 +126,9 @@ func asTooLarge(err error) error {
 func checkJSONContentType(r *http.Request) error {
 	given := r.Header.Get("Content-Type")
 	media, _, err := mime.ParseMediaType(given)
-	if given == "" || err == nil && (media == "application/x-www-form-urlencoded" || strings.HasSuffix(media, "json")) {
+	isAllowedType := media == "application/x-www-form-urlencoded" || strings.HasSuffix(media, "json")
+	isValid := err == nil && isAllowedType
+	if given == "" || isValid {
 		return nil
 	}
 	return fmt.Errorf("%w: %q", errMediaType, human.Clip(given, 40))

@@ -58,7 +58,8 @@ const limitLogInterval = 10 * time.Minute
 func (b *limitListener) acquire(network string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !isLoopbackNetwork(network) && (b.open >= maxConnections || b.openByNetwork[network] >= maxConnectionsPerNetwork) {
+	isFull := b.open >= maxConnections || b.openByNetwork[network] >= maxConnectionsPerNetwork
+	if isFull && !isLoopbackNetwork(network) {
 		if b.lastLoggedAt.IsZero() || time.Since(b.lastLoggedAt) >= limitLogInterval {
 			b.lastLoggedAt = time.Now()
 			b.log.Warn("too many connections, new ones are closed", "from", network, "open", b.open, "from_there", b.openByNetwork[network])

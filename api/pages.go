@@ -84,7 +84,8 @@ func (s *server) overviewPage(w http.ResponseWriter, r *http.Request) {
 	frame := s.lenientFrame(r)
 	name := "overview"
 	if form := r.URL.Query(); form.Get("as") == "update" {
-		frame.Update, name = true, form.Get("page")
+		frame.Update = true
+		name = form.Get("page")
 	}
 	text, err := s.renderLivePage(r.Context(), name, frame)
 	writePage(w, http.StatusOK, text, err)
