@@ -267,3 +267,14 @@ func (a *access) formDeniedReason(r *http.Request) string {
 // LocalOperator is recorded as the author of a change that needed no token because it came from the
 // node's own machine.
 const LocalOperator = "somebody on this machine"
+
+// requireReader wraps h so that it serves only clients with read access.
+func (s *server) requireReader(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !s.mayRead(r) {
+			writeError(w, errReadToken)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+}

@@ -1,11 +1,9 @@
 package api
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -15,8 +13,6 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
@@ -107,132 +103,6 @@ func (o *parsedClose) setConditions(values map[string]jsonMember) error {
 	}
 	o.request.OnlyIfSent = m.kind == 't'
 	return nil
-}
-
-// jsonMember is one key and value of the body's JSON object.
-type jsonMember struct {
-	kind jsontext.Kind
-	text string // the value, if it is a string or a number
-	name string // the key, in its original case
-}
-
-// parseMembers returns the body's members by their lower-case keys. It replaces invalid UTF-8,
-// because Java may write Latin-1 by default, and an umlaut in a description must not keep an alert
-// open.
-func parseMembers(body []byte) (map[string][]jsonMember, error) {
-	body = bytes.TrimPrefix(body, []byte("\xef\xbb\xbf"))
-	if len(bytes.TrimSpace(body)) == 0 {
-		return nil, malformed("its body is empty")
-	}
-
-	dec := jsontext.NewDecoder(bytes.NewReader(body), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
-	if dec.PeekKind() != '{' {
-		return nil, malformed("its body is not a JSON object")
-	}
-	members, err := decodeMembers(dec)
-	if err != nil {
-		return nil, malformed("its body is not JSON: %s", human.Clip(err.Error(), 200))
-	}
-	if name := findConflictingKey(members); name != "" {
-		return nil, malformed("%q is given twice", human.Clip(name, 40))
-	}
-	return members, nil
-}
-
-// firstValues returns the first value of each key. A null counts as missing.
-func firstValues(members map[string][]jsonMember) map[string]jsonMember {
-	first := map[string]jsonMember{}
-	for name, values := range members {
-		if values[0].kind != 'n' {
-			first[name] = values[0]
-		}
-	}
-	return first
-}
-
-// unknownMembers returns every value of the unknown keys, sorted by key.
-func unknownMembers(members map[string][]jsonMember) []jsonMember {
-	var unknown []jsonMember
-	for name, values := range members {
-		if !isKnownKey(name) {
-			unknown = append(unknown, values...)
-		}
-	}
-	slices.SortStableFunc(unknown, func(a, b jsonMember) int { return strings.Compare(a.name, b.name) })
-	return unknown
-}
-
-// isKnownKey reports whether the connector uses a lower-case key, or the payload for Moogsoft's
-// connector contains it.
-func isKnownKey(name string) bool {
-	return isRequestKey(name) || name == "externalid" || name == "description" || name == "managementgroup"
-}
-
-// maxIgnoredKeys is how many unknown keys a response lists.
-const maxIgnoredKeys = 10
-
-// unknownKeys returns the first maxIgnoredKeys unknown keys, in their original case. A request with
-// a mistyped key is still carried out unless checkMeansClose rejects it, so the response lists
-// these keys.
-func unknownKeys(values map[string]jsonMember) []string {
-	var keys []string
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if !isKnownKey(name) && len(keys) < maxIgnoredKeys {
-			keys = append(keys, human.Clip(withoutControls(values[name].name), 40))
-		}
-	}
-	return keys
-}
-
-// isRequestKey reports whether a lower-case key is a parameter of a close request that must have a
-// single value.
-func isRequestKey(name string) bool {
-	return name == "id" || name == "detail" || scomFieldName(name) != "" || name == "comment" || name == "onlyifsent"
-}
-
-// findConflictingKey returns a parameter that occurs several times with different values, or "".
-func findConflictingKey(members map[string][]jsonMember) string {
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if isRequestKey(name) && slices.ContainsFunc(members[name], func(m jsonMember) bool { return m.kind != members[name][0].kind || m.text != members[name][0].text }) {
-			return name
-		}
-	}
-	return ""
-}
-
-func decodeMembers(dec *jsontext.Decoder) (map[string][]jsonMember, error) {
-	if _, err := dec.ReadToken(); err != nil {
-		return nil, err
-	}
-
-	members := map[string][]jsonMember{}
-	for dec.PeekKind() != '}' {
-		name, err := dec.ReadToken()
-		if err != nil {
-			return nil, err
-		}
-		originalKey := strings.TrimSpace(name.String())
-		key := strings.ToLower(originalKey)
-		m := jsonMember{kind: dec.PeekKind(), name: originalKey}
-		if m.kind == '"' || m.kind == '0' {
-			value, err := dec.ReadToken()
-			if err != nil {
-				return nil, err
-			}
-			m.text = value.String()
-		} else if err := dec.SkipValue(); err != nil {
-			return nil, err
-		}
-		members[key] = append(members[key], m)
-	}
-
-	if _, err := dec.ReadToken(); err != nil {
-		return nil, err
-	}
-	if _, err := dec.ReadToken(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("there is more after the object")
-	}
-	return members, nil
 }
 
 // setID reads the alert's id, or its default signature GROUP::ID, which is all that some
@@ -381,51 +251,6 @@ func truncateUTF16(s string, maxUnits int) string {
 		return s
 	}
 	return strings.TrimRight(string(utf16.Decode(units[:maxUnits-1])), "\uFFFD") + "…"
-}
-
-// keepStateDetail is the "detail" of a request that changes only fields, unless the settings define
-// an action of that name.
-const keepStateDetail = "Update"
-
-// applyCloseRules sets the parts of a request that depend on the settings: the resolution state
-// that its "detail" stands for, and how long to wait for a leader.
-func applyCloseRules(parsed *parsedClose, rules CloseRules) error {
-	parsed.leaderTimeout = max(rules.LeaderTimeout, minSubmitTimeout)
-	if parsed.detail == "" {
-		if err := checkMeansClose(parsed.unknownMembers, rules.Actions); err != nil {
-			return err
-		}
-	}
-	parsed.unknownMembers = nil // free the memory before the request waits
-
-	detail := cmp.Or(parsed.detail, "Closed")
-	state, ok := lookupState(rules.Actions, detail)
-	switch {
-	case ok:
-		parsed.request.State = state
-	case !strings.EqualFold(detail, keepStateDetail):
-		return malformed(`"detail" %q is not one of the CallbackActions in the settings: %s; or %s, to change fields only`,
-			human.Clip(detail, 40), strings.Join(slices.Sorted(maps.Keys(rules.Actions)), ", "), keepStateDetail)
-	case len(parsed.request.Fields) == 0:
-		return malformed(`"detail" %s needs something to change: ticketId, owner, customField1 to customField10`, keepStateDetail)
-	default:
-		parsed.request.KeepState = true
-	}
-	return nil
-}
-
-// lookupState returns the resolution state for a "detail". It prefers an exact match, and otherwise
-// ignores case.
-func lookupState(actions map[string]int, detail string) (uint8, bool) {
-	if state, ok := actions[detail]; ok {
-		return uint8(state), true //nolint:gosec // the settings allow 0 to 255
-	}
-	for _, name := range slices.Sorted(maps.Keys(actions)) {
-		if strings.EqualFold(name, detail) {
-			return uint8(actions[name]), true //nolint:gosec // as above
-		}
-	}
-	return 0, false
 }
 
 // responseStatus returns the status for the response. It replaces "closed" with "done" if the

@@ -49,3 +49,15 @@ func (s *server) rewind(r *http.Request, by string, order v1.RewindOrder) (write
 		auditText: fmt.Sprintf("%s, from %s; at least %d alerts are sent again", auditText, rewound.From.UTC().Format(time.RFC3339Nano), rewound.Again),
 	}, nil
 }
+
+func (s *server) confirmVanished(r *http.Request, _ string) (writeResult, error) {
+	confirmed, err := s.deps.Actions.ConfirmVanished(r.Context())
+	if err != nil {
+		return writeResult{}, err
+	}
+	auditText := "reconcile: vanished alerts confirmed as gone"
+	if confirmed.Skipped > 0 {
+		auditText += fmt.Sprintf("; alerts skipped after a restore accepted as not sent: %d", confirmed.Skipped)
+	}
+	return writeResult{body: confirmed, auditText: auditText}, nil
+}

@@ -173,3 +173,14 @@ func (s *server) notFound(w http.ResponseWriter, r *http.Request) {
 		writePage(w, http.StatusNotFound, text, err)
 	})).ServeHTTP(w, r)
 }
+
+// HintedError replaces the general hint of one of this package's errors with a specific hint.
+type HintedError struct {
+	Err   error // wraps an error of this package
+	Hint  string
+	Cause string // copied to v1.Error.Cause
+}
+
+func (u *HintedError) Error() string { return u.Err.Error() }
+
+func (u *HintedError) Unwrap() error { return u.Err }

@@ -1,10 +1,15 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 
+	"github.com/gorilla/mux"
+
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
 )
 
 // Leadership holds the operations on leadership and membership, which an operator may request on
@@ -33,12 +38,76 @@ var (
 	ErrForceRequired = newStatusError(http.StatusConflict, "force is required", "review the reasons; repeat with --force, or \"force\": true, to accept them")
 )
 
-// HintedError replaces the general hint of one of this package's errors with a specific hint.
-type HintedError struct {
-	Err   error // wraps an error of this package
-	Hint  string
-	Cause string // copied to v1.Error.Cause
+// maintain puts a node into maintenance or takes it out. It serves both the API and the form.
+func (s *server) maintain(r *http.Request, by string, order v1.MaintenanceOrder) (writeResult, error) {
+	if order.Action != "enter" && order.Action != "leave" {
+		return writeResult{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errBadRequest, human.Clip(order.Action, 40))
+	}
+	status := s.deps.Status()
+	order.Node = cmp.Or(order.Node, status.Node)
+	if err := resolveNodeID(status, "node", &order.Node); err != nil {
+		return writeResult{}, err
+	}
+	auditText := "maintenance: " + order.Action + " " + order.Node + auditFlag(order.Force, "forced") + auditFlag(order.Action == "enter" && order.Sticky, "sticky")
+	return leadershipResult(auditText)(s.deps.Leadership.SetMaintenance(r.Context(), order, by))
 }
 
-func (u *HintedError) Error() string { return u.Err.Error() }
-func (u *HintedError) Unwrap() error { return u.Err }
+func (s *server) transferTo(r *http.Request, by string, order v1.TransferOrder) (writeResult, error) {
+	if order.To != "" {
+		if err := resolveNodeID(s.deps.Status(), "to", &order.To); err != nil {
+			return writeResult{}, err
+		}
+	}
+	return leadershipResult("transfer to " + cmp.Or(order.To, "the other node") + auditFlag(order.Force, "forced"))(s.deps.Leadership.Transfer(r.Context(), order, by))
+}
+
+func (s *server) takeOver(r *http.Request, by string, order v1.TakeoverOrder) (writeResult, error) {
+	return leadershipResult("takeover by " + s.deps.Status().Node + auditFlag(order.Force, "forced"))(s.deps.Leadership.TakeOver(r.Context(), order, by))
+}
+
+// leadershipResult returns a function that converts the result of a Leadership method into a
+// writeResult. The audit text is set even if the method failed.
+func leadershipResult(auditText string) func(v1.Leadership, error) (writeResult, error) {
+	return func(l v1.Leadership, err error) (writeResult, error) {
+		if err != nil {
+			return writeResult{auditText: auditText}, err
+		}
+		ensureNonNil(&l.Maintenance)
+		return writeResult{body: l, auditText: human.Join("; ", auditText, "leader: "+cmp.Or(l.Leader, "none"), l.Warning)}, nil
+	}
+}
+
+// auditFlag returns ", word" if set is true, to be appended to an audit text.
+func auditFlag(set bool, word string) string {
+	if set {
+		return ", " + word
+	}
+	return ""
+}
+
+// resolveNodeID replaces a host name in *node with that member's NodeID. It rejects an unknown name
+// early, so that a typing error does not wait for an election. key names the field in the error.
+func resolveNodeID(status v1.Status, key string, node *string) error {
+	if len(status.Members) == 0 {
+		return nil
+	}
+	m, err := v1.FindMember(status.Members, *node)
+	if err != nil {
+		return fmt.Errorf("%w: %s: %w", errBadRequest, key, err)
+	}
+	*node = m.Node
+	return nil
+}
+
+func (s *server) members(w http.ResponseWriter, _ *http.Request) {
+	status := s.deps.Status()
+	response := v1.Members{Leader: status.Leader, Members: status.Members}
+	ensureNonNil(&response.Members)
+	writeJSON(w, http.StatusOK, response)
+}
+
+func (s *server) removeMember(r *http.Request, by string) (writeResult, error) {
+	id := mux.Vars(r)["id"]
+	result := writeResult{auditText: fmt.Sprintf("members: %q removed", human.Clip(id, 64))}
+	return result, s.deps.Leadership.RemoveMember(r.Context(), id, by)
+}

@@ -36,13 +36,9 @@ func writeInternalError(w http.ResponseWriter, message, hint string) {
 	writeJSON(w, http.StatusInternalServerError, v1.Error{Error: message, Hint: hint})
 }
 
-// requireReader wraps h so that it serves only clients with read access.
-func (s *server) requireReader(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !s.mayRead(r) {
-			writeError(w, errReadToken)
-			return
-		}
-		h.ServeHTTP(w, r)
-	})
+// ensureNonNil replaces a nil slice with an empty one, which is encoded as [] instead of null.
+func ensureNonNil[T any](list *[]T) {
+	if *list == nil {
+		*list = []T{}
+	}
 }
