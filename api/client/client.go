@@ -25,155 +25,163 @@ import (
 
 // Limits of one call.
 const (
-	// A node answers from memory; who does not within this is not well.
-	callTimeout = 10 * time.Second
-	// A write waits for the cluster, ten seconds if it has no leader.
+	// A node serves reads from memory, so a slower response means that it is unhealthy.
+	readTimeout = 10 * time.Second
+	// A write waits for the cluster, for up to ten seconds if there is no leader.
 	writeTimeout = 20 * time.Second
 	// A takeover may take the node 20 seconds.
 	takeoverTimeout = 30 * time.Second
-	// A parked event waits for a LAM's answer; the node gives up after 45 seconds.
+	// Resending a parked event waits for the destination's response. The node gives up after 45
+	// seconds.
 	resendTimeout = 55 * time.Second
-	// A try by hand takes the node up to 40 seconds.
+	// A manual retry takes the node up to 40 seconds.
 	tryTimeout = 50 * time.Second
-	// A parked payload has up to 16 MiB, and twice that as text in JSON; all else is far smaller.
+	// A parked payload has up to 16 MiB, and twice that as text in JSON. Other responses are far
+	// smaller.
 	maxResponseBytes = 64 << 20
 )
 
-// Client speaks to one node. It is safe for concurrent use.
+// Client calls the API of one node. It is safe for concurrent use.
 type Client struct {
-	base     string
+	baseURL  string
 	token    string
-	maxBytes int64 // bytes of an answer
-	// Name is the person behind the token, for the node's audit; may be empty.
+	maxBytes int64 // limit of a response's body
+	// Name optionally identifies the person who uses the token, for the node's audit log.
 	Name string
-	// HTTP carries the requests. New's ignores proxy variables, as the node itself does; it may be replaced before the first call.
+	// HTTP sends the requests. The client that New sets ignores proxy variables, as the node does.
+	// It may be replaced before the first call.
 	HTTP *http.Client
 }
 
-// New is a client for the node whose page is at base, such as "http://scomc1.contoso.com:8085". The token
+// New returns a client for the node at base, such as "http://scomc1.contoso.com:8085". The token
 // may be empty.
 func New(base, token string) *Client {
 	dial := &net.Dialer{Timeout: 5 * time.Second}
 	return &Client{
-		base:     strings.TrimRight(base, "/"),
+		baseURL:  strings.TrimRight(base, "/"),
 		token:    strings.TrimSpace(token),
 		maxBytes: maxResponseBytes,
 		HTTP: &http.Client{
 			Transport: &http.Transport{DialContext: dial.DialContext, MaxIdleConns: 1, IdleConnTimeout: 30 * time.Second, ForceAttemptHTTP2: true},
-			// A node never redirects: a server that does is not a node, and must not get the token.
+			// A node's API never redirects. A server that does is not a node, and must not get the
+			// token.
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 	}
 }
 
-// Trust has the connections of New's HTTP use config, before the first call: for a node whose authority is not one of the system's, or that
-// asks for a certificate.
+// Trust sets the TLS configuration, for a node whose CA the system does not trust, or that requires
+// a client certificate. Call it before the first request, and only while HTTP is the client that
+// New set.
 func (c *Client) Trust(config *tls.Config) {
-	tr := c.HTTP.Transport.(*http.Transport).Clone()
-	tr.TLSClientConfig = config
-	c.HTTP.Transport = tr
+	transport := c.HTTP.Transport.(*http.Transport).Clone()
+	transport.TLSClientConfig = config
+	c.HTTP.Transport = transport
 }
 
-// Error is a refusal, or the reason why there was no answer.
+// Error describes a rejected request, or the reason why there was no usable response.
 type Error struct {
-	Code    int    // HTTP status; 0 without an answer
+	Code    int    // HTTP status; 0 if there was no response
 	Message string // what went wrong
-	Hint    string // what to do; may be empty
-	Err     error  // what is underneath; nil for a node's own refusal
-	Cause   string // of v1.Error; may be empty
+	Hint    string // advice for the operator; may be empty
+	Err     error  // the underlying error; nil if the node rejected the request
+	Cause   string // copied from v1.Error; may be empty
 }
 
 func (e *Error) Error() string { return e.Message }
 func (e *Error) Unwrap() error { return e.Err }
 
-// Status is the node's view of everything. Its error is always an *Error.
+// Status returns the node's view of the cluster and of delivery.
 func (c *Client) Status(ctx context.Context) (v1.Status, error) {
 	return get[v1.Status](ctx, c, "/api/v1/status")
 }
 
-// call is one request; nil wants no answer.
-type call struct {
+// request describes one call of the API.
+type request struct {
 	method, path string
-	ifMatch      string
+	ifMatch      string // the If-Match header, if any
 	body         []byte
-	payload      any // sent as JSON in place of body
-	into         any
-	timeout      time.Duration // 0: as for any other of its method
+	payload      any           // if set, encoded as JSON to replace body
+	result       any           // receives the decoded response; nil if none is expected
+	timeout      time.Duration // 0 means readTimeout for GET, and otherwise writeTimeout
 }
 
 func get[T any](ctx context.Context, c *Client, path string) (T, error) {
-	return fetch[T](ctx, c, call{method: http.MethodGet, path: path})
+	return fetch[T](ctx, c, request{method: http.MethodGet, path: path})
 }
 
-// fetch makes a call whose answer is a T.
-func fetch[T any](ctx context.Context, c *Client, k call) (T, error) {
-	var answer T
-	k.into = &answer
-	err := c.do(ctx, k)
-	return answer, err
+// fetch sends a request and decodes the response as a T.
+func fetch[T any](ctx context.Context, c *Client, req request) (T, error) {
+	var result T
+	req.result = &result
+	err := c.do(ctx, req)
+	return result, err
 }
 
-// do sends one request and reads its JSON answer. The error is always an *Error.
-func (c *Client) do(ctx context.Context, k call) error {
-	if k.payload != nil {
+// do sends a request and decodes its JSON response into req.result. Any error is an *Error.
+func (c *Client) do(ctx context.Context, req request) error {
+	if req.payload != nil {
 		var err error
-		k.body, err = json.Marshal(k.payload)
+		req.body, err = json.Marshal(req.payload)
 		if err != nil {
 			return &Error{Message: "the request cannot be encoded as JSON: " + err.Error(), Err: err}
 		}
 	}
-	deadline := callTimeout
-	if k.method != http.MethodGet {
-		deadline = writeTimeout
+
+	timeout := readTimeout
+	if req.method != http.MethodGet {
+		timeout = writeTimeout
 	}
-	deadline = cmp.Or(k.timeout, deadline)
-	ctx, cancel := context.WithTimeout(ctx, deadline)
+	timeout = cmp.Or(req.timeout, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	resp, err := c.send(ctx, k)
+
+	resp, err := c.send(ctx, req)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, c.maxBytes+1))
 	if err != nil {
-		return transportError(c.base, err)
+		return transportError(c.baseURL, err)
 	}
 	if int64(len(body)) > c.maxBytes {
-		return &Error{Code: resp.StatusCode, Message: fmt.Sprintf("the response of %s is larger than %d bytes", c.base, c.maxBytes), Hint: wrongAddressHint}
+		return &Error{Code: resp.StatusCode, Message: fmt.Sprintf("the response of %s is larger than %d bytes", c.baseURL, c.maxBytes), Hint: wrongAddressHint}
 	}
-	if resp.StatusCode != http.StatusOK && (k.into != nil || resp.StatusCode != http.StatusNoContent) {
-		return responseError(c.base, resp.StatusCode, body)
+	if resp.StatusCode != http.StatusOK && (req.result != nil || resp.StatusCode != http.StatusNoContent) {
+		return responseError(c.baseURL, resp.StatusCode, body)
 	}
-	if k.into == nil {
+	if req.result == nil {
 		return nil
 	}
-	if err := json.Unmarshal(body, k.into); err != nil {
-		return &Error{Code: resp.StatusCode, Message: c.base + " does not respond like a scomconnector node", Hint: wrongAddressHint, Err: err}
+	if err := json.Unmarshal(body, req.result); err != nil {
+		return &Error{Code: resp.StatusCode, Message: c.baseURL + " does not respond like a scomconnector node", Hint: wrongAddressHint, Err: err}
 	}
 	return nil
 }
 
 const wrongAddressHint = "check the address: it must be the AdvertiseUrl in a node's node.json"
 
-// send makes the request. The caller closes the body of the answer.
-func (c *Client) send(ctx context.Context, k call) (*http.Response, error) {
-	u, err := url.Parse(c.base)
+// send sends a request and returns the raw response, whose body the caller must close.
+func (c *Client) send(ctx context.Context, call request) (*http.Response, error) {
+	u, err := url.Parse(c.baseURL)
 	if err == nil && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
 		err = errors.New("no http:// or https:// address")
 	}
 	var req *http.Request
 	if err == nil {
-		req, err = http.NewRequestWithContext(ctx, k.method, c.base+k.path, bytes.NewReader(k.body))
+		req, err = http.NewRequestWithContext(ctx, call.method, c.baseURL+call.path, bytes.NewReader(call.body))
 	}
 	if err != nil {
-		return nil, &Error{Message: fmt.Sprintf("%q is not the address of a node", c.base), Hint: "write it as http://HOST:8085", Err: err}
+		return nil, &Error{Message: fmt.Sprintf("%q is not the address of a node", c.baseURL), Hint: "write it as http://HOST:8085", Err: err}
 	}
+
 	req.Header.Set("Accept", "application/json")
-	if len(k.body) > 0 {
+	if len(call.body) > 0 {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	if k.ifMatch != "" {
-		req.Header.Set("If-Match", k.ifMatch)
+	if call.ifMatch != "" {
+		req.Header.Set("If-Match", call.ifMatch)
 	}
 	if c.Name != "" {
 		req.Header.Set("X-Operator-Name", c.Name)
@@ -181,19 +189,21 @@ func (c *Client) send(ctx context.Context, k call) (*http.Response, error) {
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
+
 	resp, err := c.HTTP.Do(req)
-	if k.method == http.MethodGet && errors.Is(err, net.ErrClosed) {
-		// A node refuses a certificate while the request is being written. net/http then closes the connection, and now and then
-		// reports that in place of the refusal.
+	if call.method == http.MethodGet && errors.Is(err, net.ErrClosed) {
+		// A node can reject a client certificate while the request is still being written. net/http
+		// then closes the connection, and sometimes reports that instead of the rejection. A second
+		// attempt usually gets the real error.
 		resp, err = c.HTTP.Do(req)
 	}
 	if err != nil {
-		return nil, transportError(c.base, err)
+		return nil, transportError(c.baseURL, err)
 	}
 	return resp, nil
 }
 
-// transportError is the error of a call without a whole answer.
+// transportError describes a request that got no complete response.
 func transportError(base string, err error) *Error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return &Error{Message: base + " does not respond in time", Hint: "is the machine overloaded, or is a firewall blocking it?", Err: err}
@@ -201,18 +211,18 @@ func transportError(base string, err error) *Error {
 	if errors.Is(err, http.ErrSchemeMismatch) {
 		return &Error{Message: base + " serves HTTP, not HTTPS", Hint: "write the address with http://", Err: err}
 	}
-	// The URL is in the message already.
+	// Unwrap a url.Error, since the message already contains the URL.
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err
 	}
 	return &Error{Message: fmt.Sprintf("cannot reach %s: %v", base, err), Hint: "is the node running, and is this its address?", Err: err}
 }
 
-// responseError is the node's own error, or what can be said of a stranger's.
+// responseError converts an error response, which may come from a server that is not a node.
 func responseError(base string, code int, body []byte) *Error {
-	var e v1.Error
-	if json.Unmarshal(body, &e) == nil && e.Error != "" {
-		return &Error{Code: code, Message: e.Error, Hint: e.Hint, Cause: e.Cause}
+	var apiErr v1.Error
+	if json.Unmarshal(body, &apiErr) == nil && apiErr.Error != "" {
+		return &Error{Code: code, Message: apiErr.Error, Hint: apiErr.Hint, Cause: apiErr.Cause}
 	}
 	if code == http.StatusBadRequest && bytes.HasPrefix(body, []byte("Client sent an HTTP request to an HTTPS server")) { // from net/http
 		return &Error{Code: code, Message: base + " serves HTTPS, not HTTP", Hint: "write the address with https://"}

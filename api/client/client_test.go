@@ -110,7 +110,7 @@ func TestSilentNodeEndsWithinTheDeadline(t *testing.T) {
 		c.HTTP = &http.Client{Transport: tr}
 		start := time.Now()
 		_, err = c.Status(t.Context())
-		if e, ok := errors.AsType[*Error](err); !ok || !strings.Contains(e.Message, "does not respond in time") || time.Since(start) != callTimeout {
+		if e, ok := errors.AsType[*Error](err); !ok || !strings.Contains(e.Message, "does not respond in time") || time.Since(start) != readTimeout {
 			t.Errorf("got %v after %v", err, time.Since(start))
 		}
 	})

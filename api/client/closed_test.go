@@ -21,7 +21,7 @@ func TestOnlyAReadIsRepeatedWhenAClosedConnectionHidesTheReason(t *testing.T) {
 	for method, want := range map[string]error{http.MethodGet: reason, http.MethodPost: net.ErrClosed} {
 		c := New("https://127.0.0.1:1", "")
 		c.HTTP.Transport = &failures{net.ErrClosed, reason}
-		if err := c.do(t.Context(), call{method: method}); !errors.Is(err, want) {
+		if err := c.do(t.Context(), request{method: method}); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", method, err, want)
 		}
 	}

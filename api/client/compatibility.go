@@ -8,13 +8,14 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Compatibility is what the members have stored, and what an earlier release, if one is named, refuses of their settings.
-// Nodes up to 8674215 answer 404.
+// Compatibility reports what the members have stored. If release names an earlier release, the
+// result includes the reasons why that release would reject the settings. Nodes built from commit
+// 8674215 or earlier respond with 404.
 func (c *Client) Compatibility(ctx context.Context, release string) (v1.Compatibility, error) {
 	return get[v1.Compatibility](ctx, c, "/api/v1/compatibility?release="+url.QueryEscape(release))
 }
 
-// Compact has each member drop from its log what earlier releases cannot read.
+// Compact makes each member remove from its log the data that earlier releases cannot read.
 func (c *Client) Compact(ctx context.Context) (v1.Compatibility, error) {
-	return fetch[v1.Compatibility](ctx, c, call{method: http.MethodPost, path: "/api/v1/compact"})
+	return fetch[v1.Compatibility](ctx, c, request{method: http.MethodPost, path: "/api/v1/compact"})
 }

@@ -9,7 +9,8 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Cursors are the positions of the pipelines. With to not zero, each says how much would be sent again from there on.
+// Cursors returns the pipelines' cursors. If to is not zero, each includes how much a rewind to
+// that time would send again.
 func (c *Client) Cursors(ctx context.Context, to time.Time) ([]v1.Cursor, error) {
 	path := "/api/v1/cursors"
 	if !to.IsZero() {
@@ -19,7 +20,7 @@ func (c *Client) Cursors(ctx context.Context, to time.Time) ([]v1.Cursor, error)
 	return list.Cursors, err
 }
 
-// Rewind puts a pipeline's cursor back, so that everything from there on is sent again.
+// Rewind moves a pipeline's cursor back, so that everything from that time on is sent again.
 func (c *Client) Rewind(ctx context.Context, o v1.RewindOrder) (v1.Rewound, error) {
-	return fetch[v1.Rewound](ctx, c, call{method: http.MethodPost, path: "/api/v1/cursors/rewind", payload: o})
+	return fetch[v1.Rewound](ctx, c, request{method: http.MethodPost, path: "/api/v1/cursors/rewind", payload: o})
 }

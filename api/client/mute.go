@@ -17,21 +17,22 @@ func (c *Client) Mutes(ctx context.Context) ([]v1.Mute, error) {
 	return list.Mutes, err
 }
 
-// Mute adds a mute. After a lost answer it is safe to repeat at once.
+// Mute adds a mute. If the response is lost, it is safe to repeat the call at once.
 func (c *Client) Mute(ctx context.Context, o v1.MuteOrder) (v1.Mute, error) {
-	m, err := fetch[v1.Mute](ctx, c, call{method: http.MethodPost, path: "/api/v1/mutes", payload: withoutDefaults(o)})
+	m, err := fetch[v1.Mute](ctx, c, request{method: http.MethodPost, path: "/api/v1/mutes", payload: withoutDefaults(o)})
 	return m, c.explainOldNode(ctx, o, err)
 }
 
 // EndMute ends a mute now. The open alerts that it held back are then sent.
 func (c *Client) EndMute(ctx context.Context, id string) (v1.Mute, error) {
-	return fetch[v1.Mute](ctx, c, call{method: http.MethodDelete, path: "/api/v1/mutes/" + url.PathEscape(id)})
+	return fetch[v1.Mute](ctx, c, request{method: http.MethodDelete, path: "/api/v1/mutes/" + url.PathEscape(id)})
 }
 
-// PreviewMute refuses what Mute would refuse, and says which of SCOM's alerts match. It changes nothing.
+// PreviewMute validates a request as Mute does, and reports which of SCOM's alerts match. It
+// changes nothing.
 func (c *Client) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
-	request := call{method: http.MethodPost, path: "/api/v1/mutes/preview", payload: withoutDefaults(o), timeout: tryTimeout}
-	preview, err := fetch[v1.MutePreview](ctx, c, request)
+	req := request{method: http.MethodPost, path: "/api/v1/mutes/preview", payload: withoutDefaults(o), timeout: tryTimeout}
+	preview, err := fetch[v1.MutePreview](ctx, c, req)
 	return preview, c.explainOldNode(ctx, o, err)
 }
 
@@ -46,16 +47,16 @@ func withoutDefaults(o v1.MuteOrder) v1.MuteOrder {
 // explainOldNode names the node and its version if it has rejected the new fields of an order as
 // unknown, as 0.6.0 does. It returns any other error unchanged.
 func (c *Client) explainOldNode(ctx context.Context, o v1.MuteOrder, err error) error {
-	rejection, is := errors.AsType[*Error](err)
-	if !is || !o.IsExtended() || rejection.Code != http.StatusBadRequest || !strings.Contains(rejection.Message, "unknown field") {
+	rejection, ok := errors.AsType[*Error](err)
+	if !ok || !o.IsExtended() || rejection.Code != http.StatusBadRequest || !strings.Contains(rejection.Message, "unknown field") {
 		return err
 	}
 
-	node := c.base
+	node := c.baseURL
 	version := "an earlier release"
-	if s, err := c.Status(ctx); err == nil {
-		node = s.Node
-		version = s.Version
+	if status, err := c.Status(ctx); err == nil {
+		node = status.Node
+		version = status.Version
 	}
 	return &Error{
 		Code:    rejection.Code,

@@ -10,8 +10,8 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Settings is a version of the cluster-wide settings, plain secrets hidden; 0 is the one in use. Errors are always an *Error,
-// here and below.
+// Settings returns a version of the cluster's settings, with plain-text secrets hidden. Version 0
+// stands for the version in use.
 func (c *Client) Settings(ctx context.Context, version uint64) (v1.Settings, error) {
 	path := "/api/v1/config"
 	if version > 0 {
@@ -20,101 +20,109 @@ func (c *Client) Settings(ctx context.Context, version uint64) (v1.Settings, err
 	return get[v1.Settings](ctx, c, path)
 }
 
-// SettingsVersions lists the versions that are kept, newest first.
+// SettingsVersions lists the stored versions, newest first.
 func (c *Client) SettingsVersions(ctx context.Context) ([]v1.SettingsVersion, error) {
-	s, err := get[v1.SettingsVersions](ctx, c, "/api/v1/config/versions")
-	return s.Versions, err
+	list, err := get[v1.SettingsVersions](ctx, c, "/api/v1/config/versions")
+	return list.Versions, err
 }
 
-// PublicKeys are the keys for which a secret of the settings must be encrypted, by member.
+// PublicKeys returns the members' keys, for which a secret in the settings must be encrypted.
 func (c *Client) PublicKeys(ctx context.Context) ([]v1.MemberKey, error) {
-	k, err := get[v1.PublicKeys](ctx, c, "/api/v1/config/public-keys")
-	return k.Members, err
+	keys, err := get[v1.PublicKeys](ctx, c, "/api/v1/config/public-keys")
+	return keys.Members, err
 }
 
-// ProxyPasswords has the node make new values for the ProxyUrls that have a SCOM server's account. It changes nothing.
+// ProxyPasswords computes new values for the ProxyUrls that contain a SCOM server's account. It
+// changes nothing.
 func (c *Client) ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([]v1.ProxyPassword, error) {
-	p, err := fetch[v1.ProxyPasswords](ctx, c, call{method: http.MethodPost, path: "/api/v1/config/proxy-passwords", payload: o, timeout: tryTimeout})
+	p, err := fetch[v1.ProxyPasswords](ctx, c, request{method: http.MethodPost, path: "/api/v1/config/proxy-passwords", payload: o, timeout: tryTimeout})
 	return p.Proxies, err
 }
 
-// ApplySettings puts the text into use in place of the version that was changed, and returns the version in use then, and which
-// members could not check it. Where the text was taken from an older version, from names it, so that its hidden secrets are kept; else it is 0.
-func (c *Client) ApplySettings(ctx context.Context, text []byte, changed, from uint64) (v1.SettingsApplied, error) {
-	path := withFrom("/api/v1/config", from)
-	return fetch[v1.SettingsApplied](ctx, c, call{method: http.MethodPut, path: path, ifMatch: fmt.Sprintf("%q", fmt.Sprint(changed)), body: text})
+// ApplySettings puts text into use, provided that baseVersion is still the current version. It
+// returns the version then in use, and the members that could not check the text. If the text comes
+// from an older version, from names that version, so that its hidden secrets are kept. Otherwise
+// from is 0.
+func (c *Client) ApplySettings(ctx context.Context, text []byte, baseVersion, from uint64) (v1.SettingsApplied, error) {
+	path := withFromParam("/api/v1/config", from)
+	return fetch[v1.SettingsApplied](ctx, c, request{method: http.MethodPut, path: path, ifMatch: fmt.Sprintf("%q", fmt.Sprint(baseVersion)), body: text})
 }
 
 // PreviewSettings returns the warnings that ApplySettings would give. It changes nothing, and sends no secret to any server.
 func (c *Client) PreviewSettings(ctx context.Context, text []byte, from uint64) (v1.SettingsPreview, error) {
-	return fetch[v1.SettingsPreview](ctx, c, call{method: http.MethodPost, path: withFrom("/api/v1/config/preview", from), body: text})
+	return fetch[v1.SettingsPreview](ctx, c, request{method: http.MethodPost, path: withFromParam("/api/v1/config/preview", from), body: text})
 }
 
-func withFrom(path string, version uint64) string {
+func withFromParam(path string, version uint64) string {
 	if version == 0 {
 		return path
 	}
 	return fmt.Sprintf("%s?from=%d", path, version)
 }
 
-// TestSettings has the leader try the addresses and secrets of a text that differ from those in use. It may cost each account a failed logon.
+// TestSettings makes the leader test those addresses and secrets in text that differ from the
+// settings in use. That may cost each account a failed logon.
 func (c *Client) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error) {
-	t, err := fetch[v1.SettingsTested](ctx, c, call{method: http.MethodPost, path: "/api/v1/config/test", body: text, timeout: tryTimeout})
+	t, err := fetch[v1.SettingsTested](ctx, c, request{method: http.MethodPost, path: "/api/v1/config/test", body: text, timeout: tryTimeout})
 	return t.Servers, err
 }
 
-// Parked lists what was refused and kept, newest first.
+// Parked lists the parked entries, newest first.
 func (c *Client) Parked(ctx context.Context) ([]v1.ParkedEntry, error) {
-	s, err := get[v1.ParkedList](ctx, c, "/api/v1/parked")
-	return s.Entries, err
+	list, err := get[v1.ParkedList](ctx, c, "/api/v1/parked")
+	return list.Entries, err
 }
 
-// ParkedPayload is one parked entry with what was refused.
+// ParkedPayload returns one parked entry with its rejected payload.
 func (c *Client) ParkedPayload(ctx context.Context, pipeline, key string) (v1.ParkedPayload, error) {
 	return get[v1.ParkedPayload](ctx, c, parkedPath(pipeline, key))
 }
 
-// RemoveParked takes a parked entry away. Nothing is sent again.
+// RemoveParked deletes a parked entry. Nothing is sent.
 func (c *Client) RemoveParked(ctx context.Context, pipeline, key string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: parkedPath(pipeline, key)})
+	return c.do(ctx, request{method: http.MethodDelete, path: parkedPath(pipeline, key)})
 }
 
-// RetryParked has a parked entry sent again, and waits for the LAM's answer: it has left the shelf unless there is an error.
+// RetryParked sends a parked entry again, and waits for the destination's response. If the error is
+// nil, the entry is no longer parked.
 func (c *Client) RetryParked(ctx context.Context, pipeline, key string) (v1.ParkedRetried, error) {
-	return fetch[v1.ParkedRetried](ctx, c, call{method: http.MethodPost, path: parkedPath(pipeline, key) + "/retry", timeout: resendTimeout})
+	return fetch[v1.ParkedRetried](ctx, c, request{method: http.MethodPost, path: parkedPath(pipeline, key) + "/retry", timeout: resendTimeout})
 }
 
-// ConfirmVanished says that alerts which SCOM does not show any more are really gone, and returns how many were held
-// back for that word. It is for the leader; any other node refuses with 409.
+// ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone, and
+// returns how many were waiting for confirmation. Any node but the leader responds with 409.
 func (c *Client) ConfirmVanished(ctx context.Context) (int, error) {
 	v, err := c.Confirm(ctx)
 	return v.Vanished, err
 }
 
-// Confirm is ConfirmVanished with the whole answer. Both also accept that the alerts which were skipped after a restore are not sent.
+// Confirm is like ConfirmVanished, but returns the whole response. Both also confirm that the
+// alerts skipped after a restore need not be sent.
 func (c *Client) Confirm(ctx context.Context) (v1.Vanished, error) {
-	return fetch[v1.Vanished](ctx, c, call{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
+	return fetch[v1.Vanished](ctx, c, request{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
 }
 
-// Try has the leader try at once what is away, and waits up to half a minute for how that ends.
+// Try makes the leader retry an unreachable server now, and waits up to half a minute for the
+// result.
 func (c *Client) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	return fetch[v1.Tried](ctx, c, call{method: http.MethodPost, path: "/api/v1/try", payload: o, timeout: tryTimeout})
+	return fetch[v1.Tried](ctx, c, request{method: http.MethodPost, path: "/api/v1/try", payload: o, timeout: tryTimeout})
 }
 
-// LogLevel is how much the node logs.
+// LogLevel returns the node's log level.
 func (c *Client) LogLevel(ctx context.Context) (string, error) {
 	l, err := get[v1.LogLevel](ctx, c, "/api/v1/loglevel")
 	return l.Level, err
 }
 
-// SetLogLevel changes it until the node's next start, and returns what it is then.
+// SetLogLevel changes the node's log level until its next restart, and returns the new level.
 func (c *Client) SetLogLevel(ctx context.Context, level string) (string, error) {
 	l := v1.LogLevel{Level: level}
-	err := c.do(ctx, call{method: http.MethodPut, path: "/api/v1/loglevel", payload: l, into: &l})
+	err := c.do(ctx, request{method: http.MethodPut, path: "/api/v1/loglevel", payload: l, result: &l})
 	return l.Level, err
 }
 
-// parkedPath keeps the slashes of a pipeline's name.
+// parkedPath returns the URL path of a parked entry. The slashes in the pipeline's name stay
+// unescaped.
 func parkedPath(pipeline, key string) string {
 	parts := strings.Split(pipeline, "/")
 	for i := range parts {

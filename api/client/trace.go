@@ -10,7 +10,7 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Trace says what became of alerts.
+// Trace reports what happened to the alerts that match q.
 func (c *Client) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	form := url.Values{"q": {q.Text}}
 	for name, value := range map[string]string{"what": q.What, "zone": q.Zone} {
@@ -35,21 +35,22 @@ func (c *Client) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	return get[v1.Trace](ctx, c, "/api/v1/trace?"+form.Encode())
 }
 
-// Send has an alert sent whatever the Filter says, and waits up to half a minute for how that ends.
+// Send sends an alert regardless of the Filter, and waits up to half a minute for the result.
 func (c *Client) Send(ctx context.Context, o v1.SendOrder) (v1.Sent, error) {
 	path := "/api/v1/alerts/" + url.PathEscape(o.Alert) + "/send"
 	if o.Destination != "" {
 		path += "?destination=" + url.QueryEscape(o.Destination)
 	}
-	return fetch[v1.Sent](ctx, c, call{method: http.MethodPost, path: path, timeout: tryTimeout})
+	return fetch[v1.Sent](ctx, c, request{method: http.MethodPost, path: path, timeout: tryTimeout})
 }
 
-// SendOpen has every alert that is open at a destination sent to it again, as for a new receiver. A pager pages for each.
+// SendOpen sends a destination all its open alerts again, as a new receiver would need. A pager
+// pages for each.
 func (c *Client) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
-	return fetch[v1.OpenSent](ctx, c, call{method: http.MethodPost, path: "/api/v1/alerts/send-open", payload: o, timeout: tryTimeout})
+	return fetch[v1.OpenSent](ctx, c, request{method: http.MethodPost, path: "/api/v1/alerts/send-open", payload: o, timeout: tryTimeout})
 }
 
-// Simulate says what a text of the settings would do with the alerts that SCOM has. It changes nothing.
+// Simulate reports what the settings in text would do with SCOM's alerts. It changes nothing.
 func (c *Client) Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error) {
 	path := "/api/v1/simulate"
 	switch {
@@ -58,5 +59,5 @@ func (c *Client) Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) 
 	case q.List:
 		path += "?list=true"
 	}
-	return fetch[v1.Simulation](ctx, c, call{method: http.MethodPost, path: path, body: text, timeout: tryTimeout})
+	return fetch[v1.Simulation](ctx, c, request{method: http.MethodPost, path: path, body: text, timeout: tryTimeout})
 }
