@@ -1,6 +1,8 @@
-// Package client speaks to a node's API. The command line uses it, and so may anybody's program.
+// Package client is a Go client for a node's HTTP API. The command line, the doctor and the nodes
+// themselves use it, and other programs may too. Start with client.go. The methods of Client return
+// errors of type *Error.
 //
-// Point your module at a clone, and import scomconnector/api/client:
+// To use it, point your module at a clone of the repository, and import scomconnector/api/client:
 //
 //	go mod edit -require scomconnector@v0.0.0 -replace scomconnector=../scomconnector
 package client
@@ -148,7 +150,9 @@ func (c *Client) do(ctx context.Context, req request) error {
 	if int64(len(body)) > c.maxBytes {
 		return &Error{Code: resp.StatusCode, Message: fmt.Sprintf("the response of %s is larger than %d bytes", c.baseURL, c.maxBytes), Hint: wrongAddressHint}
 	}
-	if resp.StatusCode != http.StatusOK && (req.result != nil || resp.StatusCode != http.StatusNoContent) {
+
+	isExpectedEmpty := req.result == nil && resp.StatusCode == http.StatusNoContent
+	if resp.StatusCode != http.StatusOK && !isExpectedEmpty {
 		return responseError(c.baseURL, resp.StatusCode, body)
 	}
 	if req.result == nil {
@@ -165,8 +169,11 @@ const wrongAddressHint = "check the address: it must be the AdvertiseUrl in a no
 // send sends a request and returns the raw response, whose body the caller must close.
 func (c *Client) send(ctx context.Context, call request) (*http.Response, error) {
 	u, err := url.Parse(c.baseURL)
-	if err == nil && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-		err = errors.New("no http:// or https:// address")
+	if err == nil {
+		isHTTP := u.Scheme == "http" || u.Scheme == "https"
+		if u.Host == "" || !isHTTP {
+			err = errors.New("no http:// or https:// address")
+		}
 	}
 	var req *http.Request
 	if err == nil {

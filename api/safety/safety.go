@@ -113,7 +113,8 @@ func LeaderCandidates(s *v1.Status) []v1.Member {
 // leader.
 func Successor(s *v1.Status, node string) (next v1.Member, exists bool) {
 	for _, m := range LeaderCandidates(s) {
-		if m.Node != node && (!exists || m.Node == s.Leader) {
+		isPreferred := !exists || m.Node == s.Leader
+		if m.Node != node && isPreferred {
 			next = m
 			exists = true
 		}
