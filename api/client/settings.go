@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
-	"strings"
 
 	v1 "scomconnector/api/v1"
 )
@@ -65,68 +63,4 @@ func withFromParam(path string, version uint64) string {
 func (c *Client) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error) {
 	t, err := fetch[v1.SettingsTested](ctx, c, request{method: http.MethodPost, path: "/api/v1/config/test", body: text, timeout: tryTimeout})
 	return t.Servers, err
-}
-
-// Parked lists the parked entries, newest first.
-func (c *Client) Parked(ctx context.Context) ([]v1.ParkedEntry, error) {
-	list, err := get[v1.ParkedList](ctx, c, "/api/v1/parked")
-	return list.Entries, err
-}
-
-// ParkedPayload returns one parked entry with its rejected payload.
-func (c *Client) ParkedPayload(ctx context.Context, pipeline, key string) (v1.ParkedPayload, error) {
-	return get[v1.ParkedPayload](ctx, c, parkedPath(pipeline, key))
-}
-
-// RemoveParked deletes a parked entry. Nothing is sent.
-func (c *Client) RemoveParked(ctx context.Context, pipeline, key string) error {
-	return c.do(ctx, request{method: http.MethodDelete, path: parkedPath(pipeline, key)})
-}
-
-// RetryParked sends a parked entry again, and waits for the destination's response. If the error is
-// nil, the entry is no longer parked.
-func (c *Client) RetryParked(ctx context.Context, pipeline, key string) (v1.ParkedRetried, error) {
-	return fetch[v1.ParkedRetried](ctx, c, request{method: http.MethodPost, path: parkedPath(pipeline, key) + "/retry", timeout: resendTimeout})
-}
-
-// ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone, and
-// returns how many were waiting for confirmation. Any node but the leader responds with 409.
-func (c *Client) ConfirmVanished(ctx context.Context) (int, error) {
-	v, err := c.Confirm(ctx)
-	return v.Vanished, err
-}
-
-// Confirm is like ConfirmVanished, but returns the whole response. Both also confirm that the
-// alerts skipped after a restore need not be sent.
-func (c *Client) Confirm(ctx context.Context) (v1.Vanished, error) {
-	return fetch[v1.Vanished](ctx, c, request{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
-}
-
-// Try makes the leader retry an unreachable server now, and waits up to half a minute for the
-// result.
-func (c *Client) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	return fetch[v1.Tried](ctx, c, request{method: http.MethodPost, path: "/api/v1/try", payload: o, timeout: tryTimeout})
-}
-
-// LogLevel returns the node's log level.
-func (c *Client) LogLevel(ctx context.Context) (string, error) {
-	l, err := get[v1.LogLevel](ctx, c, "/api/v1/loglevel")
-	return l.Level, err
-}
-
-// SetLogLevel changes the node's log level until its next restart, and returns the new level.
-func (c *Client) SetLogLevel(ctx context.Context, level string) (string, error) {
-	l := v1.LogLevel{Level: level}
-	err := c.do(ctx, request{method: http.MethodPut, path: "/api/v1/loglevel", payload: l, result: &l})
-	return l.Level, err
-}
-
-// parkedPath returns the URL path of a parked entry. The slashes in the pipeline's name stay
-// unescaped.
-func parkedPath(pipeline, key string) string {
-	parts := strings.Split(pipeline, "/")
-	for i := range parts {
-		parts[i] = url.PathEscape(parts[i])
-	}
-	return "/api/v1/parked/" + strings.Join(parts, "/") + "/" + url.PathEscape(key)
 }

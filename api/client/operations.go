@@ -1,0 +1,40 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	v1 "scomconnector/api/v1"
+)
+
+// ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone, and
+// returns how many were waiting for confirmation. Any node but the leader responds with 409.
+func (c *Client) ConfirmVanished(ctx context.Context) (int, error) {
+	v, err := c.Confirm(ctx)
+	return v.Vanished, err
+}
+
+// Confirm is like ConfirmVanished, but returns the whole response. Both also confirm that the
+// alerts skipped after a restore need not be sent.
+func (c *Client) Confirm(ctx context.Context) (v1.Vanished, error) {
+	return fetch[v1.Vanished](ctx, c, request{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
+}
+
+// Try makes the leader retry an unreachable server now, and waits up to half a minute for the
+// result.
+func (c *Client) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
+	return fetch[v1.Tried](ctx, c, request{method: http.MethodPost, path: "/api/v1/try", payload: o, timeout: tryTimeout})
+}
+
+// LogLevel returns the node's log level.
+func (c *Client) LogLevel(ctx context.Context) (string, error) {
+	l, err := get[v1.LogLevel](ctx, c, "/api/v1/loglevel")
+	return l.Level, err
+}
+
+// SetLogLevel changes the node's log level until its next restart, and returns the new level.
+func (c *Client) SetLogLevel(ctx context.Context, level string) (string, error) {
+	l := v1.LogLevel{Level: level}
+	err := c.do(ctx, request{method: http.MethodPut, path: "/api/v1/loglevel", payload: l, result: &l})
+	return l.Level, err
+}
