@@ -9,45 +9,53 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-const doubleBackslash = `for a backslash write \\ in the expression, which is \\\\ in the JSON file`
+const backslashHint = `for a backslash write \\ in the expression, which is \\\\ in the JSON file`
 
 var (
-	// escapeInWord is an escape that is rarely meant, or that begins a word: C:\temp.
+	// escapeInWord matches an escape sequence that is rarely intended, or that begins a word, as in
+	// C:\temp.
 	escapeInWord = regexp.MustCompile(`(\\[abfv]|\\[0-7]{3})|(\\[tnr])\p{Ll}`)
-	// escapeAfterWord can be meant only in a text of several lines: CONTOSO\t.smith.
+	// escapeAfterWord matches \t, \n or \r directly after a word, as in CONTOSO\t.smith. That makes
+	// sense only in a multi-line text.
 	escapeAfterWord = regexp.MustCompile(`[^\\]\w(\\[tnr])`)
-	// singleBackslashes drops those that are doubled, and restores those that JSON has already read as escapes.
+	// singleBackslashes leaves only the backslashes that begin an escape sequence. It removes
+	// doubled backslashes, and restores the sequences that the JSON decoder has turned into control
+	// characters.
 	singleBackslashes = strings.NewReplacer(`\\`, "/", "\t", `\t`, "\b", `\b`, "\f", `\f`, "\r", `\r`)
 )
 
-// lostBackslashes warns of texts that an expression searches for in which the backslash of a Windows name has become an escape, as in
-// 'CONTOSO\tom'. Texts that it only outputs are left alone: line breaks are common there.
-func lostBackslashes(source string, root *ast.Node, uses []string) []string {
-	multiline := slices.ContainsFunc(uses, func(field string) bool { return strings.HasSuffix(field, "description") || field == "data" })
+// backslashWarnings warns of search strings in which the backslash of a Windows name has become an
+// escape sequence, as in 'CONTOSO\tom'. It skips strings that the expression only outputs, because
+// line breaks are common there.
+func backslashWarnings(source string, root *ast.Node, uses []string) []string {
+	usesMultilineField := slices.ContainsFunc(uses, func(field string) bool { return strings.HasSuffix(field, "description") || field == "data" })
 	runes := []rune(source)
 	var warnings []string
+
 	walk(root, func(node *ast.Node) {
-		for _, n := range searchedFor(*node) {
-			if _, is := n.(*ast.StringNode); !is {
+		for _, operand := range searchOperands(*node) {
+			if _, is := operand.(*ast.StringNode); !is {
 				continue
 			}
-			written := string(runes[n.Location().From:n.Location().To])
+			written := string(runes[operand.Location().From:operand.Location().To])
+
 			single := singleBackslashes.Replace(written)
 			found := escapeInWord.FindStringSubmatch(single)
-			if found == nil && !multiline {
+			if found == nil && !usesMultilineField {
 				found = escapeAfterWord.FindStringSubmatch(single)
 			}
 			if found != nil && !strings.HasPrefix(written, "`") {
 				warnings = append(warnings, fmt.Sprintf("in %s, %s is read as one special character: %s",
-					ClipEscaped(written, maxValue), strings.Join(found[1:], ""), doubleBackslash))
+					ClipEscaped(written, maxExtraValueBytes), strings.Join(found[1:], ""), backslashHint))
 			}
 		}
 	})
 	return slices.Compact(warnings)
 }
 
-// searchedFor returns the operands that a node compares or searches for.
-func searchedFor(node ast.Node) []ast.Node {
+// searchOperands returns the operands that a node compares or searches for, and the elements of
+// those that are lists.
+func searchOperands(node ast.Node) []ast.Node {
 	var operands []ast.Node
 	switch x := node.(type) {
 	case *ast.BinaryNode:
@@ -61,6 +69,7 @@ func searchedFor(node ast.Node) []ast.Node {
 	case *ast.VariableDeclaratorNode:
 		operands = []ast.Node{x.Value}
 	}
+
 	for _, n := range operands {
 		if list, is := n.(*ast.ArrayNode); is {
 			operands = append(operands, list.Nodes...)

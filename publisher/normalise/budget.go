@@ -5,14 +5,15 @@ import (
 	"reflect"
 )
 
-// Limits of one evaluation. expr's own budget counts only the elements of lists. Work is counted and not timed, so that an alert
-// gives the same result on every node.
+// Limits of one evaluation. They are needed because expr's own budget counts only the elements of
+// lists. Work is counted, not timed, so that an alert gives the same result on every node.
 const (
 	maxCreatedBytes = 32 << 20
 	maxSteps        = 128 << 20 // a step is about the work of reading one byte
-	// maxResultBytes is what a result may have beyond twice the size of its input: all results of a Mapping are in memory at once.
+	// maxResultBytes is by how much a result may exceed twice the size of its input. Results are
+	// limited because all results of a Mapping are in memory at once.
 	maxResultBytes = 256 << 10
-	elementBytes   = 16 // of a list or map
+	elementBytes   = 16 // assumed size of one element of a list or map
 )
 
 var (
@@ -20,53 +21,59 @@ var (
 	errSteps  = errors.New("time budget exceeded")
 )
 
-// budget is what one evaluation has used. Its methods panic at a limit, which expr's VM returns as an error.
+// budget counts the memory and steps that one evaluation has used. Its methods panic when a limit
+// is exceeded, and expr's VM returns the panic as an error.
 type budget struct {
-	created, steps int64
-	operands       []any // a stack: operands of operations that wait for further ones
+	createdBytes, steps int64
+	// operands is a stack of evaluated operands whose operation has not been charged yet.
+	operands []any
 }
 
-// budgeted is the environment of an expression.
-type budgeted interface{ usage() *budget }
+// budgetHolder is implemented by the environments in which expressions run.
+type budgetHolder interface{ currentBudget() *budget }
 
-func (f *fields) usage() *budget      { return f.budget }
-func (f *entryFields) usage() *budget { return f.budget }
+func (f *fields) currentBudget() *budget      { return f.budget }
+func (f *entryFields) currentBudget() *budget { return f.budget }
 
-// create charges for count pieces of size bytes.
-func (b *budget) create(count, size int) {
-	b.created += product(count, size)
-	if b.created > maxCreatedBytes {
+// chargeMemory charges for count values of size bytes each.
+func (b *budget) chargeMemory(count, size int) {
+	b.createdBytes += clampedProduct(count, size)
+	if b.createdBytes > maxCreatedBytes {
 		panic(errMemory)
 	}
 }
 
-// work charges for count times these steps.
-func (b *budget) work(count, steps int) {
-	b.steps += product(count, steps)
+// chargeSteps charges for count operations of the given number of steps each.
+func (b *budget) chargeSteps(count, steps int) {
+	b.steps += clampedProduct(count, steps)
 	if b.steps > maxSteps {
 		panic(errSteps)
 	}
 }
 
-// product saturates above all limits.
-func product(a, b int) int64 { return int64(min(max(a, 0), 1<<30)) * int64(min(max(b, 0), 1<<30)) }
+// clampedProduct returns a*b without overflow. It clamps each factor to 0..2^30, which is above the
+// limits of a budget.
+func clampedProduct(a, b int) int64 {
+	return int64(min(max(a, 0), 1<<30)) * int64(min(max(b, 0), 1<<30))
+}
 
-// read charges for reading the values, and returns their size.
-func (b *budget) read(values []any) int {
+// chargeRead charges for reading the values, and returns their total size.
+func (b *budget) chargeRead(values []any) int {
 	total := 0
 	for _, v := range values {
 		size := sizeOf(reflect.ValueOf(v), 0, maxCreatedBytes)
 		if size > maxCreatedBytes {
 			panic(errMemory)
 		}
-		b.work(1, size)
+		b.chargeSteps(1, size)
 		total += size
 	}
 	return total
 }
 
-// sizeOf estimates the bytes of a value when it is written out with indentation. It stops above limit: a small list that holds
-// another one twice, and so on, can be of any size.
+// sizeOf estimates the bytes of a value when it is written out with indentation. It stops counting
+// above limit, because a small list that contains another list twice, and so on, can expand to any
+// size.
 func sizeOf(v reflect.Value, depth, limit int) int {
 	size := 0
 	add := func(element reflect.Value) {
@@ -75,6 +82,7 @@ func sizeOf(v reflect.Value, depth, limit int) int {
 			size += sizeOf(element, depth+1, limit-size)
 		}
 	}
+
 	switch v.Kind() {
 	case reflect.String:
 		return v.Len()

@@ -18,10 +18,10 @@ func nested(format, core string, depth int) string {
 }
 
 // longAlertRunner sees an alert with a description of 60 KB.
-func longAlertRunner() *runner {
-	a, r := typical(), ofAlerts.newRunner()
+func longAlertRunner() *evaluator {
+	a, r := typical(), alertLanguage.newEvaluator()
 	a.Description = strings.Repeat("Some words. ", 5000)
-	r.load(a, "SQL09.contoso.com", "MG")
+	r.loadAlert(a, "SQL09.contoso.com", "MG")
 	return r
 }
 
@@ -42,9 +42,9 @@ func TestNoEvaluationExhaustsMemoryOrTime(t *testing.T) {
 		`count(1..90000, description contains 'x')`, `sortBy(1..40000, description)`, `trim(description, description + 'ä')`,
 		`description matches '(.?.?){1000}x'`, `name matches repeat('a{1000}', 2000)`, `map(1..40000, timezone('UTC'))`,
 	} {
-		x, err := ofAlerts.compileValue(text)
+		x, err := alertLanguage.compileMappingValue(text)
 		if err == nil {
-			_, err = r.value(x)
+			_, err = r.evalMapping(x)
 		}
 		if err == nil || !strings.Contains(err.Error(), "budget exceeded") {
 			t.Errorf("%.80s: got %v, want an exceeded budget", text, err)
@@ -58,8 +58,8 @@ func TestNoCompilationExhaustsMemoryOrTime(t *testing.T) {
 		nested("replace(%s, 'a', 'b')", "name", 60),
 		`name matches '(` + strings.Repeat("a", 3000) + `){1000}'`, `name matches '(` + strings.Repeat("a", 3000) + `)' + '{1000}'`,
 	} {
-		if _, err := ofAlerts.compileValue(text); !errors.Is(err, errComplex) {
-			t.Errorf("%.80s: got %v, want %v", text, err, errComplex)
+		if _, err := alertLanguage.compileMappingValue(text); !errors.Is(err, errTooComplex) {
+			t.Errorf("%.80s: got %v, want %v", text, err, errTooComplex)
 		}
 	}
 }
@@ -76,20 +76,20 @@ func TestTheBudgetChangesNoResult(t *testing.T) {
 		`description matches '(?i)sql|exchange'`, `any(['x', 'w.rds'], description matches #)`, `0 < len(name + name) < 999 ?: false`,
 		`len(name) in 1..999999`, `first(map(filter(1..9, # > 3), # + 1))`, `any(1..3, # > 5) or any(1..3, # > 2)`, `count(1..9, # > 2) > 3`,
 	} {
-		plain, err := expr.Compile(text, expr.Env(ofAlerts.value))
+		plain, err := expr.Compile(text, expr.Env(alertLanguage.mappingEnv))
 		if err != nil {
 			t.Fatal(err)
 		}
-		want, err := expr.Run(plain, r.mapping)
+		want, err := expr.Run(plain, r.mappingEnv)
 		if err != nil {
 			t.Fatal(err)
 		}
-		x, err := ofAlerts.compileValue(text)
+		x, err := alertLanguage.compileMappingValue(text)
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		if got, err := r.value(x); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: got %s, %v; want %s", text, describe(got), err, describe(want))
+		if got, err := r.evalMapping(x); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %s, %v; want %s", text, describeValue(got), err, describeValue(want))
 		}
 	}
 }

@@ -8,25 +8,28 @@ import (
 	"github.com/expr-lang/expr/builtin"
 )
 
-// Limits of compiling one expression. Its length does not bound that work: expr repeats the operands of some constructs, which is
-// exponential when they are nested.
+// Limits for compiling one expression. The length of the text does not bound that work, because
+// expr repeats the operands of some constructs, and nesting them takes exponential time.
 const (
-	maxProgramSize = 50_000    // nodes, and instructions of patterns
+	maxProgramSize = 50_000    // syntax nodes plus instructions of regular expressions
 	maxTypeChecks  = 2_000_000 // enough for 17 nested calls of replace()
 )
 
-var errComplex = errors.New("expression is too complex: nest less deeply (let gives a part a name), or shorten its patterns")
+var errTooComplex = errors.New("expression is too complex: nest less deeply (let gives a part a name), or shorten its patterns")
 
-// checkComplexity refuses a tree that would take too much time or memory to compile. A refused tree is destroyed.
+// checkComplexity rejects a tree that would take too much time or memory to compile. A rejected
+// tree is left pruned, and must not be used.
 func checkComplexity(root *ast.Node) error {
-	if exceeds(root, maxProgramSize, false) || exceeds(root, maxTypeChecks, true) {
-		return errComplex
+	if exceedsNodeLimit(root, maxProgramSize, false) || exceedsNodeLimit(root, maxTypeChecks, true) {
+		return errTooComplex
 	}
 	return nil
 }
 
-// exceeds counts the nodes as often as expr compiles them or, with overloads, checks their types.
-func exceeds(root *ast.Node, limit int, overloads bool) bool {
+// exceedsNodeLimit reports whether the tree has more than limit nodes, counting each node as often
+// as expr compiles it. With countOverloads, it also counts each repeated type check of a function's
+// arguments. It prunes a tree that exceeds the limit.
+func exceedsNodeLimit(root *ast.Node, limit int, countOverloads bool) bool {
 	var count visitor
 	count = func(node *ast.Node) {
 		limit--
@@ -34,22 +37,24 @@ func exceeds(root *ast.Node, limit int, overloads bool) bool {
 			*node = &ast.NilNode{} // ast.Walk cannot be stopped, but it ends soon in a pruned tree
 			return
 		}
+
 		switch x := (*node).(type) {
 		case *ast.BinaryNode:
 			if pattern, is := x.Right.(*ast.StringNode); is && x.Operator == "matches" {
 				limit -= len(pattern.Value) + patternSize(pattern.Value)
 			}
 			if span, is := x.Right.(*ast.BinaryNode); is && x.Operator == "in" && span.Operator == ".." {
-				walk(&x.Left, count) // it becomes two comparisons
+				walk(&x.Left, count) // expr turns "x in a..b" into two comparisons
 			}
 		case *ast.BuiltinNode:
-			for i := 1; overloads && i < len(builtin.Builtins[builtin.Index[x.Name]].Types); i++ {
+			for i := 1; countOverloads && i < len(builtin.Builtins[builtin.Index[x.Name]].Types); i++ {
 				for j := range x.Arguments {
 					walk(&x.Arguments[j], count)
 				}
 			}
 		}
 	}
+
 	walk(root, count)
 	return limit < 0
 }
@@ -58,18 +63,18 @@ func exceeds(root *ast.Node, limit int, overloads bool) bool {
 func patternSize(pattern string) int {
 	re, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
-		return 0 // expr reports it
+		return 0 // expr reports the error
 	}
-	return instructions(re)
+	return countInstructions(re)
 }
 
-func instructions(re *syntax.Regexp) int {
+func countInstructions(re *syntax.Regexp) int {
 	if re.Op == syntax.OpLiteral {
 		return len(re.Rune)
 	}
 	n := 1
 	for _, sub := range re.Sub {
-		n += instructions(sub) * max(1, re.Min, re.Max)
+		n += countInstructions(sub) * max(1, re.Min, re.Max)
 	}
 	return n
 }

@@ -10,14 +10,15 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Computer is one entry of Computers, or the host of a mute.
+// Computer is a pattern for host names: one entry of the setting Computers, or the host of a mute.
 type Computer struct {
 	pattern         wildcardPattern
-	short           bool // without a dot: it also names the host of that name in any domain
+	hasNoDomain     bool // the pattern has no dot, so it also matches a host of that name in any domain
 	ignoresFinalDot bool
 }
 
-// parseComputer reads a host's name, in which * replaces any part. The error follows the name in a sentence.
+// parseComputer parses a host name in which * stands for any text. The error's text is written to
+// follow the name in a sentence.
 func parseComputer(text string) (Computer, error) {
 	text = strings.TrimSpace(text)
 	switch {
@@ -30,7 +31,7 @@ func parseComputer(text string) (Computer, error) {
 	case strings.ContainsAny(text, " ,;"):
 		return Computer{}, errors.New("is not a host name: give each host an entry of its own; * may replace any part, also a blank")
 	}
-	return Computer{pattern: newWildcardPattern(text), short: !strings.Contains(text, ".")}, nil
+	return Computer{pattern: newWildcardPattern(text), hasNoDomain: !strings.Contains(text, ".")}, nil
 }
 
 // ParseMuteHost is parseComputer, but ignores a final dot, which DNS tools print. It accepts the
@@ -46,19 +47,20 @@ func ParseMuteHost(text string) (Computer, error) {
 	return computer, err
 }
 
-func compileComputers(all []string) ([]Computer, []error) {
-	var out []Computer
-	for i, text := range all {
+func compileComputers(texts []string) ([]Computer, []error) {
+	var computers []Computer
+	for i, text := range texts {
 		c, err := parseComputer(text)
 		if err != nil {
 			return nil, []error{&Fault{Key: fmt.Sprintf("Computers[%d]", i), Err: err}}
 		}
-		out = append(out, c)
+		computers = append(computers, c)
 	}
-	return out, nil
+	return computers, nil
 }
 
-// IsExactName reports whether c has only the alerts with its text among their ComputerNames.
+// IsExactName reports whether c is a literal name, which matches an alert only if it equals one of
+// the alert's ComputerNames, ignoring case.
 func (c Computer) IsExactName() bool { return c.pattern.isLiteral() && !c.ignoresFinalDot }
 
 // MatchesName reports whether c selects the computer with this name in SCOM's list of computers.
@@ -66,37 +68,39 @@ func (c Computer) MatchesName(name string) bool {
 	if c.matches(name) {
 		return true
 	}
-	return c.short && c.matches(withoutDomain(name))
+	return c.hasNoDomain && c.matches(withoutDomain(name))
 }
 
 // MatchesAlert reports whether the alert is about the computer.
-func (c Computer) MatchesAlert(a *alert.Alert) bool { return c.isAmong(ComputerNames(a)) }
+func (c Computer) MatchesAlert(a *alert.Alert) bool { return c.matchesAnyName(ComputerNames(a)) }
 
-// fullNames is how many of the ComputerNames any entry is compared with. The rest are for entries without a domain.
-const fullNames = 3
+// fullNameCount is how many of the ComputerNames are compared with every Computer. The remaining
+// names are compared only with a Computer that has no domain.
+const fullNameCount = 3
 
-// ComputerNames are the names by which an entry can select the alert. One may name the instance, and some may be empty.
+// ComputerNames returns the names by which a Computer can match the alert. One of them may end with
+// an instance of SQL Server, and some may be empty.
 func ComputerNames(a *alert.Alert) [5]string {
-	named, _ := hostOf(a)
+	rawHost, _ := rawHostOf(a)
 	server := a.Computer
 	if server == "" {
 		server, _ = cutInstance(a)
 	}
-	if server == named {
-		named = ""
+	if server == rawHost {
+		rawHost = ""
 	}
-	return [...]string{server, named, a.PrincipalName, withoutDomain(server), a.NetbiosComputer}
+	return [...]string{server, rawHost, a.PrincipalName, withoutDomain(server), a.NetbiosComputer}
 }
 
-// isOneOf reports whether the alert is about one of the computers.
-func isOneOf(all []Computer, a *alert.Alert) bool {
+// matchesAnyComputer reports whether the alert is about one of the computers.
+func matchesAnyComputer(computers []Computer, a *alert.Alert) bool {
 	names := ComputerNames(a)
-	return slices.ContainsFunc(all, func(c Computer) bool { return c.isAmong(names) })
+	return slices.ContainsFunc(computers, func(c Computer) bool { return c.matchesAnyName(names) })
 }
 
-func (c Computer) isAmong(names [5]string) bool {
-	compared := names[:fullNames]
-	if c.short {
+func (c Computer) matchesAnyName(names [5]string) bool {
+	compared := names[:fullNameCount]
+	if c.hasNoDomain {
 		compared = names[:]
 	}
 	return slices.ContainsFunc(compared, c.matches)

@@ -11,13 +11,13 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// maxSignature is the width of Moogsoft's column, VARBINARY(767). A longer value would be cut
-// there, and two alerts could become one.
-const maxSignature = 767
+// maxSignatureBytes is the width of Moogsoft's column, VARBINARY(767). Moogsoft would truncate a
+// longer signature, which could merge two alerts.
+const maxSignatureBytes = 767
 
 // The indices of Event.Text, in the order in which they are written.
 const (
-	TextSignature = iota // empty: the default, which is written from the id without making a string of it
+	TextSignature = iota // empty means the default, which is appended from the id without allocating
 	TextExternalID
 	TextSource
 	TextSourceID
@@ -35,55 +35,62 @@ const (
 	textCount
 )
 
-// textNames are the fields as the LAM and the operator know them; Mapping takes those before Path.
+// textNames are the names of the texts in Moogsoft's event and in the settings. Mapping accepts the
+// names before TextPath.
 var textNames = [textCount]string{
 	"signature", "external_id", "source", "source_id", "manager", "agent", "agent_location", "class", "type",
 	"description", "path", "object", "owner", "ticketId", "data",
 }
 
-// Event is what a Shape writes: the fields of Moogsoft's event, after Mapping and shortening.
+// Event is the input of a Shape. It holds the fields of Moogsoft's event, after Mapping and
+// shortening.
 type Event struct {
-	Alert     *alert.Alert // nil: the event is about the connector itself
+	Alert     *alert.Alert // nil if the event is about the connector itself
 	ID        alert.ID
-	Text      [textCount]string
-	Severity  int   // Moogsoft's, from 0, which clears, to 5
-	AgentTime int64 // seconds since 1970
+	Text      [textCount]string // indexed by the Text constants
+	Severity  int               // on Moogsoft's scale, from 0 (clear) to 5
+	AgentTime int64             // seconds since 1970
 	Custom    []CustomField
 
-	n              *Normaliser
-	tail           string // of the description: "<text>: <tail>"
-	headline, page string // of an alarm
-	hostRule       string
-	mappingError   string
-	truncated      []string
+	normaliser        *Normaliser
+	descriptionTail   string   // the full description is "<Text[TextDescription]>: <descriptionTail>"
+	headline, pageURL string   // set only for an alarm
+	hostRule          string   // how the host was found: one of the rule constants
+	mappingError      string   // the entries of Mapping that failed, with their errors
+	truncated         []string // names of the texts that were shortened
 }
 
-// Config is what the event was made with.
-func (e *Event) Config() *Config { return &e.n.cfg }
+// Config returns the configuration of the Normaliser that built the event.
+func (e *Event) Config() *Config { return &e.normaliser.cfg }
 
-// CustomField is a field that Mapping adds, such as one of custom_info: text, or raw JSON.
+// CustomField is a field that Mapping adds, such as custom_info.NAME. Its value is text or raw
+// JSON.
 type CustomField struct {
-	Name string
-	text string
-	raw  string // a number, true or false; then text is unused
+	Name    string
+	text    string
+	rawJSON string // any value other than text; if set, text is unused
 }
 
-// Text is the value as text. A time is a JSON string already.
-func (c *CustomField) Text() string { return c.text + strings.Trim(c.raw, `"`) }
+// Text returns the value as text, without the quotation marks that a time has in JSON.
+func (c *CustomField) Text() string { return c.text + strings.Trim(c.rawJSON, `"`) }
 
-// event is the alert's event without a mapping.
-func (n *Normaliser) event(a *alert.Alert) Event {
-	host, rule := hostOf(a)
-	if n.keys.byID { // any other key may contain the host, and must still close the alerts that release 0.4.0 has opened
+// defaultEvent builds the alert's Event, before Mapping is applied.
+func (n *Normaliser) defaultEvent(a *alert.Alert) Event {
+	host, rule := rawHostOf(a)
+	// Remove a SQL Server instance from the host only if the key depends on the id alone. Any other
+	// key may contain the host, and must still close the alerts that release 0.4.0 opened.
+	if n.keys.byID {
 		host = HostOf(a)
 		if a.Computer != "" {
-			rule = listedRule(a)
+			rule = listedHostRule(a)
 		}
 	}
-	e := Event{n: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severity.of(a), AgentTime: unixSeconds(a.LastModified), tail: a.Description}
+
+	e := Event{normaliser: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severities.ofAlert(a), AgentTime: unixSeconds(a.LastModified), descriptionTail: a.Description}
 	if n.cfg.Shape.RestampsReminders && !a.RemindedAt.IsZero() {
 		e.AgentTime = max(e.AgentTime, unixSeconds(a.RemindedAt))
 	}
+
 	e.Text[TextSource] = host
 	e.Text[TextSourceID] = a.ObjectID
 	e.Text[TextManager] = "SCOM"
@@ -93,8 +100,8 @@ func (n *Normaliser) event(a *alert.Alert) Event {
 	e.Text[TextType] = a.Name
 	e.Text[TextDescription] = a.Name
 	if a.Name == "" && a.Description == "" {
-		// SCOM does send such rows. An empty line in a console would not show that there is something to
-		// look up.
+		// SCOM does return such rows. An empty description would not show the reader that there is
+		// an alert to look up.
 		e.Text[TextDescription] = "SCOM alert without name and description"
 	}
 	e.Text[TextPath] = a.ObjectPath
@@ -104,8 +111,8 @@ func (n *Normaliser) event(a *alert.Alert) Event {
 	return e
 }
 
-// unixSeconds is 0 for a time that SCOM did not send, and for times before 1970, which no LAM
-// accepts.
+// unixSeconds returns t in seconds since 1970. It returns 0 for a time that SCOM did not send, and
+// for times before 1970, which a LAM rejects.
 func unixSeconds(t time.Time) int64 { return max(t.Unix(), 0) }
 
 // appendMoogsoft appends Moogsoft's event.
@@ -122,13 +129,13 @@ func appendMoogsoft(dst []byte, e *Event) []byte {
 	dst = strconv.AppendInt(append(dst, `,"severity":`...), int64(e.Severity), 10)
 	dst = append(dst, `,"description":"`...)
 	dst = appendEscaped(dst, e.Text[TextDescription])
-	if e.Text[TextDescription] != "" && e.tail != "" {
+	if e.Text[TextDescription] != "" && e.descriptionTail != "" {
 		dst = append(dst, ": "...)
 	}
-	dst = appendEscaped(dst, e.tail)
+	dst = appendEscaped(dst, e.descriptionTail)
 	dst = strconv.AppendInt(append(dst, `","agent_time":`...), e.AgentTime, 10)
-	dst = AppendString(append(dst, `,"custom_info":{"MoogConnector":{"ConnectorAddress":`...), e.n.cfg.ConnectorAddress)
-	dst = AppendString(append(dst, `,"Node":`...), e.n.cfg.Node)
+	dst = AppendString(append(dst, `,"custom_info":{"MoogConnector":{"ConnectorAddress":`...), e.normaliser.cfg.ConnectorAddress)
+	dst = AppendString(append(dst, `,"Node":`...), e.normaliser.cfg.Node)
 	dst = append(dst, '}')
 	dst = appendSCOM(dst, e)
 	return append(e.AppendCustom(dst), "}}"...)
@@ -148,7 +155,7 @@ func (e *Event) AppendSignature(dst []byte) []byte {
 	if e.Text[TextSignature] != "" {
 		return AppendString(dst, e.Text[TextSignature])
 	}
-	dst = appendEscaped(append(dst, '"'), e.n.signature)
+	dst = appendEscaped(append(dst, '"'), e.normaliser.signaturePrefix)
 	return append(e.ID.Append(dst), '"')
 }
 
@@ -160,11 +167,11 @@ func (e *Event) AppendExternalID(dst []byte) []byte {
 	return append(e.ID.Append(append(dst, '"')), '"')
 }
 
-// appendSCOM appends custom_info.scom.
+// appendSCOM appends custom_info.scom, or custom_info.scomEvent for a SCOM event.
 func appendSCOM(dst []byte, e *Event) []byte {
 	a := e.Alert
-	if a != nil && e.n.cfg.ForSCOMEvents {
-		return appendEntry(dst, e)
+	if a != nil && e.normaliser.cfg.ForSCOMEvents {
+		return appendLogEntry(dst, e)
 	}
 	if a == nil {
 		if len(e.truncated) == 0 {
@@ -173,6 +180,7 @@ func appendSCOM(dst []byte, e *Event) []byte {
 		dst = appendList(append(dst, `,"scom":{"truncated":`...), e.truncated)
 		return append(dst, '}')
 	}
+
 	dst = AppendTime(append(dst, `,"scom":{"lastModified":`...), a.LastModified)
 	dst = strconv.AppendInt(append(dst, `,"resolutionState":`...), int64(a.ResolutionState), 10)
 	dst = append(dst, `,"severity":"`...)
@@ -183,7 +191,7 @@ func appendSCOM(dst []byte, e *Event) []byte {
 	dst = AppendString(append(dst, `,"path":`...), e.Text[TextPath])
 	dst = append(dst, `,"hostRule":"`...)
 	dst = append(append(dst, e.hostRule...), '"')
-	dst = AppendString(append(dst, `,"managementGroup":`...), e.n.cfg.ManagementGroup)
+	dst = AppendString(append(dst, `,"managementGroup":`...), e.normaliser.cfg.ManagementGroup)
 	dst = appendOrNull(append(dst, `,"owner":`...), e.Text[TextOwner])
 	dst = appendOrNull(append(dst, `,"ticketId":`...), e.Text[TextTicketID])
 	dst = strconv.AppendBool(append(dst, `,"inMaintenance":`...), a.InMaintenance)
@@ -192,7 +200,8 @@ func appendSCOM(dst []byte, e *Event) []byte {
 	return append(e.AppendNotes(dst), '}')
 }
 
-// AppendNotes appends the members that name shortened texts and failed entries of Mapping, if there are any.
+// AppendNotes appends the JSON members "truncated" and "mappingError", each only if it is not
+// empty.
 func (e *Event) AppendNotes(dst []byte) []byte {
 	if len(e.truncated) > 0 {
 		dst = appendList(append(dst, `,"truncated":`...), e.truncated)
@@ -203,36 +212,38 @@ func (e *Event) AppendNotes(dst []byte) []byte {
 	return dst
 }
 
-// SeverityIn is the severity in an event for Moogsoft, counted from 1; 0 if there is none. Within a text the
-// quotation marks would be escaped.
+// SeverityIn returns the severity in an encoded Moogsoft event plus 1, or 0 if there is none. Text
+// values cannot cause a false match, because their quotation marks are escaped.
 func (*Normaliser) SeverityIn(event []byte) int {
-	const key, rare = `,"severity":`, len(`,"se`) // no other key of an event has a v so early: that is much faster to find
+	// Search from the "v" of the key. No other key has a v so early, which makes the search much
+	// faster.
+	const key, searchStart = `,"severity":`, len(`,"se`)
 	for from := 0; ; {
-		i := bytes.Index(event[from:], []byte(key[rare:]))
-		if i < 0 || from+i+len(key)-rare >= len(event) {
+		i := bytes.Index(event[from:], []byte(key[searchStart:]))
+		if i < 0 || from+i+len(key)-searchStart >= len(event) {
 			return 0
 		}
-		from += i + len(key) - rare
+		from += i + len(key) - searchStart
 		if c := event[from]; '0' <= c && c <= '5' && bytes.HasSuffix(event[:from], []byte(key)) {
 			return int(c-'0') + 1
 		}
 	}
 }
 
-// SignaturePrefix is what comes before the id; a management group too long for the column is
-// hashed, so that the id stays readable.
+// SignaturePrefix returns the part of a default signature that precedes the alert's id. A
+// management group that is too long for Moogsoft's column is hashed, so that the id stays readable.
 func SignaturePrefix(group string) string {
-	if len(group)+len("::")+36 <= maxSignature {
+	if len(group)+len("::")+36 <= maxSignatureBytes {
 		return group + "::"
 	}
 	return digest(group) + "::"
 }
 
-// bounded is a whole signature that fits the column. It is made valid first, since escaping would
-// lengthen it afterwards.
-func bounded(signature string) string {
+// boundedSignature returns the signature, or its hash if it is too long for Moogsoft's column. It
+// replaces invalid UTF-8 first, because doing so during encoding would lengthen the signature.
+func boundedSignature(signature string) string {
 	signature = strings.ToValidUTF8(signature, "\uFFFD")
-	if len(signature) <= maxSignature {
+	if len(signature) <= maxSignatureBytes {
 		return signature
 	}
 	return digest(signature)

@@ -10,7 +10,7 @@ var (
 
 // ComputedTitleAndLink returns the values that are prepared for event.title and event.link.
 func (n *Normaliser) ComputedTitleAndLink(a *alert.Alert) (title, link string) {
-	e := n.event(a)
-	defaults := n.defaults(&e)
+	e := n.defaultEvent(a)
+	defaults := n.eventFieldsOf(&e)
 	return defaults.Title, defaults.Link
 }

@@ -23,29 +23,31 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Bounds of one expression. They keep a mistake in the settings from costing more than the alert
-// itself. Loops within loops are refused as well. See also complexity.go and budget.go.
+// Limits of one expression, which keep a mistake in the settings from making alerts expensive to
+// process. Nested loops are rejected too. See also complexity.go and budget.go.
 const (
 	MaxExpressionBytes = 4096
 	maxExpressionNodes = 1000
-	memoryBudget       = 100_000 // elements that one evaluation may create
+	maxCreatedElements = 100_000 // per evaluation; enforced by expr's VM
 )
 
-// expression is one compiled setting.
+// expression is a compiled expression from the settings, with the results of its analysis.
 type expression struct {
 	program   *vm.Program
 	neverTrue []error  // comparisons that can never be true
 	warnings  []string // probable mistakes
-	guesses   []string // see Remark.Guess
-	uses      []string // the fields in it; those of the event as event.NAME
-	// shortHosts are the guesses about host names without a domain, which only a Filter matches in any domain.
-	shortHosts []string
+	guesses   []string // warnings that depend on the site's alerts; see Warning.Guess
+	uses      []string // the names that it uses; fields of the event appear as event.NAME
+	// shortHostWarnings concern host names without a domain. They apply only to a Mapping, because
+	// a Filter matches such names in any domain.
+	shortHostWarnings []string
 	// usesWholeEvent means that the expression may read fields of the event that uses does not list.
 	usesWholeEvent bool
 }
 
-// fields is what an expression sees: the alert, and for a mapping also the event as it would be.
-// The names are documented in doc.go and in the sample files; renaming one breaks settings.
+// fields is the environment of a Filter on alerts. The expr names are documented in doc.go and in
+// the sample files, and renaming one breaks users' settings. The names of this type and of the
+// other environment types appear in expr's error messages.
 type fields struct {
 	ID              string    `expr:"id"`
 	Name            string    `expr:"name"`
@@ -95,13 +97,14 @@ type fields struct {
 	budget *budget
 }
 
-// mappingFields is what a mapping's expression sees.
+// mappingFields is the environment of a Mapping on alerts.
 type mappingFields struct {
 	fields
 	Event eventFields `expr:"event"`
 }
 
-// eventFields are the defaults of section "What an event is" in doc.go.
+// eventFields is the event before Mapping is applied, as expressions see it. The section "What an
+// event is" in doc.go describes the fields.
 type eventFields struct {
 	Signature     string `expr:"signature"`
 	ExternalID    string `expr:"external_id"`
@@ -122,21 +125,21 @@ type eventFields struct {
 	Link  string `expr:"link" json:"-"`
 }
 
-// language is what the expressions about one stream may say.
+// language defines the fields that expressions can use for one kind of row: alerts or SCOM events.
 type language struct {
-	filter, value any          // what a filter and a mapping see, for their types
-	row           reflect.Type // has the fields of both
+	filterEnv, mappingEnv any          // empty environments, for type checking
+	rowType               reflect.Type // the struct of the fields that both environments have
 }
 
 var (
-	ofAlerts = language{filter: &fields{}, value: &mappingFields{}, row: reflect.TypeFor[fields]()}
-	ofEvents = language{filter: &entryFields{}, value: &entryMappingFields{}, row: reflect.TypeFor[entryFields]()}
+	alertLanguage     = language{filterEnv: &fields{}, mappingEnv: &mappingFields{}, rowType: reflect.TypeFor[fields]()}
+	scomEventLanguage = language{filterEnv: &entryFields{}, mappingEnv: &entryMappingFields{}, rowType: reflect.TypeFor[entryFields]()}
 )
 
-// FieldNames are the fields that an expression about alerts may use, sorted. They include the
-// fields that only a Mapping sees, as event.NAME.
+// FieldNames returns the sorted names of the fields that an expression about alerts may use. It
+// includes the fields that only a Mapping sees, as event.NAME.
 func FieldNames() []string {
-	names := ofAlerts.names()
+	names := alertLanguage.fieldNames()
 	for field := range reflect.TypeFor[eventFields]().Fields() {
 		names = append(names, "event."+field.Tag.Get("expr"))
 	}
@@ -144,75 +147,79 @@ func FieldNames() []string {
 	return names
 }
 
-func (l *language) names() []string { return slices.Sorted(maps.Keys(l.kinds())) }
+func (l *language) fieldNames() []string { return slices.Sorted(maps.Keys(l.fieldKinds())) }
 
-// kinds are Go's names for the types of the fields.
-func (l *language) kinds() map[string]string {
-	all := map[string]string{}
-	for i := range l.row.NumField() {
-		if f := l.row.Field(i); f.IsExported() {
-			all[f.Tag.Get("expr")] = f.Type.Kind().String()
+// fieldKinds maps the name of each field to its reflect.Kind, as text.
+func (l *language) fieldKinds() map[string]string {
+	kinds := map[string]string{}
+	for i := range l.rowType.NumField() {
+		if f := l.rowType.Field(i); f.IsExported() {
+			kinds[f.Tag.Get("expr")] = f.Type.Kind().String()
 		}
 	}
-	return all
+	return kinds
 }
 
 func (l *language) compileFilter(text string) (*expression, error) {
-	x, tree, err := l.inspect(text, l.names())
+	parsed, tree, err := l.inspect(text, l.fieldNames())
 	if err != nil {
 		return nil, err
 	}
-	if len(x.neverTrue) == 0 && !passes(tree) {
-		x.neverTrue = append(x.neverTrue, errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
+	if len(parsed.neverTrue) == 0 && !isSatisfiable(tree) {
+		parsed.neverTrue = append(parsed.neverTrue, errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
 	}
-	return l.compile(x, text, []rewrite{l.inAnyDomain, ignoreSpaces, ignoreCase}, expr.Env(l.filter), expr.AsBool())
+	return l.compile(parsed, text, []rewrite{l.matchInAnyDomain, ignoreSpaces, ignoreCase}, expr.Env(l.filterEnv), expr.AsBool())
 }
 
-func (l *language) compileValue(text string) (*expression, error) {
+func (l *language) compileMappingValue(text string) (*expression, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, errors.New("empty expression: leave the field out to keep its default")
 	}
-	known := append(l.names(), "event")
-	x, _, err := l.inspect(text, known)
-	if err != nil && looksLikeText(text, known) && workflowFields[text] == alert.NeedNothing && !isTitleOrLink(text) {
+	knownNames := append(l.fieldNames(), "event")
+	parsed, _, err := l.inspect(text, knownNames)
+	if err != nil && looksLikeText(text, knownNames) && workflowFields[text] == alert.NeedNothing && !isTitleOrLink(text) {
 		return nil, fmt.Errorf(`unknown field %q; a fixed text needs single quotes: "'%[1]s'"`, text)
 	}
 	if err != nil {
 		return nil, err
 	}
-	x.guesses = append(x.guesses, x.shortHosts...)
-	return l.compile(x, text, nil, expr.Env(l.value))
+	parsed.guesses = append(parsed.guesses, parsed.shortHostWarnings...)
+	return l.compile(parsed, text, nil, expr.Env(l.mappingEnv))
 }
 
-// rewrite changes a type-checked tree.
+// rewrite modifies a type-checked syntax tree in place.
 type rewrite func(root *ast.Node)
 
-func (l *language) compile(x *expression, text string, rewrites []rewrite, options ...expr.Option) (_ *expression, err error) {
+// compile sets the program of an expression that inspect has returned.
+func (l *language) compile(parsed *expression, text string, rewrites []rewrite, options ...expr.Option) (_ *expression, err error) {
 	options = append(options, expr.DisableBuiltin("now"), expr.MaxNodes(maxExpressionNodes))
-	options = append(options, expr.Patch(visitor(renameVariable)), expr.Patch(&comparer{kinds: l.kinds()}))
-	x.program, err = build(text, rewrites, options)
+	options = append(options, expr.Patch(visitor(renameVariable)), expr.Patch(&comparisonRewriter{fieldKinds: l.fieldKinds()}))
+	parsed.program, err = buildProgram(text, rewrites, options)
 	switch {
-	case err != nil && len(x.neverTrue) > 0: // these say more than that types differ
-		return nil, x.neverTrue[0]
+	case err != nil && len(parsed.neverTrue) > 0: // neverTrue explains more than expr's type mismatch
+		return nil, parsed.neverTrue[0]
 	case err != nil:
-		return nil, plainError(err)
+		return nil, oneLineError(err)
 	}
-	return x, nil
+	return parsed, nil
 }
 
-// build is expr.Compile with more passes. They follow the type check, so that its messages are about what the user wrote.
-func build(text string, rewrites []rewrite, options []expr.Option) (*vm.Program, error) {
+// buildProgram is expr.Compile with additional passes. The passes run after the type check, so that
+// type errors refer to the text that the user wrote.
+func buildProgram(text string, rewrites []rewrite, options []expr.Option) (*vm.Program, error) {
 	config := conf.CreateNew()
-	for _, set := range options {
-		set(config)
+	for _, option := range options {
+		option(config)
 	}
 	for name := range config.Disabled {
 		delete(config.Builtins, name)
 	}
+
 	tree, err := checker.ParseCheck(text, config)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, change := range rewrites {
 		change(&tree.Node)
 	}
@@ -222,82 +229,89 @@ func build(text string, rewrites []rewrite, options []expr.Option) (*vm.Program,
 		}
 		return nil, err
 	}
-	if exceeds(&tree.Node, 3*maxProgramSize, false) { // the optimizer has joined constant parts of patterns, and ignoreSpaces has doubled searches
-		return nil, errComplex
+	// Check the size again: the optimizer has joined the constant parts of patterns, and
+	// ignoreSpaces has doubled searches.
+	if exceedsNodeLimit(&tree.Node, 3*maxProgramSize, false) {
+		return nil, errTooComplex
 	}
-	meter(&tree.Node)
+
+	insertCharges(&tree.Node)
 	return compiler.Compile(tree, config)
 }
 
-// inspect finds what expr itself does not check, or explains less clearly. The tree has its
-// comparisons rewritten.
-func (l *language) inspect(text string, known []string) (*expression, ast.Node, error) {
+// inspect parses an expression, and finds the mistakes that expr misses or explains less clearly.
+// The returned expression has no program yet. In the returned tree, the comparisons are rewritten.
+func (l *language) inspect(text string, knownNames []string) (*expression, ast.Node, error) {
 	if len(text) > MaxExpressionBytes {
 		return nil, nil, fmt.Errorf("expression has %d bytes (accepted: up to %d)", len(text), MaxExpressionBytes)
 	}
 	tree, err := parser.Parse(text)
 	if err != nil {
-		return nil, nil, plainError(err)
+		return nil, nil, oneLineError(err)
 	}
 	if err := checkComplexity(&tree.Node); err != nil {
 		return nil, nil, err
 	}
+
 	walk(&tree.Node, renameVariable)
-	v := &inspector{}
-	ast.Walk(&tree.Node, v)
-	for _, name := range v.names {
-		if name == "$env" || !slices.Contains(known, name) && !slices.Contains(v.declared, name) {
-			return nil, nil, unknownField(name, known)
+	usage := &inspector{}
+	ast.Walk(&tree.Node, usage)
+	for _, name := range usage.names {
+		if name == "$env" || !slices.Contains(knownNames, name) && !slices.Contains(usage.variables, name) {
+			return nil, nil, unknownFieldError(name, knownNames)
 		}
 	}
-	if v.err != nil {
-		return nil, nil, v.err
+	if usage.err != nil {
+		return nil, nil, usage.err
 	}
-	uses := v.uses()
-	warnings := lostBackslashes(text, &tree.Node, uses)
-	c := &comparer{kinds: l.kinds()}
-	ast.Walk(&tree.Node, c)
+
+	uses := usage.uses()
+	warnings := backslashWarnings(text, &tree.Node, uses)
+	comparisons := &comparisonRewriter{fieldKinds: l.fieldKinds()}
+	ast.Walk(&tree.Node, comparisons)
 	return &expression{
-		neverTrue:      c.neverTrue,
-		warnings:       append(warnings, c.warnings...),
-		guesses:        c.guesses,
-		shortHosts:     c.shortHosts,
-		uses:           uses,
-		usesWholeEvent: v.usesWholeEvent(),
+		neverTrue:         comparisons.neverTrue,
+		warnings:          append(warnings, comparisons.warnings...),
+		guesses:           comparisons.guesses,
+		shortHostWarnings: comparisons.shortHostWarnings,
+		uses:              uses,
+		usesWholeEvent:    usage.usesWholeEvent(),
 	}, tree.Node, nil
 }
 
-// unknownField explains a word that has probably lost its quotation marks.
-func unknownField(name string, known []string) error {
+// unknownFieldError returns the error for an unknown name, with a hint at the likely mistake, such
+// as missing quotation marks.
+func unknownFieldError(name string, known []string) error {
 	if workflowFields[name] != alert.NeedNothing {
 		return fmt.Errorf("unknown field %q: only alerts have it, and events have ruleId", name)
 	}
 	if isTitleOrLink(name) && slices.Contains(known, "event") {
 		return fmt.Errorf("unknown field %q: write event.%[1]s", name)
 	}
-	for _, field := range slices.Sorted(maps.Keys(words)) {
+	for _, field := range slices.Sorted(maps.Keys(enumValues)) {
 		if !slices.Contains(known, field) {
 			continue
 		}
-		if i, _ := (&comparer{}).valueOf(&ast.StringNode{Value: name}, field); i >= 0 {
+		if i, _ := (&comparisonRewriter{}).findValue(&ast.StringNode{Value: name}, field); i >= 0 {
 			return fmt.Errorf("unknown field %q: as a value of %s it goes in quotation marks, '%s'", name, field, name)
 		}
 	}
 	if strings.EqualFold(name, "null") || strings.EqualFold(name, "none") {
 		return fmt.Errorf("unknown field %q: an empty text is ''", name)
 	}
-	return unknown("field", name, known)
+	return unknownNameError("field", name, known)
 }
 
-// inspector collects the names in an expression.
+// inspector is an ast.Visitor that collects the names in an expression, and detects forbidden
+// constructs.
 type inspector struct {
-	names, declared []string
-	event           []string // fields of the event, as event.NAME
-	indirect        []string // event.title and event.link, where a member of another value has that name
-	err             error
+	names, variables []string // all identifiers; the names that "let" declares
+	eventMembers     []string // fields of the event, as event.NAME
+	indirectMembers  []string // event.title or event.link, if .title or .link is read from another value
+	err              error    // the last forbidden construct found
 }
 
-// Visit is called for the inner nodes first.
+// Visit implements ast.Visitor. Children are visited before their parent.
 func (v *inspector) Visit(node *ast.Node) {
 	switch x := (*node).(type) {
 	case *ast.IdentifierNode:
@@ -305,7 +319,7 @@ func (v *inspector) Visit(node *ast.Node) {
 	case *ast.MemberNode:
 		v.recordMember(x)
 	case *ast.VariableDeclaratorNode:
-		v.declared = append(v.declared, x.Name)
+		v.variables = append(v.variables, x.Name)
 	case *ast.BuiltinNode:
 		if x.Name == "now" {
 			v.err = errors.New("now() is refused, since the same alert must always give the same event. A Filter cannot wait: " +
@@ -320,27 +334,29 @@ func (v *inspector) Visit(node *ast.Node) {
 	}
 }
 
-// plainError is expr's error in one line.
-func plainError(err error) error {
-	f, ok := errors.AsType[*file.Error](err)
+// oneLineError formats an error from expr as one line, with its position and any hint from
+// syntaxHints.
+func oneLineError(err error) error {
+	exprErr, ok := errors.AsType[*file.Error](err)
 	if !ok {
 		return err
 	}
-	message := ClipEscaped(f.Message, MaxExpressionBytes) // it may quote a value
-	for _, slip := range slips {
-		if strings.HasPrefix(message, slip.says) {
-			message += ": " + slip.cure
+	message := ClipEscaped(exprErr.Message, MaxExpressionBytes) // it may quote a value
+	for _, known := range syntaxHints {
+		if strings.HasPrefix(message, known.errorPrefix) {
+			message += ": " + known.hint
 			break
 		}
 	}
-	if f.Line > 1 {
-		return fmt.Errorf("%s (line %d, column %d)", message, f.Line, f.Column+1)
+	if exprErr.Line > 1 {
+		return fmt.Errorf("%s (line %d, column %d)", message, exprErr.Line, exprErr.Column+1)
 	}
-	return fmt.Errorf("%s (column %d)", message, f.Column+1)
+	return fmt.Errorf("%s (column %d)", message, exprErr.Column+1)
 }
 
-// slips are mistakes of people who know other languages, by the error message of expr's parser.
-var slips = []struct{ says, cure string }{
+// syntaxHints gives hints for mistakes that users of other languages make, by the beginning of
+// expr's error message.
+var syntaxHints = []struct{ errorPrefix, hint string }{
 	{`unexpected token Operator("=")`, "equal is =="},
 	{`unexpected token Operator(">")`, "not equal is !="},
 	{`unexpected token Identifier("AND")`, "write it in lower case"},
@@ -348,98 +364,100 @@ var slips = []struct{ says, cure string }{
 	{`unexpected token Identifier("NOT")`, "write it in lower case"},
 	{`unexpected token Identifier("IN")`, "write it in lower case"},
 	{`unexpected token Identifier("like")`, "there are contains, startsWith, endsWith and matches"},
-	{"invalid char escape", doubleBackslash},
+	{"invalid char escape", backslashHint},
 	{"unrecognized character: U+201", "type straight quotation marks"},
 	{"invalid operation: not (mismatched", "put what it negates in brackets, not (...)"},
 	{"invalid operation: ! (mismatched", "put what it negates in brackets, !(...)"},
 }
 
-// runner is what one evaluation needs, kept for the next.
-type runner struct {
-	vm     vm.VM
-	budget budget
-	env    mappingFields
-	entry  entryMappingFields // in place of env for events
-	// filter and mapping are what expressions see of these.
-	filter, mapping any
+// evaluator holds the VM and the environments for evaluating expressions. Evaluators are pooled,
+// and are not safe for concurrent use.
+type evaluator struct {
+	vm       vm.VM
+	budget   budget
+	alertEnv mappingFields
+	entryEnv entryMappingFields // used instead of alertEnv for SCOM events
+	// filterEnv and mappingEnv point into alertEnv or entryEnv, and are passed to the VM.
+	filterEnv, mappingEnv any
 }
 
-func (l *language) newRunner() *runner {
-	r := &runner{}
-	r.vm.MemoryBudget = memoryBudget
-	r.filter = &r.env.fields
-	r.mapping = &r.env
-	if l == &ofEvents {
-		r.filter = &r.entry.entryFields
-		r.mapping = &r.entry
+func (l *language) newEvaluator() *evaluator {
+	ev := &evaluator{}
+	ev.vm.MemoryBudget = maxCreatedElements
+	ev.filterEnv = &ev.alertEnv.fields
+	ev.mappingEnv = &ev.alertEnv
+	if l == &scomEventLanguage {
+		ev.filterEnv = &ev.entryEnv.entryFields
+		ev.mappingEnv = &ev.entryEnv
 	}
-	return r
+	return ev
 }
 
-// sees is the event without a mapping.
-func (r *runner) sees(e eventFields) {
-	r.env.Event = e
-	r.entry.Event = e
+// setEvent sets the value that a Mapping reads as "event".
+func (ev *evaluator) setEvent(e eventFields) {
+	ev.alertEnv.Event = e
+	ev.entryEnv.Event = e
 }
 
-// load fills the alert's fields.
-func (r *runner) load(a *alert.Alert, host, group string) {
-	if r.mapping == any(&r.entry) {
-		r.entry.entryFields = entryFieldsOf(a, host, group)
+// loadAlert copies the fields of an alert or a SCOM event into the environment.
+func (ev *evaluator) loadAlert(a *alert.Alert, host, group string) {
+	if ev.mappingEnv == any(&ev.entryEnv) {
+		ev.entryEnv.entryFields = entryFieldsOf(a, host, group)
 		return
 	}
-	c := &a.CustomFields
-	w := cmp.Or(a.Workflow, &alert.Workflow{})
-	r.env.fields = fields{
+
+	custom := &a.CustomFields
+	workflow := cmp.Or(a.Workflow, &alert.Workflow{})
+	ev.alertEnv.fields = fields{
 		ID: a.ID.String(), Name: a.Name, Description: a.Description, Category: a.Category, Owner: a.Owner,
 		TicketID: a.TicketID, ResolvedBy: a.ResolvedBy, LastModifiedBy: a.LastModifiedBy,
 		ObjectID: a.ObjectID, ObjectName: a.ObjectName, DisplayName: a.ObjectDisplayName, Path: a.ObjectPath,
 		NetbiosComputer: a.NetbiosComputer, NetbiosDomain: a.NetbiosDomain, PrincipalName: a.PrincipalName,
 		SiteName: a.SiteName, MonitorName: a.MonitorName, AlertSource: a.Source,
-		CustomField1: c[0], CustomField2: c[1], CustomField3: c[2], CustomField4: c[3], CustomField5: c[4],
-		CustomField6: c[5], CustomField7: c[6], CustomField8: c[7], CustomField9: c[8], CustomField10: c[9],
+		CustomField1: custom[0], CustomField2: custom[1], CustomField3: custom[2], CustomField4: custom[3], CustomField5: custom[4],
+		CustomField6: custom[5], CustomField7: custom[6], CustomField8: custom[7], CustomField9: custom[8], CustomField10: custom[9],
 		Host: host, ManagementGroup: group, Severity: a.Severity.String(), Priority: a.Priority.String(),
 		ResolutionState: int(a.ResolutionState), RepeatCount: int(a.RepeatCount), Closed: a.Closed(),
 		IsMonitorAlert: a.IsMonitorAlert, InMaintenance: a.InMaintenance,
 		LastModified: a.LastModified.UTC(), TimeAdded: a.TimeAdded.UTC(),
-		Rule: w.Rule, RuleName: w.RuleName, ManagementPack: w.ManagementPack, TargetClass: w.TargetClass, Knowledge: w.Knowledge,
+		Rule: workflow.Rule, RuleName: workflow.RuleName, ManagementPack: workflow.ManagementPack, TargetClass: workflow.TargetClass, Knowledge: workflow.Knowledge,
 	}
 }
 
 // run evaluates an expression with a new budget.
-func (r *runner) run(x *expression, env any) (any, error) {
-	r.budget = budget{operands: r.budget.operands[:0]}
-	r.env.budget = &r.budget
-	r.entry.budget = &r.budget
-	out, err := r.vm.Run(x.program, env)
-	clear(r.vm.Variables) // they may be large
-	clear(r.budget.operands)
+func (ev *evaluator) run(x *expression, env any) (any, error) {
+	ev.budget = budget{operands: ev.budget.operands[:0]}
+	ev.alertEnv.budget = &ev.budget
+	ev.entryEnv.budget = &ev.budget
+	out, err := ev.vm.Run(x.program, env)
+	clear(ev.vm.Variables) // they may be large
+	clear(ev.budget.operands)
 	return out, err
 }
 
-// wants evaluates a filter.
-func (r *runner) wants(x *expression) (bool, error) {
-	out, err := r.run(x, r.filter)
+// evalBool evaluates a filter expression.
+func (ev *evaluator) evalBool(x *expression) (bool, error) {
+	out, err := ev.run(x, ev.filterEnv)
 	if err != nil {
-		return false, plainError(err)
+		return false, oneLineError(err)
 	}
 	wanted, ok := out.(bool)
 	if !ok {
-		return false, fmt.Errorf("gave %s, not true or false", describe(out))
+		return false, fmt.Errorf("gave %s, not true or false", describeValue(out))
 	}
 	return wanted, nil
 }
 
-// value evaluates a mapping.
-func (r *runner) value(x *expression) (any, error) {
-	out, err := r.run(x, r.mapping)
+// evalMapping evaluates the expression of a Mapping entry.
+func (ev *evaluator) evalMapping(x *expression) (any, error) {
+	out, err := ev.run(x, ev.mappingEnv)
 	if err != nil {
-		return nil, plainError(err)
+		return nil, oneLineError(err)
 	}
-	if !resultFits(out, r.mapping) {
+	if !resultFits(out, ev.mappingEnv) {
 		return nil, errMemory
 	}
-	if s, is := out.(string); is && r.budget.created > maxResultBytes {
+	if s, is := out.(string); is && ev.budget.createdBytes > maxResultBytes {
 		return strings.Clone(s), nil // a slice of a large text would keep all of it in memory
 	}
 	return out, nil
@@ -447,24 +465,28 @@ func (r *runner) value(x *expression) (any, error) {
 
 // HasShortHost reports whether a Filter compares host with a name without a dot, which matches in any domain.
 func HasShortHost(filter string) bool {
-	x, _, err := ofAlerts.inspect(filter, ofAlerts.names())
-	return err == nil && len(x.shortHosts) > 0 && slices.Contains(x.uses, "host")
+	x, _, err := alertLanguage.inspect(filter, alertLanguage.fieldNames())
+	return err == nil && len(x.shortHostWarnings) > 0 && slices.Contains(x.uses, "host")
 }
 
-// AnalyseExpression says how an expression about alerts is understood. uses are its fields, those of the event as event.NAME. literal is the
-// expression with its comparisons rewritten (values.go), and empty if none is. Both are empty if the text does not parse.
+// AnalyseExpression reports how an expression about alerts is interpreted. uses lists its names,
+// with the fields of the event as event.NAME. literal is the expression after its comparisons have
+// been rewritten (comparisons.go), or "" if that changes nothing. Both are empty if the text does
+// not parse.
 func AnalyseExpression(text string) (uses []string, literal string) {
 	tree, err := parser.Parse(text)
 	if err != nil {
 		return nil, ""
 	}
+
 	walk(&tree.Node, renameVariable)
-	var v inspector
-	ast.Walk(&tree.Node, &v)
+	var usage inspector
+	ast.Walk(&tree.Node, &usage)
+
 	written := tree.Node.String()
-	ast.Walk(&tree.Node, &comparer{kinds: ofAlerts.kinds()})
-	if read := tree.Node.String(); read != written {
-		literal = read
+	ast.Walk(&tree.Node, &comparisonRewriter{fieldKinds: alertLanguage.fieldKinds()})
+	if rewritten := tree.Node.String(); rewritten != written {
+		literal = rewritten
 	}
-	return v.uses(), literal
+	return usage.uses(), literal
 }

@@ -11,10 +11,11 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// filter is a Filter, or a part of one.
+// filter is a compiled Filter, or a part of one.
 type filter struct {
 	*expression
-	// byOperands evaluates the operands of its logical operators one by one. Few alerts need that, so it is compiled on demand.
+	// byOperands returns a condition that evaluates the operands of the filter's logical operators
+	// one by one. Few alerts need that, so it is compiled on first use.
 	byOperands func() partial
 }
 
@@ -24,91 +25,99 @@ func (l *language) newFilter(text string) (*filter, error) {
 		return nil, err
 	}
 	return &filter{expression: x, byOperands: sync.OnceValue(func() partial {
-		tree, _ := parser.Parse(text) // it has been compiled
-		return l.takeApart(tree.Node)
+		tree, _ := parser.Parse(text) // cannot fail: the text has just been compiled
+		return l.compileOperands(tree.Node)
 	})}, nil
 }
 
-// evaluateFilter evaluates c for the alert that r has loaded.
-func (r *runner) evaluateFilter(c *filter, s subject) (truthSet, error) {
-	lacksFields := s.workflowMissing && c.need() != alert.NeedNothing
-	if lacksFields || s.withInstance != "" {
-		if got := c.byOperands()(r, s); got != mayBeEither || lacksFields {
+// evaluateFilter evaluates f for the loaded alert. The result is mayBeEither if it depends on
+// workflow fields that have not been looked up.
+func (ev *evaluator) evaluateFilter(f *filter, input filterInput) (truthSet, error) {
+	lacksFields := input.workflowMissing && f.workflowNeed() != alert.NeedNothing
+	if lacksFields || input.withInstance != "" {
+		if got := f.byOperands()(ev, input); got != mayBeEither || lacksFields {
 			return got, nil
 		}
 	}
-	wanted, err := r.wants(c.expression)
+	wanted, err := ev.evalBool(f.expression)
 	return truthOf(wanted), err
 }
 
-// subject is what a condition must know besides the alert's fields.
-type subject struct {
+// filterInput is the input of a condition in addition to the alert's fields.
+type filterInput struct {
 	hostNames
-	workflowMissing bool
+	workflowMissing bool // the fields of the alert's rule or monitor have not been looked up
 }
 
-// partial is a condition whose result may be open.
-type partial func(*runner, subject) truthSet
+// condition evaluates a filter or a part of it. The result may be undecided.
+type partial func(*evaluator, filterInput) truthSet
 
-// takeApart cuts a condition at its logical operators.
-func (l *language) takeApart(node ast.Node) partial {
+// compileOperands splits a syntax tree at its logical operators, and compiles each operand
+// separately. An operand that cannot be compiled or evaluated is undecided.
+func (l *language) compileOperands(node ast.Node) partial {
 	switch x := node.(type) {
 	case *ast.UnaryNode:
 		if x.Operator == "not" || x.Operator == "!" {
-			return choice(l.takeApart(x.Node), always(mayBeFalse), always(mayBeTrue))
+			return ifThenElse(l.compileOperands(x.Node), always(mayBeFalse), always(mayBeTrue))
 		}
 	case *ast.ConditionalNode:
-		return choice(l.takeApart(x.Cond), l.takeApart(x.Exp1), l.takeApart(x.Exp2))
+		return ifThenElse(l.compileOperands(x.Cond), l.compileOperands(x.Exp1), l.compileOperands(x.Exp2))
 	case *ast.BinaryNode:
 		switch x.Operator {
 		case "and", "&&":
-			return choice(l.takeApart(x.Left), l.takeApart(x.Right), always(mayBeFalse))
+			return ifThenElse(l.compileOperands(x.Left), l.compileOperands(x.Right), always(mayBeFalse))
 		case "or", "||":
-			return choice(l.takeApart(x.Left), always(mayBeTrue), l.takeApart(x.Right))
+			return ifThenElse(l.compileOperands(x.Left), always(mayBeTrue), l.compileOperands(x.Right))
 		}
 	}
-	x, err := l.compileFilter(node.String())
+
+	operand, err := l.compileFilter(node.String())
 	if err != nil || !printsExactly(node) {
 		return always(mayBeEither)
 	}
-	evaluate := func(r *runner, s subject) truthSet {
-		if s.workflowMissing && x.need() != alert.NeedNothing {
+
+	evaluate := func(ev *evaluator, input filterInput) truthSet {
+		if input.workflowMissing && operand.workflowNeed() != alert.NeedNothing {
 			return mayBeEither
 		}
-		wanted, err := r.wants(x)
+		wanted, err := ev.evalBool(operand)
 		if err != nil {
 			return mayBeEither
 		}
 		return truthOf(wanted)
 	}
-	if !slices.Contains(x.uses, "host") {
+	if !slices.Contains(operand.uses, "host") {
 		return evaluate
 	}
-	return alsoWithInstance(node, evaluate)
+	return retryWithInstance(node, evaluate)
 }
 
-// alsoWithInstance keeps the Filters working that name an instance: a comparison matches if it does with or without the instance.
-// Each comparison still has one result, so a Filter and its negation never both select an alert. A second try of the whole Filter would.
-func alsoWithInstance(node ast.Node, evaluate partial) partial {
-	match, isComparison := resultOfMatch(node)
+// retryWithInstance wraps a condition on host, so that Filters that name an instance of SQL Server
+// keep working. A comparison matches if it matches with or without the instance.
+//
+// Each comparison still has one result, so a Filter and its negation never both select an alert.
+// Retrying the whole Filter would break that.
+func retryWithInstance(node ast.Node, evaluate partial) partial {
+	matchResult, isComparison := resultOfMatch(node)
 	text := strings.ToUpper(node.String())
-	return func(r *runner, s subject) truthSet {
-		got := evaluate(r, s)
-		matches := isComparison && got == match
-		if s.withInstance == "" || matches {
-			return got
+	return func(ev *evaluator, input filterInput) truthSet {
+		result := evaluate(ev, input)
+		matches := isComparison && result == matchResult
+		if input.withInstance == "" || matches {
+			return result
 		}
-		if instance := s.withInstance[len(s.host)+1:]; !isComparison && !strings.Contains(text, strings.ToUpper(instance)) {
-			return got
+		if instance := input.withInstance[len(input.host)+1:]; !isComparison && !strings.Contains(text, strings.ToUpper(instance)) {
+			return result
 		}
-		r.env.Host = s.withInstance
-		got = evaluate(r, s)
-		r.env.Host = s.host
-		return got
+
+		ev.alertEnv.Host = input.withInstance
+		result = evaluate(ev, input)
+		ev.alertEnv.Host = input.host
+		return result
 	}
 }
 
-// resultOfMatch is the result of a comparison whose operands match.
+// resultOfMatch returns the value that a comparison has when its operands match.
 func resultOfMatch(node ast.Node) (match truthSet, isComparison bool) {
 	name := ""
 	switch x := node.(type) {
@@ -126,22 +135,25 @@ func resultOfMatch(node ast.Node) (match truthSet, isComparison bool) {
 	return 0, false
 }
 
-// printsExactly guards against expr's printer, which may drop brackets or digits.
+// printsExactly reports whether node.String() parses back to the same tree. expr's printer may drop
+// brackets or digits.
 func printsExactly(node ast.Node) bool {
 	tree, err := parser.Parse(node.String())
 	return err == nil && ast.Dump(tree.Node) == ast.Dump(node)
 }
 
-func always(a truthSet) partial { return func(*runner, subject) truthSet { return a } }
+func always(result truthSet) partial { return func(*evaluator, filterInput) truthSet { return result } }
 
-func choice(test, then, otherwise partial) partial {
-	return func(r *runner, s subject) (possible truthSet) {
-		tested := test(r, s)
+// ifThenElse returns the condition "test ? then : otherwise". If test is undecided, the results of
+// both branches are possible.
+func ifThenElse(test, then, otherwise partial) partial {
+	return func(ev *evaluator, input filterInput) (possible truthSet) {
+		tested := test(ev, input)
 		if tested&mayBeTrue != 0 {
-			possible = then(r, s)
+			possible = then(ev, input)
 		}
 		if tested&mayBeFalse != 0 {
-			possible |= otherwise(r, s)
+			possible |= otherwise(ev, input)
 		}
 		return possible
 	}

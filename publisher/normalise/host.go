@@ -11,7 +11,7 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// The rules for the host, as custom_info.scom.hostRule shows them.
+// The rules by which the host is found. The values are sent as custom_info.scom.hostRule.
 const (
 	rulePrincipal   = "principalname"
 	ruleNetbios     = "netbioscomputername"
@@ -22,15 +22,17 @@ const (
 	ruleUnknown     = "unknown"
 )
 
-// hostOf is the host as the alert names it, perhaps with an instance of SQL Server, and the rule by which it was found.
-func hostOf(a *alert.Alert) (host, rule string) {
+// rawHostOf returns the host as the alert names it, perhaps with an instance of SQL Server, and the
+// rule that found it. It caches both in the alert.
+func rawHostOf(a *alert.Alert) (host, rule string) {
 	if a.Host == "" {
 		a.Host, a.HostRule = findHost(a)
 	}
 	return a.Host, a.HostRule
 }
 
-// HostOf is the host that an alert is about, without an instance of SQL Server.
+// HostOf returns the host that an alert is about, without any instance of SQL Server that it can
+// recognise.
 func HostOf(a *alert.Alert) string {
 	if a.Computer != "" {
 		return a.Computer
@@ -38,8 +40,8 @@ func HostOf(a *alert.Alert) string {
 	return guessHost(a)
 }
 
-// findHost goes through the rules. Agents fill the fields of the first two. They are empty for a
-// database or cluster group, but its path begins with the server.
+// findHost tries the rules in order. Agents fill in PrincipalName and NetbiosComputer. Both are
+// empty for a database or a cluster group, but the path of such an object begins with the server.
 func findHost(a *alert.Alert) (host, rule string) {
 	if s := strings.TrimSpace(a.PrincipalName); isLabel(s) || isHostName(s) {
 		return s, rulePrincipal
@@ -66,36 +68,38 @@ func findHost(a *alert.Alert) (host, rule string) {
 			return s, ruleObjectName
 		}
 	}
-	return lastResort(a)
+	return fallbackHost(a)
 }
 
-// lastResort names the object itself, unless every installation has an object of that name. Windows translates such names
-// ("Cluster Group", "Clustergruppe"), so a path that looks like a machine comes before a name that does not.
-func lastResort(a *alert.Alert) (host, rule string) {
+// fallbackHost uses the object itself as the host, unless every installation has an object of that
+// name. Windows translates such names ("Cluster Group", "Clustergruppe"), so they are not all
+// known. A path that looks like a machine name is therefore preferred to a display name that does
+// not.
+func fallbackHost(a *alert.Alert) (host, rule string) {
 	if s := strings.TrimSpace(a.ObjectPath); looksLikeMachine(s) && !looksLikeMachine(strings.TrimSpace(a.ObjectDisplayName)) {
 		return s, rulePath
 	}
-	if s := strings.TrimSpace(a.ObjectDisplayName); s != "" && !isCommonName(s) && !unixName.MatchString(s) {
+	if s := strings.TrimSpace(a.ObjectDisplayName); s != "" && !isCommonName(s) && !commonUnixName.MatchString(s) {
 		return s, ruleDisplayName
 	}
-	if s := strings.TrimSpace(a.ObjectPath); isLabel(s) && !unixName.MatchString(s) {
+	if s := strings.TrimSpace(a.ObjectPath); isLabel(s) && !commonUnixName.MatchString(s) {
 		return s, rulePath
 	}
-	if s := strings.TrimSpace(a.ObjectName); s != "" && !isCommonName(s) && !unixName.MatchString(s) {
+	if s := strings.TrimSpace(a.ObjectName); s != "" && !isCommonName(s) && !commonUnixName.MatchString(s) {
 		return s, ruleObjectName
 	}
 	return "unknown", ruleUnknown
 }
 
-// unixName is what every server with Unix has: network interfaces, disks, file systems, and the
-// system itself.
-var unixName = regexp.MustCompile(`^(lo|(eth|em|bond|team|br|virbr|docker|wlan|tun|tap|hme|bge|igb|en)[0-9]+([.:][0-9]+)?|en[opsx][0-9a-f]+([a-z][0-9]+)*|` +
+// commonUnixName matches the names of objects that any Unix server can have: network interfaces,
+// disks, file systems, and the operating system.
+var commonUnixName = regexp.MustCompile(`^(lo|(eth|em|bond|team|br|virbr|docker|wlan|tun|tap|hme|bge|igb|en)[0-9]+([.:][0-9]+)?|en[opsx][0-9a-f]+([a-z][0-9]+)*|` +
 	`[hsv]d[a-z][0-9]*|xvd[a-z][0-9]*|dm-[0-9]+|nvme[0-9]+n[0-9]+(p[0-9]+)?|/.*|(?i:red hat|suse linux|ubuntu|centos|oracle linux|debian|universal linux)( .*)?)$`)
 
-// pathHost is the host at the beginning of a path. SCOM separates with a semicolon, its consoles
-// with a backslash. Without a separator a path may be anything, so then it must look like a full
-// host name. Some management packs append the object's name with a dot.
-func pathHost(path string, objects ...string) (string, bool) {
+// pathHost returns the host at the beginning of a path. SCOM's separator is a semicolon, and its
+// consoles use a backslash. A path without a separator may be anything, so it must look like a full
+// host name. Some management packs append a dot and the object's name, which pathHost removes.
+func pathHost(path string, objectNames ...string) (string, bool) {
 	path = strings.TrimLeft(strings.TrimSpace(path), `\`)
 	i := strings.IndexAny(path, `\;`)
 	if i >= 0 {
@@ -107,7 +111,8 @@ func pathHost(path string, objects ...string) (string, bool) {
 	if !isHostName(path) {
 		return path, false
 	}
-	for _, object := range objects {
+
+	for _, object := range objectNames {
 		end := len(path) - len(object)
 		if object == "" || strings.Contains(object, ".") || end < 2 || !strings.EqualFold(path[end-1:], "."+object) {
 			continue
@@ -119,40 +124,42 @@ func pathHost(path string, objects ...string) (string, bool) {
 	return path, true
 }
 
-// hostInBrackets is the host at the end of a cluster role's name ("FileRole (DC-DB2-FCS)"). A word
-// in brackets may be anything, so it must look like the name of a machine: a full host name, or
-// capitals with a digit.
+// hostInBrackets returns the host at the end of a cluster role's name, such as "FileRole
+// (DC-DB2-FCS)". A word in brackets may be anything, so it must be a full host name, or capitals
+// with a digit.
 func hostInBrackets(name string) (string, bool) {
 	name = strings.TrimSpace(name)
 	i := strings.LastIndexByte(name, '(')
 	if i < 1 || name[len(name)-1] != ')' || isCommonName(name) { // "SQL Server (INST01)" names an instance
 		return "", false
 	}
+
 	host := strings.TrimSpace(name[i+1 : len(name)-1])
-	const shortest = 7 // "RAID-5" and "X64" are shorter
-	return host, looksLikeMachine(host) && utf8.RuneCountInString(host) >= shortest || isHostName(host)
+	const minLength = 7 // "RAID-5" and "X64" are shorter
+	return host, looksLikeMachine(host) && utf8.RuneCountInString(host) >= minLength || isHostName(host)
 }
 
-// looksLikeMachine reports whether s is a label of capitals with a digit, such as CLU01. Scripts without capitals never pass, because
-// their phrases have no blanks either.
+// looksLikeMachine reports whether s is a label of capitals with a digit, such as CLU01. Writing
+// systems without capitals never pass, because their ordinary phrases have no blanks either.
 func looksLikeMachine(s string) bool {
-	noCapital := func(r rune) bool { return unicode.IsLetter(r) && !unicode.IsUpper(r) }
-	return strings.IndexAny(s, "0123456789") > 0 && isLabel(s) && !strings.ContainsFunc(s, noCapital)
+	isNonCapitalLetter := func(r rune) bool { return unicode.IsLetter(r) && !unicode.IsUpper(r) }
+	return strings.IndexAny(s, "0123456789") > 0 && isLabel(s) && !strings.ContainsFunc(s, isNonCapitalLetter)
 }
 
-// urlHost is the host of the URL that a name is, or ends with ("Shop -
-// https://shop.contoso.com/login").
+// urlHost returns the host of the first URL in a name, such as "Shop -
+// https://shop.contoso.com/login".
 func urlHost(name string) (string, bool) {
-	i := strings.Index(name, "://")
-	if i < 0 {
+	schemeEnd := strings.Index(name, "://")
+	if schemeEnd < 0 {
 		return "", false
 	}
-	start := strings.LastIndexAny(name[:i], " \t(<\"'") + 1
-	end := strings.IndexAny(name[i:], " \t)>\"'")
+	start := strings.LastIndexAny(name[:schemeEnd], " \t(<\"'") + 1
+	end := strings.IndexAny(name[schemeEnd:], " \t)>\"'")
 	if end < 0 {
-		end = len(name) - i
+		end = len(name) - schemeEnd
 	}
-	u, err := url.Parse(name[start : i+end])
+
+	u, err := url.Parse(name[start : schemeEnd+end])
 	if err != nil {
 		return "", false
 	}
@@ -174,7 +181,8 @@ func isLabel(s string) bool {
 	return !isCommonName(s)
 }
 
-// isLabelRune accepts the letters of any script, as Windows does. Marks are the vowels of some scripts, and accents.
+// isLabelRune reports whether r may occur in a label. It accepts the letters of any script, as
+// Windows does. Unicode marks are accents, and the vowels of some scripts.
 func isLabelRune(r rune) bool {
 	if r >= utf8.RuneSelf {
 		return unicode.IsLetter(r) || unicode.IsMark(r) || unicode.IsDigit(r)
@@ -182,8 +190,9 @@ func isLabelRune(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_'
 }
 
-// isHostName reports whether s is a full host name or an address: labels and at least one dot.
-// "10.0.17763" is a version, "Microsoft.SystemCenter.HealthService" a class, "report.log" a file.
+// isHostName reports whether s is an IP address, or a host name with at least one dot. It rejects
+// versions ("10.0.17763"), classes ("Microsoft.SystemCenter.HealthService") and files
+// ("report.log").
 func isHostName(s string) bool {
 	if len(s) < 2 || len(s) > 253 {
 		return false
@@ -193,42 +202,45 @@ func isHostName(s string) bool {
 			return true
 		}
 	}
+
 	s = strings.TrimSuffix(s, ".")
 	dot := strings.LastIndexByte(s, '.')
 	if dot < 0 || isCommonName(s) {
 		return false
 	}
-	label := 0
+
+	labelBytes := 0
 	for _, r := range s {
 		if r == '.' {
-			if label == 0 {
+			if labelBytes == 0 {
 				return false
 			}
-			label = 0
+			labelBytes = 0
 			continue
 		}
-		label += utf8.RuneLen(r)
-		if label > 63 || !isLabelRune(r) {
+		labelBytes += utf8.RuneLen(r)
+		if labelBytes > 63 || !isLabelRune(r) {
 			return false
 		}
 	}
 	return isTopLevel(s[dot+1:])
 }
 
-// isTopLevel reports whether a name may end with label.
+// isTopLevel reports whether a host name may end with label. Numbers and common file extensions do
+// not qualify.
 func isTopLevel(label string) bool {
 	if len(label) < 2 {
 		return false
 	}
-	letter := false
+	hasLetter := false
 	for i := range len(label) {
-		letter = letter || label[i] > '9' && label[i] != '_'
+		hasLetter = hasLetter || label[i] > '9' && label[i] != '_'
 	}
 	switch strings.ToLower(label) {
 	case "exe", "dll", "sys", "log", "mdf", "ldf", "ndf", "config", "xml", "json", "ps1", "vbs", "txt":
 		return false
 	}
-	return letter
+	return hasLetter
 }
 
 // isCommonName reports whether s is the name of a class, or a name that the objects of that class
@@ -237,6 +249,7 @@ func isCommonName(s string) bool {
 	if s == "" {
 		return false
 	}
+	// Compare the prefixes only if the first letter, in lower case, can match.
 	switch s[0] | 0x20 {
 	case 'm', 's', 'w':
 		for _, prefix := range [...]string{"microsoft ", "microsoft.", "system.", "windows server ", "sql server "} {
@@ -245,7 +258,8 @@ func isCommonName(s string) bool {
 			}
 		}
 	}
-	if len(s) > len("health service watcher") || strings.IndexByte(s, '.') >= 0 { // the longest of those below, and none has a dot
+	// No name in the list below is longer than this, or has a dot.
+	if len(s) > len("health service watcher") || strings.IndexByte(s, '.') >= 0 {
 		return false
 	}
 	if len(s) == 2 && s[1] == ':' { // a drive

@@ -79,7 +79,7 @@ func TestHostLadder(t *testing.T) {
 		{"a part of an application", "", "", "Shop", "Web tier", "", "Web tier", "displayname"},
 		{"a broken URL", "", "", "", "http://[::1", "", "http://[::1", "displayname"},
 	} {
-		host, rule := hostOf(&alert.Alert{
+		host, rule := rawHostOf(&alert.Alert{
 			PrincipalName: c.principal, NetbiosComputer: c.netbios, ObjectPath: c.path, ObjectDisplayName: c.display, ObjectName: c.object,
 		})
 		if host != c.host || rule != c.rule {
@@ -95,7 +95,7 @@ func TestOnlyAnInstanceOfSQLServerIsCutFromAHost(t *testing.T) {
 		"srv.local.CORP1": "", "db.contoso.SQLLAB": "", "10.1.2.100": "",
 	} {
 		for _, a := range []*alert.Alert{{ObjectPath: name}, {ObjectPath: name + ";Sales"}, {ObjectName: name}} {
-			if got, want := MustCompile(t, Config{}).event(a).Text[TextSource], cmp.Or(cut, name); got != want {
+			if got, want := MustCompile(t, Config{}).defaultEvent(a).Text[TextSource], cmp.Or(cut, name); got != want {
 				t.Errorf("%s: got %s, want %s", name, got, want)
 			}
 		}

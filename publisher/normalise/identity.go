@@ -9,14 +9,16 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// keys says how a destination finds an alert again.
-type keys struct {
-	fields []string // of the event, by their paths; none: any may be
-	// byID: these depend on nothing of the alert but its id, so that an alert which SCOM has removed can be closed without a memory.
+// keySpec describes the key by which a destination finds an alert again.
+type keySpec struct {
+	fields []string // paths of the event's key fields; if empty, any field may be the key
+	// byID means that the key depends only on the alert's id. An alert that SCOM has deleted can
+	// then be closed without a stored identity.
 	byID bool
 }
 
-// CloseConfig is what a webhook's CloseUrl says about its closes. The zero value says nothing.
+// CloseConfig describes the closes of a webhook, as set by its CloseUrl. The zero value means that
+// there is no CloseUrl.
 type CloseConfig struct {
 	// KeyFields are the fields of Mapping that are part of the address, and so identify the alert.
 	KeyFields []string
@@ -24,73 +26,81 @@ type CloseConfig struct {
 	NoCloses bool
 }
 
-// Without Closing.KeyFields, the names of the fields in a webhook's own Mapping have to tell which is its key.
+// Without CloseConfig.KeyFields, a webhook's key has to be guessed from the names of the fields in
+// its Mapping.
 var (
-	keyName = regexp.MustCompile(`(?i)(key|signature|alias|fingerprint|(dedup|correlation|entity)[a-z_-]*)$`)
-	// idName may be a key, or only a reference to SCOM.
-	idName = regexp.MustCompile(`((?i:(^|[._-])id)|[a-z](Id|ID))$`)
+	keyNamePattern = regexp.MustCompile(`(?i)(key|signature|alias|fingerprint|(dedup|correlation|entity)[a-z_-]*)$`)
+	// idNamePattern matches a field that may be a key, or only a reference to SCOM.
+	idNamePattern = regexp.MustCompile(`((?i:(^|[._-])id)|[a-z](Id|ID))$`)
 )
 
-// Fields that an expression can use without SCOM's row: those with the alert's id, and those that all alerts share.
+// The fields that have a value even without SCOM's row. idFields contain the alert's id, and
+// commonFields are the same for all alerts.
 var (
 	idFields     = []string{"id", "event.signature", "event.external_id"}
 	commonFields = []string{"event", "managementGroup", "event.manager", "event.agent", "event.agent_location"}
 )
 
-func (m mapped) usesID() bool {
+func (m mappingEntry) usesID() bool {
 	return slices.ContainsFunc(m.expr.uses, func(f string) bool { return slices.Contains(idFields, f) })
 }
 
-func (m mapped) usesRow() bool {
-	return slices.ContainsFunc(m.expr.uses, func(f string) bool { return !slices.Contains(lasting, f) })
+// usesRow reports whether the entry uses a field that is unknown once SCOM has deleted the alert.
+func (m mappingEntry) usesRow() bool {
+	return slices.ContainsFunc(m.expr.uses, func(f string) bool { return !slices.Contains(fieldsKnownWithoutRow, f) })
 }
 
-func keysOf(shape *Shape, closing CloseConfig, mapping []mapped) keys {
+func keySpecOf(shape *Shape, closes CloseConfig, mapping []mappingEntry) keySpec {
 	switch {
-	case closing.NoCloses:
+	case closes.NoCloses:
 		// The receiver may still merge events by a key, so the fields are those of any webhook.
-		return keys{fields: keysOf(shape, CloseConfig{}, mapping).fields, byID: true}
-	case len(closing.KeyFields) > 0:
-		return namedKeys(closing.KeyFields, mapping)
+		return keySpec{fields: keySpecOf(shape, CloseConfig{}, mapping).fields, byID: true}
+	case len(closes.KeyFields) > 0:
+		return explicitKeySpec(closes.KeyFields, mapping)
 	case shape == ListedShape:
-		return listedKeys(mapping)
+		return guessKeySpec(mapping)
 	}
-	needsRow := slices.ContainsFunc(mapping, func(m mapped) bool { return m.isKeyText() && m.usesRow() })
-	return keys{fields: []string{shape.KeyField}, byID: shape.FixedKey || !needsRow}
+	needsRow := slices.ContainsFunc(mapping, func(m mappingEntry) bool { return m.isKeyText() && m.usesRow() })
+	return keySpec{fields: []string{shape.KeyField}, byID: shape.FixedKey || !needsRow}
 }
 
-func (m mapped) isKeyText() bool { return m.text == TextSignature || m.text == TextExternalID }
-
-// namedKeys returns the keys of a Mapping whose key fields are known.
-func namedKeys(fields []string, mapping []mapped) keys {
-	needsRow := slices.ContainsFunc(mapping, func(m mapped) bool { return slices.Contains(fields, m.field) && m.usesRow() })
-	return keys{fields: fields, byID: !needsRow}
+// isKeyText reports whether the entry sets signature or external_id.
+func (m mappingEntry) isKeyText() bool {
+	return m.textIndex == TextSignature || m.textIndex == TextExternalID
 }
 
-// listedKeys trusts the id only if a field is plainly a key, and no field that might be one needs more. A close under a wrong key
-// would be accepted, and leave the alert open.
-func listedKeys(mapping []mapped) keys {
+// explicitKeySpec returns the keySpec of a Mapping whose key fields are known.
+func explicitKeySpec(fields []string, mapping []mappingEntry) keySpec {
+	needsRow := slices.ContainsFunc(mapping, func(m mappingEntry) bool { return slices.Contains(fields, m.field) && m.usesRow() })
+	return keySpec{fields: fields, byID: !needsRow}
+}
+
+// guessKeySpec guesses the key of a webhook from its Mapping. It sets byID only if one field is
+// clearly a key made of the id, and no possible key needs SCOM's row. A close with a wrong key
+// would be accepted, but leave the alert open.
+func guessKeySpec(mapping []mappingEntry) keySpec {
 	var fields []string
-	plain := false
-	hasName := false
+	hasIDKey := false
+	hasRowKey := false
 	needsRow := false
-	for _, m := range mapping {
-		named := keyName.MatchString(m.field)
+	for _, entry := range mapping {
+		isNamedLikeKey := keyNamePattern.MatchString(entry.field)
 		switch {
-		case m.usesID() && !m.usesRow():
-			plain = plain || named || slices.Contains(m.expr.uses, "event.signature")
-		case m.usesRow() && (named || idName.MatchString(m.field)):
+		case entry.usesID() && !entry.usesRow():
+			hasIDKey = hasIDKey || isNamedLikeKey || slices.Contains(entry.expr.uses, "event.signature")
+		case entry.usesRow() && (isNamedLikeKey || idNamePattern.MatchString(entry.field)):
 			needsRow = true
-			hasName = hasName || named
+			hasRowKey = hasRowKey || isNamedLikeKey
 		default:
 			continue
 		}
-		fields = append(fields, m.field)
+		fields = append(fields, entry.field)
 	}
-	if !plain && !hasName {
-		return keys{}
+
+	if !hasIDKey && !hasRowKey {
+		return keySpec{}
 	}
-	return keys{fields: fields, byID: plain && !needsRow}
+	return keySpec{fields: fields, byID: hasIDKey && !needsRow}
 }
 
 // MayBeKey reports whether the destination may find an alert again by this field of its events.
@@ -98,34 +108,37 @@ func (n *Normaliser) MayBeKey(path string) bool {
 	return len(n.keys.fields) == 0 || slices.Contains(n.keys.fields, path)
 }
 
-// Identity is what AppendVanished needs to know of an open alert; empty if its id is enough. For some shapes it is the whole
-// close: any field of a webhook's own Mapping may be the key, and people need the alert's name.
+// Identity returns the text that AppendVanished needs to close the alert later, or "" if the id is
+// enough. For a shape with StoresFullClose it is the whole close event, because any field of a
+// webhook's Mapping may be the key, and readers need the alert's name.
 func (n *Normaliser) Identity(a *alert.Alert) string {
 	idIsEnough := n.keys.byID && !n.closeDisplaysName()
 	if idIsEnough || n.cfg.Closes.NoCloses {
 		return ""
 	}
+
 	if n.cfg.Shape.StoresFullClose {
 		closed := *a
 		closed.ResolutionState = alert.StateClosed
 		if n.cfg.Shape != ListedShape {
 			closed.Description = "SCOM no longer shows this alert."
 		}
-		e := n.event(&closed)
-		n.applyUncounted(&e, &closed, func(mapped) bool { return true })
-		event, err := n.bounded(nil, &e)
+		e := n.defaultEvent(&closed)
+		n.applyUncounted(&e, &closed, func(mappingEntry) bool { return true })
+		event, err := n.appendBounded(nil, &e)
 		if err != nil {
 			return ""
 		}
 		return string(event)
 	}
-	e := n.event(a)
-	n.applyUncounted(&e, a, mapped.isKeyText)
+
+	e := n.defaultEvent(a)
+	n.applyUncounted(&e, a, mappingEntry.isKeyText)
 	return strconv.Itoa(len(e.Text[TextSignature])) + ":" + e.Text[TextSignature] + e.Text[TextExternalID]
 }
 
-// Key is equal for the identities of alerts that may share a key at the destination. It is empty if
-// the key is made of the id. It is only for a pager's shape.
+// Key returns a text that is equal for the identities of alerts that may share a key at the
+// destination. It is empty if the key is made of the id. Call it only for a pager's shape.
 func (n *Normaliser) Key(identity string) string {
 	if n.cfg.Shape == ListedShape && !n.keys.byID {
 		return "any" // the key is not extracted from the event, so all events keep their order
@@ -134,7 +147,8 @@ func (n *Normaliser) Key(identity string) string {
 	return key
 }
 
-func splitIdentity(identity string) (key, external string, ok bool) {
+// splitIdentity parses an identity of the form "<length of signature>:<signature><external id>".
+func splitIdentity(identity string) (signature, externalID string, ok bool) {
 	length, texts, _ := strings.Cut(identity, ":")
 	split, err := strconv.Atoi(length)
 	if err != nil {
@@ -143,24 +157,26 @@ func splitIdentity(identity string) (key, external string, ok bool) {
 	return texts[:split], texts[split:], true
 }
 
-// applyUncounted is apply for some entries of Mapping. It counts no errors, since Append has counted those of this alert.
-func (n *Normaliser) applyUncounted(e *Event, a *alert.Alert, wanted func(mapped) bool) {
-	r := n.runners.Get().(*runner)
-	defer n.runners.Put(r)
-	r.load(a, e.Text[TextSource], n.cfg.ManagementGroup)
-	r.sees(n.defaults(e))
+// applyUncounted applies the selected entries of Mapping. It does not record errors, because Append
+// has already recorded them for this alert.
+func (n *Normaliser) applyUncounted(e *Event, a *alert.Alert, isSelected func(mappingEntry) bool) {
+	ev := n.evaluators.Get().(*evaluator)
+	defer n.evaluators.Put(ev)
+	ev.loadAlert(a, e.Text[TextSource], n.cfg.ManagementGroup)
+	ev.setEvent(n.eventFieldsOf(e))
 	for _, m := range n.mapping {
-		if !wanted(m) {
+		if !isSelected(m) {
 			continue
 		}
-		if v, err := r.value(m.expr); err == nil {
+		if v, err := ev.evalMapping(m.expr); err == nil {
 			_ = m.set(e, v) // the default stays, as in Append
 		}
 	}
 }
 
-// AppendVanished appends the close of an alert that SCOM no longer shows: a has only its version, and identity is what Identity returned
-// while it was shown. It returns false, and dst as it was, if no event can be made that reaches the alert at the destination.
+// AppendVanished appends the close of an alert that SCOM no longer returns. a holds only the
+// alert's version, and identity is the result of Identity from when the alert still existed. If no
+// event can be built that reaches the alert at the destination, it returns dst unchanged and false.
 func (n *Normaliser) AppendVanished(dst []byte, a *alert.Alert, identity string) ([]byte, bool) {
 	switch {
 	case identity == "" && !n.keys.byID:
@@ -168,12 +184,13 @@ func (n *Normaliser) AppendVanished(dst []byte, a *alert.Alert, identity string)
 	case identity != "" && n.cfg.Shape.StoresFullClose:
 		return append(dst, identity...), true
 	}
-	e := n.event(a)
-	n.apply(&e, a)
-	if key, external, ok := splitIdentity(identity); ok {
-		e.Text[TextSignature] = key
-		e.Text[TextExternalID] = external
+
+	e := n.defaultEvent(a)
+	n.applyMapping(&e, a)
+	if signature, externalID, ok := splitIdentity(identity); ok {
+		e.Text[TextSignature] = signature
+		e.Text[TextExternalID] = externalID
 	}
-	dst, err := n.bounded(dst, &e)
+	dst, err := n.appendBounded(dst, &e)
 	return dst, err == nil
 }

@@ -19,157 +19,165 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// maxMapped bounds the entries of Mapping: each costs about a microsecond for every alert.
-const maxMapped = 64
+// maxMappingEntries limits the size of Mapping. Each entry costs about a microsecond per alert.
+const maxMappingEntries = 64
 
-// maxMappingError bounds what an event says about its own mapping.
-const maxMappingError = 512
+// maxMappingErrorBytes limits the field mappingError of an event.
+const maxMappingErrorBytes = 512
 
-// mapped is one entry of Mapping.
-type mapped struct {
-	field string // as in the settings
-	text  int    // index into event.text, or -1
-	name  string // of a custom_info field, or of a listed one
-	any   bool   // a listed field may also be a list or an object
-	expr  *expression
+// mappingEntry is one compiled entry of Mapping.
+type mappingEntry struct {
+	field         string // the key in the settings
+	textIndex     int    // index into Event.Text, or -1
+	customName    string // name of the CustomField that the entry adds, if it adds one
+	allowsAnyType bool   // lists and objects are allowed too; true for ListedShape
+	expr          *expression
 }
 
 const customPrefix = "custom_info."
 
-var customName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,63}$`)
+var customNamePattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,63}$`)
 
-// MappableFields are the fields that Mapping accepts, in addition to custom_info.NAME.
+// MappableFields returns the fields that Mapping accepts, in addition to custom_info.NAME.
 func MappableFields() []string {
 	return append(slices.Clone(textNames[:TextPath]), "severity", "agent_time")
 }
 
-func (l *language) compileMapping(own map[string]string, shape *Shape) ([]mapped, []error) {
-	var all []mapped
+func (l *language) compileMapping(mapping map[string]string, shape *Shape) ([]mappingEntry, []error) {
+	var entries []mappingEntry
 	var faults []error
-	if len(own) > maxMapped {
+	if len(mapping) > maxMappingEntries {
 		return nil, []error{&Fault{
 			Key: "Mapping",
-			Err: fmt.Errorf("has %d entries (accepted: up to %d)", len(own), maxMapped),
+			Err: fmt.Errorf("has %d entries (accepted: up to %d)", len(mapping), maxMappingEntries),
 		}}
 	}
-	for _, field := range slices.Sorted(maps.Keys(own)) {
-		m, err := l.compileEntry(shape, field, own[field])
+
+	for _, field := range slices.Sorted(maps.Keys(mapping)) {
+		entry, err := l.compileEntry(shape, field, mapping[field])
 		if err != nil {
 			faults = append(faults, &Fault{Key: "Mapping." + field, Err: err})
 			continue
 		}
-		all = append(all, m)
+		entries = append(entries, entry)
 	}
 	if shape == ListedShape {
-		faults = append(faults, doubled(all)...)
+		faults = append(faults, nestingConflicts(entries)...)
 	}
-	return all, faults
+	return entries, faults
 }
 
-func (l *language) compileEntry(shape *Shape, field, text string) (mapped, error) {
-	m, err := l.target(shape, field)
+func (l *language) compileEntry(shape *Shape, field, text string) (mappingEntry, error) {
+	entry, err := l.resolveTarget(shape, field)
 	if err != nil {
-		return m, err
+		return entry, err
 	}
-	m.expr, err = l.compileValue(text)
-	if err != nil || m.any {
-		return m, err
+	entry.expr, err = l.compileMappingValue(text)
+	if err != nil || entry.allowsAnyType {
+		return entry, err
 	}
-	return m, m.checkType(m.expr.program.Node())
+	return entry, entry.checkType(entry.expr.program.Node())
 }
 
-// target finds the field that an entry of Mapping sets.
-func (l *language) target(shape *Shape, field string) (mapped, error) {
+// resolveTarget returns an entry, without its expression, for the field that a key of Mapping
+// names.
+func (l *language) resolveTarget(shape *Shape, field string) (mappingEntry, error) {
 	if shape.IsShapeField != nil {
-		if own, err := shape.IsShapeField(field); own || err != nil {
-			return mapped{field: field, text: -1, name: field, any: shape == ListedShape}, err
+		if isShapeField, err := shape.IsShapeField(field); isShapeField || err != nil {
+			return mappingEntry{field: field, textIndex: -1, customName: field, allowsAnyType: shape == ListedShape}, err
 		}
 	}
-	m := mapped{field: field, text: slices.Index(textNames[:TextPath], field)}
+
+	entry := mappingEntry{field: field, textIndex: slices.Index(textNames[:TextPath], field)}
 	if name, ok := strings.CutPrefix(field, customPrefix); ok {
-		if name == "scom" || name == "MoogConnector" || name == "scomEvent" && l == &ofEvents {
-			return m, errors.New("is written by the connector itself and needed to close alerts: choose another name")
+		if name == "scom" || name == "MoogConnector" || name == "scomEvent" && l == &scomEventLanguage {
+			return entry, errors.New("is written by the connector itself and needed to close alerts: choose another name")
 		}
-		if !customName.MatchString(name) {
-			return m, fmt.Errorf("%q is not a valid field name (accepted: up to 64 letters, digits, _ and -, not beginning with a digit)", name)
+		if !customNamePattern.MatchString(name) {
+			return entry, fmt.Errorf("%q is not a valid field name (accepted: up to 64 letters, digits, _ and -, not beginning with a digit)", name)
 		}
-		m.name = name
-	} else if m.text < 0 && field != "severity" && field != "agent_time" {
-		return m, unknown("event field", field, append(MappableFields(), customPrefix+"NAME"))
+		entry.customName = name
+	} else if entry.textIndex < 0 && field != "severity" && field != "agent_time" {
+		return entry, unknownNameError("event field", field, append(MappableFields(), customPrefix+"NAME"))
 	}
-	return m, nil
+	return entry, nil
 }
 
-// checkType refuses types that can never be right. Types that are only known at run time are
-// checked then.
-func (m *mapped) checkType(node ast.Node) error {
+// checkType rejects an expression whose type can never suit the field. A type that is known only at
+// run time is checked by set.
+func (m *mappingEntry) checkType(node ast.Node) error {
 	if n, ok := node.(*ast.IntegerNode); ok && m.field == "severity" && (n.Value < 0 || n.Value > 5) {
 		return fmt.Errorf("%d is not a severity (accepted: 0-5)", n.Value)
 	}
-	t := node.Type()
-	if t == nil || t.Kind() == reflect.Interface {
+
+	resultType := node.Type()
+	if resultType == nil || resultType.Kind() == reflect.Interface {
 		return nil
 	}
-	kind := t.Kind()
-	integer := kind >= reflect.Int && kind <= reflect.Uint64
+
+	kind := resultType.Kind()
+	isInteger := kind >= reflect.Int && kind <= reflect.Uint64
 	switch {
-	case m.name != "":
+	case m.customName != "":
 		simple := []reflect.Kind{reflect.String, reflect.Bool, reflect.Float32, reflect.Float64}
-		if integer || slices.Contains(simple, kind) || t == reflect.TypeFor[time.Time]() {
+		if isInteger || slices.Contains(simple, kind) || resultType == reflect.TypeFor[time.Time]() {
 			return nil
 		}
-		return fmt.Errorf("gives %s (accepted: text, a number, true or false, a time)", t)
-	case m.text >= 0:
+		return fmt.Errorf("gives %s (accepted: text, a number, true or false, a time)", resultType)
+	case m.textIndex >= 0:
 		if kind != reflect.String {
-			return fmt.Errorf("gives %s, not text: use string(...)", t)
+			return fmt.Errorf("gives %s, not text: use string(...)", resultType)
 		}
-	case !integer:
-		return fmt.Errorf("gives %s, not a whole number: use int(...)", t)
+	case !isInteger:
+		return fmt.Errorf("gives %s, not a whole number: use int(...)", resultType)
 	}
 	return nil
 }
 
-// apply replaces what the mapping maps. Each entry sees the event without a mapping, so their order
-// does not matter. An entry that fails leaves the default. The severity of a closed alert is not
-// mapped: an expression that rates by name or priority would ignore the close, and the alert would
-// stay open in Moogsoft for ever. SeverityMap's Closed sets another one. The same holds for a
-// resolved alert if SeverityMap has Resolved.
-func (n *Normaliser) apply(e *Event, a *alert.Alert) {
-	r := n.runners.Get().(*runner)
-	defer n.runners.Put(r)
-	r.load(a, e.Text[TextSource], n.cfg.ManagementGroup)
-	r.sees(n.defaults(e))
-	// The close of an alert that SCOM no longer shows is made without the alert's properties. An
-	// expression that fails on these is no fault of the settings.
-	bare := a.Closed() && a.TimeAdded.IsZero() && a.LogEntry == nil
-	_, byState := n.severity.ofState(a)
+// applyMapping sets the fields of e that Mapping names. Each entry sees the unmapped event, so
+// their order does not matter. An entry that fails leaves the default.
+//
+// The severity of a closed alert is not mapped: an expression based on name or priority would
+// ignore the close, and the alert would stay open in Moogsoft for ever. SeverityMap's Closed sets
+// that severity. The same holds for a resolved alert if SeverityMap has Resolved.
+func (n *Normaliser) applyMapping(e *Event, a *alert.Alert) {
+	ev := n.evaluators.Get().(*evaluator)
+	defer n.evaluators.Put(ev)
+	ev.loadAlert(a, e.Text[TextSource], n.cfg.ManagementGroup)
+	ev.setEvent(n.eventFieldsOf(e))
+
+	// The close of a vanished alert is built without the alert's properties. If an expression fails
+	// on it, the settings are not at fault, so the error is not counted.
+	isVanished := a.Closed() && a.TimeAdded.IsZero() && a.LogEntry == nil
+	_, stateSetsSeverity := n.severities.ofState(a)
 	var failed []string
 	for i := range n.mapping {
-		m := &n.mapping[i]
-		if m.field == "severity" && byState && !m.any && !n.cfg.ForSCOMEvents {
+		entry := &n.mapping[i]
+		if entry.field == "severity" && stateSetsSeverity && !entry.allowsAnyType && !n.cfg.ForSCOMEvents {
 			continue
 		}
-		v, err := r.value(m.expr)
+		v, err := ev.evalMapping(entry.expr)
 		if err == nil {
-			err = m.set(e, v)
+			err = entry.set(e, v)
 		}
 		if err != nil {
-			if !bare {
-				n.count("Mapping."+m.field, err)
+			if !isVanished {
+				n.recordError("Mapping."+entry.field, err)
 			}
-			failed = append(failed, m.field+": "+err.Error())
+			failed = append(failed, entry.field+": "+err.Error())
 		}
 	}
+
 	if n.cfg.Shape.HasNotes {
-		e.mappingError = ClipEscaped(strings.Join(failed, "; "), maxMappingError)
+		e.mappingError = ClipEscaped(strings.Join(failed, "; "), maxMappingErrorBytes)
 	}
 }
 
-// defaults is e as expressions see it.
-func (n *Normaliser) defaults(e *Event) eventFields {
+// eventFieldsOf converts e to the value that expressions read as "event".
+func (n *Normaliser) eventFieldsOf(e *Event) eventFields {
 	id := e.ID.String()
 	defaults := eventFields{
-		Signature: cmp.Or(e.Text[TextSignature], n.signature+id), ExternalID: cmp.Or(e.Text[TextExternalID], id),
+		Signature: cmp.Or(e.Text[TextSignature], n.signaturePrefix+id), ExternalID: cmp.Or(e.Text[TextExternalID], id),
 		Source: e.Text[TextSource], SourceID: e.Text[TextSourceID],
 		Manager: e.Text[TextManager], Agent: e.Text[TextAgent], AgentLocation: e.Text[TextAgentLocation], Class: e.Text[TextClass],
 		Type: e.Text[TextType], Severity: e.Severity, Description: e.FullDescription(), AgentTime: int(e.AgentTime),
@@ -183,90 +191,91 @@ func (n *Normaliser) defaults(e *Event) eventFields {
 	return defaults
 }
 
-// set puts a value into the event. nil leaves the default.
-func (m *mapped) set(e *Event, v any) error {
-	if v == nil {
+// set stores the result of the entry's expression in the event. A nil result leaves the default.
+func (m *mappingEntry) set(e *Event, value any) error {
+	if value == nil {
 		return nil
 	}
-	if m.name != "" {
-		return m.setCustom(e, v)
+	if m.customName != "" {
+		return m.setCustom(e, value)
 	}
-	if m.text >= 0 {
-		s, ok := v.(string)
+	if m.textIndex >= 0 {
+		s, ok := value.(string)
 		if !ok {
-			return fmt.Errorf("gave %s, not text", describe(v))
+			return fmt.Errorf("gave %s, not text", describeValue(value))
 		}
 		return m.setText(e, s)
 	}
-	i, ok := wholeNumber(v)
+
+	number, ok := wholeNumber(value)
 	if !ok {
-		return fmt.Errorf("gave %s, not a whole number", describe(v))
+		return fmt.Errorf("gave %s, not a whole number", describeValue(value))
 	}
 	if m.field == "agent_time" {
-		if i < 0 {
-			return fmt.Errorf("gave %d, a time before 1970", i)
+		if number < 0 {
+			return fmt.Errorf("gave %d, a time before 1970", number)
 		}
-		e.AgentTime = i
+		e.AgentTime = number
 		return nil
 	}
-	if i < 0 || i > 5 {
-		return fmt.Errorf("gave %d (accepted: 0-5)", i)
+	if number < 0 || number > 5 {
+		return fmt.Errorf("gave %d (accepted: 0-5)", number)
 	}
-	e.Severity = int(i)
+	e.Severity = int(number)
 	return nil
 }
 
-func (m *mapped) setText(e *Event, s string) error {
-	switch m.text {
+func (m *mappingEntry) setText(e *Event, s string) error {
+	switch m.textIndex {
 	case TextSignature, TextExternalID:
 		if s == "" {
 			return errors.New("gave an empty text; alerts would be folded into one")
 		}
-		if m.text == TextSignature {
-			s = bounded(s)
+		if m.textIndex == TextSignature {
+			s = boundedSignature(s)
 		}
 	case TextDescription:
-		e.tail = ""
+		e.descriptionTail = ""
 	}
-	e.Text[m.text] = s
+	e.Text[m.textIndex] = s
 	return nil
 }
 
-func (m *mapped) setCustom(e *Event, v any) error {
-	c := CustomField{Name: m.name}
-	switch x := v.(type) {
+func (m *mappingEntry) setCustom(e *Event, value any) error {
+	custom := CustomField{Name: m.customName}
+	switch x := value.(type) {
 	case string:
-		c.text = x
+		custom.text = x
 	case bool:
-		c.raw = strconv.FormatBool(x)
+		custom.rawJSON = strconv.FormatBool(x)
 	case time.Time:
-		c.raw = string(AppendTime(nil, x))
+		custom.rawJSON = string(AppendTime(nil, x))
 	case float64:
-		raw, err := json.Marshal(x) // rare, and the only correct way to print any float as JSON
+		raw, err := json.Marshal(x) // rare, and prints any float correctly
 		if err != nil {
 			return fmt.Errorf("gave %v, which JSON cannot hold", x)
 		}
-		c.raw = string(raw)
+		custom.rawJSON = string(raw)
 	default:
-		i, ok := wholeNumber(v)
-		if m.any && !ok {
-			raw, err := json.Marshal(v)
+		number, isWhole := wholeNumber(value)
+		if m.allowsAnyType && !isWhole {
+			raw, err := json.Marshal(value)
 			if err != nil {
-				return fmt.Errorf("gave %s, which JSON cannot hold", describe(v))
+				return fmt.Errorf("gave %s, which JSON cannot hold", describeValue(value))
 			}
-			c.raw = string(raw)
+			custom.rawJSON = string(raw)
 			break
 		}
-		if !ok {
-			return fmt.Errorf("gave %s (accepted: text, a number, true or false, a time)", describe(v))
+		if !isWhole {
+			return fmt.Errorf("gave %s (accepted: text, a number, true or false, a time)", describeValue(value))
 		}
-		c.raw = strconv.FormatInt(i, 10)
+		custom.rawJSON = strconv.FormatInt(number, 10)
 	}
-	e.Custom = append(e.Custom, c)
+	e.Custom = append(e.Custom, custom)
 	return nil
 }
 
-// wholeNumber takes any of Go's integers, and floats without a fraction.
+// wholeNumber converts any integer type, or a float without a fraction, to int64.
 func wholeNumber(v any) (int64, bool) {
 	r := reflect.ValueOf(v)
 	switch {
@@ -282,8 +291,8 @@ func wholeNumber(v any) (int64, bool) {
 	return 0, false
 }
 
-// describe names a value in a message, shortened.
-func describe(v any) string {
+// describeValue formats a value and its type for an error message, in at most 80 bytes.
+func describeValue(v any) string {
 	s := fmt.Sprintf("%v (%T)", v, v)
 	return ClipEscaped(s, 80)
 }

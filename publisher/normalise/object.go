@@ -12,29 +12,32 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// defaultInstance is the name of the instance of SQL Server that people do not name.
+// defaultInstance is the name of SQL Server's default instance, which people normally leave out.
 const defaultInstance = "MSSQLSERVER"
 
 const (
-	// maxObject leaves room for the name in every vendor's title. It counts characters.
-	maxObject = 255
-	// maxPathParts bounds the work for one path. SQL Server's deepest has an instance, a database and a file group.
+	// maxObjectChars limits the object, so that every vendor's title has room for the alert's name.
+	maxObjectChars = 255
+	// maxPathParts limits the work for one path. SQL Server's deepest path has an instance, a
+	// database and a file group.
 	maxPathParts = 6
-	// maxPartBytes is the longest name of a database, in bytes.
+	// maxPartBytes limits a readable part of a path. It is the maximum length of a database's name.
 	maxPartBytes = 128
-	// minKeyLength is the length from which hexadecimal digits are a key, and not a name such as DB1.
+	// minKeyLength is the length from which a string of hexadecimal digits counts as a key, and not
+	// as a name such as DB1.
 	minKeyLength = 16
 )
 
-// objectName is what SCOM's console shows as the alert's source.
+// objectName returns the name that SCOM's console displays as the alert's source.
 func objectName(a *alert.Alert) string { return cmp.Or(a.ObjectDisplayName, a.ObjectName) }
 
-// ObjectOf is the object for an alert's title, with its containers: "Orders_log (SALES, Orders)".
-// It is empty where it would only repeat the host, and has at most maxObject characters.
-func ObjectOf(a *alert.Alert) string { return objectBeside(HostOf(a), a) }
+// ObjectOf returns the object for an alert's title, with its containers: "Orders_log (SALES,
+// Orders)". The result has at most maxObjectChars characters, and is empty if it would only repeat
+// the host.
+func ObjectOf(a *alert.Alert) string { return titleObject(HostOf(a), a) }
 
-// SelectableObject is the text that a mute's object is compared with. That is the title's object,
-// or the title's host if the host is itself the object, as a distributed application is.
+// SelectableObject returns the text that a mute's object is compared with. That is the title's
+// object, or the title's host if the host is itself the object, as with a distributed application.
 func SelectableObject(a *alert.Alert) string {
 	if object := ObjectOf(a); object != "" {
 		return object
@@ -42,8 +45,8 @@ func SelectableObject(a *alert.Alert) string {
 	return OneLine(HostOf(a))
 }
 
-// objectBeside is ObjectOf for a title that shows this host, which Mapping may have chosen.
-func objectBeside(host string, a *alert.Alert) string {
+// titleObject is ObjectOf for a title with the given host, which Mapping may have changed.
+func titleObject(host string, a *alert.Alert) string {
 	if !namesComputer(a) {
 		if object := objectWithContainers(a); object != "" {
 			return clipObject(object)
@@ -52,17 +55,18 @@ func objectBeside(host string, a *alert.Alert) string {
 	return clipObject(objectOnHost(host, a))
 }
 
-// clipObject shortens an object to maxObject characters. A checksum replaces the end, so that
+// clipObject shortens an object to maxObjectChars characters. A checksum replaces the end, so that
 // objects that differ only there keep different titles, and a mute can select one of them.
 func clipObject(object string) string {
-	if len(object) <= maxObject || ClipChars(object, maxObject) == object {
+	if len(object) <= maxObjectChars || ClipChars(object, maxObjectChars) == object {
 		return object
 	}
 	checksum := fmt.Sprintf(" #%08x", crc32.ChecksumIEEE([]byte(object)))
-	return ClipChars(object, maxObject-len(checksum)) + checksum
+	return ClipChars(object, maxObjectChars-len(checksum)) + checksum
 }
 
-// objectOnHost is the object with the readable names of its containers on the host.
+// objectOnHost returns the object's name, followed by the readable names of its containers on the
+// host.
 func objectOnHost(host string, a *alert.Alert) string {
 	if objectName(a) == host { // as in each alert about a computer
 		return ""
@@ -71,15 +75,18 @@ func objectOnHost(host string, a *alert.Alert) string {
 	if name == "" || strings.EqualFold(name, host) {
 		return ""
 	}
-	ownHost := HostOf(a)
-	parts := appendParts(make([]string, 0, maxPathParts), a.ObjectPath, ownHost)
+
+	unmappedHost := HostOf(a)
+	parts := appendReadableParts(make([]string, 0, maxPathParts), a.ObjectPath, unmappedHost)
 	object := withoutHost(name, host)
 	if len(parts) == 0 {
 		return object
 	}
-	object = cmp.Or(object, name) // it is within something, so it is not the host even if it has the host's short name
+
+	// An object inside a container is not the host, even if it has the host's short name.
+	object = cmp.Or(object, name)
 	parts = slices.DeleteFunc(parts, func(part string) bool {
-		return strings.EqualFold(part, defaultInstance) || strings.EqualFold(part, labelAfter(host, ownHost)) || hasWord(object, part)
+		return strings.EqualFold(part, defaultInstance) || strings.EqualFold(part, labelAfter(host, unmappedHost)) || hasWord(object, part)
 	})
 	if len(parts) == 0 {
 		return object
@@ -87,7 +94,8 @@ func objectOnHost(host string, a *alert.Alert) string {
 	return object + " (" + strings.Join(parts, ", ") + ")"
 }
 
-// withoutHost is what the object's name says beyond the host: nothing of a computer, and the instance of sql07.contoso.com.SALES.
+// withoutHost removes the host from an object's name. It returns "" for the computer itself, and
+// the instance for a name such as sql07.contoso.com.SALES.
 func withoutHost(object, host string) string {
 	if sameHost(object, host) {
 		return ""
@@ -98,9 +106,9 @@ func withoutHost(object, host string) string {
 	return cmp.Or(labelAfter(object, host), object)
 }
 
-// appendParts appends the readable parts of a path. The first part is the host or a group such as the watchers', so only an instance
-// at its end counts.
-func appendParts(parts []string, path, host string) []string {
+// appendReadableParts appends the readable parts of a path. The first part is the host, or a group
+// such as that of the agents' watchers, so only an instance at its end is used.
+func appendReadableParts(parts []string, path, host string) []string {
 	first, rest := cutPath(strings.TrimLeft(path, `\ `))
 	if instance := labelAfter(first, host); isReadable(instance) {
 		parts = append(parts, OneLine(instance))
@@ -115,7 +123,7 @@ func appendParts(parts []string, path, host string) []string {
 	return parts
 }
 
-// isReadable is false for a number, and for a key such as a GUID.
+// isReadable reports whether a part of a path is a name, and not a number or a key such as a GUID.
 func isReadable(part string) bool {
 	if len(part) > maxPartBytes || !strings.ContainsFunc(part, unicode.IsLetter) {
 		return false
@@ -123,7 +131,8 @@ func isReadable(part string) bool {
 	return len(part) < minKeyLength || strings.Trim(part, "0123456789abcdefABCDEF-{}") != ""
 }
 
-// hasWord reports whether the text has the word, in any case, and not only as a part of a longer name.
+// hasWord reports whether text contains word, in any letter case, other than as part of a longer
+// name.
 func hasWord(text, word string) bool {
 	continuesName := func(r rune, _ int) bool { return r == '_' || r == '-' || unicode.IsLetter(r) || unicode.IsDigit(r) }
 	for start := 0; start+len(word) <= len(text); start++ {
@@ -138,7 +147,8 @@ func hasWord(text, word string) bool {
 	return false
 }
 
-// cutPath cuts at the first separator, which is SCOM's semicolon or its consoles' backslash.
+// cutPath splits a path at its first separator. SCOM uses a semicolon, and its consoles a
+// backslash.
 func cutPath(path string) (first, rest string) {
 	if i := strings.IndexAny(path, `;\`); i >= 0 {
 		return path[:i], path[i+1:]
@@ -146,7 +156,8 @@ func cutPath(path string) (first, rest string) {
 	return path, ""
 }
 
-// labelAfter is the last label of a name that consists of a full host name and one more label; otherwise empty.
+// labelAfter returns the last label of name, if name consists of the full host name and one more
+// label. Otherwise it returns "".
 func labelAfter(name, host string) string {
 	dot := strings.LastIndexByte(name, '.')
 	if dot < 0 || !strings.Contains(host, ".") || !strings.EqualFold(name[:dot], host) {
@@ -162,6 +173,7 @@ func sameHost(a, b string) bool {
 	if strings.EqualFold(short, full) {
 		return true
 	}
+
 	if strings.Contains(short, ".") {
 		short, full = full, short
 	}

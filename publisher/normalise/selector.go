@@ -23,10 +23,10 @@ const (
 // alert bypass the other.
 type selector struct {
 	*filter
-	key      string
-	text     string
-	usesHost bool
-	parts    func() []part // compiled on demand, since they only explain a result
+	key        string // FilterKey or GlobalFilterKey
+	text       string
+	usesHost   bool
+	conditions func() []conjunct // compiled on first use, since only WhyFiltered needs them
 }
 
 func (l *language) newSelector(key, text string) (*selector, error) {
@@ -35,18 +35,19 @@ func (l *language) newSelector(key, text string) (*selector, error) {
 		return nil, err
 	}
 	return &selector{
-		filter:   compiled,
-		key:      key,
-		text:     text,
-		usesHost: slices.Contains(compiled.uses, "host"),
-		parts:    sync.OnceValue(func() []part { return l.partsOf(text) }),
+		filter:     compiled,
+		key:        key,
+		text:       text,
+		usesHost:   slices.Contains(compiled.uses, "host"),
+		conditions: sync.OnceValue(func() []conjunct { return l.compileConjuncts(text) }),
 	}, nil
 }
 
-// explainedNames returns the host names with which WhyFiltered evaluates the selector's parts.
-func (s *selector) explainedNames(a *alert.Alert) hostNames {
+// hostNamesToExplain returns the host names with which WhyFiltered evaluates the selector's
+// conditions.
+func (s *selector) hostNamesToExplain(a *alert.Alert) hostNames {
 	if a.Computer != "" {
-		return s.listedNames(a)
+		return s.listedHostNames(a)
 	}
 	return hostNames{host: cmp.Or(s.serverInNamedDomain(a), s.guessFilterHost(a))}
 }
@@ -56,11 +57,11 @@ func (s *selector) explainedNames(a *alert.Alert) hostNames {
 func FiltersContradict(first, second string) bool {
 	var trees []ast.Node
 	for _, text := range []string{first, second} {
-		_, tree, err := ofAlerts.inspect(text, ofAlerts.names())
-		if err != nil || !passes(tree) {
+		_, tree, err := alertLanguage.inspect(text, alertLanguage.fieldNames())
+		if err != nil || !isSatisfiable(tree) {
 			return false
 		}
 		trees = append(trees, tree)
 	}
-	return !passes(&ast.BinaryNode{Operator: "and", Left: trees[0], Right: trees[1]})
+	return !isSatisfiable(&ast.BinaryNode{Operator: "and", Left: trees[0], Right: trees[1]})
 }

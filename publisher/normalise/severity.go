@@ -8,71 +8,72 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// severities is the table, spread out so that a look-up is an index: [severity][priority number].
-type severities struct {
+// severityTable is the compiled SeverityMap.
+type severityTable struct {
 	closed      int
 	resolved    int
-	hasResolved bool // without it a resolved alert is rated like any open one
-	open        [4][3]int
+	hasResolved bool      // if false, a resolved alert gets the severity of an open one
+	open        [4][3]int // by SCOM's severity and priority number
 }
 
-// The defaults. Error is split by priority because SCOM's consoles rate by both. Unknown is
-// Moogsoft's minor: an alert without a known severity must still be seen. Information is not 0,
-// which would clear alerts.
+// defaultSeverities is the default SeverityMap. Error is split by priority, because SCOM's consoles
+// rank alerts by both. Unknown is Moogsoft's "minor", so that such an alert is still seen.
+// Information is not 0, which would clear the alert.
 var defaultSeverities = map[string]int{
 	"Closed": 0, "Information": 1, "Warning": 2, "Error+Low": 3, "Error+Normal": 4, "Error+High": 5, "Unknown": 3,
 }
 
-// SeverityKeys are the keys of SeverityMap, sorted.
+// SeverityKeys returns the sorted keys of SeverityMap.
 func SeverityKeys() []string {
 	keys := slices.AppendSeq([]string{"Resolved"}, maps.Keys(defaultSeverities))
 	slices.Sort(keys)
 	return keys
 }
 
-func compileSeverities(own map[string]int) (severities, []error) {
-	table := maps.Clone(defaultSeverities)
+func compileSeverities(overrides map[string]int) (severityTable, []error) {
+	byKey := maps.Clone(defaultSeverities)
 	var faults []error
-	for _, key := range slices.Sorted(maps.Keys(own)) {
-		v := own[key]
+	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+		severity := overrides[key]
 		if !slices.Contains(SeverityKeys(), key) {
-			faults = append(faults, &Fault{Key: "SeverityMap." + key, Err: unknown("key", key, SeverityKeys())})
+			faults = append(faults, &Fault{Key: "SeverityMap." + key, Err: unknownNameError("key", key, SeverityKeys())})
 			continue
 		}
-		if v < 0 || v > 5 {
+		if severity < 0 || severity > 5 {
 			faults = append(faults, &Fault{
 				Key: "SeverityMap." + key,
-				Err: fmt.Errorf("%d is not a severity (accepted: 0-5)", v),
+				Err: fmt.Errorf("%d is not a severity (accepted: 0-5)", severity),
 			})
 			continue
 		}
-		table[key] = v
+		byKey[key] = severity
 	}
-	s := severities{closed: table["Closed"]}
-	s.resolved, s.hasResolved = table["Resolved"]
-	for p := range 3 {
-		s.open[alert.SeverityUnknown][p] = table["Unknown"]
-		s.open[alert.Information][p] = table["Information"]
-		s.open[alert.Warning][p] = table["Warning"]
+
+	table := severityTable{closed: byKey["Closed"]}
+	table.resolved, table.hasResolved = byKey["Resolved"]
+	for priority := range 3 {
+		table.open[alert.SeverityUnknown][priority] = byKey["Unknown"]
+		table.open[alert.Information][priority] = byKey["Information"]
+		table.open[alert.Warning][priority] = byKey["Warning"]
 	}
-	s.open[alert.Error] = [3]int{table["Error+Low"], table["Error+Normal"], table["Error+High"]}
-	return s, faults
+	table.open[alert.Error] = [3]int{byKey["Error+Low"], byKey["Error+Normal"], byKey["Error+High"]}
+	return table, faults
 }
 
-// ofEvent is for an event, which has no priority, and is not closed in Moogsoft.
-func (s *severities) ofEvent(severity alert.Severity) int {
+// ofEvent returns the severity for a SCOM event, which has no priority and is never closed.
+func (s *severityTable) ofEvent(severity alert.Severity) int {
 	return s.open[severity][alert.Normal.Number()]
 }
 
 // ofState returns the severity of an alert whose resolution state alone decides it.
-func (s *severities) ofState(a *alert.Alert) (severity int, decided bool) {
+func (s *severityTable) ofState(a *alert.Alert) (severity int, decided bool) {
 	if a.Closed() {
 		return s.closed, true
 	}
 	return s.resolved, s.hasResolved && a.ResolutionState == alert.StateResolved
 }
 
-func (s *severities) of(a *alert.Alert) int {
+func (s *severityTable) ofAlert(a *alert.Alert) int {
 	if severity, decided := s.ofState(a); decided {
 		return severity
 	}

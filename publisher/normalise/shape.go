@@ -9,53 +9,66 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Shape is the form of the events of one type of destination. Shapes are compared by identity, and never changed.
+// Shape is the event format of one type of destination. Shapes are compared by pointer, and must
+// not be modified.
 type Shape struct {
 	// Append appends the event as one JSON object. It must not keep e.
 	Append func(dst []byte, e *Event) []byte
-	// OmittedTexts are the texts that Append leaves out, so that shortening them would save nothing.
+	// OmittedTexts are the indices of the texts that Append leaves out. Shortening them would save
+	// nothing.
 	OmittedTexts []int
-	// HasNotes: Append calls AppendNotes.
+	// HasNotes means that Append calls AppendNotes.
 	HasNotes bool
-	// HasSummary: Append writes Summary and Link. Otherwise an alarm has both in its description.
+	// HasSummary means that Append writes Summary and Link. Otherwise an alarm's headline and link
+	// are added to its description.
 	HasSummary bool
-	// RestampsReminders: a reminder has its own time, and not that of the alert's last change.
+	// RestampsReminders means that a reminder carries its own time, instead of the time of the
+	// alert's last change.
 	RestampsReminders bool
-	// IsShapeField, which may be nil, reports whether an entry of Mapping names a field of this shape, and not one of Moogsoft's event.
-	// Its value is then in Event.Custom. The error says why there can be no such field.
+	// IsShapeField reports whether a key of Mapping names a field of this shape, rather than of
+	// Moogsoft's event. The value of such a field goes into Event.Custom. An error means that the
+	// name is not allowed. IsShapeField may be nil.
 	IsShapeField func(name string) (bool, error)
 
-	// KeyField is where an event has the key by which the destination finds its alert again. Dots separate the names of objects.
+	// KeyField is the path, in the encoded event, of the key by which the destination finds an
+	// alert again. Dots separate the names of nested objects.
 	KeyField string
-	// IsIdentityField, which may be nil, reports whether an entry of Mapping, other than the signature, is part of an alert's identity there.
+	// IsIdentityField reports whether a key of Mapping, other than signature, is part of an alert's
+	// identity at the destination. It may be nil.
 	IsIdentityField func(field string) bool
-	// These are where it has the alert's name, host, object and the object's path, for Title. It may lack the path.
+	// The paths of the alert's name, host, object and object path in the encoded event, for
+	// ReadTitle. PathField may be empty.
 	NameField, HostField, ObjectField, PathField string
-	// FixedKey: the key is made of the alert's id, whatever Mapping says.
+	// FixedKey means that the key is made of the alert's id, regardless of Mapping.
 	FixedKey bool
-	// StoresFullClose: the close of an alert shows more than its key, and is therefore remembered whole in case the alert vanishes.
+	// StoresFullClose means that a close contains more than the key, so the whole close is stored
+	// in case the alert vanishes.
 	StoresFullClose bool
-	// HasEnded reports whether an event ends its alert. Only a destination that forgets alerts needs it.
+	// HasEnded reports whether an encoded event ends its alert. It is needed only for a destination
+	// that forgets alerts unless they are repeated.
 	HasEnded func(event []byte) bool
 
-	// ForPeople: each event may page somebody or show in a channel, so that the destination gets no test events.
+	// ForPeople means that any event may page somebody or appear in a channel, so the destination
+	// gets no test events.
 	ForPeople bool
-	// AlertsOnly: it has no place for the connector's own alarms.
+	// AlertsOnly means that the format cannot carry the connector's own alarms.
 	AlertsOnly bool
 }
 
 // The shapes that belong to no single type of destination.
 var (
-	// MoogsoftShape is the section "What an event is" of doc.go.
+	// MoogsoftShape is the format that the section "What an event is" in doc.go describes.
 	MoogsoftShape = &Shape{
 		Append: appendMoogsoft, HasNotes: true, KeyField: "signature",
 		NameField: "type", HostField: "source", ObjectField: "custom_info.scom.object", PathField: "custom_info.scom.path",
 	}
-	// ListedShape has the fields that Mapping lists, and no others. A dot in a name makes an object: "payload.summary".
-	ListedShape = &Shape{Append: appendListed, IsShapeField: listedField, StoresFullClose: true, ForPeople: true}
+	// ListedShape has only the fields that Mapping lists. A dot in a name, as in "payload.summary",
+	// creates a nested object.
+	ListedShape = &Shape{Append: appendListed, IsShapeField: checkListedField, StoresFullClose: true, ForPeople: true}
 )
 
-// encode appends e as JSON. Passing e itself to a function value would move every event to the heap.
+// encode appends e as JSON. It passes a pooled copy to Shape.Append, because passing e to a
+// function value would move every event to the heap.
 func (n *Normaliser) encode(dst []byte, e *Event) []byte {
 	if n.cfg.Shape == MoogsoftShape {
 		return appendMoogsoft(dst, e)
@@ -71,20 +84,22 @@ func (n *Normaliser) HasEnded(event []byte) bool {
 	return n.cfg.Shape.HasEnded != nil && n.cfg.Shape.HasEnded(event)
 }
 
-// listedName is a field of somebody else's event, perhaps within objects.
-var listedName = regexp.MustCompile(`^[A-Za-z0-9_@$-]{1,64}(\.[A-Za-z0-9_@$-]{1,64}){0,7}$`)
+// listedNamePattern matches a key in the Mapping of ListedShape: up to eight names, separated by
+// dots.
+var listedNamePattern = regexp.MustCompile(`^[A-Za-z0-9_@$-]{1,64}(\.[A-Za-z0-9_@$-]{1,64}){0,7}$`)
 
-func listedField(name string) (bool, error) {
-	if !listedName.MatchString(name) {
+func checkListedField(name string) (bool, error) {
+	if !listedNamePattern.MatchString(name) {
 		return false, fmt.Errorf("%q is not a valid field name (accepted: letters, digits, _ and -, and dots between the names of objects)", name)
 	}
 	return true, nil
 }
 
-// doubled finds fields that would be a value and an object at once. The names are sorted.
-func doubled(all []mapped) (faults []error) {
-	for _, m := range all {
-		for _, other := range all {
+// nestingConflicts returns a fault for each field that would be both a value and an object, such as
+// "a" next to "a.b".
+func nestingConflicts(entries []mappingEntry) (faults []error) {
+	for _, m := range entries {
+		for _, other := range entries {
 			if strings.HasPrefix(other.field, m.field+".") {
 				faults = append(faults, &Fault{
 					Key: "Mapping." + m.field,
@@ -97,61 +112,65 @@ func doubled(all []mapped) (faults []error) {
 	return faults
 }
 
-// appendListed writes the fields as an object. Fields of one object follow each other, as their names
-// are sorted.
+// appendListed appends the custom fields as a JSON object. The fields are sorted by name, so the
+// members of a nested object are adjacent.
 func appendListed(dst []byte, e *Event) []byte {
-	var open []string // the objects around the field before
+	var openObjects []string // the objects that enclose the previous field
 	dst = append(dst, '{')
-	for i, f := range e.Custom {
-		path := strings.Split(f.Name, ".")
-		same := 0
-		for same < len(open) && same < len(path)-1 && open[same] == path[same] {
-			same++
+	for i, field := range e.Custom {
+		path := strings.Split(field.Name, ".")
+		shared := 0
+		for shared < len(openObjects) && shared < len(path)-1 && openObjects[shared] == path[shared] {
+			shared++
 		}
-		for range open[same:] {
+		for range openObjects[shared:] {
 			dst = append(dst, '}')
 		}
+
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		for _, name := range path[same : len(path)-1] {
+		for _, name := range path[shared : len(path)-1] {
 			dst = append(AppendString(dst, name), ":{"...)
 		}
-		open = path[:len(path)-1]
+		openObjects = path[:len(path)-1]
 		dst = append(AppendString(dst, path[len(path)-1]), ':')
-		dst = f.appendValue(dst)
+		dst = field.appendValue(dst)
 	}
-	for range open {
+	for range openObjects {
 		dst = append(dst, '}')
 	}
 	return append(dst, '}')
 }
 
 func (c *CustomField) appendValue(dst []byte) []byte {
-	if c.raw != "" {
-		return append(dst, c.raw...)
+	if c.rawJSON != "" {
+		return append(dst, c.rawJSON...)
 	}
 	return AppendString(dst, c.text)
 }
 
-// applyToSelfEvent maps an event about the connector itself as if it were an alert: of the node's, closed
-// when it clears.
-func (n *Normaliser) applyToSelfEvent(e *Event, o alert.SelfEvent) {
-	a := alert.Alert{
-		LastModified: o.At, TimeAdded: o.At, Severity: alert.Error, Priority: alert.High,
-		Name: "scomconnector", Description: o.Description, Category: o.Class, ObjectDisplayName: n.cfg.Node,
+// applyToSelfEvent applies Mapping to an event about the connector itself. The expressions see it
+// as an alert about this node, which is closed when the alarm clears.
+func (n *Normaliser) applyToSelfEvent(e *Event, self alert.SelfEvent) {
+	asAlert := alert.Alert{
+		LastModified: self.At, TimeAdded: self.At, Severity: alert.Error, Priority: alert.High,
+		Name: "scomconnector", Description: self.Description, Category: self.Class, ObjectDisplayName: n.cfg.Node,
 	}
-	// With one id for all, a test event would close an open alarm. Without CloseUrl the id stays zero,
-	// because alarms may be open under that key.
+
+	// Derive an id from the signature, because with one id for all, a test event would close an
+	// open alarm. Without CloseUrl the id stays zero, because alarms may already be open under that
+	// key.
 	if len(n.cfg.Closes.KeyFields) > 0 {
 		sum := sha256.Sum256([]byte(e.Text[TextSignature]))
-		a.ID = alert.ID(sum[:len(a.ID)])
+		asAlert.ID = alert.ID(sum[:len(asAlert.ID)])
 	}
-	if o.Severity == 0 {
-		a.ResolutionState = alert.StateClosed
-		a.Severity = alert.Information
-	} else if o.Severity < 5 {
-		a.Severity = alert.Warning
+
+	if self.Severity == 0 {
+		asAlert.ResolutionState = alert.StateClosed
+		asAlert.Severity = alert.Information
+	} else if self.Severity < 5 {
+		asAlert.Severity = alert.Warning
 	}
-	n.apply(e, &a)
+	n.applyMapping(e, &asAlert)
 }

@@ -2,41 +2,46 @@ package normalise
 
 import "slices"
 
-// ellipsis ends a text that was cut, for those who see it without custom_info.
+// ellipsis ends a shortened text, so that readers notice the cut without seeing custom_info.
 const ellipsis = "…"
 
-// piece is a text that may be cut.
-type piece struct {
-	name string
+// shortenableText points to a text of an Event that may be shortened.
+type shortenableText struct {
+	name string // as listed in "truncated"
 	text *string
 }
 
-// exactRounds is enough for a shape that writes each text once and whole: the first cut is exact but for the names that it adds to
-// truncated, and each later one makes room for the names of the one before.
-const exactRounds = 8
+// maxExactRounds limits the rounds in which shorten calculates the length. It is enough for a shape
+// that writes each text once and in full. The first cut is exact except for the names that it adds
+// to "truncated", and each later cut makes room for the names that the previous one added.
+const maxExactRounds = 8
 
-// shorten appends e with its longest texts cut to one common length, so that it fits. Shorter texts
-// are unchanged. The identity (signature, external_id) is never cut: a close must find its alert.
+// shorten appends e with its longest texts cut to one common length, and reports whether it then
+// fits. size is the encoded size of e before the cut. Signature and external_id are never cut,
+// because a close must find its alert.
 func (n *Normaliser) shorten(dst []byte, size int, e Event) ([]byte, bool) {
 	start := len(dst)
 	e.Text[TextDescription] = e.FullDescription()
-	e.tail = ""
-	pieces := e.pieces(n.cfg.Shape)
+	e.descriptionTail = ""
+	texts := e.shortenableTexts(n.cfg.Shape)
+
 	for round, limit := 0, n.cfg.MaxEventBytes; limit > 0; round++ {
-		if exact, ok := commonLength(pieces, size-n.cfg.MaxEventBytes); ok && round < exactRounds {
+		if exact, ok := commonLength(texts, size-n.cfg.MaxEventBytes); ok && round < maxExactRounds {
 			limit = exact
-		} else { // the shape writes a text twice or only its beginning, so that a cut does not save what was calculated
+		} else {
 			limit = min(limit, n.cfg.MaxEventBytes) * 3 / 4
 		}
-		for _, p := range pieces {
-			if escapedLen(*p.text) <= limit {
+
+		for _, t := range texts {
+			if escapedLen(*t.text) <= limit {
 				continue
 			}
-			*p.text = ClipEscaped(*p.text, limit)
-			if !slices.Contains(e.truncated, p.name) {
-				e.truncated = append(e.truncated, p.name)
+			*t.text = ClipEscaped(*t.text, limit)
+			if !slices.Contains(e.truncated, t.name) {
+				e.truncated = append(e.truncated, t.name)
 			}
 		}
+
 		dst = n.encode(dst[:start], &e)
 		size = len(dst) - start
 		if size <= n.cfg.MaxEventBytes {
@@ -46,55 +51,57 @@ func (n *Normaliser) shorten(dst []byte, size int, e Event) ([]byte, bool) {
 	return dst[:start], false
 }
 
-// commonLength is the length to which the longest pieces must be cut to save excess bytes. It
-// returns false if all of them together are not enough.
-func commonLength(pieces []piece, excess int) (int, bool) {
-	lengths := make([]int, len(pieces))
-	budget := -excess
-	for i, p := range pieces {
-		lengths[i] = escapedLen(*p.text)
-		budget += lengths[i]
+// commonLength returns the length to which the longest texts must be cut to save excess bytes. It
+// returns false if all texts together are shorter than excess.
+func commonLength(texts []shortenableText, excess int) (int, bool) {
+	lengths := make([]int, len(texts))
+	available := -excess
+	for i, t := range texts {
+		lengths[i] = escapedLen(*t.text)
+		available += lengths[i]
 	}
-	if budget < 0 {
+	if available < 0 {
 		return 0, false
 	}
+
 	slices.Sort(lengths)
-	for i, l := range lengths {
-		rest := len(lengths) - i
-		if l*rest > budget {
-			return budget / rest, true
+	for i, length := range lengths {
+		remaining := len(lengths) - i
+		if length*remaining > available {
+			return available / remaining, true
 		}
-		budget -= l
+		available -= length
 	}
 	return lengths[len(lengths)-1], true
 }
 
-func (e *Event) pieces(shape *Shape) []piece {
-	var all []piece
+func (e *Event) shortenableTexts(shape *Shape) []shortenableText {
+	var texts []shortenableText
 	for i := range e.Text {
 		if i != TextSignature && i != TextExternalID && shape != ListedShape && !slices.Contains(shape.OmittedTexts, i) {
-			all = append(all, piece{name: textNames[i], text: &e.Text[i]})
+			texts = append(texts, shortenableText{name: textNames[i], text: &e.Text[i]})
 		}
 	}
 	for i := range e.Custom {
-		all = append(all, piece{name: "custom_info." + e.Custom[i].Name, text: &e.Custom[i].text})
+		texts = append(texts, shortenableText{name: "custom_info." + e.Custom[i].Name, text: &e.Custom[i].text})
 	}
-	return append(all, piece{name: "mappingError", text: &e.mappingError})
+	return append(texts, shortenableText{name: "mappingError", text: &e.mappingError})
 }
 
-// ClipEscaped is the beginning of s that takes at most limit bytes once escaped, cut between characters.
+// ClipEscaped shortens s so that it takes at most limit bytes once it is escaped for JSON. It cuts
+// between characters, and ends a shortened text with an ellipsis.
 func ClipEscaped(s string, limit int) string {
 	if limit <= len(ellipsis) {
 		return ""
 	}
-	room := limit - len(ellipsis)
+	available := limit - len(ellipsis)
 	end := 0
 	for end < len(s) {
-		w, size := escapedRune(s[end:])
-		if w > room {
+		escaped, size := firstRuneSizes(s[end:])
+		if escaped > available {
 			return s[:end] + ellipsis
 		}
-		room -= w
+		available -= escaped
 		end += size
 	}
 	return s

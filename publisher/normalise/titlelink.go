@@ -12,36 +12,38 @@ const (
 	linkField  = "event.link"
 )
 
-// maxTitle bounds event.title, in characters. It is the length of PagerDuty's summary.
-const maxTitle = 1024
+// maxTitleChars limits event.title. It is the maximum length of PagerDuty's summary.
+const maxTitleChars = 1024
 
 func isTitleOrLink(name string) bool { return name == "title" || name == "link" }
 
 // mayRead reports whether any entry of a Mapping may read this field of event.
-func mayRead(mapping []mapped, field string) bool {
-	return slices.ContainsFunc(mapping, func(m mapped) bool {
+func mayRead(mapping []mappingEntry, field string) bool {
+	return slices.ContainsFunc(mapping, func(m mappingEntry) bool {
 		return m.expr.usesWholeEvent || m.expr.usesField(field)
 	})
 }
 
 func (x *expression) usesField(field string) bool { return slices.Contains(x.uses, field) }
 
-// defaultTitle is event.title: the title that pagers and chats show without a Mapping.
+// defaultTitle returns event.title, the title that pagers and chats display without a Mapping.
 func (n *Normaliser) defaultTitle(e *Event) string {
 	titled := *e
 	if e.Alert != nil && !n.cfg.ForSCOMEvents {
-		// The source may still include an instance of SQL Server, because released keys depend on
-		// it (see Normaliser.event). No released key contains the title.
+		// The source may still include an instance of SQL Server, because the keys of earlier
+		// releases depend on it (see Normaliser.defaultEvent). None of those keys contains the
+		// title.
 		titled.Text[TextSource] = HostOf(e.Alert)
 	}
-	return titled.Title(maxTitle)
+	return titled.Title(maxTitleChars)
 }
 
-// closeDisplaysName reports whether the close of a vanished alert is remembered for the people who read
-// it, even if the id would find the alert. A webhook's title would otherwise be "SCOM alert on unknown".
+// closeDisplaysName reports whether the close of a vanished alert must be stored for its readers,
+// even if the id would find the alert. A webhook's title would otherwise be "SCOM alert on
+// unknown".
 func (n *Normaliser) closeDisplaysName() bool {
 	if n.cfg.Shape == ListedShape {
-		return slices.ContainsFunc(n.mapping, func(m mapped) bool { return m.expr.usesField(titleField) })
+		return slices.ContainsFunc(n.mapping, func(m mappingEntry) bool { return m.expr.usesField(titleField) })
 	}
 	return n.cfg.Shape.StoresFullClose
 }
@@ -61,7 +63,7 @@ func (v *inspector) usesWholeEvent() bool {
 			mentions++
 		}
 	}
-	return mentions > len(v.event)
+	return mentions > len(v.eventMembers)
 }
 
 // recordMember records the fields of event that a member access reads, or may read through a variable.
@@ -73,18 +75,18 @@ func (v *inspector) recordMember(member *ast.MemberNode) {
 
 	field := "event." + name.Value
 	if owner, ok := member.Node.(*ast.IdentifierNode); ok && owner.Value == "event" {
-		v.event = append(v.event, field)
+		v.eventMembers = append(v.eventMembers, field)
 	} else if isTitleOrLink(name.Value) {
-		v.indirect = append(v.indirect, field)
+		v.indirectMembers = append(v.indirectMembers, field)
 	}
 }
 
 // uses returns the names in the expression, and the fields of event as event.NAME.
 func (v *inspector) uses() []string {
 	if v.usesWholeEvent() {
-		return slices.Concat(v.names, v.event, v.indirect)
+		return slices.Concat(v.names, v.eventMembers, v.indirectMembers)
 	}
-	return slices.Concat(v.names, v.event)
+	return slices.Concat(v.names, v.eventMembers)
 }
 
 // titleInKeyWarnings warns of each key that is made of event.title.
@@ -93,18 +95,18 @@ func (n *Normaliser) titleInKeyWarnings() []Warning {
 		return nil
 	}
 
-	var remarks []Warning
+	var warnings []Warning
 	for _, m := range n.mapping {
-		isKey := m.text == TextSignature && !n.cfg.Shape.FixedKey
+		isKey := m.textIndex == TextSignature && !n.cfg.Shape.FixedKey
 		if n.cfg.Shape == ListedShape {
 			isKey = slices.Contains(n.keys.fields, m.field)
 		}
 		if isKey && m.expr.usesField(titleField) {
-			remarks = append(remarks, Warning{
+			warnings = append(warnings, Warning{
 				Key:  "Mapping." + m.field,
 				Text: "is made of event.title, which can change while an alert is open, so that its close would miss it: use event.signature",
 			})
 		}
 	}
-	return remarks
+	return warnings
 }

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// wildcardPattern is a text in which * replaces any part, split at each *. It matches in any letter
-// case. A regular expression would cost too much memory and time for hundreds of mutes.
+// wildcardPattern is a pattern in which * stands for any text, split at each *. It matches in any
+// letter case. Regular expressions would cost too much memory and time for hundreds of mutes.
 type wildcardPattern []string
 
 func newWildcardPattern(text string) wildcardPattern { return strings.Split(text, "*") }

@@ -9,44 +9,51 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// workflowFields are not in SCOM's row, and must be looked up. Until then they are empty in a Mapping, and undecided in a Filter.
+// workflowFields are the fields of an alert's workflow, which is the rule or monitor that raised
+// it. They are not in SCOM's row, and must be looked up. Until then they are empty in a Mapping,
+// and undecided in a Filter.
 var workflowFields = map[string]alert.WorkflowNeed{
 	"rule": alert.NeedRule, "ruleName": alert.NeedRule, "managementPack": alert.NeedRule, "targetClass": alert.NeedRule, "knowledge": alert.NeedKnowledge,
 }
 
-func (x *expression) need() (most alert.WorkflowNeed) {
+// workflowNeed returns the look-up that the expression's fields require.
+func (x *expression) workflowNeed() (need alert.WorkflowNeed) {
 	for _, field := range x.uses {
-		most = max(most, workflowFields[field])
+		need = max(need, workflowFields[field])
 	}
-	return most
+	return need
 }
 
-// Needs says what must be looked up for the expressions.
+// Needs returns the workflow look-ups that the filters and the Mapping require.
 func (n *Normaliser) Needs() alert.WorkflowNeeds { return n.needs }
 
-var errLookedUpKey = errors.New("identifies the alert at the destination, so it cannot use rule, ruleName, managementPack, targetClass or knowledge: " +
+var errWorkflowFieldInKey = errors.New("identifies the alert at the destination, so it cannot use rule, ruleName, managementPack, targetClass or knowledge: " +
 	"a close does not wait for their look-up, and would miss its alert")
 
-func lookedUpKeys(shape *Shape, closing CloseConfig, mapping []mapped) (faults []error) {
-	if closing.NoCloses {
+// workflowKeyFaults returns a fault for each key field in Mapping that uses one of workflowFields.
+func workflowKeyFaults(shape *Shape, closes CloseConfig, mapping []mappingEntry) (faults []error) {
+	if closes.NoCloses {
 		return nil
 	}
-	hasID := slices.ContainsFunc(mapping, mapped.usesID)
+
+	hasID := slices.ContainsFunc(mapping, mappingEntry.usesID)
 	for _, m := range mapping {
 		isKey := m.isKeyText() || shape.IsIdentityField != nil && shape.IsIdentityField(m.field)
-		if len(closing.KeyFields) > 0 {
-			isKey = slices.Contains(closing.KeyFields, m.field)
+		if len(closes.KeyFields) > 0 {
+			isKey = slices.Contains(closes.KeyFields, m.field)
 		} else if shape == ListedShape { // a name such as team_id is a mere reference if another field has the alert's id
-			isKey = keyName.MatchString(m.field) || idName.MatchString(m.field) && (m.usesID() || !hasID)
+			isKey = keyNamePattern.MatchString(m.field) || idNamePattern.MatchString(m.field) && (m.usesID() || !hasID)
 		}
-		if isKey && m.expr.need() != alert.NeedNothing {
-			faults = append(faults, &Fault{Key: "Mapping." + m.field, Err: errLookedUpKey})
+		if isKey && m.expr.workflowNeed() != alert.NeedNothing {
+			faults = append(faults, &Fault{Key: "Mapping." + m.field, Err: errWorkflowFieldInKey})
 		}
 	}
 	return faults
 }
 
-// renameVariable keeps "let rule = ..." valid, which releases without these fields have accepted: expr lets no variable hide a field.
+// renameVariable appends "$" to a variable that has the name of one of workflowFields. expr does
+// not let a variable hide a field, but "let rule = ..." was valid before these fields existed, and
+// must stay valid.
 func renameVariable(node *ast.Node) {
 	let, is := (*node).(*ast.VariableDeclaratorNode)
 	if !is || workflowFields[let.Name] == alert.NeedNothing {

@@ -13,37 +13,41 @@ import (
 	"github.com/expr-lang/expr/vm/runtime"
 )
 
-// caselessFields always hold the name of a host or of its domain, or the internal name of a rule or management pack.
+// caselessFields are the fields that a Filter compares without regard to case. They hold the name
+// of a host or its domain, or the internal name of a rule or management pack.
 var caselessFields = []string{"host", "principalName", "netbiosComputer", "netbiosDomain", "computer", "ruleName", "managementPack"}
 
-// ignoreCase rewrites a type-checked filter so that comparisons with such a name, or with a value derived from one, ignore case.
-// Mappings are not rewritten: a signature that changed would leave its alert open.
+// ignoreCase rewrites a type-checked filter so that comparisons with one of caselessFields, or with
+// a value derived from one, ignore case. Mappings are not rewritten, because a changed signature
+// would leave its alert open at the destination.
 func ignoreCase(root *ast.Node) {
-	h := derivedFrom(root, caselessFields)
-	for node := range h {
-		h.lowerOperands(node)
+	derived := derivedFrom(root, caselessFields)
+	for node := range derived {
+		derived.lowerOperands(node)
 	}
 	walk(root, func(node *ast.Node) {
-		if x, is := (*node).(*ast.BinaryNode); is && (h[x.Left] || h[x.Right]) {
-			ast.Patch(node, caseless(x))
+		if x, is := (*node).(*ast.BinaryNode); is && (derived[x.Left] || derived[x.Right]) {
+			ast.Patch(node, caselessComparison(x))
 		}
 	})
 }
 
+// derivedFrom finds the nodes whose value is derived from one of the fields.
 func derivedFrom(root *ast.Node, fields []string) derivation {
-	h := derivation{}
+	derived := derivation{}
 	sources := bindings(root)
 	walk(root, func(node *ast.Node) {
-		if source, bound := sources[*node]; bound {
-			h[*node] = h[source]
+		if source, isBound := sources[*node]; isBound {
+			derived[*node] = derived[source]
 		} else {
-			h[*node] = h.derived(*node, fields)
+			derived[*node] = derived.isDerived(*node, fields)
 		}
 	})
-	return h
+	return derived
 }
 
-// bindings maps each use of a variable to its value, and each # to the list of its loop.
+// bindings maps each use of a variable to the variable's value, and each # (a loop's current
+// element) to the loop's list.
 func bindings(root *ast.Node) map[ast.Node]ast.Node {
 	sources := map[ast.Node]ast.Node{}
 	walk(root, func(node *ast.Node) {
@@ -67,12 +71,14 @@ func bindings(root *ast.Node) map[ast.Node]ast.Node {
 	return sources
 }
 
-// derivation says of each node whether its value is derived from one of some fields.
+// derivation records for each node whether its value is derived from one of a set of fields.
 type derivation map[ast.Node]bool
 
-func (h derivation) has(n ast.Node) bool { return h[n] }
+func (d derivation) has(n ast.Node) bool { return d[n] }
 
-func (h derivation) derived(node ast.Node, fields []string) bool {
+// isDerived reports whether the node's value is derived from one of the fields. d must already
+// contain the node's children.
+func (d derivation) isDerived(node ast.Node, fields []string) bool {
 	if isScalar(node) {
 		return false
 	}
@@ -80,46 +86,47 @@ func (h derivation) derived(node ast.Node, fields []string) bool {
 	case *ast.IdentifierNode:
 		return slices.Contains(fields, x.Value)
 	case *ast.CallNode:
-		_, own := x.Callee.(*ast.ConstantNode) // made by inOneLine
-		return own && h[x.Arguments[0]]
+		_, isInserted := x.Callee.(*ast.ConstantNode) // a call that inOneLine has inserted
+		return isInserted && d[x.Arguments[0]]
 	case *ast.SliceNode:
-		return h[x.Node]
+		return d[x.Node]
 	case *ast.MemberNode:
-		return h[x.Node]
+		return d[x.Node]
 	case *ast.ChainNode:
-		return h[x.Node]
+		return d[x.Node]
 	case *ast.VariableDeclaratorNode:
-		return h[x.Expr]
+		return d[x.Expr]
 	case *ast.ConditionalNode:
-		return h[x.Exp1] || h[x.Exp2]
+		return d[x.Exp1] || d[x.Exp2]
 	case *ast.BinaryNode:
-		return h[x.Left] || h[x.Right]
+		return d[x.Left] || d[x.Right]
 	case *ast.ArrayNode:
-		return slices.ContainsFunc(x.Nodes, h.has)
+		return slices.ContainsFunc(x.Nodes, d.has)
 	case *ast.BuiltinNode:
 		switch x.Name {
 		case "map", "reduce":
-			return h[*loopBody(x)]
+			return d[*loopBody(x)]
 		case "concat":
-			return slices.ContainsFunc(x.Arguments, h.has)
+			return slices.ContainsFunc(x.Arguments, d.has)
 		}
-		return len(x.Arguments) > 0 && h[x.Arguments[0]]
+		return len(x.Arguments) > 0 && d[x.Arguments[0]]
 	}
 	return false
 }
 
-// lowerOperands handles the functions that search in such a name, and look-ups by one.
-func (h derivation) lowerOperands(node ast.Node) {
+// lowerOperands converts to lower case the operands of a function that searches or cuts a derived
+// value, and of a look-up whose key is a derived value.
+func (d derivation) lowerOperands(node ast.Node) {
 	var operands []*ast.Node
 	switch x := node.(type) {
 	case *ast.MemberNode:
-		if h[x.Property] {
+		if d[x.Property] {
 			operands = []*ast.Node{&x.Node, &x.Property}
 		}
 	case *ast.BuiltinNode:
 		searches := slices.Contains([]string{"hasPrefix", "hasSuffix", "indexOf", "lastIndexOf", "get"}, x.Name)
 		cuts := slices.Contains([]string{"trim", "trimPrefix", "trimSuffix", "split", "splitAfter", "replace"}, x.Name)
-		if searches && slices.ContainsFunc(x.Arguments, h.has) || cuts && h[x] {
+		if searches && slices.ContainsFunc(x.Arguments, d.has) || cuts && d[x] {
 			operands = pointersTo(x.Arguments)
 		}
 	}
@@ -128,34 +135,35 @@ func (h derivation) lowerOperands(node ast.Node) {
 	}
 }
 
-func inLowerCase(n ast.Node) ast.Node { return call(n, lowerValue, n) }
+func inLowerCase(n ast.Node) ast.Node { return callNode(n, lowerValue, n) }
 
-// caseless returns the comparison that ignores case, or x if x is no comparison.
-func caseless(x *ast.BinaryNode) ast.Node {
-	y := *x // x may have several parents
+// caselessComparison returns a version of x that ignores case, or x itself if it is not a
+// comparison.
+func caselessComparison(x *ast.BinaryNode) ast.Node {
+	rewritten := *x // a copy, because x may have several parents
 	switch x.Operator {
 	case "==", "!=":
-		equal := x.Operator == "=="
-		return call(x, func(a, b any) bool { return equalLower(a, b) == equal }, x.Left, x.Right)
+		wantsEqual := x.Operator == "=="
+		return callNode(x, func(a, b any) bool { return equalLower(a, b) == wantsEqual }, x.Left, x.Right)
 	case "startsWith", "endsWith", "contains":
-		return call(x, func(a, b any) bool { return a != nil && b != nil && compareLower(x.Operator, a.(string), b.(string)) }, x.Left, x.Right)
+		return callNode(x, func(a, b any) bool { return a != nil && b != nil && compareLower(x.Operator, a.(string), b.(string)) }, x.Left, x.Right)
 	case "in":
 		if isListed := caselessList(x.Right); isListed != nil {
-			return call(x, isListed, x.Left)
+			return callNode(x, isListed, x.Left)
 		}
 		fallthrough
 	case "<", "<=", ">", ">=":
-		y.Left, y.Right = inLowerCase(x.Left), inLowerCase(x.Right)
+		rewritten.Left, rewritten.Right = inLowerCase(x.Left), inLowerCase(x.Right)
 	case "matches":
 		if pattern, constant := x.Right.(*ast.StringNode); constant {
-			y.Right = &ast.StringNode{Value: "(?i)" + pattern.Value}
+			rewritten.Right = &ast.StringNode{Value: "(?i)" + pattern.Value}
 		} else {
-			y.Right = call(x.Right, caselessPattern, x.Right)
+			rewritten.Right = callNode(x.Right, caselessPattern, x.Right)
 		}
 	default:
 		return x
 	}
-	return &y
+	return &rewritten
 }
 
 func caselessPattern(v any) any {
@@ -165,12 +173,14 @@ func caselessPattern(v any) any {
 	return v
 }
 
-// caselessList returns the membership test of a list of constant names; nil for any other node.
+// caselessList returns a membership test that ignores case, if the node is a list of string
+// literals. Otherwise it returns nil.
 func caselessList(node ast.Node) func(any) bool {
 	list, is := node.(*ast.ArrayNode)
 	if !is {
 		return nil
 	}
+
 	names := map[string]bool{}
 	for _, n := range list.Nodes {
 		name, constant := n.(*ast.StringNode)
@@ -179,6 +189,7 @@ func caselessList(node ast.Node) func(any) bool {
 		}
 		names[strings.ToLower(name.Value)] = true
 	}
+
 	return func(v any) bool {
 		var buf nameBuffer
 		name, is := v.(string)
@@ -186,13 +197,14 @@ func caselessList(node ast.Node) func(any) bool {
 	}
 }
 
-// nameBuffer holds any DNS name on the stack.
+// nameBuffer is large enough for any DNS name, so that converting one to lower case does not
+// allocate.
 type nameBuffer [256]byte
 
 func equalLower(a, b any) bool {
 	if s, is := a.(string); is {
-		t, both := b.(string)
-		return both && compareLower("==", s, t)
+		t, isString := b.(string)
+		return isString && compareLower("==", s, t)
 	}
 	return runtime.Equal(lowerValue(a), lowerValue(b))
 }
@@ -224,7 +236,8 @@ func appendLower(dst []byte, s string) []byte {
 
 func lowerValue(v any) any { return mapTexts(v, strings.ToLower) }
 
-// mapTexts changes a text, the texts of a list, or the keys of a map.
+// mapTexts applies change to a string, to the strings in a list, or to the keys of a map. It does
+// not modify v.
 func mapTexts(v any, change func(string) string) any {
 	switch x := v.(type) {
 	case string:
@@ -239,18 +252,20 @@ func mapTexts(v any, change func(string) string) any {
 		}
 		return out
 	}
-	m := reflect.ValueOf(v)
-	if m.Kind() != reflect.Map {
+
+	source := reflect.ValueOf(v)
+	if source.Kind() != reflect.Map {
 		return v
 	}
 	byName := map[string]reflect.Value{}
-	for key, element := range m.Seq2() {
+	for key, element := range source.Seq2() {
 		if name, is := key.Interface().(string); is {
 			byName[name] = element
 		}
 	}
-	out := reflect.MakeMap(m.Type())
-	for _, name := range slices.Sorted(maps.Keys(byName)) { // of keys that become equal, the same one must win on every node
+	out := reflect.MakeMap(source.Type())
+	// Sort the keys, so that the same one wins on every node if several become equal.
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		out.SetMapIndex(reflect.ValueOf(change(name)), byName[name])
 	}
 	return out.Interface()

@@ -6,9 +6,11 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-// walk visits the nodes of a syntax tree, children first. A node with several parents, such as a in "a ?: b", is visited for each.
+// walk visits the nodes of a syntax tree, children first. A node with several parents, such as a in
+// "a ?: b", is visited once for each parent.
 func walk(root *ast.Node, visit visitor) { ast.Walk(root, visit) }
 
+// visitor adapts a function to ast.Visitor.
 type visitor func(*ast.Node)
 
 // Visit implements ast.Visitor.
@@ -19,9 +21,10 @@ func (v visitor) Visit(node *ast.Node) {
 	v(node)
 }
 
-// call makes a node that calls fn, with the type and location of the node that it replaces. Unlike an expr.Function, fn cannot be
-// named in settings, and is called without allocations if its type is one of vm.FuncTypes.
-func call(replaced ast.Node, fn any, arguments ...ast.Node) ast.Node {
+// callNode returns a node that calls fn, with the type and location of the node that it replaces.
+// Unlike an expr.Function, fn cannot be named in settings, and is called without allocations if its
+// type is one of vm.FuncTypes.
+func callNode(replaced ast.Node, fn any, arguments ...ast.Node) ast.Node {
 	c := &ast.CallNode{Callee: &ast.ConstantNode{Value: fn}, Arguments: arguments}
 	c.Callee.SetType(reflect.TypeOf(fn))
 	c.SetNature(*replaced.Nature())
@@ -29,7 +32,8 @@ func call(replaced ast.Node, fn any, arguments ...ast.Node) ast.Node {
 	return c
 }
 
-// loopBody is what a function such as any() evaluates for each element; nil for other functions.
+// loopBody returns the predicate that a function such as any() evaluates for each element, or nil
+// if the function has none.
 func loopBody(x *ast.BuiltinNode) *ast.Node {
 	for _, argument := range x.Arguments {
 		if p, is := argument.(*ast.PredicateNode); is {
@@ -51,9 +55,9 @@ func isLiteral(n ast.Node) bool {
 }
 
 func pointersTo(nodes []ast.Node) []*ast.Node {
-	all := make([]*ast.Node, len(nodes))
+	pointers := make([]*ast.Node, len(nodes))
 	for i := range nodes {
-		all[i] = &nodes[i]
+		pointers[i] = &nodes[i]
 	}
-	return all
+	return pointers
 }

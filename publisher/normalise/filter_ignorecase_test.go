@@ -49,10 +49,10 @@ func TestMappingsKeepTheCaseOfHostNames(t *testing.T) {
 
 func TestIgnoringCaseAddsNoAllocation(t *testing.T) {
 	allocations := func(filter string) float64 {
-		x, r := compile(t, Config{Filter: filter}).selectors[0], ofAlerts.newRunner()
-		r.load(mixedCase(), "SQL09", "")
+		x, r := compile(t, Config{Filter: filter}).selectors[0], alertLanguage.newEvaluator()
+		r.loadAlert(mixedCase(), "SQL09", "")
 		return testing.AllocsPerRun(10, func() {
-			if _, err := r.wants(x.expression); err != nil {
+			if _, err := r.evalBool(x.expression); err != nil {
 				t.Fatal(err)
 			}
 		})

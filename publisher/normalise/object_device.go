@@ -13,7 +13,7 @@ func namesComputer(a *alert.Alert) bool {
 	if a.Computer != "" {
 		return true
 	}
-	switch host, rule := hostOf(a); rule {
+	switch host, rule := rawHostOf(a); rule {
 	case ruleObjectName, ruleURL, ruleDisplayName, ruleUnknown:
 		return false
 	case rulePath:
@@ -22,8 +22,8 @@ func namesComputer(a *alert.Alert) bool {
 	return true
 }
 
-// objectWithContainers is the title's object for an alert that names no computer, such as
-// "IF-12 (00-1B-54-C2-10-80)". It is empty if the path names no container other than the host.
+// objectWithContainers returns the object for the title of an alert that names no computer, such as
+// "IF-12 (00-1B-54-C2-10-80)". It returns "" if the path names no container other than the host.
 //
 // Numbers, GUIDs and MAC addresses are kept, because nothing else distinguishes the ports of two
 // switches.
@@ -35,7 +35,8 @@ func objectWithContainers(a *alert.Alert) string {
 		return ""
 	}
 
-	// A host that is only the object's name must begin the object: see alert.HostIsObjectName.
+	// If the host is merely the object's name, the result must begin with that name. See
+	// alert.HostIsObjectName.
 	if ownName := OneLine(a.ObjectName); ownName != name && ownName == OneLine(host) {
 		containers = slices.Insert(containers, 0, name)
 		name = ownName
@@ -46,8 +47,8 @@ func objectWithContainers(a *alert.Alert) string {
 	return name + " (" + strings.Join(containers, ", ") + ")"
 }
 
-// appendContainers appends the parts of a path, without a first part that repeats the host or
-// that every installation has. The last container holds the rest of a very deep path.
+// appendContainers appends the parts of a path. It skips the first part if that is the host or the
+// name of a class. If the path is very deep, the last container holds the remainder.
 func appendContainers(containers []string, path, host string) []string {
 	path = strings.TrimLeft(path, `\ `)
 	first, afterFirst := cutPath(path)

@@ -33,7 +33,7 @@ func TestTheHostOfANamedInstanceIsItsServer(t *testing.T) {
 		for _, instance := range instances {
 			name := server + "." + instance
 			for _, a := range []*alert.Alert{database(name), database(name + ";Orders"), listed(alert.Alert{ObjectName: name})} {
-				if got := MustCompile(t, Config{}).event(a).Text[TextSource]; got != server {
+				if got := MustCompile(t, Config{}).defaultEvent(a).Text[TextSource]; got != server {
 					t.Errorf("%s: got the source %s, want %s", name, got, server)
 				}
 				for _, entry := range []string{server, withoutDomain(server)} {

@@ -13,12 +13,15 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// ReadTitle reads the parts of an alert's title from a stored event. In a Listed event they are the fields to which the mapping gives just
-// these values: the names of a webhook's fields say nothing. So a mapping that combines name and host leaves a parked entry without them.
-// If no field has the name, a field that is made of event.title alone is returned in place of all three parts.
+// ReadTitle extracts the parts of an alert's title from a stored event.
+//
+// For ListedShape, the names of the fields mean nothing, so it reads the fields whose expression in
+// mapping is exactly the name, the host or the object. A mapping that only combines name and host
+// therefore yields neither. If no field has the name, a field that is made of event.title alone is
+// returned in place of all three parts.
 func (s *Shape) ReadTitle(event io.Reader, mapping map[string]string) (name, host, object string) {
 	var fields map[string]any
-	decodeStart(event, &fields)
+	decodeLeniently(event, &fields)
 	if s != ListedShape {
 		host = fieldText(fields, s.HostField)
 		a := alert.Alert{ObjectDisplayName: fieldText(fields, s.ObjectField), ObjectPath: fieldText(fields, s.PathField)}
@@ -26,8 +29,9 @@ func (s *Shape) ReadTitle(event io.Reader, mapping map[string]string) (name, hos
 			a.Host = host
 			a.HostRule = rulePrincipal
 		}
-		return fieldText(fields, s.NameField), host, objectBeside(host, &a)
+		return fieldText(fields, s.NameField), host, titleObject(host, &a)
 	}
+
 	for field, expression := range mapping {
 		switch strings.TrimSpace(expression) {
 		case "name", "event.type":
@@ -46,7 +50,7 @@ func (s *Shape) ReadTitle(event io.Reader, mapping map[string]string) (name, hos
 	return name, host, withoutHost(OneLine(object), host)
 }
 
-// mappedTitle is the longest text among the fields that are made of event.title alone, whole or cut.
+// mappedTitle returns the longest text among the fields whose expression uses only event.title.
 func mappedTitle(fields map[string]any, mapping map[string]string) string {
 	title := ""
 	for _, field := range slices.Sorted(maps.Keys(mapping)) {
@@ -59,28 +63,30 @@ func mappedTitle(fields map[string]any, mapping map[string]string) string {
 	return title
 }
 
-// ReadRowTitle is the same for a row of SCOM that has not become an event.
+// ReadRowTitle extracts the parts of an alert's title from a stored SCOM row that was not converted
+// to an event.
 func ReadRowTitle(row io.Reader) (name, host, object string) {
-	var r struct{ Name, PrincipalName, NetbiosComputerName, MonitoringObjectDisplayName, MonitoringObjectName, MonitoringObjectPath string }
-	decodeStart(row, &r)
+	var columns struct{ Name, PrincipalName, NetbiosComputerName, MonitoringObjectDisplayName, MonitoringObjectName, MonitoringObjectPath string }
+	decodeLeniently(row, &columns)
 	a := alert.Alert{
-		PrincipalName: r.PrincipalName, NetbiosComputer: r.NetbiosComputerName,
-		ObjectDisplayName: r.MonitoringObjectDisplayName, ObjectName: r.MonitoringObjectName, ObjectPath: r.MonitoringObjectPath,
+		PrincipalName: columns.PrincipalName, NetbiosComputer: columns.NetbiosComputerName,
+		ObjectDisplayName: columns.MonitoringObjectDisplayName, ObjectName: columns.MonitoringObjectName, ObjectPath: columns.MonitoringObjectPath,
 	}
 	host = HostOf(&a)
 	if a.HostRule == ruleUnknown {
-		return r.Name, ObjectOf(&a), ""
+		return columns.Name, ObjectOf(&a), ""
 	}
-	return r.Name, host, ObjectOf(&a)
+	return columns.Name, host, ObjectOf(&a)
 }
 
-// decodeStart keeps what it has decoded before an error, since a stored text may be truncated or broken.
-func decodeStart(text io.Reader, into any) {
+// decodeLeniently decodes JSON and ignores errors, because a stored text may be truncated or
+// broken. The values before the error are kept.
+func decodeLeniently(text io.Reader, into any) {
 	_ = json.UnmarshalRead(io.LimitReader(text, MaxEventBytes), into,
 		json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 }
 
-// fieldText is empty unless there is a text at the path.
+// fieldText returns the string at a dotted path in decoded JSON, or "" if there is none.
 func fieldText(value any, path string) string {
 	for name := range strings.SplitSeq(path, ".") {
 		object, _ := value.(map[string]any)

@@ -1,0 +1,249 @@
+package normalise
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf16"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// This file has the texts that the shapes share for display: on a pager, in a chat or in a ticket.
+
+// SeverityName returns the severity as pagers name it. Chats use the same names.
+func (e *Event) SeverityName() string {
+	return [...]string{"info", "info", "warning", "error", "error", "critical"}[e.Severity]
+}
+
+// OpenSeverity returns the severity that SeverityMap gives the alert while it is open.
+func (e *Event) OpenSeverity() int {
+	open := *e.Alert
+	open.ResolutionState = alert.StateNew
+	return e.normaliser.severities.ofAlert(&open)
+}
+
+// maxHostChars limits the displayed host. It is slightly more than the longest DNS name.
+const maxHostChars = 255
+
+// Name returns the alert's name as one line.
+func (e *Event) Name() string {
+	if e.Alert == nil {
+		return "scomconnector"
+	}
+	return cmp.Or(OneLine(e.Text[TextType]), "SCOM alert")
+}
+
+// maxHeadlineChars keeps an alarm's summary within every vendor's limit.
+const maxHeadlineChars = 200
+
+// Summary returns the name, followed by the headline if the event is an alarm. The summary may
+// change while the alarm is open, so it must not be used as a key.
+func (e *Event) Summary() string { return human.Join(": ", e.Name(), e.headline) }
+
+// Host returns the event's source as one line.
+func (e *Event) Host() string {
+	return cmp.Or(ClipChars(OneLine(e.Text[TextSource]), maxHostChars), "unknown")
+}
+
+// Object returns the object for the title, as ObjectOf describes it.
+func (e *Event) Object() string {
+	if e.Alert == nil {
+		return ""
+	}
+	return titleObject(e.Host(), e.Alert)
+}
+
+// Title returns a title of at most limit characters. Only the name is shortened, so limit must
+// exceed the sum of maxHostChars and maxObjectChars.
+func (e *Event) Title(limit int) string {
+	host := e.Host()
+	object := e.Object()
+	for _, r := range alert.Title("", host, object) {
+		limit -= utf16.RuneLen(r)
+	}
+	return alert.Title(ClipChars(e.Summary(), limit), host, object)
+}
+
+// Details returns the description without the alert's name.
+func (e *Event) Details() string {
+	if e.Alert == nil {
+		return e.Text[TextDescription]
+	}
+	return e.DescriptionWithoutName(e.Alert.Name)
+}
+
+// EndsAlert reports whether the event closes an alert or clears an alarm, regardless of the
+// severity that SeverityMap gives closed alerts.
+func (e *Event) EndsAlert() bool {
+	if e.Alert == nil {
+		return e.Severity == 0
+	}
+	return e.Alert.Closed() && !e.normaliser.cfg.ForSCOMEvents
+}
+
+// Field is a member of a JSON object whose values are strings. It is an alias, so that other
+// packages can use unkeyed literals.
+type Field = struct{ Name, Text string }
+
+// MappedFields returns the custom fields that Mapping has added, each shortened to limit
+// characters.
+func (e *Event) MappedFields(limit int) []Field {
+	mapped := make([]Field, len(e.Custom))
+	for i, c := range e.Custom {
+		mapped[i] = Field{Name: c.Name, Text: ClipChars(c.Text(), limit)}
+	}
+	return mapped
+}
+
+// AppendUnlessMapped appends a comma and a JSON member, unless text is empty or Mapping has added a
+// field of that name.
+func (e *Event) AppendUnlessMapped(dst []byte, name, text string) []byte {
+	if text == "" || slices.ContainsFunc(e.Custom, func(c CustomField) bool { return c.Name == name }) {
+		return dst
+	}
+	return AppendString(append(AppendString(append(dst, ','), name), ':'), text)
+}
+
+// AppendFields appends the fields as a JSON object, and omits those with an empty text. If two
+// fields have the same name, the last one wins, so that Mapping can replace a built-in field.
+func AppendFields(dst []byte, fields []Field) []byte {
+	lastIndex := make(map[string]int, len(fields))
+	for i, f := range fields {
+		lastIndex[f.Name] = i
+	}
+
+	dst = append(dst, '{')
+	start := len(dst)
+	for i, f := range fields {
+		if f.Text == "" || lastIndex[f.Name] != i {
+			continue
+		}
+		if len(dst) > start {
+			dst = append(dst, ',')
+		}
+		dst = AppendString(append(AppendString(dst, f.Name), ':'), f.Text)
+	}
+	return append(dst, '}')
+}
+
+// Key returns the signature, or its hash if it has more than limit bytes.
+func (e *Event) Key(limit int) string {
+	key := cmp.Or(e.Text[TextSignature], e.normaliser.signaturePrefix+e.ID.String())
+	if len(key) > limit {
+		return digest(key)
+	}
+	return key
+}
+
+// OneLine trims s, and replaces each run of white space with one space.
+func OneLine(s string) string {
+	if isPlainLine(s) {
+		return s
+	}
+	if s == strings.TrimSpace(s) && !strings.Contains(s, "  ") && !strings.ContainsFunc(s, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
+		return s // a Filter calls this for each comparison, which must not allocate
+	}
+	return strings.Join(strings.Fields(s), " ")
+}
+
+// isPlainLine is the fast path of OneLine. It reports whether s is printable ASCII, with single
+// blanks between its words.
+func isPlainLine(s string) bool {
+	previous := byte(' ')
+	for i := range len(s) {
+		c := s[i]
+		surplusBlank := c == ' ' && previous == ' '
+		if c < ' ' || c > '~' || surplusBlank {
+			return false
+		}
+		previous = c
+	}
+	return previous != ' '
+}
+
+// ClipChars shortens s to at most limit characters, including an ellipsis at the cut. It counts
+// UTF-16 code units, as Java and JavaScript do, so an emoji counts as two.
+func ClipChars(s string, limit int) string {
+	used := 0
+	end := 0
+	for i, r := range s {
+		if used < limit {
+			end = i
+		}
+		used += utf16.RuneLen(r)
+		if used > limit {
+			return s[:end] + ellipsis
+		}
+	}
+	return s
+}
+
+// LastModified returns the time of the alert's last change, in the format of AppendTime but without
+// quotes.
+func (e *Event) LastModified() string {
+	return strings.Trim(string(AppendTime(nil, e.Alert.LastModified)), `"`)
+}
+
+// FormatTime formats the event's time in UTC. It returns "" if SCOM sent no time.
+func (e *Event) FormatTime(layout string) string {
+	if e.AgentTime == 0 {
+		return ""
+	}
+	return time.Unix(e.AgentTime, 0).UTC().Format(layout)
+}
+
+// FullDescription returns the alert's name and SCOM's description, joined as they are sent to
+// Moogsoft.
+func (e *Event) FullDescription() string {
+	if e.Text[TextDescription] != "" && e.descriptionTail != "" {
+		return e.Text[TextDescription] + ": " + e.descriptionTail
+	}
+	return e.Text[TextDescription] + e.descriptionTail
+}
+
+// DescriptionWithoutName returns SCOM's description alone, for a destination that has a separate
+// field for the name. If Mapping has set the description, it returns that text.
+func (e *Event) DescriptionWithoutName(name string) string {
+	if e.descriptionTail != "" || e.Text[TextDescription] == name {
+		return e.descriptionTail
+	}
+	return e.Text[TextDescription]
+}
+
+// Link returns the URL of the alert's page in SCOM's web console, or of the status page for an
+// alarm. It returns "" for an alert if no console is configured, and for a SCOM event, which has no
+// page.
+func (e *Event) Link() string {
+	if e.Alert == nil || e.normaliser.cfg.ForSCOMEvents || e.normaliser.cfg.WebConsole == "" {
+		return e.pageURL
+	}
+	return AlertLink(e.normaliser.cfg.WebConsole, e.Alert.ID)
+}
+
+// AlertLink returns the address of an alert's page in the web console at webConsole.
+func AlertLink(webConsole string, id alert.ID) string {
+	return webConsole + alertPagePath + id.String()
+}
+
+const alertPagePath = "/#/monitoring/drilldown/alert/"
+
+// appendLink appends an alert's Link as JSON, or null, without allocating a string.
+func (e *Event) appendLink(dst []byte) []byte {
+	if e.normaliser.cfg.WebConsole == "" {
+		return append(dst, "null"...)
+	}
+	dst = append(appendEscaped(append(dst, '"'), e.normaliser.cfg.WebConsole), alertPagePath...)
+	return append(e.ID.Append(dst), '"')
+}
+
+// LinkLabel returns the text to display for a Link.
+func LinkLabel(isAlarm bool) string {
+	if isAlarm {
+		return "Open the status page"
+	}
+	return "Open in SCOM"
+}
