@@ -160,7 +160,10 @@ func costOf(function string) costFunc {
 	case "sort", "median":
 		return func(b *budget, v []any) { b.chargeSteps(b.chargeRead(v), sortSteps) }
 	case "date", "timezone":
-		return func(b *budget, v []any) { b.chargeSteps(1, dateSteps); b.chargeMemory(8, b.chargeRead(v)) }
+		return func(b *budget, v []any) {
+			b.chargeSteps(1, dateSteps)
+			b.chargeMemory(8, b.chargeRead(v))
+		}
 	case "fromJSON": // a few bytes make a map
 		return copyCost(64)
 	}

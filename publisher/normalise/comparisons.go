@@ -55,7 +55,8 @@ func (c *comparisonRewriter) Visit(node *ast.Node) {
 		return
 	}
 	if flipped, is := swappedOperators[comparison.Operator]; is && fieldIn(comparison.Left) == "" && fieldIn(comparison.Right) != "" {
-		comparison.Left, comparison.Right, comparison.Operator = comparison.Right, comparison.Left, flipped
+		comparison.Left, comparison.Right = comparison.Right, comparison.Left
+		comparison.Operator = flipped
 	}
 
 	field := fieldIn(comparison.Left)
@@ -89,7 +90,9 @@ var swappedOperators = map[string]string{"==": "==", "!=": "!=", "<": ">", "<=":
 // fieldIn returns the name of the identifier that n is, or that n passes to lower() or upper(). It
 // returns "" for any other node.
 func fieldIn(n ast.Node) string {
-	if f, is := n.(*ast.BuiltinNode); is && len(f.Arguments) == 1 && (f.Name == "lower" || f.Name == "upper") {
+	f, isBuiltin := n.(*ast.BuiltinNode)
+	changesCase := isBuiltin && (f.Name == "lower" || f.Name == "upper")
+	if changesCase && len(f.Arguments) == 1 {
 		n = f.Arguments[0]
 	}
 	if id, is := n.(*ast.IdentifierNode); is {
@@ -269,7 +272,8 @@ func (c *comparisonRewriter) rewriteState(operator string, n *ast.Node) {
 	case *ast.IntegerNode:
 		lowest := int(alert.StateNew)
 		highest := int(alert.StateClosed)
-		if compareInts(operator, lowest, x.Value) || compareInts(operator, highest, x.Value) || lowest < x.Value && x.Value < highest {
+		isBetween := lowest < x.Value && x.Value < highest
+		if compareInts(operator, lowest, x.Value) || compareInts(operator, highest, x.Value) || isBetween {
 			return
 		}
 		if slices.Contains([]string{"==", "!=", "in"}, operator) {
@@ -283,7 +287,8 @@ func (c *comparisonRewriter) rewriteState(operator string, n *ast.Node) {
 // one.
 func (c *comparisonRewriter) rewriteID(operator string, n *ast.Node) {
 	x, is := (*n).(*ast.StringNode)
-	if !is || operator != "==" && operator != "!=" && operator != "in" {
+	testsEquality := operator == "==" || operator == "!=" || operator == "in"
+	if !is || !testsEquality {
 		return
 	}
 	id, err := alert.ParseID(strings.TrimSpace(x.Value))
@@ -301,7 +306,10 @@ var twoWords = regexp.MustCompile(`\w \w`)
 // It does not use neverTrue, which would reject new settings.
 func (c *comparisonRewriter) checkInternalName(field, operator string, n ast.Node) {
 	x, is := n.(*ast.StringNode)
-	if !is || operator == "+" || operator == "??" || operator == "matches" && !twoWords.MatchString(x.Value) {
+	if !is || operator == "+" || operator == "??" {
+		return
+	}
+	if operator == "matches" && !twoWords.MatchString(x.Value) {
 		return
 	}
 	if strings.ContainsFunc(x.Value, unicode.IsSpace) {

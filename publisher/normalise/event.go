@@ -217,7 +217,8 @@ func (e *Event) AppendNotes(dst []byte) []byte {
 func (*Normaliser) SeverityIn(event []byte) int {
 	// Search from the "v" of the key. No other key has a v so early, which makes the search much
 	// faster.
-	const key, searchStart = `,"severity":`, len(`,"se`)
+	const key = `,"severity":`
+	const searchStart = len(`,"se`)
 	for from := 0; ; {
 		i := bytes.Index(event[from:], []byte(key[searchStart:]))
 		if i < 0 || from+i+len(key)-searchStart >= len(event) {

@@ -257,7 +257,8 @@ func (l *language) inspect(text string, knownNames []string) (*expression, ast.N
 	usage := &inspector{}
 	ast.Walk(&tree.Node, usage)
 	for _, name := range usage.names {
-		if name == "$env" || !slices.Contains(knownNames, name) && !slices.Contains(usage.variables, name) {
+		isDefined := slices.Contains(knownNames, name) || slices.Contains(usage.variables, name)
+		if name == "$env" || !isDefined {
 			return nil, nil, unknownFieldError(name, knownNames)
 		}
 	}

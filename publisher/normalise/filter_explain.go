@@ -157,7 +157,11 @@ func appendConjuncts(node ast.Node, negated bool, dst []ast.Node) []ast.Node {
 	case *ast.BinaryNode:
 		isAnd := x.Operator == "and" || x.Operator == "&&"
 		isOr := x.Operator == "or" || x.Operator == "||"
-		if isAnd && !negated || isOr && negated {
+		isConjunction := isAnd
+		if negated {
+			isConjunction = isOr // De Morgan's law
+		}
+		if isConjunction {
 			return appendConjuncts(x.Right, negated, appendConjuncts(x.Left, negated, dst))
 		}
 	}

@@ -126,7 +126,9 @@ func (d derivation) lowerOperands(node ast.Node) {
 	case *ast.BuiltinNode:
 		searches := slices.Contains([]string{"hasPrefix", "hasSuffix", "indexOf", "lastIndexOf", "get"}, x.Name)
 		cuts := slices.Contains([]string{"trim", "trimPrefix", "trimSuffix", "split", "splitAfter", "replace"}, x.Name)
-		if searches && slices.ContainsFunc(x.Arguments, d.has) || cuts && d[x] {
+		searchesDerived := searches && slices.ContainsFunc(x.Arguments, d.has)
+		cutsDerived := cuts && d[x]
+		if searchesDerived || cutsDerived {
 			operands = pointersTo(x.Arguments)
 		}
 	}
@@ -153,7 +155,8 @@ func caselessComparison(x *ast.BinaryNode) ast.Node {
 		}
 		fallthrough
 	case "<", "<=", ">", ">=":
-		rewritten.Left, rewritten.Right = inLowerCase(x.Left), inLowerCase(x.Right)
+		rewritten.Left = inLowerCase(x.Left)
+		rewritten.Right = inLowerCase(x.Right)
 	case "matches":
 		if pattern, constant := x.Right.(*ast.StringNode); constant {
 			rewritten.Right = &ast.StringNode{Value: "(?i)" + pattern.Value}
@@ -226,7 +229,8 @@ func compareLower(operator, s, t string) bool {
 
 func appendLower(dst []byte, s string) []byte {
 	for _, c := range s {
-		if 'A' <= c && c <= 'Z' || c >= utf8.RuneSelf {
+		isASCIIUpper := 'A' <= c && c <= 'Z'
+		if isASCIIUpper || c >= utf8.RuneSelf {
 			c = unicode.ToLower(c)
 		}
 		dst = utf8.AppendRune(dst, c)

@@ -18,12 +18,16 @@ func ignoreSpaces(root *ast.Node) {
 	derived := derivedFrom(root, displayFields)
 	walk(root, func(node *ast.Node) {
 		x, is := (*node).(*ast.BinaryNode)
-		if !is || !derived[x.Left] && !derived[x.Right] {
+		if !is {
+			return
+		}
+		if !derived[x.Left] && !derived[x.Right] {
 			return
 		}
 		switch x.Operator {
 		case "==", "!=", "in":
-			x.Left, x.Right = inOneLine(x.Left), inOneLine(x.Right)
+			x.Left = inOneLine(x.Left)
+			x.Right = inOneLine(x.Right)
 		case "contains", "startsWith", "endsWith", "matches":
 			ast.Patch(node, inEitherSpelling(x))
 		}
@@ -61,7 +65,8 @@ func inEitherSpelling(x *ast.BinaryNode) ast.Node {
 		}
 	}
 
-	displayed.Left, displayed.Right = inOneLine(exact.Left), exact.Right
+	displayed.Left = inOneLine(exact.Left)
+	displayed.Right = exact.Right
 	// Keep the blanks around a search string such as ' SQL ', which are meant to match a whole
 	// word.
 	if part, is := x.Right.(*ast.StringNode); is && x.Operator != "matches" {
@@ -72,6 +77,9 @@ func inEitherSpelling(x *ast.BinaryNode) ast.Node {
 
 // isFixedText reports whether n is a literal, or a concatenation of literals.
 func isFixedText(n ast.Node) bool {
+	if isLiteral(n) {
+		return true
+	}
 	sum, is := n.(*ast.BinaryNode)
-	return isLiteral(n) || is && sum.Operator == "+" && isFixedText(sum.Left) && isFixedText(sum.Right)
+	return is && sum.Operator == "+" && isFixedText(sum.Left) && isFixedText(sum.Right)
 }

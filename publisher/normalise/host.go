@@ -136,7 +136,8 @@ func hostInBrackets(name string) (string, bool) {
 
 	host := strings.TrimSpace(name[i+1 : len(name)-1])
 	const minLength = 7 // "RAID-5" and "X64" are shorter
-	return host, looksLikeMachine(host) && utf8.RuneCountInString(host) >= minLength || isHostName(host)
+	isMachineName := looksLikeMachine(host) && utf8.RuneCountInString(host) >= minLength
+	return host, isMachineName || isHostName(host)
 }
 
 // looksLikeMachine reports whether s is a label of capitals with a digit, such as CLU01. Writing
@@ -197,7 +198,8 @@ func isHostName(s string) bool {
 	if len(s) < 2 || len(s) > 253 {
 		return false
 	}
-	if s[0] >= '0' && s[0] <= '9' || strings.IndexByte(s, ':') >= 0 {
+	startsWithDigit := s[0] >= '0' && s[0] <= '9'
+	if startsWithDigit || strings.IndexByte(s, ':') >= 0 {
 		if _, err := netip.ParseAddr(s); err == nil {
 			return true
 		}
@@ -234,7 +236,8 @@ func isTopLevel(label string) bool {
 	}
 	hasLetter := false
 	for i := range len(label) {
-		hasLetter = hasLetter || label[i] > '9' && label[i] != '_'
+		isLetter := label[i] > '9' && label[i] != '_'
+		hasLetter = hasLetter || isLetter
 	}
 	switch strings.ToLower(label) {
 	case "exe", "dll", "sys", "log", "mdf", "ldf", "ndf", "config", "xml", "json", "ps1", "vbs", "txt":

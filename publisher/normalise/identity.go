@@ -85,10 +85,11 @@ func guessKeySpec(mapping []mappingEntry) keySpec {
 	needsRow := false
 	for _, entry := range mapping {
 		isNamedLikeKey := keyNamePattern.MatchString(entry.field)
+		mayBeKey := isNamedLikeKey || idNamePattern.MatchString(entry.field)
 		switch {
 		case entry.usesID() && !entry.usesRow():
 			hasIDKey = hasIDKey || isNamedLikeKey || slices.Contains(entry.expr.uses, "event.signature")
-		case entry.usesRow() && (isNamedLikeKey || idNamePattern.MatchString(entry.field)):
+		case entry.usesRow() && mayBeKey:
 			needsRow = true
 			hasRowKey = hasRowKey || isNamedLikeKey
 		default:

@@ -90,7 +90,8 @@ func (l *language) resolveTarget(shape *Shape, field string) (mappingEntry, erro
 
 	entry := mappingEntry{field: field, textIndex: slices.Index(textNames[:TextPath], field)}
 	if name, ok := strings.CutPrefix(field, customPrefix); ok {
-		if name == "scom" || name == "MoogConnector" || name == "scomEvent" && l == &scomEventLanguage {
+		isReservedForEvents := name == "scomEvent" && l == &scomEventLanguage
+		if name == "scom" || name == "MoogConnector" || isReservedForEvents {
 			return entry, errors.New("is written by the connector itself and needed to close alerts: choose another name")
 		}
 		if !customNamePattern.MatchString(name) {
@@ -106,7 +107,9 @@ func (l *language) resolveTarget(shape *Shape, field string) (mappingEntry, erro
 // checkType rejects an expression whose type can never suit the field. A type that is known only at
 // run time is checked by set.
 func (m *mappingEntry) checkType(node ast.Node) error {
-	if n, ok := node.(*ast.IntegerNode); ok && m.field == "severity" && (n.Value < 0 || n.Value > 5) {
+	n, isConstant := node.(*ast.IntegerNode)
+	isConstantSeverity := isConstant && m.field == "severity"
+	if isConstantSeverity && (n.Value < 0 || n.Value > 5) {
 		return fmt.Errorf("%d is not a severity (accepted: 0-5)", n.Value)
 	}
 

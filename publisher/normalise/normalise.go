@@ -216,7 +216,8 @@ func (n *Normaliser) AppendSelfEvent(dst []byte, self alert.SelfEvent) ([]byte, 
 	signature := boundedSignature("scomconnector::" + cluster + "::" + self.Kind)
 	e := Event{normaliser: n, Severity: min(max(self.Severity, 0), 5), AgentTime: unixSeconds(self.At)}
 	if self.Headline != "" {
-		e.headline, e.pageURL = ClipChars(OneLine(self.Headline), maxHeadlineChars), cmp.Or(self.PageURL, n.cfg.ConnectorAddress)
+		e.headline = ClipChars(OneLine(self.Headline), maxHeadlineChars)
+		e.pageURL = cmp.Or(self.PageURL, n.cfg.ConnectorAddress)
 		if !n.cfg.Shape.HasSummary && !e.EndsAlert() {
 			self.Description = human.Join(" Status page: ", e.headline+". "+self.Description, e.pageURL)
 		}

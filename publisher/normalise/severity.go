@@ -77,7 +77,8 @@ func (s *severityTable) ofAlert(a *alert.Alert) int {
 	if severity, decided := s.ofState(a); decided {
 		return severity
 	}
-	severity, priority := a.Severity, a.Priority.Number()
+	severity := a.Severity
+	priority := a.Priority.Number()
 	if int(severity) >= len(s.open) {
 		severity = alert.SeverityUnknown
 	}

@@ -29,6 +29,8 @@ func (n *Normaliser) shorten(dst []byte, size int, e Event) ([]byte, bool) {
 		if exact, ok := commonLength(texts, size-n.cfg.MaxEventBytes); ok && round < maxExactRounds {
 			limit = exact
 		} else {
+			// A cut may save less than calculated, if the shape writes only the beginning of a text, or
+			// more, if it writes a text twice. Lower the limit step by step.
 			limit = min(limit, n.cfg.MaxEventBytes) * 3 / 4
 		}
 

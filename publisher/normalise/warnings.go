@@ -19,47 +19,59 @@ type Warning struct {
 // and keys with which a close would not find its alert.
 func (n *Normaliser) Warnings() []Warning {
 	var warnings []Warning
-	doubts := func(key string, x *expression) {
-		for _, d := range x.neverTrue {
-			warnings = append(warnings, Warning{Key: key, Text: d.Error(), Invalid: true})
-		}
-		for _, w := range x.warnings {
-			warnings = append(warnings, Warning{Key: key, Text: w})
-		}
-		for _, g := range x.guesses {
-			warnings = append(warnings, Warning{Key: key, Text: g, Guess: true})
-		}
-	}
 	for _, s := range n.selectors {
-		doubts(s.key, s.expression)
+		warnings = append(warnings, s.expression.warningsFor(s.key)...)
 		warnings = append(warnings, n.agentOnlyFieldWarnings(s)...)
 	}
 	for i := range n.mapping {
-		m := &n.mapping[i]
-		key := "Mapping." + m.field
-		doubts(key, m.expr)
-		if slices.Contains(n.cfg.Closes.KeyFields, m.field) {
-			warnings = append(warnings, m.keyWarnings(key)...)
-		}
-		if n.cfg.Shape.IsShapeField != nil || n.cfg.ForSCOMEvents {
-			continue
-		}
-		if m.field == "signature" || m.field == "external_id" {
-			warnings = append(warnings, m.keyWarnings(key)...)
-		}
-		if m.field == "signature" && !m.usesID() && !n.cfg.Shape.FixedKey {
-			warnings = append(warnings, Warning{Key: key, Text: "lacks id, so several open alerts can share it: the first close ends all of them at the destination"})
-		}
-		if m.field == "agent" && n.cfg.Shape == MoogsoftShape && !slices.Contains([]string{"SCOM", "event.agent"}, strings.Trim(n.cfg.Mapping[m.field], `'" `)) {
-			warnings = append(warnings, Warning{Key: key, Text: "is how the moobot recognises SCOM's alerts: it passes on no close unless its filter has the same agent"})
-		}
-		if m.field == "external_id" && !slices.Contains([]string{"id", "event.external_id"}, strings.TrimSpace(n.cfg.Mapping[m.field])) {
-			warnings = append(warnings, Warning{Key: key, Text: "is what the destination sends back as the alert's id when a person closes it there: " +
-				"with anything but id, SCOM's alert is not found and stays open"})
-		}
+		warnings = append(warnings, n.entryWarnings(&n.mapping[i])...)
 	}
 	return slices.Concat(warnings, n.titleInKeyWarnings(), n.keyWithoutIDWarnings())
 }
+
+// warningsFor returns the findings from compiling the expression, as warnings about the setting key.
+func (x *expression) warningsFor(key string) []Warning {
+	var warnings []Warning
+	for _, err := range x.neverTrue {
+		warnings = append(warnings, Warning{Key: key, Text: err.Error(), Invalid: true})
+	}
+	for _, text := range x.warnings {
+		warnings = append(warnings, Warning{Key: key, Text: text})
+	}
+	for _, text := range x.guesses {
+		warnings = append(warnings, Warning{Key: key, Text: text, Guess: true})
+	}
+	return warnings
+}
+
+// entryWarnings returns the warnings about one entry of Mapping.
+func (n *Normaliser) entryWarnings(entry *mappingEntry) []Warning {
+	key := "Mapping." + entry.field
+	warnings := entry.expr.warningsFor(key)
+	if slices.Contains(n.cfg.Closes.KeyFields, entry.field) {
+		warnings = append(warnings, entry.keyWarnings(key)...)
+	}
+	if n.cfg.Shape.IsShapeField != nil || n.cfg.ForSCOMEvents {
+		return warnings
+	}
+
+	if entry.field == "signature" || entry.field == "external_id" {
+		warnings = append(warnings, entry.keyWarnings(key)...)
+	}
+	if entry.field == "signature" && !entry.usesID() && !n.cfg.Shape.FixedKey {
+		warnings = append(warnings, Warning{Key: key, Text: "lacks id, so several open alerts can share it: the first close ends all of them at the destination"})
+	}
+	if entry.field == "agent" && n.cfg.Shape == MoogsoftShape && !slices.Contains([]string{"SCOM", "event.agent"}, strings.Trim(n.cfg.Mapping[entry.field], `'" `)) {
+		warnings = append(warnings, Warning{Key: key, Text: "is how the moobot recognises SCOM's alerts: it passes on no close unless its filter has the same agent"})
+	}
+	if entry.field == "external_id" && !slices.Contains([]string{"id", "event.external_id"}, strings.TrimSpace(n.cfg.Mapping[entry.field])) {
+		warnings = append(warnings, Warning{Key: key, Text: "is what the destination sends back as the alert's id when a person closes it there: " +
+			"with anything but id, SCOM's alert is not found and stays open"})
+	}
+	return warnings
+}
+
+// (end)
 
 // keyWithoutIDWarnings warns if none of the fields in CloseUrl uses the alert's id.
 func (n *Normaliser) keyWithoutIDWarnings() []Warning {

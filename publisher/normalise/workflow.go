@@ -38,11 +38,18 @@ func workflowKeyFaults(shape *Shape, closes CloseConfig, mapping []mappingEntry)
 
 	hasID := slices.ContainsFunc(mapping, mappingEntry.usesID)
 	for _, m := range mapping {
-		isKey := m.isKeyText() || shape.IsIdentityField != nil && shape.IsIdentityField(m.field)
-		if len(closes.KeyFields) > 0 {
+		var isKey bool
+		switch {
+		case len(closes.KeyFields) > 0:
 			isKey = slices.Contains(closes.KeyFields, m.field)
-		} else if shape == ListedShape { // a name such as team_id is a mere reference if another field has the alert's id
-			isKey = keyNamePattern.MatchString(m.field) || idNamePattern.MatchString(m.field) && (m.usesID() || !hasID)
+		case shape == ListedShape:
+			// A name such as team_id is only a reference if another field has the alert's id.
+			isReference := hasID && !m.usesID()
+			isIDKey := idNamePattern.MatchString(m.field) && !isReference
+			isKey = keyNamePattern.MatchString(m.field) || isIDKey
+		default:
+			isIdentityField := shape.IsIdentityField != nil && shape.IsIdentityField(m.field)
+			isKey = m.isKeyText() || isIdentityField
 		}
 		if isKey && m.expr.workflowNeed() != alert.NeedNothing {
 			faults = append(faults, &Fault{Key: "Mapping." + m.field, Err: errWorkflowFieldInKey})
