@@ -71,8 +71,6 @@ func (n *Normaliser) entryWarnings(entry *mappingEntry) []Warning {
 	return warnings
 }
 
-// (end)
-
 // keyWithoutIDWarnings warns if none of the fields in CloseUrl uses the alert's id.
 func (n *Normaliser) keyWithoutIDWarnings() []Warning {
 	fields := n.cfg.Closes.KeyFields
