@@ -16,7 +16,7 @@ type filter struct {
 	*expression
 	// byOperands returns a condition that evaluates the operands of the filter's logical operators
 	// one by one. Few alerts need that, so it is compiled on first use.
-	byOperands func() partial
+	byOperands func() conditionFunc
 }
 
 func (l *language) newFilter(text string) (*filter, error) {
@@ -24,7 +24,7 @@ func (l *language) newFilter(text string) (*filter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &filter{expression: x, byOperands: sync.OnceValue(func() partial {
+	return &filter{expression: x, byOperands: sync.OnceValue(func() conditionFunc {
 		tree, _ := parser.Parse(text) // cannot fail: the text has just been compiled
 		return l.compileOperands(tree.Node)
 	})}, nil
@@ -49,12 +49,12 @@ type filterInput struct {
 	workflowMissing bool // the fields of the alert's rule or monitor have not been looked up
 }
 
-// condition evaluates a filter or a part of it. The result may be undecided.
-type partial func(*evaluator, filterInput) truthSet
+// conditionFunc evaluates a filter or a part of it. The result may be undecided.
+type conditionFunc func(*evaluator, filterInput) truthSet
 
 // compileOperands splits a syntax tree at its logical operators, and compiles each operand
 // separately. An operand that cannot be compiled or evaluated is undecided.
-func (l *language) compileOperands(node ast.Node) partial {
+func (l *language) compileOperands(node ast.Node) conditionFunc {
 	switch x := node.(type) {
 	case *ast.UnaryNode:
 		if x.Operator == "not" || x.Operator == "!" {
@@ -97,7 +97,7 @@ func (l *language) compileOperands(node ast.Node) partial {
 //
 // Each comparison still has one result, so a Filter and its negation never both select an alert.
 // Retrying the whole Filter would break that.
-func retryWithInstance(node ast.Node, evaluate partial) partial {
+func retryWithInstance(node ast.Node, evaluate conditionFunc) conditionFunc {
 	matchResult, isComparison := resultOfMatch(node)
 	text := strings.ToUpper(node.String())
 	return func(ev *evaluator, input filterInput) truthSet {
@@ -142,11 +142,13 @@ func printsExactly(node ast.Node) bool {
 	return err == nil && ast.Dump(tree.Node) == ast.Dump(node)
 }
 
-func always(result truthSet) partial { return func(*evaluator, filterInput) truthSet { return result } }
+func always(result truthSet) conditionFunc {
+	return func(*evaluator, filterInput) truthSet { return result }
+}
 
 // ifThenElse returns the condition "test ? then : otherwise". If test is undecided, the results of
 // both branches are possible.
-func ifThenElse(test, then, otherwise partial) partial {
+func ifThenElse(test, then, otherwise conditionFunc) conditionFunc {
 	return func(ev *evaluator, input filterInput) (possible truthSet) {
 		tested := test(ev, input)
 		if tested&mayBeTrue != 0 {
