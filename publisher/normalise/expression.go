@@ -1,14 +1,10 @@
 package normalise
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/ast"
@@ -43,121 +39,6 @@ type expression struct {
 	shortHostWarnings []string
 	// usesWholeEvent means that the expression may read fields of the event that uses does not list.
 	usesWholeEvent bool
-}
-
-// fields is the environment of a Filter on alerts. The expr names are documented in doc.go and in
-// the sample files, and renaming one breaks users' settings. The names of this type and of the
-// other environment types appear in expr's error messages.
-type fields struct {
-	ID              string    `expr:"id"`
-	Name            string    `expr:"name"`
-	Description     string    `expr:"description"`
-	Category        string    `expr:"category"`
-	Owner           string    `expr:"owner"`
-	TicketID        string    `expr:"ticketId"`
-	ResolvedBy      string    `expr:"resolvedBy"`
-	LastModifiedBy  string    `expr:"lastModifiedBy"`
-	ObjectID        string    `expr:"objectId"`
-	ObjectName      string    `expr:"objectName"`
-	DisplayName     string    `expr:"displayName"`
-	Path            string    `expr:"path"`
-	NetbiosComputer string    `expr:"netbiosComputer"`
-	NetbiosDomain   string    `expr:"netbiosDomain"`
-	PrincipalName   string    `expr:"principalName"`
-	SiteName        string    `expr:"siteName"`
-	MonitorName     string    `expr:"monitorName"`
-	AlertSource     string    `expr:"alertSource"`
-	CustomField1    string    `expr:"customField1"`
-	CustomField2    string    `expr:"customField2"`
-	CustomField3    string    `expr:"customField3"`
-	CustomField4    string    `expr:"customField4"`
-	CustomField5    string    `expr:"customField5"`
-	CustomField6    string    `expr:"customField6"`
-	CustomField7    string    `expr:"customField7"`
-	CustomField8    string    `expr:"customField8"`
-	CustomField9    string    `expr:"customField9"`
-	CustomField10   string    `expr:"customField10"`
-	Host            string    `expr:"host"`
-	ManagementGroup string    `expr:"managementGroup"`
-	Severity        string    `expr:"severity"`
-	Priority        string    `expr:"priority"`
-	ResolutionState int       `expr:"resolutionState"`
-	RepeatCount     int       `expr:"repeatCount"`
-	Closed          bool      `expr:"closed"`
-	IsMonitorAlert  bool      `expr:"isMonitorAlert"`
-	InMaintenance   bool      `expr:"inMaintenance"`
-	LastModified    time.Time `expr:"lastModified"`
-	TimeAdded       time.Time `expr:"timeAdded"`
-	Rule            string    `expr:"rule"`
-	RuleName        string    `expr:"ruleName"`
-	ManagementPack  string    `expr:"managementPack"`
-	TargetClass     string    `expr:"targetClass"`
-	Knowledge       string    `expr:"knowledge"`
-
-	budget *budget
-}
-
-// mappingFields is the environment of a Mapping on alerts.
-type mappingFields struct {
-	fields
-	Event eventFields `expr:"event"`
-}
-
-// eventFields is the event before Mapping is applied, as expressions see it. The section "What an
-// event is" in doc.go describes the fields.
-type eventFields struct {
-	Signature     string `expr:"signature"`
-	ExternalID    string `expr:"external_id"`
-	Source        string `expr:"source"`
-	SourceID      string `expr:"source_id"`
-	Manager       string `expr:"manager"`
-	Agent         string `expr:"agent"`
-	AgentLocation string `expr:"agent_location"`
-	Class         string `expr:"class"`
-	Type          string `expr:"type"`
-	Severity      int    `expr:"severity"`
-	Description   string `expr:"description"`
-	AgentTime     int    `expr:"agent_time"`
-
-	// Title and Link are empty unless the Mapping may read them. They are left out of JSON, so
-	// that toJSON(event) gives the same text as in release 0.6.0.
-	Title string `expr:"title" json:"-"`
-	Link  string `expr:"link" json:"-"`
-}
-
-// language defines the fields that expressions can use for one kind of row: alerts or SCOM events.
-type language struct {
-	filterEnv, mappingEnv any          // empty environments, for type checking
-	rowType               reflect.Type // the struct of the fields that both environments have
-}
-
-var (
-	alertLanguage     = language{filterEnv: &fields{}, mappingEnv: &mappingFields{}, rowType: reflect.TypeFor[fields]()}
-	scomEventLanguage = language{filterEnv: &entryFields{}, mappingEnv: &entryMappingFields{}, rowType: reflect.TypeFor[entryFields]()}
-)
-
-// FieldNames returns the sorted names of the fields that an expression about alerts may use. It
-// includes the fields that only a Mapping sees, as event.NAME.
-func FieldNames() []string {
-	names := alertLanguage.fieldNames()
-	for field := range reflect.TypeFor[eventFields]().Fields() {
-		names = append(names, "event."+field.Tag.Get("expr"))
-	}
-	slices.Sort(names)
-	return names
-}
-
-func (l *language) fieldNames() []string { return slices.Sorted(maps.Keys(l.fieldKinds())) }
-
-// fieldKinds maps the name of each field to its reflect.Kind, as text.
-func (l *language) fieldKinds() map[string]string {
-	kinds := map[string]string{}
-	for i := range l.rowType.NumField() {
-		if f := l.rowType.Field(i); f.IsExported() {
-			kinds[f.Tag.Get("expr")] = f.Type.Kind().String()
-		}
-	}
-	return kinds
 }
 
 func (l *language) compileFilter(text string) (*expression, error) {
@@ -280,29 +161,6 @@ func (l *language) inspect(text string, knownNames []string) (*expression, ast.N
 	}, tree.Node, nil
 }
 
-// unknownFieldError returns the error for an unknown name, with a hint at the likely mistake, such
-// as missing quotation marks.
-func unknownFieldError(name string, known []string) error {
-	if workflowFields[name] != alert.NeedNothing {
-		return fmt.Errorf("unknown field %q: only alerts have it, and events have ruleId", name)
-	}
-	if isTitleOrLink(name) && slices.Contains(known, "event") {
-		return fmt.Errorf("unknown field %q: write event.%[1]s", name)
-	}
-	for _, field := range slices.Sorted(maps.Keys(enumValues)) {
-		if !slices.Contains(known, field) {
-			continue
-		}
-		if i, _ := (&comparisonRewriter{}).findValue(&ast.StringNode{Value: name}, field); i >= 0 {
-			return fmt.Errorf("unknown field %q: as a value of %s it goes in quotation marks, '%s'", name, field, name)
-		}
-	}
-	if strings.EqualFold(name, "null") || strings.EqualFold(name, "none") {
-		return fmt.Errorf("unknown field %q: an empty text is ''", name)
-	}
-	return unknownNameError("field", name, known)
-}
-
 // inspector is an ast.Visitor that collects the names in an expression, and detects forbidden
 // constructs.
 type inspector struct {
@@ -335,135 +193,6 @@ func (v *inspector) Visit(node *ast.Node) {
 	}
 }
 
-// oneLineError formats an error from expr as one line, with its position and any hint from
-// syntaxHints.
-func oneLineError(err error) error {
-	exprErr, ok := errors.AsType[*file.Error](err)
-	if !ok {
-		return err
-	}
-	message := ClipEscaped(exprErr.Message, MaxExpressionBytes) // it may quote a value
-	for _, known := range syntaxHints {
-		if strings.HasPrefix(message, known.errorPrefix) {
-			message += ": " + known.hint
-			break
-		}
-	}
-	if exprErr.Line > 1 {
-		return fmt.Errorf("%s (line %d, column %d)", message, exprErr.Line, exprErr.Column+1)
-	}
-	return fmt.Errorf("%s (column %d)", message, exprErr.Column+1)
-}
-
-// syntaxHints gives hints for mistakes that users of other languages make, by the beginning of
-// expr's error message.
-var syntaxHints = []struct{ errorPrefix, hint string }{
-	{`unexpected token Operator("=")`, "equal is =="},
-	{`unexpected token Operator(">")`, "not equal is !="},
-	{`unexpected token Identifier("AND")`, "write it in lower case"},
-	{`unexpected token Identifier("OR")`, "write it in lower case"},
-	{`unexpected token Identifier("NOT")`, "write it in lower case"},
-	{`unexpected token Identifier("IN")`, "write it in lower case"},
-	{`unexpected token Identifier("like")`, "there are contains, startsWith, endsWith and matches"},
-	{"invalid char escape", backslashHint},
-	{"unrecognized character: U+201", "type straight quotation marks"},
-	{"invalid operation: not (mismatched", "put what it negates in brackets, not (...)"},
-	{"invalid operation: ! (mismatched", "put what it negates in brackets, !(...)"},
-}
-
-// evaluator holds the VM and the environments for evaluating expressions. Evaluators are pooled,
-// and are not safe for concurrent use.
-type evaluator struct {
-	vm       vm.VM
-	budget   budget
-	alertEnv mappingFields
-	entryEnv entryMappingFields // used instead of alertEnv for SCOM events
-	// filterEnv and mappingEnv point into alertEnv or entryEnv, and are passed to the VM.
-	filterEnv, mappingEnv any
-}
-
-func (l *language) newEvaluator() *evaluator {
-	ev := &evaluator{}
-	ev.vm.MemoryBudget = maxCreatedElements
-	ev.filterEnv = &ev.alertEnv.fields
-	ev.mappingEnv = &ev.alertEnv
-	if l == &scomEventLanguage {
-		ev.filterEnv = &ev.entryEnv.entryFields
-		ev.mappingEnv = &ev.entryEnv
-	}
-	return ev
-}
-
-// setEvent sets the value that a Mapping reads as "event".
-func (ev *evaluator) setEvent(e eventFields) {
-	ev.alertEnv.Event = e
-	ev.entryEnv.Event = e
-}
-
-// loadAlert copies the fields of an alert or a SCOM event into the environment.
-func (ev *evaluator) loadAlert(a *alert.Alert, host, group string) {
-	if ev.mappingEnv == any(&ev.entryEnv) {
-		ev.entryEnv.entryFields = entryFieldsOf(a, host, group)
-		return
-	}
-
-	custom := &a.CustomFields
-	workflow := cmp.Or(a.Workflow, &alert.Workflow{})
-	ev.alertEnv.fields = fields{
-		ID: a.ID.String(), Name: a.Name, Description: a.Description, Category: a.Category, Owner: a.Owner,
-		TicketID: a.TicketID, ResolvedBy: a.ResolvedBy, LastModifiedBy: a.LastModifiedBy,
-		ObjectID: a.ObjectID, ObjectName: a.ObjectName, DisplayName: a.ObjectDisplayName, Path: a.ObjectPath,
-		NetbiosComputer: a.NetbiosComputer, NetbiosDomain: a.NetbiosDomain, PrincipalName: a.PrincipalName,
-		SiteName: a.SiteName, MonitorName: a.MonitorName, AlertSource: a.Source,
-		CustomField1: custom[0], CustomField2: custom[1], CustomField3: custom[2], CustomField4: custom[3], CustomField5: custom[4],
-		CustomField6: custom[5], CustomField7: custom[6], CustomField8: custom[7], CustomField9: custom[8], CustomField10: custom[9],
-		Host: host, ManagementGroup: group, Severity: a.Severity.String(), Priority: a.Priority.String(),
-		ResolutionState: int(a.ResolutionState), RepeatCount: int(a.RepeatCount), Closed: a.Closed(),
-		IsMonitorAlert: a.IsMonitorAlert, InMaintenance: a.InMaintenance,
-		LastModified: a.LastModified.UTC(), TimeAdded: a.TimeAdded.UTC(),
-		Rule: workflow.Rule, RuleName: workflow.RuleName, ManagementPack: workflow.ManagementPack, TargetClass: workflow.TargetClass, Knowledge: workflow.Knowledge,
-	}
-}
-
-// run evaluates an expression with a new budget.
-func (ev *evaluator) run(x *expression, env any) (any, error) {
-	ev.budget = budget{operands: ev.budget.operands[:0]}
-	ev.alertEnv.budget = &ev.budget
-	ev.entryEnv.budget = &ev.budget
-	out, err := ev.vm.Run(x.program, env)
-	clear(ev.vm.Variables) // they may be large
-	clear(ev.budget.operands)
-	return out, err
-}
-
-// evalBool evaluates a filter expression.
-func (ev *evaluator) evalBool(x *expression) (bool, error) {
-	out, err := ev.run(x, ev.filterEnv)
-	if err != nil {
-		return false, oneLineError(err)
-	}
-	wanted, ok := out.(bool)
-	if !ok {
-		return false, fmt.Errorf("gave %s, not true or false", describeValue(out))
-	}
-	return wanted, nil
-}
-
-// evalMapping evaluates the expression of a Mapping entry.
-func (ev *evaluator) evalMapping(x *expression) (any, error) {
-	out, err := ev.run(x, ev.mappingEnv)
-	if err != nil {
-		return nil, oneLineError(err)
-	}
-	if !resultFits(out, ev.mappingEnv) {
-		return nil, errMemory
-	}
-	if s, is := out.(string); is && ev.budget.createdBytes > maxResultBytes {
-		return strings.Clone(s), nil // a slice of a large text would keep all of it in memory
-	}
-	return out, nil
-}
-
 // HasShortHost reports whether a Filter compares host with a name without a dot, which matches in any domain.
 func HasShortHost(filter string) bool {
 	x, _, err := alertLanguage.inspect(filter, alertLanguage.fieldNames())
@@ -490,4 +219,39 @@ func AnalyseExpression(text string) (uses []string, literal string) {
 		literal = rewritten
 	}
 	return usage.uses(), literal
+}
+
+// usesWholeEvent reports whether the expression uses event other than as event.NAME, as in
+// "let e = event; e.title".
+func (v *inspector) usesWholeEvent() bool {
+	mentions := 0
+	for _, name := range v.names {
+		if name == "event" {
+			mentions++
+		}
+	}
+	return mentions > len(v.eventMembers)
+}
+
+// recordMember records the fields of event that a member access reads, or may read through a variable.
+func (v *inspector) recordMember(member *ast.MemberNode) {
+	name, isConstant := member.Property.(*ast.StringNode)
+	if !isConstant {
+		return
+	}
+
+	field := "event." + name.Value
+	if owner, ok := member.Node.(*ast.IdentifierNode); ok && owner.Value == "event" {
+		v.eventMembers = append(v.eventMembers, field)
+	} else if isTitleOrLink(name.Value) {
+		v.indirectMembers = append(v.indirectMembers, field)
+	}
+}
+
+// uses returns the names in the expression, and the fields of event as event.NAME.
+func (v *inspector) uses() []string {
+	if v.usesWholeEvent() {
+		return slices.Concat(v.names, v.eventMembers, v.indirectMembers)
+	}
+	return slices.Concat(v.names, v.eventMembers)
 }

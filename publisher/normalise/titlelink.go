@@ -1,10 +1,6 @@
 package normalise
 
-import (
-	"slices"
-
-	"github.com/expr-lang/expr/ast"
-)
+import "slices"
 
 // The fields of event that are computed only for a Mapping that reads them.
 const (
@@ -52,41 +48,6 @@ func (n *Normaliser) closeDisplaysName() bool {
 // the alert's title in that close.
 func (n *Normaliser) NeedsOnlyATitleToClose() bool {
 	return n.cfg.Shape == ListedShape && n.keys.byID && !n.cfg.Closes.NoCloses && n.closeDisplaysName()
-}
-
-// usesWholeEvent reports whether the expression uses event other than as event.NAME, as in
-// "let e = event; e.title".
-func (v *inspector) usesWholeEvent() bool {
-	mentions := 0
-	for _, name := range v.names {
-		if name == "event" {
-			mentions++
-		}
-	}
-	return mentions > len(v.eventMembers)
-}
-
-// recordMember records the fields of event that a member access reads, or may read through a variable.
-func (v *inspector) recordMember(member *ast.MemberNode) {
-	name, isConstant := member.Property.(*ast.StringNode)
-	if !isConstant {
-		return
-	}
-
-	field := "event." + name.Value
-	if owner, ok := member.Node.(*ast.IdentifierNode); ok && owner.Value == "event" {
-		v.eventMembers = append(v.eventMembers, field)
-	} else if isTitleOrLink(name.Value) {
-		v.indirectMembers = append(v.indirectMembers, field)
-	}
-}
-
-// uses returns the names in the expression, and the fields of event as event.NAME.
-func (v *inspector) uses() []string {
-	if v.usesWholeEvent() {
-		return slices.Concat(v.names, v.eventMembers, v.indirectMembers)
-	}
-	return slices.Concat(v.names, v.eventMembers)
 }
 
 // titleInKeyWarnings warns of each key that is made of event.title.

@@ -1,0 +1,104 @@
+package normalise
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/expr-lang/expr/vm"
+
+	"scomconnector/poller/alert"
+)
+
+// evaluator holds the VM and the environments for evaluating expressions. Evaluators are pooled,
+// and are not safe for concurrent use.
+type evaluator struct {
+	vm       vm.VM
+	budget   budget
+	alertEnv mappingFields
+	entryEnv entryMappingFields // used instead of alertEnv for SCOM events
+	// filterEnv and mappingEnv point into alertEnv or entryEnv, and are passed to the VM.
+	filterEnv, mappingEnv any
+}
+
+func (l *language) newEvaluator() *evaluator {
+	ev := &evaluator{}
+	ev.vm.MemoryBudget = maxCreatedElements
+	ev.filterEnv = &ev.alertEnv.fields
+	ev.mappingEnv = &ev.alertEnv
+	if l == &scomEventLanguage {
+		ev.filterEnv = &ev.entryEnv.entryFields
+		ev.mappingEnv = &ev.entryEnv
+	}
+	return ev
+}
+
+// setEvent sets the value that a Mapping reads as "event".
+func (ev *evaluator) setEvent(e eventFields) {
+	ev.alertEnv.Event = e
+	ev.entryEnv.Event = e
+}
+
+// loadAlert copies the fields of an alert or a SCOM event into the environment.
+func (ev *evaluator) loadAlert(a *alert.Alert, host, group string) {
+	if ev.mappingEnv == any(&ev.entryEnv) {
+		ev.entryEnv.entryFields = entryFieldsOf(a, host, group)
+		return
+	}
+
+	custom := &a.CustomFields
+	workflow := cmp.Or(a.Workflow, &alert.Workflow{})
+	ev.alertEnv.fields = fields{
+		ID: a.ID.String(), Name: a.Name, Description: a.Description, Category: a.Category, Owner: a.Owner,
+		TicketID: a.TicketID, ResolvedBy: a.ResolvedBy, LastModifiedBy: a.LastModifiedBy,
+		ObjectID: a.ObjectID, ObjectName: a.ObjectName, DisplayName: a.ObjectDisplayName, Path: a.ObjectPath,
+		NetbiosComputer: a.NetbiosComputer, NetbiosDomain: a.NetbiosDomain, PrincipalName: a.PrincipalName,
+		SiteName: a.SiteName, MonitorName: a.MonitorName, AlertSource: a.Source,
+		CustomField1: custom[0], CustomField2: custom[1], CustomField3: custom[2], CustomField4: custom[3], CustomField5: custom[4],
+		CustomField6: custom[5], CustomField7: custom[6], CustomField8: custom[7], CustomField9: custom[8], CustomField10: custom[9],
+		Host: host, ManagementGroup: group, Severity: a.Severity.String(), Priority: a.Priority.String(),
+		ResolutionState: int(a.ResolutionState), RepeatCount: int(a.RepeatCount), Closed: a.Closed(),
+		IsMonitorAlert: a.IsMonitorAlert, InMaintenance: a.InMaintenance,
+		LastModified: a.LastModified.UTC(), TimeAdded: a.TimeAdded.UTC(),
+		Rule: workflow.Rule, RuleName: workflow.RuleName, ManagementPack: workflow.ManagementPack, TargetClass: workflow.TargetClass, Knowledge: workflow.Knowledge,
+	}
+}
+
+// run evaluates an expression with a new budget.
+func (ev *evaluator) run(x *expression, env any) (any, error) {
+	ev.budget = budget{operands: ev.budget.operands[:0]}
+	ev.alertEnv.budget = &ev.budget
+	ev.entryEnv.budget = &ev.budget
+	out, err := ev.vm.Run(x.program, env)
+	clear(ev.vm.Variables) // they may be large
+	clear(ev.budget.operands)
+	return out, err
+}
+
+// evalBool evaluates a filter expression.
+func (ev *evaluator) evalBool(x *expression) (bool, error) {
+	out, err := ev.run(x, ev.filterEnv)
+	if err != nil {
+		return false, oneLineError(err)
+	}
+	wanted, ok := out.(bool)
+	if !ok {
+		return false, fmt.Errorf("gave %s, not true or false", describeValue(out))
+	}
+	return wanted, nil
+}
+
+// evalMapping evaluates the expression of a Mapping entry.
+func (ev *evaluator) evalMapping(x *expression) (any, error) {
+	out, err := ev.run(x, ev.mappingEnv)
+	if err != nil {
+		return nil, oneLineError(err)
+	}
+	if !resultFits(out, ev.mappingEnv) {
+		return nil, errMemory
+	}
+	if s, is := out.(string); is && ev.budget.createdBytes > maxResultBytes {
+		return strings.Clone(s), nil // a slice of a large text would keep all of it in memory
+	}
+	return out, nil
+}
