@@ -19,46 +19,48 @@ import (
 	"scomconnector/publisher/graze"
 )
 
-// ReadBackOptions says where a test event is read back.
+// ReadBackOptions configures reading a test event back from Moogsoft through Graze, its REST API.
 type ReadBackOptions struct {
 	Graze       graze.Config
-	Destination string        // whose LAMs feed it; may be empty
-	Timeout     time.Duration // for the event to show, and again for its clear; at most MaxReadBackTimeout
+	Destination string        // the destination whose LAMs feed that Moogsoft; may be empty
+	Timeout     time.Duration // for the event to appear, and again for its clear; at most MaxReadBackTimeout
 }
 
 const (
-	// MaxReadBackTimeout fits twice into the time of a run.
+	// MaxReadBackTimeout is short enough to fit twice into the time limit of a run.
 	MaxReadBackTimeout = 90 * time.Second
-	// clearTime bounds the post of the clear, which goes on after Ctrl-C.
-	clearTime = 15 * time.Second
-	// partGraze is the part, or a LAM's step, whose failure is Graze's and not the job's.
-	partGraze = "graze"
-	fixLAM    = "correct the LAM's mapping, or use a LAM made from scom_rest_lam.conf"
+	// clearTimeout limits posting the clear, which continues after Ctrl-C.
+	clearTimeout = 15 * time.Second
+	// partGraze names the part, or the step of a LAM, that checks Graze. Its failure does not
+	// affect delivery.
+	partGraze        = "graze"
+	lamMappingRemedy = "correct the LAM's mapping, or use a LAM made from scom_rest_lam.conf"
 )
 
-// arrival is what the proofs of all LAMs share.
-type arrival struct {
-	graze       *graze.Client // nil: it cannot be used
-	destination string
-	wait        time.Duration
+// arrivalChecker reads test events back from Moogsoft. The checks of all LAMs share one.
+type arrivalChecker struct {
+	graze       *graze.Client // nil if the logon failed
+	destination string        // only this destination's events are read back
+	timeout     time.Duration
 }
 
-// openGraze logs on once before anything is posted, so that a wrong password is not tried again for each LAM.
-func (p *part) openGraze(ctx context.Context) *arrival {
-	p.doing("log-on")
+// openGraze logs on to Graze once, before anything is posted, so that a wrong password is not tried
+// again for each LAM.
+func (p *reportPart) openGraze(ctx context.Context) *arrivalChecker {
+	p.reportProgress("log-on")
 	start := time.Now()
-	opt := p.exam.opt.Moogsoft
-	d, client, err := p.exam.cluster.NewGrazeClient(opt.Graze, opt.Destination)
+	opt := p.run.opt.Moogsoft
+	destination, client, err := p.run.cluster.NewGrazeClient(opt.Graze, opt.Destination)
 	if err == nil {
 		context.AfterFunc(ctx, client.Close)
 		_, err = client.SearchAlerts(ctx, rand.Text())
 	}
 	if err != nil {
 		p.add("log-on", evaluateGraze("", err))
-		return &arrival{}
+		return &arrivalChecker{}
 	}
-	p.timed("log-on", ok("%s may read alerts", opt.Graze.User), start)
-	return &arrival{graze: client, destination: d.Name, wait: opt.Timeout}
+	p.addTimed("log-on", passed("%s may read alerts", opt.Graze.User), start)
+	return &arrivalChecker{graze: client, destination: destination.Name, timeout: opt.Timeout}
 }
 
 func evaluateGraze(prefix string, err error) finding {
@@ -67,54 +69,60 @@ func evaluateGraze(prefix string, err error) finding {
 		observed: prefix + err.Error(),
 		remedy:   "run it again, with the --moogsoft flags corrected if the message names one",
 	}
-	if refusal, is := errors.AsType[*graze.Error](err); is {
-		f.remedy = refusal.Remedy
+	if grazeErr, is := errors.AsType[*graze.Error](err); is {
+		f.remedy = grazeErr.Remedy
 	}
 	return f
 }
 
-// probeEvent has the unique word in every text that a mapping may build a signature from, so that it is never merged with a real alert.
-// The moobot ignores its agent. If the LAM replaces the agent, external_id is still no GUID, which a node refuses at once.
-func (e *exam) probeEvent(word string, severity int) alert.Event {
-	address := cmp.Or(e.cluster.ConnectorUrl, e.node.AdvertiseUrl)
+// traceableEvent returns a test event with the unique marker in every text from which a LAM's
+// mapping may build a signature, so that it is never merged with a real alert.
+//
+// The moobot ignores the event because of its agent. If the LAM replaces the agent, external_id is
+// still not a GUID, so a node rejects a close request for it at once.
+func (run *checkRun) traceableEvent(marker string, severity int) alert.Event {
+	address := cmp.Or(run.cluster.ConnectorUrl, run.node.AdvertiseUrl)
 	event := map[string]any{
 		"agent": "scomconnector", "manager": "SCOM", "severity": severity, "agent_time": time.Now().Unix(),
-		"description": aboutTest(e.node.NodeID) + " " + word,
-		"custom_info": map[string]any{"test": true, "MoogConnector": map[string]string{"ConnectorAddress": address, "Node": e.node.NodeID}},
+		"description": testDescription(run.node.NodeID) + " " + marker,
+		"custom_info": map[string]any{"test": true, "MoogConnector": map[string]string{"ConnectorAddress": address, "Node": run.node.NodeID}},
 	}
 	for _, field := range []string{"signature", "external_id", "source", "source_id", "class", "type", "agent_location"} {
-		event[field] = "test-" + word + "-" + field
+		event[field] = "test-" + marker + "-" + field
 	}
 	return alert.Event{Kind: alert.KindProbe, Body: mustJSON(event)}
 }
 
-// prove posts one event to a LAM, reads it back, compares it and clears it.
-func (p *part) prove(ctx context.Context, cfg publisher.Config, a *arrival) {
+// checkArrival posts one event to a LAM, reads it back, compares its fields, and clears it.
+func (p *reportPart) checkArrival(ctx context.Context, cfg publisher.Config, checker *arrivalChecker) {
 	lam, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry(), cfg.Name))
 	if err != nil {
 		p.add("event", finding{result: ResultFail, observed: err.Error(), remedy: "correct the LAM in the settings"})
 		return
 	}
 	defer lam.Close()
-	word := strings.ToLower(rand.Text())
+
+	marker := strings.ToLower(rand.Text())
 	start := time.Now()
-	event := p.exam.probeEvent(word, 1)
+	event := p.run.traceableEvent(marker, 1)
 	posted := evaluateDelivery(lam.Publish(ctx, []alert.Event{event}, alert.PublishOptions{}))
-	p.timed("event", posted, start)
+	p.addTimed("event", posted, start)
 	var stored *graze.Alert
 	if posted.result == ResultOK {
-		// A node fails over only from a LAM that refuses, so another LAM does not make up for what this one drops.
-		p.group = ""
-		stored = p.readBack(ctx, a, word, graze.FieldsOf(event.Body))
+		// A node fails over only when a LAM reports a failure. So no other LAM makes up for the
+		// events that this one silently drops.
+		p.redundancyGroup = ""
+		stored = p.readBack(ctx, checker, marker, graze.FieldsOf(event.Body))
 	} else {
 		p.skip("the event was not accepted", "arrival")
 	}
 
-	// Always: an event whose answer was lost, or that was not found, may still become an alert.
-	p.doing("clear")
-	clearing, cancel := context.WithTimeout(context.WithoutCancel(ctx), clearTime)
+	// Always clear: an event whose response was lost, or that was not found, may still become an
+	// alert.
+	p.reportProgress("clear")
+	clearCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), clearTimeout)
 	defer cancel()
-	cleared := evaluateDelivery(lam.Publish(clearing, []alert.Event{p.exam.probeEvent(word, 0)}, alert.PublishOptions{}))
+	cleared := evaluateDelivery(lam.Publish(clearCtx, []alert.Event{p.run.traceableEvent(marker, 0)}, alert.PublishOptions{}))
 	switch {
 	case cleared.result != ResultOK && stored != nil:
 		p.add("clear", finding{
@@ -123,22 +131,23 @@ func (p *part) prove(ctx context.Context, cfg publisher.Config, a *arrival) {
 			remedy:   fmt.Sprintf("close alert %d in Moogsoft by hand", stored.ID),
 		})
 	case cleared.result != ResultOK:
-		p.add("clear", notTried("the LAM did not accept it: if Moogsoft shows an alert with %s, close it by hand", word))
+		p.add("clear", notTried("the LAM did not accept it: if Moogsoft shows an alert with %s, close it by hand", marker))
 	case stored == nil || ctx.Err() != nil:
 		p.add("clear", notTried("the event was posted, but not read back"))
 	default:
-		p.add("clear", a.awaitClear(ctx, stored.ID))
+		p.add("clear", checker.awaitClear(ctx, stored.ID))
 	}
 	p.add("size", notTried("--probe-lam without --moogsoft tests MaxPayloadSizeInMB"))
 }
 
-// readBack waits for the event's alert and compares the two; nil: none was seen.
-func (p *part) readBack(ctx context.Context, a *arrival, word string, sent graze.Fields) *graze.Alert {
-	p.doing("arrival in Moogsoft")
+// readBack waits for the event's alert in Moogsoft, and compares it with the event. It returns nil
+// if no alert was found.
+func (p *reportPart) readBack(ctx context.Context, checker *arrivalChecker, marker string, sent graze.Fields) *graze.Alert {
+	p.reportProgress("arrival in Moogsoft")
 	start := time.Now()
 	var found []graze.Alert
-	arrived, err := a.await(ctx, func() (done bool, err error) {
-		found, err = a.graze.SearchAlerts(ctx, word)
+	arrived, err := checker.await(ctx, func() (done bool, err error) {
+		found, err = checker.graze.SearchAlerts(ctx, marker)
 		return len(found) > 0, err
 	})
 	switch {
@@ -147,12 +156,12 @@ func (p *part) readBack(ctx context.Context, a *arrival, word string, sent graze
 	case !arrived:
 		p.add("arrival", finding{
 			result:   ResultFail,
-			observed: "the LAM accepted the event and dropped it: Moogsoft has no alert of it after " + human.Duration(a.wait),
-			remedy:   "read the LAM's log, and " + fixLAM + "; if Moogsoft is only slow, raise --moogsoft-wait",
+			observed: "the LAM accepted the event and dropped it: Moogsoft has no alert of it after " + human.Duration(checker.timeout),
+			remedy:   "read the LAM's log, and " + lamMappingRemedy + "; if Moogsoft is only slow, raise --moogsoft-wait",
 		})
 	default:
-		p.timed("arrival", ok("Moogsoft has the event as alert %d", found[0].ID), start)
-		for _, f := range evaluateFields(word, sent, found[0].Fields, a.graze.Redact) {
+		p.addTimed("arrival", passed("Moogsoft has the event as alert %d", found[0].ID), start)
+		for _, f := range evaluateFields(marker, sent, found[0].Fields, checker.graze.Redact) {
 			p.add("fields", f)
 		}
 		return &found[0]
@@ -160,7 +169,7 @@ func (p *part) readBack(ctx context.Context, a *arrival, word string, sent graze
 	return nil
 }
 
-func (a *arrival) awaitClear(ctx context.Context, id int64) finding {
+func (a *arrivalChecker) awaitClear(ctx context.Context, id int64) finding {
 	cleared, err := a.await(ctx, func() (bool, error) {
 		stored, err := a.graze.Alert(ctx, id)
 		return err == nil && !stored.Active(), err
@@ -172,41 +181,45 @@ func (a *arrival) awaitClear(ctx context.Context, id int64) finding {
 		return finding{
 			result:   ResultFail,
 			observed: fmt.Sprintf("severity 0 does not clear alert %d, so alerts that SCOM closes would stay open in Moogsoft", id),
-			remedy:   "close that alert by hand, and " + fixLAM,
+			remedy:   "close that alert by hand, and " + lamMappingRemedy,
 		}
 	}
-	return ok("alert %d is cleared", id)
+	return passed("alert %d is cleared", id)
 }
 
-// await looks with growing pauses until the wait is over. Only the last look decides between "not there" and an error.
-func (a *arrival) await(ctx context.Context, look func() (bool, error)) (bool, error) {
-	end := time.Now().Add(a.wait)
-	for pause := 250 * time.Millisecond; retry.Sleep(ctx, min(pause, time.Until(end))); pause *= 2 {
-		last := !time.Now().Before(end)
-		if done, err := look(); done || last {
+// await calls check, with growing pauses, until check returns true or the timeout has passed.
+// Errors from check are ignored except in the last call.
+func (a *arrivalChecker) await(ctx context.Context, check func() (bool, error)) (bool, error) {
+	deadline := time.Now().Add(a.timeout)
+	for pause := 250 * time.Millisecond; retry.Sleep(ctx, min(pause, time.Until(deadline))); pause *= 2 {
+		isLast := !time.Now().Before(deadline)
+		if done, err := check(); done || isLast {
 			return done, err
 		}
 	}
 	return false, errors.New("doctor was interrupted")
 }
 
-// evaluateFields compares the test event with its alert. It fails where alerts would be merged, or could not be closed in SCOM.
-func evaluateFields(word string, sent, stored graze.Fields, hide func(string) string) []finding {
-	var all []finding
+// evaluateFields compares the test event with its alert. A difference is a failure if it would
+// merge all alerts, prevent closing them in SCOM, or change their severity. Any other difference is
+// a warning.
+func evaluateFields(marker string, sent, stored graze.Fields, redact func(string) string) []finding {
+	var findings []finding
 	for _, field := range append(graze.EventFields(), graze.CallbackField) {
-		is := stored[field]
-		if is == sent[field] {
+		actual := stored[field]
+		if actual == sent[field] {
 			continue
 		}
+
 		result := ResultWarning
 		effect := "the LAM changes this field, which simulate --moogsoft cannot foresee"
 		switch {
-		case field == "signature" && !strings.Contains(is, word):
+		case field == "signature" && !strings.Contains(actual, marker):
 			result = ResultFail
 			effect = "it contains no part of the event, so all alerts may be merged into one"
-		case field == "signature" && !strings.Contains(is, sent["signature"]) && !strings.Contains(is, sent["external_id"]):
+		case field == "signature" && !strings.Contains(actual, sent["signature"]) && !strings.Contains(actual, sent["external_id"]):
 			effect = "it does not have the alert's id, so similar alerts are merged and cleared together"
-		case field == "agent" && is == "SCOM":
+		case field == "agent" && actual == "SCOM":
 			effect = "the connector's own alarms look like alerts of SCOM"
 		case field == "agent" || field == "external_id" || field == graze.CallbackField:
 			result = ResultFail
@@ -215,14 +228,14 @@ func evaluateFields(word string, sent, stored graze.Fields, hide func(string) st
 			result = ResultFail
 			effect = "the LAM must keep Moogsoft's numbers"
 		}
-		all = append(all, finding{
+		findings = append(findings, finding{
 			result:   result,
-			observed: fmt.Sprintf("%s was sent as %q and is stored as %q: %s", field, sent[field], hide(is), effect),
-			remedy:   fixLAM,
+			observed: fmt.Sprintf("%s was sent as %q and is stored as %q: %s", field, sent[field], redact(actual), effect),
+			remedy:   lamMappingRemedy,
 		})
 	}
-	if len(all) == 0 {
-		return []finding{ok("all are stored as they were sent")}
+	if len(findings) == 0 {
+		return []finding{passed("all are stored as they were sent")}
 	}
-	return all
+	return findings
 }

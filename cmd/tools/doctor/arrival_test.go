@@ -181,7 +181,7 @@ func TestAWitnessProvesNoArrival(t *testing.T) {
 	t.Parallel()
 	w := newWard(t, scomtest.Options{}, publishertest.Options{})
 	w.withGraze(publishertest.NewMoogsoft(w.lam, nil))
-	parts, _ := (&exam{opt: w.opt, why: "a witness"}).destinationParts(t.Context())
+	parts, _ := (&checkRun{opt: w.opt, noClusterReason: "a witness"}).destinationParts(t.Context())
 	if fine, text := conclude(parts[0].checks, make([]bool, len(parts[0].checks))); fine || !strings.Contains(text, "could not be verified") {
 		t.Errorf("the report says %q", text)
 	}

@@ -97,7 +97,7 @@ func TestTheBundleHasEachNodesStatusTheSettingsAndTheEndOfTheLog(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(w.dir, "data", "logs"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	w.put("data/logs/scomconnector.log", "first\n"+strings.Repeat("a line\n", logTail/7+1)+"last\n")
+	w.put("data/logs/scomconnector.log", "first\n"+strings.Repeat("a line\n", maxLogBytes/7+1)+"last\n")
 	w.put("data/logs/crash.log", "goroutine 1")
 	files := w.bundle()
 	mustHold(t, files, map[string]string{
@@ -105,7 +105,7 @@ func TestTheBundleHasEachNodesStatusTheSettingsAndTheEndOfTheLog(t *testing.T) {
 		"doctor.txt": "scom scom1 poll", "doctor.json": `"hops"`, "contents.txt": "name your hosts, accounts and alerts",
 		"settings/node.json": `"NodeID": "primary"`, "settings/SCOMConnectorConfig.json": `"ConnectorName": "emea"`, "log/crash.log": "goroutine 1",
 	})
-	if log := files["log/scomconnector.log"]; !strings.HasPrefix(log, "a line\n") || !strings.HasSuffix(log, "last\n") || len(log) > logTail {
+	if log := files["log/scomconnector.log"]; !strings.HasPrefix(log, "a line\n") || !strings.HasSuffix(log, "last\n") || len(log) > maxLogBytes {
 		t.Errorf("the log has %d bytes and begins with %.20q", len(log), log)
 	}
 	if strings.Contains(fmt.Sprint(files), "hunter22") {
@@ -136,10 +136,10 @@ func TestABundleIsWrittenWhateverIsBroken(t *testing.T) {
 }
 
 func TestATokenInClearIsAWarning(t *testing.T) {
-	var p part
-	p.tokenInClear("https://c1.invalid", "token")
-	p.tokenInClear("http://c1.invalid", "")
-	p.tokenInClear("http://c1.invalid", "token")
+	var p reportPart
+	p.warnOfUnencryptedToken("https://c1.invalid", "token")
+	p.warnOfUnencryptedToken("http://c1.invalid", "")
+	p.warnOfUnencryptedToken("http://c1.invalid", "token")
 	if len(p.checks) != 1 || p.checks[0].Result != ResultWarning {
 		t.Errorf("got %v, want one warning", p.checks)
 	}

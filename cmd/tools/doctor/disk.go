@@ -10,30 +10,34 @@ import (
 )
 
 const (
-	// syncs are how often a write is forced to the disk.
-	syncs = 21
-	// syncLimit ends that earlier: a dead disk shows in the first few.
-	syncLimit = 5 * time.Second
+	// syncSamples is how many synced writes are timed.
+	syncSamples = 21
+	// syncTimeLimit ends the measurement early, since a few samples are enough to reveal a very
+	// slow disk.
+	syncTimeLimit = 5 * time.Second
 )
 
-// disk looks at the file system of DataDir. A file of 4 KiB is written there and removed again.
-func (p *part) disk() {
-	p.doing("fdatasync")
-	dir := p.exam.node.DataDir
-	p.of = dir
+// checkDisk checks the free space and the sync time of DataDir. It writes a file of 4 KiB there,
+// and removes it again.
+func (p *reportPart) checkDisk() {
+	p.reportProgress("fdatasync")
+	dir := p.run.node.DataDir
+	p.name = dir
 	if _, err := os.Stat(dir); err != nil {
-		why := "DataDir does not exist yet: the first start creates it"
+		reason := "DataDir does not exist yet: the first start creates it"
 		if !errors.Is(err, os.ErrNotExist) {
-			why = err.Error()
+			reason = err.Error()
 		}
-		p.skip(why, "space", "fdatasync")
+		p.skip(reason, "space", "fdatasync")
 		return
 	}
+
 	if space, err := folder.SpaceOf(dir, nil); err != nil {
 		p.add("space", notTried("the operating system does not report it"))
 	} else {
 		p.add("space", evaluateFreeSpace(space.Free))
 	}
+
 	median, worst, err := measureSync(dir)
 	if err != nil {
 		p.add("fdatasync", evaluateWriteError(err))
@@ -42,28 +46,30 @@ func (p *part) disk() {
 	p.add("fdatasync", evaluateSync(median, worst))
 }
 
-// measureSync writes and forces one page again and again, as the log of the cluster does.
+// measureSync repeatedly writes and syncs one page, as the cluster's log does.
 func measureSync(dir string) (median, worst time.Duration, err error) {
-	f, err := os.CreateTemp(dir, ".scomconnector-doctor-")
+	file, err := os.CreateTemp(dir, ".scomconnector-doctor-")
 	if err != nil {
 		return 0, 0, err
 	}
-	defer os.Remove(f.Name())
-	defer f.Close()
+	defer os.Remove(file.Name())
+	defer file.Close()
+
 	page := make([]byte, 4096)
-	var took []time.Duration
-	begun := time.Now()
-	for len(took) < syncs && time.Since(begun) < syncLimit {
+	var durations []time.Duration
+	began := time.Now()
+	for len(durations) < syncSamples && time.Since(began) < syncTimeLimit {
 		page[0]++
-		if _, err := f.WriteAt(page, 0); err != nil {
+		if _, err := file.WriteAt(page, 0); err != nil {
 			return 0, 0, err
 		}
 		start := time.Now()
-		if err := syncData(f); err != nil {
+		if err := syncData(file); err != nil {
 			return 0, 0, err
 		}
-		took = append(took, time.Since(start))
+		durations = append(durations, time.Since(start))
 	}
-	slices.Sort(took)
-	return took[len(took)/2], took[len(took)-1], nil
+
+	slices.Sort(durations)
+	return durations[len(durations)/2], durations[len(durations)-1], nil
 }

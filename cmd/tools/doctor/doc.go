@@ -1,16 +1,18 @@
-// Package doctor checks every hop between SCOM and Moogsoft from one node's machine, and reports for each what was seen and what
-// to do.
+// Package doctor checks every hop between SCOM and the destinations from one node's machine. Each
+// check reports an observation and, if needed, a remedy. The commands in cmd/scomconnector call it,
+// chiefly "doctor". Start with doctor.go.
 //
-//	report := doctor.Run(ctx, doctor.Options{NodeFile: "/etc/scomconnector/node.json"})
-//	report.Print(os.Stdout)
+// Run changes nothing by default. It logs on to each web console once (or not at all while the
+// account's logons are paused), reads, and posts no event. It writes only on request:
+// ProbeWriteAlert closes one alert, ProbeEvent posts events that are marked as tests, and with
+// Moogsoft such an event is read back and cleared. A check that was not tried is reported as such,
+// with the reason, and never as "ok".
 //
-// It changes nothing: it logs on to each web console once (and not at all while the account is being left alone), reads, and
-// posts no event. Only what the operator asks for by name is written: one alert is closed (ProbeWriteAlert), marked test events are
-// posted (ProbeEvent) and cleared (Moogsoft). What was not tried is reported as such, with the reason, and never as "ok".
+// settings.CheckFiles checks the settings files. Consoles, destinations and etcd are tested with
+// the same clients that a node uses. Facts about the cluster come from the status of the running
+// node. Observing is separate from interpreting: the functions named evaluate... turn observations
+// into findings, and do no I/O.
 //
-// The files are judged by settings.CheckFiles, the consoles, LAMs and endpoints of an etcd are reached by the very clients that a node uses, and what only
-// the cluster knows is asked of the running node's status. What is seen is separate from what it means: judge.go has no I/O.
-//
-// The JSON form of a Report is stable: members are added and none is renamed. "result" is one of "ok", "warning", "fail" and
-// "not tried".
+// The JSON form of a Report is stable: members may be added, but are never renamed. "result" is one
+// of "ok", "warning", "fail" and "not tried".
 package doctor

@@ -16,157 +16,177 @@ import (
 	"scomconnector/poller/scom/rest"
 )
 
-// Options say what to check, and how far to go.
+// Options selects the node to check, and the optional tests.
 type Options struct {
 	NodeFile    string
-	ClusterFile string // empty: the settings in use or, before there are any, the file next to NodeFile
+	ClusterFile string // if empty, the settings in use or, before there are any, the file next to NodeFile
 	Version     string // of this program
-	// URL and Token are of the running node; an empty URL is the one that node.json names.
+	// URL and Token give access to the running node. If URL is empty, it is taken from node.json.
 	URL, Token string
-	// ProbeWriteAlert is an alert to close, as proof that the account may; empty: nothing is written to SCOM.
+	// ProbeWriteAlert is the id of an alert to close, which proves that the account may close
+	// alerts. If it is empty, nothing is written to SCOM.
 	ProbeWriteAlert string
-	// ProbeEvent posts two marked test events to each LAM.
+	// ProbeEvent posts events that are marked as tests: two to each LAM, and one to each other
+	// destination that can take it.
 	ProbeEvent bool
-	// Moogsoft, with ProbeEvent, has one test event read back from Moogsoft instead; may be nil.
+	// Moogsoft, together with ProbeEvent, makes doctor post one event to each of that Moogsoft's
+	// LAMs and read it back, instead of the two usual test events. It may be nil.
 	Moogsoft *ReadBackOptions
 	// ForceLogOn logs on even while the cluster has paused log-ons to avoid locking the account.
 	ForceLogOn bool
 	// NoLogOn tests only the connections to SCOM and the destinations, for secrets that may be outdated.
 	NoLogOn bool
-	// Progress is called with what is being checked; may be nil.
+	// Progress is called, from several goroutines, with the name of each step as it begins. It may
+	// be nil.
 	Progress func(doing string)
 
-	capture *capture.Log // of SCOM's answers, for a bundle
+	capture *capture.Log // collects SCOM's responses for a bundle; otherwise nil
 }
 
-// all limits the whole run; what takes longer is reported as slow.
-const all = 2*time.Minute + rest.SDKLogOnTimeout
+// runTimeout limits the whole run. A query that is cut off by it is reported as slow.
+const runTimeout = 2*time.Minute + rest.SDKLogOnTimeout
 
-// exam is one run.
-type exam struct {
-	opt     Options
-	node    *settings.Node
-	cluster *settings.Cluster // nil: there are none that can be used
-	why     string            // why not
-	only    string            // the one destination to test; empty: all
-	live    *running
-	lockout *lockout.Guard // for the accounts at proxies and destinations
+// checkRun holds the state that all checks of one run share.
+type checkRun struct {
+	opt             Options
+	node            *settings.Node    // nil if node.json cannot be used
+	cluster         *settings.Cluster // nil if there are no usable cluster settings
+	noClusterReason string            // why cluster is nil
+	onlyDestination string            // if empty, all destinations are tested
+	localNode       *runningNode      // nil if no status could be read
+	lockout         *lockout.Guard    // protects the accounts at proxies and destinations
 }
 
-// part collects the hops of one server; only its own goroutine touches it.
-type part struct {
-	exam *exam
-	kind string
-	of   string
-	// group is the console's list, the LAM's destination or the etcd: of several that serve the same, one that works is enough.
-	group  string
-	checks []Check
+// reportPart collects the checks of one server, or of one subject such as the settings. It is not
+// safe for concurrent use.
+type reportPart struct {
+	run  *checkRun
+	kind string // becomes Check.Part
+	name string // becomes Check.Name
+	// redundancyGroup is shared by servers that can replace each other: the consoles, the LAMs of
+	// one destination, or the endpoints of etcd. One working server in a group is enough. It is
+	// empty for a server without a replacement.
+	redundancyGroup string
+	checks          []Check
 }
 
-func (e *exam) part(kind, name string) *part { return &part{exam: e, kind: kind, of: name} }
-
-func (p *part) add(what string, f finding) {
-	f.remedy = strings.ReplaceAll(f.remedy, "s[NAME].", "s["+p.of+"].") // the key for secret set; the checks do not know the entry's name
-	p.checks = append(p.checks, Check{Part: p.kind, Name: p.of, Step: what, Result: f.result, Observed: f.observed, Remedy: f.remedy})
+func (run *checkRun) newPart(kind, name string) *reportPart {
+	return &reportPart{run: run, kind: kind, name: name}
 }
 
-// timed is add with the time since start.
-func (p *part) timed(what string, f finding, start time.Time) {
-	p.add(what, f)
+func (p *reportPart) add(step string, f finding) {
+	// Fill in the entry's name in the key for "secret set". The shared remedy texts have a
+	// placeholder there.
+	f.remedy = strings.ReplaceAll(f.remedy, "s[NAME].", "s["+p.name+"].")
+	p.checks = append(p.checks, Check{Part: p.kind, Name: p.name, Step: step, Result: f.result, Observed: f.observed, Remedy: f.remedy})
+}
+
+// addTimed is like add, but also records the time since start.
+func (p *reportPart) addTimed(step string, f finding, start time.Time) {
+	p.add(step, f)
 	p.checks[len(p.checks)-1].Milliseconds = float64(time.Since(start).Microseconds()) / 1000
 }
 
-// skip names steps that were not tried, and why.
-func (p *part) skip(why string, steps ...string) {
+// skip adds steps that were not tried, with the reason.
+func (p *reportPart) skip(reason string, steps ...string) {
 	for _, s := range steps {
-		p.add(s, notTried("%s", why))
+		p.add(s, notTried("%s", reason))
 	}
 }
 
-func (p *part) doing(what string) {
-	if f := p.exam.opt.Progress; f != nil {
-		f(stepWords.Replace(Check{Part: p.kind, Name: p.of, Step: what}.where()))
+func (p *reportPart) reportProgress(step string) {
+	if f := p.run.opt.Progress; f != nil {
+		f(stepSpelling.Replace(Check{Part: p.kind, Name: p.name, Step: step}.label()))
 	}
 }
 
-// works reports whether this console, LAM or etcd could do its work: nothing failed, and what comes last before the work was tried.
-func (p *part) works() bool {
-	last := map[string]string{"scom": "poll", "lam": "path", "etcd": "database"}[p.kind]
+// works reports whether this console, LAM or etcd endpoint is usable: no check failed, and its
+// decisive step was tried.
+func (p *reportPart) works() bool {
+	decisiveStep := map[string]string{"scom": "poll", "lam": "path", "etcd": "database"}[p.kind]
 	reached := false
-	for _, h := range p.checks {
-		if h.Result == ResultFail {
+	for _, check := range p.checks {
+		if check.Result == ResultFail {
 			return false
 		}
-		reached = reached || h.Step == last && h.Result != ResultNotTried
+		reached = reached || check.Step == decisiveStep && check.Result != ResultNotTried
 	}
 	return reached
 }
 
-// Run makes all checks, of all servers at the same time. It takes at most four minutes.
+// Run performs all checks, of all servers in parallel. It takes at most four minutes.
 func Run(ctx context.Context, opt Options) Report {
-	ctx, cancel := context.WithTimeout(ctx, all)
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	e := &exam{opt: opt, lockout: &lockout.Guard{StopAtFirstRejection: true}}
-	checked := e.read()
-	r := Report{Version: opt.Version, Time: time.Now().UTC()}
-	node := e.part("node", "")
-	var servers []*part
-	if e.node == nil {
+
+	run := &checkRun{opt: opt, lockout: &lockout.Guard{StopAtFirstRejection: true}}
+	checked := run.loadSettings()
+	report := Report{Version: opt.Version, Time: time.Now().UTC()}
+
+	node := run.newPart("node", "")
+	var servers []*reportPart
+	if run.node == nil {
 		node.add("", notTried("node.json cannot be used"))
 	} else {
-		r.Node = e.node.NodeID
-		node.of = e.node.NodeID
-		node.doing("status")
-		if notice, retired := e.node.Retired(); retired { // its passwords may be outdated
+		report.Node = run.node.NodeID
+		node.name = run.node.NodeID
+		node.reportProgress("status")
+		if notice, retired := run.node.Retired(); retired { // a retired node's passwords may be outdated
 			node.add("status", finding{result: ResultFail, observed: notice.Text, remedy: notice.Remedy})
 		} else {
-			e.live = e.requestNodeStatus(ctx, node)
-			servers = e.checkAll(ctx, checked)
+			run.localNode = run.requestNodeStatus(ctx, node)
+			servers = run.checkAll(ctx, checked)
 		}
 	}
-	r.summarise(append([]*part{e.settings(checked), node}, servers...))
-	return r
+	report.summarise(append([]*reportPart{run.settingsPart(checked), node}, servers...))
+	return report
 }
 
-// summarise fills in the hops of the parts, and the conclusion.
-func (r *Report) summarise(parts []*part) {
-	works := map[string]bool{}
+// summarise adds the checks of the parts to the report, and sets OK and Text.
+func (r *Report) summarise(parts []*reportPart) {
+	groupWorks := map[string]bool{}
 	for _, p := range parts {
-		works[p.group] = works[p.group] || p.group != "" && p.works()
+		groupWorks[p.redundancyGroup] = groupWorks[p.redundancyGroup] || p.redundancyGroup != "" && p.works()
 	}
-	var spare []bool
+
+	var tolerable []bool
 	for _, p := range parts {
 		r.Checks = append(r.Checks, p.checks...)
-		// Of members a cluster can do without some, and this node alone does not know without which.
-		spare = append(spare, slices.Repeat([]bool{p.kind == "peer" || works[p.group]}, len(p.checks))...)
+		// A failed peer is tolerated: the cluster can do without some members, and this node alone
+		// cannot determine which.
+		tolerable = append(tolerable, slices.Repeat([]bool{p.kind == "peer" || groupWorks[p.redundancyGroup]}, len(p.checks))...)
 	}
-	r.OK, r.Text = conclude(r.Checks, spare)
+	r.OK, r.Text = conclude(r.Checks, tolerable)
 }
 
-// checkAll examines all servers, each in a goroutine of its own, and the node's disk.
-func (e *exam) checkAll(ctx context.Context, checked settings.Report) []*part {
-	parts := []*part{e.part("disk", "")}
-	jobs := []func(){func() { parts[0].disk() }}
-	parts = append(parts, e.certificates(checked.Expiries))
-	consoles, lookAtConsoles := e.consoles(ctx)
+// checkAll checks the node's disk and all servers in parallel. It returns the parts in the order of
+// the report.
+func (run *checkRun) checkAll(ctx context.Context, checked settings.Report) []*reportPart {
+	parts := []*reportPart{run.newPart("disk", "")}
+	jobs := []func(){func() { parts[0].checkDisk() }}
+	parts = append(parts, run.certificatePart(checked.Expiries))
+
+	consoles, consoleJob := run.consoleParts(ctx)
 	parts = append(parts, consoles...)
-	jobs = append(jobs, lookAtConsoles)
-	lams, lookAtLAMs := e.destinationParts(ctx)
-	parts = append(parts, lams...)
-	jobs = append(jobs, lookAtLAMs...)
-	if e.node.Coordination == "etcd" {
-		ends, lookAtEtcd := e.etcd(ctx)
-		parts = append(parts, ends...)
-		jobs = append(jobs, lookAtEtcd)
+	jobs = append(jobs, consoleJob)
+
+	destinations, destinationJobs := run.destinationParts(ctx)
+	parts = append(parts, destinations...)
+	jobs = append(jobs, destinationJobs...)
+	if run.node.Coordination == "etcd" {
+		endpoints, etcdJob := run.etcdParts(ctx)
+		parts = append(parts, endpoints...)
+		jobs = append(jobs, etcdJob)
 	}
-	for _, m := range e.node.Members {
-		if m.NodeID == e.node.NodeID {
+	for _, m := range run.node.Members {
+		if m.NodeID == run.node.NodeID {
 			continue
 		}
-		p := e.part("peer", m.NodeID)
+		p := run.newPart("peer", m.NodeID)
 		parts = append(parts, p)
-		jobs = append(jobs, func() { p.peer(ctx, m) })
+		jobs = append(jobs, func() { p.checkPeer(ctx, m) })
 	}
+
 	var wg sync.WaitGroup
 	for _, job := range jobs {
 		wg.Go(job)
@@ -175,67 +195,69 @@ func (e *exam) checkAll(ctx context.Context, checked settings.Report) []*part {
 	return parts
 }
 
-// read has the settings checked, and takes those that were tested.
-func (e *exam) read() settings.Report {
-	var named *client.Client
-	if n, faults := settings.LoadNode(e.opt.NodeFile); len(faults) == 0 && e.opt.URL+e.opt.Token != "" {
-		named, _ = e.opt.client(n)
+// loadSettings checks the settings files, and keeps the checked settings for the run.
+func (run *checkRun) loadSettings() settings.Report {
+	var explicitClient *client.Client
+	if n, faults := settings.LoadNode(run.opt.NodeFile); len(faults) == 0 && run.opt.URL+run.opt.Token != "" {
+		explicitClient, _ = run.opt.localClient(n)
 	}
-	checked := settings.CheckFiles(e.opt.NodeFile, e.opt.ClusterFile, named)
-	e.node = checked.Node
-	e.cluster = checked.Cluster
+
+	checked := settings.CheckFiles(run.opt.NodeFile, run.opt.ClusterFile, explicitClient)
+	run.node = checked.Node
+	run.cluster = checked.Cluster
 	switch {
-	case e.node != nil && e.node.Role == cluster.Witness:
-		e.why = "a witness does not connect to SCOM or to destinations"
-	case e.cluster == nil:
-		e.why = settings.ClusterFileName + " cannot be used: see above"
+	case run.node != nil && run.node.Role == cluster.Witness:
+		run.noClusterReason = "a witness does not connect to SCOM or to destinations"
+	case run.cluster == nil:
+		run.noClusterReason = settings.ClusterFileName + " cannot be used: see above"
 	}
 	return checked
 }
 
-// settings turns what check says into hops.
-func (e *exam) settings(checked settings.Report) *part {
-	p := e.part("settings", "")
-	p.add("tested", ok("%s", checked.Subject))
+// settingsPart converts the result of settings.CheckFiles to checks.
+func (run *checkRun) settingsPart(checked settings.Report) *reportPart {
+	p := run.newPart("settings", "")
+	p.add("tested", passed("%s", checked.Subject))
 	for _, n := range checked.Notes {
-		p.add("", ok("%s", n))
+		p.add("", passed("%s", n))
 	}
 	for _, f := range checked.Warnings {
-		if e.live.responds() && (f.Key == "ListenAddress" || f.Key == "ClusterAddress") {
-			continue // this node listens there, as it has just answered
+		if run.localNode.responds() && (f.Key == "ListenAddress" || f.Key == "ClusterAddress") {
+			continue // the address is in use by this node, which has just responded
 		}
 		p.add("", finding{result: ResultWarning, observed: f.String(), remedy: ""})
 	}
 	for _, f := range checked.Faults {
-		do := "fix it, then run this again; scomconnector check tests only the files"
+		remedy := "fix it, then run this again; scomconnector check tests only the files"
 		if f.IsAccessDenied() {
-			do = useSudo
+			remedy = sudoRemedy
 		}
-		p.add("", finding{result: ResultFail, observed: f.String(), remedy: do})
+		p.add("", finding{result: ResultFail, observed: f.String(), remedy: remedy})
 	}
 	return p
 }
 
-// certificates lists the ends of those in files; check has judged them.
-func (e *exam) certificates(ends []settings.CertExpiry) *part {
-	p := e.part("certificate", "")
-	for _, end := range ends {
-		p.of = end.Key
+// certificatePart lists when the certificates in the configured files expire. settings.CheckFiles
+// has already decided which expire soon.
+func (run *checkRun) certificatePart(expiries []settings.CertExpiry) *reportPart {
+	p := run.newPart("certificate", "")
+	for _, expiry := range expiries {
+		p.name = expiry.Key
 		f := finding{
 			result:   ResultOK,
-			observed: fmt.Sprintf("%s expires on %s (%s)", end.Path, end.At.Format(time.DateOnly), days(time.Until(end.At))),
+			observed: fmt.Sprintf("%s expires on %s (%s)", expiry.Path, expiry.At.Format(time.DateOnly), formatDaysLeft(time.Until(expiry.At))),
 			remedy:   "",
 		}
-		if end.ExpiresSoon {
+		if expiry.ExpiresSoon {
 			f.result = ResultWarning
 			f.remedy = "see the settings above"
 		}
 		p.add("", f)
 	}
-	if len(ends) == 0 {
+	if len(expiries) == 0 {
 		p.add("", notTried("the settings name no certificate file"))
 	}
 	return p
 }
 
-func joined(list []string) string { return strings.Join(list, ", ") }
+func joinWithCommas(list []string) string { return strings.Join(list, ", ") }

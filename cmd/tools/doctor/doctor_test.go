@@ -28,8 +28,8 @@ func TestAllIsWell(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 	for _, h := range r.Checks {
-		if h.Result == ResultFail || h.Result == ResultWarning && !strings.Contains(h.where()+h.Observed, "MoogPublicKey") { // the simulators' authority lives a day
-			t.Errorf("%s: %s", h.where(), h.Observed)
+		if h.Result == ResultFail || h.Result == ResultWarning && !strings.Contains(h.label()+h.Observed, "MoogPublicKey") { // the simulators' authority lives a day
+			t.Errorf("%s: %s", h.label(), h.Observed)
 		}
 	}
 	w.must(r, "scom scom1 tls", ResultOK, "signed by Contoso CA, valid until")
@@ -190,8 +190,8 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 			}
 			for _, h := range r.Checks {
 				if strings.Contains(h.Observed, "refuses the connection") &&
-					strings.Contains(h.Remedy, "set Url next to ScomAddressHost") != strings.HasPrefix(h.where(), "scom ") {
-					t.Errorf("%s: do: %s", h.where(), h.Remedy)
+					strings.Contains(h.Remedy, "set Url next to ScomAddressHost") != strings.HasPrefix(h.label(), "scom ") {
+					t.Errorf("%s: do: %s", h.label(), h.Remedy)
 				}
 			}
 			if r.OK != c.fine {
@@ -199,7 +199,7 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 			}
 			if t.Failed() {
 				for _, h := range r.Checks {
-					t.Logf("%s %s: %s; do: %s", h.Result, h.where(), h.Observed, h.Remedy)
+					t.Logf("%s %s: %s; do: %s", h.Result, h.label(), h.Observed, h.Remedy)
 				}
 			}
 		})

@@ -13,56 +13,60 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// What is asked of each endpoint once there is a connection, and of the etcd as a whole.
+// The checks of each endpoint that follow the connection, and the checks of etcd as a whole.
 var (
 	endpointSteps = []string{"log-on", "quorum", "rights", "version", "database"}
 	etcdSteps     = []string{"keys", "members", "compaction", "lease"}
 )
 
-// etcd looks at each endpoint, and then at the etcd behind them, as the node itself does.
-func (e *exam) etcd(ctx context.Context) (parts []*part, look func()) {
-	cfg := e.node.EtcdConfig(e.opt.Version)
-	whole := e.part("etcd", "")
+// etcdParts returns a part for each endpoint and one for etcd as a whole, and the job that checks
+// them as a node does.
+func (run *checkRun) etcdParts(ctx context.Context) (parts []*reportPart, job func()) {
+	cfg := run.node.EtcdConfig(run.opt.Version)
+	whole := run.newPart("etcd", "")
 	for _, u := range cfg.Endpoints {
-		p := e.part("etcd", u)
-		p.group = "etcd"
+		p := run.newPart("etcd", u)
+		p.redundancyGroup = "etcd"
 		parts = append(parts, p)
 	}
+
 	return append(parts, whole), func() {
-		var seen etcdnode.Inspection
+		var inspection etcdnode.Inspection
 		reached := make([]bool, len(cfg.Endpoints))
 		var wg sync.WaitGroup
-		wg.Go(func() { seen = etcdnode.Inspect(ctx, cfg) })
+		wg.Go(func() { inspection = etcdnode.Inspect(ctx, cfg) })
 		for i, u := range cfg.Endpoints {
 			wg.Go(func() {
-				parts[i].doing("connection")
-				reached[i] = parts[i].endpointWire(ctx, u, cfg.TLS)
+				parts[i].reportProgress("connection")
+				reached[i] = parts[i].checkEtcdConnection(ctx, u, cfg.TLS)
 			})
 		}
 		wg.Wait()
+
 		for i := range cfg.Endpoints {
 			switch {
-			case seen.Fault != nil:
-				parts[i].skip(seen.Fault.Error(), endpointSteps...)
-			case !reached[i] && !seen.Endpoints[i].Failure.IsZero():
+			case inspection.Fault != nil:
+				parts[i].skip(inspection.Fault.Error(), endpointSteps...)
+			case !reached[i] && !inspection.Endpoints[i].Failure.IsZero():
 				parts[i].skip("the connection failed", endpointSteps...)
 			default:
-				parts[i].endpoint(seen.Endpoints[i], cfg)
+				parts[i].addEtcdEndpoint(inspection.Endpoints[i], cfg)
 			}
 		}
-		whole.keys(seen, cfg)
+		whole.addEtcdCluster(inspection, cfg)
 	}
 }
 
-// endpointWire looks at name, connection and TLS.
-func (p *part) endpointWire(ctx context.Context, address string, settings func() (*tls.Config, error)) bool {
+// checkEtcdConnection checks name resolution, TCP and TLS for one endpoint, and reports whether all
+// succeeded.
+func (p *reportPart) checkEtcdConnection(ctx context.Context, address string, loadTLS func() (*tls.Config, error)) bool {
 	target, err := url.Parse(address)
 	if err != nil || target.Host == "" {
 		p.add("name", finding{result: ResultFail, observed: address + " is not an address", remedy: "correct Etcd.Endpoints"})
 		p.skip("there is no host name", "tcp", "tls")
 		return false
 	}
-	conf, err := settings()
+	tlsConfig, err := loadTLS()
 	if err != nil && target.Scheme == "https" {
 		p.add("tls", finding{
 			result:   ResultFail,
@@ -72,83 +76,88 @@ func (p *part) endpointWire(ctx context.Context, address string, settings func()
 		p.skip("the files for TLS cannot be used", "name", "tcp")
 		return false
 	}
-	return p.wire(ctx, route{target: target, tls: conf, plain: "anyone on that network can read and change the keys"})
+	return p.checkConnection(ctx, route{target: target, tls: tlsConfig, plainHTTPRisk: "anyone on that network can read and change the keys"})
 }
 
-// endpoint reports what one endpoint has shown, up to what it lacks.
-func (p *part) endpoint(s etcdnode.EndpointReport, cfg etcdnode.Config) {
-	if s.LoggedOn && s.Unmet != etcdnode.RequireLogOn {
+// addEtcdEndpoint adds the checks of one endpoint, up to the first requirement that it does not
+// meet.
+func (p *reportPart) addEtcdEndpoint(report etcdnode.EndpointReport, cfg etcdnode.Config) {
+	if report.LoggedOn && report.Unmet != etcdnode.RequireLogOn {
 		p.add("log-on", evaluateUser(cfg.User))
-	} else if s.Unmet != etcdnode.RequireLogOn {
+	} else if report.Unmet != etcdnode.RequireLogOn {
 		p.add("log-on", notTried("it does not respond"))
 	}
-	if !s.Failure.IsZero() && s.Unmet != etcdnode.RequireRecentVersion {
-		p.reportMissing(s)
+	if !report.Failure.IsZero() && report.Unmet != etcdnode.RequireRecentVersion {
+		p.addUnmetRequirement(report)
 		return
 	}
-	took := time.Now().Add(-s.Latency)
-	p.timed("quorum", evaluateQuorum(s), took)
-	p.add("rights", ok("the keys that begin with %s may be read", cfg.Prefix))
+
+	start := time.Now().Add(-report.Latency)
+	p.addTimed("quorum", evaluateQuorum(report), start)
+	p.add("rights", passed("the keys that begin with %s may be read", cfg.Prefix))
 	switch {
-	case s.HidesStatus:
+	case report.HidesStatus:
 		p.skip("this version of etcd shows that only to users with the role root", "version", "database")
 		return
-	case s.Unmet == etcdnode.RequireRecentVersion:
-		p.add("version", failed(s.Failure))
+	case report.Unmet == etcdnode.RequireRecentVersion:
+		p.add("version", etcdFailure(report.Failure))
 	default:
-		p.add("version", ok("etcd %s", s.Version))
+		p.add("version", passed("etcd %s", report.Version))
 	}
-	p.add("database", evaluateDatabase(s))
+	p.add("database", evaluateDatabase(report))
 }
 
-// reportMissing adds the failure where it belongs, and what was not tried for it.
-func (p *part) reportMissing(s etcdnode.EndpointReport) {
-	found := false
+// addUnmetRequirement adds the failure at the step of the unmet requirement, and marks the later
+// steps as not tried.
+func (p *reportPart) addUnmetRequirement(report etcdnode.EndpointReport) {
+	pastFailure := false
 	for _, step := range endpointSteps {
 		switch {
-		case step == string(s.Unmet):
-			p.add(step, failed(s.Failure))
-			found = true
-		case found:
-			p.add(step, notTried("%s is not reported", s.Unmet))
+		case step == string(report.Unmet):
+			p.add(step, etcdFailure(report.Failure))
+			pastFailure = true
+		case pastFailure:
+			p.add(step, notTried("%s is not reported", report.Unmet))
 		case step == string(etcdnode.RequireQuorum):
-			p.add(step, ok("it responds")) // with a refusal, and only a majority can refuse
+			p.add(step, passed("it responds")) // a later step was rejected, which takes a quorum
 		}
 	}
 }
 
-// keys checks the etcd as a whole.
-func (p *part) keys(s etcdnode.Inspection, cfg etcdnode.Config) {
-	if !s.Works() {
+// addEtcdCluster adds the checks of etcd as a whole.
+func (p *reportPart) addEtcdCluster(inspection etcdnode.Inspection, cfg etcdnode.Config) {
+	if !inspection.Works() {
 		p.skip("no endpoint can be used", etcdSteps...)
 		return
 	}
-	k := s.Keys
-	if !k.Fault.IsZero() {
-		p.add("keys", failed(k.Fault))
-	} else if k.Exist {
-		p.add("keys", ok("the keys that begin with %s may be written, and are this cluster's", cfg.Prefix))
+
+	keys := inspection.Keys
+	if !keys.Fault.IsZero() {
+		p.add("keys", etcdFailure(keys.Fault))
+	} else if keys.Exist {
+		p.add("keys", passed("the keys that begin with %s may be written, and are this cluster's", cfg.Prefix))
 	} else {
-		p.add("keys", ok("the keys that begin with %s may be written, and there are none yet", cfg.Prefix))
+		p.add("keys", passed("the keys that begin with %s may be written, and there are none yet", cfg.Prefix))
 	}
-	if k.Unreadable {
+
+	if keys.Unreadable {
 		p.skip("they cannot be read", etcdSteps[1:]...)
 		return
 	}
-	p.add("members", evaluateEtcdMembers(k))
-	p.add("compaction", evaluateCompaction(k.Compaction))
-	p.add("lease", evaluateLease(k))
+	p.add("members", evaluateEtcdMembers(keys))
+	p.add("compaction", evaluateCompaction(keys.Compaction))
+	p.add("lease", evaluateLease(keys))
 }
 
 func evaluateUser(user string) finding {
 	if user == "" {
-		return ok("none is required, and the settings name no Etcd.User")
+		return passed("none is required, and the settings name no Etcd.User")
 	}
-	return ok("as %s", user)
+	return passed("as %s", user)
 }
 
-func failed(why etcdnode.Fault) finding {
-	return finding{result: ResultFail, observed: why.Text, remedy: why.Remedy}
+func etcdFailure(fault etcdnode.Fault) finding {
+	return finding{result: ResultFail, observed: fault.Text, remedy: fault.Remedy}
 }
 
 func evaluateQuorum(s etcdnode.EndpointReport) finding {
@@ -160,54 +169,54 @@ func evaluateQuorum(s etcdnode.EndpointReport) finding {
 			remedy:   "run doctor again; if this persists, check the network between the etcd members",
 		}
 	case s.IsLeader:
-		return ok("etcd has a quorum; this member is its leader")
+		return passed("etcd has a quorum; this member is its leader")
 	}
-	return ok("etcd has a quorum; another member is its leader")
+	return passed("etcd has a quorum; another member is its leader")
 }
 
-func evaluateDatabase(s etcdnode.EndpointReport) finding {
-	seen := fmt.Sprintf("%s of its quota (%s)", human.Size(max(0, s.SizeBytes)), s.QuotaText())
+func evaluateDatabase(report etcdnode.EndpointReport) finding {
+	observed := fmt.Sprintf("%s of its quota (%s)", human.Size(max(0, report.SizeBytes)), report.QuotaText())
 	switch {
-	case s.IsFull(): // at a quota that the older ones do not tell
+	case report.IsFull(): // omit the quota, which older versions of etcd do not report
 		return finding{
 			result:   ResultFail,
-			observed: human.Size(max(0, s.SizeBytes)) + ": it is full, and rejects writes: " + s.Alarm,
+			observed: human.Size(max(0, report.SizeBytes)) + ": it is full, and rejects writes: " + report.Alarm,
 			remedy:   alert.CauseEtcdFull.Remedy(),
 		}
-	case s.Alarm != "":
+	case report.Alarm != "":
 		return finding{
 			result:   ResultWarning,
-			observed: seen + "; alarm: " + s.Alarm,
+			observed: observed + "; alarm: " + report.Alarm,
 			remedy:   "run etcdctl alarm list, and fix what it names",
 		}
-	case s.IsLarge():
+	case report.IsLarge():
 		return finding{
 			result:   ResultWarning,
-			observed: seen + "; at its quota it rejects all writes",
+			observed: observed + "; at its quota it rejects all writes",
 			remedy:   "compact and defragment it",
 		}
 	}
-	return ok("%s", seen)
+	return passed("%s", observed)
 }
 
-func evaluateEtcdMembers(k etcdnode.KeysReport) finding {
+func evaluateEtcdMembers(keys etcdnode.KeysReport) finding {
 	switch {
-	case k.EtcdMemberCount == 0:
+	case keys.EtcdMemberCount == 0:
 		return notTried("etcd does not report it")
-	case k.HasTooFewMembers():
+	case keys.HasTooFewMembers():
 		return finding{
 			result:   ResultWarning,
-			observed: fmt.Sprintf("%d: etcd stops when one machine is lost, and this cluster with it", k.EtcdMemberCount),
+			observed: fmt.Sprintf("%d: etcd stops when one machine is lost, and this cluster with it", keys.EtcdMemberCount),
 			remedy:   "run three etcd members",
 		}
 	}
-	return ok("%d", k.EtcdMemberCount)
+	return passed("%d", keys.EtcdMemberCount)
 }
 
 func evaluateCompaction(c etcdnode.Compaction) finding {
 	switch c {
 	case etcdnode.CompactionObserved:
-		return ok("old revisions have been compacted; etcd does not report how often")
+		return passed("old revisions have been compacted; etcd does not report how often")
 	case etcdnode.CompactionMissing:
 		return finding{
 			result:   ResultWarning,
@@ -218,11 +227,11 @@ func evaluateCompaction(c etcdnode.Compaction) finding {
 	return notTried("no revision has been compacted yet, which is normal during the first retention period; etcd does not report the setting")
 }
 
-func evaluateLease(k etcdnode.KeysReport) finding {
+func evaluateLease(keys etcdnode.KeysReport) finding {
 	switch {
-	case k.Leader != "":
-		return ok("%s is the leader; its lease expires in %v unless it is renewed", k.Leader, k.LeaseRemaining)
-	case k.Exist:
+	case keys.Leader != "":
+		return passed("%s is the leader; its lease expires in %v unless it is renewed", keys.Leader, keys.LeaseRemaining)
+	case keys.Exist:
 		return finding{
 			result:   ResultWarning,
 			observed: "no node holds the lease, so there is no leader",

@@ -24,144 +24,155 @@ import (
 	"scomconnector/publisher"
 )
 
-// destinationParts makes a part for each LAM, and what looks at it.
-func (e *exam) destinationParts(ctx context.Context) (parts []*part, jobs []func()) {
-	if e.cluster == nil {
-		p := e.part("lam", "")
-		p.add("", notTried("%s", e.why))
-		if e.opt.Moogsoft != nil { // exit code 0 would be taken for the proof
+// destinationParts returns a part for each LAM and for each other destination, and the jobs that
+// check them.
+func (run *checkRun) destinationParts(ctx context.Context) (parts []*reportPart, jobs []func()) {
+	if run.cluster == nil {
+		p := run.newPart("lam", "")
+		p.add("", notTried("%s", run.noClusterReason))
+		if run.opt.Moogsoft != nil { // fail, since exit code 0 would suggest that arrival was verified
 			p.add(partGraze, finding{
 				result:   ResultFail,
 				observed: "no event can be posted from here",
 				remedy:   "run this on the Primary or the Secondary, with usable settings",
 			})
 		}
-		return []*part{p}, nil
+		return []*reportPart{p}, nil
 	}
-	var proof *arrival
-	if e.opt.Moogsoft != nil {
-		p := e.part(partGraze, e.opt.Moogsoft.Graze.URL.Host)
-		proof = p.openGraze(ctx)
+
+	var checker *arrivalChecker
+	if run.opt.Moogsoft != nil {
+		p := run.newPart(partGraze, run.opt.Moogsoft.Graze.URL.Host)
+		checker = p.openGraze(ctx)
 		parts = append(parts, p)
 	}
-	for _, d := range e.cluster.AllDestinations() {
-		if e.only != "" && d.Name != e.only {
+
+	for _, dest := range run.cluster.AllDestinations() {
+		if run.onlyDestination != "" && dest.Name != run.onlyDestination {
 			continue
 		}
-		cfg, err := e.cluster.PublisherConfig(d)
+		cfg, err := run.cluster.PublisherConfig(dest)
 		if err != nil {
-			p := e.part("destination", d.Name)
-			if d.Type == settings.TypeLAM {
+			p := run.newPart("destination", dest.Name)
+			if dest.Type == settings.TypeLAM {
 				p.kind = "lam"
 			}
 			p.add("", notTried("%v", err))
 			parts = append(parts, p)
 			continue
 		}
-		cfg.Lockout = e.lockout
-		if d.Type != settings.TypeLAM {
-			p := e.part("destination", d.Name)
+
+		cfg.Lockout = run.lockout
+		if dest.Type != settings.TypeLAM {
+			p := run.newPart("destination", dest.Name)
 			parts = append(parts, p)
-			jobs = append(jobs, func() { p.destination(ctx, d, cfg) })
+			jobs = append(jobs, func() { p.checkDestination(ctx, dest, cfg) })
 			continue
 		}
-		for _, l := range cfg.Endpoints {
-			p := e.part("lam", l.Name)
-			p.group = "lam " + d.Name
-			one := cfg
-			one.Endpoints = []publisher.EndpointConfig{l}
+		for _, endpoint := range cfg.Endpoints {
+			p := run.newPart("lam", endpoint.Name)
+			p.redundancyGroup = "lam " + dest.Name
+			singleLAM := cfg
+			singleLAM.Endpoints = []publisher.EndpointConfig{endpoint}
 			parts = append(parts, p)
-			jobs = append(jobs, func() { p.lam(ctx, one, proof) })
+			jobs = append(jobs, func() { p.checkLAM(ctx, singleLAM, checker) })
 		}
 	}
 	return parts, jobs
 }
 
-// lam looks at one LAM; cfg holds it alone. proof is nil without --moogsoft.
-func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
-	l := cfg.Endpoints[0]
-	p.doing("connection")
-	steps := []string{"path", "clock", "event", "size"}
-	target, err := url.Parse(l.URL)
+// checkLAM checks the only LAM in cfg. checker is nil without --moogsoft.
+func (p *reportPart) checkLAM(ctx context.Context, cfg publisher.Config, checker *arrivalChecker) {
+	endpoint := cfg.Endpoints[0]
+	p.reportProgress("connection")
+	laterSteps := []string{"path", "clock", "event", "size"}
+	target, err := url.Parse(endpoint.URL)
 	if err != nil {
 		p.add("name", finding{result: ResultFail, observed: "the address is not a URL", remedy: "correct MoogUrl"})
-		p.skip("the connection failed", steps...)
+		p.skip("the connection failed", laterSteps...)
 		return
 	}
-	conf, err := publisher.TLSConfig(cfg)
+	tlsConfig, err := publisher.TLSConfig(cfg)
 	if err != nil {
 		p.add("tls", finding{
 			result:   ResultFail,
 			observed: err.Error(),
 			remedy:   "correct MoogPublicKey, ClientCertFile or ClientKeyFile",
 		})
-		p.skip("the connection failed", steps...)
+		p.skip("the connection failed", laterSteps...)
 		return
 	}
+
 	target.User = nil
-	r := route{target: target, tls: conf, proxy: proxyOf(l), plain: "events and token are sent unencrypted"}
-	if !p.wire(ctx, r) {
-		p.skip("the connection failed", steps...)
+	r := route{target: target, tls: tlsConfig, proxy: proxyOf(endpoint), plainHTTPRisk: "events and token are sent unencrypted"}
+	if !p.checkConnection(ctx, r) {
+		p.skip("the connection failed", laterSteps...)
 		return
 	}
-	p.doing("GET")
-	p.get(ctx, r, cfg.Secrets(), l.Username != "" || strings.Contains(l.URL, "@"))
-	if !p.exam.opt.ProbeEvent {
-		p.lamLogOn(ctx, cfg)
+
+	p.reportProgress("GET")
+	p.checkGet(ctx, r, cfg.Secrets(), endpoint.Username != "" || strings.Contains(endpoint.URL, "@"))
+	if !p.run.opt.ProbeEvent {
+		p.checkLAMLogOn(ctx, cfg)
 		p.add("event", notTried("no event was posted: --probe-lam posts an event marked as a test"))
 		p.add("size", notTried("requests of %s (MaxPayloadSizeInMB) are untested: --probe-lam posts a test event of that size",
 			human.Size(cfg.MaxPayloadBytes)))
 		return
 	}
-	p.doing("test events")
+
+	p.reportProgress("test events")
 	switch {
-	case proof != nil && proof.graze == nil:
+	case checker != nil && checker.graze == nil:
 		p.skip("nothing was posted, since it could not be read back", "event", "arrival")
-	case proof != nil && proof.destination == cfg.Name:
-		p.prove(ctx, cfg, proof)
+	case checker != nil && checker.destination == cfg.Name:
+		p.checkArrival(ctx, cfg, checker)
 	default:
-		p.post(ctx, cfg)
+		p.postTestEvents(ctx, cfg)
 	}
 }
 
-// lamLogOn posts an empty list of events, since a GET tests neither the password nor the token.
-func (p *part) lamLogOn(ctx context.Context, cfg publisher.Config) {
-	if p.exam.opt.NoLogOn {
+// checkLAMLogOn posts an empty list of events, because a GET tests neither the password nor the
+// token.
+func (p *reportPart) checkLAMLogOn(ctx context.Context, cfg publisher.Config) {
+	if p.run.opt.NoLogOn {
 		p.skip("the secret may be outdated", "log-on")
 		return
 	}
-	p.doing("log-on")
+	p.reportProgress("log-on")
 	start := time.Now()
-	p.timed("log-on", test(ctx, cfg), start)
+	p.addTimed("log-on", testCredentials(ctx, cfg), start)
 }
 
-// proxyOf is nil for a server that is reached directly.
-func proxyOf(l publisher.EndpointConfig) *url.URL {
+// proxyOf returns the URL of the endpoint's proxy, or nil if the endpoint is reached directly.
+func proxyOf(endpoint publisher.EndpointConfig) *url.URL {
 	switch {
-	case l.ProxyURL == "":
+	case endpoint.ProxyURL == "":
 		return nil
-	case l.ProxyUsername == "":
-		return &url.URL{Scheme: "http", Host: l.ProxyURL}
+	case endpoint.ProxyUsername == "":
+		return &url.URL{Scheme: "http", Host: endpoint.ProxyURL}
 	}
-	return &url.URL{Scheme: "http", Host: l.ProxyURL, User: url.UserPassword(l.ProxyUsername, l.ProxyPassword)}
+	return &url.URL{Scheme: "http", Host: endpoint.ProxyURL, User: url.UserPassword(endpoint.ProxyUsername, endpoint.ProxyPassword)}
 }
 
-// maxPageBytes is what is read of an answer to GET.
+// maxPageBytes limits how much of the response to a GET is read.
 const maxPageBytes = 64 << 10
 
-// get shows what a GET shows, without a log-on: a LAM is made for POST, so that much stays open.
-func (p *part) get(ctx context.Context, r route, secrets redact.Set, hasUser bool) {
-	ctx, cancel := context.WithTimeout(ctx, 2*step)
+// checkGet sends a GET without credentials, to check the LAM's path and clock. A LAM is made for
+// POST, so this proves little.
+func (p *reportPart) checkGet(ctx context.Context, r route, secrets redact.Set, hasUser bool) {
+	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
-	tr := &http.Transport{TLSClientConfig: r.tls.Clone(), DisableKeepAlives: true}
-	netfault.UseProxy(tr, r.proxy)
-	defer tr.CloseIdleConnections()
-	var lacked atomic.Bool // it asked for a client certificate, and there is none
-	tr.TLSClientConfig.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		own, err := r.tls.GetClientCertificate(request)
-		lacked.Store(err == nil && len(own.Certificate) == 0)
-		return own, err
+
+	transport := &http.Transport{TLSClientConfig: r.tls.Clone(), DisableKeepAlives: true}
+	netfault.UseProxy(transport, r.proxy)
+	defer transport.CloseIdleConnections()
+	var lacksClientCert atomic.Bool // the server requested a client certificate, and none was available
+	transport.TLSClientConfig.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		cert, err := r.tls.GetClientCertificate(request)
+		lacksClientCert.Store(err == nil && len(cert.Certificate) == 0)
+		return cert, err
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.target.String(), nil)
 	if err != nil {
 		p.add("path", finding{result: ResultFail, observed: err.Error(), remedy: "correct MoogUrl"})
@@ -169,89 +180,95 @@ func (p *part) get(ctx context.Context, r route, secrets redact.Set, hasUser boo
 	}
 	req.Header.Set("User-Agent", "scomconnector doctor")
 	start := time.Now()
-	res, err := netfault.RoundTrip(p.guarded(r, tr), req)
+	res, err := netfault.RoundTrip(p.guardedTransport(r, transport), req)
 	if err != nil {
-		what, do := publisher.ExplainError(err)
+		summary, remedy := publisher.ExplainError(err)
 		f := finding{
 			result:   ResultFail,
-			observed: "GET got no response: it " + what,
-			remedy:   cmp.Or(do, alert.CauseEndpointServerError.Remedy()),
+			observed: "GET got no response: it " + summary,
+			remedy:   cmp.Or(remedy, alert.CauseEndpointServerError.Remedy()),
 		}
 		if netfault.IsProxyLoginRejected(err) {
-			f = p.evaluateProxy(r, err)
+			f = p.evaluateProxyError(r, err)
 		}
 		p.add("path", f)
 		p.skip("there was no response", "clock")
 		return
 	}
 	defer res.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(res.Body, maxPageBytes)) // what has come is enough
-	took := time.Since(start)
-	html := strings.Contains(strings.ToLower(res.Header.Get("Content-Type")), "html") || strings.HasPrefix(strings.TrimSpace(string(body)), "<")
-	to := "elsewhere"
+
+	body, _ := io.ReadAll(io.LimitReader(res.Body, maxPageBytes)) // a partial body is enough
+	elapsed := time.Since(start)
+	isHTML := strings.Contains(strings.ToLower(res.Header.Get("Content-Type")), "html") || strings.HasPrefix(strings.TrimSpace(string(body)), "<")
+	redirect := "elsewhere"
 	if u, err := res.Location(); err == nil {
-		to = secrets.Hide(u.Host + u.Path) // a query may hold a key
+		redirect = secrets.Hide(u.Host + u.Path) // omit the query, which may hold a key
 	}
-	f := evaluateGet(res.StatusCode, html, to, hasUser)
-	if lacked.Load() && html && netfault.MayDemandClientCert(res.StatusCode) {
+	f := evaluateGet(res.StatusCode, isHTML, redirect, hasUser)
+	if lacksClientCert.Load() && isHTML && netfault.MayDemandClientCert(res.StatusCode) {
 		f = finding{
 			result:   ResultWarning,
 			observed: fmt.Sprintf("it asks for a TLS client certificate, and then rejects a GET (HTTP %d)", res.StatusCode),
 			remedy:   alert.CauseEndpointMayNeedClientCert.Remedy(),
 		}
 	}
-	p.timed("path", f, start)
+	p.addTimed("path", f, start)
+
 	date, err := http.ParseTime(res.Header.Get("Date"))
 	if err != nil {
 		p.add("clock", notTried("the responses have no Date header"))
 		return
 	}
-	p.add("clock", evaluateClock(date.Add(time.Second/2).Sub(start), time.Second+took, true))
+	p.add("clock", evaluateClock(date.Add(time.Second/2).Sub(start), time.Second+elapsed, true))
 }
 
-// post sends two test events: a small one, and one that fills a request to the configured limit.
-func (p *part) post(ctx context.Context, cfg publisher.Config) {
-	d, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry(), cfg.Name))
+// postTestEvents posts two test events to a LAM: a small one, and one that fills a request to the
+// configured limit.
+func (p *reportPart) postTestEvents(ctx context.Context, cfg publisher.Config) {
+	lam, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry(), cfg.Name))
 	if err != nil {
 		p.add("event", finding{result: ResultFail, observed: err.Error(), remedy: "correct the LAM in the settings"})
 		return
 	}
-	defer d.Close()
+	defer lam.Close()
+
 	start := time.Now()
-	small := d.Publish(ctx, []alert.Event{p.exam.testEvent(0)}, alert.PublishOptions{})
+	small := lam.Publish(ctx, []alert.Event{p.run.testEvent(0)}, alert.PublishOptions{})
 	f := evaluateDelivery(small)
-	p.timed("event", f, start)
+	p.addTimed("event", f, start)
 	if small.Results[0] != alert.EventAccepted {
 		p.skip("the small test event was not accepted", "size")
 		return
 	}
 	p.add("arrival", notTried("a LAM may accept an event and then drop it: doctor --probe-lam --moogsoft URL reads one back"))
+
 	start = time.Now()
-	most := d.Capacity() - 1
-	large := d.Publish(ctx, []alert.Event{p.exam.testEvent(most)}, alert.PublishOptions{})
-	p.timed("size", evaluateSize(large, uint64(cfg.MaxPayloadBytes)), start)
+	maxEventBytes := lam.Capacity() - 1
+	large := lam.Publish(ctx, []alert.Event{p.run.testEvent(maxEventBytes)}, alert.PublishOptions{})
+	p.addTimed("size", evaluateSize(large, uint64(cfg.MaxPayloadBytes)), start)
 }
 
-func evaluateDelivery(d alert.Delivery) finding {
-	switch d.Results[0] {
+func evaluateDelivery(delivery alert.Delivery) finding {
+	switch delivery.Results[0] {
 	case alert.EventAccepted:
-		return ok("it accepted a test event")
+		return passed("it accepted a test event")
 	case alert.EventRejected:
-		r := d.Rejections[0]
+		rejection := delivery.Rejections[0]
 		return finding{
 			result:   ResultFail,
-			observed: fmt.Sprintf("it rejected a test event (HTTP %d): %s", r.Status, r.ResponseText),
+			observed: fmt.Sprintf("it rejected a test event (HTTP %d): %s", rejection.Status, rejection.ResponseText),
 			remedy:   "check the token (AuthTokenCode), MoogUrl, and the LAM's log",
 		}
 	}
-	if d.Err != nil && d.Err.RateLimited {
-		return evaluateRateLimit(d.Err)
+
+	if delivery.Err != nil && delivery.Err.RateLimited {
+		return evaluateRateLimit(delivery.Err)
 	}
-	do := "check the LAM in the settings, and its log"
-	if d.Err != nil && d.Err.Cause != "" {
-		do = d.Err.Cause.Remedy() // as on the page
+	remedy := "check the LAM in the settings, and its log"
+	if delivery.Err != nil && delivery.Err.Cause != "" {
+		remedy = delivery.Err.Cause.Remedy() // the same as on the status page
 	}
-	return finding{result: ResultFail, observed: outageText(d), remedy: do}
+	return finding{result: ResultFail, observed: outageText(delivery), remedy: remedy}
 }
 
 func outageText(d alert.Delivery) string {
@@ -261,43 +278,46 @@ func outageText(d alert.Delivery) string {
 	return d.Err.Err.Error()
 }
 
-func evaluateSize(d alert.Delivery, most uint64) finding {
-	if d.Results[0] == alert.EventAccepted {
-		return ok("it accepts requests of %s (MaxPayloadSizeInMB)", human.Size(most))
+func evaluateSize(delivery alert.Delivery, requestBytes uint64) finding {
+	if delivery.Results[0] == alert.EventAccepted {
+		return passed("it accepts requests of %s (MaxPayloadSizeInMB)", human.Size(requestBytes))
 	}
+
 	status := 0
 	switch {
-	case d.Err != nil && d.Err.RateLimited:
-		return evaluateRateLimit(d.Err)
-	case len(d.Rejections) > 0:
-		status = d.Rejections[0].Status
-	case d.Err != nil:
-		status = d.Err.Status
+	case delivery.Err != nil && delivery.Err.RateLimited:
+		return evaluateRateLimit(delivery.Err)
+	case len(delivery.Rejections) > 0:
+		status = delivery.Rejections[0].Status
+	case delivery.Err != nil:
+		status = delivery.Err.Status
 	}
-	seen := fmt.Sprintf("it rejects a request of %s", human.Size(most))
+
+	observed := fmt.Sprintf("it rejects a request of %s", human.Size(requestBytes))
 	if status != 0 {
-		seen += fmt.Sprintf(" (HTTP %d)", status)
-	} else if d.Err != nil {
-		seen += ": " + outageText(d)
+		observed += fmt.Sprintf(" (HTTP %d)", status)
+	} else if delivery.Err != nil {
+		observed += ": " + outageText(delivery)
 	}
 	return finding{
 		result:   ResultWarning,
-		observed: seen,
+		observed: observed,
 		remedy:   alert.CauseEndpointSizeLimit.Remedy() + "; until then batches are halved",
 	}
 }
 
-func aboutTest(node string) string {
+func testDescription(node string) string {
 	return "Test by scomconnector doctor on " + node + ": no action is needed."
 }
 
-// testEvent is one of our own, that clears nothing and says what it is. size, if not 0, is its length in bytes.
-func (e *exam) testEvent(size int) alert.Event {
-	signature := "scomconnector::" + e.node.NodeID + "::doctor-test"
+// testEvent returns a clear that matches no alert, and describes itself as a test. If size is
+// larger than the event, it is padded to that many bytes.
+func (run *checkRun) testEvent(size int) alert.Event {
+	signature := "scomconnector::" + run.node.NodeID + "::doctor-test"
 	event := map[string]any{
-		"signature": signature, "external_id": signature, "source": e.node.NodeID, "source_id": e.node.NodeID, "manager": "SCOM", "agent": "scomconnector",
+		"signature": signature, "external_id": signature, "source": run.node.NodeID, "source_id": run.node.NodeID, "manager": "SCOM", "agent": "scomconnector",
 		"agent_location": "doctor", "class": "connector", "type": "connector", "severity": 0, "agent_time": time.Now().Unix(),
-		"description": aboutTest(e.node.NodeID),
+		"description": testDescription(run.node.NodeID),
 		"custom_info": map[string]any{"test": true, "padding": ""},
 	}
 	body := mustJSON(event)
@@ -311,7 +331,7 @@ func (e *exam) testEvent(size int) alert.Event {
 func mustJSON(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // plain data of ours
+		panic(err) // callers pass only plain data
 	}
 	return b
 }

@@ -23,16 +23,17 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-// running is what the running node of this machine says; nil: it does not answer.
-type running struct{ status v1.Status }
+// runningNode holds the status of the node that runs on this machine. A nil *runningNode means that
+// no status could be read, and its methods accept that.
+type runningNode struct{ status v1.Status }
 
-func (r *running) responds() bool { return r != nil }
+func (r *runningNode) responds() bool { return r != nil }
 
-// LogOnPauseReason is why the cluster with this status makes no log-on at SCOM now; empty if it would.
-func LogOnPauseReason(s v1.Status) string { return (&running{s}).logOnPauseReason() }
+// LogOnPauseReason returns why the cluster with this status has paused its logons to SCOM, or "" if
+// it has not.
+func LogOnPauseReason(s v1.Status) string { return (&runningNode{s}).logOnPauseReason() }
 
-// logOnPauseReason is why the cluster makes no log-on at SCOM now; empty if it would.
-func (r *running) logOnPauseReason() string {
+func (r *runningNode) logOnPauseReason() string {
 	if r == nil {
 		return ""
 	}
@@ -50,13 +51,14 @@ func (r *running) logOnPauseReason() string {
 	return ""
 }
 
-// lateness is what the node has measured, or why it has not.
-func (r *running) lateness() (late time.Duration, known bool, why string) {
+// lateness returns the longest measured delay between a change in SCOM and its appearance in a
+// poll. If the node has no measurement, it returns the reason.
+func (r *runningNode) lateness() (late time.Duration, known bool, reason string) {
 	switch {
 	case r == nil:
 		return 0, false, "only the leader measures it, and no node runs here"
 	case r.status.Leader != r.status.Node:
-		return 0, false, "only the leader measures it: " + orNobody(r.status.Leader)
+		return 0, false, "only the leader measures it: " + describeLeader(r.status.Leader)
 	case len(r.status.Pipelines) == 0:
 		return 0, false, "the node has not polled yet"
 	}
@@ -66,38 +68,41 @@ func (r *running) lateness() (late time.Duration, known bool, why string) {
 	return late, true, ""
 }
 
-func orNobody(node string) string {
+func describeLeader(node string) string {
 	if node == "" {
 		return "there is none"
 	}
 	return node + " does"
 }
 
-// readToken is the token for all nodes. The operator token is not sent to them: a witness does not accept it, and must not learn it.
+// readToken returns the token to send to any member. It avoids the operator token, which a witness
+// does not accept and must not learn.
 func (o Options) readToken(n *settings.Node) string {
-	if operator, _ := settings.ReadToken(n.Auth.OperatorTokenFile); o.Token != "" && o.Token != operator {
+	if operatorToken, _ := settings.ReadToken(n.Auth.OperatorTokenFile); o.Token != "" && o.Token != operatorToken {
 		return o.Token
 	}
-	token, _ := settings.ReadToken(n.Auth.ReadTokenFile) // without one, the nodes say what they ask for
+	token, _ := settings.ReadToken(n.Auth.ReadTokenFile) // without a token, a node's response shows whether it requires one
 	return token
 }
 
-// client asks the node of this machine, at base.
-func (o Options) client(n *settings.Node) (c *client.Client, base string) {
+// localClient returns a client for the node on this machine, and its base URL.
+func (o Options) localClient(n *settings.Node) (c *client.Client, base string) {
 	base = cmp.Or(o.URL, n.LocalURL())
 	c = client.New(base, cmp.Or(o.Token, o.readToken(n)))
 	c.HTTP.Transport = n.LocalTransport()
 	return c, base
 }
 
-// requestNodeStatus asks the node of this machine for its status.
-func (e *exam) requestNodeStatus(ctx context.Context, p *part) *running {
-	c, base := e.opt.client(e.node)
-	p.tokenInClear(e.opt.URL, cmp.Or(e.opt.Token, e.opt.readToken(e.node)))
-	s, err := c.Status(ctx)
-	refusal, is := errors.AsType[*client.Error](err)
+// requestNodeStatus queries the status of the node on this machine, and adds the result to p. It
+// returns nil if that node's status is unavailable.
+func (run *checkRun) requestNodeStatus(ctx context.Context, p *reportPart) *runningNode {
+	c, base := run.opt.localClient(run.node)
+	p.warnOfUnencryptedToken(run.opt.URL, cmp.Or(run.opt.Token, run.opt.readToken(run.node)))
+
+	status, err := c.Status(ctx)
+	apiErr, isAPIErr := errors.AsType[*client.Error](err)
 	switch {
-	case is && refusal.Code == http.StatusUnauthorized:
+	case isAPIErr && apiErr.Code == http.StatusUnauthorized:
 		p.add("status", finding{
 			result:   ResultWarning,
 			observed: base + " requires a token, so the cluster's state was not checked",
@@ -108,16 +113,16 @@ func (e *exam) requestNodeStatus(ctx context.Context, p *part) *running {
 		p.add("status", notTried("no node runs here (%v), so the cluster's state was not checked", err))
 		return nil
 	}
-	if s.Node != e.node.NodeID {
+	if status.Node != run.node.NodeID {
 		p.add("status", finding{
 			result:   ResultWarning,
-			observed: fmt.Sprintf("%s is the node %s, not %s", base, s.Node, e.node.NodeID),
+			observed: fmt.Sprintf("%s is the node %s, not %s", base, status.Node, run.node.NodeID),
 			remedy:   "name this node's own address with --url",
 		})
 		return nil
 	}
-	p.add("status", evaluateVerdict(s))
-	return &running{status: s}
+	p.add("status", evaluateVerdict(status))
+	return &runningNode{status: status}
 }
 
 func evaluateVerdict(s v1.Status) finding {
@@ -131,69 +136,72 @@ func evaluateVerdict(s v1.Status) finding {
 	return f
 }
 
-// peer looks at another member: by the status of the node that runs here, and from this machine.
-func (p *part) peer(ctx context.Context, m cluster.Member) {
-	if live := p.exam.live; live.responds() && live.status.Member(m.NodeID).Retired != "" {
-		retired := live.status.Member(m.NodeID)
+// checkPeer checks another member, both in the local node's status and by connecting to it.
+func (p *reportPart) checkPeer(ctx context.Context, member cluster.Member) {
+	if local := p.run.localNode; local.responds() && local.status.Member(member.NodeID).Retired != "" {
+		retired := local.status.Member(member.NodeID)
 		p.add("cluster", finding{result: ResultWarning, observed: retired.Fault, remedy: safety.RetiredRemedy(retired)})
 		return
 	}
-	p.doing("connection")
-	p.add("cluster", p.exam.live.member(m.NodeID))
-	host, _, err := net.SplitHostPort(m.ClusterAddress)
-	if err != nil || !p.name(ctx, "name", host) {
+
+	p.reportProgress("connection")
+	p.add("cluster", p.run.localNode.evaluateMember(member.NodeID))
+	host, _, err := net.SplitHostPort(member.ClusterAddress)
+	if err != nil || !p.checkName(ctx, "name", host) {
 		p.skip("the name does not resolve", "tcp", "tls")
-	} else if conn := p.dial(ctx, "tcp", m.ClusterAddress, ""); conn == nil {
-		p.absent(m.ClusterAddress)
+	} else if conn := p.checkDial(ctx, "tcp", member.ClusterAddress, ""); conn == nil {
+		p.downgradeIfNotStarted(member.ClusterAddress)
 		p.skip("there is no connection", "tls")
 	} else {
-		p.peerTLS(ctx, conn, m)
+		p.checkPeerTLS(ctx, conn, member)
 		conn.Close()
 	}
-	p.page(ctx, m)
-	if e := p.exam; e.opt.capture != nil { // a bundle asks for the member's status
-		p.tokenInClear(m.Url, e.opt.readToken(e.node))
+
+	p.checkPeerHealth(ctx, member)
+	if run := p.run; run.opt.capture != nil { // a bundle queries the member's status
+		p.warnOfUnencryptedToken(member.Url, run.opt.readToken(run.node))
 	}
 }
 
-// absent turns the last check, a connection that a peer did not accept, into a warning while no node runs here: a cluster is set up one
-// machine after the other, and the first one finds no other.
-func (p *part) absent(address string) {
-	if p.exam.live.responds() {
+// downgradeIfNotStarted turns the last check, a failed connection to a peer, into a warning if no
+// node runs on this machine. A cluster is set up one machine after the other, so the first machine
+// finds no peers.
+func (p *reportPart) downgradeIfNotStarted(address string) {
+	if p.run.localNode.responds() {
 		return
 	}
-	h := &p.checks[len(p.checks)-1]
-	h.Result = ResultWarning
-	h.Remedy = "start that node, unless it is not installed yet"
+	check := &p.checks[len(p.checks)-1]
+	check.Result = ResultWarning
+	check.Remedy = "start that node, unless it is not installed yet"
 	if _, port, err := net.SplitHostPort(address); err == nil {
-		h.Remedy = fmt.Sprintf("the node is not running yet, or port %s is closed: run doctor again once it runs", port)
+		check.Remedy = fmt.Sprintf("the node is not running yet, or port %s is closed: run doctor again once it runs", port)
 	}
 }
 
-// member is what the running node says about another one.
-func (r *running) member(id string) finding {
+// evaluateMember interprets the local node's status of another member.
+func (r *runningNode) evaluateMember(id string) finding {
 	if r == nil {
 		return notTried("this needs a running node on this machine")
 	}
-	for _, m := range r.status.Members {
+	for _, member := range r.status.Members {
 		switch {
-		case m.Node != id:
-		case m.Fault != "":
+		case member.Node != id:
+		case member.Fault != "":
 			return finding{
 				result:   ResultFail,
-				observed: "unreachable: " + m.Fault,
+				observed: "unreachable: " + member.Fault,
 				remedy:   "follow the advice of the status, and of this member's other checks",
 			}
-		case m.Part == v1.PartWithout:
+		case member.Part == v1.PartWithout:
 			return finding{result: ResultWarning, observed: "reachable, but it cannot use etcd", remedy: "run doctor there"}
-		case !m.Voter:
+		case !member.Voter:
 			return finding{
 				result:   ResultWarning,
 				observed: "reachable, but it has no vote yet",
 				remedy:   "wait until it has caught up; if this persists, check its log",
 			}
 		default:
-			return ok("last contact %v ago, version %s", r.status.Time.Sub(m.LastContact).Round(time.Second), m.Version)
+			return passed("last contact %v ago, version %s", r.status.Time.Sub(member.LastContact).Round(time.Second), member.Version)
 		}
 	}
 	return finding{
@@ -203,9 +211,10 @@ func (r *running) member(id string) finding {
 	}
 }
 
-// peerTLS checks that both sides trust each other's certificate, without using the nodes' protocol.
-func (p *part) peerTLS(ctx context.Context, conn net.Conn, m cluster.Member) {
-	files := p.exam.node.ClusterTls
+// checkPeerTLS checks that both sides trust each other's certificate, without using the nodes'
+// protocol.
+func (p *reportPart) checkPeerTLS(ctx context.Context, conn net.Conn, member cluster.Member) {
+	files := p.run.node.ClusterTls
 	if files.CertFile == "" {
 		p.add("tls", notTried("the settings name no ClusterTls: this works only if all nodes are on one machine"))
 		return
@@ -215,30 +224,32 @@ func (p *part) peerTLS(ctx context.Context, conn net.Conn, m cluster.Member) {
 		p.add("tls", finding{result: ResultFail, observed: err.Error(), remedy: "correct ClusterTls in node.json"})
 		return
 	}
-	p.handshake(ctx, conn, route{target: &url.URL{Scheme: "https", Host: m.NodeID}, tls: conf})
+	p.checkHandshake(ctx, conn, route{target: &url.URL{Scheme: "https", Host: member.NodeID}, tls: conf})
 }
 
-// page asks the member's own address whether it is alive; the moobots may call it.
-func (p *part) page(ctx context.Context, m cluster.Member) {
-	if m.Url == "" {
+// checkPeerHealth requests /healthz at the member's own URL, which moobots may call.
+func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member) {
+	if member.Url == "" {
 		p.add("page", notTried("Members names no Url"))
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, step)
+
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(p.exam.node), Certificates: p.exam.node.MemberCertificates()}
-	tr := &http.Transport{DisableKeepAlives: true, TLSClientConfig: conf}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(m.Url, "/")+"/healthz", nil)
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(p.run.node), Certificates: p.run.node.MemberCertificates()}
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: conf}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(member.Url, "/")+"/healthz", nil)
 	if err != nil {
 		p.add("page", finding{result: ResultFail, observed: err.Error(), remedy: "correct its Url in Members"})
 		return
 	}
+
 	start := time.Now()
-	res, err := tr.RoundTrip(req)
+	res, err := transport.RoundTrip(req)
 	if err != nil {
-		p.add("page", evaluatePage(m.Url, err))
+		p.add("page", evaluatePageError(member.Url, err))
 		if op, is := errors.AsType[*net.OpError](err); is && op.Op == "dial" {
-			p.absent(req.URL.Host)
+			p.downgradeIfNotStarted(req.URL.Host)
 		}
 		return
 	}
@@ -246,7 +257,7 @@ func (p *part) page(ctx context.Context, m cluster.Member) {
 	if res.StatusCode == http.StatusServiceUnavailable {
 		p.add("page", finding{
 			result:   ResultWarning,
-			observed: m.Url + " reports that it is unhealthy",
+			observed: member.Url + " reports that it is unhealthy",
 			remedy:   "its status page and its log say why",
 		})
 		return
@@ -254,30 +265,31 @@ func (p *part) page(ctx context.Context, m cluster.Member) {
 	if res.StatusCode != http.StatusOK {
 		p.add("page", finding{
 			result:   ResultFail,
-			observed: fmt.Sprintf("%s/healthz returns HTTP %d", m.Url, res.StatusCode),
+			observed: fmt.Sprintf("%s/healthz returns HTTP %d", member.Url, res.StatusCode),
 			remedy:   "check what listens on that port",
 		})
 		return
 	}
-	p.timed("page", ok("%s is reachable", m.Url), start)
+	p.addTimed("page", passed("%s is reachable", member.Url), start)
 }
 
-// pageCAs are those that may have signed the certificate of a member's pages: the system's, and the cluster's.
+// pageCAs returns the CAs that may have signed the certificate of a member's pages: the system's
+// and the cluster's.
 func pageCAs(n *settings.Node) *x509.CertPool {
 	pool, err := x509.SystemCertPool()
 	if err != nil {
 		pool = x509.NewCertPool()
 	}
-	own, _ := certfile.Certificates(n.ClusterTls.CaFile) // check reports a file that cannot be read
-	for _, ca := range own {
+	clusterCAs, _ := certfile.Certificates(n.ClusterTls.CaFile) // the check of the settings reports an unreadable file
+	for _, ca := range clusterCAs {
 		pool.AddCert(ca)
 	}
 	return pool
 }
 
-// tokenInClear warns if the token is sent to the URL without encryption.
-func (p *part) tokenInClear(link, token string) {
-	if token != "" && settings.IsUnencrypted(link) {
+// warnOfUnencryptedToken adds a warning if the token would be sent to the URL without encryption.
+func (p *reportPart) warnOfUnencryptedToken(address, token string) {
+	if token != "" && settings.IsUnencrypted(address) {
 		p.add("token", finding{
 			result:   ResultWarning,
 			observed: "with http:// the token is sent unencrypted",
@@ -286,13 +298,13 @@ func (p *part) tokenInClear(link, token string) {
 	}
 }
 
-func evaluatePage(at string, err error) finding {
+func evaluatePageError(address string, err error) finding {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
 		return finding{
 			result:   ResultWarning,
-			observed: at + " is reachable, but has a certificate that this machine does not trust",
+			observed: address + " is reachable, but has a certificate that this machine does not trust",
 			remedy:   "browsers and senders of close requests must trust it",
 		}
 	}
-	return evaluateDial(at, err)
+	return evaluateDialError(address, err)
 }

@@ -96,7 +96,7 @@ func TestAnotherNode(t *testing.T) {
 			if !r.OK { // a node that is alone does its work
 				t.Errorf("it says %s", r.Text)
 				for _, h := range r.Checks {
-					t.Logf("%s %s: %s", h.Result, h.where(), h.Observed)
+					t.Logf("%s %s: %s", h.Result, h.label(), h.Observed)
 				}
 			}
 		})
@@ -106,13 +106,13 @@ func TestAnotherNode(t *testing.T) {
 // What the running node says of the others is taken over, and a member that it does not know is named.
 func TestWhatTheClusterSaysOfAMember(t *testing.T) {
 	now := time.Now()
-	r := &running{v1.Status{Time: now, Members: []v1.Member{
+	r := &runningNode{v1.Status{Time: now, Members: []v1.Member{
 		{Node: "well", Voter: true, LastContact: now.Add(-2 * time.Second), Version: "v2"},
 		{Node: "new", LastContact: now},
 		{Node: "gone", Voter: true, Fault: "dial tcp: no route to host"},
 	}}}
 	for _, c := range []struct {
-		r    *running
+		r    *runningNode
 		id   string
 		want Result
 		says string
@@ -123,7 +123,7 @@ func TestWhatTheClusterSaysOfAMember(t *testing.T) {
 		{r, "other", ResultWarning, "does not know this member"},
 		{nil, "well", ResultNotTried, "needs a running node"},
 	} {
-		if f := c.r.member(c.id); f.result != c.want || !strings.Contains(f.observed, c.says) {
+		if f := c.r.evaluateMember(c.id); f.result != c.want || !strings.Contains(f.observed, c.says) {
 			t.Errorf("%s: got %q %q, want %q that says %q", c.id, f.result, f.observed, c.want, c.says)
 		}
 	}
@@ -151,9 +151,9 @@ func TestTheFirstMachineOfAPairPasses(t *testing.T) {
 		switch {
 		case h.Part != "peer":
 		case h.Result == ResultFail:
-			t.Errorf("%s fails with %q", h.where(), h.Observed)
+			t.Errorf("%s fails with %q", h.label(), h.Observed)
 		case h.Result == ResultWarning && !strings.Contains(h.Remedy, "is not running yet, or port "):
-			t.Errorf("%s: it says %q to do", h.where(), h.Remedy)
+			t.Errorf("%s: it says %q to do", h.label(), h.Remedy)
 		}
 	}
 	if !r.OK || strings.Contains(r.Text, "failure") {
@@ -163,9 +163,9 @@ func TestTheFirstMachineOfAPairPasses(t *testing.T) {
 
 // While the node runs here, a peer that does not answer is a failure like any other.
 func TestAnAbsentPeerOfARunningNodeFails(t *testing.T) {
-	p := &part{exam: &exam{live: &running{}}}
-	p.add("tcp", evaluateDial("127.0.0.1:8086", syscall.ECONNREFUSED))
-	p.absent("127.0.0.1:8086")
+	p := &reportPart{run: &checkRun{localNode: &runningNode{}}}
+	p.add("tcp", evaluateDialError("127.0.0.1:8086", syscall.ECONNREFUSED))
+	p.downgradeIfNotStarted("127.0.0.1:8086")
 	if h := p.checks[0]; h.Result != ResultFail || strings.Contains(h.Remedy, "not running yet") {
 		t.Errorf("got %q, %q", h.Result, h.Remedy)
 	}

@@ -13,7 +13,7 @@ import (
 // Result is the result of one check.
 type Result string
 
-// The results. Only a hop that was tried can be OK.
+// The possible results. Only a check that was tried can be ResultOK.
 const (
 	ResultOK       Result = "ok"
 	ResultWarning  Result = "warning"
@@ -21,48 +21,50 @@ const (
 	ResultNotTried Result = "not tried"
 )
 
-// Check is one check.
+// Check is the outcome of one step, such as the TLS handshake with one server.
 type Check struct {
-	// Part is where it belongs: settings, node, disk, certificate, scom, lam, graze, destination, etcd, peer.
+	// Part is the kind of subject: settings, node, disk, certificate, scom, lam, graze,
+	// destination, etcd or peer.
 	Part     string `json:"part"`
 	Name     string `json:"name"` // of the server, file or member; may be empty
 	Step     string `json:"step"`
 	Result   Result `json:"result"`
 	Observed string `json:"seen"`
-	Remedy   string `json:"do"` // empty where nothing is to be done
-	// Milliseconds is how long it took; 0 if that means nothing.
+	Remedy   string `json:"do"` // empty if no action is needed
+	// Milliseconds is the duration of the step, or 0 if it was not timed.
 	Milliseconds float64 `json:"ms"`
 }
 
-// Report is all checks, in the order in which an alert passes them, and a summary.
+// Report holds all checks, in the order in which an alert passes their subjects, and a summary.
 type Report struct {
-	Node    string    `json:"node"` // NodeID; empty where node.json cannot be read
+	Node    string    `json:"node"` // the NodeID; empty if node.json cannot be read
 	Version string    `json:"version"`
 	Time    time.Time `json:"time"`
-	// OK: nothing that was tried would keep the job from running.
+	// OK means that every failure is tolerable, for example because an equivalent server works.
 	OK     bool    `json:"ok"`
-	Text   string  `json:"text"` // the same in a sentence
+	Text   string  `json:"text"` // the summary for people
 	Checks []Check `json:"hops"`
 }
 
-// stepWords respell steps for people: in the JSON, their names are a promise.
-var stepWords = strings.NewReplacer(" log-on", " logon")
+// stepSpelling respells step names for display. The names in the JSON must not change.
+var stepSpelling = strings.NewReplacer(" log-on", " logon")
 
-// Print writes a line for each hop and the sentence. Steps that were not tried for one and the same reason share a line.
+// Print writes a line for each check, followed by the summary. Consecutive steps that were skipped
+// for the same reason share a line.
 func (r *Report) Print(w io.Writer) {
 	for i := 0; i < len(r.Checks); i++ {
-		h := r.Checks[i]
-		for ; i+1 < len(r.Checks) && h.Result == ResultNotTried && sameReason(h, r.Checks[i+1]); i++ {
-			h.Step += ", " + r.Checks[i+1].Step
+		check := r.Checks[i]
+		for ; i+1 < len(r.Checks) && check.Result == ResultNotTried && sameReason(check, r.Checks[i+1]); i++ {
+			check.Step += ", " + r.Checks[i+1].Step
 		}
-		if h.Part == "lam" && h.Name == "" { // without settings, nothing says that there is a LAM
-			h.Part = "destinations"
+		if check.Part == "lam" && check.Name == "" { // without settings, the types of the destinations are unknown
+			check.Part = "destinations"
 		}
-		line := fmt.Sprintf("%-10s %s: %s", string(h.Result), stepWords.Replace(h.where()), h.Observed)
-		if h.Remedy != "" {
-			line = strings.TrimSuffix(line, ".") + ". Action: " + h.Remedy
+		line := fmt.Sprintf("%-10s %s: %s", string(check.Result), stepSpelling.Replace(check.label()), check.Observed)
+		if check.Remedy != "" {
+			line = strings.TrimSuffix(line, ".") + ". Action: " + check.Remedy
 		}
-		fmt.Fprintln(w, v1.OneLine(line)) // a server's own words may be in it
+		fmt.Fprintln(w, v1.OneLine(line)) // it may quote a server's text
 	}
 	fmt.Fprintf(w, "\n%s\n", v1.OneLine(r.Text))
 }
@@ -71,5 +73,5 @@ func sameReason(a, b Check) bool {
 	return b.Result == a.Result && b.Part == a.Part && b.Name == a.Name && b.Observed == a.Observed
 }
 
-// where names the hop in a line.
-func (h Check) where() string { return human.Join(" ", h.Part, h.Name, h.Step) }
+// label names the check by its part, server and step.
+func (c Check) label() string { return human.Join(" ", c.Part, c.Name, c.Step) }

@@ -15,27 +15,30 @@ import (
 	"scomconnector/poller/scom/sdk"
 )
 
-// sdkWire checks what asking a management server takes: SCOM's SDK on this machine, and SCOM's service on the other one.
-func (p *part) sdkWire(ctx context.Context, server string) bool {
-	cfg := p.exam.node.SDKConfig(server, hclog.NewNullLogger())
+// checkSDKConnection checks the prerequisites for querying a management server: SCOM's SDK on this
+// machine, and a connection to SCOM's service on that server.
+func (p *reportPart) checkSDKConnection(ctx context.Context, server string) bool {
+	cfg := p.run.node.SDKConfig(server, hclog.NewNullLogger())
 	found, err := sdk.Find(cfg)
 	if err != nil {
 		f := finding{result: ResultFail, observed: err.Error(), remedy: alert.CauseNoSDK.Remedy()}
-		if lacks, is := errors.AsType[sdk.MissingError](err); is {
-			f.observed = lacks.What
-			f.remedy = lacks.Remedy
+		if missing, is := errors.AsType[sdk.MissingError](err); is {
+			f.observed = missing.What
+			f.remedy = missing.Remedy
 		}
 		p.add("sdk", f)
 		p.skip("SCOM's SDK is not available", "members", "name", "tcp")
 		return false
 	}
-	p.add("sdk", ok("%s of SCOM's SDK, in %s, called through %s", found.Version, found.Folder, strings.Join(found.BridgeCommand, " ")))
+
+	p.add("sdk", passed("%s of SCOM's SDK, in %s, called through %s", found.Version, found.Folder, strings.Join(found.BridgeCommand, " ")))
 	p.add("members", evaluateSDKMembers(sdk.Check(ctx, cfg)))
-	if !p.name(ctx, "name", server) {
+
+	if !p.checkName(ctx, "name", server) {
 		p.skip("the name does not resolve", "tcp")
 		return false
 	}
-	conn := p.dial(ctx, "tcp", sdk.ServiceAddress(server), "; on a management server that is System Center Data Access Service")
+	conn := p.checkDial(ctx, "tcp", sdk.ServiceAddress(server), "; on a management server that is System Center Data Access Service")
 	if conn == nil {
 		return false
 	}
@@ -43,13 +46,14 @@ func (p *part) sdkWire(ctx context.Context, server string) bool {
 	return true
 }
 
-// gatewayMembers asks a gateway about its SDK. That of this machine is checked before the log-on.
-func (p *part) gatewayMembers(ctx context.Context, client *scom.Client, i int) {
-	status := client.Status()[i]
+// checkGatewaySDK checks the SDK of a console that is an SDK gateway. The SDK on this machine is
+// checked earlier, by checkSDKConnection.
+func (p *reportPart) checkGatewaySDK(ctx context.Context, client *scom.Client, consoleIndex int) {
+	status := client.Status()[consoleIndex]
 	if status.Features.SDKVersion == "" || strings.HasPrefix(status.URL, "sdk://") {
 		return
 	}
-	check, err := client.CheckSDKAt(ctx, i)
+	check, err := client.CheckSDKAt(ctx, consoleIndex)
 	if errors.Is(err, alert.ErrUnsupported) {
 		p.add("members", notTried("the SDK gateway runs an earlier release"))
 		return
@@ -57,26 +61,29 @@ func (p *part) gatewayMembers(ctx context.Context, client *scom.Client, i int) {
 	p.add("members", evaluateSDKMembers(check, err))
 }
 
-// evaluateSDKMembers says what will not work with this version of the SDK.
+// evaluateSDKMembers reports the .NET members that this version of the SDK lacks, and what they are
+// needed for.
 func evaluateSDKMembers(check rest.SDKCheck, err error) finding {
 	if err != nil {
 		return finding{
 			result:   ResultFail,
-			observed: "they cannot be checked: " + unwrapFault(err),
+			observed: "they cannot be checked: " + errorText(err),
 			remedy:   "use the scomsdk.exe of this release, with .NET Framework 4.5 or later and all files of the SDK's folder",
 		}
 	}
 	if len(check.Missing) == 0 {
-		return ok("the SDK has all %d that scomsdk.exe uses", check.Members)
+		return passed("the SDK has all %d that scomsdk.exe uses", check.Members)
 	}
-	const most = 5
+
+	const maxListed = 5
 	var missing []string
-	for _, m := range check.Missing[:min(len(check.Missing), most)] {
+	for _, m := range check.Missing[:min(len(check.Missing), maxListed)] {
 		missing = append(missing, fmt.Sprintf("the %s, needed for %s", m.Member, m.NeededFor))
 	}
-	if more := len(check.Missing) - most; more > 0 {
+	if more := len(check.Missing) - maxListed; more > 0 {
 		missing = append(missing, fmt.Sprintf("and %d more", more))
 	}
+
 	f := finding{
 		result:   ResultWarning,
 		observed: "the SDK lacks " + strings.Join(missing, "; "),

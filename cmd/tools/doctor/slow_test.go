@@ -19,10 +19,10 @@ func TestASlowTestOfTheConsoleIsNoDifferenceOfClocks(t *testing.T) {
 }
 
 func TestARunThatHasNoTimeLeftBlamesNoConsole(t *testing.T) {
-	if got := evaluateOpenAlerts(alertCount{}, alertCount{}, context.DeadlineExceeded); got.result != ResultWarning {
+	if got := evaluateOpenAlerts(alertStats{}, alertStats{}, context.DeadlineExceeded); got.result != ResultWarning {
 		t.Errorf("at the end of the run's time: got %+v, want a warning", got)
 	}
-	if got := evaluateFurtherQuery(&alert.Fault{Class: alert.FaultTimeout, Err: context.DeadlineExceeded}); got.result != ResultFail {
+	if got := evaluateLaterQueryError(&alert.Fault{Class: alert.FaultTimeout, Err: context.DeadlineExceeded}); got.result != ResultFail {
 		t.Errorf("after the console's own timeout: got %+v, want a failure", got)
 	}
 }

@@ -17,59 +17,64 @@ import (
 // stepSyncBack begins the name of each step about SyncBack.
 const stepSyncBack = "syncback"
 
-// syncBack tests the read access. The key of another account, or an access rule, gives empty answers and no error.
-func (p *part) syncBack(ctx context.Context, d settings.Destination) {
-	p.doing("SyncBack")
+// checkSyncBack tests the read access that SyncBack needs. It also looks up sent alerts, because
+// another account's key, or an access rule, gives empty responses instead of an error.
+func (p *reportPart) checkSyncBack(ctx context.Context, dest settings.Destination) {
+	p.reportProgress("SyncBack")
 	start := time.Now()
 	var api *publisher.Querier
-	s, err := p.exam.cluster.SyncBackConfig(d)
+	cfg, err := p.run.cluster.SyncBackConfig(dest)
 	if err == nil {
-		s.API.Lockout = p.exam.lockout
-		api, err = publisher.NewQuerier(s.API)
+		cfg.API.Lockout = p.run.lockout
+		api, err = publisher.NewQuerier(cfg.API)
 	}
 	if err == nil {
 		defer api.Close()
-		err = s.Source.Test(ctx, api)
+		err = cfg.Source.Test(ctx, api)
 	}
 	if err != nil {
-		p.timed(stepSyncBack, evaluateOutage(err), start)
+		p.addTimed(stepSyncBack, evaluateOutage(err), start)
 		return
 	}
-	p.timed(stepSyncBack, ok("its API can be read"), start)
-	p.add(stepSyncBack+" alerts", p.exam.live.lookUpOpen(ctx, s, api))
-	if d.Type == settings.TypeServiceNow {
+
+	p.addTimed(stepSyncBack, passed("its API can be read"), start)
+	p.add(stepSyncBack+" alerts", p.run.localNode.checkSentAlertsVisible(ctx, cfg, api))
+	if dest.Type == settings.TypeServiceNow {
 		p.add(stepSyncBack+" incidents", evaluateHiddenFields(servicenow.HiddenFields(ctx, api)))
 	}
 }
 
-// lookUpOpen asks the destination for the alerts that the leader names, until it shows one.
-func (r *running) lookUpOpen(ctx context.Context, s settings.SyncBackConfig, api syncback.API) finding {
+// checkSentAlertsVisible looks up the leader's sample of open alerts at the destination, until it
+// finds one.
+func (r *runningNode) checkSentAlertsVisible(ctx context.Context, cfg settings.SyncBackConfig, api syncback.API) finding {
 	if r == nil {
 		return notTried("only a running node knows which alerts are open there")
 	}
-	back := r.status.SyncBackOf(s.Destination)
-	if back == nil {
+	status := r.status.SyncBackOf(cfg.Destination)
+	if status == nil {
 		return notTried("no leader reports SyncBack for this destination, so its open alerts are unknown")
 	}
-	if len(back.SampleKeys) == 0 {
+	if len(status.SampleKeys) == 0 {
 		return notTried("this needs an alert that has been open there for a minute")
 	}
-	reader, batch := s.Source.NewReader(api)
-	unmarked := false
-	for keys := range slices.Chunk(back.SampleKeys, batch) {
+
+	reader, batchSize := cfg.Source.NewReader(api)
+	foundUnmarked := false
+	for keys := range slices.Chunk(status.SampleKeys, batchSize) {
 		states, err := reader.LookUp(ctx, keys)
 		if err != nil {
 			return evaluateOutage(err)
 		}
-		for _, s := range states {
-			if s.Phase == syncback.PhaseUnmarked {
-				unmarked = true
-			} else if s.Phase != syncback.PhaseAbsent {
-				return ok("its API shows alerts that the connector has sent")
+		for _, state := range states {
+			if state.Phase == syncback.PhaseUnmarked {
+				foundUnmarked = true
+			} else if state.Phase != syncback.PhaseAbsent {
+				return passed("its API shows alerts that the connector has sent")
 			}
 		}
 	}
-	if unmarked {
+
+	if foundUnmarked {
 		return finding{
 			result:   ResultWarning,
 			observed: "its API shows open alerts, but none with this destination's detail scomconnectorSyncBack, so SCOM cannot follow them",
@@ -78,8 +83,8 @@ func (r *running) lookUpOpen(ctx context.Context, s settings.SyncBackConfig, api
 	}
 	return finding{
 		result:   ResultFail,
-		observed: "its API shows none of the open alerts (" + human.Number(len(back.SampleKeys)) + " tried), such as " + back.SampleKeys[0],
-		remedy:   alert.CauseSyncBackFindsNothing.Wording().Action.Fill(wording.Facts{Subject: s.Destination}),
+		observed: "its API shows none of the open alerts (" + human.Number(len(status.SampleKeys)) + " tried), such as " + status.SampleKeys[0],
+		remedy:   alert.CauseSyncBackFindsNothing.Wording().Action.Fill(wording.Facts{Subject: cfg.Destination}),
 	}
 }
 
@@ -96,5 +101,5 @@ func evaluateHiddenFields(fields []string, tried bool, err error) finding {
 			remedy:   "in ServiceNow, let this user read these fields of the table incident",
 		}
 	}
-	return ok("the fields of incidents can be read")
+	return passed("the fields of incidents can be read")
 }

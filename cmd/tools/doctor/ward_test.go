@@ -130,7 +130,7 @@ func (w *ward) written() Options {
 // hop finds a hop by "part name step".
 func hop(r Report, where string) (Check, bool) {
 	for _, h := range r.Checks {
-		if h.where() == where {
+		if h.label() == where {
 			return h, true
 		}
 	}

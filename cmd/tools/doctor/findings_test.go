@@ -27,18 +27,18 @@ func TestJudgements(t *testing.T) {
 		want Result
 		says string
 	}{
-		{"no such name", evaluateName("x", &net.DNSError{IsNotFound: true}), ResultFail, "host not found: x"},
-		{"DNS is away", evaluateName("x", &net.DNSError{IsTimeout: true}), ResultFail, "the DNS server does not respond for x"},
-		{"refused", evaluateDial("x:1", refused), ResultFail, "x:1 refuses the connection"},
-		{"refused, on Windows", evaluateDial("x:1", os.NewSyscallError("connectex", syscall.Errno(10061))), ResultFail, "x:1 refuses the connection"},
-		{"silence", evaluateDial("x:1", context.DeadlineExceeded), ResultFail, "x:1 does not respond"},
-		{"no route", evaluateDial("x:1", errors.New("no route to host")), ResultFail, "no route to host"},
-		{"no role", evaluateRights(""), ResultNotTried, "does not report"},
-		{"reader", evaluateRights("Read-Only Operator"), ResultWarning, "not close"},
-		{"reading administrator", evaluateRights("Read-only Administrator"), ResultWarning, "not close"},
-		{"reader, as the cmdlets spell it", evaluateRights("ReadOnlyOperator"), ResultWarning, "not close"},
-		{"unknown role", evaluateRights("Report Operator"), ResultOK, "reading is tested below"},
-		{"administrator", evaluateRights("Administrator"), ResultOK, "--probe-write"},
+		{"no such name", evaluateLookupError("x", &net.DNSError{IsNotFound: true}), ResultFail, "host not found: x"},
+		{"DNS is away", evaluateLookupError("x", &net.DNSError{IsTimeout: true}), ResultFail, "the DNS server does not respond for x"},
+		{"refused", evaluateDialError("x:1", refused), ResultFail, "x:1 refuses the connection"},
+		{"refused, on Windows", evaluateDialError("x:1", os.NewSyscallError("connectex", syscall.Errno(10061))), ResultFail, "x:1 refuses the connection"},
+		{"silence", evaluateDialError("x:1", context.DeadlineExceeded), ResultFail, "x:1 does not respond"},
+		{"no route", evaluateDialError("x:1", errors.New("no route to host")), ResultFail, "no route to host"},
+		{"no role", evaluateRole(""), ResultNotTried, "does not report"},
+		{"reader", evaluateRole("Read-Only Operator"), ResultWarning, "not close"},
+		{"reading administrator", evaluateRole("Read-only Administrator"), ResultWarning, "not close"},
+		{"reader, as the cmdlets spell it", evaluateRole("ReadOnlyOperator"), ResultWarning, "not close"},
+		{"unknown role", evaluateRole("Report Operator"), ResultOK, "reading is tested below"},
+		{"administrator", evaluateRole("Administrator"), ResultOK, "--probe-write"},
 		{"in step", evaluateClock(1500*time.Millisecond, time.Second, true), ResultOK, "to within 2s"},
 		{"seconds off", evaluateClock(-40*time.Second, time.Second, true), ResultWarning, "40s behind"},
 		{"minutes off", evaluateClock(10*time.Minute, time.Second, true), ResultWarning, "10m0s ahead of"},
@@ -60,7 +60,7 @@ func TestJudgements(t *testing.T) {
 		{"dead", evaluateSync(700*time.Millisecond, 2*time.Second), ResultFail, "700ms"},
 		{"full", evaluateWriteError(fmt.Errorf("write: %w", syscall.ENOSPC)), ResultFail, "the disk is full"},
 		{"not ours", evaluateWriteError(fmt.Errorf("open: %w", os.ErrPermission)), ResultFail, "permission denied"},
-		{"rows", evaluatePoll(alertCount{rows: 4, open: 1, closed: 2, took: 5 * time.Millisecond}), ResultOK,
+		{"rows", evaluatePoll(alertStats{rows: 4, open: 1, closed: 2, duration: 5 * time.Millisecond}), ResultOK,
 			"3 alerts changed in the last hour: 1 open, 2 closed; 4 rows in 5ms"},
 		{"an old one", evaluateVersion(scom.Features{
 			LoggedOnAt:   time.Now(),
@@ -92,7 +92,7 @@ func TestTheConclusionIsTheWorstThatNothingMakesUpFor(t *testing.T) {
 		{[]Check{good, none, none}, []bool{false, false, false}, true, "0 failed, 0 warnings, 2 skipped"},
 		{[]Check{good, warn}, []bool{false, false}, true, "0 failed, 1 warning, 0 skipped"},
 		{[]Check{good, fail}, []bool{false, true}, true, "Alerts can be delivered despite the failures above. 1 failed, 0 warnings, 0 skipped"},
-		{[]Check{{Result: ResultFail, Remedy: useSudo}}, []bool{false}, false, "This account cannot read the node's files. 1 failed, 0 warnings, 0 skipped"},
+		{[]Check{{Result: ResultFail, Remedy: sudoRemedy}}, []bool{false}, false, "This account cannot read the node's files. 1 failed, 0 warnings, 0 skipped"},
 		{[]Check{fail, fail}, []bool{false, true}, false, "The failures above prevent delivery. 2 failed, 0 warnings, 0 skipped"},
 	} {
 		if fine, text := conclude(c.hops, c.spare); fine != c.fine || text != c.text {
@@ -160,7 +160,7 @@ func TestAdviceOnACertificateIsThatOfThePage(t *testing.T) {
 		"destination": alert.CauseEndpointUnknownAuthority.ForNonLAM(), "etcd": alert.CauseEtcdUnknownAuthority,
 		"peer": alert.CauseNodeHandshake,
 	} {
-		if got := evaluateHandshake(server, x509.UnknownAuthorityError{}); got.result != ResultFail || got.remedy != want.Remedy() {
+		if got := evaluateHandshakeError(server, x509.UnknownAuthorityError{}); got.result != ResultFail || got.remedy != want.Remedy() {
 			t.Errorf("%s: got %+v, want the action for %q", server, got, want)
 		}
 	}

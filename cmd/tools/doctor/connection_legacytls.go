@@ -11,23 +11,27 @@ import (
 	"scomconnector/poller/kit/netfault"
 )
 
-// legacy finds out why a server refuses the handshake, which Windows never says: it offers the versions and cipher suites that a
-// node does not use, and stops when the server has chosen. Nothing else is sent. The zero finding: these are not the reason.
-func (p *part) legacy(ctx context.Context, r route) finding {
-	ctx, cancel := context.WithTimeout(ctx, step)
+// probeLegacyTLS finds out whether a server rejected the handshake because it supports only old
+// TLS, since Windows gives no reason. It offers all versions and cipher suites, and aborts once the
+// server has chosen. Nothing else is sent. It returns the zero finding if it cannot show that old
+// TLS is the reason.
+func (p *reportPart) probeLegacyTLS(ctx context.Context, r route) finding {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	first := r.target
+
+	firstHop := r.target
 	if r.proxy != nil {
-		first = r.proxy
+		firstHop = r.proxy
 	}
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", netfault.HostPort(first))
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", netfault.HostPort(firstHop))
 	if err != nil {
 		return finding{}
 	}
 	defer conn.Close()
-	if r.proxy != nil && p.tunnel(ctx, conn, r) != nil {
+	if r.proxy != nil && p.openTunnel(ctx, conn, r) != nil {
 		return finding{}
 	}
+
 	var found finding
 	conf := &tls.Config{
 		ServerName: r.target.Hostname(), MinVersion: tls.VersionTLS10, InsecureSkipVerify: true,
@@ -39,11 +43,12 @@ func (p *part) legacy(ctx context.Context, r route) finding {
 	for _, suite := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
 		conf.CipherSuites = append(conf.CipherSuites, suite.ID)
 	}
-	_ = tls.Client(conn, conf).HandshakeContext(ctx) // it always fails
+	_ = tls.Client(conn, conf).HandshakeContext(ctx) // VerifyConnection makes it fail
 	return found
 }
 
-// evaluateTLSChoice is for what a server chose from all versions and cipher suites, after it had refused those of a node.
+// evaluateTLSChoice interprets the version and cipher suite that a server chose from all possible
+// ones, after it had rejected those of a node.
 func evaluateTLSChoice(version, suite uint16) finding {
 	switch name := tls.CipherSuiteName(suite); {
 	case version < tls.VersionTLS12:
