@@ -212,7 +212,7 @@ func (p *reportPart) refineHandshakeFinding(ctx context.Context, r route, f find
 func setDeadline(ctx context.Context, conn net.Conn) (release func()) {
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) }) //nolint:errcheck // the connection ends anyway
 	if ctx.Err() == nil {
-		conn.SetDeadline(time.Now().Add(stepTimeout)) //nolint:errcheck // the same
+		conn.SetDeadline(time.Now().Add(stepTimeout)) //nolint:errcheck // the connection ends anyway
 	}
 	return func() { stop() }
 }

@@ -65,7 +65,7 @@ func (run *checkRun) consoleParts(ctx context.Context) ([]*reportPart, func()) {
 		configs = append(configs, c)
 	}
 	return parts, func() {
-		defer localSDK.Close() //nolint:errcheck // it has nobody to tell // there is nowhere to report the error
+		defer localSDK.Close() //nolint:errcheck // there is nowhere to report the error
 		defer client.Close()
 		run.checkConsoles(ctx, client, parts, configs)
 	}
@@ -156,7 +156,9 @@ func (p *reportPart) checkLogOn(ctx context.Context, client *scom.Client, consol
 	err := client.LogOnAt(ctx, consoleIndex)
 	// With WinAuthOverride, Windows logs on as the person who runs doctor. The result shows how the
 	// server responds, but nothing about the service's account.
-	if f, failed := alert.FaultOf(err); p.run.cluster.WinAuthOverride && (err == nil || failed && f.Class == alert.FaultAuth) {
+	fault, isFault := alert.FaultOf(err)
+	isRejected := isFault && fault.Class == alert.FaultAuth
+	if p.run.cluster.WinAuthOverride && (err == nil || isRejected) {
 		p.add("log-on", evaluateServiceAccount(service.NetworkAccount(p.run.opt.NodeFile), err))
 		return err == nil
 	}
@@ -328,7 +330,9 @@ func closeAndVerify(ctx context.Context, client *scom.Client, idText string) fin
 
 	stillOpen := false
 	_, err = client.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(r alert.Row) error {
-		stillOpen = stillOpen || r.Alert != nil && !r.Alert.Closed()
+		if r.Alert != nil && !r.Alert.Closed() {
+			stillOpen = true
+		}
 		return nil
 	})
 	if err == nil && stillOpen {

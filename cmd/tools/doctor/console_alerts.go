@@ -67,7 +67,8 @@ func (s *alertStats) add(a *alert.Alert) {
 		s.noTimeAdded++
 	}
 	if v := a.Version(); v.LastModified > s.newest.LastModified {
-		s.newest, s.newestWorkflow = v, a.WorkflowRef()
+		s.newest = v
+		s.newestWorkflow = a.WorkflowRef()
 	}
 }
 

@@ -109,7 +109,9 @@ func (p *reportPart) works() bool {
 		if check.Result == ResultFail {
 			return false
 		}
-		reached = reached || check.Step == decisiveStep && check.Result != ResultNotTried
+		if check.Step == decisiveStep && check.Result != ResultNotTried {
+			reached = true
+		}
 	}
 	return reached
 }
@@ -146,7 +148,9 @@ func Run(ctx context.Context, opt Options) Report {
 func (r *Report) summarise(parts []*reportPart) {
 	groupWorks := map[string]bool{}
 	for _, p := range parts {
-		groupWorks[p.redundancyGroup] = groupWorks[p.redundancyGroup] || p.redundancyGroup != "" && p.works()
+		if p.redundancyGroup != "" && p.works() {
+			groupWorks[p.redundancyGroup] = true
+		}
 	}
 
 	var tolerable []bool
@@ -222,7 +226,8 @@ func (run *checkRun) settingsPart(checked settings.Report) *reportPart {
 		p.add("", passed("%s", n))
 	}
 	for _, f := range checked.Warnings {
-		if run.localNode.responds() && (f.Key == "ListenAddress" || f.Key == "ClusterAddress") {
+		isOwnAddress := f.Key == "ListenAddress" || f.Key == "ClusterAddress"
+		if run.localNode.responds() && isOwnAddress {
 			continue // the address is in use by this node, which has just responded
 		}
 		p.add("", finding{result: ResultWarning, observed: f.String(), remedy: ""})

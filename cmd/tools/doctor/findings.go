@@ -470,8 +470,15 @@ func conclude(checks []Check, tolerable []bool) (ok bool, text string) {
 	onlyGrazeFailed := true // a node does not need Graze
 	for i, check := range checks {
 		counts[check.Result]++
-		ok = ok && (check.Result != ResultFail || tolerable[i])
-		onlyGrazeFailed = onlyGrazeFailed && (check.Result != ResultFail || check.Part == partGraze || check.Step == partGraze)
+		if check.Result != ResultFail {
+			continue
+		}
+		if !tolerable[i] {
+			ok = false
+		}
+		if check.Part != partGraze && check.Step != partGraze {
+			onlyGrazeFailed = false
+		}
 	}
 
 	switch {

@@ -44,7 +44,8 @@ func (r *runningNode) logOnPauseReason() string {
 	}
 	for _, c := range r.status.SCOM {
 		// A node of an older version gives no cause.
-		if c.State == "failing" && c.LastError != "" && (c.Cause == "" || alert.Cause(c.Cause).MayLockAccount()) {
+		mayLockAccount := c.Cause == "" || alert.Cause(c.Cause).MayLockAccount()
+		if c.State == "failing" && c.LastError != "" && mayLockAccount {
 			return c.LastError
 		}
 	}
