@@ -2,6 +2,9 @@
 // check reports an observation and, if needed, a remedy. The commands in cmd/scomconnector call it,
 // chiefly "doctor". Start with doctor.go.
 //
+//	report := doctor.Run(ctx, doctor.Options{NodeFile: "/etc/scomconnector/node.json"})
+//	report.Print(os.Stdout)
+//
 // Run changes nothing by default. It logs on to each web console once (or not at all while the
 // account's logons are paused), reads, and posts no event. It writes only on request:
 // ProbeWriteAlert closes one alert, ProbeEvent posts events that are marked as tests, and with
