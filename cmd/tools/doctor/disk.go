@@ -2,11 +2,16 @@ package doctor
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"scomconnector/cluster/raftnode/folder"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 const (
@@ -72,4 +77,73 @@ func measureSync(dir string) (median, worst time.Duration, err error) {
 
 	slices.Sort(durations)
 	return durations[len(durations)/2], durations[len(durations)-1], nil
+}
+
+// Thresholds for the file system of DataDir.
+const (
+	minFreeBytes      = 1 << 30  // warn below this; it holds months of state, snapshots and logs
+	criticalFreeBytes = 64 << 20 // fail below this; a snapshot may no longer fit
+	slowSyncTime      = 50 * time.Millisecond
+	criticalSyncTime  = 500 * time.Millisecond // comparable to the cluster's timeouts
+)
+
+func evaluateFreeSpace(free uint64) finding {
+	observed := fmt.Sprintf("%s free", human.Size(free))
+	switch {
+	case free < criticalFreeBytes:
+		return finding{
+			result:   ResultFail,
+			observed: observed,
+			remedy:   "free space on the file system of DataDir: delivery stops when it is full",
+		}
+	case free < minFreeBytes:
+		return finding{result: ResultWarning, observed: observed, remedy: "free space on the file system of DataDir"}
+	}
+	return passed("%s", observed)
+}
+
+// evaluateWriteError explains why a file could not be created, written or synced.
+func evaluateWriteError(err error) finding {
+	f := finding{
+		result:   ResultFail,
+		observed: "nothing can be written: " + err.Error(),
+		remedy:   alert.CauseStoreFailed.Remedy(),
+	}
+	switch {
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, errorDiskFull):
+		f.observed = "nothing can be written: the disk is full"
+		f.remedy = "free space on the file system of DataDir"
+	case errors.Is(err, fs.ErrPermission):
+		f.remedy = "let this account write in DataDir, or run doctor under the node's account"
+	}
+	return f
+}
+
+// errorDiskFull is Windows' equivalent of ENOSPC.
+const errorDiskFull = syscall.Errno(112)
+
+func evaluateSync(median, worst time.Duration) finding {
+	observed := fmt.Sprintf("fdatasync takes %v, at worst %v", roundForDisplay(median), roundForDisplay(worst))
+	switch {
+	case median >= criticalSyncTime:
+		return finding{
+			result:   ResultFail,
+			observed: observed,
+			remedy:   "the cluster would treat this disk as failed: put DataDir on a local disk",
+		}
+	case median >= slowSyncTime:
+		return finding{
+			result:   ResultWarning,
+			observed: observed,
+			remedy:   "every batch waits for it: put DataDir on a faster disk",
+		}
+	}
+	return passed("%s", observed)
+}
+
+func roundForDisplay(d time.Duration) time.Duration {
+	if d < time.Millisecond {
+		return d.Round(time.Microsecond)
+	}
+	return d.Round(100 * time.Microsecond)
 }
