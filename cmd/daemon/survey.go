@@ -120,7 +120,7 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyResponse, error) 
 			"once all nodes have new ones, remove the old CA from %s", own.NodeID, own.ClusterTls.CaFile))
 	}
 	if slices.Contains(own.LeaderCandidates(), rpc.Caller(ctx)) && n.live.ClusterID() != "" { // the id is the salt
-		a.Fingerprints = n.tokens.Fingerprints(n.failover.Fingerprint)
+		a.Fingerprints = n.tokens.Fingerprints(n.failover.Secrets.Fingerprint)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		a.OperatorFingerprints = maps.Clone(s.operators)

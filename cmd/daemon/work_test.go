@@ -29,7 +29,7 @@ func TestASecretThatCannotBeReadIsALack(t *testing.T) {
 	text := strings.Replace(settingsText(`"AuthTokenRequired": true, "AuthTokenCode": "env:SC_TEST_NO_TOKEN",`), "plain:p", "env:SC_TEST_NO_PASSWORD", 1)
 	f.apply(state.SetConfig{Text: []byte(text), At: time.Now()})
 	f.mu.Unlock()
-	a := nodeOf(f, nil).failover.ProbeReadiness(t.Context())
+	a := nodeOf(f, nil).failover.Prober.ProbeReadiness(t.Context())
 	wantText(t, "what it lacks", a.Problems(), "secondary could not log on to SCOM", "SC_TEST_NO_PASSWORD is not set",
 		"could not post to destination default", "SC_TEST_NO_TOKEN is not set")
 	if a.CanDeliverAny() || a.CanDeliverTo("alerts/default") {
@@ -50,7 +50,7 @@ func TestASecretOfASpareIsNoLack(t *testing.T) {
 	f.mu.Unlock()
 	a := nodeOf(f, func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, network, answers.Listener.Addr().String())
-	}).failover.ProbeReadiness(t.Context())
+	}).failover.Prober.ProbeReadiness(t.Context())
 	if a.Problems() != "" || !a.CanDeliverAny() {
 		t.Errorf("it lacks %q", a.Problems())
 	}
@@ -90,7 +90,7 @@ func TestWhatANodeCanDoIsLookedAtOnceInTenSeconds(t *testing.T) {
 			t.Errorf("five questions at a time led to %d connections, want one to SCOM and one to the LAM", got)
 		}
 		time.Sleep(10 * time.Second)
-		if a := n.failover.ProbeReadiness(t.Context()); !strings.Contains(a.Problems(), "cannot reach SCOM") || dials.Load() != 4 {
+		if a := n.failover.Prober.ProbeReadiness(t.Context()); !strings.Contains(a.Problems(), "cannot reach SCOM") || dials.Load() != 4 {
 			t.Errorf("later: %+v after %d connections, want that it looks again", a, dials.Load())
 		}
 	})
@@ -105,7 +105,7 @@ func TestAProbeIsBounded(t *testing.T) {
 			return nil, ctx.Err()
 		})
 		begun := time.Now()
-		a := n.failover.ProbeReadiness(t.Context())
+		a := n.failover.Prober.ProbeReadiness(t.Context())
 		wantText(t, "what it lacks", a.Problems(), "cannot reach SCOM", "cannot reach destination default")
 		if took := time.Since(begun); took > rpc.Timeout-500*time.Millisecond {
 			t.Errorf("it took %v, and who asks waits for %v", took, rpc.Timeout)
@@ -116,7 +116,7 @@ func TestAProbeIsBounded(t *testing.T) {
 // Where polling is switched off there is nothing that a node could lack.
 func TestWithoutPollingNothingIsLacking(t *testing.T) {
 	n := nodeOf(newFakeCluster(t, 2, "secondary", "primary").seeded(`"IsActiveAlertPolling": false,`), nil)
-	if a := n.failover.ProbeReadiness(t.Context()); a.Problems() != "" || !a.CanDeliverTo("alerts/default") {
+	if a := n.failover.Prober.ProbeReadiness(t.Context()); a.Problems() != "" || !a.CanDeliverTo("alerts/default") {
 		t.Errorf("got %+v", a)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"scomconnector/cluster"
@@ -64,24 +65,41 @@ type secretCheck struct {
 	scope checkScope
 }
 
-// WatchSecrets compares the leader's secrets with each standby's until ctx is canceled, so that a
+// SecretComparer finds the secrets that differ between the leader and a standby. It is safe for
+// concurrent use.
+type SecretComparer struct {
+	cfg Config
+
+	mu     sync.Mutex             // guards checks
+	checks map[string]secretCheck // by node ID of the standby
+}
+
+// newSecretComparer returns a SecretComparer and registers its RPC handlers with cfg.Peers.
+func newSecretComparer(cfg Config) *SecretComparer {
+	c := &SecretComparer{cfg: cfg, checks: map[string]secretCheck{}}
+	fingerprintsCall.Serve(cfg.Peers, c.serveFingerprints)
+	mismatchCall.Serve(cfg.Peers, c.serveMismatch)
+	return c
+}
+
+// Run compares the leader's secrets with each standby's until ctx is canceled, so that a
 // difference is reported before a failover exposes it. It does not log on to SCOM. The leader
 // compares because only it has evidence that its password works.
-func (c *Controller) WatchSecrets(ctx context.Context) {
+func (c *SecretComparer) Run(ctx context.Context) {
 	for range retry.Every(ctx, secretCheckInterval) {
 		for _, id := range c.cfg.Node.LeaderCandidates() {
-			c.compareSecrets(ctx, id)
+			c.compare(ctx, id)
 		}
 	}
 }
 
-// SecretMismatches returns the leader's latest result for each standby, by node ID. It omits a
+// Mismatches returns the leader's latest result for each standby, by node ID. It omits a
 // standby that is unreachable, or was last compared before a failover or its own restart.
-func (c *Controller) SecretMismatches(view cluster.View) map[string]SecretMismatch {
+func (c *SecretComparer) Mismatches(view cluster.View) map[string]SecretMismatch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	mismatches := map[string]SecretMismatch{}
-	for id, check := range c.secretChecks {
+	for id, check := range c.checks {
 		member, _ := view.Member(id)
 		if view.Leading && member.Fault == "" && check.scope == newCheckScope(view, member) {
 			mismatches[id] = check.SecretMismatch
@@ -90,9 +108,9 @@ func (c *Controller) SecretMismatches(view cluster.View) map[string]SecretMismat
 	return mismatches
 }
 
-// querySecretMismatch makes the leader compare its secrets with the standby's at once. If the call
+// queryMismatch makes the leader compare its secrets with the standby's at once. If the call
 // fails, as it does with a leader of an older release, the result blocks nothing.
-func (c *Controller) querySecretMismatch(ctx context.Context, standby string) SecretMismatch {
+func (c *SecretComparer) queryMismatch(ctx context.Context, standby string) SecretMismatch {
 	mismatch, err := mismatchCall.RequestFromLeader(ctx, c.cfg.Peers, mismatchRequest{Standby: standby})
 	if err != nil {
 		return SecretMismatch{}
@@ -101,14 +119,14 @@ func (c *Controller) querySecretMismatch(ctx context.Context, standby string) Se
 }
 
 // serveMismatch handles mismatchCall.
-func (c *Controller) serveMismatch(ctx context.Context, req mismatchRequest) (SecretMismatch, error) {
-	return c.compareSecrets(ctx, req.Standby), nil
+func (c *SecretComparer) serveMismatch(ctx context.Context, req mismatchRequest) (SecretMismatch, error) {
+	return c.compare(ctx, req.Standby), nil
 }
 
-// compareSecrets compares this node's secrets with the standby's, and stores the result. It returns
+// compare compares this node's secrets with the standby's, and stores the result. It returns
 // the zero value unless this node leads and the standby is reachable. If the standby fails the
 // call, as an older release does, or has other settings, the previous result stays in effect.
-func (c *Controller) compareSecrets(ctx context.Context, standby string) SecretMismatch {
+func (c *SecretComparer) compare(ctx context.Context, standby string) SecretMismatch {
 	view := c.cfg.Cluster.View()
 	member, ok := view.Member(standby)
 	isStandby := ok && standby != view.NodeID && member.Role != cluster.Witness
@@ -122,26 +140,26 @@ func (c *Controller) compareSecrets(ctx context.Context, standby string) SecretM
 	undecryptable, err := c.cfg.UndecryptableSecrets(ctx, standby)
 	switch {
 	case err != nil:
-		return c.SecretMismatches(view)[standby]
+		return c.Mismatches(view)[standby]
 	case len(undecryptable) > 0:
 		mismatch.Blocker = "it cannot decrypt " + human.List(undecryptable, "and")
 	case len(ours) > 0:
 		theirs, err := fingerprintsCall.Request(ctx, c.cfg.Peers, standby, rpc.None{})
 		if err != nil || theirs.SettingsVersion != version {
-			return c.SecretMismatches(view)[standby]
+			return c.Mismatches(view)[standby]
 		}
 		mismatch = c.describeDifferences(ours, standby, theirs)
 	}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.secretChecks[standby] = secretCheck{SecretMismatch: mismatch, scope: newCheckScope(view, member)}
+	c.checks[standby] = secretCheck{SecretMismatch: mismatch, scope: newCheckScope(view, member)}
 	return mismatch
 }
 
 // describeDifferences describes the local secrets whose fingerprints differ on the standby. It
 // skips a secret that the standby cannot read, which Readiness.MissingResource reports.
-func (c *Controller) describeDifferences(
+func (c *SecretComparer) describeDifferences(
 	ours []settings.LocalSecret, standby string, theirs fingerprintSet,
 ) SecretMismatch {
 	var mismatch SecretMismatch
@@ -184,13 +202,13 @@ type fingerprintSet struct {
 }
 
 type fingerprint struct {
-	Hash   uint16 `json:"print"`  // see Controller.Fingerprint
+	Hash   uint16 `json:"print"`  // see SecretComparer.Fingerprint
 	Source string `json:"source"` // the file or variable that holds the secret
 }
 
 // serveFingerprints handles fingerprintsCall, but only between the Primary and the
 // Secondary. A witness holds no secrets, and must not obtain a means to guess any.
-func (c *Controller) serveFingerprints(ctx context.Context, _ rpc.None) (fingerprintSet, error) {
+func (c *SecretComparer) serveFingerprints(ctx context.Context, _ rpc.None) (fingerprintSet, error) {
 	caller := rpc.Caller(ctx)
 	candidates := c.cfg.Node.LeaderCandidates()
 	if !slices.Contains(candidates, caller) || !slices.Contains(candidates, c.cfg.Node.NodeID) {
@@ -209,8 +227,8 @@ func (c *Controller) serveFingerprints(ctx context.Context, _ rpc.None) (fingerp
 
 // readLocalSecrets reads the secrets that this node keeps in files or environment variables. It
 // returns none if the node has no usable settings, or if polling is switched off.
-func (c *Controller) readLocalSecrets() (version uint64, secrets []settings.LocalSecret) {
-	version = c.settingsVersion()
+func (c *SecretComparer) readLocalSecrets() (version uint64, secrets []settings.LocalSecret) {
+	version = c.cfg.settingsVersion()
 	cfg, err := c.cfg.Settings.AtVersion(version)
 	if version == 0 || err != nil || !isPollingEnabled(cfg) {
 		return version, nil
@@ -220,14 +238,14 @@ func (c *Controller) readLocalSecrets() (version uint64, secrets []settings.Loca
 
 // fingerprintSecret hashes the secret's value alone. The fingerprint of a rejected logon would not
 // do: it also covers krb5.conf and the proxy, which may differ between machines.
-func (c *Controller) fingerprintSecret(secret settings.LocalSecret) uint16 {
+func (c *SecretComparer) fingerprintSecret(secret settings.LocalSecret) uint16 {
 	value, _ := secret.Value.Resolve() // cannot fail: LocalSecrets has already read the value
 	return c.Fingerprint(value)
 }
 
 // Fingerprint returns a short hash of a secret, salted with the cluster ID. It must not be
 // displayed, or sent to a witness.
-func (c *Controller) Fingerprint(value string) uint16 {
+func (c *SecretComparer) Fingerprint(value string) uint16 {
 	clusterID := c.cfg.Cluster.View().State.ClusterID()
 	salted := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, value))
 	return c.cfg.Delivery.Fingerprint(salted)

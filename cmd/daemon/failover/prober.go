@@ -47,18 +47,29 @@ type ReadinessRequest struct {
 // decisionRequest requests a result that is fresh enough for a failover decision.
 var decisionRequest = ReadinessRequest{MaxAge: 0}
 
+// Prober determines which pipelines a node could serve as leader. It probes SCOM and the
+// destinations from this node, and caches the result. It is safe for concurrent use.
+type Prober struct {
+	cfg   Config
+	cache probeCache
+}
+
+func newProber(cfg Config) *Prober {
+	return &Prober{cfg: cfg, cache: probeCache{lock: make(chan struct{}, 1)}}
+}
+
 // ProbeReadiness returns this node's Readiness, fresh enough for a failover decision.
-func (c *Controller) ProbeReadiness(ctx context.Context) Readiness {
-	return c.ReportReadiness(ctx, decisionRequest)
+func (p *Prober) ProbeReadiness(ctx context.Context) Readiness {
+	return p.ReportReadiness(ctx, decisionRequest)
 }
 
 // ReportReadiness returns this node's Readiness. It probes unless the cached result satisfies req.
-func (c *Controller) ReportReadiness(ctx context.Context, req ReadinessRequest) Readiness {
-	readiness := c.probeUnlessCached(ctx, req, c.settingsVersion(), c.cfg.Settings.AtVersion)
+func (p *Prober) ReportReadiness(ctx context.Context, req ReadinessRequest) Readiness {
+	readiness := p.probeUnlessCached(ctx, req, p.cfg.settingsVersion(), p.cfg.Settings.AtVersion)
 
-	cfg, err := c.cfg.Settings.AtVersion(readiness.SettingsVersion)
+	cfg, err := p.cfg.Settings.AtVersion(readiness.SettingsVersion)
 	if readiness.SettingsVersion > 0 && err == nil {
-		if missing := cmp.Or(cfg.CheckReadable(), cfg.CheckSDK(c.cfg.Node)); missing != nil {
+		if missing := cmp.Or(cfg.CheckReadable(), cfg.CheckSDK(p.cfg.Node)); missing != nil {
 			readiness.MissingResource = missing.Error()
 		}
 	}
@@ -66,11 +77,11 @@ func (c *Controller) ReportReadiness(ctx context.Context, req ReadinessRequest) 
 }
 
 // queryReadiness returns the Readiness of any member, including this node.
-func (c *Controller) queryReadiness(ctx context.Context, id string, req ReadinessRequest) (Readiness, error) {
-	if id == c.cfg.Node.NodeID {
-		return c.ReportReadiness(ctx, req), nil
+func (p *Prober) queryReadiness(ctx context.Context, id string, req ReadinessRequest) (Readiness, error) {
+	if id == p.cfg.Node.NodeID {
+		return p.ReportReadiness(ctx, req), nil
 	}
-	return ReadinessCall.Request(ctx, c.cfg.Peers, id, req)
+	return ReadinessCall.Request(ctx, p.cfg.Peers, id, req)
 }
 
 // probeLeader returns the leader's own Readiness during an outage. If no pipeline is stopped or has
@@ -78,14 +89,14 @@ func (c *Controller) queryReadiness(ctx context.Context, id string, req Readines
 //
 // A running pipeline without an outage counts as ready. The probe alone decides about the others,
 // as on a standby, so that a console that fails for every client causes no handover.
-func (c *Controller) probeLeader(ctx context.Context) (readiness Readiness, inOutage bool) {
-	running, stopped := c.cfg.Delivery.Statuses()
+func (p *Prober) probeLeader(ctx context.Context) (readiness Readiness, inOutage bool) {
+	running, stopped := p.cfg.Delivery.Statuses()
 	if !stopped && !slices.ContainsFunc(running, hasOutage) {
 		return Readiness{}, false
 	}
 
 	isWorking := func(s poller.Status) bool { return !hasOutage(s) }
-	return c.ProbeReadiness(ctx).withReady(running, isWorking), true
+	return p.ProbeReadiness(ctx).withReady(running, isWorking), true
 }
 
 // hasOutage reports whether the pipeline's consoles or its destination are down.
@@ -108,11 +119,11 @@ type probeCache struct {
 }
 
 // isFreshFor reports whether the cached result is recent enough for req.
-func (p *probeCache) isFreshFor(req ReadinessRequest) bool {
-	switch age := time.Since(p.finishedAt); {
+func (cache *probeCache) isFreshFor(req ReadinessRequest) bool {
+	switch age := time.Since(cache.finishedAt); {
 	case req.MaxAge == 0:
-		return age < maxDecisionProbeAge && !p.isRoutine
-	case p.result.Problems() != "":
+		return age < maxDecisionProbeAge && !cache.isRoutine
+	case cache.result.Problems() != "":
 		return age < maxFailedProbeAge
 	default:
 		return age < req.MaxAge
@@ -122,7 +133,7 @@ func (p *probeCache) isFreshFor(req ReadinessRequest) bool {
 // probeUnlessCached returns this node's Readiness under the given version of the settings, without
 // MissingResource. The result is zero if version is 0, or if ctx ends during another caller's
 // probe.
-func (c *Controller) probeUnlessCached(
+func (p *Prober) probeUnlessCached(
 	ctx context.Context,
 	req ReadinessRequest,
 	version uint64,
@@ -133,7 +144,7 @@ func (c *Controller) probeUnlessCached(
 	}
 
 	requestedAt := time.Now()
-	cache := &c.probeCache
+	cache := &p.cache
 	select {
 	case cache.lock <- struct{}{}:
 		defer func() { <-cache.lock }()
@@ -153,7 +164,7 @@ func (c *Controller) probeUnlessCached(
 		return Readiness{
 			SettingsVersion: version,
 			Pipelines: []PipelineReadiness{{
-				Problem: "the settings in use cannot be read by " + c.cfg.Node.NodeID + ": " + err.Error(),
+				Problem: "the settings in use cannot be read by " + p.cfg.Node.NodeID + ": " + err.Error(),
 				isLocal: true,
 			}},
 		}
@@ -162,7 +173,7 @@ func (c *Controller) probeUnlessCached(
 	// Later callers reuse the result, so this caller's cancellation must not spoil it.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 	defer cancel()
-	cache.result = c.probe(ctx, version, cfg)
+	cache.result = p.probe(ctx, version, cfg)
 	cache.finishedAt = time.Now()
 	cache.isRoutine = req.MaxAge > 0
 	return cache.result
@@ -170,15 +181,15 @@ func (c *Controller) probeUnlessCached(
 
 // probe connects to SCOM and to every destination concurrently. If polling is switched off, every
 // pipeline counts as ready.
-func (c *Controller) probe(ctx context.Context, version uint64, cfg *settings.Cluster) Readiness {
+func (p *Prober) probe(ctx context.Context, version uint64, cfg *settings.Cluster) Readiness {
 	destinations := cfg.Pipelines()
 	destinationErrs := make([]error, len(destinations))
 	var scomErr error
 	var wg sync.WaitGroup
 	if isPollingEnabled(cfg) {
-		wg.Go(func() { scomErr = c.probeSCOM(ctx, cfg) })
+		wg.Go(func() { scomErr = p.probeSCOM(ctx, cfg) })
 		for i, dest := range destinations {
-			wg.Go(func() { destinationErrs[i] = c.probeDestination(ctx, cfg, dest) })
+			wg.Go(func() { destinationErrs[i] = p.probeDestination(ctx, cfg, dest) })
 		}
 	}
 	wg.Wait()
@@ -188,8 +199,8 @@ func (c *Controller) probe(ctx context.Context, version uint64, cfg *settings.Cl
 	for i, dest := range destinations {
 		pipeline := PipelineReadiness{Name: dest.Pipeline()}
 		if err := errors.Join(scomErr, destinationErrs[i]); err != nil {
-			pipeline.Problem = c.cfg.Node.NodeID + " " + strings.ReplaceAll(err.Error(), "\n", ", and ")
-			pipeline.isLocal = errors.As(err, new(localError)) || cfg.CheckSDK(c.cfg.Node) != nil
+			pipeline.Problem = p.cfg.Node.NodeID + " " + strings.ReplaceAll(err.Error(), "\n", ", and ")
+			pipeline.isLocal = errors.As(err, new(localError)) || cfg.CheckSDK(p.cfg.Node) != nil
 		}
 		readiness.Pipelines = append(readiness.Pipelines, pipeline)
 	}
@@ -205,14 +216,14 @@ type localError struct{ error }
 
 // probeSCOM returns nil if a console whose secrets are readable responds. The error's text is meant
 // to follow a node ID.
-func (c *Controller) probeSCOM(ctx context.Context, cfg *settings.Cluster) error {
+func (p *Prober) probeSCOM(ctx context.Context, cfg *settings.Cluster) error {
 	scomCfg, err := cfg.ReadableScomConfig()
 	if err != nil && len(scomCfg.Consoles) == 0 {
 		return localError{fmt.Errorf("could not log on to SCOM: %w", err)}
 	}
-	scomCfg.Dial = c.cfg.Dial
-	scomCfg.DialSDK = c.cfg.SDK
-	scomCfg.Lockout = c.cfg.Lockout
+	scomCfg.Dial = p.cfg.Dial
+	scomCfg.DialSDK = p.cfg.SDK
+	scomCfg.Lockout = p.cfg.Lockout
 
 	client, err := scom.New(scomCfg, hclog.NewNullLogger())
 	if err != nil {
@@ -250,14 +261,14 @@ func pingConsoles(ctx context.Context, client *scom.Client, numConsoles int) err
 
 // probeDestination returns nil if an endpoint whose secrets are readable accepts a connection. The
 // error's text is meant to follow a node ID.
-func (c *Controller) probeDestination(
+func (p *Prober) probeDestination(
 	ctx context.Context, cfg *settings.Cluster, dest settings.Destination,
 ) error {
 	publisherCfg, err := cfg.ReadablePublisherConfig(dest)
 	if err != nil && len(publisherCfg.Endpoints) == 0 {
 		return localError{fmt.Errorf("could not post to destination %s: %w", dest.Name, err)}
 	}
-	publisherCfg.Dial = c.cfg.Dial
+	publisherCfg.Dial = p.cfg.Dial
 	if err := publisher.CheckReachable(ctx, publisherCfg); err != nil {
 		return fmt.Errorf("cannot reach destination %s (%s)",
 			dest.Name, strings.ReplaceAll(err.Error(), "\n", "; "))
