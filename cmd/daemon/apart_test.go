@@ -167,7 +167,7 @@ func TestOneEventAtATimeIsRecordedSoon(t *testing.T) {
 		for range 25 {
 			s.pass(time.Second)
 			recorded := int64(0)
-			for _, p := range s.n.live.Pipelines() {
+			for _, p := range s.n.state.Pipelines() {
 				if p.Name == "alerts/one" {
 					recorded = int64(p.Accepted) //nolint:gosec // it is small
 				}
@@ -194,7 +194,7 @@ func TestADestinationThatHangsDelaysNoChangeOfSettings(t *testing.T) {
 		s.group.RaiseAll(make([]scomtest.Alert, 1))
 		for range 10 { // at any moment of a try
 			s.pass(2*time.Minute + 7*time.Second)
-			c := s.n.live.Config()
+			c := s.n.state.Config()
 			res, err := s.n.coord.Propose(t.Context(), state.SetConfig{ExpectedVersion: c.Version, Text: append(c.Text, ' '), At: time.Now()})
 			if err != nil || res.Err != nil {
 				t.Fatal(err, res.Err)

@@ -19,94 +19,104 @@ import (
 )
 
 const (
-	// certPollInterval is how often the leader asks the members for their certificates, and so how late an alarm is cleared.
+	// certPollInterval is how often the leader queries the members' certificates, and so how late
+	// an alarm may be cleared.
 	certPollInterval = time.Minute
-	// certRereadInterval is how often the files are read for the page, and so how long it stays amber after a renewal.
+	// certRereadInterval is how long the contents of the certificate files are cached, and so how
+	// long the status may stay degraded after a renewal.
 	certRereadInterval = 5 * time.Second
-	// certificateAlarm is the kind of the alarm about a node's certificates, without its NodeID.
-	certificateAlarm = "certificate-"
+	// certAlarmPrefix, followed by a node ID, is the kind of the alarm about that node's
+	// certificates.
+	certAlarmPrefix = "certificate-"
 )
 
-// certificates watches until when the certificates of the nodes' connections are valid, and those of the authorities behind them.
-type certificates struct {
+// certWatcher tracks when the certificates in Tls and ClusterTls expire, including those of the
+// CAs. On the leader it also collects each member's earliest expiry. It is safe for concurrent use.
+type certWatcher struct {
 	node    *settings.Node
 	cluster rpc.Cluster
 	peers   *rpc.Peers
 
-	mu         sync.Mutex                    // guards what follows
-	at         time.Time                     // when the files were last read
-	localCerts []health.Certificate          // of this node, the first to end first
-	readErrors []string                      // why other files cannot be read
-	members    map[string]health.Certificate // by member, of the leader: the first to end
+	mu         sync.Mutex                    // guards the fields below
+	readAt     time.Time                     // when the files were last read
+	localCerts []health.Certificate          // sorted by expiry
+	readErrors []string                      // one for each unusable file
+	byMember   map[string]health.Certificate // each member's first to expire; only on the leader
 }
 
+// certificatesCall queries the certificate of a member that expires first.
 const certificatesCall rpc.Call[rpc.None, health.Certificate] = "certificates"
 
-func newCertificates(node *settings.Node, cluster rpc.Cluster, peers *rpc.Peers) *certificates {
-	c := &certificates{node: node, cluster: cluster, peers: peers, members: map[string]health.Certificate{}}
-	certificatesCall.Serve(peers, func(context.Context, rpc.None) (health.Certificate, error) { return c.first(), nil })
+func newCertWatcher(node *settings.Node, cluster rpc.Cluster, peers *rpc.Peers) *certWatcher {
+	c := &certWatcher{node: node, cluster: cluster, peers: peers, byMember: map[string]health.Certificate{}}
+	certificatesCall.Serve(peers, func(context.Context, rpc.None) (health.Certificate, error) { return c.firstToExpire(), nil })
 	return c
 }
 
-// local returns this node's certificates, the first to end first, and why others cannot be read.
-func (c *certificates) local() (ends []health.Certificate, unread []string) {
+// local returns this node's certificates, sorted by expiry, and an error text for each unusable
+// file.
+func (c *certWatcher) local() (certs []health.Certificate, readErrors []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.at.IsZero() || time.Since(c.at) >= certRereadInterval {
+	if c.readAt.IsZero() || time.Since(c.readAt) >= certRereadInterval {
 		previous := c.localCerts
-		c.at = time.Now()
+		c.readAt = time.Now()
 		c.localCerts = nil
 		c.readErrors = nil
-		if !c.node.ServesClusterCert() { // which has other advice: cert renew
-			c.read("Tls.CertFile", c.node.Tls.CertFile, c.node.Tls.KeyFile, previous)
+		if !c.node.ServesClusterCert() { // otherwise ClusterTls reports it, with other advice: cert renew
+			c.readFile("Tls.CertFile", c.node.Tls.CertFile, c.node.Tls.KeyFile, previous)
 		}
-		c.read("Tls.CaFile", c.node.Tls.CaFile, "", previous)
-		c.read("ClusterTls.CertFile", c.node.ClusterTls.CertFile, c.node.ClusterTls.KeyFile, previous)
-		c.read("ClusterTls.CaFile", c.node.ClusterTls.CaFile, "", previous)
+		c.readFile("Tls.CaFile", c.node.Tls.CaFile, "", previous)
+		c.readFile("ClusterTls.CertFile", c.node.ClusterTls.CertFile, c.node.ClusterTls.KeyFile, previous)
+		c.readFile("ClusterTls.CaFile", c.node.ClusterTls.CaFile, "", previous)
 		slices.SortStableFunc(c.localCerts, func(a, b health.Certificate) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
 	}
 	return c.localCerts, c.readErrors
 }
 
-// read takes the first end of all certificates in a file. An unusable file keeps its previous entry, because the connections keep the
-// previous certificates. c.mu is held.
-func (c *certificates) read(key, path, keyFile string, previous []health.Certificate) {
+// readFile adds the expiry times of one file to c.localCerts. An unusable file keeps its previous
+// entry, because the connections keep the previous certificates. c.mu must be held.
+func (c *certWatcher) readFile(key, path, keyFile string, previous []health.Certificate) {
 	if path == "" {
 		return
 	}
-	what := key + " " + path
+
+	source := key + " " + path
 	certs, err := certfile.Certificates(path)
 	if err == nil && keyFile != "" {
 		_, err = certfile.LoadKeyPair(path, keyFile)
 	}
 	if err != nil {
 		c.readErrors = append(c.readErrors, fmt.Sprintf("%s cannot be used: %v", key, err))
-		if i := slices.IndexFunc(previous, func(p health.Certificate) bool { return p.Source == what }); i >= 0 {
+		if i := slices.IndexFunc(previous, func(p health.Certificate) bool { return p.Source == source }); i >= 0 {
 			c.localCerts = append(c.localCerts, previous[i])
 		}
 		return
 	}
-	file := health.Certificate{Source: what, ExpiresAt: certfile.FirstExpiry(certs)}
-	leafEnd, lastEnd := certs[0].NotAfter.UTC(), slices.MaxFunc(certs, certfile.ByExpiry).NotAfter.UTC()
+
+	file := health.Certificate{Source: source, ExpiresAt: certfile.FirstExpiry(certs)}
+	leafExpiry, lastExpiry := certs[0].NotAfter.UTC(), slices.MaxFunc(certs, certfile.ByExpiry).NotAfter.UTC()
 	switch api := c.node.Tls; {
 	case path == api.CertFile: // clients may not need the rest of the chain
-		file.HTTPSExpiresAt = leafEnd
+		file.HTTPSExpiresAt = leafExpiry
 	case path == api.CaFile && api.RequireClientCert: // one valid authority is enough
-		file.HTTPSExpiresAt = lastEnd
+		file.HTTPSExpiresAt = lastExpiry
 	}
+
 	switch key {
 	case "Tls.CertFile":
-		file.AlarmExpiresAt = leafEnd
+		file.AlarmExpiresAt = leafExpiry
 	case "Tls.CaFile":
-		file.AlarmExpiresAt = lastEnd
+		file.AlarmExpiresAt = lastExpiry
 	default: // a member may depend on any certificate in ClusterTls
 		file.AlarmExpiresAt = file.ExpiresAt
 	}
 	c.localCerts = append(c.localCerts, file)
 }
 
-// first is the certificate that this node's alarm is about; the zero value without any.
-func (c *certificates) first() health.Certificate {
+// firstToExpire returns the certificate that this node's alarm is about, or the zero value if there
+// is none.
+func (c *certWatcher) firstToExpire() health.Certificate {
 	if all, _ := c.local(); len(all) > 0 {
 		file := slices.MinFunc(all, func(a, b health.Certificate) int { return a.AlarmExpiresAt.Compare(b.AlarmExpiresAt) })
 		return health.Certificate{Source: file.Source, ExpiresAt: file.AlarmExpiresAt}
@@ -114,17 +124,18 @@ func (c *certificates) first() health.Certificate {
 	return health.Certificate{}
 }
 
-// watch has the leader know until when every member's certificates are valid.
-func (c *certificates) watch(ctx context.Context) {
+// run collects the members' certificates while this node leads, until ctx ends.
+func (c *certWatcher) run(ctx context.Context) {
 	for range retry.Every(ctx, certPollInterval) {
-		v := c.cluster.View()
-		if !v.Leading {
-			c.forget()
+		view := c.cluster.View()
+		if !view.Leading {
+			c.clearMemberCerts()
 			continue
 		}
-		for _, m := range v.Members {
-			if m.NodeID != v.NodeID && !m.InContact() {
-				continue // its last answer still holds
+
+		for _, m := range view.Members {
+			if m.NodeID != view.NodeID && !m.InContact() {
+				continue // keep its last response
 			}
 			if first, err := certificatesCall.Request(ctx, c.peers, m.NodeID, rpc.None{}); err == nil {
 				c.setMemberCert(m.NodeID, first)
@@ -133,35 +144,38 @@ func (c *certificates) watch(ctx context.Context) {
 	}
 }
 
-func (c *certificates) setMemberCert(id string, first health.Certificate) {
+func (c *certWatcher) setMemberCert(id string, first health.Certificate) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.members[id] = first
+	c.byMember[id] = first
 }
 
-// forget drops the members' answers, because their certificates may be renewed before this node leads again.
-func (c *certificates) forget() {
+// clearMemberCerts drops the members' certificates, which may be renewed before this node leads
+// again.
+func (c *certWatcher) clearMemberCerts() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	clear(c.members)
+	clear(c.byMember)
 }
 
-func (c *certificates) ofMembers() map[string]health.Certificate {
+func (c *certWatcher) memberCerts() map[string]health.Certificate {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return maps.Clone(c.members)
+	return maps.Clone(c.byMember)
 }
 
-// alarms are those of all members. raised are the alarms that are out: one about a former member is cleared.
-func (c *certificates) alarms(raised []string) []alarms.Alarm {
+// alarms returns the certificate alarm of each member. raised lists the kinds of the open alarms,
+// so that an alarm about a former member is cleared.
+func (c *certWatcher) alarms(raised []string) []alarms.Alarm {
 	now := time.Now()
 	var all []alarms.Alarm
-	for id, first := range c.ofMembers() {
-		all = append(all, first.Alarm(certificateAlarm+id, id, now))
+	for id, first := range c.memberCerts() {
+		all = append(all, first.Alarm(certAlarmPrefix+id, id, now))
 	}
 	slices.SortFunc(all, func(a, b alarms.Alarm) int { return strings.Compare(a.Kind, b.Kind) })
+
 	for _, kind := range raised {
-		id, ok := strings.CutPrefix(kind, certificateAlarm)
+		id, ok := strings.CutPrefix(kind, certAlarmPrefix)
 		if ok && !slices.ContainsFunc(c.node.Members, func(m cluster.Member) bool { return m.NodeID == id }) {
 			all = append(all, alarms.Alarm{Kind: kind, ClearedText: id + " is no longer a member."})
 		}

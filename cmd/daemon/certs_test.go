@@ -102,7 +102,7 @@ func TestMoogsoftIsToldBeforeAMembersCertificateEnds(t *testing.T) {
 	n.certs.setMemberCert("primary", health.Certificate{Source: "ClusterTls.CertFile c.crt", ExpiresAt: time.Now().Add(15 * day)})
 	n.certs.setMemberCert("secondary", health.Certificate{Source: "ClusterTls.CertFile c.crt", ExpiresAt: time.Now().Add(13 * day)})
 	got := map[string]alarms.Alarm{}
-	info, _ := n.live.Pipeline("alerts/default")
+	info, _ := n.state.Pipeline("alerts/default")
 	for _, a := range n.certs.alarms(info.Raised) {
 		got[a.Kind] = a
 	}
@@ -143,7 +143,7 @@ func TestTheLeaderAsksForEveryMembersCertificates(t *testing.T) {
 		n := nodeOf(f, nil)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
-		go func() { defer close(done); n.certs.watch(ctx) }()
+		go func() { defer close(done); n.certs.run(ctx) }()
 		raised := func() (kinds []string) {
 			for _, a := range n.certs.alarms(nil) {
 				if a.Raised {
@@ -199,7 +199,7 @@ func TestTheMetricHasTheEndOfEachFileOfCertificates(t *testing.T) {
 		"two":        {path: certFile(t, 900, 20), least: time.Now().Unix() + 19*86400, most: time.Now().Unix() + 21*86400},
 		"unreadable": {path: filepath.Join(t.TempDir(), "absent"), unreadable: true},
 	} {
-		got := expiry(c.path)
+		got := certExpirySeconds(c.path)
 		if math.IsNaN(got) != c.unreadable || !c.unreadable && (int64(got) < c.least || int64(got) > c.most) {
 			t.Errorf("%s: got %v, want %d to %d, unreadable %v", name, got, c.least, c.most, c.unreadable)
 		}
@@ -258,13 +258,13 @@ func TestARenewalWithoutTheKeyLeavesThePreviousCertificateInTheStatus(t *testing
 			cert, key := ca.leaf("primary")
 			d.put("crt", cert)
 			d.put("key", key)
-			served := n.certs.first()
+			served := n.certs.firstToExpire()
 			pass(2 * time.Hour)
 
 			cert, key = ca.leaf("primary")
 			d.put("crt", cert)
 			s := n.status()
-			if got := n.certs.first(); got != served || s.Verdict.Level != v1.Degraded {
+			if got := n.certs.firstToExpire(); got != served || s.Verdict.Level != v1.Degraded {
 				t.Errorf("with the old key: got %+v and %+v, want %+v and a degraded status", got, s.Verdict, served)
 			}
 			wantText(t, "with the old key", strings.Join(s.Warnings, "\n"), "does not match")
@@ -292,7 +292,7 @@ func TestACertificateThatHTTPSCanDoWithoutRaisesNoAlarm(t *testing.T) {
 	} {
 		n := nodeOf(newFakeCluster(t, 1, "primary", "primary"), nil)
 		n.opts.Node.Tls, n.opts.Node.ClusterTls.CaFile = c.api, c.clusterCA
-		n.certs.setMemberCert("primary", n.certs.first())
+		n.certs.setMemberCert("primary", n.certs.firstToExpire())
 		if got, warnings := n.certs.alarms(nil)[0], n.status().Warnings; got.Raised != c.want || len(warnings) == 0 {
 			t.Errorf("%s: got %+v and %q, want a warning, and raised %v", name, got, warnings, c.want)
 		}

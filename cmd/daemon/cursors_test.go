@@ -56,7 +56,7 @@ func TestACursorIsPutNowhereElse(t *testing.T) {
 		d := s.cursors()
 		s.group.RaiseAll(make([]scomtest.Alert, 3))
 		s.await(t, "the first 3", func() bool { return s.lam.Counts().Events == 3 })
-		s.await(t, "the first read's end", func() bool { p, _ := s.n.live.Pipeline("alerts/default"); return p.Started })
+		s.await(t, "the first read's end", func() bool { p, _ := s.n.state.Pipeline("alerts/default"); return p.Started })
 		earliest := d.List(time.Time{})[0].Earliest
 		for _, c := range []struct {
 			order v1.RewindOrder

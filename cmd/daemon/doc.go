@@ -1,13 +1,16 @@
-// Package daemon makes one running node of the parts: it starts, wires and stops them, and is the only place that knows them all.
+// Package daemon starts, wires and stops the parts of one node. The commands run and demo call Run,
+// and the command migrate uses Migration. Read daemon.go first, then node.go.
 //
-// Run is one straight function: open the cluster's store, assemble the parts (node.go), serve the API, take part in the cluster. Each
-// part is a package that gets its inputs when it is made, and never sees the node:
+// Run opens the cluster's store, assembles the parts, serves the API and joins the cluster. Each
+// part is a package that receives its dependencies when it is created, and has no access to the
+// node:
 //
-//   - delivery runs the pipelines while this node leads, and recorder keeps what became of each alert;
-//   - health says how the node is doing, and failover when another node should lead;
-//   - operator carries out what people order;
-//   - rpc carries their calls to other nodes.
+//   - delivery runs the pipelines while this node leads.
+//   - recorder stores the outcome of each alert.
+//   - health computes the node's status.
+//   - failover decides when another node should lead.
+//   - operator carries out operators' requests.
+//   - rpc carries the calls between nodes.
 //
-// Only the coordinator changes who leads, and checks again. A migration, while no node runs, carries the state from one backend to
-// the other.
+// Only the coordinator changes the leader, and it validates each change again.
 package daemon

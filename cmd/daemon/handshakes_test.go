@@ -52,7 +52,7 @@ func TestFailedHandshakesAreCountedByCause(t *testing.T) {
 			at := func(name string) string { return filepath.Join(d.dir, name) }
 			n := nodeOf(newFakeCluster(t, 2, "primary", "primary").seeded(""), nil)
 			n.opts.Node.Tls = settings.Tls{CertFile: at("crt"), KeyFile: at("key"), CaFile: at("ca"), RequireClientCert: true}
-			server, err := n.server()
+			server, err := n.newAPIServer()
 			if err != nil {
 				t.Fatal(err)
 			}

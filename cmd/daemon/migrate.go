@@ -19,42 +19,43 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// Migration carries a stopped cluster's state from one backend to the other.
+// Migration moves a stopped cluster's state from one backend to the other.
 type Migration struct {
 	Node    *settings.Node
-	To      string // as Coordination: "etcd" or "raft"
+	To      string // "etcd" or "raft"
 	Version string
 	Log     hclog.Logger
-	// Confirm is shown what was read before anything is written; its error ends it.
+	// Confirm is called with the summary before anything is written. An error cancels the
+	// migration.
 	Confirm func(MigrationSummary) error
-	// Progress, if not nil, is told how much of the writing is done.
+	// Progress, if set, is called with the progress of the import into etcd.
 	Progress func(done, of int)
 }
 
-// MigrationSummary is what is carried over.
+// MigrationSummary describes the state that a Migration moves.
 type MigrationSummary struct {
-	From, To string // the two places, for people
-	// Token and Leader are of the last term; the next one begins Epoch.
+	From, To string // source and target, for display
+	// Token and Leader describe the last term. Epoch is the epoch of the next term.
 	Token     state.Token
 	Leader    string
 	Epoch     state.Epoch
 	Pipelines []state.PipelineInfo
-	// Outbox counts close requests that wait, ParkedRequests those that SCOM refused.
+	// Outbox counts the pending close requests, and ParkedRequests counts those that SCOM rejected.
 	Outbox, ParkedRequests int
-	SettingsVersion        uint64   // the version in use; 0: none
-	Warnings               []string // why it may not be the newest state
+	SettingsVersion        uint64   // the version in use, or 0
+	Warnings               []string // reasons why this may not be the newest state
 }
 
-// memberProbeTimeout is how long another node may take to show that it runs. One that is gone may take all of it.
+// memberProbeTimeout bounds the check for running nodes.
 const memberProbeTimeout = 2 * time.Second
 
-// Run says what was carried over.
+// Run migrates the state and returns its summary. It fails if any member is running.
 func (m Migration) Run(ctx context.Context) (MigrationSummary, error) {
-	if err := m.possible(); err != nil {
+	if err := m.validate(); err != nil {
 		return MigrationSummary{}, err
 	}
-	if who := findRunningMember(ctx, m.Node.Members); who != "" {
-		return MigrationSummary{}, fmt.Errorf("%s: the state can only be migrated while no node runs, so stop all of them first", who)
+	if running := findRunningMember(ctx, m.Node.Members); running != "" {
+		return MigrationSummary{}, fmt.Errorf("%s: the state can only be migrated while no node runs, so stop all of them first", running)
 	}
 	if m.To == "etcd" {
 		return m.toEtcd(ctx)
@@ -62,7 +63,7 @@ func (m Migration) Run(ctx context.Context) (MigrationSummary, error) {
 	return m.toRaft(ctx)
 }
 
-func (m Migration) possible() error {
+func (m Migration) validate() error {
 	switch {
 	case m.Node.Role == cluster.Witness:
 		return errors.New("this cannot run on a witness: run it on the Primary or the Secondary")
@@ -75,7 +76,8 @@ func (m Migration) possible() error {
 	return nil
 }
 
-// findRunningMember names a member that answers, also this machine's own node; empty: none does.
+// findRunningMember describes a member that responds, which may be this machine's node. It returns
+// "" if none does.
 func findRunningMember(ctx context.Context, members []cluster.Member) string {
 	ctx, cancel := context.WithTimeout(ctx, memberProbeTimeout)
 	defer cancel()
@@ -83,13 +85,13 @@ func findRunningMember(ctx context.Context, members []cluster.Member) string {
 	for _, m := range members {
 		go func() { found <- probeMember(ctx, m) }()
 	}
-	who := ""
+	running := ""
 	for range members {
 		if f := <-found; f != "" {
-			who = f
+			running = f
 		}
 	}
-	return who
+	return running
 }
 
 func probeMember(ctx context.Context, m cluster.Member) string {
@@ -107,50 +109,52 @@ func probeMember(ctx context.Context, m cluster.Member) string {
 	return ""
 }
 
-func (m Migration) toEtcd(ctx context.Context) (cargo MigrationSummary, err error) {
-	if known, err := folder.HasState(m.Node.DataDir); err != nil || !known {
+func (m Migration) toEtcd(ctx context.Context) (summary MigrationSummary, err error) {
+	if hasState, err := folder.HasState(m.Node.DataDir); err != nil || !hasState {
 		return MigrationSummary{},
 			errors.Join(err, fmt.Errorf("the data folder %s holds no state: run it on a node of the cluster, with its node.json", m.Node.DataDir))
 	}
+
 	etcd := m.etcdConfig()
-	err = raftnode.Export(raftConfig(m.Node, m.Version), m.Log, func(c folder.ExportedState) error {
-		cargo = m.summarize(c.State, c.Epoch, c.Warnings)
-		cargo.From = m.Node.DataDir
-		cargo.To = "etcd, under " + etcd.Prefix
-		if err := m.Confirm(cargo); err != nil {
+	err = raftnode.Export(raftConfig(m.Node, m.Version), m.Log, func(exported folder.ExportedState) error {
+		summary = m.summarize(exported.State, exported.Epoch, exported.Warnings)
+		summary.From = m.Node.DataDir
+		summary.To = "etcd, under " + etcd.Prefix
+		if err := m.Confirm(summary); err != nil {
 			return err
 		}
-		return etcdnode.Import(ctx, etcd, m.Log, c.State, cargo.Epoch, m.Progress)
+		return etcdnode.Import(ctx, etcd, m.Log, exported.State, summary.Epoch, m.Progress)
 	})
-	return cargo, err
+	return summary, err
 }
 
 func (m Migration) toRaft(ctx context.Context) (MigrationSummary, error) {
 	etcd := m.etcdConfig()
-	c, err := etcdnode.Export(ctx, etcd, m.Log)
+	exported, err := etcdnode.Export(ctx, etcd, m.Log)
 	if err != nil {
 		return MigrationSummary{}, err
 	}
-	cargo := m.summarize(c.State, c.Epoch, c.Warnings)
-	cargo.From = "etcd, under " + etcd.Prefix
-	cargo.To = m.Node.DataDir
-	if err := m.Confirm(cargo); err != nil {
+
+	summary := m.summarize(exported.State, exported.Epoch, exported.Warnings)
+	summary.From = "etcd, under " + etcd.Prefix
+	summary.To = m.Node.DataDir
+	if err := m.Confirm(summary); err != nil {
 		return MigrationSummary{}, err
 	}
-	return cargo, raftnode.Import(raftConfig(m.Node, m.Version), m.Log, c.State, cargo.Epoch)
+	return summary, raftnode.Import(raftConfig(m.Node, m.Version), m.Log, exported.State, summary.Epoch)
 }
 
-// etcdConfig is that of the nodes once the witness, which an etcd makes superfluous, is gone.
+// etcdConfig returns the etcd configuration without the witness, which etcd makes unnecessary.
 func (m Migration) etcdConfig() etcdnode.Config {
 	cfg := m.Node.EtcdConfig(m.Version)
 	cfg.Members = slices.DeleteFunc(slices.Clone(cfg.Members), func(o cluster.Member) bool { return o.Role == cluster.Witness })
 	return cfg
 }
 
-func (m Migration) summarize(st *state.State, epoch state.Epoch, doubts []string) MigrationSummary {
+func (m Migration) summarize(st *state.State, epoch state.Epoch, warnings []string) MigrationSummary {
 	waiting, _, _ := st.OutboxInfo()
 	return MigrationSummary{
 		Token: st.Token(), Leader: st.Leader(), Epoch: state.Epoch{Number: epoch.Number + 1, Node: m.Node.NodeID},
-		Pipelines: st.Pipelines(), Outbox: waiting, ParkedRequests: len(st.ParkedRequests()), SettingsVersion: st.ConfigVersionNumber(), Warnings: doubts,
+		Pipelines: st.Pipelines(), Outbox: waiting, ParkedRequests: len(st.ParkedRequests()), SettingsVersion: st.ConfigVersionNumber(), Warnings: warnings,
 	}
 }

@@ -21,194 +21,210 @@ import (
 )
 
 const (
-	// noLeaderKind is part of the signature of the self-alert.
+	// noLeaderKind is part of the alarm's signature.
 	noLeaderKind = "noleader"
-	// minNoLeaderDelay is the shortest wait for the alarm, whatever OutageAlertAfter says: an ordinary takeover may take that long.
+	// minNoLeaderDelay is the shortest delay before the alarm, whatever OutageAlertAfter is. An
+	// ordinary takeover may take that long.
 	minNoLeaderDelay = 60 * time.Second
 	// noLeaderRepeatInterval is how often a node repeats the alarm.
 	noLeaderRepeatInterval = 15 * time.Minute
-	// lastingTerm is how long a term that delivers nothing must go on to count: a shorter one may end before its first post does.
-	lastingTerm = 10 * time.Second
-	// noLeaderRetryDelay is the pause after a post that no LAM took, noLeaderPostTimeout bounds one.
+	// minStableTerm is how long a term that delivers nothing must last to end an outage. A shorter
+	// term may end before its first post does.
+	minStableTerm = 10 * time.Second
+	// noLeaderRetryDelay is the pause after a post to a destination. noLeaderPostTimeout bounds a
+	// post.
 	noLeaderRetryDelay  = 30 * time.Second
 	noLeaderPostTimeout = time.Minute
 )
 
-// noLeaderAlarm is a node's alarm that there is no leader. No pipeline runs then, so this node posts the alarm itself, over its own
-// connections. Only its own goroutine uses it.
+// noLeaderAlarm raises and clears the alarm that there is no leader. No pipeline runs without a
+// leader, so the node posts the alarm itself. It is not safe for concurrent use.
 type noLeaderAlarm struct {
-	opts         Options
-	cluster      cluster.Coordinator
-	settings     *settings.Current
-	local        *localFile
-	publishing   *publisher.Metrics
-	stopping     *atomic.Bool
-	log          hclog.Logger
-	recorder     *recorder.Recorder
-	leaderFinder *leaderFinder
-	file         alarmFile // of told
-	mutes        alarmMutes
+	opts             Options
+	cluster          cluster.Coordinator
+	settings         *settings.Current
+	settingsFile     *settingsFile
+	publisherMetrics *publisher.Metrics
+	stopping         *atomic.Bool
+	log              hclog.Logger
+	recorder         *recorder.Recorder
+	leaderFinder     *leaderFinder
+	file             alarmFile // stores recipients
+	mutes            alarmMutes
 
-	term       observedTerm // the zero value: nobody leads
-	gap        time.Time    // since when nobody leads; zero: somebody does
-	since      time.Time    // when the last term ended that lasted; zero: it goes on
-	recipients alarmRecipients
-	why        string               // there is none
-	tried      map[string]time.Time // by destination: when a post was last tried
+	term            observedTerm // zero while there is no leader
+	leaderlessSince time.Time    // zero while there is a leader
+	outageSince     time.Time    // end of the last stable term; zero during a stable term
+	recipients      alarmRecipients
+	reason          string               // why there is no leader
+	lastAttemptAt   map[string]time.Time // by destination
 }
 
-// observedTerm is when a term was first seen, and how many events had been accepted by then. Of a leader that this node is cut off from,
-// only the name is known.
+// observedTerm records when a term was first seen, and how many events had been accepted by then.
+// If this node is cut off from the leader, only the leader's name is current.
 type observedTerm struct {
 	leader   string
 	token    state.Token
-	at       time.Time
+	seenAt   time.Time
 	accepted uint64
 }
 
-// alarmRecipients is who has received the alarm. It is kept on disk, so that a node clears the alarm after a restart, too.
-// No other node clears it. If this one stays off, or has missed a new address or key, a person must close the alarm.
+// alarmRecipients lists the destinations that may have the alarm. It is saved, so that the node can
+// clear the alarm after a restart. No other node clears it: if this node stays down, or has missed
+// a new address or key, a person must close the alarm.
 type alarmRecipients struct {
 	Cluster    string               `json:"cluster"` // the name in the signature
-	NotifiedAt map[string]time.Time `json:"at"`      // by destination: when it was told; zero: it was tried
+	NotifiedAt map[string]time.Time `json:"at"`      // by destination; zero if only attempted
 }
 
 func newNoLeaderAlarm(n *node) *noLeaderAlarm {
 	return &noLeaderAlarm{
-		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, recorder: n.recorder,
-		tried: map[string]time.Time{}, leaderFinder: n.leaderFinder, local: n.file, file: alarmFileOf(n.opts, noLeaderFileName),
-		mutes: alarmMutes{book: n.delivery.Mutes, file: alarmFileOf(n.opts, alarmMutesFileName), log: n.log},
+		opts: n.opts, cluster: n.coord, settings: n.settings, publisherMetrics: n.publisherMetrics, stopping: &n.stopping, log: n.log, recorder: n.recorder,
+		lastAttemptAt: map[string]time.Time{}, leaderFinder: n.leaderFinder, settingsFile: n.settingsFile, file: newAlarmFile(n.opts, noLeaderFileName),
+		mutes: alarmMutes{store: n.delivery.Mutes, file: newAlarmFile(n.opts, alarmMutesFileName), log: n.log},
 	}
 }
 
 // run raises and clears the alarm until ctx ends.
 func (a *noLeaderAlarm) run(ctx context.Context) {
 	if a.opts.Node.Role == cluster.Witness {
-		return // it has no LAM
+		return // it has no destinations
 	}
-	if err := a.file.read(&a.recipients); err != nil { // the alarm may stay in Moogsoft then
+	if err := a.file.read(&a.recipients); err != nil {
 		a.log.Warn("it is not known whether a destination received the no-leader alarm; clear that alert by hand if it is open", "error", err)
 	}
 	a.mutes.load()
+
 	for range retry.Every(ctx, time.Second) {
-		v := a.cluster.View()
-		elsewhere := a.leaderFinder.result()
+		view := a.cluster.View()
+		search := a.leaderFinder.result()
 		switch {
 		case a.stopping.Load():
-		case health.HasWorkingLeader(v):
+		case health.HasWorkingLeader(view):
 			a.mutes.save()
-			a.onLeaderPresent(ctx, v.Leader, v.State)
-		case elsewhere.Leader != "":
-			a.onLeaderPresent(ctx, elsewhere.Leader, v.State)
+			a.onLeaderPresent(ctx, view.Leader, view.State)
+		case search.Leader != "":
+			a.onLeaderPresent(ctx, search.Leader, view.State)
 		default:
-			a.onLeaderAbsent(ctx, v, elsewhere.InProgress && v.Stall.Text == "") // in a stall no leader can deliver
+			a.onLeaderAbsent(ctx, view, search.InProgress && view.Stall.Text == "") // in a stall no leader can deliver
 		}
 	}
 }
 
-// onLeaderPresent notes a second with a leader. The wait for the alarm and the alarm itself end only once its term has lasted or delivered, or a
-// leader that keeps changing would hide an outage of any length.
+// onLeaderPresent handles a tick with a leader. The outage and the alarm end only once the term has
+// lasted or has delivered. Otherwise a flapping leader would hide an outage of any length.
 func (a *noLeaderAlarm) onLeaderPresent(ctx context.Context, leader string, st *state.State) {
-	if !a.gap.IsZero() {
-		a.recorder.RecordNoLeader(a.gap, time.Now(), a.why)
-		a.gap = time.Time{}
+	if !a.leaderlessSince.IsZero() {
+		a.recorder.RecordNoLeader(a.leaderlessSince, time.Now(), a.reason)
+		a.leaderlessSince = time.Time{}
 	}
-	now := observedTerm{leader: leader, token: st.Token(), at: time.Now(), accepted: st.Totals().Accepted}
-	if now.leader != a.term.leader || now.token != a.term.token {
-		a.term = now
+
+	current := observedTerm{leader: leader, token: st.Token(), seenAt: time.Now(), accepted: st.Totals().Accepted}
+	if current.leader != a.term.leader || current.token != a.term.token {
+		a.term = current
 	}
-	if now.at.Sub(a.term.at) < lastingTerm && now.accepted == a.term.accepted {
+	if current.seenAt.Sub(a.term.seenAt) < minStableTerm && current.accepted == a.term.accepted {
 		return
 	}
-	if !a.since.IsZero() {
-		a.since = time.Time{}
-		clear(a.tried)
+
+	if !a.outageSince.IsZero() {
+		a.outageSince = time.Time{}
+		clear(a.lastAttemptAt)
 	}
 	a.clear(ctx)
 }
 
-// onLeaderAbsent notes a second without a leader; asking: another node may still turn out to lead.
-func (a *noLeaderAlarm) onLeaderAbsent(ctx context.Context, v cluster.View, asking bool) {
+// onLeaderAbsent handles a tick without a leader. searching means that another node may still turn
+// out to lead.
+func (a *noLeaderAlarm) onLeaderAbsent(ctx context.Context, view cluster.View, searching bool) {
 	a.term = observedTerm{}
-	if a.gap.IsZero() {
-		a.gap = time.Now()
-		a.why, _ = health.ExplainNoLeader(v)
+	if a.leaderlessSince.IsZero() {
+		a.leaderlessSince = time.Now()
+		a.reason, _ = health.ExplainNoLeader(view)
 	}
-	if a.since.IsZero() {
-		a.since = a.gap
-		clear(a.tried)
+	if a.outageSince.IsZero() {
+		a.outageSince = a.leaderlessSince
+		clear(a.lastAttemptAt)
 	}
-	lasted := time.Since(a.since)
-	if lasted < minNoLeaderDelay || asking {
+
+	lasted := time.Since(a.outageSince)
+	if lasted < minNoLeaderDelay || searching {
 		return
 	}
-	// Without settings the destinations are not known; page and log say what is wrong.
-	if cfg := a.usable(); cfg != nil && lasted >= cfg.OutageAlertAfter {
-		a.raise(ctx, cfg, v)
+	// Without settings there are no destinations, and only the status and the log report the
+	// outage.
+	if cfg := a.usableSettings(); cfg != nil && lasted >= cfg.OutageAlertAfter {
+		a.raise(ctx, cfg, view)
 	}
 }
 
-// raise tells every destination that was not told, or not for a while.
-func (a *noLeaderAlarm) raise(ctx context.Context, cfg *settings.Cluster, v cluster.View) {
+// raise posts the alarm to each destination that has not received it recently, unless it is muted
+// there.
+func (a *noLeaderAlarm) raise(ctx context.Context, cfg *settings.Cluster, view cluster.View) {
 	var due []settings.Destination
-	fresh := map[string]bool{}
-	for _, d := range cfg.AllDestinations() {
-		if !d.GetsAlarms() {
+	isFirstAttempt := map[string]bool{}
+	for _, dest := range cfg.AllDestinations() {
+		if !dest.GetsAlarms() {
 			continue
 		}
-		last, known := a.recipients.NotifiedAt[d.Name]
-		if known && !last.IsZero() && time.Since(last) < noLeaderRepeatInterval || time.Since(a.tried[d.Name]) < noLeaderRetryDelay {
+		last, known := a.recipients.NotifiedAt[dest.Name]
+		if known && !last.IsZero() && time.Since(last) < noLeaderRepeatInterval || time.Since(a.lastAttemptAt[dest.Name]) < noLeaderRetryDelay {
 			continue
 		}
-		if a.mutes.covers(cfg, d.Name) {
+		if a.mutes.covers(cfg, dest.Name) {
 			continue
 		}
+
 		if a.recipients.Cluster == "" {
-			a.recipients = alarmRecipients{Cluster: cfg.ClusterName(a.group(), a.opts.Node.Primary()), NotifiedAt: map[string]time.Time{}}
+			a.recipients = alarmRecipients{Cluster: cfg.ClusterName(a.managementGroup(), a.opts.Node.Primary()), NotifiedAt: map[string]time.Time{}}
 		}
-		if !known { // before the post, since its outcome may stay unknown
-			a.recipients.NotifiedAt[d.Name] = time.Time{}
+		if !known { // save before posting, because the outcome may stay unknown
+			a.recipients.NotifiedAt[dest.Name] = time.Time{}
 			a.save()
 		}
-		due = append(due, d)
-		fresh[d.Name] = !known
+		due = append(due, dest)
+		isFirstAttempt[dest.Name] = !known
 	}
-	for _, d := range a.post(ctx, cfg, due, 5, health.NoLeaderAlarmText(v, a.opts.Node, a.since)) {
+
+	for _, d := range a.post(ctx, cfg, due, 5, health.NoLeaderAlarmText(view, a.opts.Node, a.outageSince)) {
 		a.recipients.NotifiedAt[d.Name] = time.Now().UTC()
 		a.save()
-		if fresh[d.Name] {
+		if isFirstAttempt[d.Name] {
 			a.log.Warn("sent the no-leader alarm to a destination", "destination", d.Name)
 		}
 	}
 }
 
-// clear tells every destination that was told.
+// clear posts the clear to each destination that may have the alarm.
 func (a *noLeaderAlarm) clear(ctx context.Context) {
 	if len(a.recipients.NotifiedAt) == 0 {
 		return
 	}
-	cfg := a.usable()
+	cfg := a.usableSettings()
 	if cfg == nil {
 		return
 	}
+
 	var due []settings.Destination
-	waits := map[string]bool{} // for another try; those that are left are no destinations any more
+	pending := map[string]bool{} // recipients that are still in the settings and not yet cleared
 	for _, d := range cfg.AllDestinations() {
-		if at, was := a.recipients.NotifiedAt[d.PreviousName]; was {
+		if at, ok := a.recipients.NotifiedAt[d.PreviousName]; ok {
 			a.recipients.NotifiedAt[d.Name] = at
 		}
-		if _, was := a.recipients.NotifiedAt[d.Name]; was {
-			waits[d.Name] = true
-			if time.Since(a.tried[d.Name]) >= noLeaderRetryDelay {
+		if _, ok := a.recipients.NotifiedAt[d.Name]; ok {
+			pending[d.Name] = true
+			if time.Since(a.lastAttemptAt[d.Name]) >= noLeaderRetryDelay {
 				due = append(due, d)
 			}
 		}
 	}
+
 	for _, d := range a.post(ctx, cfg, due, 0, alert.CauseNoLeader.Wording().AlarmCleared.Fill(wording.Facts{})) {
-		delete(waits, d.Name)
+		delete(pending, d.Name)
 	}
+
 	before := len(a.recipients.NotifiedAt)
-	maps.DeleteFunc(a.recipients.NotifiedAt, func(name string, _ time.Time) bool { return !waits[name] })
+	maps.DeleteFunc(a.recipients.NotifiedAt, func(name string, _ time.Time) bool { return !pending[name] })
 	if len(a.recipients.NotifiedAt) == before {
 		return
 	}
@@ -218,10 +234,11 @@ func (a *noLeaderAlarm) clear(ctx context.Context) {
 	a.save()
 }
 
-// usable are the settings in use, or their copy in DataDir while the state of a restarted node is behind it. Before there are any, they
-// are those of this node's own file. nil: none that this node understands.
-func (a *noLeaderAlarm) usable() *settings.Cluster {
-	saved := a.local.lastKnown()
+// usableSettings returns the settings in use, or their copy in DataDir while a restarted node's
+// state is older. Before the cluster has settings, it returns those of the local file. It returns
+// nil if the settings cannot be parsed.
+func (a *noLeaderAlarm) usableSettings() *settings.Cluster {
+	saved := a.settingsFile.lastKnown()
 	if version := a.cluster.View().State.ConfigVersionNumber(); version > 0 && version >= saved.Version {
 		cfg, err := a.settings.Get()
 		if err != nil {
@@ -229,6 +246,7 @@ func (a *noLeaderAlarm) usable() *settings.Cluster {
 		}
 		return cfg
 	}
+
 	name := settings.InUseName
 	text := saved.Text
 	if saved.Version == 0 {
@@ -245,27 +263,27 @@ func (a *noLeaderAlarm) usable() *settings.Cluster {
 	return cfg
 }
 
-// post sends the alarm to these destinations, and returns those that took it.
-func (a *noLeaderAlarm) post(ctx context.Context, cfg *settings.Cluster, to []settings.Destination, severity int, text string) (took []settings.Destination) {
-	from := alarmSender{opts: a.opts, publishing: a.publishing, group: a.group(), cluster: a.recipients.Cluster, node: a.opts.Node.NodeID}
+// post sends the alarm or its clear, and returns the destinations that accepted it.
+func (a *noLeaderAlarm) post(ctx context.Context, cfg *settings.Cluster, to []settings.Destination, severity int, text string) (accepted []settings.Destination) {
+	sender := alarmSender{opts: a.opts, publisherMetrics: a.publisherMetrics, managementGroup: a.managementGroup(), clusterName: a.recipients.Cluster, sourceNode: a.opts.Node.NodeID}
 	began := time.Now()
 	event := alert.SelfEvent{Kind: noLeaderKind, Severity: severity, Headline: alert.CauseNoLeader.Headline("", ""), Description: text}
-	for i, err := range from.sendAll(ctx, noLeaderPostTimeout, cfg, to, event) {
-		a.tried[to[i].Name] = began
+	for i, err := range sender.sendAll(ctx, noLeaderPostTimeout, cfg, to, event) {
+		a.lastAttemptAt[to[i].Name] = began
 		if err == nil {
-			took = append(took, to[i])
+			accepted = append(accepted, to[i])
 			continue
 		}
 		a.log.Warn("the no-leader alarm or its clear was not delivered to a destination; retrying", "destination", to[i].Name, "error", err)
 	}
-	return took
+	return accepted
 }
 
-func (a *noLeaderAlarm) group() string {
-	return cmp.Or(a.cluster.View().State.ManagementGroup(), a.local.lastKnown().ManagementGroup)
+func (a *noLeaderAlarm) managementGroup() string {
+	return cmp.Or(a.cluster.View().State.ManagementGroup(), a.settingsFile.lastKnown().ManagementGroup)
 }
 
-// save writes told to the disk. If that fails the alarm is raised anyway.
+// save writes the recipients to disk. A failure is only logged, so that the alarm is still raised.
 func (a *noLeaderAlarm) save() {
 	if err := a.file.write(a.recipients, len(a.recipients.NotifiedAt)); err != nil {
 		a.log.Warn("the state of the no-leader alarm cannot be saved; after a restart of this node it may not be cleared", "error", err)

@@ -108,7 +108,7 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 		f.apply(state.SetConfig{ExpectedVersion: 2, Text: []byte(text), At: time.Now()})
 		f.mu.Unlock()
 		end = life()
-		pass(lastingTerm + 2*time.Second)
+		pass(minStableTerm + 2*time.Second)
 		want("once there is a leader", 5, 0)
 		end()
 		end = life()
@@ -128,11 +128,11 @@ func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings(t *testing.T) {
 			live := func(f *fakeCluster, d time.Duration) *node {
 				n := nodeOf(f, wire.dial)
 				n.opts.Node.DataDir = dir
-				n.file = newLocalFile(n.opts)
+				n.settingsFile = newSettingsFile(n.opts)
 				n.status()
 				ctx, cancel := context.WithTimeout(t.Context(), d)
 				defer cancel()
-				go n.keepCopy(ctx)
+				go n.persistActiveCopy(ctx)
 				newNoLeaderAlarm(n).run(ctx)
 				return n
 			}
@@ -232,7 +232,7 @@ func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 			f.lead("", "")
 			pass(defaultPatience - 10*time.Second)
 			f.lead("primary", cluster.CauseReelected)
-			pass(lastingTerm + 2*time.Second)
+			pass(minStableTerm + 2*time.Second)
 		}
 		n.stopping.Store(true)
 		f.lead("", "")

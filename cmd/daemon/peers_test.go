@@ -90,7 +90,7 @@ func TestAnUnknownQuestionIsAnsweredWithWhatToDo(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	early := &node{up: make(chan struct{}), opts: n.opts}
+	early := &node{assembled: make(chan struct{}), opts: n.opts}
 	if _, err := early.serveRequest(ctx, "primary", []byte(`{"ask":"work"}`)); err == nil || !strings.Contains(err.Error(), "has not started yet") {
 		t.Errorf("a node that is not assembled yet: got %v", err)
 	}

@@ -105,7 +105,7 @@ func TestADiskThatIsNearlyFullIsTold(t *testing.T) {
 	for free, want := range map[float64]v1.Level{100 << 20: v1.Degraded, 100 << 30: v1.OK, math.NaN(): v1.OK} {
 		f := newFakeCluster(t, 2, "secondary", "primary").seeded("")
 		n := nodeOf(f, nil)
-		n.space = func(string, folder.Medium) (folder.Space, error) {
+		n.diskSpace = func(string, folder.Medium) (folder.Space, error) {
 			if math.IsNaN(free) {
 				return folder.Space{}, errors.New("unknown")
 			}

@@ -35,7 +35,7 @@ func TestARewindIsNotOvertakenByTheBatchInFlight(t *testing.T) {
 		s.pass(2 * time.Minute)
 		s.group.RaiseAll(make([]scomtest.Alert, 30))
 		s.await(t, "50", func() bool { return s.lam.Counts().Events == 50 })
-		s.await(t, "the cursor behind them", func() bool { p, _ := s.n.live.Pipeline("alerts/default"); return p.Cursor.Time().After(to) })
+		s.await(t, "the cursor behind them", func() bool { p, _ := s.n.state.Pipeline("alerts/default"); return p.Cursor.Time().After(to) })
 		s.lam.SetFaults(publishertest.Faults{Delay: 4 * time.Second})
 		s.group.RaiseAll(make([]scomtest.Alert, 1))
 		s.pass(3 * time.Second) // its post is under way

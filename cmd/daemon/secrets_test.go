@@ -28,7 +28,7 @@ func TestAWitnessGetsNoFingerprints(t *testing.T) {
 
 func TestAWitnessGetsNoFingerprintsOfTokens(t *testing.T) {
 	n := nodeOf(newFakeCluster(t, 3, "primary", "primary").seeded(""), nil)
-	n.survey.operators[7] = true
+	n.survey.operatorFingerprints[7] = true
 	for from, want := range map[string]string{"secondary": `{"prints":{},"operators":{"7":true}}`, "witness": `{}`, "stranger": `{}`} {
 		if got, err := n.serveRequest(t.Context(), from, []byte(`{"ask":"survey"}`)); string(got) != want {
 			t.Errorf("%s asks: got %s, %v, want %s", from, got, err, want)

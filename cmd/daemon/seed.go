@@ -10,34 +10,36 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// secondarySeedsAfter is how long the Primary has, once there is a leader, to seed the cluster with
-// its own file before the Secondary does: a Primary without a file must not leave the cluster
-// without settings.
-const secondarySeedsAfter = 10 * time.Second
+// secondarySeedDelay is how long the Secondary waits, once there is a leader, for the Primary to
+// seed the settings. A Primary without a file must not leave the cluster without settings.
+const secondarySeedDelay = 10 * time.Second
 
-// seedCheckInterval is how often a node checks whether the cluster has settings: that is a map lookup.
+// seedCheckInterval is how often a node checks whether the cluster has settings. The check is
+// cheap.
 const seedCheckInterval = 200 * time.Millisecond
 
-// seed gives the cluster its first settings from this node's file or its last settings. From then on they are
-// replicated and the file is only compared.
-func (n *node) seed(ctx context.Context) {
+// seedSettings gives the cluster its first settings, from this node's file or the last settings
+// that it used. It returns once the cluster has settings.
+func (n *node) seedSettings(ctx context.Context) {
 	if n.opts.Node.Role == cluster.Witness {
 		return
 	}
-	var led time.Time
+
+	var leaderSince time.Time
 	for {
-		v := n.coord.View()
+		view := n.coord.View()
 		switch {
-		case v.State.ConfigVersionNumber() > 0:
-			n.compareFile(v.State.Config())
+		case view.State.ConfigVersionNumber() > 0:
+			n.logSettingsInUse(view.State.Config())
 			return
-		case v.Leader == "", len(n.opts.ClusterText) == 0:
-			led = time.Time{}
-		case led.IsZero():
-			led = time.Now()
+		case view.Leader == "", len(n.opts.ClusterText) == 0:
+			leaderSince = time.Time{}
+		case leaderSince.IsZero():
+			leaderSince = time.Now()
 		}
-		if !led.IsZero() && (n.opts.Node.IsBootstrapNode() || time.Since(led) >= secondarySeedsAfter) {
-			last := n.file.lastKnown()
+
+		if !leaderSince.IsZero() && (n.opts.Node.IsBootstrapNode() || time.Since(leaderSince) >= secondarySeedDelay) {
+			last := n.settingsFile.lastKnown()
 			text, author := last.Seed(n.opts.Node, n.opts.ClusterText)
 			n.propose(ctx, state.SetConfig{Text: text, Author: author, At: time.Now().UTC()})
 		}
@@ -47,7 +49,7 @@ func (n *node) seed(ctx context.Context) {
 	}
 }
 
-// propose tries once. The caller sees the outcome in the state.
+// propose makes one attempt to commit op. The caller reads the outcome from the state.
 func (n *node) propose(ctx context.Context, op state.Op) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -56,19 +58,21 @@ func (n *node) propose(ctx context.Context, op state.Op) {
 	}
 }
 
-func (n *node) compareFile(c state.ConfigVersion) {
-	if cfg, err := n.settings.AtVersion(c.Version); err == nil { // if they cannot be read, the verdict says so
-		n.warnOf(cfg.Warnings)
+// logSettingsInUse logs the version and the warnings of the settings, and an unapplied edit of the
+// local file.
+func (n *node) logSettingsInUse(config state.ConfigVersion) {
+	if cfg, err := n.settings.AtVersion(config.Version); err == nil { // the status reports unreadable settings
+		n.logSettingsWarnings(cfg.Warnings)
 	}
-	n.changes().Info("cluster-wide settings in use", "version", c.Version, "author", c.Author)
-	if file, advice := n.file.compare(n.coord.View()); file.HasUnappliedEdit() {
-		n.changes().Warn("the settings file was edited and is not in use", "file", n.opts.ClusterFile, "hint", advice)
+	n.milestoneLog().Info("cluster-wide settings in use", "version", config.Version, "author", config.Author)
+	if file, advice := n.settingsFile.compare(n.coord.View()); file.HasUnappliedEdit() {
+		n.milestoneLog().Warn("the settings file was edited and is not in use", "file", n.opts.ClusterFile, "hint", advice)
 	}
 }
 
-// warnOf logs what `scomconnector check` warns of.
-func (n *node) warnOf(all settings.Warnings) {
-	for _, w := range all.Strings() {
-		n.changes().Warn("warning about the settings", "warning", w)
+// logSettingsWarnings logs the warnings that `scomconnector check` prints.
+func (n *node) logSettingsWarnings(warnings settings.Warnings) {
+	for _, w := range warnings.Strings() {
+		n.milestoneLog().Warn("warning about the settings", "warning", w)
 	}
 }

@@ -16,7 +16,7 @@ func TestTheSettingsWarningsAreInTheLogOfAStart(t *testing.T) {
 	n := nodeOf(c, nil)
 	var log bytes.Buffer
 	n.log, n.opts.ClusterText = hclog.New(&hclog.LoggerOptions{Output: &log}), []byte(settingsText(""))
-	n.seed(t.Context())
+	n.seedSettings(t.Context())
 	if want := `severity is never "Eror"`; !strings.Contains(strings.ReplaceAll(log.String(), `\"`, `"`), want) {
 		t.Errorf("got\n%s\nwant in it %s", log.String(), want)
 	}
@@ -28,8 +28,8 @@ func TestANodeThatOutlivesTheStateRestoresItsLastSettings(t *testing.T) {
 		c := newFakeCluster(t, 2, "primary", "primary")
 		n := nodeOf(c, nil)
 		n.opts.ClusterText = []byte(file)
-		n.file.active = settings.Active{Version: 2, Text: []byte(last), FileDigests: settings.FileDigests{File: settings.Digest([]byte(old))}}
-		n.seed(t.Context())
+		n.settingsFile.active = settings.Active{Version: 2, Text: []byte(last), FileDigests: settings.FileDigests{File: settings.Digest([]byte(old))}}
+		n.seedSettings(t.Context())
 		if got := c.View().State.Config(); string(got.Text) != want || got.Author != "backup of primary" {
 			t.Errorf("got %s by %s, want %s as a restore", got.Text, got.Author, want)
 		}

@@ -15,8 +15,9 @@ import (
 	"scomconnector/cmd/daemon/tokens"
 )
 
-// server is the API's. Its certificate and its tokens are read again whenever their files change.
-func (n *node) server() (*http.Server, error) {
+// newAPIServer returns the HTTP server of the API. It reloads its certificate and tokens when their
+// files change.
+func (n *node) newAPIServer() (*http.Server, error) {
 	cfg := api.Config{OperatorTokenFile: n.opts.Node.Auth.OperatorTokenFile}
 	for key, to := range map[string]*api.TokenFunc{
 		tokens.ReadKey:     &cfg.ReadToken,
@@ -29,9 +30,10 @@ func (n *node) server() (*http.Server, error) {
 			return nil, err
 		}
 	}
+
 	handler := api.New(cfg, api.Deps{
-		Status: n.status, LivenessProblems: n.failing, ReadinessProblems: n.unready, IsLeader: n.isLeader, HostNames: n.names,
-		Gatherer: n.reg, Log: n.opts.Audit, LogLevels: n.opts.LogLevels,
+		Status: n.status, LivenessProblems: n.livenessProblems, ReadinessProblems: n.readinessProblems, IsLeader: n.isLeader, HostNames: n.hostNames,
+		Gatherer: n.registry, Log: n.opts.Audit, LogLevels: n.opts.LogLevels,
 		Records: n.tracer, Actions: n.actions, Closes: n.closes, Leadership: n.leadership, Senders: n.senders,
 		ExchangeMemberHeader: n.membership.exchangeIntroductions,
 		Settings:             operator.Settings{Cluster: n.cluster, Log: n.log},
@@ -39,10 +41,10 @@ func (n *node) server() (*http.Server, error) {
 		Cursors:              operator.Cursors{Cluster: n.cluster},
 		Stores:               operator.Stores{Cluster: n.cluster},
 	})
-	return n.serverOf(handler)
+	return n.newHTTPServer(handler)
 }
 
-func (n *node) serverOf(handler http.Handler) (*http.Server, error) {
+func (n *node) newHTTPServer(handler http.Handler) (*http.Server, error) {
 	server := api.NewServer(handler)
 	log := n.log.Named("api")
 	server.ConnState = n.handshakes.ConnState
@@ -57,6 +59,7 @@ func (n *node) serverOf(handler http.Handler) (*http.Server, error) {
 	return server, nil
 }
 
+// listen returns given, or else listens on address. key names the setting in the error.
 func listen(ctx context.Context, given net.Listener, address, key string) (net.Listener, error) {
 	if given != nil {
 		return given, nil
@@ -72,22 +75,23 @@ func listen(ctx context.Context, given net.Listener, address, key string) (net.L
 func (n *node) listenAndServe(server *http.Server, ln net.Listener) error {
 	ln = api.LimitListener(ln, n.log.Named("api"))
 	if t := n.opts.Node.Tls; t.CertFile != "" {
-		return server.ServeTLS(ln, "", "") // the certificate is the TLSConfig's business
+		return server.ServeTLS(ln, "", "") // the certificate comes from TLSConfig
 	}
 	return server.Serve(ln)
 }
 
-// isLeader is /leader: true from the committed TermStart until the term's context ends.
+// isLeader backs /leader. It reports whether this node's term is running and the node is not
+// stopping.
 func (n *node) isLeader() bool {
 	return n.opts.Node.Role != cluster.Witness && !n.stopping.Load() && n.coord.View().Leading
 }
 
-// names are the hosts by which others know this cluster's nodes.
-func (n *node) names() []string {
-	cfg, _ := n.settings.Get() // without settings, the names of node.json have to do
+// hostNames returns the host names under which clients reach this cluster's nodes.
+func (n *node) hostNames() []string {
+	cfg, _ := n.settings.Get() // without settings, only node.json is used
 	var hosts []string
-	for _, l := range n.opts.Node.Addresses(cfg) {
-		if u, err := url.Parse(l); err == nil && u.Hostname() != "" {
+	for _, address := range n.opts.Node.Addresses(cfg) {
+		if u, err := url.Parse(address); err == nil && u.Hostname() != "" {
 			hosts = append(hosts, u.Hostname())
 		}
 	}

@@ -21,7 +21,7 @@ func TestOtherSettingsUnderTheSameNumberAreRead(t *testing.T) {
 	if _, err := winner.View().State.Snapshot().WriteTo(&b); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.live.Restore(&b); err != nil {
+	if err := n.state.Restore(&b); err != nil {
 		t.Fatal(err)
 	}
 	theirs, err := n.settings.AtVersion(1)

@@ -25,58 +25,63 @@ const (
 	// stopPostTimeout and stopNotifyTimeout bound how long the alarm delays the end of the process.
 	stopPostTimeout   = 5 * time.Second
 	stopNotifyTimeout = time.Second
-	// stopStuck is how long the store may have failed before the alarm is raised although the node has not ended.
-	// It outlasts the 10 seconds for which a node waits for space on a full disk, and the exit that follows.
-	stopStuck = 30 * time.Second
-	// stopClearTimeout bounds the post of a clear, stopClearRetry is the pause after one that failed.
-	stopClearTimeout = 15 * time.Second
-	stopClearRetry   = 30 * time.Second
+	// stuckStoreDelay is how long the store must have failed before a node that has not exited
+	// raises the alarm. It exceeds the 10 seconds that a node waits for space on a full disk, plus
+	// the exit.
+	stuckStoreDelay = 30 * time.Second
+	// stopClearTimeout bounds the post of a clear. stopClearRetryDelay is the pause after a failed
+	// post.
+	stopClearTimeout    = 15 * time.Second
+	stopClearRetryDelay = 30 * time.Second
 )
 
 // stopAlarm identifies the alarm that a node has stopped. Both fields are part of its signature.
 type stopAlarm struct {
-	Cluster string `json:"cluster"` // empty: saved before the settings were known; the current name applies
+	Cluster string `json:"cluster"` // empty if saved before the settings were known; the current name then applies
 	Node    string `json:"node"`
 }
 
 func (a stopAlarm) kind() string { return "stopped-" + a.Node }
 
-// stopAlarms raises an alarm when the last working node cannot go on, and clears such alarms once a leader works.
+// stopAlarms raises an alarm when the last working node cannot continue, and clears such alarms
+// once a leader works. It is safe for concurrent use.
 //
-// A failed disk cannot record that the alarm was raised. So the alarm is on disk as possibly open while the node runs, and only a
-// planned stop removes it: a crash costs a needless clear. The other nodes are told too, since this one may never return.
+// A failed disk cannot record that the alarm was raised. So the alarm is saved as possibly open
+// while the node runs, and a planned stop removes it. A crash therefore costs a needless clear. The
+// other nodes are notified too, because this node may never return.
 type stopAlarms struct {
 	node *node
 
-	mu     sync.Mutex // guards what follows; never held during I/O
-	local  stopAlarm  // what this node would raise
-	open   map[stopAlarm]*clearing
-	failed bool // this node is ending by a fault
+	mu     sync.Mutex // guards the fields below; never held during I/O
+	local  stopAlarm  // the alarm that this node would raise
+	open   map[stopAlarm]*clearProgress
+	failed bool // this node is exiting because of a fatal error
 }
 
-// clearing is the progress of an alarm's clear. Only the goroutine of run uses it.
-type clearing struct {
-	done  []string // destinations
-	tried time.Time
+// clearProgress tracks the clearing of one alarm. Only the goroutine of run uses it.
+type clearProgress struct {
+	clearedAt     []string
+	lastAttemptAt time.Time
 }
 
-// clearStopCall asks another node to clear an alarm once a leader works.
-const clearStopCall rpc.Call[clearStop, bool] = "clear-stop"
+// clearStopCall makes another node clear an alarm once a leader works.
+const clearStopCall rpc.Call[clearStopRequest, bool] = "clear-stop"
 
-type clearStop struct {
+type clearStopRequest struct {
 	Stopped stopAlarm `json:"stopped,omitzero"`
 }
 
-// remainsCall asks whether a node keeps running. It then delivers, or sends the no-leader alarm, or later its own stop alarm.
-const remainsCall rpc.Call[rpc.None, bool] = "remains"
+// keepsRunningCall queries whether a node keeps running. Such a node will deliver, send the
+// no-leader alarm, or later send its own stop alarm.
+const keepsRunningCall rpc.Call[rpc.None, bool] = "remains"
 
 func newStopAlarms(n *node) *stopAlarms {
-	s := &stopAlarms{node: n, local: stopAlarm{Node: n.opts.Node.NodeID}, open: map[stopAlarm]*clearing{}}
-	clearStopCall.Serve(n.peers, func(_ context.Context, q clearStop) (bool, error) {
-		s.add(q.Stopped)
+	s := &stopAlarms{node: n, local: stopAlarm{Node: n.opts.Node.NodeID}, open: map[stopAlarm]*clearProgress{}}
+	clearStopCall.Serve(n.peers, func(_ context.Context, req clearStopRequest) (bool, error) {
+		s.add(req.Stopped)
 		return true, nil
 	})
-	remainsCall.Serve(n.peers, func(context.Context, rpc.None) (bool, error) { return s.remains(), nil })
+	keepsRunningCall.Serve(n.peers, func(context.Context, rpc.None) (bool, error) { return s.keepsRunning(), nil })
 	return s
 }
 
@@ -86,61 +91,65 @@ func (s *stopAlarms) run(ctx context.Context) {
 	if n.opts.Node.Role == cluster.Witness {
 		return // it has no destinations
 	}
+
 	file := openStopFile(n.opts)
 	for _, a := range file.saved {
 		s.add(a)
 	}
+
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.watchStore(ctx) })
-	s.prepare(file)
+	s.saveLocalAlarm(file)
 	for range retry.Every(ctx, time.Second) {
 		s.clear(ctx)
-		s.prepare(file)
+		s.saveLocalAlarm(file)
 	}
 	file.save(s.possiblyOpen())
 }
 
-// prepare saves this node's alarm under the cluster's current name. A name is used only once it is on disk, where the clear finds it.
-func (s *stopAlarms) prepare(file *stopFile) {
-	own := stopAlarm{Node: s.node.opts.Node.NodeID}
+// saveLocalAlarm saves this node's alarm under the cluster's current name. A new name is used only
+// once it is on disk, where the next process finds it for the clear.
+func (s *stopAlarms) saveLocalAlarm(file *stopFile) {
+	local := stopAlarm{Node: s.node.opts.Node.NodeID}
 	if cfg, err := s.node.settings.Get(); err == nil {
-		own.Cluster = s.clusterName(cfg)
+		local.Cluster = s.clusterName(cfg)
 	}
-	if file.save(append(s.possiblyOpen(), own)) {
+	if file.save(append(s.possiblyOpen(), local)) {
 		s.mu.Lock()
-		s.local = own
+		s.local = local
 		s.mu.Unlock()
 	}
 }
 
 func (s *stopAlarms) clusterName(cfg *settings.Cluster) string {
-	return cfg.ClusterName(s.node.live.ManagementGroup(), s.node.opts.Node.Primary())
+	return cfg.ClusterName(s.node.state.ManagementGroup(), s.node.opts.Node.Primary())
 }
 
 // add remembers an alarm that may be open.
 func (s *stopAlarms) add(a stopAlarm) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.open[a] = &clearing{}
+	s.open[a] = &clearProgress{}
 }
 
-// possiblyOpen is what the next process has to clear.
+// possiblyOpen returns the alarms that have not been cleared yet.
 func (s *stopAlarms) possiblyOpen() []stopAlarm {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.open))
 }
 
-// watchStore raises the alarm for a node that cannot even end, because its log is on the disk that hangs.
+// watchStore raises the alarm if the store keeps failing and the node does not exit, as when its
+// log is on the hung disk.
 func (s *stopAlarms) watchStore(ctx context.Context) {
-	const every = 5 * time.Second
-	var failing time.Duration
-	for range retry.Every(ctx, every) {
+	const interval = 5 * time.Second
+	var failingFor time.Duration
+	for range retry.Every(ctx, interval) {
 		fault := s.node.coord.Health().StoreFault
 		if fault == "" || s.anotherLeads() {
-			failing = 0
-		} else if failing += every; failing == stopStuck {
+			failingFor = 0
+		} else if failingFor += interval; failingFor == stuckStoreDelay {
 			s.raise(ctx, fault)
 		}
 	}
@@ -151,58 +160,63 @@ func (s *stopAlarms) anotherLeads() bool {
 	return health.HasWorkingLeader(v) && v.Leader != v.NodeID
 }
 
-// onFatalError raises the alarm of a node that ends by this fault.
+// onFatalError raises the alarm before the node exits, unless another node keeps running.
 func (s *stopAlarms) onFatalError(ctx context.Context, fault error) {
 	s.mu.Lock()
 	s.failed = true
 	s.mu.Unlock()
 	// An unknown command comes from a newer leader, which delivers.
-	if errors.Is(fault, state.ErrUnknownCommand) || s.anotherRemains(ctx) {
+	if errors.Is(fault, state.ErrUnknownCommand) || s.anotherKeepsRunning(ctx) {
 		return
 	}
 	s.raise(ctx, fault.Error())
 }
 
-// anotherRemains asks the other nodes, since a failed node's view may be outdated. Of nodes that fail together, the last one gets no yes.
-func (s *stopAlarms) anotherRemains(ctx context.Context) bool {
+// anotherKeepsRunning queries the other nodes, because a failed node's view may be outdated. If
+// several nodes fail together, the last of them gets false.
+func (s *stopAlarms) anotherKeepsRunning(ctx context.Context) bool {
 	v := s.node.coord.View()
 	for _, m := range v.Members {
 		if m.NodeID == v.NodeID || m.Role == cluster.Witness || !m.InContact() {
 			continue
 		}
-		if remains, err := remainsCall.Request(ctx, s.node.peers, m.NodeID, rpc.None{}); remains && err == nil {
+		if remains, err := keepsRunningCall.Request(ctx, s.node.peers, m.NodeID, rpc.None{}); remains && err == nil {
 			return true
 		}
 	}
 	return false
 }
 
-// remains tests the disk first: an idle standby would not know that it hangs, and the no-leader alarm is saved before it is sent.
-func (s *stopAlarms) remains() bool {
-	test := alarmFileOf(s.node.opts, "write-test.json")
-	works := test.write(nil, 1) == nil && test.write(nil, 0) == nil && len(s.node.failing()) == 0
+// keepsRunning handles keepsRunningCall. It tests the disk, because an idle standby would not
+// notice a hung disk, and the no-leader alarm must be saved before it is sent.
+func (s *stopAlarms) keepsRunning() bool {
+	testFile := newAlarmFile(s.node.opts, "write-test.json")
+	works := testFile.write(nil, 1) == nil && testFile.write(nil, 0) == nil && len(s.node.livenessProblems()) == 0
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return works && !s.failed
 }
 
-// raise posts the alarm, and then asks the other nodes to clear it. It logs last, since the log may hang.
+// raise posts the alarm, and requests the other nodes to clear it later. It logs last, because the
+// log may hang.
 func (s *stopAlarms) raise(ctx context.Context, reason string) {
 	n := s.node
 	s.mu.Lock()
-	own := s.local
+	local := s.local
 	s.mu.Unlock()
 	if n.opts.Node.Role == cluster.Witness {
 		return
 	}
-	s.add(own)
-	text := alert.CauseNodeStopped.Wording().Alarm.Fill(wording.Facts{Node: own.Node, Detail: reason, Advice: alert.CauseNodeStopped.Remedy()})
-	_, err := s.post(ctx, stopPostTimeout, own, 5, text, nil)
+	s.add(local)
+
+	text := alert.CauseNodeStopped.Wording().Alarm.Fill(wording.Facts{Node: local.Node, Detail: reason, Advice: alert.CauseNodeStopped.Remedy()})
+	_, err := s.post(ctx, stopPostTimeout, local, 5, text, nil)
+
 	ctx, cancel := context.WithTimeout(ctx, stopNotifyTimeout)
 	defer cancel()
 	for _, m := range n.opts.Node.Members {
-		if m.NodeID != own.Node && m.Role != cluster.Witness {
-			_, _ = clearStopCall.Request(ctx, n.peers, m.NodeID, clearStop{own}) // failing that, this node clears it when it is back
+		if m.NodeID != local.Node && m.Role != cluster.Witness {
+			_, _ = clearStopCall.Request(ctx, n.peers, m.NodeID, clearStopRequest{local}) // on failure, this node clears the alarm after its restart
 		}
 	}
 	if err != nil {
@@ -216,57 +230,64 @@ func (s *stopAlarms) clear(ctx context.Context) {
 	s.mu.Lock()
 	open, failed := maps.Clone(s.open), s.failed
 	s.mu.Unlock()
-	for a, progress := range open {
-		v := n.coord.View()
+
+	for alarm, progress := range open {
+		view := n.coord.View()
 		// A node that has just stopped is still named as the leader for a while.
-		works := health.HasWorkingLeader(v) && (v.Leading || v.Leader != a.Node && v.Leader != v.NodeID) && n.coord.Health().StoreFault == ""
-		if failed || !works || time.Since(progress.tried) < stopClearRetry {
+		leaderWorks := health.HasWorkingLeader(view) && (view.Leading || view.Leader != alarm.Node && view.Leader != view.NodeID) && n.coord.Health().StoreFault == ""
+		if failed || !leaderWorks || time.Since(progress.lastAttemptAt) < stopClearRetryDelay {
 			continue
 		}
-		text := alert.CauseNodeStopped.Wording().AlarmCleared.Fill(wording.Facts{Node: a.Node, Leader: v.Leader})
-		took, err := s.post(ctx, stopClearTimeout, a, 0, text, progress.done)
-		if err != nil && progress.tried.IsZero() && ctx.Err() == nil {
-			n.log.Warn("the alarm that a node has stopped is not cleared everywhere; retrying", "node", a.Node, "error", err)
+
+		text := alert.CauseNodeStopped.Wording().AlarmCleared.Fill(wording.Facts{Node: alarm.Node, Leader: view.Leader})
+		accepted, err := s.post(ctx, stopClearTimeout, alarm, 0, text, progress.clearedAt)
+		if err != nil && progress.lastAttemptAt.IsZero() && ctx.Err() == nil {
+			n.log.Warn("the alarm that a node has stopped is not cleared everywhere; retrying", "node", alarm.Node, "error", err)
 		}
-		progress.done = append(progress.done, took...)
-		progress.tried = time.Now()
+
+		progress.clearedAt = append(progress.clearedAt, accepted...)
+		progress.lastAttemptAt = time.Now()
 		s.mu.Lock()
-		if err == nil && s.open[a] == progress { // otherwise it was raised again meanwhile
-			delete(s.open, a)
+		if err == nil && s.open[alarm] == progress { // otherwise it was raised again meanwhile
+			delete(s.open, alarm)
 		}
 		s.mu.Unlock()
 	}
 }
 
-// post sends the alarm or its clear to all destinations that get it, except those that are done, and returns those that took it.
-func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm, severity int, text string, done []string) (took []string, err error) {
+// post sends the alarm or its clear to the destinations that get it, except those in skip. It
+// returns the names of the destinations that accepted it.
+func (s *stopAlarms) post(ctx context.Context, timeout time.Duration, alarm stopAlarm, severity int, text string, skip []string) (accepted []string, err error) {
 	n := s.node
 	cfg, err := n.settings.Get()
 	if err != nil {
 		return nil, err
 	}
-	from := alarmSender{
-		opts: n.opts, publishing: n.publishing,
-		group: n.live.ManagementGroup(), cluster: cmp.Or(a.Cluster, s.clusterName(cfg)), node: a.Node,
+
+	sender := alarmSender{
+		opts: n.opts, publisherMetrics: n.publisherMetrics,
+		managementGroup: n.state.ManagementGroup(), clusterName: cmp.Or(alarm.Cluster, s.clusterName(cfg)), sourceNode: alarm.Node,
 	}
 	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool {
-		return !d.AcceptsSelfEvents() || slices.Contains(done, d.Name)
+		return !d.AcceptsSelfEvents() || slices.Contains(skip, d.Name)
 	})
 	if severity != alarms.SeverityClear {
 		to = slices.DeleteFunc(to, func(d settings.Destination) bool { return !d.GetsAlarms() })
 	}
-	event := alert.SelfEvent{Kind: a.kind(), Severity: severity, Headline: alert.CauseNodeStopped.Headline("", a.Node), Description: text}
+
+	event := alert.SelfEvent{Kind: alarm.kind(), Severity: severity, Headline: alert.CauseNodeStopped.Headline("", alarm.Node), Description: text}
 	for _, m := range n.opts.Node.Members {
-		if m.NodeID != a.Node { // a node that has stopped serves no page
+		if m.NodeID != alarm.Node { // a node that has stopped serves no page
 			event.PageURL = cmp.Or(event.PageURL, m.Url)
 		}
 	}
-	for i, fault := range from.sendAll(ctx, limit, cfg, to, event) {
-		if fault != nil {
-			err = errors.Join(err, fmt.Errorf("destination %s: %w", to[i].Name, fault))
+
+	for i, sendErr := range sender.sendAll(ctx, timeout, cfg, to, event) {
+		if sendErr != nil {
+			err = errors.Join(err, fmt.Errorf("destination %s: %w", to[i].Name, sendErr))
 			continue
 		}
-		took = append(took, to[i].Name)
+		accepted = append(accepted, to[i].Name)
 	}
-	return took, err
+	return accepted, err
 }

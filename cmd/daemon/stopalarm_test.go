@@ -69,7 +69,7 @@ func TestTheNextLeaderClearsTheAlarmOfANodeThatNeverReturns(t *testing.T) {
 		lam.Serve(wire)
 		defer lam.Close()
 		n := nodeOf(newFakeCluster(t, 3, "secondary", "secondary").seeded(""), wire.dial)
-		if _, err := clearStopCall.Request(t.Context(), n.peers, "secondary", clearStop{stopAlarm{Node: "primary"}}); err != nil {
+		if _, err := clearStopCall.Request(t.Context(), n.peers, "secondary", clearStopRequest{stopAlarm{Node: "primary"}}); err != nil {
 			t.Fatal(err)
 		}
 		runStopAlarms(n, "")()
@@ -102,7 +102,7 @@ func TestANodeThatWaitsForDiskSpaceAndThenExitsDoesNotCountAsStuck(t *testing.T)
 		lam.Serve(wire)
 		defer lam.Close()
 		f := newFakeCluster(t, 2, "primary", "primary").seeded("")
-		life, cancel := context.WithTimeout(t.Context(), 10*time.Second+leaveTime)
+		life, cancel := context.WithTimeout(t.Context(), 10*time.Second+leaveTimeout)
 		defer cancel()
 		nodeIn(hungStore{f}, f.View(), wire.dial).stopAlarms.watchStore(life)
 		if got, _ := alarmsAt(lam); len(got) > 0 {
@@ -120,8 +120,8 @@ func TestADestinationThatHangsDoesNotKeepANodeFromEnding(t *testing.T) {
 		defer runStopAlarms(n, "")()
 		began := time.Now()
 		n.stopAlarms.onFatalError(t.Context(), errors.New("no space left on device"))
-		if took := time.Since(began); took == 0 || took > leaveTime {
-			t.Errorf("the alarm took %v of simulated time, want at most %v", took, leaveTime)
+		if took := time.Since(began); took == 0 || took > leaveTimeout {
+			t.Errorf("the alarm took %v of simulated time, want at most %v", took, leaveTimeout)
 		}
 	})
 }

@@ -8,18 +8,18 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// stopFile keeps the stop alarms that may be open for the next process.
+// stopFile saves the stop alarms that may be open, for the next process.
 type stopFile struct {
 	path alarmFile
 	log  hclog.Logger
 
-	writing chan struct{} // holds a token during a write, and guards what follows
-	saved   []stopAlarm
-	warned  bool
+	writeLock chan struct{} // held during a write; guards the fields below
+	saved     []stopAlarm
+	warned    bool // a failed write was logged, and none has succeeded since
 }
 
 func openStopFile(opts Options) *stopFile {
-	f := &stopFile{path: alarmFileOf(opts, stopFileName), log: opts.Log, writing: make(chan struct{}, 1)}
+	f := &stopFile{path: newAlarmFile(opts, stopFileName), log: opts.Log, writeLock: make(chan struct{}, 1)}
 	if err := f.path.read(&f.saved); err != nil {
 		f.log.Warn("it is not known whether an alarm about a stopped node is open; if so, close it by hand", "error", err)
 	}
@@ -30,18 +30,20 @@ func openStopFile(opts Options) *stopFile {
 // hangs cannot keep the process from ending.
 func (f *stopFile) save(alarms []stopAlarm) bool {
 	select {
-	case f.writing <- struct{}{}:
+	case f.writeLock <- struct{}{}:
 	default:
 		return false
 	}
+
 	slices.SortFunc(alarms, func(a, b stopAlarm) int {
 		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Cluster, b.Cluster))
 	})
 	alarms = slices.Compact(alarms)
 	if f.path == "" || slices.Equal(alarms, f.saved) {
-		<-f.writing
+		<-f.writeLock
 		return true
 	}
+
 	done := make(chan bool, 1)
 	go func() {
 		err := f.path.write(alarms, len(alarms))
@@ -52,7 +54,7 @@ func (f *stopFile) save(alarms []stopAlarm) bool {
 			f.warned = true
 			f.log.Warn("alarms about stopped nodes cannot be saved; after a restart they may not be cleared", "error", err)
 		}
-		<-f.writing
+		<-f.writeLock
 		done <- err == nil
 	}()
 	select {

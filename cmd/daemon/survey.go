@@ -17,47 +17,50 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// surveyCall asks a member about its tokens, secrets and failed handshakes. Releases up to 854f264 give no answer, and are not judged.
+// surveyCall queries a member about its tokens, secrets and failed handshakes. Releases up to
+// 854f264 do not support it, and are left out.
 const (
-	surveyCall  rpc.Call[rpc.None, surveyResponse] = "survey"
-	surveyEvery                                    = 5 * time.Second
+	surveyCall     rpc.Call[rpc.None, surveyResponse] = "survey"
+	surveyInterval                                    = 5 * time.Second
 )
 
 type surveyResponse struct {
 	Warnings   []string              `json:"warnings,omitempty"`
 	Handshakes []v1.FailedHandshakes `json:"handshakes,omitempty"`
-	// The fingerprints are nil for a witness, which gets only the outcome, with the leader's warnings.
+	// The fingerprints are nil in a response to a witness, which receives only the resulting
+	// warnings from the leader.
 	Fingerprints         tokens.Fingerprints `json:"prints,omitzero"`
 	OperatorFingerprints map[uint16]bool     `json:"operators,omitempty"`
 
-	start uint64 // of the member's process
+	startCount uint64 // identifies the member's process
 }
 
-// survey collects what each member knows only about itself, so that any node's status has all of it.
+// survey collects the facts that each member has only about itself, so that any node's status can
+// show them. It is safe for concurrent use.
 type survey struct {
 	node *node
 
-	mu        sync.Mutex                // guards what follows
+	mu        sync.Mutex                // guards the fields below
 	responses map[string]surveyResponse // by member, this node included
-	// operators has the fingerprint of each operator token that Primary or Secondary has had. They copy it from each other, so that it
-	// outlives the restart of one.
-	// If both restart together, no warning names a former token that the witness still holds and accepts.
-	operators map[uint16]bool
-	unopened  error          // why the leader would be unable to use the settings after a restart
-	keys      []v1.MemberKey // known to the leader, if any secret is sealed
+	// operatorFingerprints covers every operator token that the Primary or the Secondary has had.
+	// They copy the set from each other, so that it survives the restart of one. If both restart
+	// together, a former token that the witness still accepts causes no warning.
+	operatorFingerprints map[uint16]bool
+	secretsErr           error          // why the leader would be unable to use the settings after a restart
+	memberKeys           []v1.MemberKey // set on the leader, if any secret is sealed
 }
 
 func newSurvey(n *node) *survey {
-	s := &survey{node: n, responses: map[string]surveyResponse{}, operators: map[uint16]bool{}}
+	s := &survey{node: n, responses: map[string]surveyResponse{}, operatorFingerprints: map[uint16]bool{}}
 	surveyCall.Serve(n.peers, s.serve)
 	return s
 }
 
-// run asks all members in contact until ctx ends.
+// run queries this node and all reachable members until ctx ends.
 func (s *survey) run(ctx context.Context) {
-	for range retry.Every(ctx, surveyEvery) {
+	for range retry.Every(ctx, surveyInterval) {
 		v := s.node.coord.View()
-		s.openSecrets(ctx, v.Leading)
+		s.checkLeaderSecrets(ctx, v.Leading)
 		for _, m := range v.Members {
 			if m.NodeID == v.NodeID || m.InContact() {
 				s.queryMember(ctx, m)
@@ -66,93 +69,99 @@ func (s *survey) run(ctx context.Context) {
 	}
 }
 
-// openSecrets tries what the next start will need, since a leader works with what it has read earlier. A standby has a finding for that.
-func (s *survey) openSecrets(ctx context.Context, leading bool) {
-	var unopened error
+// checkLeaderSecrets checks that the leader could still read its secrets after a restart, because
+// it works with the values that it read earlier. A standby has a finding for this.
+func (s *survey) checkLeaderSecrets(ctx context.Context, leading bool) {
+	var secretsErr error
 	var keys []v1.MemberKey
 	if cfg, err := s.node.settings.Get(); err == nil && leading {
-		unopened = cfg.CheckReadable()
+		secretsErr = cfg.CheckReadable()
 		if len(cfg.SealedSecrets()) > 0 {
 			keys = s.node.cluster.PublicKeys(ctx)
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unopened = unopened
-	s.keys = keys
+	s.secretsErr = secretsErr
+	s.memberKeys = keys
 }
 
 func (s *survey) queryMember(ctx context.Context, m cluster.MemberView) {
-	a, err := surveyCall.Request(ctx, s.node.peers, m.NodeID, rpc.None{})
+	resp, err := surveyCall.Request(ctx, s.node.peers, m.NodeID, rpc.None{})
 	if err != nil {
-		return // the last answer of that process holds
+		return // keep the last response
 	}
-	a.start = m.StartCount
+
+	resp.startCount = m.StartCount
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.responses[m.NodeID] = a
+	s.responses[m.NodeID] = resp
 	if m.Role != cluster.Witness {
-		maps.Copy(s.operators, a.OperatorFingerprints)
-		for _, p := range a.Fingerprints[tokens.OperatorKey] {
-			s.operators[p] = true
+		maps.Copy(s.operatorFingerprints, resp.OperatorFingerprints)
+		for _, p := range resp.Fingerprints[tokens.OperatorKey] {
+			s.operatorFingerprints[p] = true
 		}
 	}
 }
 
 func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyResponse, error) {
 	n := s.node
-	own := s.node.opts.Node
-	a := surveyResponse{Warnings: n.tokens.Warnings(own.NodeID), Handshakes: n.handshakes.Failures()}
-	if _, err := own.Etcd.Password.Resolve(); err != nil && own.Coordination == "etcd" {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", own.NodeID, err))
+	node := s.node.opts.Node
+	resp := surveyResponse{Warnings: n.tokens.Warnings(node.NodeID), Handshakes: n.handshakes.Failures()}
+	if _, err := node.Etcd.Password.Resolve(); err != nil && node.Coordination == "etcd" {
+		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", node.NodeID, err))
 	}
 	cfg, _ := n.settings.Get() // nil without usable settings, which is a finding
-	for _, e := range own.ExpiringClientCertificates(cfg) {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("%s %s of %s is valid only until %s: renew it", e.Key, e.Path, own.NodeID, e.At.Format(time.DateOnly)))
+	for _, e := range node.ExpiringClientCertificates(cfg) {
+		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s %s of %s is valid only until %s: renew it", e.Key, e.Path, node.NodeID, e.At.Format(time.DateOnly)))
 	}
 	if cfg != nil {
 		for _, conflict := range cfg.PasswordConflicts() {
-			a.Warnings = append(a.Warnings, fmt.Sprintf("on %s, %s", own.NodeID, conflict))
+			resp.Warnings = append(resp.Warnings, fmt.Sprintf("on %s, %s", node.NodeID, conflict))
 		}
 	}
-	if pki.IsReplacingAuthority(own.ClusterTls.CaFile) {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("%s trusts more than one CA, so the old certificates are still valid: "+
-			"once all nodes have new ones, remove the old CA from %s", own.NodeID, own.ClusterTls.CaFile))
+	if pki.IsReplacingAuthority(node.ClusterTls.CaFile) {
+		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s trusts more than one CA, so the old certificates are still valid: "+
+			"once all nodes have new ones, remove the old CA from %s", node.NodeID, node.ClusterTls.CaFile))
 	}
-	if slices.Contains(own.LeaderCandidates(), rpc.Caller(ctx)) && n.live.ClusterID() != "" { // the id is the salt
-		a.Fingerprints = n.tokens.Fingerprints(n.failover.Secrets.Fingerprint)
+
+	if slices.Contains(node.LeaderCandidates(), rpc.Caller(ctx)) && n.state.ClusterID() != "" { // the cluster ID is the salt
+		resp.Fingerprints = n.tokens.Fingerprints(n.failover.Secrets.Fingerprint)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		a.OperatorFingerprints = maps.Clone(s.operators)
+		resp.OperatorFingerprints = maps.Clone(s.operatorFingerprints)
 	}
-	return a, nil
+	return resp, nil
 }
 
-// describe adds what the members in contact have answered, and reports whether their callback tokens differ.
-func (s *survey) describe(in *health.Snapshot) (callbacksDiffer bool) {
+// fillSnapshot adds the responses of the reachable members to snapshot, and reports whether their
+// callback tokens differ.
+func (s *survey) fillSnapshot(snapshot *health.Snapshot) (callbacksDiffer bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.unopened != nil && in.View.Leading && in.PipelineBlocker.Cause == "" { // with Trouble, the verdict says that it cannot even now
-		in.CredentialWarnings = append(in.CredentialWarnings, fmt.Sprintf("%s would be unable to use the settings after a restart: %v", in.View.NodeID, s.unopened))
+	// With a PipelineBlocker, the status already reports that the leader cannot work.
+	if s.secretsErr != nil && snapshot.View.Leading && snapshot.PipelineBlocker.Cause == "" {
+		snapshot.CredentialWarnings = append(snapshot.CredentialWarnings, fmt.Sprintf("%s would be unable to use the settings after a restart: %v", snapshot.View.NodeID, s.secretsErr))
 	}
-	for _, key := range s.keys {
+	for _, key := range s.memberKeys {
 		if key.Replaced {
-			in.CredentialWarnings = append(in.CredentialWarnings,
+			snapshot.CredentialWarnings = append(snapshot.CredentialWarnings,
 				key.Node+" still uses the secret.key that the other node has replaced: run scomconnector secret rotate there")
 		}
 	}
-	var known []tokens.Member
-	for _, m := range in.View.Members {
-		a := s.responses[m.NodeID]
-		if a.start != m.StartCount || m.Fault != "" {
+
+	var members []tokens.Member
+	for _, m := range snapshot.View.Members {
+		resp := s.responses[m.NodeID]
+		if resp.startCount != m.StartCount || m.Fault != "" {
 			continue
 		}
-		in.CredentialWarnings = append(in.CredentialWarnings, a.Warnings...)
-		in.FailedHandshakes = append(in.FailedHandshakes, a.Handshakes...)
-		if a.Fingerprints != nil {
-			known = append(known, tokens.Member{Node: m.NodeID, IsWitness: m.Role == cluster.Witness, Fingerprints: a.Fingerprints})
+		snapshot.CredentialWarnings = append(snapshot.CredentialWarnings, resp.Warnings...)
+		snapshot.FailedHandshakes = append(snapshot.FailedHandshakes, resp.Handshakes...)
+		if resp.Fingerprints != nil {
+			members = append(members, tokens.Member{Node: m.NodeID, IsWitness: m.Role == cluster.Witness, Fingerprints: resp.Fingerprints})
 		}
 	}
-	in.CredentialWarnings = append(in.CredentialWarnings, tokens.Compare(known, s.operators)...)
-	return tokens.CallbacksDiffer(known)
+	snapshot.CredentialWarnings = append(snapshot.CredentialWarnings, tokens.Compare(members, s.operatorFingerprints)...)
+	return tokens.CallbacksDiffer(members)
 }

@@ -25,7 +25,7 @@ func TestEachTermIsCountedOnce(t *testing.T) {
 		{history(11, 10, 9, 8, 7, 6), 1},
 		{history(3, 2), 1}, // of another cluster's history, which took its place
 	} {
-		if got := termsSince(&last, look.changes); got != look.want {
+		if got := countNewTerms(&last, look.changes); got != look.want {
 			t.Errorf("look %d: %d terms, want %d", i, got, look.want)
 		}
 	}

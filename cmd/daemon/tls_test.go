@@ -248,7 +248,7 @@ func TestCertificatesSavedAsUTF16AreUsed(t *testing.T) {
 	if _, err := peer.FileTLS(at("crt"), at("key"), at("ca")).Client(); err != nil {
 		t.Errorf("between the nodes: %v", err)
 	}
-	if math.IsNaN(expiry(at("crt"))) {
+	if math.IsNaN(certExpirySeconds(at("crt"))) {
 		t.Error("the metric does not know when the certificate expires")
 	}
 }

@@ -157,7 +157,7 @@ func loadAsANode(t *testing.T, dir, key string) error {
 	note(n.LocalTLS())
 	note(n.EtcdConfig("").TLS())
 	note(n.EtcdConfig("").ClusterTLS.Server())
-	if _, unread := (&certificates{node: n}).local(); len(unread) > 0 {
+	if _, unread := (&certWatcher{node: n}).local(); len(unread) > 0 {
 		all = append(all, errors.New(unread[0]))
 	}
 	consoles, err := c.ScomConfig()

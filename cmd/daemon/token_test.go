@@ -107,20 +107,20 @@ func TestAStraySecondLineIsATokenOnlyIfItWasOneBefore(t *testing.T) {
 func TestWhatANodeCannotDoByItself(t *testing.T) {
 	f := newFakeCluster(t, 2, "secondary", "secondary").seeded("")
 	n := nodeOf(f, nil)
-	if got := n.failing(); len(got) > 0 {
+	if got := n.livenessProblems(); len(got) > 0 {
 		t.Errorf("a healthy node: %q", got)
 	}
 	n.coord = brokenStore{f}
 	n.stopping.Store(true)
 	want := []string{"this node is stopping", "the store has failed: input/output error"}
-	if got := n.failing(); !slices.Equal(got, want) {
+	if got := n.livenessProblems(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if got := n.unready(); len(got) < 2 || !slices.Equal(got[:2], want) {
+	if got := n.readinessProblems(); len(got) < 2 || !slices.Equal(got[:2], want) {
 		t.Errorf("and it is not ready for the same reasons: got %q", got)
 	}
 }
 
-type brokenStore struct{ coordination }
+type brokenStore struct{ coordinator }
 
 func (brokenStore) Health() cluster.Health { return cluster.Health{StoreFault: "input/output error"} }

@@ -11,27 +11,32 @@ import (
 
 const rejectedClosesFileName = "refused-closes.json"
 
-// persistRejectedCloses keeps the refused close requests for the next process, until ctx ends. A single node has nobody to copy them from.
-// Anybody can cause a refusal, so the file is written at most once a second.
+// persistRejectedCloses saves the rejected close requests for the next process, until ctx ends. A
+// single node has no peer to copy them from. Any client can cause a rejection, so the file is
+// written at most once a second.
 func (n *node) persistRejectedCloses(ctx context.Context) {
-	file := alarmFileOf(n.opts, rejectedClosesFileName)
+	file := newAlarmFile(n.opts, rejectedClosesFileName)
 	if file == "" {
 		return
 	}
+
 	var saved []senders.Request
 	if err := file.read(&saved); err != nil {
 		n.log.Warn("the close requests that were refused before this start are unknown; look for them in the audit log", "error", err)
 		saved = nil
 		_ = file.write(nil, 0) // otherwise the next start warns again
 	}
+
 	if !n.awaitLeader(ctx) {
 		return
 	}
-	// Only the leader has surely applied its log. Another node may still take an alert for closed, and then copies its refusal later.
+	// Only the leader is sure to have applied its log. Another node may still consider an alert
+	// closed, and then copies its rejection later.
 	n.senders.Merge(senders.Snapshot{Requests: saved}, time.Now())
+
 	warned := false
 	for running := true; running; {
-		running = retry.Sleep(ctx, time.Second) // once more at the end, for a refusal of the last second
+		running = retry.Sleep(ctx, time.Second) // runs once more after ctx ends, to save the last rejections
 		requests := n.senders.RequestsToSave(saved)
 		if slices.Equal(requests, saved) {
 			continue

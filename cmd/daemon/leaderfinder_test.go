@@ -103,7 +103,7 @@ func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
 				s.wantAlarms(t, "OutageAlertAfter after the Primary has stopped", 5)
 
 				leads(s, true)
-				pass(lastingTerm + 3*time.Second)
+				pass(minStableTerm + 3*time.Second)
 				s.wantAlarms(t, "once it leads again", 5, 0)
 			})
 		})
@@ -126,7 +126,7 @@ func TestShortTermsDoNotRestartTheWaitForTheAlarm(t *testing.T) {
 				t.Errorf("the alarm: got %s, %v; want the action for a leader that keeps changing", e.Body, err)
 			}
 		}
-		pass(lastingTerm)
+		pass(minStableTerm)
 		s.wantAlarms(t, "once a term has lasted", 5, 0)
 	})
 }

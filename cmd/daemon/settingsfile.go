@@ -1,0 +1,142 @@
+package daemon
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/datadir"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/retry"
+)
+
+// settingsFile compares this node's SCOMConnectorConfig.json with the settings in use, and keeps a
+// copy of the settings in use in DataDir. It is safe for concurrent use.
+type settingsFile struct {
+	node         *settings.Node
+	path         string        // empty if the node has no file
+	copyOutdated chan struct{} // signals that the copy must be saved
+
+	mu        sync.Mutex // guards the fields below
+	active    settings.Active
+	lastStamp fileStamp
+	state     settings.FileState
+}
+
+// fileStamp changes when the file is written or gets other permissions. It is zero without a file.
+type fileStamp struct {
+	modTime time.Time
+	size    int64
+	mode    os.FileMode
+}
+
+// modTimeResolution is that of the coarsest file system. A younger file may be written again
+// without getting a new stamp.
+const modTimeResolution = 2 * time.Second
+
+func newSettingsFile(opts Options) *settingsFile {
+	f := &settingsFile{node: opts.Node, path: opts.ClusterFile, copyOutdated: make(chan struct{}, 1)}
+	if opts.Memory == nil && opts.Node.DataDir != "" {
+		// Without the copy, the file is compared with the stored versions.
+		if saved, err := opts.Node.ReadActiveCopy(); err == nil {
+			f.active = saved
+			f.active.ConfigFlag = ""
+			f.active.NodeDigest = ""
+			retry.Wake(f.copyOutdated) // to save this process's values of these two fields
+		}
+	}
+	if opts.ClusterFile != filepath.Join(opts.Node.Dir, settings.ClusterFileName) {
+		f.active.ConfigFlag = opts.ClusterFile
+	}
+	if text, err := os.ReadFile(opts.Node.Path); err == nil {
+		f.active.NodeDigest = settings.Digest(text)
+	}
+	return f
+}
+
+// compare returns the state of the file, and advice for the operator. It does not read the file
+// again unless the file or the settings may have changed.
+func (f *settingsFile) compare(view cluster.View) (settings.FileState, string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	before := f.active
+	// Until there is a leader, a restarted node has only the state of its last snapshot. That must not replace a newer copy.
+	if version := view.State.ConfigVersionNumber(); version == 0 || view.Leader == "" && version < before.Version {
+		return settings.FileAbsent, ""
+	}
+	f.active.LoadFromState(view.State)
+	settingsChanged := before.Version != f.active.Version || !before.At.Equal(f.active.At)
+	if f.path != "" && (f.refreshStamp() || settingsChanged || f.state == settings.FileAbsent) {
+		f.state, f.active.FileDigests = f.active.CompareFile(f.node)
+	}
+	if settingsChanged || before.FileDigests != f.active.FileDigests || before.ManagementGroup != f.active.ManagementGroup {
+		retry.Wake(f.copyOutdated)
+	}
+	return f.state, f.state.Advice(f.path)
+}
+
+// lastKnown returns the settings that this process or an earlier one last saw in use.
+func (f *settingsFile) lastKnown() settings.Active {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.active
+}
+
+// refreshStamp updates f.lastStamp, and reports whether the file may have changed since the last
+// call.
+func (f *settingsFile) refreshStamp() bool {
+	before := f.lastStamp
+	f.lastStamp = fileStamp{}
+	if info, err := os.Stat(f.path); err == nil {
+		f.lastStamp = fileStamp{modTime: info.ModTime(), size: info.Size(), mode: info.Mode()}
+	}
+	return f.lastStamp != before || time.Since(f.lastStamp.modTime).Abs() < modTimeResolution
+}
+
+// saveRetryDelay is the pause after the copy could not be saved.
+const saveRetryDelay = 10 * time.Second
+
+// persistActiveCopy saves the copy of the settings in use whenever it is outdated, until ctx ends.
+// It has its own goroutine so that a slow disk delays nothing else.
+func (n *node) persistActiveCopy(ctx context.Context) {
+	if n.opts.Memory != nil || n.opts.Node.DataDir == "" {
+		return
+	}
+
+	var retryTimer <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-n.settingsFile.copyOutdated:
+		case <-retryTimer:
+		}
+
+		err := n.settingsFile.save(ctx)
+		if err != nil && retryTimer == nil {
+			n.log.Warn("cannot save the copy of the settings in use, which reload and backup read", "error", err)
+		}
+		retryTimer = nil
+		if err != nil {
+			retryTimer = time.After(saveRetryDelay)
+		}
+	}
+}
+
+// save writes the copy. Once ctx has ended it waits only briefly, so that a hung disk cannot keep
+// the process from exiting.
+func (f *settingsFile) save(ctx context.Context) error {
+	active := f.lastKnown()
+	done := make(chan error, 1)
+	go func() { done <- f.node.SaveActiveCopy(&active) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		_, err := datadir.AwaitWrite(done, shutdownTimeout)
+		return err
+	}
+}
