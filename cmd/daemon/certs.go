@@ -95,7 +95,8 @@ func (c *certWatcher) readFile(key, path, keyFile string, previous []health.Cert
 	}
 
 	file := health.Certificate{Source: source, ExpiresAt: certfile.FirstExpiry(certs)}
-	leafExpiry, lastExpiry := certs[0].NotAfter.UTC(), slices.MaxFunc(certs, certfile.ByExpiry).NotAfter.UTC()
+	leafExpiry := certs[0].NotAfter.UTC()
+	lastExpiry := slices.MaxFunc(certs, certfile.ByExpiry).NotAfter.UTC()
 	switch api := c.node.Tls; {
 	case path == api.CertFile: // clients may not need the rest of the chain
 		file.HTTPSExpiresAt = leafExpiry

@@ -36,9 +36,13 @@ type leaderFinder struct {
 }
 
 func newLeaderFinder(n *node) *leaderFinder {
-	return &leaderFinder{view: n.coord.View, findByHTTP: n.failover.FindLeaderByHTTP, queryReport: func(ctx context.Context, id string) (health.Report, error) {
-		return reportCall.Request(ctx, n.peers, id, rpc.None{})
-	}}
+	return &leaderFinder{
+		view:       n.coord.View,
+		findByHTTP: n.failover.FindLeaderByHTTP,
+		queryReport: func(ctx context.Context, id string) (health.Report, error) {
+			return reportCall.Request(ctx, n.peers, id, rpc.None{})
+		},
+	}
 }
 
 // result returns the result of the last search.
@@ -85,7 +89,10 @@ func (l *leaderFinder) search(ctx context.Context, view cluster.View) (leader st
 	var first sync.Once
 	offer := func(id string) {
 		if id != "" && id != view.NodeID {
-			first.Do(func() { leader = id; cancel() })
+			first.Do(func() {
+				leader = id
+				cancel()
+			})
 		}
 	}
 
@@ -96,12 +103,20 @@ func (l *leaderFinder) search(ctx context.Context, view cluster.View) (leader st
 			continue
 		}
 		wg.Go(func() {
-			r, err := l.queryReport(ctx, m.NodeID)
-			if err == nil && (r.Level != v1.Stopped || slices.ContainsFunc(r.Pipelines, func(p v1.Pipeline) bool { return p.Phase != "" })) {
-				offer(r.Leader)
+			report, err := l.queryReport(ctx, m.NodeID)
+			if err == nil && showsActiveLeader(report) {
+				offer(report.Leader)
 			}
 		})
 	}
 	wg.Wait()
 	return leader
+}
+
+// showsActiveLeader reports whether a member's report shows that its leader is active. The level
+// Stopped does not rule that out, because a member repeats its leader's level. In that case the
+// report lists the leader's running pipelines, in every release.
+func showsActiveLeader(report health.Report) bool {
+	isRunning := func(p v1.Pipeline) bool { return p.Phase != "" }
+	return report.Level != v1.Stopped || slices.ContainsFunc(report.Pipelines, isRunning)
 }

@@ -68,11 +68,22 @@ func (c stateCollector) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
+// gaugeFunc emits one value of a gauge.
+type gaugeFunc func(desc *prometheus.Desc, value float64, labels ...string)
+
 func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
-	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+	gauge := func(desc *prometheus.Desc, value float64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, labels...)
 	}
 	view := c.node.coord.View()
+	c.collectCluster(gauge, view)
+	ch <- prometheus.MustNewConstMetric(descLeaderChanges, prometheus.CounterValue, float64(c.node.leaderChanges.Load()))
+	c.collectReplicatedState(gauge, view)
+	c.collectStatus(gauge)
+	c.collectMachine(gauge)
+}
+
+func (c stateCollector) collectCluster(gauge gaugeFunc, view cluster.View) {
 	clusterHealth := c.node.coord.Health()
 	gauge(descIsLeader, oneIf(view.Leading))
 	gauge(descHasLeader, oneIf(health.HasWorkingLeader(view)))
@@ -84,7 +95,6 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descEtcdUp, oneIf(e.Fault == ""), e.URL)
 		gauge(descEtcdSize, float64(e.SizeBytes), e.URL)
 	}
-	ch <- prometheus.MustNewConstMetric(descLeaderChanges, prometheus.CounterValue, float64(c.node.leaderChanges.Load()))
 	for _, m := range view.Members {
 		gauge(descMaintenance, oneIf(view.State.InMaintenance(m.NodeID)), m.NodeID, strconv.FormatBool(m.NodeID == view.NodeID))
 		if m.NodeID != view.NodeID {
@@ -92,8 +102,12 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	gauge(descCommitAge, ageSeconds(clusterHealth.LastCommit))
+}
+
+func (c stateCollector) collectReplicatedState(gauge gaugeFunc, view cluster.View) {
 	version := view.State.ConfigVersionNumber()
 	gauge(descConfig, float64(version))
+
 	parked := len(view.State.ParkedRequests())
 	cursors := c.node.zeroCursors(version)
 	for _, p := range view.State.ActivePipelines() {
@@ -108,6 +122,9 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	pending, _, oldest := view.State.OutboxInfo()
 	gauge(descOutbox, float64(pending))
 	gauge(descOutboxOldest, unixSeconds(oldest))
+}
+
+func (c stateCollector) collectStatus(gauge gaugeFunc) {
 	snapshot := c.node.snapshot()
 	for _, cert := range snapshot.ServerCertificates() {
 		gauge(descServerExpiry, unixSeconds(cert.ExpiresAt), cert.Server)
@@ -125,6 +142,9 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, l := range []v1.Level{v1.OK, v1.Degraded, v1.Stopped} {
 		gauge(descVerdict, oneIf(l == status.Verdict.Level), string(l))
 	}
+}
+
+func (c stateCollector) collectMachine(gauge gaugeFunc) {
 	free := math.NaN()
 	if space, err := c.node.diskSpace(c.node.opts.Node.DataDir, nil); err == nil {
 		free = float64(space.Free)

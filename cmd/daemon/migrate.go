@@ -97,7 +97,7 @@ func findRunningMember(ctx context.Context, members []cluster.Member) string {
 func probeMember(ctx context.Context, m cluster.Member) string {
 	if m.ClusterAddress != "" {
 		if conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", m.ClusterAddress); err == nil {
-			conn.Close() //nolint:errcheck // nothing was said
+			conn.Close() //nolint:errcheck // nothing was written
 			return m.NodeID + " responds on " + m.ClusterAddress
 		}
 	}

@@ -168,7 +168,8 @@ func (a *noLeaderAlarm) raise(ctx context.Context, cfg *settings.Cluster, view c
 			continue
 		}
 		last, known := a.recipients.NotifiedAt[dest.Name]
-		if known && !last.IsZero() && time.Since(last) < noLeaderRepeatInterval || time.Since(a.lastAttemptAt[dest.Name]) < noLeaderRetryDelay {
+		notifiedRecently := known && !last.IsZero() && time.Since(last) < noLeaderRepeatInterval
+		if notifiedRecently || time.Since(a.lastAttemptAt[dest.Name]) < noLeaderRetryDelay {
 			continue
 		}
 		if a.mutes.covers(cfg, dest.Name) {

@@ -54,7 +54,9 @@ func (n *node) persistRejectedCloses(ctx context.Context) {
 // awaitLeader reports whether this node has begun to lead, or to follow another one, before ctx ended.
 func (n *node) awaitLeader(ctx context.Context) bool {
 	for range retry.Every(ctx, 50*time.Millisecond) {
-		if v := n.coord.View(); v.Leading || v.Leader != "" && v.Leader != v.NodeID {
+		view := n.coord.View()
+		isFollower := view.Leader != "" && view.Leader != view.NodeID
+		if view.Leading || isFollower {
 			return true
 		}
 	}

@@ -38,7 +38,8 @@ func (n *node) seedSettings(ctx context.Context) {
 			leaderSince = time.Now()
 		}
 
-		if !leaderSince.IsZero() && (n.opts.Node.IsBootstrapNode() || time.Since(leaderSince) >= secondarySeedDelay) {
+		isOurTurn := n.opts.Node.IsBootstrapNode() || time.Since(leaderSince) >= secondarySeedDelay
+		if !leaderSince.IsZero() && isOurTurn {
 			last := n.settingsFile.lastKnown()
 			text, author := last.Seed(n.opts.Node, n.opts.ClusterText)
 			n.propose(ctx, state.SetConfig{Text: text, Author: author, At: time.Now().UTC()})

@@ -64,13 +64,18 @@ func (f *settingsFile) compare(view cluster.View) (settings.FileState, string) {
 	defer f.mu.Unlock()
 	before := f.active
 	// Until there is a leader, a restarted node has only the state of its last snapshot. That must not replace a newer copy.
-	if version := view.State.ConfigVersionNumber(); version == 0 || view.Leader == "" && version < before.Version {
+	version := view.State.ConfigVersionNumber()
+	stateIsStale := view.Leader == "" && version < before.Version
+	if version == 0 || stateIsStale {
 		return settings.FileAbsent, ""
 	}
+
 	f.active.LoadFromState(view.State)
 	settingsChanged := before.Version != f.active.Version || !before.At.Equal(f.active.At)
-	if f.path != "" && (f.refreshStamp() || settingsChanged || f.state == settings.FileAbsent) {
-		f.state, f.active.FileDigests = f.active.CompareFile(f.node)
+	if f.path != "" {
+		if f.refreshStamp() || settingsChanged || f.state == settings.FileAbsent {
+			f.state, f.active.FileDigests = f.active.CompareFile(f.node)
+		}
 	}
 	if settingsChanged || before.FileDigests != f.active.FileDigests || before.ManagementGroup != f.active.ManagementGroup {
 		retry.Wake(f.copyOutdated)

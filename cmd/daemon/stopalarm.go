@@ -149,7 +149,10 @@ func (s *stopAlarms) watchStore(ctx context.Context) {
 		fault := s.node.coord.Health().StoreFault
 		if fault == "" || s.anotherLeads() {
 			failingFor = 0
-		} else if failingFor += interval; failingFor == stuckStoreDelay {
+			continue
+		}
+		failingFor += interval
+		if failingFor == stuckStoreDelay {
 			s.raise(ctx, fault)
 		}
 	}
@@ -228,13 +231,16 @@ func (s *stopAlarms) raise(ctx context.Context, reason string) {
 func (s *stopAlarms) clear(ctx context.Context) {
 	n := s.node
 	s.mu.Lock()
-	open, failed := maps.Clone(s.open), s.failed
+	open := maps.Clone(s.open)
+	failed := s.failed
 	s.mu.Unlock()
 
 	for alarm, progress := range open {
 		view := n.coord.View()
 		// A node that has just stopped is still named as the leader for a while.
-		leaderWorks := health.HasWorkingLeader(view) && (view.Leading || view.Leader != alarm.Node && view.Leader != view.NodeID) && n.coord.Health().StoreFault == ""
+		thirdNodeLeads := view.Leader != alarm.Node && view.Leader != view.NodeID
+		leaderIsLive := view.Leading || thirdNodeLeads
+		leaderWorks := health.HasWorkingLeader(view) && leaderIsLive && n.coord.Health().StoreFault == ""
 		if failed || !leaderWorks || time.Since(progress.lastAttemptAt) < stopClearRetryDelay {
 			continue
 		}
