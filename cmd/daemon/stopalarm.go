@@ -60,8 +60,8 @@ type stopAlarms struct {
 
 // clearProgress tracks the clearing of one alarm. Only the goroutine of run uses it.
 type clearProgress struct {
-	clearedAt     []string
-	lastAttemptAt time.Time
+	clearedDestinations []string
+	lastAttemptAt       time.Time
 }
 
 // clearStopCall makes another node clear an alarm once a leader works.
@@ -246,12 +246,12 @@ func (s *stopAlarms) clear(ctx context.Context) {
 		}
 
 		text := alert.CauseNodeStopped.Wording().AlarmCleared.Fill(wording.Facts{Node: alarm.Node, Leader: view.Leader})
-		accepted, err := s.post(ctx, stopClearTimeout, alarm, 0, text, progress.clearedAt)
+		accepted, err := s.post(ctx, stopClearTimeout, alarm, 0, text, progress.clearedDestinations)
 		if err != nil && progress.lastAttemptAt.IsZero() && ctx.Err() == nil {
 			n.log.Warn("the alarm that a node has stopped is not cleared everywhere; retrying", "node", alarm.Node, "error", err)
 		}
 
-		progress.clearedAt = append(progress.clearedAt, accepted...)
+		progress.clearedDestinations = append(progress.clearedAt, accepted...)
 		progress.lastAttemptAt = time.Now()
 		s.mu.Lock()
 		if err == nil && s.open[alarm] == progress { // otherwise it was raised again meanwhile
