@@ -11,125 +11,130 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Coordinator is one node's part of the cluster. All methods may be called concurrently.
+// Coordinator is one node's access to the cluster. Its methods may be called concurrently.
 type Coordinator interface {
-	// Run serves until ctx ends or the node cannot go on; the error says why, and the process must
-	// then exit. For each term that this node wins it calls lead once the term's TermStart is
-	// committed. The context of lead ends when the term does, at the latest before another node may
-	// begin one. Run never calls lead again before the last call has returned; a node that ends
-	// leaves a call that hangs behind. When lead returns before its context has ended, Run gives
-	// leadership away if it can.
+	// Run serves until ctx ends or the node fails. The error says why, and the process must then
+	// exit.
+	//
+	// For each term that this node wins, Run calls lead once the TermStart is committed. The
+	// context of lead ends with the term, and before another node can begin a new term. If lead
+	// returns earlier, Run hands leadership over if it can. Calls of lead never overlap. A node
+	// that exits abandons a call that hangs.
 	Run(ctx context.Context, lead func(context.Context, Term) error) error
-	// Propose has op committed, from any node, stamped with the leader's token. It waits for a
-	// leader until ctx ends (ErrNoLeader). ErrUnknownOutcome: it may or may not be committed. The
-	// result's own Err is the state machine's refusal.
+	// Propose commits op with the leader's token, and works on any node. It waits for a leader
+	// until ctx ends, and then returns ErrNoLeader. After ErrUnknownOutcome, op may or may not be
+	// committed. A rejection by the state machine is in the result's Err.
 	Propose(ctx context.Context, op state.Op) (state.Result, error)
-	// View is what this node knows now, perhaps stale.
+	// View returns this node's view of the cluster, which may be stale.
 	View() View
-	// Transfer hands leadership to the named node, from any node, and returns once its TermStart is
-	// committed here. What the leader has begun is finished first (Term.Finish). Refused, with the reason
-	// and what to do, if the node is no voter, behind, out of contact, a witness or in maintenance.
+	// Transfer hands leadership to the named node, and works on any node. The leader first finishes
+	// its work in progress (see Term.Finish). Transfer returns once the new TermStart is committed
+	// on this node. It fails, with a reason and a remedy, if the target has no vote, is behind, is
+	// out of contact, is a witness or is in maintenance.
 	Transfer(ctx context.Context, nodeID string, why Reason) error
-	// Health is measured, never asked of a peer at the time of the call.
+	// Health returns the latest measurements, without calling another node.
 	Health() Health
 }
 
-// Term is one uninterrupted leadership of this node.
+// Term is one uninterrupted period in which this node is the leader.
 type Term struct {
 	Token state.Token
-	// Propose has op committed under this term's token and no other: after the term it fails with
-	// ErrTermOver, or the state machine refuses it with that error. It may block until ctx ends
-	// (ErrUnknownOutcome if the command was under way).
+	// Propose commits op with this term's token. After the term, ErrTermOver is returned either as
+	// the error or in the result. Propose may block until ctx ends, and then returns
+	// ErrUnknownOutcome if the command was already in flight.
 	Propose func(ctx context.Context, op state.Op) (state.Result, error)
-	// Finish is closed when leadership is about to be given away as planned: lead finishes what it
-	// has begun, begins nothing new, and returns. Its context ends FinishTimeout later at the latest.
-	// It stays open if leadership is lost unplanned: nothing can be finished then.
+	// Finish is closed before a planned handover. The lead function must then finish its work in
+	// progress, start nothing new, and return. Its context ends at most FinishTimeout later. Finish
+	// stays open if leadership is lost unexpectedly, because nothing can be finished then.
 	Finish <-chan struct{}
 }
 
-// FinishTimeout is how long lead may take to finish what it has begun, before a planned handover.
+// FinishTimeout is how long the leader may take to finish its work before a planned handover.
 const FinishTimeout = 4 * time.Second
 
-// TermLabel is a term's name in the log lines that say that its leadership begins or ends here.
+// TermLabel names a term in the log lines that report its start or end on this node.
 type TermLabel string
 
-// Milestone marks such a line for a log that suppresses repeated lines: each of these is written.
+// Milestone exempts a line with this label from the log's suppression of repeated lines.
 func (TermLabel) Milestone() {}
 
-// Reason says why leadership changed, for the record of leader changes.
+// Reason says why the leader changed. It is shown in the history of leader changes.
 type Reason struct {
 	Cause Cause  `json:"Cause"`
 	Text  string `json:"Text"` // a clause for people: "asked for by alice", "primary was stopped"
 }
 
-// Cause is the kind of a change of leadership.
+// Cause classifies a change of leadership.
 type Cause string
 
-// The causes. All but the first six are planned handovers.
+// The causes of a change of leadership. CauseTransfer and the causes after it are planned
+// handovers.
 const (
 	CauseFormed         Cause = "formed"   // the first leader of a new cluster
-	CauseReelected      Cause = "elected"  // the same node again
+	CauseReelected      Cause = "elected"  // the same node was elected again
 	CauseRestart        Cause = "restart"  // an election after a planned stop had left no leader
-	CauseLeaderLost     Cause = "lost"     // the leader before was lost
-	CauseTakeover       Cause = "takeover" // by force, in a new epoch
-	CauseAlone          Cause = "alone"    // the same node goes on alone, in a new epoch
+	CauseLeaderLost     Cause = "lost"     // the previous leader was lost
+	CauseTakeover       Cause = "takeover" // a node became leader by force, in a new epoch
+	CauseAlone          Cause = "alone"    // the same node continues alone, in a new epoch
 	CauseTransfer       Cause = "transfer"
 	CauseMaintenance    Cause = "maintenance"
 	CauseStop           Cause = "stop"
 	CauseFailback       Cause = "failback"
-	CauseDeliveryFailed Cause = "work" // the leader before could not deliver
+	CauseDeliveryFailed Cause = "work" // the previous leader could not deliver
 	CauseWitness        Cause = "witness"
 )
 
-// IsHandover reports whether the leader before delivered until the change, so that the new one is certain to have all its data.
+// IsHandover reports whether the previous leader delivered until the change, so that the new leader
+// is certain to have all its data.
 func (c Cause) IsHandover() bool {
 	return c == CauseTransfer || c == CauseMaintenance || c == CauseStop || c == CauseFailback || c == CauseDeliveryFailed
 }
 
-// Peers is the way to the other members, over the same port as everything between nodes.
+// Peers sends requests to the other members over the cluster port.
 type Peers interface {
-	// Request sends a request to the member's own answering function and returns what that says. It waits
-	// until ctx ends. The error says in an operator's words why there is no answer. If a connection breaks,
-	// the member may get the request twice.
+	// Request passes request to the member's request handler and returns the response. It waits
+	// until ctx ends. The error is worded for an operator. If a connection breaks, the member may
+	// receive the request twice.
 	Request(ctx context.Context, nodeID string, request []byte) ([]byte, error)
 }
 
-// MemberAdmin is what an operator may do to a cluster that consists of its members alone.
+// MemberAdmin holds the operator's commands for a cluster that needs no external coordinator.
 type MemberAdmin interface {
-	// TakeOver makes this node the leader of a new epoch, with itself as the only voter, although
-	// the members it needs are gone; it returns once this node leads. A witness can do it only if
-	// no other node in contact has the data: it brings the others up to date and hands over. by is
-	// the person who asked for it. Refused with the reason if the cluster has a reachable leader
-	// (ErrLeaderAlive, also with force), or if Outlook has a warning and force is not set.
+	// TakeOver makes this node the leader and only voter of a new epoch, although it has no quorum.
+	// It returns once this node leads. by names the operator.
+	//
+	// A witness can take over only if no other node in contact has the data. It then brings the
+	// others up to date and hands over. TakeOver returns ErrLeaderAlive if a leader is reachable,
+	// even with force. Without force it also fails if the TakeoverPreview has warnings.
 	TakeOver(ctx context.Context, by string, force bool) error
-	// Remove drops a member that does not lead, and retires its machine. It may be repeated.
+	// Remove drops a member other than the leader, and retires its machine. It is idempotent.
 	Remove(ctx context.Context, nodeID string) error
 }
 
-// Errors of proposals.
+// Errors of proposals and takeovers.
 var (
 	ErrNoLeader       = errors.New("no leader is known")
 	ErrTermOver       = state.ErrTermOver
 	ErrUnknownOutcome = errors.New("the outcome of the proposal is unknown")
-	// ErrOldMember: a member runs an older version, which would have to stop at this command.
+	// ErrOldMember rejects a command that would stop a member that runs an older version.
 	ErrOldMember = errors.New("not while a member runs an older version")
-	// ErrLeaderAlive: there is nothing to take over; a handover is what is wanted.
+	// ErrLeaderAlive rejects a takeover while there is a leader. Use a handover instead.
 	ErrLeaderAlive = errors.New("the cluster has a leader")
-	// ErrForceRequired: a takeover needs force, for the reasons that follow.
+	// ErrForceRequired rejects a takeover without force. The wrapping error adds the reasons.
 	ErrForceRequired = errors.New("not without force")
 )
 
-// Role is what a member is for.
+// Role is a member's function in the cluster.
 type Role string
 
-// The roles of DESIGN's node.json.
+// The roles that node.json can give a member.
 const (
 	Primary   Role = "Primary"
 	Secondary Role = "Secondary"
 	Witness   Role = "Witness"
 )
 
-// Member is one line of node.json's Members.
+// Member is one entry of Members in node.json.
 type Member struct {
 	NodeID         string `json:"NodeID"`
 	Role           Role   `json:"Role"`
@@ -137,13 +142,13 @@ type Member struct {
 	Url            string `json:"Url"`            // the member's API, for people and for links
 }
 
-// Host is the member's machine.
+// Host returns the host part of the member's ClusterAddress.
 func (m Member) Host() string {
-	host, _, _ := net.SplitHostPort(m.ClusterAddress) // the settings have checked it
+	host, _, _ := net.SplitHostPort(m.ClusterAddress) // the address was validated with the settings
 	return host
 }
 
-// Label is the member's name for people, with its host.
+// Label returns the member's name and host, for messages.
 func (m Member) Label() string { return human.NodeWithHost(m.NodeID, m.Host()) }
 
 // FindMember returns the member with this NodeID.
@@ -156,42 +161,44 @@ func FindMember(members []Member, nodeID string) (Member, bool) {
 	return Member{}, false
 }
 
-// View is what a node knows of the cluster.
+// View is the state of the cluster as one node sees it.
 type View struct {
 	NodeID string
 	// State is live and safe to read concurrently; it may be newer than the rest of the view.
 	State *state.State
-	// Leader is empty when none is known. LeaderURL-like facts are looked up in Members.
+	// Leader is the NodeID of the leader, or empty if none is known.
 	Leader  string
-	Leading bool // this node's lead is running
+	Leading bool // this node is doing the leader's work
 	Token   state.Token
 	Members []MemberView
-	// WaitingFor says, in one sentence, whom or what this node waits for before it can take part, or why no leader can be elected; else empty.
+	// WaitingFor is a sentence that says why this node cannot take part yet, or why no leader can
+	// be elected. It is empty otherwise.
 	WaitingFor string
-	// Impasse is the kind of that state, and Do its Advice in words; both empty: the remedy follows from which members are in contact.
+	// Impasse classifies that situation, and Remedy is the text of its Advice. If both are empty,
+	// the remedy follows from which members are in contact.
 	Impasse Impasse
 	Remedy  string
-	// Alarm is a fault between the nodes that only a person can fix, in one sentence; else empty. See Raise.
+	// Alarm describes the faults between the nodes that only an operator can fix. See RaiseAlarm.
 	Alarm       string
 	AlarmCounts AlarmCounts
-	// WaitingIsAlarm: the fault that Waiting describes is among those of Alarm.
+	// WaitingIsAlarm is true if Alarm includes the fault that WaitingFor describes.
 	WaitingIsAlarm bool
-	// Notice is what happened lately, is fixed already, and somebody should know, in one sentence;
-	// else empty.
+	// Notice describes a recent fault that is already fixed, but that an operator should know of.
 	Notice string
-	// Loss is what the cluster has lost lately and cannot get back; the zero value: nothing.
+	// Loss is a recent, irrecoverable loss of data, or the zero value.
 	Loss DataLoss
-	// Stall is why nothing can be committed although a leader may be there; the zero value: it can.
+	// Stall says why nothing can be committed even if there is a leader, or is the zero value.
 	Stall Stall
-	// StartCount counts the starts of this node's process on its data; CleanStart: the one before ended as planned.
+	// StartCount counts the starts of this node on its data folder. CleanStart is true if the
+	// previous process stopped as planned.
 	StartCount      uint64
 	CleanStart      bool
 	TakeoverPreview TakeoverPreview
 	Archives        []Archive // newest first
 }
 
-// Stall is why nothing can be committed now, whichever node leads. As an error it says that nothing
-// was changed.
+// Stall says why nothing can be committed at present, whichever node leads. As an error, it means
+// that nothing was changed.
 type Stall struct {
 	Impasse Impasse
 	Text    string // a clause
@@ -201,108 +208,115 @@ type Stall struct {
 
 func (s Stall) Error() string { return s.Text }
 
-// DataLoss is committed state that is gone. The cluster goes on without it.
+// DataLoss describes committed state that is lost. The cluster continues without it.
 type DataLoss struct {
 	Text   string // a clause
 	Remedy string
 }
 
-// TakeoverPreview is whether this node could take over by force, and what that would mean.
+// TakeoverPreview says whether this node could take over by force, and at what risk.
 type TakeoverPreview struct {
-	// Possible: TakeOver would be tried. Refusal says why not.
+	// Possible is true if TakeOver would be attempted. Otherwise Rejection says why not.
 	Possible  bool
 	Rejection string
-	// LastLeaderContact is when this node last heard from a leader: its copy is as old as that. Zero: not since its start.
+	// LastLeaderContact is this node's last contact with a leader, and so the age of its data. It
+	// is zero if there has been no contact since the node started.
 	LastLeaderContact time.Time
-	// Warnings are what TakeOver without force is refused for, in an operator's words.
+	// Warnings are the reasons for which TakeOver requires force, worded for an operator.
 	Warnings []string
-	// AutomaticAt is when this node takes over by itself if nothing changes; zero: it will not.
+	// AutomaticAt is when this node will take over by itself if nothing changes, or zero if it will
+	// not.
 	AutomaticAt time.Time
-	// InMaintenance: its data folder has this node in maintenance, so it does not take over by itself. After a restart, State may lack that.
+	// InMaintenance is true if the data folder records this node as in maintenance, which prevents
+	// an automatic takeover. After a restart, View.State may not show that yet.
 	InMaintenance bool
 }
 
-// Archive is a copy of the state that a node has put aside before it took over another one's.
+// Archive is a copy of a node's own state, saved before the node took another node's state.
 type Archive struct {
 	Name  string
 	At    time.Time
 	Epoch state.Epoch
 }
 
-// MemberView is what this node knows of one member.
+// MemberView is one member as this node sees it.
 type MemberView struct {
 	Member
-	// Suffrage is "voter", "nonvoter" or "none"; with an etcd, "candidate" is a member that could
-	// lead.
+	// Suffrage is "voter", "nonvoter" or "none". With etcd, a member that could lead is a
+	// "candidate".
 	Suffrage     string
-	Fault        string // why it is out of contact; empty: it is in contact, or was never tried
+	Fault        string // why the member is out of contact; empty if it is in contact or was never called
 	Epoch        state.Epoch
 	StartCount   uint64
-	LastContact  time.Time // zero: never in this process's lifetime; itself: now
+	LastContact  time.Time // zero if none since this process started; the current time for this node
 	Applied      uint64    // log index
-	Version      string    // program version, as greeted
-	SpaceWarning string    // that its disk is nearly full, in an operator's words; empty: there is room, or nothing is known
-	Slowness     Slowness  // as it says itself, while it is in contact
-	// Unreachable is why the newest attempt to open a connection to it has failed.
+	Version      string    // the program version in the member's greeting
+	SpaceWarning string    // set if the member's disk is nearly full; worded for an operator
+	Slowness     Slowness  // as reported by the member, while it is in contact
+	// Unreachable says why the last attempt to open a connection to the member failed.
 	Unreachable Unreachable
-	// UnreachableMembers are the members that it cannot reach, and ClaimFault is why it cannot use ClaimDir; empty from an older node.
+	// UnreachableMembers are the nodes that this member cannot reach, and ClaimFault says why it
+	// cannot use ClaimDir. Older releases report neither.
 	UnreachableMembers []string
 	ClaimFault         string
-	// MembersHash stands for the Members that it was started with; empty: unknown.
+	// MembersHash is the hash of the Members that the member was started with, or empty if unknown.
 	MembersHash string
 	Retired     Retirement
 }
 
-// IsCandidate reports whether the member may be made the leader, as far as votes or the like decide.
+// IsCandidate reports whether the member's suffrage allows it to become the leader.
 func (m MemberView) IsCandidate() bool { return m.Suffrage == "voter" || m.Suffrage == "candidate" }
 
-// Health is what the watchdogs know.
+// Health holds the measurements of a node's backend.
 type Health struct {
 	Voters            int
-	LastCommit        time.Time // of a command this node has applied; zero: none since the start
+	LastCommit        time.Time // when this node last applied a command; zero if none since the start
 	CommitIndex       uint64
 	Applied           uint64
 	StoreWriteLatency time.Duration // how long the last write to the store took
-	StoreFault        string        // why the store was given up; empty while it works
+	StoreFault        string        // why the store has failed; empty while it works
 	LeaderSince       time.Time
 	Slowness          Slowness
-	// Lease and Endpoints are of a cluster that is coordinated by an etcd; Voters, CommitIndex and Applied are then its members in
-	// contact, and revisions.
+	// Lease and Endpoints are set only with etcd. Voters then counts the members in contact, and
+	// CommitIndex and Applied are revisions.
 	Lease     Lease
 	Endpoints []EtcdEndpoint
 }
 
-// Slowness is that a machine is too slow for the timing of its cluster, by what its node has measured; the zero value is none.
+// Slowness reports that a node has measured its machine as too slow for the cluster's timing. The
+// zero value means that it is fast enough.
 type Slowness struct {
-	Text   string `json:"Text"` // what follows "this machine", without a full stop
+	Text   string `json:"Text"` // completes "this machine ...", without a full stop
 	Remedy string `json:"Do"`
 }
 
-// Lease is the leader's, where there is one. The zero value is none.
+// Lease describes the leader's lease. It is the zero value if the backend has none.
 type Lease struct {
 	TTL       time.Duration
-	Remaining time.Duration // until this node, which leads, must have stopped unless it is renewed; 0 on any other node
+	Remaining time.Duration // how long this node may lead without a renewal; 0 unless it leads
 }
 
-// EtcdEndpoint is what this node knows of one endpoint of an etcd.
+// EtcdEndpoint is the status of one etcd endpoint as this node sees it.
 type EtcdEndpoint struct {
 	URL       string
-	Fault     string // why it cannot be used, and what to do; empty: it works
-	Alarm     string // what etcd itself complains about
-	Warning   string // what should be fixed at some time
+	Fault     string // why the endpoint is unusable, with the remedy; empty if it works
+	Alarm     string // the alarms that etcd itself has raised
+	Warning   string // a fault that is not urgent
 	Version   string
-	IsLeader  bool          // of that etcd
-	SizeBytes int64         // of its database
-	Latency   time.Duration // the last answer
+	IsLeader  bool          // the endpoint leads the etcd cluster
+	SizeBytes int64         // the size of its database
+	Latency   time.Duration // how long the last response took
 }
 
-// IsFull reports whether its etcd takes no writes, since a member's database has come to its quota.
+// IsFull reports whether etcd rejects writes because a database has reached its quota.
 func (e EtcdEndpoint) IsFull() bool { return strings.Contains(e.Alarm, "NOSPACE") }
 
-// ErrWitnessSettings refuses settings from a witness. Whoever changes them can have the leader send any secret to any address.
+// ErrWitnessSettings rejects settings from a witness. Whoever can change the settings can make the
+// leader send any secret to any address.
 var ErrWitnessSettings = errors.New("a witness cannot change the settings: use the Primary or the Secondary")
 
-// MayChangeSettings judges a node by these members, and not by the role that it claims.
+// MayChangeSettings reports whether members lists the node with a role other than Witness. The role
+// that the node itself claims is not trusted.
 func MayChangeSettings(members []Member, nodeID string) bool {
 	m, listed := FindMember(members, nodeID)
 	return listed && m.Role != Witness

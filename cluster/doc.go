@@ -1,6 +1,7 @@
-// Package cluster is what the rest of the program knows of the cluster: who leads,
-// how to propose a change, how to hand over.
+// Package cluster defines how the rest of the program uses the cluster: it finds the leader,
+// proposes changes to the replicated state, and hands leadership over. Its main user is cmd/daemon.
+// Start with Coordinator in cluster.go.
 //
-// One interface, Coordinator, has two backends, raftnode and etcdnode. Both pass the conformance
-// suite in clustertest.
+// Coordinator has two backends, raftnode and etcdnode. Both pass the conformance suite in
+// clustertest.
 package cluster

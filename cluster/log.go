@@ -6,10 +6,13 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Log is this node's own store of commands and snapshots. A backend that stores only the present state has none.
+// Log is this node's store of commands and snapshots. A backend that stores only the current state
+// has no Log.
 type Log interface {
-	// Formats is what a program needs to start on the store, and to pass its entries on to other members.
+	// Formats returns the formats that a release must support to start on the store, and to
+	// replicate its entries to other members.
 	Formats(ctx context.Context) (state.Formats, error)
-	// Compact takes a snapshot, and drops the entries in it up to the last command of a kind above known.
-	Compact(ctx context.Context, known byte) error
+	// Compact takes a snapshot, and then drops the log entries up to the last command whose kind is
+	// above maxKind.
+	Compact(ctx context.Context, maxKind byte) error
 }

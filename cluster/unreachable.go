@@ -1,26 +1,27 @@
 package cluster
 
-// Unreachable is why this node cannot open a new connection to a member, whether or not its open ones still work. The zero value: it can,
-// as far as is known.
+// Unreachable says why this node cannot open a new connection to a member, even if its open
+// connections still work. The zero value means that no failure is known.
 type Unreachable struct {
 	Cause  LinkCause
 	Text   string // a clause
 	Remedy string
 }
 
-// LinkCause is the kind of an Unreachable.
+// LinkCause classifies why a member is unreachable.
 type LinkCause string
 
-// The kinds.
+// The causes of an unreachable member.
 const (
 	LinkName        LinkCause = "name"        // the member's host name has no address
-	LinkNetwork     LinkCause = "network"     // its port is silent, or refuses connections
-	LinkCertificate LinkCause = "certificate" // that of either node, or of their authority, has expired or is not valid yet
-	LinkRetired     LinkCause = "retired"     // the member takes this machine for retired, and is not believed
+	LinkNetwork     LinkCause = "network"     // the member's port times out or refuses connections
+	LinkCertificate LinkCause = "certificate" // a node's or the CA's certificate has expired or is not valid yet
+	LinkRetired     LinkCause = "retired"     // the member lists this machine as retired, but this node does not trust the list
 	LinkOther       LinkCause = "other"
 )
 
-// LeaderStall is what it means if the member leads: nothing can be committed through this node.
+// LeaderStall returns the Stall that results if the unreachable member is the leader: nothing can
+// be committed through this node.
 func (u Unreachable) LeaderStall(leader string) Stall {
 	return Stall{Text: "this node cannot open a connection to " + leader + ", the leader: " + u.Text, Remedy: u.Remedy}
 }

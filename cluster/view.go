@@ -16,7 +16,8 @@ func (v View) Member(nodeID string) (MemberView, bool) {
 	return MemberView{}, false
 }
 
-// maxContactAge is how long ago a member in contact was last heard of: some heartbeats.
+// maxContactAge is how long a member counts as in contact after its last response. It spans several
+// heartbeats.
 const maxContactAge = 1500 * time.Millisecond
 
 // InContact reports whether the member is in contact now.
@@ -24,16 +25,18 @@ func (m MemberView) InContact() bool {
 	return m.Fault == "" && time.Since(m.LastContact) < maxContactAge
 }
 
-// Retirement is how a machine has left its cluster for good; empty: it has not. The values are stored, and part of the API.
+// Retirement says how a machine has left its cluster for good, and is empty if it has not. The
+// values are stored, and are part of the API.
 type Retirement string
 
-// The ways to leave.
+// The ways in which a machine is retired.
 const (
 	Removed  Retirement = "removed"
 	Replaced Retirement = "replaced"
 )
 
-// MarkRetired shows the member as retired, unless how is empty, it is marked already, or another machine answers for it.
+// MarkRetired marks the member as retired. It does nothing if how is empty, if the member is
+// already marked, or if it is in contact, which means that another machine has taken its place.
 func (m *MemberView) MarkRetired(how Retirement) {
 	if how != "" && m.Retired == "" && !m.InContact() {
 		m.Retired = how
@@ -41,7 +44,8 @@ func (m *MemberView) MarkRetired(how Retirement) {
 	}
 }
 
-// BootstrapNode is the NodeID of the only member that may form the cluster: the Primary, or else the first Secondary by name.
+// BootstrapNode returns the NodeID of the only member that may form the cluster: the Primary, or
+// else the first Secondary by name.
 func BootstrapNode(members []Member) string {
 	if len(members) == 0 {
 		return ""
@@ -51,23 +55,23 @@ func BootstrapNode(members []Member) string {
 	}).NodeID
 }
 
-// AlarmKind is a kind of fault in View.Alarm.
+// AlarmKind classifies a fault in View.Alarm.
 type AlarmKind int
 
-// The kinds.
+// The kinds of faults in View.Alarm.
 const (
 	AlarmMemberMismatch AlarmKind = iota // a member's certificate, cluster or settings do not fit this node's
 	AlarmClone                           // two processes use one name
 	AlarmDiskSpace                       // a disk is nearly full
 	AlarmSharedStore                     // ClaimDir or the etcd cannot be used
 	AlarmData                            // stored data is damaged, or cannot be written
-	alarmKinds
+	numAlarmKinds
 )
 
 // AlarmCounts is the number of faults of each kind. Unlike their text, it stays the same while only figures change.
-type AlarmCounts [alarmKinds]int
+type AlarmCounts [numAlarmKinds]int
 
-// RaiseAlarm adds faults to Alarm. It skips empty ones.
+// RaiseAlarm appends the non-empty faults to Alarm, and counts them.
 func (v *View) RaiseAlarm(kind AlarmKind, faults ...string) {
 	for _, fault := range faults {
 		if fault == "" {
