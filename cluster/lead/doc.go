@@ -1,14 +1,17 @@
-// Package lead serves the terms of a node, whichever way they are won.
+// Package lead runs the leader's work during a node's terms, and hands leadership over. Both
+// backends, raftnode and etcdnode, use it. Start with Server.Serve in server.go.
 //
-// A backend wins leadership and commits the start of the term; Server.Serve then runs the work of the leader, stops it, and
-// hands leadership over when that is asked for. Proposals and handovers may be asked for at any node: Propose and Transfer
-// carry them out where this node leads, and send them to the leader where it does not, which answers with Answer.
+// A backend wins leadership and commits the start of the term. Serve then starts and stops the
+// leader's work, and hands over on request. Propose and Transfer work on any node. A node that does
+// not lead forwards them to the leader's HandleRequest.
 //
-// Why it is so:
+// Design decisions:
 //
-//   - One goroutine starts and stops the work of all terms: a second one at the same time would break the one promise that a
-//     term makes. So an order to hand over is sent to that goroutine.
-//   - Work that hangs after its term ends the node: the end of the process is the surest end of its work.
-//   - What is known of another member may be half a second old. A member that is only a little behind is asked again before it
-//     is refused.
+//   - One goroutine starts and stops the work of all terms, so that the work never runs twice at
+//
+// once. Handover requests are therefore sent to that goroutine.
+//   - Work that hangs after its term fails the node, because exiting is the surest way to stop it.
+//   - A member's status can be half a second old. A successor that seems to be behind is therefore
+//
+// queried again before it is rejected.
 package lead

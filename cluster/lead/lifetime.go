@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// Lifetime ends when the node cannot go on, or is closed.
+// Lifetime signals that a node has failed or has been closed.
 type Lifetime struct {
-	Failed chan struct{} // closed when the node cannot go on
+	Failed chan struct{} // closed when the node fails
 	Closed chan struct{} // closed when the node is closed
 
 	once    sync.Once // guards failure and Failed
@@ -15,12 +15,13 @@ type Lifetime struct {
 	failure error // set before Failed is closed
 }
 
-// NewLifetime calls onFail once, with the first failure.
+// NewLifetime returns a Lifetime that calls onFail once, with the first failure.
 func NewLifetime(onFail func(error)) *Lifetime {
 	return &Lifetime{Failed: make(chan struct{}), Closed: make(chan struct{}), onFail: onFail}
 }
 
-// Fail makes Run return err, unless the node has failed already.
+// Fail records err as the node's failure, which the backend's Run returns. Only the first call
+// counts.
 func (l *Lifetime) Fail(err error) {
 	l.once.Do(func() {
 		l.onFail(err)
@@ -29,7 +30,7 @@ func (l *Lifetime) Fail(err error) {
 	})
 }
 
-// Failure is why the node cannot go on, or nil.
+// Failure returns the error with which the node has failed, or nil.
 func (l *Lifetime) Failure() error {
 	select {
 	case <-l.Failed:
@@ -39,7 +40,8 @@ func (l *Lifetime) Failure() error {
 	}
 }
 
-// Await returns what done gives, or why nobody waits for it any longer.
+// Await returns the result from done. It returns early, with the reason, if ctx ends or the node
+// fails or is closed.
 func (l *Lifetime) Await(ctx context.Context, done <-chan error) error {
 	select {
 	case err := <-done:

@@ -11,13 +11,14 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// Propose has op committed, from any node; see cluster.Coordinator.
+// Propose commits op, and works on any node. See cluster.Coordinator.
 func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error) {
 	data, err := state.Encode(state.Command{Op: op}) // without a token: the leader stamps it
 	if err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
-	var last error
+
+	var lastErr error
 	for {
 		if err := s.Backend.Stall(); err != nil {
 			return state.Result{}, err
@@ -26,38 +27,41 @@ func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error)
 		if !errors.Is(err, cluster.ErrTermOver) && !errors.Is(res.Err, cluster.ErrTermOver) {
 			return res, err
 		}
-		last = bestError(ctx, last, err)
+		lastErr = bestError(ctx, lastErr, err)
 		if err := s.WaitToRetry(ctx); err != nil {
-			return state.Result{}, gaveUp(last, err)
+			return state.Result{}, noLeaderError(lastErr, err)
 		}
 	}
 }
 
-// notSent is cluster.ErrTermOver, so that the request is tried again, with the reason why the leader has not got it.
-func (s *Server) notSent(leader string, err error) error {
+// notSentError explains why a request did not reach the leader. It matches cluster.ErrTermOver, so
+// that the request is retried.
+func (s *Server) notSentError(leader string, err error) error {
 	m, _ := cluster.FindMember(s.Members, leader)
 	m.NodeID = leader // Members may lack it
 	return errors.Join(cluster.ErrTermOver, peer.ExplainUnreachable(m, err).LeaderStall(leader))
 }
 
-// bestError is the error of the newest try, unless the end of ctx has cut that short: then it shows only a time-out, whatever is wrong.
-func bestError(ctx context.Context, before, newest error) error {
-	if retry.IsContextDone(ctx) && before != nil {
-		return before
+// bestError returns the error of the newest attempt, unless ctx has ended. An attempt that was cut
+// short shows only a timeout, so the previous error says more.
+func bestError(ctx context.Context, previous, newest error) error {
+	if retry.IsContextDone(ctx) && previous != nil {
+		return previous
 	}
 	return newest
 }
 
-// gaveUp is the error of a request that no leader has taken. If the last try found a leader and could not connect, it has that cause as a
-// cluster.Stall.
-func gaveUp(lastTry, end error) error {
-	if why, is := errors.AsType[cluster.Stall](lastTry); is {
-		return fmt.Errorf("%w: %w: %w", cluster.ErrNoLeader, why, end)
+// noLeaderError returns the error for a request that no leader has accepted. If the last attempt
+// could not connect to a known leader, the error includes that cause as a cluster.Stall.
+func noLeaderError(lastErr, waitErr error) error {
+	if stall, ok := errors.AsType[cluster.Stall](lastErr); ok {
+		return fmt.Errorf("%w: %w: %w", cluster.ErrNoLeader, stall, waitErr)
 	}
-	return fmt.Errorf("%w: %w", cluster.ErrNoLeader, end)
+	return fmt.Errorf("%w: %w", cluster.ErrNoLeader, waitErr)
 }
 
-// WaitToRetry waits before the next try; the error says why there is none.
+// WaitToRetry pauses before the next attempt. It returns an error if ctx ends, or if the node has
+// failed or is closed.
 func (s *Server) WaitToRetry(ctx context.Context) error {
 	select {
 	case <-s.Failed:
@@ -66,18 +70,19 @@ func (s *Server) WaitToRetry(ctx context.Context) error {
 		return ErrClosed
 	default:
 	}
-	if !retry.Sleep(ctx, retryEvery) {
+	if !retry.Sleep(ctx, retryInterval) {
 		return ctx.Err()
 	}
 	return nil
 }
 
-// tryPropose tries once, here or at the leader. ErrTermOver, as the error or as the refusal, says that the command changed nothing and
-// may be tried again.
+// tryPropose makes one attempt, locally or by forwarding to the leader. ErrTermOver, as the error
+// or in the result, means that nothing changed and that the command may be retried.
 func (s *Server) tryPropose(ctx context.Context, op state.Op, data []byte) (state.Result, error) {
-	if v := s.now.Load(); v != nil {
-		return v.Propose(ctx, op)
+	if term := s.current.Load(); term != nil {
+		return term.Propose(ctx, op)
 	}
+
 	leader, ok := s.Backend.Leader()
 	if !ok || leader == s.NodeID {
 		return state.Result{}, cluster.ErrTermOver
@@ -85,21 +90,21 @@ func (s *Server) tryPropose(ctx context.Context, op state.Op, data []byte) (stat
 	resp, err := s.Backend.Call(ctx, leader, peer.Request{Op: peer.OpPropose, Command: data})
 	switch {
 	case errors.Is(err, peer.ErrNotSent):
-		return state.Result{}, s.notSent(leader, err)
+		return state.Result{}, s.notSentError(leader, err)
 	case err != nil:
 		return state.Result{}, fmt.Errorf("%w: forward to %s: %w", cluster.ErrUnknownOutcome, leader, err)
 	}
 	return resp.Result(leader)
 }
 
-// HandleRequest does what the member from asks of the leader: to propose a command, or to hand over.
+// HandleRequest serves a proposal or a handover request that the member from has forwarded.
 func (s *Server) HandleRequest(ctx context.Context, from string, r peer.Request) peer.Response {
-	v := s.now.Load()
+	term := s.current.Load()
 	switch {
-	case v == nil:
+	case term == nil:
 		return peer.Response{Fault: peer.FaultNotLeader}
 	case r.Op == peer.OpTransfer:
-		return peer.Response{Fault: peer.FaultOf(s.requestHandover(ctx, v, r.Target, r.Reason)), Term: v.Token.Term}
+		return peer.Response{Fault: peer.FaultOf(s.requestHandover(ctx, term, r.Target, r.Reason)), Term: term.Token.Term}
 	}
-	return s.ProposeForwarded(ctx, from, r.Command, v.Propose)
+	return s.ProposeForwarded(ctx, from, r.Command, term.Propose)
 }

@@ -15,170 +15,185 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// Backend is what differs between a raft and an etcd. All methods may be called concurrently.
+// Backend is the part of leading that differs between Raft and etcd. Its methods may be called
+// concurrently.
 type Backend interface {
 	// MayLead reports whether this node may work as the leader: it is not a witness and not in maintenance.
 	MayLead() bool
-	// Leader is the member that leads, perhaps this node, as far as this node knows.
+	// Leader returns the current leader as this node sees it, which may be this node.
 	Leader() (nodeID string, known bool)
-	// Stall is why nothing can be committed now, whichever node leads; nil: it can.
+	// Stall returns why nothing can be committed at present, whichever node leads, or nil.
 	Stall() error
-	// CheckSuccessor says why the member cannot take over from this node, which leads. ErrBehind: it can soon.
+	// CheckSuccessor returns why the member cannot succeed this node as the leader, or nil. The
+	// error matches ErrBehind if the member only needs to catch up.
 	CheckSuccessor(nodeID string) error
-	// HandOver makes the member the leader. The work of this node has ended. After a success its term is over.
+	// HandOver makes the member the leader. It is called after this node's work has stopped. If it
+	// succeeds, this node's term is over.
 	HandOver(ctx context.Context, nodeID string, why cluster.Reason) error
-	// Call sends a request to a member. peer.ErrNotSent: it had no effect.
+	// Call sends a request to a member. After peer.ErrNotSent, the request has had no effect.
 	Call(ctx context.Context, nodeID string, r peer.Request) (peer.Response, error)
 }
 
-// ErrBehind ends what Fit says of a member that lacks only the newest changes.
+// ErrBehind is wrapped by CheckSuccessor for a member that lacks only the newest changes.
 var ErrBehind = errors.New("wait until it has caught up")
 
 const (
-	// retryEvery is the pause before something that found no leader is tried again.
-	retryEvery = 20 * time.Millisecond
-	// pollInterval is the pause between two looks at something that changes without a signal.
+	// retryInterval is the pause before a request that found no leader is retried.
+	retryInterval = 20 * time.Millisecond
+	// pollInterval is the pause between checks of a condition that changes without a signal.
 	pollInterval = 50 * time.Millisecond
-	// leadAgain is the pause after work that ended by itself, before it is started again, and before leadership is given away after
-	// work that was as short: a fault that ends it at once on every node must not make leadership go round in circles.
-	leadAgain = 2 * time.Second
-	// slowLead is how long the work may go on after its term before the log says so, hungLead before this node ends because of it,
-	// and lastLead how long a node that ends waits for it.
-	slowLead = 10 * time.Second
-	hungLead = time.Minute
-	lastLead = 3 * time.Second
+	// restartDelay is the pause after work that returned sooner than this, and after a failed
+	// handover. Without it, a fault that ends the work at once on every node would pass leadership
+	// around in a tight loop.
+	restartDelay = 2 * time.Second
+	// Work that does not stop is logged after stopWarningDelay, and fails the node after
+	// stopTimeout. A node that has failed or is closed waits abandonDelay more for the work.
+	stopWarningDelay = 10 * time.Second
+	stopTimeout      = time.Minute
+	abandonDelay     = 3 * time.Second
 	// HandoverTimeout limits a handover with all its steps.
 	HandoverTimeout = 5 * time.Second
 )
 
-// Server serves the terms of one node, one after the other. It must not be copied.
+// Server runs the terms of one node, one after the other. It must not be copied.
 type Server struct {
 	NodeID  string
-	Members []cluster.Member // this node among them
+	Members []cluster.Member // including this node
 	State   *state.State
 	Log     hclog.Logger
 	Backend Backend
-	// WaitForTick waits until it is time to look again whether this node may lead; false: ctx has ended.
+	// WaitForTick blocks until Backend.MayLead should be checked again. It returns false if ctx has
+	// ended.
 	WaitForTick func(ctx context.Context) bool
-	*Lifetime                   // the node's
-	Fail        func(err error) // ends it, and more of the backend's
-	// OnHandover, if not nil, is told how each handover by this node has ended.
+	*Lifetime                   // the node's lifetime
+	Fail        func(err error) // fails the node, through the backend
+	// OnHandover, if not nil, is called with the result of each handover by this node.
 	OnHandover func(cause cluster.Cause, err error)
 
-	now atomic.Pointer[serving] // nil between terms
+	current atomic.Pointer[activeTerm] // nil between terms
 }
 
-// ErrClosed is why a node that was closed does nothing more.
+// ErrClosed is returned by a node that has been closed.
 var ErrClosed = errors.New("the node was closed")
 
-// Term is one leadership of this node, as its backend has won it. Its start is committed.
+// Term is a period of leadership that this node's backend has won. Its start is already committed.
 type Term struct {
-	Ctx     context.Context // ends with the leadership; a term is nothing but that span of time
+	Ctx     context.Context // ends when leadership does
 	Token   state.Token
 	Propose func(ctx context.Context, op state.Op) (state.Result, error) // see cluster.Term
-	// Stop ends the work in good order, and with it Serve, although this node still leads.
+	// Stop stops the work gracefully and makes Serve return, although this node still leads.
 	Stop <-chan struct{}
 }
 
-// serving is the term that is being served.
-type serving struct {
+// activeTerm is the term that Serve is running.
+type activeTerm struct {
 	Term
 	handovers chan handoverRequest
-	leading   atomic.Bool // the work runs
+	leading   atomic.Bool // the leader's work is running
 }
 
-// handoverRequest asks the goroutine of Serve to hand over.
+// handoverRequest is a request for a handover, sent to the goroutine that runs Serve.
 type handoverRequest struct {
-	ctx   context.Context // of the caller
+	ctx   context.Context // the caller's context
 	to    string
 	why   cluster.Reason
-	reply chan error // one slot
+	reply chan error // buffered, so that respond never blocks
 }
 
-func (o *handoverRequest) respond(err error) {
-	if o != nil {
-		o.reply <- err
+// respond sends the result to the caller. It does nothing if r is nil.
+func (r *handoverRequest) respond(err error) {
+	if r != nil {
+		r.reply <- err
 	}
 }
 
-// work is one call of lead.
+// work is one call of the lead function.
 type work struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
-	began    time.Time
+	started  time.Time
 	finish   chan struct{} // see cluster.Term
-	returned chan struct{} // closed when lead has returned err
+	returned chan struct{} // closed when lead has returned and err is set
 	err      error
 }
 
-// Serve calls lead, again and again while the term lasts, and hands over in between when that is asked for. It returns when the
-// term is over, ctx has ended or the term's Stop was signalled; in the last two cases this node may still lead. It returns false if
-// lead hangs and was left behind, for the end of the process.
+// Serve runs lead for as long as the term lasts, restarts it as needed, and hands over on request.
+// It returns when the term is over, ctx ends or t.Stop is signalled. In the last two cases this
+// node may still lead. The result is false if lead hangs and was abandoned; the process must then
+// exit.
 func (s *Server) Serve(ctx context.Context, t Term, lead func(context.Context, cluster.Term) error) (returned bool) {
-	v := &serving{Term: t, handovers: make(chan handoverRequest)}
-	s.now.Store(v)
-	defer s.now.Store(nil)
+	term := &activeTerm{Term: t, handovers: make(chan handoverRequest)}
+	s.current.Store(term)
+	defer s.current.Store(nil)
+
 	for t.Ctx.Err() == nil {
-		may := s.Backend.MayLead()
-		w := s.start(v, may, lead)
-		var o *handoverRequest
-		var stop, early bool
+		mayLead := s.Backend.MayLead()
+		w := s.startWork(term, mayLead, lead)
+
+		var request *handoverRequest
+		var stopped, returnedEarly bool
 		select {
 		case <-t.Ctx.Done():
 		case <-ctx.Done():
 		case <-t.Stop:
-			stop = true
-		case got := <-v.handovers:
-			o = &got
+			stopped = true
+		case received := <-term.handovers:
+			request = &received
 		case <-w.returned:
-			early = true
-		case <-s.flagged(w.ctx, may):
+			returnedEarly = true
+		case <-s.watchMayLead(w.ctx, mayLead):
 		}
-		if !s.stopWork(v, w) {
-			o.respond(cluster.ErrTermOver)
+
+		if !s.stopWork(term, w) {
+			request.respond(cluster.ErrTermOver)
 			return false
 		}
+
 		switch {
-		case stop, t.Ctx.Err() != nil, ctx.Err() != nil:
-			o.respond(cluster.ErrTermOver)
+		case stopped, t.Ctx.Err() != nil, ctx.Err() != nil:
+			request.respond(cluster.ErrTermOver)
 			return true
-		case o != nil:
-			o.respond(s.HandOver(o.ctx, o.to, o.why))
-		case early && may == s.Backend.MayLead():
+		case request != nil:
+			request.respond(s.HandOver(request.ctx, request.to, request.why))
+		case returnedEarly && mayLead == s.Backend.MayLead():
 			s.handleEarlyReturn(ctx, t, w)
 		}
 	}
 	return true
 }
 
-// start calls lead, or waits for an heir in its place if this node may not work as the leader.
-func (s *Server) start(v *serving, may bool, lead func(context.Context, cluster.Term) error) *work {
-	if !may {
-		lead = s.leadReluctantly
+// startWork runs lead in a goroutine. If this node may not do the leader's work, it runs
+// idleUntilSuccessor instead.
+func (s *Server) startWork(term *activeTerm, mayLead bool, lead func(context.Context, cluster.Term) error) *work {
+	if !mayLead {
+		lead = s.idleUntilSuccessor
 	}
-	w := &work{began: time.Now(), finish: make(chan struct{}), returned: make(chan struct{})}
-	w.ctx, w.cancel = context.WithCancel(v.Ctx)
-	v.leading.Store(may)
+
+	w := &work{started: time.Now(), finish: make(chan struct{}), returned: make(chan struct{})}
+	w.ctx, w.cancel = context.WithCancel(term.Ctx)
+	term.leading.Store(mayLead)
 	go func() {
-		w.err = lead(w.ctx, cluster.Term{Token: v.Token, Propose: v.Propose, Finish: w.finish})
+		w.err = lead(w.ctx, cluster.Term{Token: term.Token, Propose: term.Propose, Finish: w.finish})
 		close(w.returned)
 	}()
 	return w
 }
 
-// stopWork has the work finish what it has begun, then ends its context and waits for it. It returns false if the work hangs.
-func (s *Server) stopWork(v *serving, w *work) (returned bool) {
-	v.leading.Store(false)  // what asks whether this node leads hears no before the work is told to stop
-	if v.Ctx.Err() == nil { // nothing can be finished of a term that was lost
+// stopWork lets the work finish gracefully, then cancels its context and waits for it. It returns
+// false if the work hangs.
+func (s *Server) stopWork(term *activeTerm, w *work) (returned bool) {
+	term.leading.Store(false)  // Leading must report false before the work is signalled to stop
+	if term.Ctx.Err() == nil { // nothing can be finished once the term is lost
 		close(w.finish)
 		select {
 		case <-w.returned:
 		case <-time.After(cluster.FinishTimeout):
-		case <-v.Ctx.Done():
+		case <-term.Ctx.Done():
 		}
 	}
+
 	w.cancel()
-	if !s.await(w) {
+	if !s.awaitReturn(w) {
 		return false
 	}
 	if w.err != nil {
@@ -187,34 +202,38 @@ func (s *Server) stopWork(v *serving, w *work) (returned bool) {
 	return true
 }
 
-// await waits until the work has ended. Work that hangs ends this node.
-func (s *Server) await(w *work) (returned bool) {
-	warn := time.AfterFunc(slowLead, func() {
-		s.Log.Error("the work of the last term has not stopped; the next term waits for it", "since", slowLead)
+// awaitReturn waits for the work to return, and reports whether it did. It fails the node if the
+// work hangs.
+func (s *Server) awaitReturn(w *work) (returned bool) {
+	warn := time.AfterFunc(stopWarningDelay, func() {
+		s.Log.Error("the work of the last term has not stopped; the next term waits for it", "since", stopWarningDelay)
 	})
 	defer warn.Stop()
+
 	select {
 	case <-w.returned:
 		return true
-	case <-time.After(hungLead):
-		s.Fail(fmt.Errorf("the work of the last term has not ended within %v: it hangs", hungLead))
+	case <-time.After(stopTimeout):
+		s.Fail(fmt.Errorf("the work of the last term has not ended within %v: it hangs", stopTimeout))
 	case <-s.Failed:
 	case <-s.Closed:
 	}
+
 	select {
 	case <-w.returned:
 		return true
-	case <-time.After(lastLead):
-		s.Log.Error("the work of the last term is left behind: it hangs", "after", lastLead)
+	case <-time.After(abandonDelay):
+		s.Log.Error("the work of the last term is left behind: it hangs", "after", abandonDelay)
 		return false
 	}
 }
 
-// flagged is closed when the answer of MayLead changes, as it does with the maintenance of this node.
-func (s *Server) flagged(ctx context.Context, may bool) <-chan struct{} {
+// watchMayLead returns a channel that is closed when Backend.MayLead no longer returns mayLead, for
+// example because this node enters maintenance.
+func (s *Server) watchMayLead(ctx context.Context, mayLead bool) <-chan struct{} {
 	changed := make(chan struct{})
 	go func() { // ends with the work
-		for s.Backend.MayLead() == may {
+		for s.Backend.MayLead() == mayLead {
 			if !s.WaitForTick(ctx) {
 				return
 			}
@@ -224,8 +243,9 @@ func (s *Server) flagged(ctx context.Context, may bool) <-chan struct{} {
 	return changed
 }
 
-// leadReluctantly is the work of a witness and of a node in maintenance: it does nothing, and returns when another node can take over.
-func (s *Server) leadReluctantly(ctx context.Context, t cluster.Term) error {
+// idleUntilSuccessor replaces the leader's work on a witness and on a node in maintenance. It
+// returns when another node can become the leader.
+func (s *Server) idleUntilSuccessor(ctx context.Context, t cluster.Term) error {
 	for {
 		if to, _ := s.Successor(); to != "" {
 			return nil
@@ -240,39 +260,42 @@ func (s *Server) leadReluctantly(ctx context.Context, t cluster.Term) error {
 	}
 }
 
-// handleEarlyReturn deals with work that ended by itself while this node still leads: another node takes over if one can, else this node
-// starts again after a pause.
+// handleEarlyReturn handles work that returned while this node still leads. It hands over if there
+// is a successor. Otherwise Serve restarts the work.
 func (s *Server) handleEarlyReturn(ctx context.Context, t Term, w *work) {
-	term, cancel := context.WithCancel(ctx)
+	termCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.Ctx, cancel)()
-	may := s.Backend.MayLead()
-	if time.Since(w.began) < leadAgain && may && !retry.Sleep(term, leadAgain) {
+
+	mayLead := s.Backend.MayLead()
+	if time.Since(w.started) < restartDelay && mayLead && !retry.Sleep(termCtx, restartDelay) {
 		return
 	}
-	to, lack := s.AwaitSuccessor(term)
+
+	to, whyNone := s.AwaitSuccessor(termCtx)
 	if to == "" {
-		if may {
-			s.Log.Warn("the work of this term ended early and no other node can take over: starting it again", "error", w.err, "reason", lack)
+		if mayLead {
+			s.Log.Warn("the work of this term ended early and no other node can take over: starting it again", "error", w.err, "reason", whyNone)
 		} else {
-			retry.Sleep(term, pollInterval) // an heir that has just ended still seems fit, and refuses at once
+			retry.Sleep(termCtx, pollInterval) // a successor that has just stopped still seems eligible, and fails at once
 		}
 		return
 	}
+
 	why := cluster.Reason{Cause: cluster.CauseDeliveryFailed, Text: s.NodeID + " could not do the work"}
 	if m, _ := cluster.FindMember(s.Members, s.NodeID); m.Role == cluster.Witness {
 		why = cluster.Reason{Cause: cluster.CauseWitness, Text: s.NodeID + " is a witness"}
-	} else if !may {
+	} else if !mayLead {
 		why = cluster.Reason{Cause: cluster.CauseMaintenance, Text: s.NodeID + " is in maintenance"}
 	}
-	if err := s.HandOver(ctx, to, why); err != nil && t.Ctx.Err() == nil { // not with term, whose end is the success
+	if err := s.HandOver(ctx, to, why); err != nil && t.Ctx.Err() == nil { // not termCtx, which a successful handover ends
 		s.Log.Warn("the work of this term ended early, and the planned failover failed", "to", to, "error", err)
-		retry.Sleep(term, leadAgain)
+		retry.Sleep(termCtx, restartDelay)
 	}
 }
 
-// Leading reports whether the work of a term runs.
+// Leading reports whether this node is doing the leader's work.
 func (s *Server) Leading() bool {
-	v := s.now.Load()
-	return v != nil && v.leading.Load()
+	term := s.current.Load()
+	return term != nil && term.leading.Load()
 }

@@ -105,11 +105,11 @@ func TestWorkThatEndsEarlyIsHandedOverAfterAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{}
 		s, _ := server(f)
-		ctx, over := context.WithTimeout(t.Context(), leadAgain+time.Millisecond)
+		ctx, over := context.WithTimeout(t.Context(), restartDelay+time.Millisecond)
 		defer over()
 		began := time.Now()
 		s.OnHandover = func(cause cluster.Cause, err error) {
-			if cause != cluster.CauseDeliveryFailed || err != nil || time.Since(began) < leadAgain {
+			if cause != cluster.CauseDeliveryFailed || err != nil || time.Since(began) < restartDelay {
 				t.Errorf("after %v: %s, %v", time.Since(began), cause, err)
 			}
 			over()
@@ -192,7 +192,7 @@ func TestTheDeadlineOfTheLastTryDoesNotHideWhyTheOthersFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := server(nil)
 		s.NodeID, s.Backend = "secondary", &rejected{}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second+3*retryEvery/2)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second+3*retryInterval/2)
 		defer cancel()
 		_, err := s.Propose(lateTimer{ctx, time.Now().Add(time.Second)}, state.Rewind{Pipeline: "alerts/default"})
 		if why, _ := errors.AsType[cluster.Stall](err); !strings.Contains(why.Text, "the certificate has expired") {

@@ -13,11 +13,12 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-const noOther = "no other member can become leader"
+const noSuccessorText = "no other member can become leader"
 
-// Successor names the member to hand over to, by what is known now, the Primary rather than another. Without one it says why.
+// Successor returns the member to hand over to, judged by the last known status, and prefers the
+// Primary. If there is none, it returns the reason instead.
 func (s *Server) Successor() (nodeID, why string) {
-	why = noOther
+	why = noSuccessorText
 	for _, id := range s.successors() {
 		err := s.checkSuccessor(id)
 		if err == nil {
@@ -28,52 +29,55 @@ func (s *Server) Successor() (nodeID, why string) {
 	return "", why
 }
 
-// AwaitSuccessor is Heir, but waits a moment for a member that is only behind. If there is a choice, it takes one that answers now: the
-// Primary, by what is known, may be the leader that was lost a moment ago.
-func (s *Server) AwaitSuccessor(ctx context.Context) (nodeID, lack string) {
-	heirs := s.successors()
-	why := noOther
+// AwaitSuccessor is like Successor, but waits briefly for a member that is only behind. If there
+// are several candidates, it picks one that responds now, because the Primary may be the leader
+// that was lost a moment ago.
+func (s *Server) AwaitSuccessor(ctx context.Context) (nodeID, whyNone string) {
+	candidates := s.successors()
+	why := noSuccessorText
 	ctx, cancel := context.WithTimeout(ctx, HandoverTimeout/2)
 	defer cancel()
-	type answer struct {
-		order int // among heirs
-		err   error
+
+	type result struct {
+		rank int // index in candidates
+		err  error
 	}
-	answers := make(chan answer, len(heirs))
-	for i, id := range heirs {
+	results := make(chan result, len(candidates))
+	for i, id := range candidates {
 		go func() {
 			err := s.awaitEligible(ctx, id)
-			if err == nil && len(heirs) > 1 {
+			if err == nil && len(candidates) > 1 {
 				_, err = s.Backend.Call(ctx, id, peer.Request{Op: peer.OpStatus})
 			}
-			answers <- answer{order: i, err: err}
+			results <- result{rank: i, err: err}
 		}()
 	}
-	best := len(heirs)
-	var waited <-chan time.Time // for one that is better than the best that has answered
-	for range heirs {
+
+	best := len(candidates)
+	var graceOver <-chan time.Time // limits the wait for a better candidate than best
+	for range candidates {
 		select {
-		case a := <-answers:
+		case r := <-results:
 			switch {
-			case a.err != nil:
-				why = a.err.Error()
-			case a.order == 0:
-				return heirs[0], ""
+			case r.err != nil:
+				why = r.err.Error()
+			case r.rank == 0:
+				return candidates[0], ""
 			default:
-				best = min(best, a.order)
-				waited = time.After(pollInterval)
+				best = min(best, r.rank)
+				graceOver = time.After(pollInterval)
 			}
-		case <-waited:
-			return heirs[best], ""
+		case <-graceOver:
+			return candidates[best], ""
 		}
 	}
-	if best < len(heirs) {
-		return heirs[best], ""
+	if best < len(candidates) {
+		return candidates[best], ""
 	}
 	return "", why
 }
 
-// successors are the other members that may lead, the Primary first.
+// successors returns the other members whose role lets them lead, the Primary first.
 func (s *Server) successors() []string {
 	var ids []string
 	for _, m := range s.Members {
@@ -88,7 +92,7 @@ func (s *Server) successors() []string {
 	return ids
 }
 
-// checkSuccessor says why the member cannot take over.
+// checkSuccessor returns why the member cannot become the leader, or nil.
 func (s *Server) checkSuccessor(nodeID string) error {
 	if err := s.Backend.Stall(); err != nil { // a handover is a write, too
 		return err
@@ -96,7 +100,7 @@ func (s *Server) checkSuccessor(nodeID string) error {
 	m, known := cluster.FindMember(s.Members, nodeID)
 	switch {
 	case !known:
-		return notMember(nodeID)
+		return notMemberError(nodeID)
 	case nodeID == s.NodeID:
 		return fmt.Errorf("%s is this node", nodeID)
 	case m.Role == cluster.Witness:
@@ -107,18 +111,19 @@ func (s *Server) checkSuccessor(nodeID string) error {
 	return s.Backend.CheckSuccessor(nodeID)
 }
 
-func notMember(nodeID string) error {
+func notMemberError(nodeID string) error {
 	return fmt.Errorf("%s is not a member: correct the name", nodeID)
 }
 
-// awaitEligible is fit, but asks a member that seems to be behind, for a moment: what is known of it is half a second old, in which
-// hundreds of entries are written, and it is being sent what it lacks.
+// awaitEligible is like checkSuccessor, but for up to a second it refreshes the status of a member
+// that seems to be behind. The known status can be half a second old, which means hundreds of
+// entries, and the member is already catching up.
 func (s *Server) awaitEligible(ctx context.Context, nodeID string) error {
 	err := s.checkSuccessor(nodeID)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	for errors.Is(err, ErrBehind) {
-		if _, unasked := s.Backend.Call(ctx, nodeID, peer.Request{Op: peer.OpStatus}); unasked != nil {
+		if _, callErr := s.Backend.Call(ctx, nodeID, peer.Request{Op: peer.OpStatus}); callErr != nil {
 			break
 		}
 		if err = s.checkSuccessor(nodeID); errors.Is(err, ErrBehind) && !retry.Sleep(ctx, pollInterval) {
@@ -128,16 +133,19 @@ func (s *Server) awaitEligible(ctx context.Context, nodeID string) error {
 	return err
 }
 
-// HandOver makes the member the leader in place of this node, whose work has ended. After a success the term is over.
+// HandOver makes the member the leader. This node's work must have stopped. If it succeeds, the
+// term is over.
 func (s *Server) HandOver(ctx context.Context, to string, why cluster.Reason) error {
 	ctx, cancel := context.WithTimeout(ctx, HandoverTimeout)
 	defer cancel()
+
 	err := s.awaitEligible(ctx, to)
 	if err == nil {
 		if err = s.Backend.HandOver(ctx, to, why); err != nil {
 			err = fmt.Errorf("fail over to %s: %w", to, err)
 		}
 	}
+
 	if err == nil {
 		s.Log.Info("planned failover", "to", to)
 	}
@@ -147,12 +155,13 @@ func (s *Server) HandOver(ctx context.Context, to string, why cluster.Reason) er
 	return err
 }
 
-// Transfer hands leadership to the named node, from any node; see cluster.Coordinator.
+// Transfer hands leadership to the named node, and works on any node. See cluster.Coordinator.
 func (s *Server) Transfer(ctx context.Context, nodeID string, why cluster.Reason) error {
 	if _, ok := cluster.FindMember(s.Members, nodeID); !ok {
-		return notMember(nodeID)
+		return notMemberError(nodeID)
 	}
-	var last error
+
+	var lastErr error
 	for {
 		if s.IsLeader(nodeID) {
 			return nil
@@ -160,35 +169,39 @@ func (s *Server) Transfer(ctx context.Context, nodeID string, why cluster.Reason
 		if err := s.Backend.Stall(); err != nil {
 			return err
 		}
+
 		before := s.State.Token()
-		given, err := s.requestTransfer(ctx, nodeID, why)
+		endedTerm, err := s.requestTransfer(ctx, nodeID, why)
 		if err == nil {
-			return s.AwaitTerm(ctx, nodeID, before, given)
+			return s.AwaitTerm(ctx, nodeID, before, endedTerm)
 		}
 		if !errors.Is(err, cluster.ErrTermOver) {
 			return err
 		}
-		last = bestError(ctx, last, err)
-		if !retry.Sleep(ctx, retryEvery) {
-			return gaveUp(last, ctx.Err())
+		lastErr = bestError(ctx, lastErr, err)
+		if !retry.Sleep(ctx, retryInterval) {
+			return noLeaderError(lastErr, ctx.Err())
 		}
 	}
 }
 
-// requestTransfer has the leader hand over, here or elsewhere, and returns the term that was given away; 0: an older node does not say.
-// cluster.ErrTermOver: there was none to give away.
-func (s *Server) requestTransfer(ctx context.Context, nodeID string, why cluster.Reason) (given uint64, err error) {
-	if v := s.now.Load(); v != nil {
-		return v.Token.Term, s.requestHandover(ctx, v, nodeID, why)
+// requestTransfer makes the leader hand over, whether that is this node or another. It returns the
+// number of the ended term, or 0 if the leader is an older release. It returns cluster.ErrTermOver
+// if it found no term to end.
+func (s *Server) requestTransfer(ctx context.Context, nodeID string, why cluster.Reason) (endedTerm uint64, err error) {
+	if term := s.current.Load(); term != nil {
+		return term.Token.Term, s.requestHandover(ctx, term, nodeID, why)
 	}
+
 	leader, ok := s.Backend.Leader()
 	if !ok || leader == s.NodeID || s.State.Leader() != leader { // the start of its term is not committed here yet
 		return 0, cluster.ErrTermOver
 	}
+
 	resp, err := s.Backend.Call(ctx, leader, peer.Request{Op: peer.OpTransfer, Target: nodeID, Reason: why})
 	switch {
 	case errors.Is(err, peer.ErrNotSent):
-		return 0, s.notSent(leader, err)
+		return 0, s.notSentError(leader, err)
 	case err == nil && resp.Fault == peer.FaultNotLeader:
 		return 0, cluster.ErrTermOver
 	case err != nil:
@@ -199,56 +212,60 @@ func (s *Server) requestTransfer(ctx context.Context, nodeID string, why cluster
 	return resp.Term, nil
 }
 
-// RequestHandover hands over from this node, which leads, and returns once that is done or refused.
+// RequestHandover hands this node's leadership over, and waits for the result. It returns
+// cluster.ErrTermOver if this node is not running a term.
 func (s *Server) RequestHandover(ctx context.Context, nodeID string, why cluster.Reason) error {
-	if v := s.now.Load(); v != nil {
-		return s.requestHandover(ctx, v, nodeID, why)
+	if term := s.current.Load(); term != nil {
+		return s.requestHandover(ctx, term, nodeID, why)
 	}
 	return cluster.ErrTermOver
 }
 
-func (s *Server) requestHandover(ctx context.Context, v *serving, nodeID string, why cluster.Reason) error {
+func (s *Server) requestHandover(ctx context.Context, term *activeTerm, nodeID string, why cluster.Reason) error {
 	if nodeID == s.NodeID && s.Backend.MayLead() {
 		return cluster.ErrTermOver // it leads already, or is about to
 	}
-	if err := s.awaitEligible(ctx, nodeID); err != nil { // said before the work is stopped for nothing
+	if err := s.awaitEligible(ctx, nodeID); err != nil { // check first, so that the work is not stopped in vain
 		return err
 	}
-	o := handoverRequest{ctx: ctx, to: nodeID, why: why, reply: make(chan error, 1)}
+
+	request := handoverRequest{ctx: ctx, to: nodeID, why: why, reply: make(chan error, 1)}
 	select {
-	case v.handovers <- o:
-	case <-v.Ctx.Done():
+	case term.handovers <- request:
+	case <-term.Ctx.Done():
 		return cluster.ErrTermOver
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	select {
-	case err := <-o.reply:
+	case err := <-request.reply:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// AwaitTerm returns once a term of the node, later than before, is committed here. If another node's term is that is later than the
-// one that was given away, the node was lost before it could lead, which is an error.
-func (s *Server) AwaitTerm(ctx context.Context, nodeID string, before state.Token, given uint64) error {
+// AwaitTerm waits until a term of nodeID that is later than before is committed on this node. If
+// another node begins a term after endedTerm, then nodeID was lost before it could lead, and
+// AwaitTerm fails. An endedTerm of 0 disables that check.
+func (s *Server) AwaitTerm(ctx context.Context, nodeID string, before state.Token, endedTerm uint64) error {
 	for {
 		token := s.State.Token()
 		leader := s.State.Leader()
 		if token.Compare(before) > 0 && s.IsLeader(nodeID) {
 			return nil
 		}
-		if given != 0 && token.Term > given && leader != nodeID {
+		if endedTerm != 0 && token.Term > endedTerm && leader != nodeID {
 			return fmt.Errorf("%s did not become leader, and %s is the leader now: check the log of %s", nodeID, leader, nodeID)
 		}
-		if !retry.Sleep(ctx, retryEvery/4) {
+		if !retry.Sleep(ctx, retryInterval/4) {
 			return fmt.Errorf("wait for the first term of %s: %w", nodeID, ctx.Err())
 		}
 	}
 }
 
-// IsLeader reports whether the node leads, as far as this node knows, and the start of its term is committed here.
+// IsLeader reports whether nodeID leads as this node sees it, and the start of its term is
+// committed on this node.
 func (s *Server) IsLeader(nodeID string) bool {
 	if s.State.Leader() != nodeID {
 		return false

@@ -11,37 +11,40 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// ProposeForwarded is peer.ProposeForwarded for a command of the member from, unless it has settings or a new mute from a witness.
+// ProposeForwarded proposes a command that the member from has forwarded. Unlike
+// peer.ProposeForwarded, it keeps a witness from changing the settings or adding a mute.
 func (s *Server) ProposeForwarded(ctx context.Context, from string, command []byte,
 	propose func(context.Context, state.Op) (state.Result, error)) peer.Response {
 	if cluster.MayChangeSettings(s.Members, from) {
 		return peer.ProposeForwarded(ctx, command, propose)
 	}
+
 	return peer.ProposeForwarded(ctx, command, func(ctx context.Context, op state.Op) (state.Result, error) {
 		switch op := op.(type) {
 		case state.SetConfig:
 			s.Log.Warn("refused settings from a witness", "member", from, "author", op.Author)
 			return state.Result{Err: cluster.ErrWitnessSettings}, nil
 		case state.SetMute:
-			ending, ok := s.asEnding(op)
+			ending, ok := s.restrictToEnding(op)
 			if !ok {
 				s.Log.Warn("refused a mute from a witness", "member", from, "author", op.By)
 				return state.Result{Err: cluster.ErrWitnessSettings}, nil
 			}
 			return propose(ctx, ending)
-		case state.AdoptSettings: // after an error, the witness would repeat its merge for ever
+		case state.AdoptSettings: // not an error, since the witness would then retry its merge for ever
 			if s.State.Adapt(op, nil) == nil {
 				return state.Result{}, nil
 			}
-			return propose(ctx, notAdopted(op))
+			return propose(ctx, notAdoptedNote(op))
 		}
 		return propose(ctx, op)
 	})
 }
 
-// asEnding is the part of op that mutes nothing more; ok is false if op would add a mute. It has the stored fields and no Forget, since
-// a mute that is forgotten first would be added again with the witness's.
-func (s *Server) asEnding(op state.SetMute) (ending state.SetMute, ok bool) {
+// restrictToEnding reduces op to its effect of ending a mute earlier. ok is false if op would add a
+// mute. The result has the stored mute's fields and no Forget, because a mute that was forgotten
+// first would be added again with the witness's fields.
+func (s *Server) restrictToEnding(op state.SetMute) (ending state.SetMute, ok bool) {
 	if op.ID == "" {
 		return op, true
 	}
@@ -52,7 +55,8 @@ func (s *Server) asEnding(op state.SetMute) (ending state.SetMute, ok bool) {
 	return state.SetMute{Mute: stored}, known
 }
 
-func notAdopted(op state.AdoptSettings) state.AdoptNote {
+// notAdoptedNote returns the note that tells operators that a witness's settings were dropped.
+func notAdoptedNote(op state.AdoptSettings) state.AdoptNote {
 	text := fmt.Sprintf("Its settings of %s, by %s, were not taken over, because a witness cannot change the settings. "+
 		"If that change is missing, repeat it on the Primary or the Secondary.", human.UTC(op.At), human.Clip(op.Author, 100))
 	return state.AdoptNote{Node: op.Node, Epoch: op.Epoch, Text: text, At: time.Now().UTC()}
