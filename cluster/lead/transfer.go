@@ -126,7 +126,8 @@ func (s *Server) awaitEligible(ctx context.Context, nodeID string) error {
 		if _, callErr := s.Backend.Call(ctx, nodeID, peer.Request{Op: peer.OpStatus}); callErr != nil {
 			break
 		}
-		if err = s.checkSuccessor(nodeID); errors.Is(err, ErrBehind) && !retry.Sleep(ctx, pollInterval) {
+		err = s.checkSuccessor(nodeID)
+		if errors.Is(err, ErrBehind) && !retry.Sleep(ctx, pollInterval) {
 			break
 		}
 	}
