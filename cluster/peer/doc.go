@@ -1,18 +1,22 @@
-// Package peer connects the members of a cluster, over one port of each node, whichever backend
-// they use.
+// Package peer connects the members of a cluster over one port per node. Both backends, raftnode
+// and etcdnode, use it. Start with Port in port.go, and then read Contact in contact.go.
 //
-// Every connection begins with a greeting, both ways, under mutual TLS if there is more than one
-// machine. Each side may refuse the other in words for an operator, and a refusal still carries the
-// greeting. The first byte of the caller names what follows: raft's own stream, or requests and
-// answers one after the other, as frames of JSON. This package owns the bytes, their limits and the
-// requests that every member answers; a backend may add requests of its own.
+// Every connection begins with a handshake in which both sides send a Greeting. It uses mutual TLS
+// unless all members are on one machine. Either side may reject the other, with a reason for the
+// operator, and a rejection still carries the greeting. The caller's first byte selects what
+// follows: Raft's own stream, or alternating requests and responses as JSON frames. This package
+// defines the wire format, its limits, and the requests that every member serves. A backend may add
+// its own requests.
 //
-// Contact with a member is judged over a connection that stays open, but requests need new ones. So a
-// Contact also knows whether a connection can be opened, and Explain says why not.
+// A member's status is polled over a connection that stays open, but forwarded requests need new
+// connections. A Contact therefore also tracks whether a connection can be opened, and
+// ExplainUnreachable says why not.
 //
-// A handshake also lists the machines that were removed or replaced. Refusing such a machine is not enough, since a node of a pair
-// takes over without a majority: it must be told. The list is not in the replicated state, which a restarted node cannot read before
-// there is a leader. It never overrides node.json, which stays the only list of members.
+// A handshake also lists the retired machines, which were removed or replaced. Rejecting such a
+// machine is not enough, because a node of a pair takes over without a majority: it must learn that
+// it is retired. The list is not in the replicated state, which a restarted node cannot read until
+// there is a leader. It never overrides node.json, which remains the only list of members.
 //
-// A false retirement is worse than a missed one, so a node takes the list only from those that it believes (retirement.go).
+// A false retirement is worse than a missed one, so a node accepts the list only from nodes that it
+// trusts. See retirement.go.
 package peer

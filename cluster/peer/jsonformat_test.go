@@ -9,7 +9,7 @@ import (
 func TestTheJSONNamesAreThoseOfEarlierReleases(t *testing.T) {
 	jsonformat.Check(t, map[string]any{
 		"greeting":    Greeting{},
-		"reply":       reply{},
+		"reply":       handshakeReply{},
 		"request":     Request{},
 		"response":    Response{},
 		"machineFile": machineFile{},

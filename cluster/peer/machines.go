@@ -16,15 +16,17 @@ import (
 	"scomconnector/cluster/datadir"
 )
 
-// MachineFile is in DataDir. It is a file of its own, since an older release drops unknown fields from the other files.
-// So the list of retired machines outlasts a downgrade, and counts again after the next upgrade.
+// MachineFile is the file in DataDir that holds the machine's ID and the retired machines. It is a
+// separate file because an older release drops unknown fields from the other files. The list thus
+// survives a downgrade, and applies again after the next upgrade.
 const MachineFile = "machine.json"
 
-// saveTime bounds a write of the file, so that a disk that hangs cannot keep the process from ending.
-const saveTime = 5 * time.Second
+// saveTimeout limits a write of the file, so that a hung disk cannot keep the process from exiting.
+const saveTimeout = 5 * time.Second
 
-// Machine is a node's DataDir, from its first start until a person empties it. Only ID identifies it: names and addresses are used
-// again, and raft's Incarnation changes at each automatic rejoin.
+// Machine stands for a node's DataDir, from its first start until an operator empties it. Only ID
+// identifies it: names and addresses are reused, and the Raft Incarnation changes at each automatic
+// rejoin.
 type Machine struct {
 	ID string `json:"ID"`
 	cluster.Member
@@ -33,42 +35,45 @@ type Machine struct {
 	RetiredAt time.Time          `json:"RetiredAt,omitzero"`
 }
 
+// machineFile is the content of MachineFile.
 type machineFile struct {
 	ID        string             `json:"ID"`
 	NodeID    string             `json:"NodeID"`
 	Seen      map[string]Machine `json:"Seen"`               // by NodeID: the last machine that has joined under that name
 	Retired   []Machine          `json:"Retired"`            // only grows
-	PartnerAt time.Time          `json:"PartnerAt,omitzero"` // when its last process that had a partner had had it for partnerAfter
+	PartnerAt time.Time          `json:"PartnerAt,omitzero"` // when a process of this node last reached minPartnerContact with a partner
 }
 
-func (f *machineFile) retired(id string) (Machine, bool) {
+func (f *machineFile) findRetired(id string) (Machine, bool) {
 	if i := slices.IndexFunc(f.Retired, func(m Machine) bool { return m.ID == id }); i >= 0 {
 		return f.Retired[i], true
 	}
 	return Machine{}, false
 }
 
-// Machines is this machine's ID, and the machines that have left its cluster. Port.Announce saves each change.
+// Machines holds this machine's ID and the machines that have left its cluster. It is safe for
+// concurrent use. Port.AnnounceRetirements saves each change.
 type Machines struct {
-	path string // empty: nothing is saved
+	path string // empty if nothing is saved
 
-	saving chan struct{} // holds a token during a write, and guards saved
-	saved  []byte
+	writeLock chan struct{} // holds a token during a write; guards saved
+	saved     []byte        // the file's content on disk
 
-	mu      sync.Mutex // guards what follows; never held during I/O
+	mu      sync.Mutex // guards the fields below; never held during I/O
 	file    machineFile
 	changed chan struct{} // closed and replaced at each change of file
 }
 
-// NewMachines is for a new machine that saves nothing.
+// NewMachines returns the Machines of a new machine, kept only in memory.
 func NewMachines(nodeID string) *Machines {
 	return &Machines{
-		saving: make(chan struct{}, 1), changed: make(chan struct{}),
+		writeLock: make(chan struct{}, 1), changed: make(chan struct{}),
 		file: machineFile{ID: datadir.RandomID(), NodeID: nodeID, Seen: map[string]Machine{}},
 	}
 }
 
-// LoadMachines reads the DataDir, and changes nothing. Without a file, the machine is new.
+// LoadMachines reads MachineFile from dir, and writes nothing. Without the file, the machine is
+// new.
 func LoadMachines(dir, nodeID string) (*Machines, error) {
 	ms := NewMachines(nodeID)
 	ms.path = filepath.Join(dir, MachineFile)
@@ -79,6 +84,7 @@ func LoadMachines(dir, nodeID string) (*Machines, error) {
 	if err != nil {
 		return nil, datadir.ExplainUnusable(dir, err)
 	}
+
 	var stored machineFile
 	if err := json.Unmarshal(text, &stored); err != nil || stored.ID == "" || stored.NodeID == "" || stored.Seen == nil {
 		return nil, fmt.Errorf("%s is damaged: delete it, unless this machine was removed from its cluster or replaced", ms.path)
@@ -90,22 +96,23 @@ func LoadMachines(dir, nodeID string) (*Machines, error) {
 	return ms, nil
 }
 
-// Save writes the file if it has changed. The caller has locked the DataDir.
+// Save writes the file if it has changed. The caller must have locked DataDir.
 func (ms *Machines) Save() error {
 	if ms.path == "" {
 		return nil
 	}
 	done := make(chan error, 1)
 	go func() { done <- ms.write() }()
-	if answered, err := datadir.AwaitWrite(done, saveTime); answered {
+	if finished, err := datadir.AwaitWrite(done, saveTimeout); finished {
 		return err
 	}
 	return fmt.Errorf("write %s: the disk does not respond", ms.path)
 }
 
 func (ms *Machines) write() error {
-	ms.saving <- struct{}{}
-	defer func() { <-ms.saving }()
+	ms.writeLock <- struct{}{}
+	defer func() { <-ms.writeLock }()
+
 	ms.mu.Lock()
 	text, err := json.Marshal(ms.file)
 	ms.mu.Unlock()
@@ -119,10 +126,11 @@ func (ms *Machines) write() error {
 	return nil
 }
 
-// ID identifies this machine. It never changes.
+// ID returns this machine's ID, which never changes.
 func (ms *Machines) ID() string { return ms.file.ID }
 
-// Retired lists the retired machines; callers must not change the list. The channel is closed when it may have grown.
+// Retired returns the retired machines, and a channel that is closed when the list may have grown.
+// The caller must not change the list.
 func (ms *Machines) Retired() (all []Machine, changed <-chan struct{}) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -133,16 +141,16 @@ func (ms *Machines) Retired() (all []Machine, changed <-chan struct{}) {
 func (ms *Machines) FindRetired(id string) (Machine, bool) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	return ms.file.retired(id)
+	return ms.file.findRetired(id)
 }
 
 // IsRetired reports whether the machine with this ID is retired.
 func (ms *Machines) IsRetired(id string) bool {
-	_, is := ms.FindRetired(id)
-	return is
+	_, retired := ms.FindRetired(id)
+	return retired
 }
 
-// LastSeen is the last machine that has joined under this name.
+// LastSeen returns the last machine that has joined under this name.
 func (ms *Machines) LastSeen(nodeID string) (Machine, bool) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -150,29 +158,32 @@ func (ms *Machines) LastSeen(nodeID string) (Machine, bool) {
 	return m, seen
 }
 
-// RetirementOf says how the member's machine has left. It is empty if none has, or if another machine has joined there since.
+// RetirementOf returns how the member's machine was retired. It is empty if no machine was retired
+// under that name and address, or if another machine has joined under the name since.
 func (ms *Machines) RetirementOf(member cluster.Member) cluster.Retirement {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	last, seen := ms.file.Seen[member.NodeID]
-	_, left := ms.file.retired(last.ID)
+	_, lastIsRetired := ms.file.findRetired(last.ID)
 	for _, m := range slices.Backward(ms.file.Retired) {
-		if m.NodeID == member.NodeID && m.ClusterAddress == member.ClusterAddress && (!seen || left) {
+		if m.NodeID == member.NodeID && m.ClusterAddress == member.ClusterAddress && (!seen || lastIsRetired) {
 			return m.Retired
 		}
 	}
 	return ""
 }
 
-// CheckRemoval refuses the removal of a running member that would not stop by itself.
-func (ms *Machines) CheckRemoval(k MemberStatus) error {
-	if last, seen := ms.LastSeen(k.NodeID); k.IsReachable() && (!seen || last.ID != k.Machine) {
-		return fmt.Errorf("%s runs an older version, or has not joined yet: stop it first", k.NodeID)
+// CheckRemoval rejects the removal of a running member whose machine is unknown, because that
+// member would not stop by itself.
+func (ms *Machines) CheckRemoval(status MemberStatus) error {
+	if last, seen := ms.LastSeen(status.NodeID); status.IsReachable() && (!seen || last.ID != status.Machine) {
+		return fmt.Errorf("%s runs an older version, or has not joined yet: stop it first", status.NodeID)
 	}
 	return nil
 }
 
-// Remove retires the last machine that has joined under this name. members are all that this node knows.
+// Remove retires the last machine that has joined under this name, and saves the file. members are
+// all members that this node knows.
 func (ms *Machines) Remove(nodeID string, members []cluster.Member) error {
 	now := time.Now().UTC()
 	if m, seen := ms.LastSeen(nodeID); seen {
@@ -181,18 +192,19 @@ func (ms *Machines) Remove(nodeID string, members []cluster.Member) error {
 		ms.AddRetired(m)
 	}
 	if member, known := cluster.FindMember(members, nodeID); known && ms.RetirementOf(member) == "" {
-		// No machine has joined at that address, and none has this ID. The entry only tells the nodes which member was removed.
+		// No machine has joined at that address, so the ID is made up. The entry only shows the
+		// other nodes which member was removed.
 		ms.AddRetired(Machine{ID: datadir.RandomID(), Member: member, Partners: partnersOf(nodeID, members), Retired: cluster.Removed, RetiredAt: now})
 	}
 	return ms.Save()
 }
 
-// AddRetired adds retired machines.
+// AddRetired adds machines to the retired list. It skips those that are listed or have no ID.
 func (ms *Machines) AddRetired(retired ...Machine) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	for _, m := range retired {
-		if _, known := ms.file.retired(m.ID); !known && m.ID != "" {
+		if _, known := ms.file.findRetired(m.ID); !known && m.ID != "" {
 			ms.file.Retired = append(ms.file.Retired, m)
 			ms.notify()
 		}
@@ -219,12 +231,14 @@ func (ms *Machines) recordPartner() {
 	ms.notify()
 }
 
-// notify wakes those who wait for a change. ms.mu is held.
+// notify wakes the goroutines that wait for a change. The caller holds ms.mu.
 func (ms *Machines) notify() {
 	close(ms.changed)
 	ms.changed = make(chan struct{})
 }
 
+// partnersOf returns the addresses of the node's partners: the other members that are not
+// witnesses.
 func partnersOf(nodeID string, members []cluster.Member) (addresses []string) {
 	for _, m := range members {
 		if m.NodeID != nodeID && m.Role != cluster.Witness {

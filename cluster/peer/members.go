@@ -13,9 +13,9 @@ import (
 	"scomconnector/cluster"
 )
 
-// Listen opens a cluster port. A host name is how others find this node, perhaps by an address that
-// this machine does not have, or has only until tomorrow. So only a literal address and localhost
-// are bound to; any other name listens on all addresses.
+// Listen opens a cluster port. It binds to address only if the host is a literal IP address or
+// localhost, and otherwise to all addresses. A host name may resolve to an address that this
+// machine does not have, or will not keep.
 func Listen(ctx context.Context, address string) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -24,6 +24,7 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	if host != "localhost" && net.ParseIP(host) == nil {
 		host = ""
 	}
+
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", net.JoinHostPort(host, port))
 	if err != nil {
@@ -44,8 +45,8 @@ func allLoopback(members []cluster.Member) bool {
 	})
 }
 
-// CheckSelf says what is wrong with what a node's settings say about itself and its way to the
-// others. secured: TLS is set, or there is no network.
+// CheckSelf validates a node's own entry in members, and that traffic between machines is
+// protected. secured is true if TLS is configured or no real network is used.
 func CheckSelf(nodeID string, role cluster.Role, members []cluster.Member, secured bool) (faults []error) {
 	switch i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.NodeID == nodeID }); {
 	case i < 0:
@@ -60,8 +61,8 @@ func CheckSelf(nodeID string, role cluster.Role, members []cluster.Member, secur
 	return faults
 }
 
-// MembersHash is equal on two nodes whose files name the same members in any order. Url is left out:
-// it is for people, and may be corrected on one node at a time.
+// MembersHash returns a hash of members that does not depend on their order. Url is left out,
+// because it is only for people and may be corrected on one node at a time.
 func MembersHash(members []cluster.Member) string {
 	lines := make([]string, 0, len(members))
 	for _, m := range members {

@@ -36,7 +36,7 @@ func TestAPortFullOfCallersStillCalls(t *testing.T) {
 		network := pipenet.New()
 		primary := openPort(t, network, "primary", hangUp)
 		openPort(t, network, "secondary", hangUp)
-		for range maxCallers {
+		for range maxConns {
 			conn, err := network.Dialer("stranger")(t.Context(), "tcp", "primary:8086")
 			if err != nil {
 				t.Fatal(err)

@@ -9,13 +9,14 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// The codes of the faults that a caller acts upon. They never change; any other fault is plain words.
+// The values of Response.Fault that a caller acts on. They must never change. Any other value is an
+// error's text.
 const (
 	FaultNotLeader      = "not the leader" // nothing was changed
 	FaultUnknownOutcome = "outcome unknown"
 )
 
-// FaultOf is an error as it crosses the wire; empty for none.
+// FaultOf converts an error to a Response.Fault. It returns "" for nil.
 func FaultOf(err error) string {
 	switch {
 	case err == nil:
@@ -28,8 +29,8 @@ func FaultOf(err error) string {
 	return err.Error()
 }
 
-// ProposeForwarded proposes, at the leader, what a member has forwarded. ctx ends when that member stops
-// waiting: a command that was not begun by then may be tried again.
+// ProposeForwarded runs on the leader, and proposes a command that a member has forwarded. ctx ends
+// when that member stops waiting. A command that was not started by then may be retried.
 func ProposeForwarded(ctx context.Context, command []byte, propose func(context.Context, state.Op) (state.Result, error)) Response {
 	c, err := state.Decode(command)
 	if err != nil {
@@ -38,6 +39,7 @@ func ProposeForwarded(ctx context.Context, command []byte, propose func(context.
 	if _, ok := c.Op.(state.TermStart); ok {
 		return Response{Fault: "a term is begun by its leader alone"}
 	}
+
 	res, err := propose(ctx, c.Op)
 	switch {
 	case err != nil && ctx.Err() != nil && !errors.Is(err, cluster.ErrUnknownOutcome):
@@ -48,8 +50,8 @@ func ProposeForwarded(ctx context.Context, command []byte, propose func(context.
 	return Response{Rejection: rejectionToWire(res.Err), Version: res.Version, ID: res.ID}
 }
 
-// Result is what became of a command, for the member that forwarded it to the leader: cluster.ErrTermOver if nothing was changed, or
-// cluster.ErrUnknownOutcome.
+// Result decodes the leader's response to a forwarded command. It returns cluster.ErrTermOver if
+// the command may be retried, and cluster.ErrUnknownOutcome if it may have been committed.
 func (r Response) Result(leader string) (state.Result, error) {
 	switch r.Fault {
 	case "":

@@ -14,72 +14,87 @@ import (
 )
 
 const (
-	// announceEvery plus HandshakeTimeout is less than the 10 s for which a restarted sole voter waits before it leads.
-	announceEvery = 5 * time.Second
-	// announceFor is how long a retired machine is called. Its confirmation does not end that: an earlier snapshot may be put back.
-	announceFor = 90 * 24 * time.Hour
-	// partnerAfter is longer than two retired machines that boot together stay in contact.
-	partnerAfter = 30 * time.Second
+	// announceInterval is the pause between calls to retired machines. Together with
+	// HandshakeTimeout, it is less than the 10 s that a restarted sole voter waits before it leads.
+	announceInterval = 5 * time.Second
+	// maxAnnounceAge is how long a machine is called after its retirement. A confirmation does not
+	// end the calls, because the machine may be restored from an earlier snapshot.
+	maxAnnounceAge = 90 * 24 * time.Hour
+	// minPartnerContact is how long contact must last before another node counts as a working
+	// partner. Two retired machines that boot together stay in contact for less time.
+	minPartnerContact = 30 * time.Second
 )
 
 // RecentlyRetired reports whether the retired machine's addresses are still called.
-func (m Machine) RecentlyRetired() bool { return time.Since(m.RetiredAt) < announceFor }
+func (m Machine) RecentlyRetired() bool { return time.Since(m.RetiredAt) < maxAnnounceAge }
 
-// retirements is the part of a Port that passes on the list of retired machines, and decides whose list counts.
-// A retired machine is not told, and can lead, if it reaches no member that it believes, if its ID is unknown or shared with a clone,
-// or if all members have lost their DataDir: backups lack the list.
-// Nor is it told if it boots from a snapshot of a single node, which has no cluster port, or if a split pair's nodes remove each other and restart.
-// An ID is unknown if the machine runs 0.4.0 or older, or if no remaining Primary or Secondary has met it since the upgrade.
-// It is also unknown if the others were restored from before they met it, or if it starts without its machine.json and so gets a new one.
-// Without etcd, a machine that boots together with its former partner believes no member.
+// retirements is the part of a Port that spreads the list of retired machines, and decides whose
+// list to trust. A node's partner is another member that is not a witness.
+//
+// A retired machine does not learn of its retirement, and can lead, in these cases:
+//   - It reaches no member that it trusts. Without etcd, a machine that boots together with its
+//
+// former partner trusts no member.
+//   - Its ID is shared with a clone.
+//   - Its ID is unknown: it runs 0.4.0 or older, no remaining Primary or Secondary has seen it
+//
+// since the upgrade, the others were restored from before they saw it, or it starts without
+// its machine.json and so gets a new ID.
+//   - All members have lost their DataDir, since backups lack the list.
+//   - It boots from a snapshot of a single node, which has no cluster port.
+//   - The nodes of a split pair remove each other and restart.
 type retirements struct {
 	machines        *Machines
 	self            cluster.Member
 	members         []cluster.Member
-	hash            string // of members
+	membersHash     string
 	started         time.Time
 	partnerRecorded sync.Once
 
-	mu       sync.Mutex          // guards what follows
+	mu       sync.Mutex          // guards the fields below
 	partners map[string]presence // by the ClusterAddress of a Primary or Secondary
-	running  map[string]presence // by the ID of a retired machine that does not know of its retirement
+	running  map[string]presence // retired machines that still run unaware of their retirement, by ID
 }
 
-// presence is when a process was first and last heard.
+// presence records the first and the last greeting of another node.
 type presence struct {
 	process     string
 	first, last time.Time
 }
 
-func (p presence) within(d time.Duration) bool { return time.Since(p.last) < d }
+func (p presence) seenWithin(d time.Duration) bool { return time.Since(p.last) < d }
 
 // UseMachines gives the port its node's identity. Call it before any other method.
 func (p *Port) UseMachines(machines *Machines, nodeID string, members []cluster.Member) {
 	self, _ := cluster.FindMember(members, nodeID)
 	p.retirements = &retirements{
-		machines: machines, self: self, members: members, hash: MembersHash(members), started: time.Now(),
+		machines: machines, self: self, members: members, membersHash: MembersHash(members), started: time.Now(),
 		partners: map[string]presence{}, running: map[string]presence{},
 	}
 }
 
-// handshakeGreeting is this node's greeting with its list of retired machines.
+// handshakeGreeting returns this node's greeting with its list of retired machines.
 func (p *Port) handshakeGreeting() Greeting {
 	g := p.LocalGreeting()
 	g.Retired, _ = p.retirements.machines.Retired()
 	return g
 }
 
-// checkRetired takes the other side's list, and refuses the connection if either machine is retired. The backend must not see such a
-// greeting, or it would yield to its epoch. called is the member whose address this node has called; zero if the other side has called.
-func (p *Port) checkRetired(theirs Greeting, called cluster.Member) (refusal string) {
+// checkRetired merges the other side's list of retired machines if it is trusted, and returns a
+// rejection if either machine is retired. The backend must not see such a greeting, or it would
+// yield to its epoch. called is the member that this node has dialled, or zero for an inbound
+// connection.
+func (p *Port) checkRetired(theirs Greeting, called cluster.Member) (rejection string) {
 	r := p.retirements
-	if len(theirs.Retired) > 0 && r.believes(theirs, called) {
-		// A node without a cluster may be another connector's, which is only called because it has a retired machine's address.
-		concerned := called.NodeID != "" || theirs.listsAsRetired(r.machines.ID())
-		if own := p.LocalGreeting().ClusterID; own == theirs.ClusterID || own == "" && concerned {
+	if len(theirs.Retired) > 0 && r.trustsList(theirs, called) {
+		// A node without a cluster may belong to another connector, and be called only because it
+		// has a retired machine's address.
+		concernsThisNode := called.NodeID != "" || theirs.listsAsRetired(r.machines.ID())
+		if clusterID := p.LocalGreeting().ClusterID; clusterID == theirs.ClusterID || clusterID == "" && concernsThisNode {
 			r.machines.AddRetired(theirs.Retired...)
 		}
 	}
+
 	m, retired := r.machines.FindRetired(theirs.Machine)
 	if retired {
 		r.recordRunning(theirs)
@@ -89,25 +104,30 @@ func (p *Port) checkRetired(theirs Greeting, called cluster.Member) (refusal str
 	return fmt.Sprintf("the machine of %s was %s", m.Label(), m.Retired)
 }
 
-// believes reports whether the other side's list counts. A node that has a partner, or has had one since its start, believes only the
-// processes at the addresses in its Members: a copy of a machine, as in a test of a restore, must not stop a healthy node.
-// A copy on which a member was removed can still retire the real member, if that starts without its partner.
-func (r *retirements) believes(theirs Greeting, called cluster.Member) bool {
+// trustsList reports whether to accept the other side's list of retired machines. A node that has a
+// partner, or has had one since its start, trusts only the processes at the addresses in its
+// Members. A copy of a machine, as in a test of a restore, must not stop a healthy node. A copy on
+// which a member was removed can still retire the real member, if the real member starts without
+// its partner.
+func (r *retirements) trustsList(theirs Greeting, called cluster.Member) bool {
 	member, listed := cluster.FindMember(r.members, theirs.NodeID)
 	if !listed || member.Role == cluster.Witness || r.machines.IsRetired(theirs.Machine) {
 		return false
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if called.ClusterAddress == member.ClusterAddress || r.partners[member.ClusterAddress].process == theirs.Process {
 		return true
 	}
 	for _, partner := range r.partners {
-		if partner.within(announceEvery) || partner.last.Sub(partner.first) >= partnerAfter {
+		if partner.seenWithin(announceInterval) || partner.last.Sub(partner.first) >= minPartnerContact {
 			return false
 		}
 	}
-	// If this node and its partner have worked together since a retirement without knowing of it, both were put back on purpose.
+
+	// If this node and its partner have worked together after a retirement without knowing of it,
+	// both were restored on purpose.
 	undone := slices.ContainsFunc(theirs.Retired, func(m Machine) bool { return !r.machines.IsRetired(m.ID) && m.RetiredAt.Before(r.machines.partnerAt()) })
 	return !undone && time.Since(r.started) >= HandshakeTimeout // until then a partner's first answer may be on its way
 }
@@ -116,7 +136,7 @@ func (g Greeting) listsAsRetired(id string) bool {
 	return slices.ContainsFunc(g.Retired, func(m Machine) bool { return m.ID == id })
 }
 
-// recordRunning records a greeting of a retired machine.
+// recordRunning records that a retired machine is still running.
 func (r *retirements) recordRunning(theirs Greeting) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -124,6 +144,7 @@ func (r *retirements) recordRunning(theirs Greeting) {
 		delete(r.running, theirs.Machine) // it is stopping
 		return
 	}
+
 	p := r.running[theirs.Machine]
 	if p.process != theirs.Process {
 		p = presence{process: theirs.Process, first: time.Now()}
@@ -132,8 +153,9 @@ func (r *retirements) recordRunning(theirs Greeting) {
 	r.running[theirs.Machine] = p
 }
 
-// recordMachine records the machine that answers at a member's address. Once that has joined, it replaces the machine that had the
-// name at another address. At the same address it replaces none: after a restore, the original may be put back.
+// recordMachine records the machine that responds at a member's address. Once that machine has
+// joined, it retires the machine that had the same name at another address. A predecessor at the
+// same address is not retired, because the original may return after a restore.
 func (p *Port) recordMachine(member cluster.Member, theirs Greeting) {
 	r := p.retirements
 	if member.Role != cluster.Witness {
@@ -141,88 +163,99 @@ func (p *Port) recordMachine(member cluster.Member, theirs Greeting) {
 		first := cmp.Or(r.partners[member.ClusterAddress].first, time.Now())
 		r.partners[member.ClusterAddress] = presence{process: theirs.Process, first: first, last: time.Now()}
 		r.mu.Unlock()
-		if time.Since(first) >= partnerAfter {
+		if time.Since(first) >= minPartnerContact {
 			r.partnerRecorded.Do(r.machines.recordPartner)
 		}
 	}
-	old, seen := r.machines.LastSeen(member.NodeID)
-	now := Machine{ID: theirs.Machine, Member: member}
-	if theirs.MembersHash == r.hash {
-		now.Partners = partnersOf(member.NodeID, r.members)
-	} else if old.ID == now.ID {
-		now.Partners = old.Partners
+
+	previous, seen := r.machines.LastSeen(member.NodeID)
+	current := Machine{ID: theirs.Machine, Member: member}
+	if theirs.MembersHash == r.membersHash {
+		current.Partners = partnersOf(member.NodeID, r.members)
+	} else if previous.ID == current.ID {
+		current.Partners = previous.Partners
 	}
-	if now.ID == "" || old.ID == now.ID && old.Member == now.Member && slices.Equal(old.Partners, now.Partners) {
+	if current.ID == "" || previous.ID == current.ID && previous.Member == current.Member && slices.Equal(previous.Partners, current.Partners) {
 		return
 	}
 	if !theirs.Ready || theirs.Empty || theirs.ClusterID == "" || theirs.ClusterID != p.LocalGreeting().ClusterID {
 		return // it has not joined
 	}
-	if seen && old.ID != now.ID && old.ClusterAddress != now.ClusterAddress && r.self.Role != cluster.Witness {
-		old.Retired = cluster.Replaced
-		old.RetiredAt = time.Now().UTC()
-		r.machines.AddRetired(old)
+
+	if seen && previous.ID != current.ID && previous.ClusterAddress != current.ClusterAddress && r.self.Role != cluster.Witness {
+		previous.Retired = cluster.Replaced
+		previous.RetiredAt = time.Now().UTC()
+		r.machines.AddRetired(previous)
 	}
-	r.machines.setSeen(now)
+	r.machines.setSeen(current)
 }
 
-// AnnounceRetirements saves the list of retired machines, ends their connections, and tells them and the members, until ctx ends.
+// AnnounceRetirements runs until ctx ends. It saves the list of retired machines, closes their
+// connections, and sends the list to them and to the members.
 func (p *Port) AnnounceRetirements(ctx context.Context, log hclog.Logger) {
-	ms := p.retirements.machines
-	announced, _ := ms.Retired()
+	machines := p.retirements.machines
+	announced, _ := machines.Retired()
 	for failing := false; ; {
-		ended := ctx.Err() != nil // before the save, which must include the retirement that has stopped this node
-		retired, changed := ms.Retired()
-		p.closeWhere(func(c *trackedConn) bool { return ms.IsRetired(c.machine) })
-		err := ms.Save()
+		stopping := ctx.Err() != nil // read before the save, which must include a retirement that stopped this node
+		retired, changed := machines.Retired()
+		p.closeWhere(func(c *trackedConn) bool { return machines.IsRetired(c.machine) })
+		err := machines.Save()
 		if err != nil && !failing {
 			log.Warn("the list of retired machines cannot be saved; retrying", "error", err)
 		}
 		failing = err != nil
-		if ended {
+		if stopping {
 			return
 		}
+
 		for _, m := range retired[len(announced):] {
 			log.Info("a machine is retired", "member", m.NodeID, "address", m.ClusterAddress, "reason", m.Retired)
 		}
 		var again <-chan time.Time
 		if failing || len(retired) > 0 {
-			again = time.After(announceEvery)
+			again = time.After(announceInterval)
 		}
 		var calls sync.WaitGroup
 		for _, m := range p.dueCalls(retired, len(announced)) {
-			calls.Go(func() { _, _, _ = p.Call(ctx, KindRetired, m) }) // it ends with the greetings
+			calls.Go(func() { _, _, _ = p.Call(ctx, KindRetired, m) }) // the handshake carries the list
 		}
 		calls.Wait()
 		announced = retired
 		select {
-		case <-ctx.Done(): // once more, to save
+		case <-ctx.Done(): // loop once more, to save
 		case <-changed:
 		case <-again:
 		}
 	}
 }
 
-// dueCalls are those to call now. After the first call, a retired machine normally learns by its own call when it boots, so that its
-// old address is called only while it has nobody to ask.
-// So without etcd, one whose partners are all gone is not told if it boots after announceFor.
-// Nor is one that boots from a snapshot whose node.json lists only machines that are gone: the members expect its call.
+// dueCalls returns the nodes to which the list must be sent now. announced is the number of retired
+// machines that have been announced before.
+//
+// After the first call, a retired machine normally learns of its retirement when it boots and calls
+// a partner. Its address is therefore called again only while none of its partners is available, or
+// while it is seen running. Without etcd this leaves two gaps: a machine whose partners are all
+// gone and that boots after maxAnnounceAge, and a machine that boots from a snapshot whose
+// node.json lists only machines that are gone, while the members expect its call.
 func (p *Port) dueCalls(retired []Machine, announced int) (to []cluster.Member) {
 	r := p.retirements
 	if r.self.Role == cluster.Witness {
-		return nil // nobody believes it
+		return nil // no node trusts a witness's list
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	available := func(address string) bool {
-		return address == r.self.ClusterAddress && p.Listener != nil || r.partners[address].within(announceEvery)
+		return address == r.self.ClusterAddress && p.Listener != nil || r.partners[address].seenWithin(announceInterval)
 	}
+
 	for i, m := range retired {
 		uninformed := i >= announced || !slices.ContainsFunc(m.Partners, available)
-		if uninformed && m.RecentlyRetired() || r.running[m.ID].within(time.Minute) {
+		if uninformed && m.RecentlyRetired() || r.running[m.ID].seenWithin(time.Minute) {
 			to = append(to, m.Member)
 		}
 	}
+
 	if announced < len(retired) {
 		to = append(to, r.members...)
 	}
@@ -235,16 +268,18 @@ func (p *Port) AddRetiredToView(v *cluster.View) {
 	for i := range v.Members {
 		v.Members[i].MarkRetired(r.machines.RetirementOf(v.Members[i].Member))
 	}
-	otherwise := "only one of the two nodes if they have removed each other"
+
+	alternative := "only one of the two nodes if they have removed each other"
 	if r.self.Role == cluster.Witness {
-		otherwise = "empty this witness's DataDir if the other nodes were restored on purpose"
+		alternative = "empty this witness's DataDir if the other nodes were restored on purpose"
 	}
+
 	retired, _ := r.machines.Retired()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range retired {
-		if heard := r.running[m.ID]; heard.within(3*announceEvery) && heard.last.Sub(heard.first) >= announceEvery {
-			v.RaiseAlarm(cluster.AlarmClone, fmt.Sprintf("%s was %s, but keeps running, and may deliver too: uninstall it, or %s", m.Label(), m.Retired, otherwise))
+		if seen := r.running[m.ID]; seen.seenWithin(3*announceInterval) && seen.last.Sub(seen.first) >= announceInterval {
+			v.RaiseAlarm(cluster.AlarmClone, fmt.Sprintf("%s was %s, but keeps running, and may deliver too: uninstall it, or %s", m.Label(), m.Retired, alternative))
 		}
 	}
 }

@@ -114,7 +114,7 @@ func TestAReplacementThatWasRolledBackRetiresNothing(t *testing.T) {
 			p, _ := portOf("secondary", ms)
 			for range 2 {
 				p.recordMachine(primaryMember, joined("primary", "real"))
-				time.Sleep(partnerAfter)
+				time.Sleep(minPartnerContact)
 			}
 			if err := ms.Save(); err != nil {
 				t.Fatal(err)
@@ -273,7 +273,7 @@ func TestFailedSaveIsLoggedOnceAndRepeated(t *testing.T) {
 			t.Errorf("got %d warnings and %d calls, want one and some", got, calls.Load())
 		}
 		os.Mkdir(dir, 0o700)
-		time.Sleep(announceEvery)
+		time.Sleep(announceInterval)
 		synctest.Wait()
 		if !mustLoad(t, dir, "primary").IsRetired("old") {
 			t.Error("the list was not saved")
@@ -285,11 +285,11 @@ func TestSaveDoesNotWaitForADiskThatHangs(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		ms := mustLoad(t, dir, "primary")
-		ms.saving <- struct{}{} // as during a write
+		ms.writeLock <- struct{}{} // as during a write
 		if err := ms.Save(); err == nil {
 			t.Error("got no error")
 		}
-		<-ms.saving
+		<-ms.writeLock
 		synctest.Wait()
 	})
 }

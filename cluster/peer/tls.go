@@ -12,21 +12,22 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-// TLS gives the settings for each handshake, so that renewed certificates are used at once. The
-// node adds that the other side's certificate must name its NodeID. The zero value is no TLS.
+// TLS supplies the configuration for each handshake, so that renewed certificates are used at once.
+// The Port also requires the other side's certificate to name its NodeID. The zero value disables
+// TLS.
 type TLS struct {
 	Server func() (*tls.Config, error)
 	Client func() (*tls.Config, error)
 }
 
-// Enabled reports whether there is TLS at all.
+// Enabled reports whether TLS is configured.
 func (t TLS) Enabled() bool { return t.Server != nil && t.Client != nil }
 
-// FileTLS is mutual TLS from files that are read again for each handshake. caFile holds the
-// authorities that may vouch for a member; no others are trusted. If the files cannot be used, as
-// with a certificate that is half copied, the last good ones are.
+// FileTLS returns mutual TLS from files that are reread for each handshake. Only the authorities in
+// caFile are trusted. If the files are unusable, for example half copied, their last good content
+// is used.
 func FileTLS(certFile, keyFile, caFile string) TLS {
-	f := &tlsFiles{cert: certFile, key: keyFile, ca: caFile}
+	f := &tlsFiles{certPath: certFile, keyPath: keyFile, caPath: caFile}
 	return TLS{
 		Server: func() (*tls.Config, error) {
 			cert, pool, err := f.load()
@@ -39,15 +40,16 @@ func FileTLS(certFile, keyFile, caFile string) TLS {
 	}
 }
 
-// tlsFiles are a node's files, and what they held when they could last be used.
+// tlsFiles holds the paths of a node's TLS files, and their last usable content.
 type tlsFiles struct {
-	cert, key, ca string
+	certPath, keyPath, caPath string
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	goodCert tls.Certificate
-	goodPool *x509.CertPool // nil: never yet
+	goodPool *x509.CertPool // nil until the first successful read
 }
 
+// load reads the files, and falls back to their last usable content.
 func (f *tlsFiles) load() (tls.Certificate, *x509.CertPool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -63,18 +65,18 @@ func (f *tlsFiles) load() (tls.Certificate, *x509.CertPool, error) {
 }
 
 func (f *tlsFiles) read() (tls.Certificate, *x509.CertPool, error) {
-	cert, err := certfile.LoadKeyPair(f.cert, f.key)
+	cert, err := certfile.LoadKeyPair(f.certPath, f.keyPath)
 	if err != nil {
 		return cert, nil, fmt.Errorf("read the node-to-node certificate: %w", err)
 	}
-	pool, err := certfile.Pool(f.ca)
+	pool, err := certfile.Pool(f.caPath)
 	if err != nil {
 		return cert, nil, fmt.Errorf("read the node-to-node CA certificates: %w", err)
 	}
 	return cert, pool, nil
 }
 
-// secureIn is the server's half of TLS; without TLS it is conn itself.
+// secureIn runs the server side of the TLS handshake. Without TLS it returns conn.
 func (t TLS) secureIn(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	if !t.Enabled() {
 		return conn, nil
@@ -85,11 +87,12 @@ func (t TLS) secureIn(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	}
 	cfg = cfg.Clone()
 	cfg.ClientAuth = tls.RequireAndVerifyClientCert
-	sec := tls.Server(conn, cfg)
-	return sec, sec.HandshakeContext(ctx)
+	tlsConn := tls.Server(conn, cfg)
+	return tlsConn, tlsConn.HandshakeContext(ctx)
 }
 
-// secureOut is the client's half: the other side must show a certificate that names nodeID.
+// secureOut runs the client side of the TLS handshake, and requires a certificate that names
+// nodeID. Without TLS it returns conn.
 func (t TLS) secureOut(ctx context.Context, conn net.Conn, nodeID string) (net.Conn, error) {
 	if !t.Enabled() {
 		return conn, nil
@@ -100,20 +103,21 @@ func (t TLS) secureOut(ctx context.Context, conn net.Conn, nodeID string) (net.C
 	}
 	cfg = cfg.Clone()
 	cfg.ServerName = nodeID
-	sec := tls.Client(conn, cfg)
-	return sec, sec.HandshakeContext(ctx)
+	tlsConn := tls.Client(conn, cfg)
+	return tlsConn, tlsConn.HandshakeContext(ctx)
 }
 
-// checkName holds a caller to the certificate it came with: a member may only speak for itself.
+// checkName verifies that a caller's certificate names nodeID, so that a member cannot pose as
+// another.
 func (t TLS) checkName(conn net.Conn, nodeID string) error {
 	if !t.Enabled() {
 		return nil
 	}
-	sec, ok := conn.(*tls.Conn)
-	if !ok || len(sec.ConnectionState().PeerCertificates) == 0 {
+	tlsConn, ok := conn.(*tls.Conn)
+	if !ok || len(tlsConn.ConnectionState().PeerCertificates) == 0 {
 		return errors.New("no certificate was presented")
 	}
-	if err := sec.ConnectionState().PeerCertificates[0].VerifyHostname(nodeID); err != nil {
+	if err := tlsConn.ConnectionState().PeerCertificates[0].VerifyHostname(nodeID); err != nil {
 		return fmt.Errorf("the certificate does not belong to %s: %w", nodeID, err)
 	}
 	return nil

@@ -14,26 +14,29 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// probeEvery is how often a new connection to the leader is tried. Open connections outlive a firewall's new rule, a certificate and a
-// name, but every forwarded request needs a new one.
-const probeEvery = 5 * time.Second
+// probeInterval is how often a new connection to the leader is tested. An open connection survives
+// a new firewall rule, an expired certificate and a DNS change, but a forwarded request needs a new
+// connection.
+const probeInterval = 5 * time.Second
 
-// probe opens and closes a connection now and then, until ctx ends. While the member is out of contact, Watch does so itself.
+// probe periodically opens and closes a connection to a member that leads, or to which the last
+// connection attempt failed. It skips a member that is out of contact, which Watch redials anyway.
 func (c *Contact) probe(ctx context.Context, port *Port) {
-	for retry.Sleep(ctx, probeEvery) {
-		if k := c.Status(); !k.IsReachable() || k.Leader != c.NodeID && k.Unreachable.Cause == "" {
+	for retry.Sleep(ctx, probeInterval) {
+		if status := c.Status(); !status.IsReachable() || status.Leader != c.NodeID && status.Unreachable.Cause == "" {
 			continue
 		}
 		conn, _, err := port.Call(ctx, KindCall, c.Member)
-		c.opened(ctx, err)
+		c.recordDial(ctx, err)
 		if err == nil {
 			conn.Close()
 		}
 	}
 }
 
-// opened records how an attempt to open a connection has ended, unless its caller gave it up. c may be nil.
-func (c *Contact) opened(ctx context.Context, err error) {
+// recordDial records the result of an attempt to open a connection, unless ctx has ended. c may be
+// nil.
+func (c *Contact) recordDial(ctx context.Context, err error) {
 	if c == nil || retry.IsContextDone(ctx) {
 		return
 	}
@@ -42,26 +45,27 @@ func (c *Contact) opened(ctx context.Context, err error) {
 	c.status.Unreachable = ExplainUnreachable(c.Member, err)
 }
 
-// localCertificateError is a failed handshake of a node whose own certificate is not valid. The other side's alert says less, and is often
-// lost with the connection.
+// localCertificateError is a failed handshake of a node whose own certificate has expired or is not
+// valid yet. The other side's TLS alert says less, and is often lost with the connection.
 type localCertificateError struct {
 	cert *x509.Certificate
 	err  error
 }
 
 func (e *localCertificateError) Error() string {
-	return fmt.Sprintf("this node's certificate %s: %v", validity(e.cert), e.err)
+	return fmt.Sprintf("this node's certificate %s: %v", describeInvalidDates(e.cert), e.err)
 }
 
 func (e *localCertificateError) Unwrap() error { return e.err }
 
-// explainLocalCertificate adds to the error of a handshake that this node's certificate is not valid, if that is so.
+// explainLocalCertificate wraps a handshake's error in a localCertificateError if this node's
+// certificate is outside its validity period.
 func (t TLS) explainLocalCertificate(err error) error {
 	if !t.Enabled() {
 		return err
 	}
-	cfg, unread := t.Client()
-	if unread != nil || len(cfg.Certificates) == 0 {
+	cfg, loadErr := t.Client()
+	if loadErr != nil || len(cfg.Certificates) == 0 {
 		return err
 	}
 	if cert, now := cfg.Certificates[0].Leaf, time.Now(); cert != nil && (now.After(cert.NotAfter) || now.Before(cert.NotBefore)) {
@@ -70,31 +74,32 @@ func (t TLS) explainLocalCertificate(err error) error {
 	return err
 }
 
-// validity is what is wrong with the dates of a certificate.
-func validity(cert *x509.Certificate) string {
-	const form = "2006-01-02 15:04 UTC"
+// describeInvalidDates says when the certificate expired, or when it becomes valid.
+func describeInvalidDates(cert *x509.Certificate) string {
+	const layout = "2006-01-02 15:04 UTC"
 	if time.Now().Before(cert.NotBefore) {
-		return "is not valid before " + cert.NotBefore.UTC().Format(form)
+		return "is not valid before " + cert.NotBefore.UTC().Format(layout)
 	}
-	return "expired on " + cert.NotAfter.UTC().Format(form)
+	return "expired on " + cert.NotAfter.UTC().Format(layout)
 }
 
-// ExplainUnreachable says why Port.Call has opened no connection to the member; the zero value for no error.
+// ExplainUnreachable converts an error of Port.Call to a cause and a remedy. It returns the zero
+// value for nil.
 func ExplainUnreachable(to cluster.Member, err error) cluster.Unreachable {
 	if err == nil {
 		return cluster.Unreachable{}
 	}
-	if own, is := errors.AsType[*localCertificateError](err); is {
-		return outOfDate("this node", own.cert)
+	if local, ok := errors.AsType[*localCertificateError](err); ok {
+		return explainInvalidDates("this node", local.cert)
 	}
-	if e, is := errors.AsType[x509.CertificateInvalidError](err); is && e.Reason == x509.Expired && e.Cert != nil {
-		return outOfDate(to.NodeID, e.Cert)
+	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired && e.Cert != nil {
+		return explainInvalidDates(to.NodeID, e.Cert)
 	}
-	if e, is := errors.AsType[*rejectedError](err); is && e.retired {
-		do := "if this machine was restored on purpose, stop " + to.NodeID + ", empty its DataDir, and start it; otherwise uninstall this node"
-		return cluster.Unreachable{Cause: cluster.LinkRetired, Text: to.Label() + " refuses this machine as retired", Remedy: do}
+	if e, ok := errors.AsType[*rejectedError](err); ok && e.retired {
+		remedy := "if this machine was restored on purpose, stop " + to.NodeID + ", empty its DataDir, and start it; otherwise uninstall this node"
+		return cluster.Unreachable{Cause: cluster.LinkRetired, Text: to.Label() + " refuses this machine as retired", Remedy: remedy}
 	}
-	if e, is := errors.AsType[*net.DNSError](err); is {
+	if e, ok := errors.AsType[*net.DNSError](err); ok {
 		why := cluster.Unreachable{Cause: cluster.LinkName, Text: "no DNS server responds for " + e.Name, Remedy: "check this machine's DNS servers"}
 		if e.IsNotFound {
 			why.Text = "the name " + e.Name + " does not resolve"
@@ -102,13 +107,14 @@ func ExplainUnreachable(to cluster.Member, err error) cluster.Unreachable {
 		}
 		return why
 	}
+
 	firewall := fmt.Sprintf("check that %s runs, and that firewalls let this machine connect to %s", to.NodeID, to.ClusterAddress)
 	const doctor = "run `scomconnector doctor` on this node to test the connection"
-	timeout, _ := errors.AsType[net.Error](err)
+	netErr, _ := errors.AsType[net.Error](err)
 	switch kind, words := netfault.Classify(err); {
 	case kind == netfault.ConnectionRefused:
 		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " " + words, Remedy: firewall}
-	case timeout != nil && timeout.Timeout():
+	case netErr != nil && netErr.Timeout():
 		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " does not respond", Remedy: firewall}
 	case kind == netfault.NeedsClientCert:
 		return cluster.Unreachable{Cause: cluster.LinkOther, Text: to.NodeID + " rejects this node's certificate", Remedy: doctor}
@@ -118,21 +124,22 @@ func ExplainUnreachable(to cluster.Member, err error) cluster.Unreachable {
 	return cluster.Unreachable{Cause: cluster.LinkOther, Text: RootCause(err).Error(), Remedy: doctor}
 }
 
-func outOfDate(owner string, cert *x509.Certificate) cluster.Unreachable {
-	what := "the cluster certificate of " + owner
-	do := "renew it with `scomconnector cert renew`, and copy it to its node"
+func explainInvalidDates(owner string, cert *x509.Certificate) cluster.Unreachable {
+	subject := "the cluster certificate of " + owner
+	remedy := "renew it with `scomconnector cert renew`, and copy it to its node"
 	if cert.IsCA {
-		what = "the cluster's CA certificate"
-		do = "replace it, as `scomconnector cert --help` describes"
+		subject = "the cluster's CA certificate"
+		remedy = "replace it, as `scomconnector cert --help` describes"
 	}
 	if time.Now().Before(cert.NotBefore) {
-		do = "correct the clocks of the machines"
+		remedy = "correct the clocks of the machines"
 	}
-	return cluster.Unreachable{Cause: cluster.LinkCertificate, Text: what + " " + validity(cert), Remedy: do}
+	return cluster.Unreachable{Cause: cluster.LinkCertificate, Text: subject + " " + describeInvalidDates(cert), Remedy: remedy}
 }
 
-// AppendAlarm adds a sentence to sorted alarms if a certificate or a retirement keeps this node from connecting to the member: unlike a silent
-// network, that does not pass. This node's own certificate is named once for all members.
+// AppendAlarm adds a sentence to the sorted alarms if a certificate or a retirement keeps this node
+// from connecting to the member. Unlike a network outage, those faults do not end by themselves.
+// Duplicates are dropped, so that this node's own certificate is named only once.
 func (c *Contact) AppendAlarm(alarms []string) []string {
 	why := c.Status().Unreachable
 	if why.Cause != cluster.LinkCertificate && why.Cause != cluster.LinkRetired {

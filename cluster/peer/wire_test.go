@@ -28,7 +28,7 @@ func greeting() Greeting {
 func TestWhatAReleasedVersionSendsIsReadAndWrittenAsItWas(t *testing.T) {
 	for released, now := range map[string]any{
 		releasedGreeting: greeting(),
-		`{"Greeting":` + releasedGreeting + `,"Refusal":"no"}`: reply{greeting(), "no"},
+		`{"Greeting":` + releasedGreeting + `,"Refusal":"no"}`: handshakeReply{greeting(), "no"},
 		`{"Op":"transfer","Command":null,"Target":"secondary","Reason":{"Cause":"transfer","Text":"asked for by alice"},"Body":null,"Timeout":5000000000}`: Request{
 			Op: OpTransfer, Target: "secondary", Reason: cluster.Reason{Cause: cluster.CauseTransfer, Text: "asked for by alice"}, Timeout: 5 * time.Second},
 		`{"Op":"propose","Command":"AQI=","Target":"","Reason":{"Cause":"","Text":""},"Body":null,"Timeout":1}`: Request{Op: OpPropose, Command: []byte{1, 2}, Timeout: 1},
