@@ -8,10 +8,8 @@
 // Design decisions:
 //
 //   - One goroutine starts and stops the work of all terms, so that the work never runs twice at
-//
-// once. Handover requests are therefore sent to that goroutine.
+//     once. Handover requests are therefore sent to that goroutine.
 //   - Work that hangs after its term fails the node, because exiting is the surest way to stop it.
 //   - A member's status can be half a second old. A successor that seems to be behind is therefore
-//
-// queried again before it is rejected.
+//     queried again before it is rejected.
 package lead
