@@ -20,7 +20,8 @@ const caReloadInterval = 10 * time.Second
 func (p *Port) watchAuthorities(ctx context.Context) {
 	var trusted *x509.CertPool
 	for {
-		if cfg, err := p.TLS.Server(); err == nil && (trusted == nil || !trusted.Equal(cfg.ClientCAs)) {
+		cfg, err := p.TLS.Server()
+		if err == nil && (trusted == nil || !trusted.Equal(cfg.ClientCAs)) {
 			trusted = cfg.ClientCAs
 			p.closeWhere(func(c *trackedConn) bool { return len(c.certs) > 0 && VerifyChain(c.certs, trusted, c.usage) != nil })
 		}
@@ -44,6 +45,9 @@ func VerifyChain(certs []*x509.Certificate, authorities *x509.CertPool, usage x5
 // recordCertificates stores the certificates that the other side presented in the TLS handshake.
 func (t *trackedConn) recordCertificates(secured net.Conn, usage x509.ExtKeyUsage) {
 	if tlsConn, ok := secured.(*tls.Conn); ok {
-		t.update(func() { t.certs, t.usage = tlsConn.ConnectionState().PeerCertificates, usage })
+		t.update(func() {
+			t.certs = tlsConn.ConnectionState().PeerCertificates
+			t.usage = usage
+		})
 	}
 }

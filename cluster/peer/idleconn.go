@@ -64,8 +64,9 @@ func (c *Contact) Call(ctx context.Context, op string, connect func() (net.Conn,
 func (c *Contact) swapIdle(next idleConn) idleConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next, c.idle = c.idle, next
-	return next
+	previous := c.idle
+	c.idle = next
+	return previous
 }
 
 func (c idleConn) isUsable(member MemberStatus) bool {

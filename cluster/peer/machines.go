@@ -165,8 +165,9 @@ func (ms *Machines) RetirementOf(member cluster.Member) cluster.Retirement {
 	defer ms.mu.Unlock()
 	last, seen := ms.file.Seen[member.NodeID]
 	_, lastIsRetired := ms.file.findRetired(last.ID)
+	notSuperseded := !seen || lastIsRetired
 	for _, m := range slices.Backward(ms.file.Retired) {
-		if m.NodeID == member.NodeID && m.ClusterAddress == member.ClusterAddress && (!seen || lastIsRetired) {
+		if m.NodeID == member.NodeID && m.ClusterAddress == member.ClusterAddress && notSuperseded {
 			return m.Retired
 		}
 	}
@@ -176,7 +177,9 @@ func (ms *Machines) RetirementOf(member cluster.Member) cluster.Retirement {
 // CheckRemoval rejects the removal of a running member whose machine is unknown, because that
 // member would not stop by itself.
 func (ms *Machines) CheckRemoval(status MemberStatus) error {
-	if last, seen := ms.LastSeen(status.NodeID); status.IsReachable() && (!seen || last.ID != status.Machine) {
+	last, seen := ms.LastSeen(status.NodeID)
+	machineIsUnknown := !seen || last.ID != status.Machine
+	if status.IsReachable() && machineIsUnknown {
 		return fmt.Errorf("%s runs an older version, or has not joined yet: stop it first", status.NodeID)
 	}
 	return nil

@@ -33,13 +33,11 @@ func (m Machine) RecentlyRetired() bool { return time.Since(m.RetiredAt) < maxAn
 //
 // A retired machine does not learn of its retirement, and can lead, in these cases:
 //   - It reaches no member that it trusts. Without etcd, a machine that boots together with its
-//
-// former partner trusts no member.
+//     former partner trusts no member.
 //   - Its ID is shared with a clone.
 //   - Its ID is unknown: it runs 0.4.0 or older, no remaining Primary or Secondary has seen it
-//
-// since the upgrade, the others were restored from before they saw it, or it starts without
-// its machine.json and so gets a new ID.
+//     since the upgrade, the others were restored from before they saw it, or it starts without
+//     its machine.json and so gets a new ID.
 //   - All members have lost their DataDir, since backups lack the list.
 //   - It boots from a snapshot of a single node, which has no cluster port.
 //   - The nodes of a split pair remove each other and restart.
@@ -90,7 +88,9 @@ func (p *Port) checkRetired(theirs Greeting, called cluster.Member) (rejection s
 		// A node without a cluster may belong to another connector, and be called only because it
 		// has a retired machine's address.
 		concernsThisNode := called.NodeID != "" || theirs.listsAsRetired(r.machines.ID())
-		if clusterID := p.LocalGreeting().ClusterID; clusterID == theirs.ClusterID || clusterID == "" && concernsThisNode {
+		clusterID := p.LocalGreeting().ClusterID
+		isJoining := clusterID == "" && concernsThisNode
+		if clusterID == theirs.ClusterID || isJoining {
 			r.machines.AddRetired(theirs.Retired...)
 		}
 	}
@@ -175,7 +175,8 @@ func (p *Port) recordMachine(member cluster.Member, theirs Greeting) {
 	} else if previous.ID == current.ID {
 		current.Partners = previous.Partners
 	}
-	if current.ID == "" || previous.ID == current.ID && previous.Member == current.Member && slices.Equal(previous.Partners, current.Partners) {
+	unchanged := previous.ID == current.ID && previous.Member == current.Member && slices.Equal(previous.Partners, current.Partners)
+	if current.ID == "" || unchanged {
 		return
 	}
 	if !theirs.Ready || theirs.Empty || theirs.ClusterID == "" || theirs.ClusterID != p.LocalGreeting().ClusterID {
@@ -246,12 +247,14 @@ func (p *Port) dueCalls(retired []Machine, announced int) (to []cluster.Member) 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	available := func(address string) bool {
-		return address == r.self.ClusterAddress && p.Listener != nil || r.partners[address].seenWithin(announceInterval)
+		isThisNode := address == r.self.ClusterAddress && p.Listener != nil
+		return isThisNode || r.partners[address].seenWithin(announceInterval)
 	}
 
 	for i, m := range retired {
 		uninformed := i >= announced || !slices.ContainsFunc(m.Partners, available)
-		if uninformed && m.RecentlyRetired() || r.running[m.ID].seenWithin(time.Minute) {
+		needsCall := uninformed && m.RecentlyRetired()
+		if needsCall || r.running[m.ID].seenWithin(time.Minute) {
 			to = append(to, m.Member)
 		}
 	}

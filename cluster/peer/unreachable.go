@@ -23,7 +23,9 @@ const probeInterval = 5 * time.Second
 // connection attempt failed. It skips a member that is out of contact, which Watch redials anyway.
 func (c *Contact) probe(ctx context.Context, port *Port) {
 	for retry.Sleep(ctx, probeInterval) {
-		if status := c.Status(); !status.IsReachable() || status.Leader != c.NodeID && status.Unreachable.Cause == "" {
+		status := c.Status()
+		needsProbe := status.Leader == c.NodeID || status.Unreachable.Cause != ""
+		if !status.IsReachable() || !needsProbe {
 			continue
 		}
 		conn, _, err := port.Call(ctx, KindCall, c.Member)
@@ -68,10 +70,14 @@ func (t TLS) explainLocalCertificate(err error) error {
 	if loadErr != nil || len(cfg.Certificates) == 0 {
 		return err
 	}
-	if cert, now := cfg.Certificates[0].Leaf, time.Now(); cert != nil && (now.After(cert.NotAfter) || now.Before(cert.NotBefore)) {
-		return &localCertificateError{cert: cert, err: err}
+	cert := cfg.Certificates[0].Leaf
+	if cert == nil {
+		return err
 	}
+	if now := time.Now(); now.After(cert.NotAfter) || now.Before(cert.NotBefore) {
+		return &localCertificateError{cert: cert, err: err}
 	return err
+	}
 }
 
 // describeInvalidDates says when the certificate expired, or when it becomes valid.
