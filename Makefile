@@ -5,7 +5,7 @@ VERSION ?= $(shell git describe --tags --dirty 2>/dev/null || \
 REVISION ?= $(shell git rev-parse HEAD 2>/dev/null)
 LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(REVISION)
 
-.PHONY: build demo test check ci soak bench figures lint samples release scomsdk
+.PHONY: build demo test check ci soak bench figures pictures lint samples release scomsdk
 
 # The program, and the licences that deploy/Dockerfile adds to it.
 build:
@@ -23,6 +23,10 @@ release:
 # The program that speaks to SCOM's SDK, for Windows, in dist/; needs mcs (Debian: mono-devel). make release includes it.
 scomsdk:
 	go run ./deploy/release -scomsdk -out dist
+
+# The README's two pictures, taken from the demo; needs Chromium.
+pictures:
+	SCOMCONNECTOR_REAL=1 go test ./test/processes -count 1 -run '^TestTheDemosPageInABrowser$$' -readme-pictures "$(CURDIR)/docs/images"
 
 demo:
 	go run ./cmd/scomconnector demo
@@ -48,7 +52,7 @@ soak:
 bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 
-# The figures of docs/performance.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
+# The figures of docs/performance.md and docs/development/benchmarks.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
 figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-syncback figures-sdk figures-noise
 figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm BenchmarkReminders
 figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput BenchmarkMutes

@@ -49,7 +49,8 @@ func anchors(p rig.ManualPage) map[string]bool {
 	return all
 }
 
-// The first screen has the commands that show it, test it and install it.
+// The first screen has the warning and the commands that show and test the program. The pictures,
+// the features and the installation follow in this order.
 func TestTheReadmeIsShortAndBeginsWithTheCommands(t *testing.T) {
 	p := rig.ReadManualPage(t, "README.md")
 	lines := strings.Split(strings.TrimSuffix(p.Text, "\n"), "\n")
@@ -61,13 +62,34 @@ func TestTheReadmeIsShortAndBeginsWithTheCommands(t *testing.T) {
 			t.Errorf("line %d has %d characters, want at most 120", i+1, n)
 		}
 	}
-	first := strings.Join(lines[:30], "\n")
-	for _, want := range []string{"go run ./cmd/scomconnector demo\n", "go test ./...\n", "_amd64.deb\nsudo scomconnector init --install\n```"} {
-		if !strings.Contains(first, want) {
+
+	firstScreen := strings.Join(lines[:20], "\n")
+	for _, want := range []string{"not yet met a real SCOM", "go run ./cmd/scomconnector demo\n", "go test ./...\n"} {
+		if !strings.Contains(firstScreen, want) {
 			t.Errorf("the first screen has no %q", want)
 		}
 	}
+
+	rest := p.Text
+	for _, want := range []string{
+		"go test ./...\n",
+		"(docs/images/alerts.png)",
+		"(docs/images/receiving.png)",
+		"(docs/images/overview.svg)",
+		"\n* **",
+		"_amd64.deb\nsudo scomconnector init --install\n```",
+		"\n## Promises",
+		"\n## Documentation",
+	} {
+		var found bool
+		if _, rest, found = strings.Cut(rest, want); !found {
+			t.Fatalf("%q is missing or out of order", want)
+		}
+	}
 }
+
+// linkTarget matches the target of a link, either in its place or in a definition such as "[name]: target".
+var linkTarget = regexp.MustCompile(`(?m)(?:\]\(|^\[\w+\]: )([^)\s]+)`)
 
 // Links lead to files of the repository and to headings of their pages, and every page is reached from the README or the index.
 func TestTheManualsLinksResolve(t *testing.T) {
@@ -78,7 +100,7 @@ func TestTheManualsLinksResolve(t *testing.T) {
 	}
 	reached := map[string]bool{}
 	for _, p := range pages {
-		for _, m := range regexp.MustCompile(`\]\(([^)\s]+)\)`).FindAllStringSubmatch(p.Text, -1) {
+		for _, m := range linkTarget.FindAllStringSubmatch(p.Text, -1) {
 			target := m[1]
 			if strings.HasPrefix(target, "https://") {
 				continue

@@ -1,10 +1,14 @@
 package processes
 
 import (
+	"flag"
 	"fmt"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +17,9 @@ import (
 	"scomconnector/test/browser"
 	"scomconnector/test/rig"
 )
+
+var readmePictures = flag.String("readme-pictures", "",
+	"TestTheDemosPageInABrowser writes the README's pictures into this folder")
 
 var receivingURL = regexp.MustCompile(`Open (http://\S+) to see what Moogsoft, PagerDuty and Slack show`)
 
@@ -68,12 +75,49 @@ func TestAVisitorsCloseReachesSCOMAndTheOthers(t *testing.T) {
 	s.interrupt()
 }
 
+// checkReadmeViews checks that the two pages in the README's pictures show what its text says.
+// With -readme-pictures, it also renews the pictures.
+func checkReadmeViews(b *browser.Browser, nodeURL, receivingURL string) {
+	b.T.Helper()
+	views := []struct {
+		picture string
+		url     string
+		texts   []string
+		height  int
+	}{
+		{
+			picture: "alerts.png",
+			url:     nodeURL + "/alerts",
+			texts:   []string{"Delivered", "Filtered out", "Resolve sent"},
+			height:  455,
+		},
+		{
+			picture: "receiving.png",
+			url:     receivingURL,
+			texts:   []string{"Closed by an operator", "Resolved", "Closed: Backup job failed"},
+			height:  490,
+		},
+	}
+	for _, view := range views {
+		rig.Await(b.T, fmt.Sprintf("%s shows %q", view.url, view.texts), time.Minute, func() bool {
+			b.LoadOn(view.url, browser.Laptop)
+			shown := strings.Join(b.Texts("body"), "")
+			return !slices.ContainsFunc(view.texts, func(text string) bool { return !strings.Contains(shown, text) })
+		})
+		if *readmePictures != "" {
+			b.Screenshot(filepath.Join(*readmePictures, view.picture), browser.Laptop.Width, view.height)
+		}
+	}
+}
+
 func TestTheDemosPageInABrowser(t *testing.T) {
 	rig.ParallelLong(t)
 	skipWithoutSignals(t)
 	b := browser.New(t)
 	s := steadyDemo(t)
 	page := s.demoPage()
+	checkReadmeViews(b, s.await("address", time.Second, firstURL)[1], page)
+
 	const closedSystems = `document.querySelectorAll("#followed .closed").length`
 	for screen, column := range map[browser.Screen]string{browser.Laptop: "#pagerduty", browser.Phone: "#moogsoft"} {
 		b.LoadOn(page, screen)

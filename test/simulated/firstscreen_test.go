@@ -23,10 +23,8 @@ import (
 	"scomconnector/test/rig"
 )
 
-var (
-	screenshots   = flag.String("screenshots", "", "TestTheFirstScreen writes a picture of every page in every state into this folder")
-	readmePicture = flag.String("readme-picture", "", "TestTheFirstScreen simulates a whole day, and writes the healthy Overview to this file")
-)
+var screenshots = flag.String("screenshots", "",
+	"TestTheFirstScreen writes a picture of every page in every state into this folder")
 
 const maintenanceLink = "/maintenance?node=primary&action=enter"
 
@@ -116,7 +114,7 @@ func playScenes(w *world, history time.Duration) (scenes []scene) {
 	w.pass(5 * time.Second)
 	scenes = append(scenes, w.scene("healthy", "primary", v1.OK), w.scene("standby", "secondary", v1.OK))
 	if warnings := w.status("primary").Warnings; len(warnings) > 0 {
-		w.t.Errorf("the site in the README's picture has the warnings %q, want none", warnings)
+		w.t.Errorf("the healthy site has the warnings %q, want none", warnings)
 	}
 
 	tickets.SetFaults(publishertest.Faults{Status: http.StatusServiceUnavailable})
@@ -159,15 +157,11 @@ func playScenes(w *world, history time.Duration) (scenes []scene) {
 func TestTheFirstScreen(t *testing.T) {
 	t.Parallel()
 	browser.Require(t)
-	history := 4 * time.Minute
-	if *readmePicture != "" {
-		history = 24 * time.Hour
-	}
 	var scenes []scene
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, site{nodes: 3, consoles: 2, unnamed: true, home: t.TempDir(), node: `"Timing": "relaxed",`, settings: threeDestinations})
 		defer w.close()
-		scenes = playScenes(w, history)
+		scenes = playScenes(w, 4*time.Minute)
 	})
 	for _, s := range scenes {
 		t.Run(s.name, func(t *testing.T) { showScene(t, s) })
@@ -258,11 +252,6 @@ func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.S
 }
 
 func takePictures(b *browser.Browser, s scene, path string, screen browser.Screen) {
-	if *readmePicture != "" && s.name == "healthy" && path == "/" && screen == browser.Laptop {
-		var height int
-		b.Eval("document.body.offsetHeight", &height)
-		b.Screenshot(*readmePicture, screen.Width, height)
-	}
 	if *screenshots == "" {
 		return
 	}
