@@ -78,10 +78,12 @@ func TestTheManualsExamplesFitTheSchema(t *testing.T) {
 		}
 		for _, block := range regexp.MustCompile("(?s)```jsonc\r?\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
 			keys := strings.TrimSpace(block[1])
-			if strings.HasPrefix(keys, "{") {
+			if strings.HasPrefix(keys, `{"Name"`) {
 				keys = `"Destinations": [` + keys + "]"
+			} else if strings.HasPrefix(keys, "{") { // a whole file
+				keys = keys[1 : len(keys)-1]
 			}
-			if !strings.HasPrefix(keys, `"ScomServers"`) {
+			if !strings.Contains(keys, `"ScomServers"`) {
 				keys = `"ScomServers": [{}], ` + keys
 			}
 			if examples++; validate("{"+keys+"\n}") != nil {
