@@ -12,7 +12,7 @@ import (
 const (
 	maxManualPages    = 25
 	maxManualWords    = 34_000
-	maxChangelogWords = 4_000
+	maxChangelogWords = 2_000
 )
 
 // wordCount counts as wc -w does.
