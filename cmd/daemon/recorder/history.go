@@ -21,91 +21,99 @@ import (
 )
 
 const (
-	// historyDays is how far back a page goes: 7 days, and the part of one that a midnight elsewhere needs.
+	// historyDays is how far back the summary goes: 7 days, plus one so that they begin at midnight
+	// in any time zone.
 	historyDays = 8
-	slot        = 15 * time.Minute
-	daySlots    = 96
+	slotLength  = 15 * time.Minute
+	slotsPerDay = 96
 )
 
-// noLeaderLed is stored, and earlier releases match it. People read "No leader".
-const noLeaderLed = "No node led"
+// storedNoLeaderCause is stored in the history, and earlier releases match its text. It is
+// displayed as "No leader".
+const storedNoLeaderCause = "No node led"
 
-// Observe adds a second to the history. leaderless is how many seconds in a row there was no leader.
-func (r *Recorder) Observe(s *v1.Status, found health.Assessment, leaderless int) {
-	if len(s.Changes) == 0 {
+// Observe adds one second's status to the history. leaderlessSeconds is how long there has been no
+// leader.
+func (r *Recorder) Observe(status *v1.Status, assessment health.Assessment, leaderlessSeconds int) {
+	if len(status.Changes) == 0 {
 		return // the cluster is not formed yet
 	}
-	second := history.Sample{Level: history.OK, Leader: s.Leader, SettingsVersion: s.Config.Version, CauseKey: found.FaultID}
+
+	sample := history.Sample{Level: history.OK, Leader: status.Leader, SettingsVersion: status.Config.Version, CauseKey: assessment.FaultID}
 	switch {
-	case s.Leader == "" && leaderless > 1: // a handover takes less
-		second.Level = history.Stopped
-		second.Cause = noLeaderLed
-		second.CauseKey = noLeaderLed
-	case s.Leader == "", found.IsStarting():
-	case s.Verdict.Level == v1.Stopped:
-		second.Level = history.Stopped
-	case s.Verdict.Level == v1.Degraded:
-		second.Level = history.Degraded
+	case status.Leader == "" && leaderlessSeconds > 1: // a handover takes less
+		sample.Level = history.Stopped
+		sample.Cause = storedNoLeaderCause
+		sample.CauseKey = storedNoLeaderCause
+	case status.Leader == "", assessment.IsStarting(): // counts as OK
+	case status.Verdict.Level == v1.Stopped:
+		sample.Level = history.Stopped
+	case status.Verdict.Level == v1.Degraded:
+		sample.Level = history.Degraded
 	}
-	if second.Level != history.OK && second.Cause == "" {
-		second.Cause = found.Headline
+	if sample.Level != history.OK && sample.Cause == "" {
+		sample.Cause = assessment.Headline
 	}
-	r.history.Observe(time.Now(), second)
+	r.history.Observe(time.Now(), sample)
 }
 
-// summary is the last answer of History, which an open page asks for every second. The zero value is ready.
-type summary struct {
-	mu       sync.Mutex // guards what follows, and is held while it is made
-	history  v1.History
-	of       history.Sample // the state when shown was made
-	hour     v1.HistoryHour
-	hourMade time.Time
+// historyCache holds the last result of History, which an open page requests every second. The zero
+// value is ready to use.
+type historyCache struct {
+	mu          sync.Mutex // guards the fields below, and is held while they are rebuilt
+	history     v1.History
+	sample      history.Sample // the latest sample when history was built
+	hour        v1.HistoryHour
+	hourBuiltAt time.Time
 }
 
-// History implements api.Records: how the last 8 days went. It follows a change of state at once. Otherwise each part is kept for
-// longer the more work it is, from a second to a minute.
+// History implements api.Records, and summarises the last 8 days. A change of state shows at once.
+// Otherwise each part of the result is cached for between a second and a minute, the longer the
+// more it costs to build.
 func (r *Recorder) History(ctx context.Context) v1.History {
-	p := &r.summary
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	cache := &r.historyCache
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
 	now := time.Now().UTC()
-	stale := func(made time.Time, work time.Duration) bool {
-		return now.Sub(made).Abs() >= min(max(work, time.Second), time.Minute)
+	isStale := func(builtAt time.Time, maxAge time.Duration) bool {
+		return now.Sub(builtAt).Abs() >= min(max(maxAge, time.Second), time.Minute)
 	}
-	if stale(p.hourMade, time.Duration(p.hour.Read)*time.Second/100) {
-		p.hour, p.hourMade = r.lastHour(context.WithoutCancel(ctx), now), now // which others are shown, too
+	if isStale(cache.hourBuiltAt, time.Duration(cache.hour.Read)*time.Second/100) {
+		cache.hour, cache.hourBuiltAt = r.lastHour(context.WithoutCancel(ctx), now), now // which others are shown, too
 	}
-	if last := r.history.LastSample(); last != p.of || stale(p.history.Time, min(now.Sub(p.history.Since)/time.Hour, 10)*time.Second) {
-		p.history = r.makeHistory(now, last.Level)
-		p.of = last
+	if last := r.history.LastSample(); last != cache.sample || isStale(cache.history.Time, min(now.Sub(cache.history.Since)/time.Hour, 10)*time.Second) {
+		cache.history = r.buildHistory(now, last.Level)
+		cache.sample = last
 	}
-	p.history.Hour = p.hour
-	return p.history
+	cache.history.Hour = cache.hour
+	return cache.history
 }
 
-func (r *Recorder) makeHistory(now time.Time, level history.Level) v1.History {
-	h := v1.History{Time: now, Since: r.history.Since(), Spans: []v1.HistorySpan{}, Slots: []v1.HistorySlot{}, Faults: []v1.HistoryFault{}}
-	if h.Since.IsZero() {
-		return h
+func (r *Recorder) buildHistory(now time.Time, currentLevel history.Level) v1.History {
+	summary := v1.History{Time: now, Since: r.history.Since(), Spans: []v1.HistorySpan{}, Slots: []v1.HistorySlot{}, Faults: []v1.HistoryFault{}}
+	if summary.Since.IsZero() {
+		return summary
 	}
+
 	from := now.Add(-historyDays * 24 * time.Hour)
-	if h.Since.After(from) {
-		from = h.Since
+	if summary.Since.After(from) {
+		from = summary.Since
 	}
 	minutes := r.history.Minutes(from, now.Add(time.Minute))
-	if last := len(minutes) - 1; last >= 0 && minutes[last].Level == history.Unknown { // it has only begun
+	if last := len(minutes) - 1; last >= 0 && minutes[last].Level == history.Unknown { // the current minute has only begun
 		minutes = minutes[:last]
 	}
-	h.Spans = spansOf(minutes)
-	h.Slots = slotsOf(minutes, now.Truncate(slot).Add(slot-24*time.Hour), now, slot)
+
+	summary.Spans = spansOf(minutes)
+	summary.Slots = slotsOf(minutes, now.Truncate(slotLength).Add(slotLength-24*time.Hour), now, slotLength)
 	for _, n := range []int{1, 2, 5, 10} {
-		if length := time.Duration(n) * time.Minute; now.Sub(h.Since.Truncate(length)) < daySlots*length {
-			h.FineSlots = slotsOf(minutes, h.Since.Truncate(length), now, length)
-			h.FineMinutes = n
+		if length := time.Duration(n) * time.Minute; now.Sub(summary.Since.Truncate(length)) < slotsPerDay*length {
+			summary.FineSlots = slotsOf(minutes, summary.Since.Truncate(length), now, length)
+			summary.FineMinutes = n
 			break
 		}
 	}
-	behind := r.behindSince()
+	behind := r.oldestCursor()
 	end := time.Time{}
 	if len(minutes) > 0 {
 		end = minutes[len(minutes)-1].At.Add(time.Minute)
@@ -113,25 +121,25 @@ func (r *Recorder) makeHistory(now time.Time, level history.Level) v1.History {
 	for _, f := range history.FindFaults(minutes) {
 		one := v1.HistoryFault{
 			From: f.From, To: f.To, Level: levelOf(f.Level), Seconds: f.Seconds, Late: f.Late, DelaySeconds: f.MaxDelay.Seconds(),
-			Now: f.To.Equal(end) && f.Level == level, CaughtUp: behind.After(f.To),
+			Now: f.To.Equal(end) && f.Level == currentLevel, CaughtUp: behind.After(f.To),
 		}
 		for _, c := range f.Causes {
 			switch {
 			case f.Level == history.Unknown:
 				c.Text = "No node was running"
-			case c.Text == noLeaderLed:
-				c.Text = "No leader" + r.whyLeaderless(c.From, f.To)
+			case c.Text == storedNoLeaderCause:
+				c.Text = "No leader" + r.leaderlessReason(c.From, f.To)
 			}
 			one.Causes = append(one.Causes, v1.HistoryCause{From: c.From, Why: c.Text})
 			one.Why = human.Join(history.CauseSeparator, one.Why, c.Text)
 		}
-		h.Faults = append(h.Faults, one)
+		summary.Faults = append(summary.Faults, one)
 	}
-	return h
+	return summary
 }
 
-// behindSince is up to when all pipelines have delivered.
-func (r *Recorder) behindSince() time.Time {
+// oldestCursor returns the time up to which all pipelines have delivered.
+func (r *Recorder) oldestCursor() time.Time {
 	var oldest time.Time
 	for _, p := range r.state.Pipelines() {
 		if at := p.Cursor.Time(); p.RemovedAt.IsZero() && (oldest.IsZero() || at.Before(oldest)) {
@@ -141,8 +149,9 @@ func (r *Recorder) behindSince() time.Time {
 	return oldest
 }
 
-// whyLeaderless is the reason of the change of leaders that ended it. A failback soon after a takeover is not that change.
-func (r *Recorder) whyLeaderless(from, to time.Time) string {
+// leaderlessReason returns ": " and the reason for the change of leader that ended a period without
+// one, or "". It ignores a failback, which can follow soon after a takeover.
+func (r *Recorder) leaderlessReason(from, to time.Time) string {
 	for _, c := range r.state.LeaderChanges() {
 		if !c.At.Before(from) && c.At.Before(to.Add(time.Minute)) && c.Reason != "" && c.Cause != string(cluster.CauseFailback) {
 			return ": " + v1.OneLine(c.Reason)
@@ -155,30 +164,31 @@ func levelOf(l history.Level) v1.Level {
 	return map[history.Level]v1.Level{history.Unknown: v1.NoNode, history.OK: v1.OK, history.Degraded: v1.Degraded, history.Stopped: v1.Stopped}[l]
 }
 
+// spansOf merges consecutive minutes that have the same level and leaders.
 func spansOf(minutes []history.Minute) []v1.HistorySpan {
-	all := []v1.HistorySpan{}
+	spans := []v1.HistorySpan{}
 	for _, m := range minutes {
 		level := levelOf(m.Level)
-		if last := len(all) - 1; last >= 0 && all[last].Level == level && slices.Equal(all[last].Leaders, m.Leaders) {
-			all[last].To = m.At.Add(time.Minute)
+		if last := len(spans) - 1; last >= 0 && spans[last].Level == level && slices.Equal(spans[last].Leaders, m.Leaders) {
+			spans[last].To = m.At.Add(time.Minute)
 			continue
 		}
-		all = append(all, v1.HistorySpan{From: m.At, To: m.At.Add(time.Minute), Level: level, Leaders: append([]string{}, m.Leaders...)})
+		spans = append(spans, v1.HistorySpan{From: m.At, To: m.At.Add(time.Minute), Level: level, Leaders: append([]string{}, m.Leaders...)})
 	}
-	return all
+	return spans
 }
 
-// slotsOf has a slot of that length for each time from one to another, which is included.
+// slotsOf summarises minutes in slots of the given length. The last slot contains the time to.
 func slotsOf(minutes []history.Minute, from, to time.Time, length time.Duration) []v1.HistorySlot {
-	var all []v1.HistorySlot
+	var slots []v1.HistorySlot
 	for at := from; !at.After(to); at = at.Add(length) {
-		all = append(all, slotOf(minutes, at, length))
+		slots = append(slots, slotOf(minutes, at, length))
 	}
-	return all
+	return slots
 }
 
 func slotOf(minutes []history.Minute, at time.Time, length time.Duration) v1.HistorySlot {
-	s := v1.HistorySlot{From: at, Level: v1.NoNode}
+	result := v1.HistorySlot{From: at, Level: v1.NoNode}
 	worst := history.Unknown
 	first, _ := slices.BinarySearchFunc(minutes, at, func(m history.Minute, at time.Time) int { return m.At.Compare(at) })
 	for _, m := range minutes[first:] {
@@ -186,24 +196,24 @@ func slotOf(minutes []history.Minute, at time.Time, length time.Duration) v1.His
 			break
 		}
 		worst = max(worst, m.Level)
-		s.Delivered += m.Delivered
-		s.HeldBack += m.Filtered
-		s.Late += m.Late
-		s.DelaySeconds = max(s.DelaySeconds, m.MaxDelay.Seconds())
-		s.Settings = cmp.Or(int(m.SettingsVersion), s.Settings)
+		result.Delivered += m.Delivered
+		result.HeldBack += m.Filtered
+		result.Late += m.Late
+		result.DelaySeconds = max(result.DelaySeconds, m.MaxDelay.Seconds())
+		result.Settings = cmp.Or(int(m.SettingsVersion), result.Settings)
 	}
-	s.Level = levelOf(worst)
-	return s
+	result.Level = levelOf(worst)
+	return result
 }
 
-// Minutes implements api.Records, for all 32 days.
+// Minutes implements api.Records, and covers all 32 days of the history.
 func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
 	now := time.Now().UTC()
 	since := r.history.Since()
 	if since.IsZero() {
 		return nil
 	}
-	for at := since; at.Before(now); at = at.Add(24 * time.Hour) { // a day at a time, since they take memory
+	for at := since; at.Before(now); at = at.Add(24 * time.Hour) { // a day at a time, to save memory
 		end := at.Add(24 * time.Hour)
 		if end.After(now) {
 			end = now
@@ -214,7 +224,7 @@ func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
 					From: m.At, Level: levelOf(m.Level), Delivered: m.Delivered, HeldBack: m.Filtered, Late: m.Late,
 					DelaySeconds: m.MaxDelay.Seconds(), Settings: int(m.SettingsVersion),
 				},
-				StoppedSeconds: m.StoppedSeconds, DegradedSeconds: m.DegradedSeconds, Leaders: m.Leaders, Why: strings.ReplaceAll(m.Cause, noLeaderLed, "No leader"),
+				StoppedSeconds: m.StoppedSeconds, DegradedSeconds: m.DegradedSeconds, Leaders: m.Leaders, Why: strings.ReplaceAll(m.Cause, storedNoLeaderCause, "No leader"),
 			})
 			if err != nil {
 				return err
@@ -224,7 +234,7 @@ func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
 	return nil
 }
 
-// lastHour counts what became of the last hour's changes.
+// lastHour counts the outcomes of the last hour's changes.
 func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 	h := v1.HistoryHour{Known: r.record != nil}
 	began := alert.MillisOf(r.history.Since()) // what changed before was not late by this connector
@@ -232,7 +242,7 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 	by := map[string]int{}
 	heldFrom := map[string]int{}
 	quiet := map[string]int{}
-	later := laterChanges{}
+	later := seenAlerts{}
 	changes := map[alert.Version]struct{}{}
 	var delays []time.Duration
 	h.More = h.Known && !r.record.ForEachLatest(ctx, alert.MillisOf(now.Add(-time.Hour)), func(e *record.Entry) {
@@ -242,9 +252,9 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 		}
 		h.Read++
 		changes[e.Version] = struct{}{}
-		if later.overtake(e) {
+		if later.markAndCheckSuperseded(e) {
 			h.NothingNew++
-			quiet[withinHold]++
+			quiet[withinHoldReason]++
 			return
 		}
 		if e.IsNotFound() {
@@ -289,7 +299,7 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			quiet["closes, with CloseUrl none"]++
 		case alert.OutcomeClosedInHold:
 			h.NothingNew++
-			quiet[withinHold]++
+			quiet[withinHoldReason]++
 		case alert.OutcomeNeverOpened, alert.OutcomeNotNew:
 			h.NothingNew++
 			quiet["already ended, or older than the destination"]++
@@ -302,7 +312,7 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			h.Waiting++
 		}
 	})
-	h.To, h.By, h.HeldFrom, h.Quiet = countsOf(to), countsOf(by), countsOf(heldFrom), countsOf(quiet)
+	h.To, h.By, h.HeldFrom, h.Quiet = topCounts(to), topCounts(by), topCounts(heldFrom), topCounts(quiet)
 	h.Changes = len(changes)
 	if len(delays) > 0 {
 		slices.Sort(delays)
@@ -313,31 +323,34 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 	return h
 }
 
-const withinHold = "changed or closed within HoldSeconds"
+const withinHoldReason = "changed or closed within HoldSeconds"
 
-// laterChanges has the alerts of the entries so far, which come newest first.
-type laterChanges map[pipelineAlert]bool
+// seenAlerts holds the alerts of the entries visited so far, which arrive newest first.
+type seenAlerts map[pipelineAlert]bool
 
 type pipelineAlert struct {
 	pipeline string
 	id       alert.ID
 }
 
-// overtake notes e, and reports whether it is of a change on hold that a later one has replaced. Such a change gets no further entry.
-func (l laterChanges) overtake(e *record.Entry) bool {
+// markAndCheckSuperseded adds the entry's alert to the set. It reports whether the entry is a
+// change that was delayed by HoldSeconds and then superseded. Such a change gets no further entry.
+func (seen seenAlerts) markAndCheckSuperseded(e *record.Entry) bool {
 	key := pipelineAlert{pipeline: e.Pipeline, id: e.ID}
-	replaced := l[key] && e.Outcome == alert.OutcomeOnHold
-	l[key] = true
+	replaced := seen[key] && e.Outcome == alert.OutcomeOnHold
+	seen[key] = true
 	return replaced
 }
 
-// maxCounts are listed; the rest is summed up.
+// maxCounts limits the length of a list of counts.
 const maxCounts = 8
 
-func countsOf(all map[string]int) []v1.HistoryCount {
+// topCounts lists the counts, largest first. If there are more than maxCounts, the last item sums
+// up the rest.
+func topCounts(counts map[string]int) []v1.HistoryCount {
 	list := []v1.HistoryCount{}
-	for _, what := range slices.Sorted(maps.Keys(all)) {
-		list = append(list, v1.HistoryCount{What: v1.OneLine(what), Count: all[what]})
+	for _, label := range slices.Sorted(maps.Keys(counts)) {
+		list = append(list, v1.HistoryCount{What: v1.OneLine(label), Count: counts[label]})
 	}
 	slices.SortStableFunc(list, func(a, b v1.HistoryCount) int { return b.Count - a.Count })
 	if len(list) > maxCounts {

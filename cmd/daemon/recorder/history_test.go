@@ -16,7 +16,7 @@ func TestTheHistoryFollowsAChangeOfStateAtOnce(t *testing.T) {
 		m := newMember(t, "primary")
 		m.history.Observe(time.Now(), history.Sample{Level: history.OK})
 		m.History(t.Context())
-		m.history.Observe(time.Now(), history.Sample{Level: history.Stopped, CauseKey: noLeaderLed, Cause: noLeaderLed})
+		m.history.Observe(time.Now(), history.Sample{Level: history.Stopped, CauseKey: storedNoLeaderCause, Cause: storedNoLeaderCause})
 		if got := m.History(t.Context()).Faults; len(got) != 1 || !got[0].Now || got[0].Why != "No leader" {
 			t.Errorf("got %+v, want an ongoing outage", got)
 		}
@@ -75,7 +75,7 @@ func TestAFailbackIsNotTheCauseOfTheOutageBeforeIt(t *testing.T) {
 			t.Fatal(err, res.Err)
 		}
 	}
-	if got, want := m.whyLeaderless(crash, crash.Add(time.Minute)), ": primary was lost"; got != want {
+	if got, want := m.leaderlessReason(crash, crash.Add(time.Minute)), ": primary was lost"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -10,17 +10,20 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// maxPosts bounds the unconfirmed posts that a node remembers or lists: they must fit into an answer between nodes.
+// maxPosts limits the posts that a node remembers or lists, because they must fit into a response
+// between nodes.
 const maxPosts = 2000
 
-// posts are the events that a destination may have although the record has no receipt. They need not outlive the process, since
-// trace denies no delivery from before its start. The zero value is ready.
-type posts struct {
-	mu sync.Mutex // guards what follows
-	// current is each pipeline's last batch. Accepted events stay until the next one, by when the record has them.
-	current     map[string][]alert.Version
-	unconfirmed map[postKey]alert.Version // the newest of each alert
-	forgotten   time.Time                 // when unanswered was last emptied for lack of room
+// postTracker remembers the events that a destination may have received although the record has no
+// receipt for them. It need not outlive the process, since a trace never rules out a delivery from
+// before the process started. The zero value is ready to use.
+type postTracker struct {
+	mu sync.Mutex // guards the fields below
+	// lastBatch holds each pipeline's latest batch. Accepted events stay until the next batch, by
+	// which time the record has them.
+	lastBatch    map[string][]alert.Version
+	unconfirmed  map[postKey]alert.Version // each alert's newest post with an unknown result
+	overflowedAt time.Time                 // when unconfirmed was last cleared because it was full
 }
 
 type postKey struct {
@@ -28,41 +31,44 @@ type postKey struct {
 	id       alert.ID
 }
 
-// tracedSink reports each post of a pipeline to posts.
+// tracedSink reports each post of a pipeline to a postTracker.
 type tracedSink struct {
 	poller.Sink
 	pipeline string
-	posts    *posts
+	posts    *postTracker
 }
 
 // Publish implements poller.Sink.
-func (s tracedSink) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
+func (s tracedSink) Publish(ctx context.Context, batch []alert.Event, options alert.PublishOptions) alert.Delivery {
 	s.posts.begin(s.pipeline, batch)
-	d := s.Sink.Publish(ctx, batch, o)
-	s.posts.finish(s.pipeline, batch, d)
-	return d
+	delivery := s.Sink.Publish(ctx, batch, options)
+	s.posts.finish(s.pipeline, batch, delivery)
+	return delivery
 }
 
-func (p *posts) begin(pipeline string, batch []alert.Event) {
+// begin remembers a batch that is about to be posted, except for the connector's own events.
+func (p *postTracker) begin(pipeline string, batch []alert.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.current == nil {
-		p.current = map[string][]alert.Version{}
+	if p.lastBatch == nil {
+		p.lastBatch = map[string][]alert.Version{}
 		p.unconfirmed = map[postKey]alert.Version{}
 	}
-	versions := p.current[pipeline][:0]
+	versions := p.lastBatch[pipeline][:0]
 	for i := range batch {
 		if batch[i].Kind == "" {
 			versions = append(versions, batch[i].Version)
 		}
 	}
-	p.current[pipeline] = versions
+	p.lastBatch[pipeline] = versions
 }
 
-func (p *posts) finish(pipeline string, batch []alert.Event, d alert.Delivery) {
+// finish remembers the batch's unconfirmed events, and keeps only the accepted events in lastBatch.
+func (p *postTracker) finish(pipeline string, batch []alert.Event, delivery alert.Delivery) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, i := range d.Unconfirmed {
+
+	for _, i := range delivery.Unconfirmed {
 		if e, key := &batch[i], (postKey{
 			pipeline: pipeline,
 			id:       batch[i].ID,
@@ -70,10 +76,11 @@ func (p *posts) finish(pipeline string, batch []alert.Event, d alert.Delivery) {
 			p.unconfirmed[key] = e.Version
 		}
 	}
-	accepted := p.current[pipeline][:0]
-	for i, verdict := range d.Results {
+
+	accepted := p.lastBatch[pipeline][:0]
+	for i, result := range delivery.Results {
 		e := &batch[i]
-		if verdict != alert.EventAccepted || e.Kind != "" {
+		if result != alert.EventAccepted || e.Kind != "" {
 			continue
 		}
 		accepted = append(accepted, e.Version)
@@ -84,31 +91,33 @@ func (p *posts) finish(pipeline string, batch []alert.Event, d alert.Delivery) {
 			delete(p.unconfirmed, key)
 		}
 	}
-	p.current[pipeline] = accepted
+	p.lastBatch[pipeline] = accepted
+
 	if len(p.unconfirmed) > maxPosts {
 		clear(p.unconfirmed)
-		p.forgotten = time.Now()
+		p.overflowedAt = time.Now()
 	}
 }
 
-// list returns the posts of one alert, or of all if id is zero, and since when that list is complete.
-func (p *posts) list(id alert.ID) (all []trace.Post, completeSince time.Time) {
+// list returns the posts of one alert, or of all alerts if id is zero, and the time since which
+// that list is complete.
+func (p *postTracker) list(id alert.ID) (posts []trace.Post, completeSince time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for key, v := range p.unconfirmed {
 		if id.IsZero() || id == key.id {
-			all = append(all, trace.Post{Pipeline: key.pipeline, Version: v})
+			posts = append(posts, trace.Post{Pipeline: key.pipeline, Version: v})
 		}
 	}
-	for pipeline, versions := range p.current {
+	for pipeline, versions := range p.lastBatch {
 		for _, v := range versions {
 			if id.IsZero() || id == v.ID {
-				all = append(all, trace.Post{Pipeline: pipeline, Version: v, InLastBatch: true})
+				posts = append(posts, trace.Post{Pipeline: pipeline, Version: v, InLastBatch: true})
 			}
 		}
 	}
-	if len(all) > maxPosts {
-		return all[:maxPosts], time.Now()
+	if len(posts) > maxPosts {
+		return posts[:maxPosts], time.Now()
 	}
-	return all, p.forgotten
+	return posts, p.overflowedAt
 }

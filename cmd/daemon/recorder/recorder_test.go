@@ -115,7 +115,7 @@ func TestTheLatestAlertsNeedNoSearchSlotAndAreShared(t *testing.T) {
 		readers.Wait()
 		deliver(m.ForPipeline(usual, 1), 2, 0)
 		listed(1)
-		<-time.After(keepRecent)
+		<-time.After(minLatestCacheAge)
 		listed(2)
 	})
 }
@@ -125,7 +125,7 @@ func TestAnAnswerToAWitnessLosesOnlyWholeAlerts(t *testing.T) {
 	for i := range 20 * 32 {
 		found.Alerts = append(found.Alerts, v1.TracedAlert{Alert: strconv.Itoa(i / 32), Why: strings.Repeat("x", 3000)})
 	}
-	got := shortened(found)
+	got := truncateTrace(found)
 	if text, _ := json.Marshal(got); len(text) > maxResponseBytes || len(got.Alerts) == 0 || len(got.Alerts) != (21-got.More)*32 {
 		t.Errorf("got %d lines and %d more alerts in %d bytes", len(got.Alerts), got.More, len(text))
 	}
@@ -171,10 +171,10 @@ func TestWhatANewDestinationGetsFirstIsNotLate(t *testing.T) {
 // A disk that is nearly full is the cluster's, which says so.
 func TestTheRecordLeavesTheLastRoomToTheCluster(t *testing.T) {
 	m := newMember(t, "primary")
-	if got := m.diskIsFull(); got != "" {
+	if got := m.diskSpaceWarning(); got != "" {
 		t.Errorf("with room: %q", got)
 	}
-	if m.space = "the disk has only 60 MB left"; m.diskIsFull() == "" {
+	if m.space = "the disk has only 60 MB left"; m.diskSpaceWarning() == "" {
 		t.Error("it is not noticed")
 	}
 }

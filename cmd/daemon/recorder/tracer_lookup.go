@@ -17,50 +17,52 @@ import (
 )
 
 const (
-	// queriesPerMinute limits how many alerts SCOM is asked for because somebody searches them. maxLookupAge is how long an answer is kept.
-	queriesPerMinute = 12
-	maxLookupAge     = time.Minute
-	// maxDescription is how much of an alert's description a search shows, in characters.
-	maxDescription = 2000
+	// maxLookupsPerMinute limits the queries to SCOM that searches can cause.
+	maxLookupsPerMinute = 12
+	// maxLookupAge is how long a result is cached.
+	maxLookupAge = time.Minute
+	// maxDescriptionLength is how much of an alert's description a search shows, in characters.
+	maxDescriptionLength = 2000
 )
 
 const lookupCall rpc.Call[lookupRequest, trace.LookupResult] = "shown"
 
 type lookupRequest struct {
 	Key         string `json:"key,omitempty"`  // the alert's id
-	BypassCache bool   `json:"now,omitempty"`  // SCOM is to be asked, however lately it was
-	WithRule    bool   `json:"rule,omitempty"` // the alert's rule is to be looked up too
+	BypassCache bool   `json:"now,omitempty"`  // query SCOM regardless of the cache and the rate limit
+	WithRule    bool   `json:"rule,omitempty"` // look up the alert's rule too
 }
 
-// lookups are SCOM's answers about single alerts. Searching needs no right to change anything, so it
-// must cost SCOM little. The zero value is ready.
-type lookups struct {
-	mu        sync.Mutex  // guards what follows
-	queriedAt []time.Time // in the last minute
-	known     map[string]cachedLookup
+// lookupCache caches and rate-limits queries to SCOM for single alerts. A search needs only read
+// access, so it must put little load on SCOM. The zero value is ready to use.
+type lookupCache struct {
+	mu        sync.Mutex              // guards the fields below
+	queriedAt []time.Time             // the queries of the last minute
+	results   map[string]cachedLookup // by alert id
 }
 
 type cachedLookup struct {
 	trace.LookupResult
-	at time.Time
+	queriedAt time.Time
 }
 
-// Lookup has the leader ask SCOM for an alert at once. It is for people who may change things.
+// Lookup makes the leader query SCOM for an alert at once. It bypasses the rate limit, so it is
+// only for operators.
 func (t *Tracer) Lookup(ctx context.Context, id alert.ID) trace.LookupResult {
 	return t.lookup(ctx, lookupRequest{Key: id.String(), BypassCache: true})
 }
 
-func (t *Tracer) lookup(ctx context.Context, q lookupRequest) trace.LookupResult {
-	shown, err := lookupCall.RequestFromLeader(ctx, t.Peers, q)
+func (t *Tracer) lookup(ctx context.Context, req lookupRequest) trace.LookupResult {
+	result, err := lookupCall.RequestFromLeader(ctx, t.Peers, req)
 	if err != nil {
 		return trace.LookupResult{FailureReason: "the leader is unreachable: " + err.Error()}
 	}
-	return shown
+	return result
 }
 
-// serveLookup answers from memory, or from SCOM.
-func (t *Tracer) serveLookup(ctx context.Context, q lookupRequest) trace.LookupResult {
-	id, err := alert.ParseID(q.Key)
+// serveLookup serves a lookup on the leader, from the cache or from SCOM.
+func (t *Tracer) serveLookup(ctx context.Context, req lookupRequest) trace.LookupResult {
+	id, err := alert.ParseID(req.Key)
 	if err != nil {
 		return trace.LookupResult{FailureReason: err.Error()}
 	}
@@ -72,17 +74,17 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupRequest) trace.LookupR
 	if err != nil {
 		return trace.LookupResult{FailureReason: err.Error()}
 	}
-	s := &t.lookups
+	s := &t.alertLookups
 	at := time.Now()
-	if q.WithRule {
-		s = &t.rules
+	if req.WithRule {
+		s = &t.ruleLookups
 	}
 	s.mu.Lock()
-	maps.DeleteFunc(s.known, func(_ string, a cachedLookup) bool { return q.BypassCache || at.Sub(a.at) >= maxLookupAge })
-	a, known := s.known[q.Key]
+	maps.DeleteFunc(s.results, func(_ string, a cachedLookup) bool { return req.BypassCache || at.Sub(a.queriedAt) >= maxLookupAge })
+	a, known := s.results[req.Key]
 	s.queriedAt = slices.DeleteFunc(s.queriedAt, func(asked time.Time) bool { return at.Sub(asked) >= time.Minute })
-	soon := !q.BypassCache && len(s.queriedAt) >= queriesPerMinute
-	if !known && !soon && !q.BypassCache {
+	soon := !req.BypassCache && len(s.queriedAt) >= maxLookupsPerMinute
+	if !known && !soon && !req.BypassCache {
 		s.queriedAt = append(s.queriedAt, at)
 	}
 	s.mu.Unlock()
@@ -106,7 +108,7 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupRequest) trace.LookupR
 	}); err != nil {
 		return trace.LookupResult{FailureReason: "the query to SCOM failed: " + human.Clip(err.Error(), 200)}
 	}
-	if q.WithRule && !ref.ID.IsZero() {
+	if req.WithRule && !ref.ID.IsZero() {
 		if err := scom.LookUpWorkflows(ctx, []alert.WorkflowRef{ref}, false); err != nil {
 			return trace.LookupResult{FailureReason: human.Clip(err.Error(), 200), Description: out.Description}
 		}
@@ -114,16 +116,16 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupRequest) trace.LookupR
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.known == nil {
-		s.known = map[string]cachedLookup{}
+	if s.results == nil {
+		s.results = map[string]cachedLookup{}
 	}
-	s.known[q.Key] = cachedLookup{LookupResult: out, at: at}
+	s.results[req.Key] = cachedLookup{LookupResult: out, queriedAt: at}
 	return out
 }
 
-// displayDescription returns an alert's description for a page or a terminal. The result is a copy, so
-// that a cached answer does not keep a long description in memory.
+// displayDescription returns an alert's description for a page or a terminal. The result is a copy,
+// so that a cached result does not keep a long description in memory.
 func displayDescription(a *alert.Alert) string {
 	text := redact.URLPasswords(strings.TrimSpace(a.Description))
-	return strings.Clone(v1.Harmless(human.Clip(text, maxDescription)))
+	return strings.Clone(v1.Harmless(human.Clip(text, maxDescriptionLength)))
 }
