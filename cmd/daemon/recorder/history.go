@@ -78,10 +78,15 @@ func (r *Recorder) History(ctx context.Context) v1.History {
 	isStale := func(builtAt time.Time, maxAge time.Duration) bool {
 		return now.Sub(builtAt).Abs() >= min(max(maxAge, time.Second), time.Minute)
 	}
-	if isStale(cache.hourBuiltAt, time.Duration(cache.hour.Read)*time.Second/100) {
-		cache.hour, cache.hourBuiltAt = r.lastHour(context.WithoutCancel(ctx), now), now // which others are shown, too
+
+	hourMaxAge := time.Duration(cache.hour.Read) * time.Second / 100
+	if isStale(cache.hourBuiltAt, hourMaxAge) {
+		cache.hour = r.lastHour(context.WithoutCancel(ctx), now) // other callers share the result
+		cache.hourBuiltAt = now
 	}
-	if last := r.history.LastSample(); last != cache.sample || isStale(cache.history.Time, min(now.Sub(cache.history.Since)/time.Hour, 10)*time.Second) {
+
+	historyMaxAge := min(now.Sub(cache.history.Since)/time.Hour, 10) * time.Second
+	if last := r.history.LastSample(); last != cache.sample || isStale(cache.history.Time, historyMaxAge) {
 		cache.history = r.buildHistory(now, last.Level)
 		cache.sample = last
 	}
@@ -113,36 +118,47 @@ func (r *Recorder) buildHistory(now time.Time, currentLevel history.Level) v1.Hi
 			break
 		}
 	}
-	behind := r.oldestCursor()
+
+	summary.Faults = r.listFaults(minutes, currentLevel)
+	return summary
+}
+
+// listFaults returns the periods among minutes in which delivery was not OK.
+func (r *Recorder) listFaults(minutes []history.Minute, currentLevel history.Level) []v1.HistoryFault {
+	deliveredUntil := r.oldestCursor()
 	end := time.Time{}
 	if len(minutes) > 0 {
 		end = minutes[len(minutes)-1].At.Add(time.Minute)
 	}
+
+	faults := []v1.HistoryFault{}
 	for _, f := range history.FindFaults(minutes) {
-		one := v1.HistoryFault{
+		fault := v1.HistoryFault{
 			From: f.From, To: f.To, Level: levelOf(f.Level), Seconds: f.Seconds, Late: f.Late, DelaySeconds: f.MaxDelay.Seconds(),
-			Now: f.To.Equal(end) && f.Level == currentLevel, CaughtUp: behind.After(f.To),
+			Now: f.To.Equal(end) && f.Level == currentLevel, CaughtUp: deliveredUntil.After(f.To),
 		}
-		for _, c := range f.Causes {
+		for _, cause := range f.Causes {
 			switch {
 			case f.Level == history.Unknown:
-				c.Text = "No node was running"
-			case c.Text == storedNoLeaderCause:
-				c.Text = "No leader" + r.leaderlessReason(c.From, f.To)
+				cause.Text = "No node was running"
+			case cause.Text == storedNoLeaderCause:
+				cause.Text = "No leader" + r.leaderlessReason(cause.From, f.To)
 			}
-			one.Causes = append(one.Causes, v1.HistoryCause{From: c.From, Why: c.Text})
-			one.Why = human.Join(history.CauseSeparator, one.Why, c.Text)
+			fault.Causes = append(fault.Causes, v1.HistoryCause{From: cause.From, Why: cause.Text})
+			fault.Why = human.Join(history.CauseSeparator, fault.Why, cause.Text)
 		}
-		summary.Faults = append(summary.Faults, one)
+		faults = append(faults, fault)
 	}
-	return summary
+	return faults
 }
 
 // oldestCursor returns the time up to which all pipelines have delivered.
 func (r *Recorder) oldestCursor() time.Time {
 	var oldest time.Time
 	for _, p := range r.state.Pipelines() {
-		if at := p.Cursor.Time(); p.RemovedAt.IsZero() && (oldest.IsZero() || at.Before(oldest)) {
+		at := p.Cursor.Time()
+		isOldest := oldest.IsZero() || at.Before(oldest)
+		if p.RemovedAt.IsZero() && isOldest {
 			oldest = at
 		}
 	}
@@ -236,91 +252,132 @@ func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
 
 // lastHour counts the outcomes of the last hour's changes.
 func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
-	h := v1.HistoryHour{Known: r.record != nil}
-	began := alert.MillisOf(r.history.Since()) // what changed before was not late by this connector
-	to := map[string]int{}
-	by := map[string]int{}
-	heldFrom := map[string]int{}
-	quiet := map[string]int{}
-	later := seenAlerts{}
-	changes := map[alert.Version]struct{}{}
-	var delays []time.Duration
-	h.More = h.Known && !r.record.ForEachLatest(ctx, alert.MillisOf(now.Add(-time.Hour)), func(e *record.Entry) {
-		stream, destination, _ := strings.Cut(e.Pipeline, "/")
-		if stream == poller.StreamEvents {
-			return
-		}
-		h.Read++
-		changes[e.Version] = struct{}{}
-		if later.markAndCheckSuperseded(e) {
-			h.NothingNew++
-			quiet[withinHoldReason]++
-			return
-		}
-		if e.IsNotFound() {
-			h.NothingNew++
-			quiet["closes of alerts that the destination did not have"]++
-			return
-		}
-		if e.IsMinorUpdate() && e.RepeatCause != alert.NoRepeatCause {
-			h.NothingNew++
-			quiet["repeats that were not sent as a reminder"]++
-			return
-		}
-		switch e.Outcome {
-		case alert.OutcomeDelivered:
-			h.Delivered++
-			if e.Endpoint == destination { // which has no LAMs
-				to[e.Endpoint]++
-			} else {
-				to[e.Endpoint+" ("+destination+")"]++
-			}
-			if e.LastModified >= began && !e.InFirstRead && !e.Vanished { // the time of one that is gone is that of its last change
-				delays = append(delays, max(e.Delay, 0))
-			}
-		case alert.OutcomeFiltered:
-			h.HeldBack++
-			heldFrom[destination]++
-			first, _, _ := strings.Cut(e.FilterReason, "\n")
-			by[cmp.Or(normalise.ParseFailedCondition(first).Label(), "the settings")]++
-		case alert.OutcomeMuted, alert.OutcomeAwaitsFailure:
-			h.Muted++
-		case alert.OutcomeRepeat:
-			h.NothingNew++
-			quiet["only the repeat count changed"]++
-		case alert.OutcomeEcho:
-			h.NothingNew++
-			quiet["made by the connector itself"]++
-		case alert.OutcomeUnchanged, alert.OutcomeClosedBeforeStart:
-			h.NothingNew++
-			quiet["excluded by the setting Changes"]++
-		case alert.OutcomeCloseOmitted:
-			h.NothingNew++
-			quiet["closes, with CloseUrl none"]++
-		case alert.OutcomeClosedInHold:
-			h.NothingNew++
-			quiet[withinHoldReason]++
-		case alert.OutcomeNeverOpened, alert.OutcomeNotNew:
-			h.NothingNew++
-			quiet["already ended, or older than the destination"]++
-		case alert.OutcomeAcknowledged:
-			h.NothingNew++
-			quiet["Acknowledged before they paged"]++
-		case alert.OutcomeParked:
-			h.Parked++
-		default:
-			h.Waiting++
-		}
-	})
-	h.To, h.By, h.HeldFrom, h.Quiet = topCounts(to), topCounts(by), topCounts(heldFrom), topCounts(quiet)
-	h.Changes = len(changes)
-	if len(delays) > 0 {
-		slices.Sort(delays)
-		inTime, _ := slices.BinarySearch(delays, history.LateThreshold+1)
-		h.Late = len(delays) - inTime
-		h.MedianDelaySeconds = new(delays[len(delays)/2].Seconds())
+	counter := newHourCounter(alert.MillisOf(r.history.Since()))
+	if r.record != nil {
+		counter.hour.Known = true
+		isComplete := r.record.ForEachLatest(ctx, alert.MillisOf(now.Add(-time.Hour)), counter.add)
+		counter.hour.More = !isComplete
 	}
-	return h
+	return counter.result()
+}
+
+// hourCounter adds up entries of the record, which must arrive newest first.
+type hourCounter struct {
+	hour v1.HistoryHour
+	// historyStart is when the history began. The connector is not to blame for the delay of an
+	// earlier change.
+	historyStart alert.Millis
+
+	deliveredByEndpoint   map[string]int
+	filteredByCondition   map[string]int
+	filteredByDestination map[string]int
+	unsentByReason        map[string]int
+
+	seenAlerts seenAlerts
+	changes    map[alert.Version]struct{}
+	delays     []time.Duration // of the deliveries
+}
+
+func newHourCounter(historyStart alert.Millis) *hourCounter {
+	return &hourCounter{
+		historyStart:          historyStart,
+		deliveredByEndpoint:   map[string]int{},
+		filteredByCondition:   map[string]int{},
+		filteredByDestination: map[string]int{},
+		unsentByReason:        map[string]int{},
+		seenAlerts:            seenAlerts{},
+		changes:               map[alert.Version]struct{}{},
+	}
+}
+
+// add counts the outcome of one change at one destination. It ignores SCOM's events.
+func (c *hourCounter) add(e *record.Entry) {
+	stream, destination, _ := strings.Cut(e.Pipeline, "/")
+	if stream == poller.StreamEvents {
+		return
+	}
+	c.hour.Read++
+	c.changes[e.Version] = struct{}{}
+
+	switch {
+	case c.seenAlerts.markAndCheckSuperseded(e):
+		c.countUnsent(withinHoldReason)
+	case e.IsNotFound():
+		c.countUnsent("closes of alerts that the destination did not have")
+	case e.IsMinorUpdate() && e.RepeatCause != alert.NoRepeatCause:
+		c.countUnsent("repeats that were not sent as a reminder")
+	default:
+		c.countOutcome(e, destination)
+	}
+}
+
+func (c *hourCounter) countOutcome(e *record.Entry, destination string) {
+	switch e.Outcome {
+	case alert.OutcomeDelivered:
+		c.countDelivered(e, destination)
+	case alert.OutcomeFiltered:
+		c.hour.HeldBack++
+		c.filteredByDestination[destination]++
+		first, _, _ := strings.Cut(e.FilterReason, "\n")
+		c.filteredByCondition[cmp.Or(normalise.ParseFailedCondition(first).Label(), "the settings")]++
+	case alert.OutcomeMuted, alert.OutcomeAwaitsFailure:
+		c.hour.Muted++
+	case alert.OutcomeRepeat:
+		c.countUnsent("only the repeat count changed")
+	case alert.OutcomeEcho:
+		c.countUnsent("made by the connector itself")
+	case alert.OutcomeUnchanged, alert.OutcomeClosedBeforeStart:
+		c.countUnsent("excluded by the setting Changes")
+	case alert.OutcomeCloseOmitted:
+		c.countUnsent("closes, with CloseUrl none")
+	case alert.OutcomeClosedInHold:
+		c.countUnsent(withinHoldReason)
+	case alert.OutcomeNeverOpened, alert.OutcomeNotNew:
+		c.countUnsent("already ended, or older than the destination")
+	case alert.OutcomeAcknowledged:
+		c.countUnsent("Acknowledged before they paged")
+	case alert.OutcomeParked:
+		c.hour.Parked++
+	default:
+		c.hour.Waiting++
+	}
+}
+
+func (c *hourCounter) countDelivered(e *record.Entry, destination string) {
+	c.hour.Delivered++
+	if e.Endpoint == destination { // the destination has no named endpoints
+		c.deliveredByEndpoint[e.Endpoint]++
+	} else {
+		c.deliveredByEndpoint[e.Endpoint+" ("+destination+")"]++
+	}
+
+	// A vanished alert carries the time of its last change, not that of its close.
+	if e.LastModified >= c.historyStart && !e.InFirstRead && !e.Vanished {
+		c.delays = append(c.delays, max(e.Delay, 0))
+	}
+}
+
+// countUnsent counts a change that the destination did not need.
+func (c *hourCounter) countUnsent(reason string) {
+	c.hour.NothingNew++
+	c.unsentByReason[reason]++
+}
+
+func (c *hourCounter) result() v1.HistoryHour {
+	hour := c.hour
+	hour.To = topCounts(c.deliveredByEndpoint)
+	hour.By = topCounts(c.filteredByCondition)
+	hour.HeldFrom = topCounts(c.filteredByDestination)
+	hour.Quiet = topCounts(c.unsentByReason)
+	hour.Changes = len(c.changes)
+
+	if len(c.delays) > 0 {
+		slices.Sort(c.delays)
+		inTime, _ := slices.BinarySearch(c.delays, history.LateThreshold+1)
+		hour.Late = len(c.delays) - inTime
+		hour.MedianDelaySeconds = new(c.delays[len(c.delays)/2].Seconds())
+	}
+	return hour
 }
 
 const withinHoldReason = "changed or closed within HoldSeconds"

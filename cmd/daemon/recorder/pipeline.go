@@ -124,9 +124,11 @@ func (p *PipelineRecorder) RecordFiltered(a *alert.Alert, failedConditions func(
 	if !p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, p.settingsVersion.Load()) {
 		return
 	}
-	// Without a record nobody knows what the last leader has counted: then only what is new counts.
-	// The record has an entry for each version of the settings, but the change counts once.
-	if !p.carriesEvents && (p.recorder.record != nil || a.LastModified.After(p.createdAt)) && p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, 0) {
+
+	// Without a record, the previous leader's counts are unknown, so only new changes are counted.
+	// The record has an entry for each version of the settings, but the history counts a change once.
+	mayCount := p.recorder.record != nil || a.LastModified.After(p.createdAt)
+	if !p.carriesEvents && mayCount && p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, 0) {
 		p.recorder.history.CountFiltered()
 	}
 	if p.recorder.record == nil {

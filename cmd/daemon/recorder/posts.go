@@ -69,10 +69,9 @@ func (p *postTracker) finish(pipeline string, batch []alert.Event, delivery aler
 	defer p.mu.Unlock()
 
 	for _, i := range delivery.Unconfirmed {
-		if e, key := &batch[i], (postKey{
-			pipeline: pipeline,
-			id:       batch[i].ID,
-		}); e.Kind == "" && e.Supersedes(p.unconfirmed[key]) {
+		e := &batch[i]
+		key := postKey{pipeline: pipeline, id: e.ID}
+		if e.Kind == "" && e.Supersedes(p.unconfirmed[key]) {
 			p.unconfirmed[key] = e.Version
 		}
 	}
@@ -84,10 +83,8 @@ func (p *postTracker) finish(pipeline string, batch []alert.Event, delivery aler
 			continue
 		}
 		accepted = append(accepted, e.Version)
-		if key := (postKey{
-			pipeline: pipeline,
-			id:       e.ID,
-		}); len(p.unconfirmed) > 0 && e.LastModified >= p.unconfirmed[key].LastModified {
+		key := postKey{pipeline: pipeline, id: e.ID}
+		if len(p.unconfirmed) > 0 && e.LastModified >= p.unconfirmed[key].LastModified {
 			delete(p.unconfirmed, key)
 		}
 	}

@@ -111,8 +111,11 @@ func (r *Recorder) PrepareSettlements(results []writeback.RequestResult) (write 
 		} else if !known {
 			continue
 		}
+
 		e := requestEntry(request)
-		e.Outcome, e.At, e.Detail = alert.OutcomeClosed, alert.MillisOf(time.Now()), result.Reason
+		e.Outcome = alert.OutcomeClosed
+		e.At = alert.MillisOf(time.Now())
+		e.Detail = result.Reason
 		e.Written = result.Outcome == writeback.RequestDone
 		e.WriteUnneeded = result.Outcome == writeback.RequestAlreadyDone
 		if result.Outcome == writeback.RequestRejected {

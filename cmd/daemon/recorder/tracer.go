@@ -285,5 +285,6 @@ func parkedKey(st *state.State, pipeline string, id alert.ID) (string, bool) {
 // isRateLimited reports whether a rate limit delays the pipeline. It ignores the ordinary pacing of
 // requests, which the Alerts page would show as a fault.
 func isRateLimited(p v1.Pipeline) bool {
-	return p.Phase == poller.PhaseRateLimited && (!p.Paced || p.Finding != "")
+	isOrdinaryPacing := p.Paced && p.Finding == ""
+	return p.Phase == poller.PhaseRateLimited && !isOrdinaryPacing
 }

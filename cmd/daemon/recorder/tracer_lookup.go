@@ -74,53 +74,75 @@ func (t *Tracer) serveLookup(ctx context.Context, req lookupRequest) trace.Looku
 	if err != nil {
 		return trace.LookupResult{FailureReason: err.Error()}
 	}
-	s := &t.alertLookups
-	at := time.Now()
+
+	cache := &t.alertLookups
 	if req.WithRule {
-		s = &t.ruleLookups
+		cache = &t.ruleLookups
 	}
-	s.mu.Lock()
-	maps.DeleteFunc(s.results, func(_ string, a cachedLookup) bool { return req.BypassCache || at.Sub(a.queriedAt) >= maxLookupAge })
-	a, known := s.results[req.Key]
-	s.queriedAt = slices.DeleteFunc(s.queriedAt, func(asked time.Time) bool { return at.Sub(asked) >= time.Minute })
-	soon := !req.BypassCache && len(s.queriedAt) >= maxLookupsPerMinute
-	if !known && !soon && !req.BypassCache {
-		s.queriedAt = append(s.queriedAt, at)
-	}
-	s.mu.Unlock()
+	now := time.Now()
+	cached, isCached, isLimited := cache.getOrReserve(req, now)
 	switch {
-	case known:
-		return a.LookupResult
-	case soon:
+	case isCached:
+		return cached
+	case isLimited:
 		return trace.LookupResult{FailureReason: "too many other alerts were searched just now; repeat the search in a minute"}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
 	defer cancel()
-	out := trace.LookupResult{Responded: true}
+	result := trace.LookupResult{Responded: true}
 	var ref alert.WorkflowRef
-	if _, err := alerts.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
-		out.Found = out.Found || row.ID == id
+	_, err = alerts.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
+		result.Found = result.Found || row.ID == id
 		if row.ID == id && row.Alert != nil {
-			out.Version, out.Facts, ref = row.Alert.Version(), factsOf(row.Alert), row.Alert.WorkflowRef()
-			out.Description = displayDescription(row.Alert)
+			result.Version = row.Alert.Version()
+			result.Facts = factsOf(row.Alert)
+			result.Description = displayDescription(row.Alert)
+			ref = row.Alert.WorkflowRef()
 		}
 		return nil
-	}); err != nil {
+	})
+	if err != nil {
 		return trace.LookupResult{FailureReason: "the query to SCOM failed: " + human.Clip(err.Error(), 200)}
 	}
+
 	if req.WithRule && !ref.ID.IsZero() {
 		if err := scom.LookUpWorkflows(ctx, []alert.WorkflowRef{ref}, false); err != nil {
-			return trace.LookupResult{FailureReason: human.Clip(err.Error(), 200), Description: out.Description}
+			return trace.LookupResult{FailureReason: human.Clip(err.Error(), 200), Description: result.Description}
 		}
-		out.Workflow = scom.Workflow(id, false)
+		result.Workflow = scom.Workflow(id, false)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.results == nil {
-		s.results = map[string]cachedLookup{}
+
+	cache.put(req.Key, result, now)
+	return result
+}
+
+// getOrReserve returns the cached result for a request. Without one, it counts a query against the
+// rate limit, or reports that the limit is reached. BypassCache empties the cache and is not counted.
+func (c *lookupCache) getOrReserve(req lookupRequest, now time.Time) (_ trace.LookupResult, isCached, isLimited bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	maps.DeleteFunc(c.results, func(_ string, cached cachedLookup) bool {
+		return req.BypassCache || now.Sub(cached.queriedAt) >= maxLookupAge
+	})
+	cached, isCached := c.results[req.Key]
+
+	c.queriedAt = slices.DeleteFunc(c.queriedAt, func(at time.Time) bool { return now.Sub(at) >= time.Minute })
+	isLimited = !req.BypassCache && len(c.queriedAt) >= maxLookupsPerMinute
+	if !isCached && !isLimited && !req.BypassCache {
+		c.queriedAt = append(c.queriedAt, now)
 	}
-	s.results[req.Key] = cachedLookup{LookupResult: out, queriedAt: at}
-	return out
+	return cached.LookupResult, isCached, isLimited
+}
+
+func (c *lookupCache) put(key string, result trace.LookupResult, queriedAt time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.results == nil {
+		c.results = map[string]cachedLookup{}
+	}
+	c.results[key] = cachedLookup{LookupResult: result, queriedAt: queriedAt}
 }
 
 // displayDescription returns an alert's description for a page or a terminal. The result is a copy,
