@@ -16,47 +16,50 @@ import (
 )
 
 const (
-	// entriesPerBlock is how many entries a block has, and most how many a reader accepts in one.
+	// entriesPerBlock is the usual number of entries in a block.
 	entriesPerBlock = 4096
+	// maxBlockEntries is the most that a reader accepts.
 	maxBlockEntries = 1 << 16
-	// headBytes is a block's head: magic, size, checksum, count, first number, earliest and latest time, size of the texts.
-	headBytes = 4 + 4 + 4 + 4 + 8 + 8 + 8 + 4
-	// maxBlock bounds a block's size, on disk and unpacked.
-	maxBlock = 64 << 20
+	// headerBytes is the size of a block's header: magic, size, checksum, count, first number,
+	// earliest and latest time, and size of the texts.
+	headerBytes = 4 + 4 + 4 + 4 + 8 + 8 + 8 + 4
+	// maxBlockBytes limits a block's size, both on disk and decompressed.
+	maxBlockBytes = 64 << 20
 )
 
 var (
-	magic     = []byte("SCR1")
-	checksums = crc32.MakeTable(crc32.Castagnoli)
-	errBroken = errors.New("the block is broken")
+	magic           = []byte("SCR1")
+	crcTable        = crc32.MakeTable(crc32.Castagnoli)
+	errCorruptBlock = errors.New("the block is broken")
 )
 
-// head is what is known of a block without reading it.
-type head struct {
-	size, count int
-	sum         uint32
-	first       uint64       // number of its first entry
-	from, to    alert.Millis // of its entries
-	texts       int          // compressed size
+// blockHeader describes a block. On disk it is followed by the entries' alert IDs, the compressed
+// table of their distinct texts, and the compressed columns of numbers and text indexes.
+type blockHeader struct {
+	size, count int // bytes of the whole block, and number of entries
+	checksum    uint32
+	first       uint64       // number of the first entry
+	from, to    alert.Millis // the time span of the entries
+	textBytes   int          // compressed size of the text table
 }
 
-// next is the number behind its last entry.
-func (h *head) next() uint64 { return h.first + uint64(h.count) }
+// next returns the number after that of the block's last entry.
+func (h *blockHeader) next() uint64 { return h.first + uint64(h.count) }
 
-func readHead(b []byte) (head, error) {
-	if len(b) < headBytes || !bytes.Equal(b[:4], magic) {
-		return head{}, errBroken
+func parseHeader(b []byte) (blockHeader, error) {
+	if len(b) < headerBytes || !bytes.Equal(b[:4], magic) {
+		return blockHeader{}, errCorruptBlock
 	}
 	u32 := func(at int) int { return int(binary.LittleEndian.Uint32(b[at:])) }
 	u64 := func(at int) uint64 { return binary.LittleEndian.Uint64(b[at:]) }
-	h := head{size: u32(4), sum: binary.LittleEndian.Uint32(b[8:]), count: u32(12), first: u64(16), from: alert.Millis(u64(24)), to: alert.Millis(u64(32)), texts: u32(40)}
-	if h.count == 0 || h.count > maxBlockEntries || h.size > maxBlock || h.size < headBytes+h.count*len(alert.ID{})+h.texts {
-		return head{}, errBroken
+	h := blockHeader{size: u32(4), checksum: binary.LittleEndian.Uint32(b[8:]), count: u32(12), first: u64(16), from: alert.Millis(u64(24)), to: alert.Millis(u64(32)), textBytes: u32(40)}
+	if h.count == 0 || h.count > maxBlockEntries || h.size > maxBlockBytes || h.size < headerBytes+h.count*len(alert.ID{})+h.textBytes {
+		return blockHeader{}, errCorruptBlock
 	}
 	return h, nil
 }
 
-// span is the time that an entry belongs to: from the change to the decision.
+// timeSpan returns the period from the change in SCOM to the decision about it.
 func (e *Entry) span() (from, to alert.Millis) {
 	if e.LastModified == 0 || e.Reminder { // a reminder has not waited since its alert's last change
 		return e.At, e.At
@@ -64,77 +67,81 @@ func (e *Entry) span() (from, to alert.Millis) {
 	return min(e.LastModified, e.At), max(e.LastModified, e.At)
 }
 
-// packer makes blocks. It keeps its buffers.
-type packer struct {
-	storm bool // time matters more than space
-	plain []byte
-	words map[string]uint64
-	rows  []textRow // the texts of each entry
+// blockEncoder encodes blocks, and reuses its buffers.
+type blockEncoder struct {
+	skipCompression bool              // set during an alert storm, when time matters more than space
+	plain           []byte            // the section being encoded, before compression
+	textIndex       map[string]uint64 // each text's position in the text table
+	rows            []textRow         // the texts of each entry
 }
 
-// pack appends a block of these entries to dst.
-func (p *packer) pack(dst []byte, entries []Entry, first uint64) []byte {
-	if p.words == nil {
-		p.words = map[string]uint64{}
+// encode appends a block of the entries to dst. first is the number of the first entry.
+func (enc *blockEncoder) encode(dst []byte, entries []Entry, first uint64) []byte {
+	if enc.textIndex == nil {
+		enc.textIndex = map[string]uint64{}
 	}
+
 	start := len(dst)
-	dst = append(dst, make([]byte, headBytes)...)
-	h := head{count: len(entries), first: first}
-	h.from, h.to = entries[0].span()
-	clear(p.words)
-	p.plain = p.plain[:0]
-	p.rows = p.rows[:0]
-	var last [len(textRow{})]string
+	dst = append(dst, make([]byte, headerBytes)...)
+	header := blockHeader{count: len(entries), first: first}
+	header.from, header.to = entries[0].span()
+
+	clear(enc.textIndex)
+	enc.plain = enc.plain[:0]
+	enc.rows = enc.rows[:0]
+	var previous [len(textRow{})]string
 	var row textRow
 	for i := range entries {
 		e := &entries[i]
 		from, to := e.span()
-		h.from = min(h.from, from)
-		h.to = max(h.to, to)
+		header.from = min(header.from, from)
+		header.to = max(header.to, to)
 		dst = append(dst, e.ID[:]...)
 		for column, text := range e.texts() {
-			if i > 0 && *text == last[column] { // as most are
+			if i > 0 && *text == previous[column] { // most texts repeat those of the previous entry
 				continue
 			}
-			at, known := p.words[*text]
+			index, known := enc.textIndex[*text]
 			if !known {
-				at = uint64(len(p.words))
-				p.words[*text] = at
-				p.plain = append(binary.AppendUvarint(p.plain, uint64(len(*text))), *text...)
+				index = uint64(len(enc.textIndex))
+				enc.textIndex[*text] = index
+				enc.plain = append(binary.AppendUvarint(enc.plain, uint64(len(*text))), *text...)
 			}
-			row[column] = at
-			last[column] = *text
+			row[column] = index
+			previous[column] = *text
 		}
-		p.rows = append(p.rows, row)
+		enc.rows = append(enc.rows, row)
 	}
 	before := len(dst)
-	dst = p.deflate(dst)
-	h.texts = len(dst) - before
+	dst = enc.deflate(dst)
+	header.textBytes = len(dst) - before
 
-	p.plain = p.plain[:0]
-	for _, c := range numbers {
+	enc.plain = enc.plain[:0]
+	for _, column := range numberColumns {
 		last := int64(0)
 		for i := range entries {
-			v := c.get(&entries[i])
-			p.plain = binary.AppendVarint(p.plain, v-last)
+			v := column.get(&entries[i])
+			enc.plain = binary.AppendVarint(enc.plain, v-last)
 			last = v
 		}
 	}
-	for i := range p.rows {
-		for _, at := range p.rows[i][:objectColumn] {
-			p.plain = binary.AppendUvarint(p.plain, at)
+
+	for i := range enc.rows {
+		for _, index := range enc.rows[i][:objectColumn] {
+			enc.plain = binary.AppendUvarint(enc.plain, index)
 		}
 	}
-	for i := range p.rows {
-		p.plain = binary.AppendUvarint(p.plain, p.rows[i][objectColumn])
+	for i := range enc.rows {
+		enc.plain = binary.AppendUvarint(enc.plain, enc.rows[i][objectColumn])
 	}
-	dst = p.deflate(dst)
-	h.size = len(dst) - start
-	h.write(dst[start:])
+	dst = enc.deflate(dst)
+	header.size = len(dst) - start
+	header.writeTo(dst[start:])
 	return dst
 }
 
-func (h *head) write(b []byte) {
+// writeTo fills in the header at the start of the encoded block b, including the checksum.
+func (h *blockHeader) writeTo(b []byte) {
 	copy(b, magic)
 	le := binary.LittleEndian
 	le.PutUint32(b[4:], uint32(h.size))
@@ -142,32 +149,33 @@ func (h *head) write(b []byte) {
 	le.PutUint64(b[16:], h.first)
 	le.PutUint64(b[24:], uint64(h.from))
 	le.PutUint64(b[32:], uint64(h.to))
-	le.PutUint32(b[40:], uint32(h.texts))
-	le.PutUint32(b[8:], crc32.Checksum(b[12:h.size], checksums))
+	le.PutUint32(b[40:], uint32(h.textBytes))
+	le.PutUint32(b[8:], crc32.Checksum(b[12:h.size], crcTable))
 }
 
-// deflaters are shared by all packers, since each takes a megabyte.
+// deflaters is shared by all encoders, since each flate.Writer takes a megabyte.
 var deflaters sync.Pool
 
-// deflate appends p.plain, compressed.
-func (p *packer) deflate(dst []byte) []byte {
-	if p.storm {
-		return appendStored(dst, p.plain)
+// deflate appends enc.plain to dst in DEFLATE format.
+func (enc *blockEncoder) deflate(dst []byte) []byte {
+	if enc.skipCompression {
+		return appendStored(dst, enc.plain)
 	}
 	out := bytes.NewBuffer(dst)
-	z, used := deflaters.Get().(*flate.Writer)
-	if used {
-		z.Reset(out)
+	writer, reused := deflaters.Get().(*flate.Writer)
+	if reused {
+		writer.Reset(out)
 	} else {
-		z, _ = flate.NewWriter(out, flate.BestSpeed) // the level is valid
+		writer, _ = flate.NewWriter(out, flate.BestSpeed) // the level is valid
 	}
-	defer deflaters.Put(z)
-	_, _ = z.Write(p.plain) // a Buffer takes everything
-	_ = z.Close()
+	defer deflaters.Put(writer)
+	_, _ = writer.Write(enc.plain) // writing to a Buffer cannot fail
+	_ = writer.Close()
 	return out.Bytes()
 }
 
-// appendStored appends plain in DEFLATE's blocks without compression (RFC 1951, 3.2.4). A flate.Writer takes 700 KB even for that.
+// appendStored appends plain as uncompressed DEFLATE blocks (RFC 1951, 3.2.4). A flate.Writer would
+// allocate 700 KB even for that.
 func appendStored(dst, plain []byte) []byte {
 	le := binary.LittleEndian
 	for part := range slices.Chunk(plain, math.MaxUint16) {
@@ -177,144 +185,148 @@ func appendStored(dst, plain []byte) []byte {
 	return append(dst, 1, 0, 0, 0xff, 0xff) // the last block, which is empty
 }
 
-// unpacker reads blocks. It keeps its buffers.
-type unpacker struct {
-	z     io.ReadCloser
-	texts bytes.Buffer
-	rest  bytes.Buffer
-	lower []byte
+// blockDecoder decodes blocks, and reuses its buffers.
+type blockDecoder struct {
+	inflater  io.ReadCloser
+	textTable bytes.Buffer
+	columns   bytes.Buffer
+	lowerCase []byte // scratch space for matching
 
-	words   [][]byte // of texts
-	has     []uint64 // which terms each of them has
-	places  []int    // of the entries that are wanted
-	spelled []textRow
+	texts        [][]byte  // slices of textTable
+	termMasks    []uint64  // for each text, a bit for each search term that it contains
+	selected     []int     // positions of the entries to decode
+	selectedRows []textRow // the text indexes of those entries
 }
 
-func (u *unpacker) inflate(into *bytes.Buffer, b []byte) error {
-	if u.z == nil {
-		u.z = flate.NewReader(bytes.NewReader(b))
-	} else if err := u.z.(flate.Resetter).Reset(bytes.NewReader(b), nil); err != nil {
+func (d *blockDecoder) inflate(into *bytes.Buffer, b []byte) error {
+	if d.inflater == nil {
+		d.inflater = flate.NewReader(bytes.NewReader(b))
+	} else if err := d.inflater.(flate.Resetter).Reset(bytes.NewReader(b), nil); err != nil {
 		return err
 	}
 	into.Reset()
-	n, err := into.ReadFrom(io.LimitReader(u.z, maxBlock))
-	if err == nil && n == maxBlock {
-		err = errBroken
+	n, err := into.ReadFrom(io.LimitReader(d.inflater, maxBlockBytes))
+	if err == nil && n == maxBlockBytes {
+		err = errCorruptBlock
 	}
 	return err
 }
 
-// check reports whether the block is as it was written.
-func check(h *head, b []byte) error {
-	if len(b) != h.size || crc32.Checksum(b[12:], checksums) != h.sum {
-		return errBroken
+// verifyBlock checks a block's size and checksum.
+func verifyBlock(h *blockHeader, b []byte) error {
+	if len(b) != h.size || crc32.Checksum(b[12:], crcTable) != h.checksum {
+		return errCorruptBlock
 	}
 	return nil
 }
 
-// ids are the alerts of a block, one after the other.
-func ids(h *head, b []byte) []byte { return b[headBytes : headBytes+h.count*len(alert.ID{})] }
-
-// readTexts unpacks the texts of a block.
-func (u *unpacker) readTexts(h *head, b []byte) error {
-	start := headBytes + h.count*len(alert.ID{})
-	return u.inflate(&u.texts, b[start:start+h.texts])
+// alertIDBytes returns the concatenated alert IDs of a block's entries.
+func alertIDBytes(h *blockHeader, b []byte) []byte {
+	return b[headerBytes : headerBytes+h.count*len(alert.ID{})]
 }
 
-// unpack returns the entries of a block whose texts were read, or only those that want names by their place.
-// Most of a search is here: what is not wanted is passed over, and costs no memory.
-func (u *unpacker) unpack(h *head, b []byte, want func(i int, row textRow) bool) ([]Entry, error) {
-	if err := u.inflate(&u.rest, b[headBytes+h.count*len(alert.ID{})+h.texts:]); err != nil {
+// readTexts decompresses the text table of a block.
+func (d *blockDecoder) readTexts(h *blockHeader, b []byte) error {
+	start := headerBytes + h.count*len(alert.ID{})
+	return d.inflate(&d.textTable, b[start:start+h.textBytes])
+}
+
+// decodeEntries returns the entries of a block, after readTexts. If want is not nil, it decodes
+// only the entries that want selects. A search spends most of its time here, so the other entries
+// are skipped without allocating memory.
+func (d *blockDecoder) decodeEntries(h *blockHeader, b []byte, want func(i int, row textRow) bool) ([]Entry, error) {
+	if err := d.inflate(&d.columns, b[headerBytes+h.count*len(alert.ID{})+h.textBytes:]); err != nil {
 		return nil, err
 	}
-	if err := u.split(); err != nil {
+	if err := d.splitTexts(); err != nil {
 		return nil, err
 	}
-	columns := u.rest.Bytes()
-	texts := after(columns, len(numbers)*h.count)
-	u.places = u.places[:0]
-	u.spelled = u.spelled[:0]
-	objects := after(texts, objectColumn*h.count)
+	columns := d.columns.Bytes()
+	texts := skipVarints(columns, len(numberColumns)*h.count)
+	d.selected = d.selected[:0]
+	d.selectedRows = d.selectedRows[:0]
+	objects := skipVarints(texts, objectColumn*h.count)
 	hasObjects := len(objects) > 0
-	row := textRow{objectColumn: uint64(len(u.words) - 1)}
+	row := textRow{objectColumn: uint64(len(d.texts) - 1)}
 	for i := range h.count {
 		for column := range objectColumn {
 			v, used := binary.Uvarint(texts)
-			if used <= 0 || v >= uint64(len(u.words)) {
-				return nil, fmt.Errorf("%w: its texts are missing", errBroken)
+			if used <= 0 || v >= uint64(len(d.texts)) {
+				return nil, fmt.Errorf("%w: its texts are missing", errCorruptBlock)
 			}
 			row[column] = v
 			texts = texts[used:]
 		}
 		if hasObjects {
 			v, used := binary.Uvarint(objects)
-			if used <= 0 || v >= uint64(len(u.words)) {
-				return nil, fmt.Errorf("%w: its objects are missing", errBroken)
+			if used <= 0 || v >= uint64(len(d.texts)) {
+				return nil, fmt.Errorf("%w: its objects are missing", errCorruptBlock)
 			}
 			row[objectColumn] = v
 			objects = objects[used:]
 		}
 		if want == nil || want(i, row) {
-			u.places = append(u.places, i)
-			u.spelled = append(u.spelled, row)
+			d.selected = append(d.selected, i)
+			d.selectedRows = append(d.selectedRows, row)
 		}
 	}
-	entries := make([]Entry, len(u.places))
+	entries := make([]Entry, len(d.selected))
 	if len(entries) == 0 {
 		return nil, nil
 	}
-	each := ids(h, b)
+	each := alertIDBytes(h, b)
 	known := map[uint64]string{}
-	for k, i := range u.places {
+	for k, i := range d.selected {
 		e := &entries[k]
 		copy(e.ID[:], each[i*len(e.ID):])
 		e.Number = h.first + uint64(i)
 		for column, text := range e.texts() {
-			v := u.spelled[k][column]
+			v := d.selectedRows[k][column]
 			word, again := known[v]
 			if !again {
-				word = string(u.words[v])
+				word = string(d.texts[v])
 				known[v] = word
 			}
 			*text = word
 		}
 	}
-	for _, c := range numbers {
+	for _, c := range numberColumns {
 		last := int64(0)
 		next := 0
-		for k, i := range u.places {
+		for k, i := range d.selected {
 			for ; next <= i; next++ {
 				v, used := binary.Varint(columns)
 				if used <= 0 {
-					return nil, fmt.Errorf("%w: its numbers end early", errBroken)
+					return nil, fmt.Errorf("%w: its numbers end early", errCorruptBlock)
 				}
 				last += v
 				columns = columns[used:]
 			}
 			c.set(&entries[k], last)
 		}
-		columns = after(columns, h.count-next)
+		columns = skipVarints(columns, h.count-next)
 	}
 	return entries, nil
 }
 
-// split finds the texts of a block. It adds an empty one at the end, which is the object in a block without objects.
-func (u *unpacker) split() error {
-	u.words = u.words[:0]
-	for all := u.texts.Bytes(); len(all) > 0; {
-		n, used := binary.Uvarint(all)
-		if used <= 0 || n > uint64(len(all)-used) {
-			return fmt.Errorf("%w: its texts end early", errBroken)
+// splitTexts splits the text table into d.texts. It appends an empty text, which serves as the
+// object in a block without objects.
+func (d *blockDecoder) splitTexts() error {
+	d.texts = d.texts[:0]
+	for rest := d.textTable.Bytes(); len(rest) > 0; {
+		n, used := binary.Uvarint(rest)
+		if used <= 0 || n > uint64(len(rest)-used) {
+			return fmt.Errorf("%w: its texts end early", errCorruptBlock)
 		}
-		u.words = append(u.words, all[used:used+int(n)])
-		all = all[used+int(n):]
+		d.texts = append(d.texts, rest[used:used+int(n)])
+		rest = rest[used+int(n):]
 	}
-	u.words = append(u.words, nil)
+	d.texts = append(d.texts, nil)
 	return nil
 }
 
-// after is what follows n numbers.
-func after(b []byte, n int) []byte {
+// skipVarints returns the part of b that follows the first n varints.
+func skipVarints(b []byte, n int) []byte {
 	if n == 0 {
 		return b
 	}

@@ -1,15 +1,18 @@
-// Package record keeps what became of each change of an alert, so that people can ask why nobody was woken.
+// Package record stores what happened to each change of an alert, so that an operator can find out
+// why nobody was paged. Package recorder writes and searches it, and package trace explains the
+// results. Start with record.go.
 //
-// A Record takes entries without waiting for anything: Note appends to a queue in memory, and one
-// goroutine writes that to disk each second. Delivery never depends on it. What cannot be written is
-// dropped, and Fault says since when.
+// Writing never blocks: Append adds to a queue in memory, and one goroutine writes the queue to
+// disk each second. Delivery does not depend on the record. Entries that cannot be written are
+// eventually dropped, and Fault reports since when writing fails.
 //
-// Each node writes what it did itself, and keeps copies of what the others did (see Since and Take). So there
-// is one history for each node, in files of its own. Blocks of 4,096 entries follow each other in segments,
-// which are deleted as a whole, the oldest first. What is not a full block yet is in a tail file, in small
-// pieces. Each entry has a number that grows by one, and jumps after a restart. It decides what is a repetition
-// after a crash, and what a copy lacks.
+// Each node writes its own entries, and keeps copies of the other nodes' entries (see ExportFrom
+// and Import). So there is one log for each node, in files of its own. A log consists of segment
+// files, which hold blocks of about 4,096 entries and are deleted whole, oldest first. Entries that
+// do not fill a block yet are in a tail file, in small blocks. Entries are numbered consecutively,
+// with a jump after a restart. The numbers reveal duplicates after a crash, and the entries that a
+// copy lacks.
 //
-// A block has its texts apart from the rest: a search for a part of a name looks at these first and decodes
-// the block only if they match. The ids are not compressed, for the search by id.
+// A block stores its texts separately, so a search for part of a name decodes the rest only if a
+// text matches. The alert IDs are not compressed, which speeds up a search by ID.
 package record

@@ -7,26 +7,29 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Entry is one change and what became of it.
+// Entry is one change of an alert and its outcome. An entry with a zero ID is a marker, which
+// describes something else, such as an outage.
 type Entry struct {
 	alert.Change
 	Pipeline        string
-	SettingsVersion uint64 // version of the settings
-	FilterReason    string // what held it back, one normalise.FailedCondition a line
+	SettingsVersion uint64
+	FilterReason    string // why it was filtered out: one normalise.FailedCondition on each line
 	// Of a close request: SCOM carried it out; nothing had to be written; it left the resolution state alone. Older releases set none.
 	Written, WriteUnneeded, FieldsOnly bool
-	// Node and Number are set by a search: who wrote the entry, and its place in that node's record.
-	Node   string
-	Number uint64
-	block  uint64 // number of the first entry of its block
+	// A search sets Node to the node that wrote the entry, and Number to the entry's number in that
+	// node's log.
+	Node       string
+	Number     uint64
+	blockFirst uint64 // number of the first entry of its block
 }
 
-// IsOutage reports whether the entry is not about an alert, but about a time in which none was delivered.
+// IsOutage reports whether the entry describes a period in which no alert could be delivered.
 func (e *Entry) IsOutage() bool {
 	return e.Outcome == alert.OutcomeDestinationDown || e.Outcome == alert.OutcomeSCOMDown || e.Outcome == alert.OutcomeNoLeader
 }
 
-// IsNotFound reports whether the entry is of a close that counts as done because the destination did not have the alert.
+// IsNotFound reports whether the entry is a close that counts as done because the destination did
+// not have the alert.
 func (e *Entry) IsNotFound() bool {
 	return e.Outcome == alert.OutcomeDelivered && e.Status == http.StatusNotFound
 }
@@ -34,24 +37,27 @@ func (e *Entry) IsNotFound() bool {
 // IsReceipt reports whether the destination has accepted the entry's version.
 func (e *Entry) IsReceipt() bool { return e.Outcome == alert.OutcomeDelivered && !e.IsNotFound() }
 
-// textRow says which of a block's texts an entry has, in the order of texts.
+// textRow holds the positions of an entry's texts in a block's text table, in the order of
+// Entry.texts.
 type textRow [8]uint64
 
-// The columns of a textRow that a search looks at.
+// The columns of a textRow that a search matches.
 const (
 	hostColumn   = 0
 	nameColumn   = 1
 	objectColumn = 7
 )
 
-// texts are the entry's texts. A block has those before objectColumn row by row, and then all objects: releases up to 0.5.0 stop reading
-// after the rows, and their own blocks end there.
+// texts returns pointers to the entry's string fields, in the order on disk. A block stores the
+// indexes before objectColumn row by row, followed by all objects. That is for releases up to
+// 0.5.0, which stop reading after the rows and write no objects.
 func (e *Entry) texts() [len(textRow{})]*string {
 	return [...]*string{&e.Host, &e.Name, &e.ChangedBy, &e.Endpoint, &e.Detail, &e.Pipeline, &e.FilterReason, &e.Object}
 }
 
-// number is a column of a block. Each value is stored as its difference to the one before.
-type number struct {
+// numberColumn is a numeric column of a block. Each value is stored as the difference from the
+// previous entry's value.
+type numberColumn struct {
 	get func(*Entry) int64
 	set func(*Entry, int64)
 }
@@ -62,8 +68,9 @@ func milliseconds(d time.Duration) int64 { return int64(d / time.Millisecond) }
 // release ignores unknown bits there, but could not read another column.
 const repeatCauseShift = 16
 
-// numbers are the columns. They are the format on disk, together with texts: another set needs another magic.
-var numbers = []number{
+// numberColumns defines the format on disk, together with Entry.texts. A different set of columns
+// needs a different magic.
+var numberColumns = []numberColumn{
 	{func(e *Entry) int64 { return int64(e.At) }, func(e *Entry, v int64) { e.At = alert.Millis(v) }},
 	{func(e *Entry) int64 { return int64(e.At - e.LastModified) }, func(e *Entry, v int64) { e.LastModified = e.At - alert.Millis(v) }},
 	{func(e *Entry) int64 { return int64(e.RaisedAt) }, func(e *Entry, v int64) { e.RaisedAt = alert.Millis(v) }},
@@ -75,7 +82,7 @@ var numbers = []number{
 	{func(e *Entry) int64 { return int64(e.Severity) }, func(e *Entry, v int64) { e.Severity = alert.Severity(v) }},
 	{func(e *Entry) int64 { return int64(e.Priority) }, func(e *Entry, v int64) { e.Priority = alert.Priority(v) }},
 	{func(e *Entry) int64 {
-		bits := flags(e.InMaintenance, e.Vanished, e.InFirstRead, e.Written, e.WriteUnneeded, e.FieldsOnly, e.NoWorkflow, e.Reminder, e.IsMonitorAlert)
+		bits := packBits(e.InMaintenance, e.Vanished, e.InFirstRead, e.Written, e.WriteUnneeded, e.FieldsOnly, e.NoWorkflow, e.Reminder, e.IsMonitorAlert)
 		return bits | int64(e.RepeatCause)<<repeatCauseShift
 	}, func(e *Entry, v int64) {
 		e.InMaintenance = v&1 != 0
@@ -96,8 +103,8 @@ var numbers = []number{
 	{func(e *Entry) int64 { return int64(e.SettingsVersion) }, func(e *Entry, v int64) { e.SettingsVersion = uint64(v) }},
 }
 
-func flags(all ...bool) (v int64) {
-	for i, set := range all {
+func packBits(bits ...bool) (v int64) {
+	for i, set := range bits {
 		if set {
 			v |= 1 << i
 		}

@@ -12,12 +12,12 @@ func TestABlockKeepsTheCauseOfARepeatBesideTheFlags(t *testing.T) {
 	entries[1].IsMonitorAlert = true
 	entries[2].Reminder = true
 
-	block := new(packer).pack(nil, entries, 0)
-	head, err := readHead(block)
+	block := new(blockEncoder).encode(nil, entries, 0)
+	head, err := parseHeader(block)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := new(unpacker).read(&head, block)
+	got, err := new(blockDecoder).decode(&head, block)
 	if err != nil {
 		t.Fatal(err)
 	}

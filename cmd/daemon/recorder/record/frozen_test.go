@@ -97,7 +97,7 @@ func freezeRecord(t *testing.T, path string, entries []Entry) {
 		r.save()
 	}
 	note(entries[:third])
-	if left := r.local.pour(entries[third:2*third], 0); len(left) > 0 { // which first makes a block of the tail
+	if left := r.local.writeBulk(entries[third:2*third], 0); len(left) > 0 { // which first makes a block of the tail
 		t.Fatalf("%d entries were not written", len(left))
 	}
 	note(entries[2*third:])

@@ -9,41 +9,44 @@ import (
 )
 
 const (
-	// maxCounted bounds the changes that Latest tells apart.
-	maxCounted = 1_000_000
-	// countTime is how long it may take.
-	countTime = time.Second
+	// maxLatestChanges limits the distinct changes that ForEachLatest visits.
+	maxLatestChanges = 1_000_000
+	// latestTimeout limits the duration of ForEachLatest.
+	latestTimeout = time.Second
 )
 
-// ForEachLatest calls each with the newest entry about each change of an alert that was decided since then. It returns false if
-// there were too many, or it took too long.
-func (r *Record) ForEachLatest(ctx context.Context, since alert.Millis, each func(*Entry)) (whole bool) {
+// ForEachLatest calls each with the newest entry for each change and pipeline, among the entries
+// written since the given time. It skips reminders and requests. It returns false if there were too
+// many changes, or it took too long.
+func (r *Record) ForEachLatest(ctx context.Context, since alert.Millis, each func(*Entry)) (complete bool) {
 	if r == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, countTime)
+	ctx, cancel := context.WithTimeout(ctx, latestTimeout)
 	defer cancel()
+
 	type change struct {
 		alert.Version
 		pipeline string
 	}
 	seen := map[uint64]struct{}{}
 	seed := maphash.MakeSeed()
-	var u unpacker
-	for _, p := range r.places(since, 0) {
-		if ctx.Err() != nil || len(seen) > maxCounted {
+	var decoder blockDecoder
+	for _, src := range r.sources(since, 0) {
+		if ctx.Err() != nil || len(seen) > maxLatestChanges {
 			return false
 		}
-		entries := p.tail
+		entries := src.tail
 		if entries == nil {
-			b, err := p.read()
+			b, err := src.readBlock()
 			if err == nil {
-				entries, err = u.read(&p.head, b)
+				entries, err = decoder.decode(&src.blockHeader, b)
 			}
 			if err != nil {
 				continue
 			}
 		}
+
 		for i := len(entries) - 1; i >= 0; i-- {
 			e := &entries[i]
 			if e.At < since || e.ID.IsZero() || e.Outcome == alert.OutcomeClosed || e.Outcome == alert.OutcomeCloseRejected || e.Outcome == alert.OutcomeSendRequested {
@@ -53,7 +56,7 @@ func (r *Record) ForEachLatest(ctx context.Context, since alert.Millis, each fun
 				continue
 			}
 			sum := maphash.Comparable(seed, change{Version: e.Version, pipeline: e.Pipeline})
-			if _, again := seen[sum]; !again {
+			if _, duplicate := seen[sum]; !duplicate {
 				seen[sum] = struct{}{}
 				each(e)
 			}

@@ -8,90 +8,93 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// term is a word of a query.
+// term is a part of a query that contains no wildcard.
 type term struct {
-	text []byte // in lower case
-	id   string // its hex digits if it may be a part of an id, else empty
+	text     []byte // in lower case
+	idDigits string // the term's hex digits, if it could be part of an alert ID
 }
 
-// partOfID is how many digits may be a part of an id.
-const partOfID = 8
+// minIDDigits is the fewest hex digits that are matched against alert IDs.
+const minIDDigits = 8
 
 func termsOf(words []string) []term {
-	all := make([]term, 0, len(words))
+	terms := make([]term, 0, len(words))
 	for _, w := range literals(strings.Join(words, "*")) {
 		t := term{text: []byte(w)}
 		digits := strings.NewReplacer("-", "", "{", "", "}", "").Replace(string(t.text))
-		if len(digits) >= partOfID && len(digits) <= 32 && strings.Trim(digits, "0123456789abcdef") == "" {
-			t.id = digits
+		if len(digits) >= minIDDigits && len(digits) <= 32 && strings.Trim(digits, "0123456789abcdef") == "" {
+			t.idDigits = digits
 		}
-		all = append(all, t)
+		terms = append(terms, t)
 	}
-	return all
+	return terms
 }
 
-// matcher remembers which texts have which terms: a block has each text many times.
-type matcher struct{ known map[string]uint64 }
+// matcher matches decoded entries. It caches the result for each text, since texts repeat often.
+type matcher struct{ termMasks map[string]uint64 }
 
-// has reports whether each term is in the host, the name, the object or the id.
-func (m *matcher) has(e *Entry, terms []term) bool {
+// matches reports whether each term occurs in the entry's host, name, object or ID.
+func (m *matcher) matches(e *Entry, terms []term) bool {
 	if len(terms) == 0 {
 		return true
 	}
-	in := m.in(e.Host, terms) | m.in(e.Name, terms) | m.in(e.Object, terms)
+	mask := m.termMask(e.Host, terms) | m.termMask(e.Name, terms) | m.termMask(e.Object, terms)
 	for i, t := range terms {
-		if in&(1<<i) == 0 && (t.id == "" || !strings.Contains(hex.EncodeToString(e.ID[:]), t.id)) {
+		if mask&(1<<i) == 0 && (t.idDigits == "" || !strings.Contains(hex.EncodeToString(e.ID[:]), t.idDigits)) {
 			return false
 		}
 	}
 	return true
 }
 
-// maxKnown bounds the matcher's memory.
-const maxKnown = 100_000
+// maxCachedMasks limits a matcher's memory.
+const maxCachedMasks = 100_000
 
-func (m *matcher) in(text string, terms []term) uint64 {
-	if in, known := m.known[text]; known {
-		return in
+// termMask returns a bit for each term that text contains.
+func (m *matcher) termMask(text string, terms []term) uint64 {
+	if mask, known := m.termMasks[text]; known {
+		return mask
 	}
-	if m.known == nil || len(m.known) > maxKnown {
-		m.known = map[string]uint64{}
+	if m.termMasks == nil || len(m.termMasks) > maxCachedMasks {
+		m.termMasks = map[string]uint64{}
 	}
-	in := uint64(0)
+	mask := uint64(0)
 	lower := strings.ToLower(text)
 	for i, t := range terms {
 		if strings.Contains(lower, string(t.text)) {
-			in |= 1 << i
+			mask |= 1 << i
 		}
 	}
-	m.known[text] = in
-	return in
+	m.termMasks[text] = mask
+	return mask
 }
 
-// matching returns the entries of a block that have all terms, each in the host, the name, the object or the id.
-func (u *unpacker) matching(h *head, b []byte, terms []term) ([]Entry, error) {
-	if err := u.readTexts(h, b); err != nil {
+// decodeMatching returns the entries of a block in which each term occurs in the host, the name,
+// the object or the ID.
+func (d *blockDecoder) decodeMatching(h *blockHeader, b []byte, terms []term) ([]Entry, error) {
+	if err := d.readTexts(h, b); err != nil {
 		return nil, err
 	}
 	if len(terms) == 0 {
-		return u.unpack(h, b, nil)
+		return d.decodeEntries(h, b, nil)
 	}
-	u.lower = append(u.lower[:0], u.texts.Bytes()...)
-	lower(u.lower)
+	d.lowerCase = append(d.lowerCase[:0], d.textTable.Bytes()...)
+	lowerASCII(d.lowerCase)
 	for _, t := range terms {
-		if !bytes.Contains(u.lower, t.text) && !bytes.ContainsFunc(t.text, notASCII) && !hasID(ids(h, b), t.id) {
+		if !bytes.Contains(d.lowerCase, t.text) && !bytes.ContainsFunc(t.text, notASCII) && !hasID(alertIDBytes(h, b), t.idDigits) {
 			return nil, nil
 		}
 	}
-	if err := u.split(); err != nil {
+
+	if err := d.splitTexts(); err != nil {
 		return nil, err
 	}
-	u.spell(terms)
-	each := ids(h, b)
-	return u.unpack(h, b, func(i int, row textRow) bool {
-		in := u.has[row[hostColumn]] | u.has[row[nameColumn]] | u.has[row[objectColumn]]
+	d.computeTermMasks(terms)
+	ids := alertIDBytes(h, b)
+	return d.decodeEntries(h, b, func(i int, row textRow) bool {
+		mask := d.termMasks[row[hostColumn]] | d.termMasks[row[nameColumn]] | d.termMasks[row[objectColumn]]
 		for k, t := range terms {
-			if in&(1<<k) == 0 && !hasID(each[i*len(alert.ID{}):(i+1)*len(alert.ID{})], t.id) {
+			if mask&(1<<k) == 0 && !hasID(ids[i*len(alert.ID{}):(i+1)*len(alert.ID{})], t.idDigits) {
 				return false
 			}
 		}
@@ -99,21 +102,21 @@ func (u *unpacker) matching(h *head, b []byte, terms []term) ([]Entry, error) {
 	})
 }
 
-// spell finds out which of a block's texts have which terms.
-func (u *unpacker) spell(terms []term) {
-	u.has = append(u.has[:0], make([]uint64, len(u.words))...)
+// computeTermMasks determines which of a block's texts contain which terms.
+func (d *blockDecoder) computeTermMasks(terms []term) {
+	d.termMasks = append(d.termMasks[:0], make([]uint64, len(d.texts))...)
 	for k, t := range terms {
-		unfolded := bytes.ContainsFunc(t.text, notASCII)
-		for i, word := range u.words {
-			if unfolded {
+		needsUnicodeFolding := bytes.ContainsFunc(t.text, notASCII)
+		for i, word := range d.texts {
+			if needsUnicodeFolding {
 				word = []byte(strings.ToLower(string(word)))
 			} else {
-				u.lower = append(u.lower[:0], word...)
-				lower(u.lower)
-				word = u.lower
+				d.lowerCase = append(d.lowerCase[:0], word...)
+				lowerASCII(d.lowerCase)
+				word = d.lowerCase
 			}
 			if bytes.Contains(word, t.text) {
-				u.has[i] |= 1 << k
+				d.termMasks[i] |= 1 << k
 			}
 		}
 	}
@@ -121,8 +124,8 @@ func (u *unpacker) spell(terms []term) {
 
 func notASCII(r rune) bool { return r > 127 }
 
-// lower makes ASCII letters small, in place.
-func lower(b []byte) {
+// lowerASCII converts ASCII letters to lower case, in place.
+func lowerASCII(b []byte) {
 	for i, c := range b {
 		if 'A' <= c && c <= 'Z' {
 			b[i] = c + 'a' - 'A'
@@ -130,7 +133,7 @@ func lower(b []byte) {
 	}
 }
 
-// hasID reports whether the digits are part of one of the ids.
+// hasID reports whether the hex digits occur in one of the concatenated IDs.
 func hasID(ids []byte, digits string) bool {
 	if digits == "" {
 		return false

@@ -17,77 +17,82 @@ import (
 )
 
 const (
-	// saveEvery is how much a crash may cost.
-	saveEvery = time.Second
-	// pruneEvery is how often old entries are looked for.
-	pruneEvery = time.Minute
-	// maxQueue bounds what waits for the goroutine that writes.
-	maxQueue = 16 * entriesPerBlock
+	// saveInterval is how often the queue is written, and thus how much a crash may lose.
+	saveInterval = time.Second
+	// pruneInterval is how often old segments are deleted.
+	pruneInterval = time.Minute
+	// maxQueueEntries limits the entries that wait for Run to write them.
+	maxQueueEntries = 16 * entriesPerBlock
 )
 
-// Config says where a record is and how much it keeps.
+// Config sets where a record is stored and how much it keeps.
 type Config struct {
 	Dir       string
-	Node      string        // who writes it
+	Node      string        // this node's NodeID
 	Retention time.Duration // older entries are deleted, once as many newer days have entries
-	MaxBytes  int64         // of all nodes' entries
-	Cache     *Cache        // is filled from the newest entries
+	MaxBytes  int64         // limit for the entries of all nodes together
+	Cache     *Cache        // Run fills it from the newest entries
 	Log       hclog.Logger
-	// DiskFull says that the disk is nearly full, empty: it is not. What is left there is for others, who stop without it. nil: it never is.
+	// DiskFull, if set, returns a warning while the disk is nearly full, and otherwise "". The
+	// record then stops writing, to leave the space to components that cannot run without it.
 	DiskFull func() string
 }
 
-// Record is a node's record, with its copies of the others'. A nil *Record keeps nothing and finds nothing.
+// Record holds this node's entries, and copies of the other nodes' entries. It is safe for
+// concurrent use. A nil *Record can be written to and searched, but keeps and finds nothing.
 type Record struct {
 	cfg   Config
-	local *history
+	local *nodeLog
 	wake  chan struct{}
-	// spare is the queue before this one, to be used again. It belongs to save.
-	spare []Entry
+	// spareQueue is the queue before this one, to be used again. It belongs to save.
+	spareQueue []Entry
 	// These belong to save, too.
-	dropped      int  // entries, as last counted
-	reopened     bool // renumber is still to be done
-	renumberLate bool // it has failed before
+	knownDropped   int // the dropped entries that detectLosses has already seen
+	needsRenumber  bool
+	renumberFailed bool
 
-	flushes  chan chan struct{} // each is closed after a save
-	importMu sync.Mutex         // held by Take
+	flushes  chan chan struct{} // requests from Flush; Run closes each after a save
+	importMu sync.Mutex         // serialises Import
 
-	mu     sync.Mutex // guards what follows
-	queue  []Entry
-	missed int // entries for which the queue had no room
-	others map[string]*history
-	fault  Fault
+	mu            sync.Mutex // guards the fields below
+	queue         []Entry
+	queueOverflow int                 // entries dropped because the queue was full
+	others        map[string]*nodeLog // the copies, by NodeID
+	fault         Fault
 	// completeSince is the time since which no entry was lost.
 	completeSince time.Time
 }
 
-// Fault says that the record cannot be written.
+// Fault describes why the record cannot be written.
 type Fault struct {
 	Err   error
-	Since time.Time // what became of alerts since then cannot be looked up
+	Since time.Time // entries since then may be missing
 }
 
-// Open reads what is there. It cannot fail: what cannot be read is missing, and what cannot be written is a Fault.
+// Open loads the record from disk. It cannot fail: it skips unreadable data, and reports write
+// errors through Fault.
 func Open(cfg Config) *Record {
 	r := &Record{
-		cfg: cfg, wake: make(chan struct{}, 1), others: map[string]*history{}, flushes: make(chan chan struct{}), completeSince: time.Now(),
+		cfg: cfg, wake: make(chan struct{}, 1), others: map[string]*nodeLog{}, flushes: make(chan chan struct{}), completeSince: time.Now(),
 	}
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
-		r.failed(err)
+		r.setFault(err)
 	}
-	r.local = openHistory(cfg, cfg.Node)
-	files, _ := os.ReadDir(cfg.Dir) // without it there are none
+
+	r.local = openNodeLog(cfg, cfg.Node)
+	files, _ := os.ReadDir(cfg.Dir) // an unreadable folder has no copies
 	for _, f := range files {
 		node, isTail := strings.CutSuffix(f.Name(), tailSuffix)
 		if !isTail {
 			node = nodeOf(f.Name())
 		}
 		if node != "" && node != cfg.Node && r.others[node] == nil {
-			r.others[node] = openHistory(cfg, node)
+			r.others[node] = openNodeLog(cfg, node)
 		}
 	}
-	r.reopened = r.local.view.Load().next() != 0
-	if !r.reopened {
+
+	r.needsRenumber = r.local.snapshot.Load().next() != 0
+	if !r.needsRenumber {
 		now := time.Now()
 		began := Entry{Change: alert.Change{Outcome: alert.OutcomeRecordBegan, At: alert.MillisOf(now)}}
 		r.local.add([]Entry{began}, firstNumber(now))
@@ -95,20 +100,22 @@ func Open(cfg Config) *Record {
 	return r
 }
 
-// Run writes until ctx ends, and then what is left.
+// Run writes queued entries to disk and prunes old ones until ctx is done. It then writes the rest
+// of the queue.
 func (r *Record) Run(ctx context.Context) {
 	if r == nil {
 		return
 	}
-	r.remember(ctx)
-	tick := time.NewTicker(saveEvery)
+	r.fillCache(ctx)
+
+	tick := time.NewTicker(saveInterval)
 	defer tick.Stop()
-	var pruned time.Time
+	var prunedAt time.Time
 	for ctx.Err() == nil {
 		r.save()
-		if time.Since(pruned) >= pruneEvery {
+		if time.Since(prunedAt) >= pruneInterval {
 			r.prune(time.Now())
-			pruned = time.Now()
+			prunedAt = time.Now()
 		}
 		select {
 		case <-ctx.Done():
@@ -122,69 +129,73 @@ func (r *Record) Run(ctx context.Context) {
 	r.save()
 }
 
-// Append takes an entry. It does not wait for anything.
+// Append queues an entry without waiting for the disk. It drops the entry if the queue is full.
 func (r *Record) Append(e Entry) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
-	if len(r.queue) >= maxQueue {
-		r.missed++
+	if len(r.queue) >= maxQueueEntries {
+		r.queueOverflow++
 	} else {
 		r.queue = append(r.queue, e)
 	}
-	due := len(r.queue) == entriesPerBlock
+	hasFullBlock := len(r.queue) == entriesPerBlock
 	r.mu.Unlock()
-	if due {
+	if hasFullBlock {
 		retry.Wake(r.wake)
 	}
 }
 
-// remember fills the Memory from the newest entries.
-func (r *Record) remember(ctx context.Context) {
+// fillCache fills the Cache from the newest entries.
+func (r *Record) fillCache(ctx context.Context) {
 	r.scan(ctx, &Query{}, func(e *Entry) bool {
-		r.cfg.Cache.learn(e)
-		return !r.cfg.Cache.full()
+		r.cfg.Cache.restore(e)
+		return !r.cfg.Cache.isFull()
 	})
 }
 
-// save writes what was noted since the last time.
+// save writes the queue, and any imported entries, to disk.
 func (r *Record) save() {
 	r.mu.Lock()
 	entries := r.queue
-	r.queue = r.spare[:0]
-	r.spare = nil
+	r.queue = r.spareQueue[:0]
+	r.spareQueue = nil
 	r.mu.Unlock()
-	if r.reopened && len(entries) > 0 {
+
+	if r.needsRenumber && len(entries) > 0 {
 		r.renumber()
 	}
 	r.local.add(entries, 0)
 	r.detectLosses()
+
 	clear(entries)
 	switch {
 	case cap(entries) <= 4*entriesPerBlock:
-		r.spare = entries
-	default: // more is needed in a storm only, and then a new one must not grow from nothing
-		r.spare = make([]Entry, 0, 2*entriesPerBlock)
+		r.spareQueue = entries
+	default: // a storm grew the queue; release it, but start the next one large
+		r.spareQueue = make([]Entry, 0, 2*entriesPerBlock)
 	}
+
 	err := r.local.save()
 	for _, h := range r.copies() {
 		err = errors.Join(err, h.save())
 	}
 	if err != nil {
-		r.failed(err)
+		r.setFault(err)
 		return
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.fault.Err != nil {
-		r.cfg.Log.Info("the record of alerts can be written again", "missing", r.missed+r.local.lost)
+		r.cfg.Log.Info("the record of alerts can be written again", "missing", r.queueOverflow+r.local.lost)
 		r.fault = Fault{}
 	}
 }
 
-// failed remembers that the disk cannot be written, and logs it once.
-func (r *Record) failed(err error) {
+// setFault records a write error, and logs the first of a series.
+func (r *Record) setFault(err error) {
 	if pathErr, ok := errors.AsType[*os.PathError](err); ok {
 		err = pathErr.Err
 	}
@@ -197,7 +208,7 @@ func (r *Record) failed(err error) {
 	r.fault.Err = err
 }
 
-// Fault is why the record cannot be written; its Err is nil if it can.
+// Fault returns why the record cannot be written. Its Err is nil while writing works.
 func (r *Record) Fault() Fault {
 	if r == nil {
 		return Fault{}
@@ -207,19 +218,19 @@ func (r *Record) Fault() Fault {
 	return r.fault
 }
 
-// copies are the histories of the other nodes.
-func (r *Record) copies() map[string]*history {
+// copies returns the logs of the other nodes.
+func (r *Record) copies() map[string]*nodeLog {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return maps.Clone(r.others)
 }
 
-// histories are all, this node's own first.
-func (r *Record) histories() []*history {
-	all := []*history{r.local}
+// allLogs returns the logs of all nodes, this node's first.
+func (r *Record) allLogs() []*nodeLog {
+	logs := []*nodeLog{r.local}
 	others := r.copies()
 	for _, node := range slices.Sorted(maps.Keys(others)) {
-		all = append(all, others[node])
+		logs = append(logs, others[node])
 	}
-	return all
+	return logs
 }

@@ -50,7 +50,7 @@ func everything(r *Record) []Entry {
 	var all []Entry
 	r.scan(context.Background(), &Query{}, func(e *Entry) bool {
 		if e.Outcome != alert.OutcomeRecordBegan {
-			e.Number, e.Node, e.block = 0, "", 0
+			e.Number, e.Node, e.blockFirst = 0, "", 0
 			all = append(all, *e)
 		}
 		return true
@@ -80,7 +80,7 @@ func TestWhatWasNotedComesBack(t *testing.T) {
 			t.Fatalf("%d entries come back, want %d as they were", len(got), len(want))
 		}
 	}
-	if v := r.local.view.Load(); len(v.segments) == 0 || len(v.tail) >= entriesPerBlock {
+	if v := r.local.snapshot.Load(); len(v.segments) == 0 || len(v.tail) >= entriesPerBlock {
 		t.Errorf("%d segments and %d entries in the tail", len(v.segments), len(v.tail))
 	}
 }
@@ -125,7 +125,7 @@ func TestSearchFindsPartsOfHostsNamesAndIDs(t *testing.T) {
 // A few alerts that repeat each second must not fill the memory of the node that is asked about them.
 func TestASearchHoldsNoMoreThanItNeeds(t *testing.T) {
 	r := Open(config(t.TempDir()))
-	const n = maxEntries + 6*entriesPerBlock
+	const n = maxResultEntries + 6*entriesPerBlock
 	now := noon()
 	for i := range n {
 		at := alert.MillisOf(now.Add(time.Duration(i-n) * time.Second))
@@ -143,7 +143,7 @@ func TestASearchHoldsNoMoreThanItNeeds(t *testing.T) {
 		for _, a := range f.Alerts {
 			held += len(a.Entries)
 		}
-		if whole := n / 7 * len(f.Alerts); held > maxEntries+2*entriesPerBlock || f.StoppedAt == 0 && held < whole {
+		if whole := n / 7 * len(f.Alerts); held > maxResultEntries+2*entriesPerBlock || f.StoppedAt == 0 && held < whole {
 			t.Errorf("%s: %d entries of %d alerts, back to %v", words, held, len(f.Alerts), f.StoppedAt)
 		}
 	}
@@ -160,13 +160,13 @@ func TestABrokenBlockIsSkipped(t *testing.T) {
 		}
 	}
 	r.save()
-	path := r.local.view.Load().segments[0].path
+	path := r.local.snapshot.Load().segments[0].path
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second := r.local.view.Load().segments[0].blocks[1]
-	for name, at := range map[string]int64{"its head": second.at + 5, "its magic": second.at, "its ids": second.at + 500, "its texts": second.at + int64(second.size) - 100} {
+	second := r.local.snapshot.Load().segments[0].blocks[1]
+	for name, at := range map[string]int64{"its head": second.offset + 5, "its magic": second.offset, "its ids": second.offset + 500, "its texts": second.offset + int64(second.size) - 100} {
 		b := slices.Clone(whole)
 		b[at] ^= 0xff
 		if err := os.WriteFile(path, b, 0o600); err != nil {
@@ -197,8 +197,8 @@ func TestADiskThatCannotBeWritten(t *testing.T) {
 		r.Append(all[1])
 	}
 	r.save()
-	if got := len(r.local.view.Load().tail); got > maxTail {
-		t.Errorf("%d entries wait in memory, want at most %d", got, maxTail)
+	if got := len(r.local.snapshot.Load().tail); got > maxTailEntries {
+		t.Errorf("%d entries wait in memory, want at most %d", got, maxTailEntries)
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -247,8 +247,8 @@ func TestOldEntriesAreDeleted(t *testing.T) {
 		r.save()
 	}
 	r.prune(now)
-	v := r.local.view.Load()
-	if size := v.bytes(); size > cfg.MaxBytes || size < cfg.MaxBytes/2 {
+	v := r.local.snapshot.Load()
+	if size := v.segmentBytes(); size > cfg.MaxBytes || size < cfg.MaxBytes/2 {
 		t.Errorf("%d bytes are left of at most %d", size, cfg.MaxBytes)
 	}
 	files, _ := filepath.Glob(filepath.Join(cfg.Dir, "*"+segmentSuffix))
@@ -275,7 +275,7 @@ func TestAChangeIsNewOnce(t *testing.T) {
 	r.Append(e)
 	r.save()
 	r = Open(config(dir))
-	r.remember(t.Context())
+	r.fillCache(t.Context())
 	if first(r) {
 		t.Error("it is new again after a restart")
 	}
@@ -366,18 +366,18 @@ func TestNoShareIsTooLargeToBeSent(t *testing.T) {
 }
 
 func FuzzBlock(f *testing.F) {
-	var p packer
-	f.Add(p.pack(nil, some(rand.New(rand.NewPCG(13, 14)), 3, noon()), 7))
+	var p blockEncoder
+	f.Add(p.encode(nil, some(rand.New(rand.NewPCG(13, 14)), 3, noon()), 7))
 	f.Fuzz(func(_ *testing.T, b []byte) {
-		h, err := readHead(b)
+		h, err := parseHeader(b)
 		if err != nil || h.size > len(b) {
 			return
 		}
-		var u unpacker
+		var u blockDecoder
 		b = b[:h.size]
-		_ = hasID(ids(&h, b), "0123456789")
+		_ = hasID(alertIDBytes(&h, b), "0123456789")
 		if u.readTexts(&h, b) == nil {
-			_, _ = u.unpack(&h, b, nil)
+			_, _ = u.decodeEntries(&h, b, nil)
 		}
 	})
 }
@@ -407,7 +407,7 @@ func BenchmarkSave(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(float64(r.local.view.Load().bytes())/float64(b.N), "disk-B/op")
+	b.ReportMetric(float64(r.local.snapshot.Load().segmentBytes())/float64(b.N), "disk-B/op")
 }
 
 // BenchmarkSearch is a search over 14 days of a site with 100,000 changes a day, the worst case: nothing is found.

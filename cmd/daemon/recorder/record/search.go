@@ -11,138 +11,148 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Query says which entries to find. Zero bounds mean any time.
+// Query selects entries. A zero From or To leaves that side of the time range open.
 type Query struct {
-	Words    []string // each is a part of a host, name or object, or of an id from 8 digits on; case does not matter, * is any text
+	// Words must each occur in the host, name or object, or with 8 or more digits in the alert ID.
+	// Case is ignored, and * matches any text.
+	Words    []string
 	From, To alert.Millis
-	Outcomes []alert.Outcome // none: any
-	// MinDelay is for what was decided longer than this after its change; zero: for anything.
+	Outcomes []alert.Outcome // empty means any outcome
+	// MinDelay, if set, selects entries that were decided more than this long after their change.
 	MinDelay time.Duration
-	// IncludeNotFound adds to Fates the closes of alerts that a destination did not have.
+	// IncludeNotFound adds to Outcomes the closes of alerts that a destination did not have.
 	IncludeNotFound bool
-	// OnlyOpen leaves out alerts whose end the search meets, so that they do not use up maxAlerts. Others may have ended too: see their Entries.
+	// OnlyOpen skips an alert if the search comes across its end, so that ended alerts do not use
+	// up maxAlerts. Alerts in the result may still have ended: check their Entries.
 	OnlyOpen bool
-	// ExtraIDs are alerts to be in the answer whether or not an entry matches.
+	// ExtraIDs are alerts to include in the result even if no entry matches.
 	ExtraIDs []alert.ID
 }
 
-// maxAlerts bounds the alerts of one answer.
+// maxAlerts limits the alerts in one result.
 const maxAlerts = 500
 
-// SearchResult is the answer to a Query.
+// SearchResult is the result of a Query.
 type SearchResult struct {
 	Alerts    []Alert // the newest match first
-	Truncated bool    // there are more than maxAlerts
+	Truncated bool    // more than maxAlerts alerts match
 	Outages   []Entry // oldest first
-	// StoppedAt is how far back the search came before its time was over, or there was too much; zero: it is complete.
+	// StoppedAt is how far back the search got before it ran out of time or reached a limit. It is
+	// zero if the search is complete.
 	StoppedAt alert.Millis
-	// CorruptBlocks are blocks that cannot be read.
+	// CorruptBlocks counts the blocks that could not be read.
 	CorruptBlocks int
 	Coverage      Coverage
 }
 
-// Coverage is how much a record has.
+// Coverage describes the nodes and the period that a record covers.
 type Coverage struct {
-	Nodes   []string // whose entries
+	Nodes   []string // the nodes that have entries
 	Since   time.Time
 	Until   time.Time
 	Missing []MissingNode
 }
 
-// MissingNode says that what a node did later is not known.
+// MissingNode names a node whose entries after a given time are not available.
 type MissingNode struct {
 	Node  string
 	After time.Time
 }
 
-// Alert is all that the record has of an alert.
+// Alert holds the entries of one alert.
 type Alert struct {
 	ID      alert.ID
 	Entries []Entry // oldest first
-	Match   Entry   // the newest entry that the Query found
+	Match   Entry   // the newest entry that matches the Query
 }
 
-// maxEntries bounds what an answer holds of its alerts, some 75 MB: one that repeats each second has a million a fortnight.
-const maxEntries = 100_000
+// maxResultEntries limits a result to about 75 MB. An alert that repeats each second has a million
+// entries in two weeks.
+const maxResultEntries = 100_000
 
-// searchTime is how long a search looks for alerts. What became of them is found after that.
-const searchTime = 1300 * time.Millisecond
+// matchTimeout is how long a search looks for matching alerts. It collects their other entries
+// afterwards.
+const matchTimeout = 1300 * time.Millisecond
 
-// Search finds alerts and all that became of them. It ends with ctx at the latest.
+// Search returns the alerts that match q, each with all its entries. It returns a partial result if
+// ctx is done first.
 func (r *Record) Search(ctx context.Context, q Query) SearchResult {
-	var f SearchResult
+	var result SearchResult
 	if r == nil {
-		return f
+		return result
 	}
-	c := collection{found: &f, index: map[alert.ID]int{}, have: map[entryKey]struct{}{}, blocks: map[blockKey]int{}}
+
+	collected := collector{result: &result, indexByID: map[alert.ID]int{}, added: map[entryKey]struct{}{}, addedPerBlock: map[blockKey]int{}}
 	for _, id := range q.ExtraIDs {
-		if _, again := c.index[id]; !again {
-			c.index[id] = len(f.Alerts)
-			f.Alerts = append(f.Alerts, Alert{ID: id})
+		if _, duplicate := collected.indexByID[id]; !duplicate {
+			collected.indexByID[id] = len(result.Alerts)
+			result.Alerts = append(result.Alerts, Alert{ID: id})
 		}
 	}
-	ended := ends{}
-	looking, stop := context.WithTimeout(ctx, searchTime)
+
+	ended := endedAlerts{}
+	matchCtx, stop := context.WithTimeout(ctx, matchTimeout)
 	defer stop()
-	f.StoppedAt, f.CorruptBlocks = r.scan(looking, &q, func(e *Entry) bool {
-		if q.OnlyOpen && ended.covers(e) {
-			if len(ended) >= maxEnds {
-				c.reached = e.At
+	result.StoppedAt, result.CorruptBlocks = r.scan(matchCtx, &q, func(e *Entry) bool {
+		if q.OnlyOpen && ended.observe(e) {
+			if len(ended) >= maxEndedAlerts {
+				collected.limitReachedAt = e.At
 			}
-			return c.reached == 0
+			return collected.limitReachedAt == 0
 		}
 		fate := len(q.Outcomes) == 0 || slices.Contains(q.Outcomes, e.Outcome) || q.IncludeNotFound && e.IsNotFound()
-		if e.ID.IsZero() || !fate || q.MinDelay > 0 && e.Delay <= q.MinDelay || !q.inOrder(e) {
+		if e.ID.IsZero() || !fate || q.MinDelay > 0 && e.Delay <= q.MinDelay || !q.matchesWildcards(e) {
 			return true
 		}
-		i, known := c.index[e.ID]
+		i, known := collected.indexByID[e.ID]
 		switch {
-		case known && e.At > f.Alerts[i].Match.At:
-			f.Alerts[i].Match = *e
-		case !known && len(f.Alerts) < maxAlerts:
-			i = len(f.Alerts)
-			c.index[e.ID] = i
-			f.Alerts = append(f.Alerts, Alert{ID: e.ID, Match: *e})
+		case known && e.At > result.Alerts[i].Match.At:
+			result.Alerts[i].Match = *e
+		case !known && len(result.Alerts) < maxAlerts:
+			i = len(result.Alerts)
+			collected.indexByID[e.ID] = i
+			result.Alerts = append(result.Alerts, Alert{ID: e.ID, Match: *e})
 		case !known:
-			f.Truncated = true
+			result.Truncated = true
 			return false
 		}
-		c.add(i, e)
-		if len(c.have) >= maxEntries {
-			c.reached = e.At
+		collected.add(i, e)
+		if len(collected.added) >= maxResultEntries {
+			collected.limitReachedAt = e.At
 		}
-		return c.reached == 0
+		return collected.limitReachedAt == 0
 	})
-	f.StoppedAt = max(f.StoppedAt, c.reached)
-	r.complete(ctx, &c)
-	slices.SortStableFunc(f.Alerts, func(a, b Alert) int { return cmp.Compare(b.Match.At, a.Match.At) })
-	return f
+
+	result.StoppedAt = max(result.StoppedAt, collected.limitReachedAt)
+	r.addRemainingEntries(ctx, &collected)
+	slices.SortStableFunc(result.Alerts, func(a, b Alert) int { return cmp.Compare(b.Match.At, a.Match.At) })
+	return result
 }
 
-// maxEnds bounds the ends that a search remembers, some 25 MB.
-const maxEnds = 500_000
+// maxEndedAlerts limits the ended alerts that a search remembers to about 25 MB.
+const maxEndedAlerts = 500_000
 
-// ends are the times of the last changes of resolved and closed alerts.
-type ends map[alert.ID]alert.Millis
+// endedAlerts maps each resolved or closed alert to the time of its last change.
+type endedAlerts map[alert.ID]alert.Millis
 
-// covers reports whether the entry is of an end, which it then remembers, or from before one.
-func (all ends) covers(e *Entry) bool {
-	last, known := all[e.ID]
+// observe reports whether the entry ends its alert or precedes a known end. It remembers each end.
+func (ended endedAlerts) observe(e *Entry) bool {
+	last, known := ended[e.ID]
 	if e.State >= alert.StateResolved {
-		all[e.ID] = max(last, e.LastModified)
+		ended[e.ID] = max(last, e.LastModified)
 		return true
 	}
 	return known && e.LastModified <= last
 }
 
-// collection is what a search has found so far.
-type collection struct {
-	found  *SearchResult
-	index  map[alert.ID]int // of found.Alerts
-	have   map[entryKey]struct{}
-	blocks map[blockKey]int // how many entries of each block are among them
-	// reached is how far back the search came before there were maxEntries; zero: there are fewer.
-	reached alert.Millis
+// collector accumulates the result of a search without duplicates.
+type collector struct {
+	result        *SearchResult
+	indexByID     map[alert.ID]int // positions in result.Alerts
+	added         map[entryKey]struct{}
+	addedPerBlock map[blockKey]int
+	// limitReachedAt is how far back the search got before it reached a limit on memory, or zero.
+	limitReachedAt alert.Millis
 }
 
 type entryKey struct {
@@ -150,177 +160,185 @@ type entryKey struct {
 	number uint64
 }
 
-// blockKey is a block's node and first number.
+// blockKey identifies a block by its node and the number of its first entry.
 type blockKey entryKey
 
-func (c *collection) add(i int, e *Entry) {
+func (c *collector) add(i int, e *Entry) {
 	key := entryKey{node: e.Node, number: e.Number}
-	if _, again := c.have[key]; !again {
-		c.have[key] = struct{}{}
-		c.found.Alerts[i].Entries = append(c.found.Alerts[i].Entries, *e)
-		c.blocks[blockKey{node: e.Node, number: e.block}]++
+	if _, duplicate := c.added[key]; !duplicate {
+		c.added[key] = struct{}{}
+		c.result.Alerts[i].Entries = append(c.result.Alerts[i].Entries, *e)
+		c.addedPerBlock[blockKey{node: e.Node, number: e.blockFirst}]++
 	}
 }
 
-// complete adds everything else that the record has of the alerts that were found, and the outages. It unpacks only
-// blocks with entries that the search has not seen.
-func (r *Record) complete(ctx context.Context, c *collection) {
-	f := c.found
-	f.Coverage = r.coverage()
+// addRemainingEntries adds the other entries of the alerts that were found, and the outages. It
+// decodes only the blocks that have entries which the search has not seen.
+func (r *Record) addRemainingEntries(ctx context.Context, c *collector) {
+	result := c.result
+	result.Coverage = r.coverage()
 	oldest := alert.Millis(0)
-	most := maxEntries
-	if c.reached != 0 { // then the search has come to that, and what it has not looked for is still missing
-		most *= 2
+	limit := maxResultEntries
+	if c.limitReachedAt != 0 { // the matches have used up the limit, so allow as much again
+		limit *= 2
 	}
-	var u unpacker
-	for _, p := range r.places(0, 0) {
-		if ctx.Err() != nil || p.to < c.reached || len(c.have) >= most {
-			f.StoppedAt = max(f.StoppedAt, cmp.Or(p.to, 1))
+
+	var decoder blockDecoder
+	for _, src := range r.sources(0, 0) {
+		if ctx.Err() != nil || src.to < c.limitReachedAt || len(c.added) >= limit {
+			result.StoppedAt = max(result.StoppedAt, cmp.Or(src.to, 1))
 			break
 		}
-		rest, marks, err := r.unseen(&u, &p, c)
+		rest, markers, err := r.readRemaining(&decoder, &src, c)
 		if err != nil {
-			if fileExists(p.path) {
-				f.CorruptBlocks = max(f.CorruptBlocks, 1) // the scan counts only those within its span
-			} else { // deleted since
-				f.StoppedAt = max(f.StoppedAt, p.to)
+			if fileExists(src.path) {
+				result.CorruptBlocks = max(result.CorruptBlocks, 1) // scan counts only the blocks in the query's time range
+			} else { // pruned in the meantime
+				result.StoppedAt = max(result.StoppedAt, src.to)
 			}
 			continue
 		}
 		for i := range rest {
-			if at, wanted := c.index[rest[i].ID]; wanted {
+			if at, wanted := c.indexByID[rest[i].ID]; wanted {
 				c.add(at, &rest[i])
 			}
 		}
-		for i := range marks {
-			e := &marks[i]
+		for i := range markers {
+			e := &markers[i]
 			switch at := e.At.Time(); {
 			case e.IsOutage():
-				f.Outages = append(f.Outages, *e)
+				result.Outages = append(result.Outages, *e)
 			case e.Outcome == alert.OutcomeRecordBegan && (oldest == 0 || e.At < oldest):
 				oldest = e.At
-				f.Coverage.Since = at
+				result.Coverage.Since = at
 			}
 		}
 	}
+
 	older := func(a, b Entry) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Number, b.Number)) }
-	for i := range f.Alerts {
-		slices.SortStableFunc(f.Alerts[i].Entries, older)
+	for i := range result.Alerts {
+		slices.SortStableFunc(result.Alerts[i].Entries, older)
 	}
-	slices.SortStableFunc(f.Outages, older)
+	slices.SortStableFunc(result.Outages, older)
 }
 
-// unseen are the entries of a place about the alerts that were found, unless the search has all of them, and those
-// that are about no alert.
-func (r *Record) unseen(u *unpacker, p *place, c *collection) (rest, marks []Entry, err error) {
-	if p.tail != nil {
-		for i := range p.tail {
-			e := p.tail[i]
-			e.Node = p.node
-			if _, wanted := c.index[e.ID]; wanted {
+// readRemaining returns a source's markers, and its entries about the collected alerts. It omits
+// those entries if the collector already has all of them.
+func (r *Record) readRemaining(decoder *blockDecoder, src *entrySource, c *collector) (rest, markers []Entry, err error) {
+	if src.tail != nil {
+		for i := range src.tail {
+			e := src.tail[i]
+			e.Node = src.node
+			if _, wanted := c.indexByID[e.ID]; wanted {
 				rest = append(rest, e)
 			} else if e.ID.IsZero() {
-				marks = append(marks, e)
+				markers = append(markers, e)
 			}
 		}
-		return rest, marks, nil
+		return rest, markers, nil
 	}
-	b, err := p.read()
+
+	b, err := src.readBlock()
 	if err != nil {
 		return nil, nil, err
 	}
-	known := p.marks.Load()
-	each := ids(&p.head, b)
+	cachedMarkers := src.markers.Load()
+	ids := alertIDBytes(&src.blockHeader, b)
 	hits := 0
-	blank := false
-	for i := 0; i < len(each); i += len(alert.ID{}) {
-		id := alert.ID(each[i:])
-		if _, wanted := c.index[id]; wanted {
+	hasMarkers := false
+	for i := 0; i < len(ids); i += len(alert.ID{}) {
+		id := alert.ID(ids[i:])
+		if _, wanted := c.indexByID[id]; wanted {
 			hits++
 		} else if id.IsZero() {
-			blank = true
+			hasMarkers = true
 		}
 	}
-	all := hits == c.blocks[blockKey{node: p.node, number: p.first}]
-	if all && (known != nil || !blank) {
-		return nil, known.entries(), nil
+	hasAllHits := hits == c.addedPerBlock[blockKey{node: src.node, number: src.first}]
+	if hasAllHits && (cachedMarkers != nil || !hasMarkers) {
+		return nil, cachedMarkers.entries(), nil
 	}
-	if err := u.readTexts(&p.head, b); err != nil {
+
+	if err := decoder.readTexts(&src.blockHeader, b); err != nil {
 		return nil, nil, err
 	}
-	entries, err := u.unpack(&p.head, b, func(i int, _ textRow) bool {
-		id := alert.ID(each[i*len(alert.ID{}):])
-		_, wanted := c.index[id]
-		return wanted && !all || id.IsZero()
+	entries, err := decoder.decodeEntries(&src.blockHeader, b, func(i int, _ textRow) bool {
+		id := alert.ID(ids[i*len(alert.ID{}):])
+		_, wanted := c.indexByID[id]
+		return wanted && !hasAllHits || id.IsZero()
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	fresh := &marked{}
+
+	fresh := &markerList{}
 	for i := range entries {
 		e := &entries[i]
-		e.Node = p.node
-		e.block = p.first
+		e.Node = src.node
+		e.blockFirst = src.first
 		if e.ID.IsZero() {
-			fresh.all = append(fresh.all, *e)
+			fresh.list = append(fresh.list, *e)
 		} else {
 			rest = append(rest, *e)
 		}
 	}
-	p.marks.Store(fresh)
-	return rest, fresh.all, nil
+	src.markers.Store(fresh)
+	return rest, fresh.list, nil
 }
 
-// marked are the entries of a block that are about no alert: each search needs them, and they are few.
-type marked struct{ all []Entry }
+// markerList caches a block's markers, the entries that are not about an alert. Every search needs
+// them, and they are few.
+type markerList struct{ list []Entry }
 
-func (m *marked) entries() []Entry {
+func (m *markerList) entries() []Entry {
 	if m == nil {
 		return nil
 	}
-	return m.all
+	return m.list
 }
 
-// coverage is what is known without reading. The oldest block says since when; a OutcomeRecordBegan says it better.
+// coverage estimates the Coverage without reading a block. Since comes from the oldest block; an
+// OutcomeRecordBegan entry is more exact.
 func (r *Record) coverage() Coverage {
-	x := Coverage{Until: time.Now()}
-	for _, h := range r.histories() {
-		v := h.view.Load()
+	coverage := Coverage{Until: time.Now()}
+	for _, h := range r.allLogs() {
+		v := h.snapshot.Load()
 		if len(v.segments)+len(v.tail) == 0 {
 			continue
 		}
-		x.Nodes = append(x.Nodes, h.node)
+		coverage.Nodes = append(coverage.Nodes, h.node)
 		for _, s := range v.segments {
 			if len(s.blocks) > 0 {
-				if at := s.blocks[0].to.Time(); x.Since.IsZero() || at.Before(x.Since) {
-					x.Since = at
+				if at := s.blocks[0].to.Time(); coverage.Since.IsZero() || at.Before(coverage.Since) {
+					coverage.Since = at
 				}
 				break
 			}
 		}
 	}
-	return x
+	return coverage
 }
 
-// scan calls visit for each entry that has the words and the time of the query, the newest first, until it returns
-// false. It returns how far back it came if ctx has ended, and how many blocks could not be read.
-func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (reached alert.Millis, broken int) {
+// scan calls visit for each entry that matches the query's terms and time range, newest first,
+// until visit returns false. If ctx is done first, stoppedAt is how far back it got. corrupt counts
+// the unreadable blocks.
+func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (stoppedAt alert.Millis, corrupt int) {
 	terms := termsOf(q.Words)
-	var u unpacker
-	var m matcher
-	for _, p := range r.places(q.From, q.To) {
+	var decoder blockDecoder
+	var tailMatcher matcher
+	for _, src := range r.sources(q.From, q.To) {
 		if ctx.Err() != nil {
-			return cmp.Or(p.to, 1), broken
+			return cmp.Or(src.to, 1), corrupt
 		}
-		entries := p.tail
+		entries := src.tail
 		if entries == nil {
-			b, err := p.read()
+			b, err := src.readBlock()
 			if err == nil {
-				entries, err = u.matching(&p.head, b, terms)
+				entries, err = decoder.decodeMatching(&src.blockHeader, b, terms)
 			}
 			if err != nil {
-				if _, gone := os.Stat(p.path); gone == nil { // else it was deleted since
-					broken++
+				if _, gone := os.Stat(src.path); gone == nil { // else it was deleted since
+					corrupt++
 				}
 				continue
 			}
@@ -328,59 +346,60 @@ func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (r
 		for i := len(entries) - 1; i >= 0; i-- {
 			e := entries[i]
 			from, to := e.span()
-			if q.To != 0 && from > q.To || to < q.From || p.tail != nil && !m.has(&e, terms) {
+			if q.To != 0 && from > q.To || to < q.From || src.tail != nil && !tailMatcher.matches(&e, terms) {
 				continue
 			}
-			e.Node = p.node
-			e.block = p.first
+			e.Node = src.node
+			e.blockFirst = src.first
 			if !visit(&e) {
-				return 0, broken
+				return 0, corrupt
 			}
 		}
 	}
-	return 0, broken
+	return 0, corrupt
 }
 
-// place is a block, or a tail.
-type place struct {
-	head
-	marks *atomic.Pointer[marked]
-	path  string
-	at    int64
-	node  string
-	tail  []Entry
+// entrySource is either a block on disk or, if tail is set, a tail in memory.
+type entrySource struct {
+	blockHeader
+	markers *atomic.Pointer[markerList]
+	path    string
+	offset  int64
+	node    string
+	tail    []Entry
 }
 
-// places are all blocks and tails that may have entries of that time, the newest first.
-func (r *Record) places(from, to alert.Millis) []place {
-	var all []place
-	for _, h := range r.histories() {
-		v := h.view.Load()
-		if n := len(v.tail); n > 0 { // its last entry says whose word is newer: that of the last leader
+// sources returns all tails, and the blocks that may have entries in the time range, newest first.
+func (r *Record) sources(from, to alert.Millis) []entrySource {
+	var sources []entrySource
+	for _, h := range r.allLogs() {
+		v := h.snapshot.Load()
+		if n := len(v.tail); n > 0 { // a tail is ordered by its last entry, so the latest leader's comes first
 			_, to := v.tail[n-1].span()
-			all = append(all, place{node: h.node, tail: v.tail, head: head{to: to}})
+			sources = append(sources, entrySource{node: h.node, tail: v.tail, blockHeader: blockHeader{to: to}})
 		}
 		for _, s := range v.segments {
 			for _, b := range s.blocks {
 				if b.to >= from && (to == 0 || b.from <= to) {
-					all = append(all, place{head: b.head, marks: b.marks, path: s.path, at: b.at, node: h.node})
+					sources = append(sources, entrySource{blockHeader: b.blockHeader, markers: b.markers, path: s.path, offset: b.offset, node: h.node})
 				}
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b place) int { return cmp.Compare(b.to, a.to) })
-	return all
+	slices.SortStableFunc(sources, func(a, b entrySource) int { return cmp.Compare(b.to, a.to) })
+	return sources
 }
 
-func (p *place) read() ([]byte, error) {
+// readBlock reads the block from disk and verifies it.
+func (p *entrySource) readBlock() ([]byte, error) {
 	f, err := os.Open(p.path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	b := make([]byte, p.size)
-	if _, err := f.ReadAt(b, p.at); err != nil {
+	if _, err := f.ReadAt(b, p.offset); err != nil {
 		return nil, err
 	}
-	return b, check(&p.head, b)
+	return b, verifyBlock(&p.blockHeader, b)
 }

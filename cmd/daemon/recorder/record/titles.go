@@ -7,7 +7,8 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Titles finds the newest name, host and object of each of the alerts. It reads back until it has all of them, or ctx ends.
+// Titles returns the newest name, host and object of each of the alerts. It reads backwards until
+// it has found all of them, or ctx is done.
 func (r *Record) Titles(ctx context.Context, ids map[alert.ID]bool) map[alert.ID]alert.Facts {
 	if r == nil || len(ids) == 0 {
 		return nil

@@ -2,31 +2,32 @@ package record
 
 import "strings"
 
-// Matches reports whether the entry has all words of the query.
+// Matches reports whether the entry matches all Words of the query.
 func (q *Query) Matches(e *Entry) bool {
 	var m matcher
-	return m.has(e, termsOf(q.Words)) && q.inOrder(e)
+	return m.matches(e, termsOf(q.Words)) && q.matchesWildcards(e)
 }
 
-// literals are the parts of a word between its wildcards.
+// literals returns the lower-case parts of a word between its wildcards.
 func literals(word string) []string {
 	return strings.FieldsFunc(strings.ToLower(word), func(r rune) bool { return r == '*' })
 }
 
-// inOrder reports whether the literals of each word follow each other in the host, the name, the object or the id. Terms only find each alone.
-func (q *Query) inOrder(e *Entry) bool {
+// matchesWildcards reports whether the literals of each word occur in order in the host, the name,
+// the object or the ID. Matching terms checks only that each literal occurs somewhere.
+func (q *Query) matchesWildcards(e *Entry) bool {
 	for _, word := range q.Words {
 		if !strings.Contains(strings.Trim(word, "*"), "*") {
 			continue
 		}
-		if parts := literals(word); !follow(e.Host, parts) && !follow(e.Name, parts) && !follow(e.Object, parts) && !follow(e.ID.String(), parts) {
+		if parts := literals(word); !containsInOrder(e.Host, parts) && !containsInOrder(e.Name, parts) && !containsInOrder(e.Object, parts) && !containsInOrder(e.ID.String(), parts) {
 			return false
 		}
 	}
 	return true
 }
 
-func follow(text string, parts []string) bool {
+func containsInOrder(text string, parts []string) bool {
 	text = strings.ToLower(text)
 	for _, part := range parts {
 		var found bool

@@ -33,8 +33,8 @@ func TestAMutedChangeIsNotedWheneverItsMuteOrEndDiffers(t *testing.T) {
 
 func TestTheNewestMuteIsRememberedFromARecordThatIsReadBackwards(t *testing.T) {
 	m := NewCache()
-	m.learn(mutedEntry(3000, "newer", time.Hour))
-	m.learn(mutedEntry(2000, "older", time.Hour))
+	m.restore(mutedEntry(3000, "newer", time.Hour))
+	m.restore(mutedEntry(2000, "older", time.Hour))
 	if m.MarkIfNew(mutedEntry(4000, "newer", time.Hour)) {
 		t.Error("the newest mute is noted again")
 	}

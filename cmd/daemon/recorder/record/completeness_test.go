@@ -50,7 +50,7 @@ func TestADroppedEntryEndsCompleteness(t *testing.T) {
 			t.Errorf("complete since %v, want %v", got, opened)
 		}
 		r.mu.Lock()
-		r.missed++
+		r.queueOverflow++
 		r.mu.Unlock()
 		if got := r.Flush(ctx); !got.Equal(time.Now()) {
 			t.Errorf("complete since %v, want now", got)

@@ -96,7 +96,7 @@ func TestAClockThatJumpsLeavesTheDiskItsLimit(t *testing.T) {
 	k.Record.cfg.MaxBytes = 1 << 20
 	for i := range 20 {
 		k.day(now.Add(time.Duration(i%3)*400*oneDay), entriesPerBlock)
-		if size := k.local.view.Load().bytes(); size > 1<<20 {
+		if size := k.local.snapshot.Load().segmentBytes(); size > 1<<20 {
 			t.Fatalf("%d bytes on day %d", size, i)
 		}
 		now = now.Add(oneDay)

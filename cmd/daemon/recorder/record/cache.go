@@ -1,0 +1,104 @@
+package record
+
+import (
+	"cmp"
+	"hash/maphash"
+	"strings"
+	"sync"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// maxSeen and maxTitles limit the maps of a Cache. A pipeline retries and parks at most 1,000
+// entries each.
+const maxSeen, maxTitles = 500_000, 50_000
+
+// maxMutedChanges limits the muted changes in a Cache. They take more memory than other changes.
+const maxMutedChanges = 200_000
+
+// Cache prevents duplicate entries, since SCOM returns a filtered or muted change again and again.
+// It also holds the titles of rejected alerts, which every status needs. It is safe for concurrent
+// use.
+type Cache struct {
+	seed   maphash.Seed
+	mu     sync.Mutex          // guards the fields below
+	seen   map[uint64]struct{} // hashes of the recorded changes
+	titles map[alert.ID]title
+	muted  map[uint64]mutedChange // by hash of change and pipeline
+}
+
+type title struct{ name, host, object string }
+
+// NewCache returns an empty Cache.
+func NewCache() *Cache {
+	return &Cache{seed: maphash.MakeSeed(), seen: map[uint64]struct{}{}, titles: map[alert.ID]title{}, muted: map[uint64]mutedChange{}}
+}
+
+// MarkSeen remembers a change with this outcome, pipeline and version of the settings, and reports
+// whether that combination is new.
+func (c *Cache) MarkSeen(v alert.Version, outcome alert.Outcome, pipeline string, settingsVersion uint64) bool {
+	type key struct {
+		alert.Version
+		outcome         alert.Outcome
+		pipeline        string
+		settingsVersion uint64
+	}
+	sum := maphash.Comparable(c.seed, key{Version: v, outcome: outcome, pipeline: pipeline, settingsVersion: settingsVersion})
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, known := c.seen[sum]; known {
+		return false
+	}
+	if len(c.seen) >= maxSeen {
+		clear(c.seen)
+	}
+	c.seen[sum] = struct{}{}
+	return true
+}
+
+// MarkIfNew remembers the entry, and reports whether it is new and should be appended.
+func (c *Cache) MarkIfNew(e *Entry) bool {
+	if e.Outcome == alert.OutcomeMuted || e.Provisional || e.RepeatCause.IsMute() {
+		return c.markMutedIfChanged(e)
+	}
+	return !e.Outcome.CanRecur() || c.MarkSeen(e.Version, e.Outcome, e.Pipeline, e.SettingsVersion)
+}
+
+// KeepTitle remembers the name, host and object of an alert that is rejected or parked. The close of a vanished alert has none.
+func (c *Cache) KeepTitle(change *alert.Change) {
+	if change.Outcome != alert.OutcomeRejected && change.Outcome != alert.OutcomeParked || change.Vanished || change.Name+change.Host == "" {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.titles) >= maxTitles {
+		clear(c.titles)
+	}
+	clipAndCopy := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitleLength)) } // a copy, so that no row or block stays in memory
+	c.titles[change.ID] = title{name: clipAndCopy(change.Name), host: clipAndCopy(change.Host), object: clipAndCopy(cmp.Or(change.Object, c.titles[change.ID].object))}
+}
+
+// Title returns the title that KeepTitle has stored for an alert.
+func (c *Cache) Title(id alert.ID) (name, host, object string, known bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t, known := c.titles[id]
+	return t.name, t.host, t.object, known
+}
+
+// restore adds an entry that is already in the record, from disk or from another node.
+func (c *Cache) restore(e *Entry) {
+	c.KeepTitle(&e.Change)
+	c.MarkIfNew(e)
+	if e.Outcome == alert.OutcomeFiltered { // the history has counted it, whatever the version of the settings
+		c.MarkSeen(e.Version, e.Outcome, e.Pipeline, 0)
+	}
+}
+
+func (c *Cache) isFull() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.seen) >= maxSeen || len(c.titles) >= maxTitles || len(c.muted) >= maxMutedChanges
+}

@@ -1,0 +1,430 @@
+package record
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+const (
+	// maxSegmentBytes is the size at which a new segment begins, so that old entries can be deleted
+	// in small steps.
+	maxSegmentBytes = 8 << 20
+	// maxTailEntries limits the entries that wait in memory while the disk cannot be written.
+	maxTailEntries = 16 * entriesPerBlock
+
+	segmentSuffix, tailSuffix = ".rec", ".tail"
+)
+
+// nodeLog holds the entries that one node wrote: either this node's own, or a copy of another
+// node's. Readers use its snapshot and need no lock.
+type nodeLog struct {
+	dir, node string
+	diskFull  func() string // see Config.DiskFull
+
+	mu               sync.Mutex // guards the fields below, and is held while writing to disk
+	savedTailEntries int        // how many entries of the tail are in the tail file
+	tailFileSize     int64
+	interned         map[string]string // the distinct texts of the tail
+	encoder          blockEncoder
+	blockBuffer      []byte // reused for each block
+	lost             int    // entries dropped because the tail was full
+
+	snapshot atomic.Pointer[logSnapshot] // replaced as a whole, never modified
+}
+
+// logSnapshot is the content of a nodeLog at one moment.
+type logSnapshot struct {
+	segments []segment // oldest first
+	tail     []Entry   // the entries that are not in a segment yet
+	first    uint64    // number of the first entry of the tail
+}
+
+// segment is a file of blocks.
+type segment struct {
+	path   string
+	size   int64
+	blocks []block // oldest first
+}
+
+// block locates a block in its segment.
+type block struct {
+	blockHeader
+	offset  int64
+	markers *atomic.Pointer[markerList] // holds nil until the block's markers have been read
+}
+
+// next returns the number that the next entry gets.
+func (v *logSnapshot) next() uint64 { return v.first + uint64(len(v.tail)) }
+
+// openNodeLog loads a node's log from disk, and skips anything that cannot be read.
+func openNodeLog(cfg Config, node string) *nodeLog {
+	l := &nodeLog{dir: cfg.Dir, node: node, diskFull: cfg.DiskFull, interned: map[string]string{}}
+	snap := &logSnapshot{}
+	paths, _ := filepath.Glob(filepath.Join(l.dir, "*"+segmentSuffix)) // the pattern is valid
+	slices.Sort(paths)
+	for _, path := range paths {
+		if nodeOf(path) != node {
+			continue
+		}
+		s := readSegment(path)
+		snap.segments = append(snap.segments, s)
+		if n := len(s.blocks); n > 0 {
+			snap.first = max(snap.first, s.blocks[n-1].next())
+		}
+	}
+	l.readTail(snap)
+	l.snapshot.Store(snap)
+	return l
+}
+
+// nodeOf returns the node to which a segment file belongs. The file is named NODE.NUMBER.rec.
+func nodeOf(path string) string {
+	name := strings.TrimSuffix(filepath.Base(path), segmentSuffix)
+	return name[:max(strings.LastIndexByte(name, '.'), 0)]
+}
+
+// readSegment indexes the blocks of a segment file, and skips corrupt parts.
+func readSegment(path string) segment {
+	seg := segment{path: path}
+	file, err := os.Open(path)
+	if err != nil {
+		return seg
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return seg
+	}
+
+	b := make([]byte, headerBytes)
+	for seg.size+headerBytes <= info.Size() {
+		_, err := file.ReadAt(b, seg.size)
+		h, bad := parseHeader(b)
+		if err = errors.Join(err, bad); err == nil && hasValidEnd(file, &h, seg.size, info.Size()) {
+			seg.blocks = append(seg.blocks, block{blockHeader: h, offset: seg.size, markers: new(atomic.Pointer[markerList])})
+			seg.size += int64(h.size)
+			continue
+		}
+		next := findNextBlock(file, seg.size+1)
+		if next < 0 {
+			break
+		}
+		seg.size = next
+	}
+	return seg
+}
+
+// hasValidEnd reports whether a block ends where its header claims. It verifies the checksum only
+// if neither another block nor the end of the file follows.
+func hasValidEnd(f io.ReaderAt, h *blockHeader, offset, fileSize int64) bool {
+	end := offset + int64(h.size)
+	next := make([]byte, len(magic))
+	switch n, _ := f.ReadAt(next, end); {
+	case end > fileSize:
+		return false
+	case end == fileSize, n == len(magic) && bytes.Equal(next, magic):
+		return true
+	}
+	b := make([]byte, h.size)
+	_, err := f.ReadAt(b, offset)
+	return err == nil && verifyBlock(h, b) == nil
+}
+
+// findNextBlock returns the offset of the next magic at or after from, or -1.
+func findNextBlock(f io.ReaderAt, from int64) int64 {
+	b := make([]byte, 1<<20)
+	for {
+		n, err := f.ReadAt(b, from)
+		if i := bytes.Index(b[:n], magic); i >= 0 {
+			return from + int64(i)
+		}
+		if err != nil || n < len(magic) {
+			return -1
+		}
+		from += int64(n - len(magic) + 1)
+	}
+}
+
+func (l *nodeLog) tailPath() string { return filepath.Join(l.dir, l.node+tailSuffix) }
+
+// readTail loads the tail file into snap. It skips entries that a segment already has, which
+// happens after a crash.
+func (l *nodeLog) readTail(snap *logSnapshot) {
+	b, err := os.ReadFile(l.tailPath())
+	if err != nil {
+		return
+	}
+	var decoder blockDecoder
+	for len(b) > 0 {
+		header, err := parseHeader(b)
+		if err != nil || header.size > len(b) {
+			break // cut off by a crash
+		}
+		if entries, err := decoder.decode(&header, b[:header.size]); err == nil && header.first >= snap.next() {
+			if len(snap.tail) == 0 {
+				snap.first = header.first
+			}
+			if header.first == snap.next() {
+				snap.tail = append(snap.tail, entries...)
+			}
+		}
+		l.tailFileSize += int64(header.size)
+		b = b[header.size:]
+	}
+	l.savedTailEntries = len(snap.tail)
+}
+
+// decode verifies a block and returns all its entries.
+func (d *blockDecoder) decode(h *blockHeader, b []byte) ([]Entry, error) {
+	if err := verifyBlock(h, b); err != nil {
+		return nil, err
+	}
+	if err := d.readTexts(h, b); err != nil {
+		return nil, err
+	}
+	return d.decodeEntries(h, b, nil)
+}
+
+// add appends entries to the log. If the tail is empty, their numbers begin no lower than first.
+// Each distinct text is copied once for each block, because the given strings may be parts of
+// larger ones.
+func (l *nodeLog) add(entries []Entry, first uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(entries) >= entriesPerBlock {
+		entries = l.writeBulk(entries, first)
+	}
+
+	snap := *l.snapshot.Load()
+	if len(snap.tail) == 0 {
+		snap.first = max(snap.first, first)
+	}
+	if capacity := max(maxTailEntries-len(snap.tail), 0); len(entries) > capacity {
+		l.lost += len(entries) - capacity
+		entries = entries[:capacity]
+	}
+
+	number := snap.next()
+	snap.tail = append(slices.Grow(snap.tail, len(entries)), entries...)
+	var previous [len(textRow{})]string
+	for i := range entries {
+		e := &snap.tail[len(snap.tail)-len(entries)+i]
+		e.Number = number + uint64(i)
+		e.Node = ""
+		for column, text := range e.texts() {
+			if *text == previous[column] { // most texts repeat those of the previous entry
+				*text = previous[column]
+				continue
+			}
+			interned, known := l.interned[*text]
+			if !known {
+				interned = strings.Clone(*text)
+				l.interned[interned] = interned
+			}
+			*text = interned
+			previous[column] = interned
+		}
+	}
+	l.snapshot.Store(&snap)
+}
+
+// save seals the blocks that are due, and appends the other new entries to the tail file. It may be
+// called again after an error.
+func (l *nodeLog) save() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for n := l.snapshot.Load().entriesToSeal(); n > 0; n = l.snapshot.Load().entriesToSeal() {
+		if err := l.seal(n); err != nil {
+			return err
+		}
+	}
+
+	snap := l.snapshot.Load()
+	if l.savedTailEntries == len(snap.tail) {
+		return nil
+	}
+	if err := l.checkDiskSpace(); err != nil {
+		return err
+	}
+	b := l.encoder.encode(nil, snap.tail[l.savedTailEntries:], snap.first+uint64(l.savedTailEntries))
+	if err := writeAt(l.tailPath(), l.tailFileSize, b); err != nil {
+		return err
+	}
+	l.tailFileSize += int64(len(b))
+	l.savedTailEntries = len(snap.tail)
+	return nil
+}
+
+// checkDiskSpace returns an error while the disk is too full to write to.
+func (l *nodeLog) checkDiskSpace() error {
+	if l.diskFull == nil {
+		return nil
+	}
+	if text := l.diskFull(); text != "" {
+		return errors.New(text)
+	}
+	return nil
+}
+
+// writeBulk writes many entries directly as blocks, and returns the entries that it could not
+// write. During an alert storm, copying them into the tail and compressing them would cost more
+// than everything else. The caller holds l.mu.
+func (l *nodeLog) writeBulk(entries []Entry, first uint64) []Entry {
+	if n := len(l.snapshot.Load().tail); n > 0 && l.seal(min(n, maxBlockEntries)) != nil {
+		return entries
+	}
+
+	l.encoder.skipCompression = true
+	defer func() { l.encoder.skipCompression = false }()
+	for len(entries) > 0 {
+		n := len(entries)
+		if n >= 2*entriesPerBlock {
+			n = entriesPerBlock
+		}
+		number := max(l.snapshot.Load().first, first)
+		if l.writeBlock(entries[:n], number) != nil {
+			return entries
+		}
+		v := *l.snapshot.Load()
+		v.first = number + uint64(n)
+		l.snapshot.Store(&v)
+		entries = entries[n:]
+	}
+	return nil
+}
+
+// seal moves the first n entries of the tail into a block. The caller holds l.mu.
+func (l *nodeLog) seal(n int) error {
+	snap := *l.snapshot.Load()
+	if err := l.writeBlock(snap.tail[:n], snap.first); err != nil {
+		return err
+	}
+	snap.segments = l.snapshot.Load().segments
+	snap.tail = snap.tail[n:]
+	snap.first += uint64(n)
+	if len(snap.tail) == 0 {
+		snap.tail = nil // frees the sealed entries
+	}
+	l.snapshot.Store(&snap)
+
+	clear(l.interned)
+	l.savedTailEntries = 0
+	if l.tailFileSize == 0 {
+		return nil
+	}
+	l.tailFileSize = 0
+	// If truncating the tail file fails, the next start skips the entries that the block has.
+	return writeAt(l.tailPath(), 0, nil)
+}
+
+// writeBlock appends a block to the newest segment, or to a new segment. The caller holds l.mu.
+func (l *nodeLog) writeBlock(entries []Entry, first uint64) error {
+	if err := l.checkDiskSpace(); err != nil {
+		return err
+	}
+	snap := *l.snapshot.Load()
+	l.blockBuffer = l.encoder.encode(l.blockBuffer[:0], entries, first)
+	header, err := parseHeader(l.blockBuffer)
+	if err != nil {
+		return fmt.Errorf("make a block: %w", err)
+	}
+
+	snap.segments = slices.Clone(snap.segments)
+	if last := len(snap.segments) - 1; last < 0 || snap.segments[last].needsRotation(header.to) {
+		snap.segments = append(snap.segments, segment{path: filepath.Join(l.dir, fmt.Sprintf("%s.%016x%s", l.node, first, segmentSuffix))})
+	}
+	seg := &snap.segments[len(snap.segments)-1]
+	if err := writeAt(seg.path, seg.size, l.blockBuffer); err != nil {
+		return err
+	}
+
+	markers := &markerList{}
+	for i := range entries {
+		if entries[i].ID.IsZero() {
+			e := entries[i]
+			e.Node = l.node
+			for _, text := range e.texts() {
+				*text = strings.Clone(*text)
+			}
+			markers.list = append(markers.list, e)
+		}
+	}
+
+	written := block{blockHeader: header, offset: seg.size, markers: new(atomic.Pointer[markerList])}
+	written.markers.Store(markers)
+	seg.blocks = append(slices.Clone(seg.blocks), written)
+	seg.size += int64(len(l.blockBuffer))
+	l.snapshot.Store(&snap)
+	return nil
+}
+
+// needsRotation reports whether a block that ends at the given time belongs in a new segment,
+// because this segment is full or is from another day.
+func (s *segment) needsRotation(at alert.Millis) bool {
+	if s.size >= maxSegmentBytes || len(s.blocks) == 0 {
+		return s.size > 0
+	}
+	return dayOf(s.blocks[0].to) != dayOf(at)
+}
+
+// writeAt truncates a file at offset and appends b. It does not sync, so a power cut may lose
+// entries.
+func writeAt(path string, offset int64, b []byte) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	if err = f.Truncate(offset); err == nil && len(b) > 0 {
+		_, err = f.WriteAt(b, offset)
+	}
+	return errors.Join(err, f.Close())
+}
+
+// dropOldestSegment deletes the oldest segment, and reports whether it did.
+func (l *nodeLog) dropOldestSegment() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v := *l.snapshot.Load()
+	if len(v.segments) == 0 || os.Remove(v.segments[0].path) != nil && fileExists(v.segments[0].path) {
+		return false
+	}
+	v.segments = slices.Clone(v.segments[1:])
+	l.snapshot.Store(&v)
+	return true
+}
+
+func fileExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// segmentBytes returns the total size of the segments.
+func (v *logSnapshot) segmentBytes() (n int64) {
+	for _, s := range v.segments {
+		n += s.size
+	}
+	return n
+}
+
+// newestTime returns the time of the segment's newest entry.
+func (s *segment) newestTime() (at alert.Millis) {
+	for _, b := range s.blocks {
+		at = max(at, b.to)
+	}
+	return at
+}
+
+// firstNumber returns the number at which a new log begins. It is based on the clock, so that it
+// exceeds the numbers of a log that was lost with its disk.
+func firstNumber(now time.Time) uint64 { return uint64(max(now.UnixMicro(), 1)) }

@@ -1,0 +1,107 @@
+package record
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// dayOf returns the number of the UTC day since 1970.
+func dayOf(at alert.Millis) int64 { return int64(at) / (24 * time.Hour).Milliseconds() }
+
+// prune deletes segments that are older than Retention, and then the oldest segments while the
+// record exceeds MaxBytes.
+//
+// The clocks of virtual machines can jump by years, and stay wrong for days. So a segment expires
+// only if as many newer days as Retention covers have entries too. A segment that is dated in the
+// future counts as being as old as the segment written after it.
+func (r *Record) prune(now time.Time) {
+	logs := r.allLogs()
+	nowMillis := alert.MillisOf(now)
+	cutoff := nowMillis - alert.Millis(r.cfg.Retention.Milliseconds())
+	days := map[int64]bool{}
+	for _, l := range logs {
+		l.sealExpiredTail(cutoff)
+		l.snapshot.Load().collectDays(nowMillis, days)
+	}
+
+	for {
+		var oldestLog *nodeLog
+		var size int64
+		var oldestTime alert.Millis
+		for _, l := range logs {
+			v := l.snapshot.Load()
+			size += v.segmentBytes()
+			if len(v.segments) == 0 {
+				continue
+			}
+			if t := v.oldestSegmentTime(nowMillis); oldestLog == nil || t < oldestTime {
+				oldestLog = l
+				oldestTime = t
+			}
+		}
+		expired := oldestTime < cutoff && countDaysAfter(days, oldestTime) >= int(r.cfg.Retention/(24*time.Hour))
+		if oldestLog == nil || !expired && size <= r.cfg.MaxBytes || !oldestLog.dropOldestSegment() {
+			return
+		}
+		r.markLostUntil(oldestTime.Time())
+	}
+}
+
+func countDaysAfter(days map[int64]bool, at alert.Millis) (n int) {
+	for day := range days {
+		if day > dayOf(at) {
+			n++
+		}
+	}
+	return n
+}
+
+// collectDays adds to days the days that have entries, up to now.
+func (v *logSnapshot) collectDays(now alert.Millis, days map[int64]bool) {
+	for i := range v.segments {
+		if at := v.segments[i].newestTime(); at <= now {
+			days[dayOf(at)] = true
+		}
+	}
+	if n := len(v.tail); n > 0 && v.tail[n-1].At <= now {
+		days[dayOf(v.tail[n-1].At)] = true
+	}
+}
+
+// oldestSegmentTime returns the time of the newest entry in the oldest segment. It skips segments
+// that are dated after now.
+func (v *logSnapshot) oldestSegmentTime(now alert.Millis) alert.Millis {
+	for i := range v.segments {
+		if at := v.segments[i].newestTime(); at <= now {
+			return at
+		}
+	}
+	return now
+}
+
+// entriesToSeal returns how many entries of the tail should become a block now, or 0 to wait for
+// more. A block ends with its day, so that each day can be deleted when it expires.
+func (v *logSnapshot) entriesToSeal() int {
+	n := len(v.tail)
+	if n == 0 {
+		return 0
+	}
+	for first := dayOf(v.tail[0].At); dayOf(v.tail[n-1].At) != first; {
+		n--
+	}
+	if n == len(v.tail) && n < entriesPerBlock {
+		return 0
+	}
+	return min(n, entriesPerBlock)
+}
+
+// sealExpiredTail seals a tail whose last entry is older than cutoff, since only segments are
+// deleted.
+func (l *nodeLog) sealExpiredTail(cutoff alert.Millis) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if v := l.snapshot.Load(); len(v.tail) > 0 && v.tail[len(v.tail)-1].At < cutoff {
+		_ = l.seal(min(len(v.tail), maxBlockEntries)) // after a failure, the next prune tries again
+	}
+}
