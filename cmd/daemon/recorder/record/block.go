@@ -242,25 +242,42 @@ func (d *blockDecoder) decodeEntries(h *blockHeader, b []byte, want func(i int, 
 		return nil, err
 	}
 	columns := d.columns.Bytes()
-	texts := skipVarints(columns, len(numberColumns)*h.count)
+	if err := d.selectRows(h, skipVarints(columns, len(numberColumns)*h.count), want); err != nil {
+		return nil, err
+	}
+	if len(d.selected) == 0 {
+		return nil, nil
+	}
+
+	entries := make([]Entry, len(d.selected))
+	d.fillIDsAndTexts(entries, h, b)
+	if err := d.fillNumbers(entries, h, columns); err != nil {
+		return nil, err
+	}
+	return entries, nil
+}
+
+// selectRows reads each entry's text indexes, and remembers the entries that want selects.
+func (d *blockDecoder) selectRows(h *blockHeader, indexes []byte, want func(i int, row textRow) bool) error {
 	d.selected = d.selected[:0]
 	d.selectedRows = d.selectedRows[:0]
-	objects := skipVarints(texts, objectColumn*h.count)
+	objects := skipVarints(indexes, objectColumn*h.count)
 	hasObjects := len(objects) > 0
+
 	row := textRow{objectColumn: uint64(len(d.texts) - 1)}
 	for i := range h.count {
 		for column := range objectColumn {
-			v, used := binary.Uvarint(texts)
+			v, used := binary.Uvarint(indexes)
 			if used <= 0 || v >= uint64(len(d.texts)) {
-				return nil, fmt.Errorf("%w: its texts are missing", errCorruptBlock)
+				return fmt.Errorf("%w: its texts are missing", errCorruptBlock)
 			}
 			row[column] = v
-			texts = texts[used:]
+			indexes = indexes[used:]
 		}
 		if hasObjects {
 			v, used := binary.Uvarint(objects)
 			if used <= 0 || v >= uint64(len(d.texts)) {
-				return nil, fmt.Errorf("%w: its objects are missing", errCorruptBlock)
+				return fmt.Errorf("%w: its objects are missing", errCorruptBlock)
 			}
 			row[objectColumn] = v
 			objects = objects[used:]
@@ -270,43 +287,49 @@ func (d *blockDecoder) decodeEntries(h *blockHeader, b []byte, want func(i int, 
 			d.selectedRows = append(d.selectedRows, row)
 		}
 	}
-	entries := make([]Entry, len(d.selected))
-	if len(entries) == 0 {
-		return nil, nil
-	}
-	each := alertIDBytes(h, b)
-	known := map[uint64]string{}
+	return nil
+}
+
+// fillIDsAndTexts sets the ID, the Number and the texts of the selected entries. Equal texts share
+// one string.
+func (d *blockDecoder) fillIDsAndTexts(entries []Entry, h *blockHeader, b []byte) {
+	ids := alertIDBytes(h, b)
+	interned := map[uint64]string{}
 	for k, i := range d.selected {
 		e := &entries[k]
-		copy(e.ID[:], each[i*len(e.ID):])
+		copy(e.ID[:], ids[i*len(e.ID):])
 		e.Number = h.first + uint64(i)
-		for column, text := range e.texts() {
-			v := d.selectedRows[k][column]
-			word, again := known[v]
-			if !again {
-				word = string(d.texts[v])
-				known[v] = word
+		for column, field := range e.texts() {
+			index := d.selectedRows[k][column]
+			text, ok := interned[index]
+			if !ok {
+				text = string(d.texts[index])
+				interned[index] = text
 			}
-			*text = word
+			*field = text
 		}
 	}
-	for _, c := range numberColumns {
-		last := int64(0)
+}
+
+// fillNumbers decodes the delta-encoded columns into the selected entries.
+func (d *blockDecoder) fillNumbers(entries []Entry, h *blockHeader, columns []byte) error {
+	for _, column := range numberColumns {
+		value := int64(0)
 		next := 0
 		for k, i := range d.selected {
 			for ; next <= i; next++ {
-				v, used := binary.Varint(columns)
+				delta, used := binary.Varint(columns)
 				if used <= 0 {
-					return nil, fmt.Errorf("%w: its numbers end early", errCorruptBlock)
+					return fmt.Errorf("%w: its numbers end early", errCorruptBlock)
 				}
-				last += v
+				value += delta
 				columns = columns[used:]
 			}
-			c.set(&entries[k], last)
+			column.set(&entries[k], value)
 		}
 		columns = skipVarints(columns, h.count-next)
 	}
-	return entries, nil
+	return nil
 }
 
 // splitTexts splits the text table into d.texts. It appends an empty text, which serves as the

@@ -68,7 +68,8 @@ func (c *Cache) MarkIfNew(e *Entry) bool {
 
 // KeepTitle remembers the name, host and object of an alert that is rejected or parked. The close of a vanished alert has none.
 func (c *Cache) KeepTitle(change *alert.Change) {
-	if change.Outcome != alert.OutcomeRejected && change.Outcome != alert.OutcomeParked || change.Vanished || change.Name+change.Host == "" {
+	isRejected := change.Outcome == alert.OutcomeRejected || change.Outcome == alert.OutcomeParked
+	if !isRejected || change.Vanished || change.Name+change.Host == "" {
 		return
 	}
 	c.mu.Lock()

@@ -14,8 +14,12 @@ type Entry struct {
 	Pipeline        string
 	SettingsVersion uint64
 	FilterReason    string // why it was filtered out: one normalise.FailedCondition on each line
-	// Of a close request: SCOM carried it out; nothing had to be written; it left the resolution state alone. Older releases set none.
-	Written, WriteUnneeded, FieldsOnly bool
+
+	// These describe the result of a close request. Older releases set none of them.
+	Written       bool // SCOM carried out the request
+	WriteUnneeded bool // nothing had to be written to SCOM
+	FieldsOnly    bool // the request left the resolution state unchanged
+
 	// A search sets Node to the node that wrote the entry, and Number to the entry's number in that
 	// node's log.
 	Node       string

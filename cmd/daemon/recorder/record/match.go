@@ -40,7 +40,10 @@ func (m *matcher) matches(e *Entry, terms []term) bool {
 	}
 	mask := m.termMask(e.Host, terms) | m.termMask(e.Name, terms) | m.termMask(e.Object, terms)
 	for i, t := range terms {
-		if mask&(1<<i) == 0 && (t.idDigits == "" || !strings.Contains(hex.EncodeToString(e.ID[:]), t.idDigits)) {
+		if mask&(1<<i) != 0 {
+			continue
+		}
+		if t.idDigits == "" || !strings.Contains(hex.EncodeToString(e.ID[:]), t.idDigits) {
 			return false
 		}
 	}
@@ -78,6 +81,8 @@ func (d *blockDecoder) decodeMatching(h *blockHeader, b []byte, terms []term) ([
 	if len(terms) == 0 {
 		return d.decodeEntries(h, b, nil)
 	}
+
+	// Skip the block without decoding it if a term occurs nowhere.
 	d.lowerCase = append(d.lowerCase[:0], d.textTable.Bytes()...)
 	lowerASCII(d.lowerCase)
 	for _, t := range terms {

@@ -109,9 +109,9 @@ func readSegment(path string) segment {
 
 	b := make([]byte, headerBytes)
 	for seg.size+headerBytes <= info.Size() {
-		_, err := file.ReadAt(b, seg.size)
-		h, bad := parseHeader(b)
-		if err = errors.Join(err, bad); err == nil && hasValidEnd(file, &h, seg.size, info.Size()) {
+		_, readErr := file.ReadAt(b, seg.size)
+		h, parseErr := parseHeader(b)
+		if readErr == nil && parseErr == nil && hasValidEnd(file, &h, seg.size, info.Size()) {
 			seg.blocks = append(seg.blocks, block{blockHeader: h, offset: seg.size, markers: new(atomic.Pointer[markerList])})
 			seg.size += int64(h.size)
 			continue
@@ -396,7 +396,11 @@ func (l *nodeLog) dropOldestSegment() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := *l.snapshot.Load()
-	if len(v.segments) == 0 || os.Remove(v.segments[0].path) != nil && fileExists(v.segments[0].path) {
+	if len(v.segments) == 0 {
+		return false
+	}
+	path := v.segments[0].path
+	if err := os.Remove(path); err != nil && fileExists(path) {
 		return false
 	}
 	v.segments = slices.Clone(v.segments[1:])

@@ -67,7 +67,8 @@ func (r *Record) addReceipts(ctx context.Context, alerts []Alert) {
 	for i, a := range alerts {
 		for _, e := range a.Entries {
 			if e.IsMinorUpdate() {
-				collected.indexByID[a.ID], updates = i, append(updates, e)
+				collected.indexByID[a.ID] = i
+				updates = append(updates, e)
 			}
 		}
 	}
@@ -84,7 +85,8 @@ func (r *Record) addReceipts(ctx context.Context, alerts []Alert) {
 			}
 			if i := slices.IndexFunc(updates, func(update Entry) bool { return update.ID == e.ID && update.Pipeline == e.Pipeline }); i >= 0 {
 				a := &alerts[collected.indexByID[e.ID]]
-				a.Entries, updates = append(a.Entries, e), slices.Delete(updates, i, i+1)
+				a.Entries = append(a.Entries, e)
+				updates = slices.Delete(updates, i, i+1)
 			}
 		}
 	}

@@ -44,10 +44,10 @@ type Record struct {
 	cfg   Config
 	local *nodeLog
 	wake  chan struct{}
-	// spareQueue is the queue before this one, to be used again. It belongs to save.
-	spareQueue []Entry
-	// These belong to save, too.
-	knownDropped   int // the dropped entries that detectLosses has already seen
+
+	// Only save uses these fields.
+	spareQueue     []Entry // the previous queue, for reuse
+	knownDropped   int     // the dropped entries that detectLosses has already seen
 	needsRenumber  bool
 	renumberFailed bool
 

@@ -40,8 +40,10 @@ func (r *Record) prune(now time.Time) {
 				oldestTime = t
 			}
 		}
+
 		expired := oldestTime < cutoff && countDaysAfter(days, oldestTime) >= int(r.cfg.Retention/(24*time.Hour))
-		if oldestLog == nil || !expired && size <= r.cfg.MaxBytes || !oldestLog.dropOldestSegment() {
+		mustDrop := expired || size > r.cfg.MaxBytes
+		if oldestLog == nil || !mustDrop || !oldestLog.dropOldestSegment() {
 			return
 		}
 		r.markLostUntil(oldestTime.Time())

@@ -100,8 +100,7 @@ func (r *Record) Search(ctx context.Context, q Query) SearchResult {
 			}
 			return collected.limitReachedAt == 0
 		}
-		fate := len(q.Outcomes) == 0 || slices.Contains(q.Outcomes, e.Outcome) || q.IncludeNotFound && e.IsNotFound()
-		if e.ID.IsZero() || !fate || q.MinDelay > 0 && e.Delay <= q.MinDelay || !q.matchesWildcards(e) {
+		if !q.selects(e) {
 			return true
 		}
 		i, known := collected.indexByID[e.ID]
@@ -127,6 +126,14 @@ func (r *Record) Search(ctx context.Context, q Query) SearchResult {
 	r.addRemainingEntries(ctx, &collected)
 	slices.SortStableFunc(result.Alerts, func(a, b Alert) int { return cmp.Compare(b.Match.At, a.Match.At) })
 	return result
+}
+
+// selects applies the conditions of a query that scan does not check.
+func (q *Query) selects(e *Entry) bool {
+	isWantedNotFound := q.IncludeNotFound && e.IsNotFound()
+	hasOutcome := len(q.Outcomes) == 0 || slices.Contains(q.Outcomes, e.Outcome) || isWantedNotFound
+	hasDelay := q.MinDelay <= 0 || e.Delay > q.MinDelay
+	return !e.ID.IsZero() && hasOutcome && hasDelay && q.matchesWildcards(e)
 }
 
 // maxEndedAlerts limits the ended alerts that a search remembers to about 25 MB.
@@ -255,7 +262,8 @@ func (r *Record) readRemaining(decoder *blockDecoder, src *entrySource, c *colle
 		}
 	}
 	hasAllHits := hits == c.addedPerBlock[blockKey{node: src.node, number: src.first}]
-	if hasAllHits && (cachedMarkers != nil || !hasMarkers) {
+	needsMarkers := hasMarkers && cachedMarkers == nil
+	if hasAllHits && !needsMarkers {
 		return nil, cachedMarkers.entries(), nil
 	}
 
@@ -265,7 +273,8 @@ func (r *Record) readRemaining(decoder *blockDecoder, src *entrySource, c *colle
 	entries, err := decoder.decodeEntries(&src.blockHeader, b, func(i int, _ textRow) bool {
 		id := alert.ID(ids[i*len(alert.ID{}):])
 		_, wanted := c.indexByID[id]
-		return wanted && !hasAllHits || id.IsZero()
+		isMissing := wanted && !hasAllHits
+		return isMissing || id.IsZero()
 	})
 	if err != nil {
 		return nil, nil, err
@@ -337,7 +346,7 @@ func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (s
 				entries, err = decoder.decodeMatching(&src.blockHeader, b, terms)
 			}
 			if err != nil {
-				if _, gone := os.Stat(src.path); gone == nil { // else it was deleted since
+				if fileExists(src.path) { // otherwise it was pruned in the meantime
 					corrupt++
 				}
 				continue
@@ -346,7 +355,11 @@ func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (s
 		for i := len(entries) - 1; i >= 0; i-- {
 			e := entries[i]
 			from, to := e.span()
-			if q.To != 0 && from > q.To || to < q.From || src.tail != nil && !tailMatcher.matches(&e, terms) {
+			isTooLate := q.To != 0 && from > q.To
+			if isTooLate || to < q.From {
+				continue
+			}
+			if src.tail != nil && !tailMatcher.matches(&e, terms) {
 				continue
 			}
 			e.Node = src.node
@@ -380,7 +393,8 @@ func (r *Record) sources(from, to alert.Millis) []entrySource {
 		}
 		for _, s := range v.segments {
 			for _, b := range s.blocks {
-				if b.to >= from && (to == 0 || b.from <= to) {
+				startsInTime := to == 0 || b.from <= to
+				if b.to >= from && startsInTime {
 					sources = append(sources, entrySource{blockHeader: b.blockHeader, markers: b.markers, path: s.path, offset: b.offset, node: h.node})
 				}
 			}
