@@ -1,9 +1,12 @@
-// Package history keeps how each minute went: whether alerts were delivered, how many, how late, and who led.
+// Package history stores the state of delivery for each minute: whether alerts were delivered, how
+// many, how late, and which node led. Package recorder feeds it and builds the History page's data
+// from it. Start with store.go.
 //
-// A Book has a ring of 32 days in one file for this node, and one with a copy for each other node. Count and See only
-// change numbers in memory; one goroutine writes them, so a slow or full disk delays nothing. A row has a checksum of its own: a
-// damaged place costs its minutes. The present minute is written every ten seconds, which is what a crash may cost.
+// A Store has a ring buffer of 32 days for this node, and a copy of each other node's ring, each in
+// a file of its own. Observe and the Count methods only change memory, and one goroutine writes to
+// disk, so a slow or full disk delays nothing. Each row has its own checksum, so damage loses only
+// the affected minutes. A crash loses up to ten seconds.
 //
-// Each node says what it did itself and what it knew. Minutes makes one history of that: numbers are added up, and how it
-// was is the word of the node that led, or else of one that knew a leader.
+// Each node records its own counts and its own view of the cluster. Minutes merges them: it adds up
+// the counts, and takes the level from the node that led, or else from a node that knew the leader.
 package history

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Fault is a time in which something was wrong, or no node ran.
+// Fault is a period in which delivery was degraded or stopped, or no node ran.
 type Fault struct {
 	From, To time.Time
 	Level    Level
 	Seconds  int
-	Causes   []Cause // each once, in the order of their appearance
-	Late     int     // alerts that came late by it
+	Causes   []Cause // distinct, in the order of their appearance
+	Late     int     // the late deliveries that are attributed to the fault
 	MaxDelay time.Duration
 }
 
@@ -23,63 +23,66 @@ type Cause struct {
 	Text string
 }
 
-// maxCauses are kept of one fault: a reader takes in no more.
+// maxCauses limits the causes of one fault to a number that is still readable.
 const maxCauses = 8
 
-// knows reports whether the fault has had that cause.
-func (f *Fault) knows(text string) bool {
+func (f *Fault) hasCause(text string) bool {
 	return slices.ContainsFunc(f.Causes, func(c Cause) bool { return c.Text == text })
 }
 
-// after is how long after a fault late alerts are still counted as its consequence.
-const after = 30 * time.Minute
+// lateAttributionWindow is how long after a fault late deliveries are still attributed to it.
+const lateAttributionWindow = 30 * time.Minute
 
-// FindFaults finds them in minutes that follow each other. Those that stopped delivery come first, and the newest of each first.
-func FindFaults(all []Minute) []Fault {
-	var found []Fault
-	last := -2 // the minute before, of the last fault
-	for i := range all {
-		m := &all[i]
-		if m.Level == OK {
+// FindFaults returns the faults in a run of consecutive minutes. Faults that stopped delivery come
+// first, and each kind is sorted newest first.
+func FindFaults(minutes []Minute) []Fault {
+	var faults []Fault
+	lastFaulty := -2 // index of the last minute that belonged to a fault
+	for i := range minutes {
+		minute := &minutes[i]
+		if minute.Level == OK {
 			continue
 		}
 		seconds := 60
-		switch m.Level {
+		switch minute.Level {
 		case Stopped:
-			seconds = m.StoppedSeconds
+			seconds = minute.StoppedSeconds
 		case Degraded:
-			seconds = m.DegradedSeconds
+			seconds = minute.DegradedSeconds
 		}
-		causes := strings.Split(m.Cause, CauseSeparator)
-		if n := len(found) - 1; n < 0 || i-last > 2 || found[n].Level != m.Level || m.Level == Degraded && !found[n].knows(causes[0]) {
-			found = append(found, Fault{From: m.At, Level: m.Level})
+		causes := strings.Split(minute.Cause, CauseSeparator)
+		if n := len(faults) - 1; n < 0 || i-lastFaulty > 2 || faults[n].Level != minute.Level || minute.Level == Degraded && !faults[n].hasCause(causes[0]) {
+			faults = append(faults, Fault{From: minute.At, Level: minute.Level})
 		}
-		f := &found[len(found)-1]
-		f.To = m.At.Add(time.Minute)
+
+		f := &faults[len(faults)-1]
+		f.To = minute.At.Add(time.Minute)
 		f.Seconds += seconds
-		last = i
+		lastFaulty = i
 		for _, text := range causes {
-			if !f.knows(text) && len(f.Causes) < maxCauses {
-				f.Causes = append(f.Causes, Cause{From: m.At, Text: text})
+			if !f.hasCause(text) && len(f.Causes) < maxCauses {
+				f.Causes = append(f.Causes, Cause{From: minute.At, Text: text})
 			}
 		}
 	}
 	next := 0
-	for i := range all {
-		m := &all[i]
-		for next < len(found) && !found[next].From.After(m.At) {
+	for i := range minutes {
+		m := &minutes[i]
+		for next < len(faults) && !faults[next].From.After(m.At) {
 			next++
 		}
 		if m.Late == 0 || next == 0 {
 			continue
 		}
-		if f := &found[next-1]; m.At.Sub(f.To) < after {
+		if f := &faults[next-1]; m.At.Sub(f.To) < lateAttributionWindow {
 			f.Late += m.Late
 			f.MaxDelay = max(f.MaxDelay, m.MaxDelay)
 		}
 	}
-	slices.SortStableFunc(found, func(a, b Fault) int { return cmp.Or(cmp.Compare(rank[a.Level], rank[b.Level]), b.From.Compare(a.From)) })
-	return found
+	slices.SortStableFunc(faults, func(a, b Fault) int {
+		return cmp.Or(cmp.Compare(levelRank[a.Level], levelRank[b.Level]), b.From.Compare(a.From))
+	})
+	return faults
 }
 
-var rank = map[Level]int{Stopped: 0, Unknown: 0, Degraded: 1}
+var levelRank = map[Level]int{Stopped: 0, Unknown: 0, Degraded: 1}

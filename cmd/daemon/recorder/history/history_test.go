@@ -37,7 +37,7 @@ func TestTheHistoryOutlivesItsProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := rows.WriteAt([]byte("rubbish"), int64(minuteOf(t0.Add(3*time.Minute))%slots)*rowBytes+5); err != nil {
+	if _, err := rows.WriteAt([]byte("rubbish"), int64(minuteOf(t0.Add(3*time.Minute))%ringSlots)*rowBytes+5); err != nil {
 		t.Fatal(err)
 	}
 	rows.Close()
@@ -70,23 +70,23 @@ func TestTheHistoryOutlivesItsProcess(t *testing.T) {
 func TestTheHistoryIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	b := open(dir, "a")
-	for i := range 2 * slots {
+	for i := range 2 * ringSlots {
 		b.Observe(t0.Add(time.Duration(i)*time.Minute), Sample{Level: Stopped, Cause: fmt.Sprintf("cause %d", i), CauseKey: fmt.Sprint(i)})
 		if i%5000 == 0 {
 			b.save()
 		}
 	}
 	b.save()
-	end := t0.Add(2 * slots * time.Minute)
-	if got := len(b.Minutes(b.Since(), end)); got != slots {
-		t.Errorf("it has %d minutes, want %d", got, slots)
+	end := t0.Add(2 * ringSlots * time.Minute)
+	if got := len(b.Minutes(b.Since(), end)); got != ringSlots {
+		t.Errorf("it has %d minutes, want %d", got, ringSlots)
 	}
-	for name, most := range map[string]int64{"a.minutes": slots * rowBytes, "a.texts": maxTexts * (maxText + 1)} {
+	for name, most := range map[string]int64{"a.minutes": ringSlots * rowBytes, "a.texts": maxTexts * (maxTextBytes + 1)} {
 		if f, err := os.Stat(filepath.Join(dir, name)); err != nil || f.Size() > most {
 			t.Errorf("%s: %v, %v; want at most %d bytes", name, f.Size(), err, most)
 		}
 	}
-	if m := open(dir, "a").Minutes(end.Add(-time.Minute), end); m[0].Cause != fmt.Sprintf("cause %d", 2*slots-1) {
+	if m := open(dir, "a").Minutes(end.Add(-time.Minute), end); m[0].Cause != fmt.Sprintf("cause %d", 2*ringSlots-1) {
 		t.Errorf("the last minute is %+v", m[0])
 	}
 }
@@ -149,15 +149,15 @@ func TestFaultsAreTimesInWhichSomethingWasWrong(t *testing.T) {
 	b := open("", "a")
 	b.sees(t0, 10, Sample{Level: OK, Leader: "a"})
 	b.sees(t0.Add(10*time.Minute), 27, Sample{Level: Stopped, Leader: "a", Cause: "LAM lam1 could not serve", CauseKey: "lam"})
-	b.began = t0.Add(-time.Hour)
+	b.startedAt = t0.Add(-time.Hour)
 	for range 3 {
 		b.CountDelivered(t0.Add(10*time.Minute), 27*time.Minute)
 	}
 	b.sees(t0.Add(37*time.Minute), 3, Sample{Level: OK, Leader: "a"})
 	b.sees(t0.Add(60*time.Minute), 2, Sample{Level: Degraded, Leader: "a", Cause: "slow", CauseKey: "slow"})
 	got := FindFaults(b.Minutes(t0, t0.Add(62*time.Minute)))
-	if len(got) != 3 || got[0].Level != Unknown || !got[1].knows("LAM lam1 could not serve") ||
-		got[1].Late != 3 || got[1].MaxDelay != 27*time.Minute || !got[2].knows("slow") {
+	if len(got) != 3 || got[0].Level != Unknown || !got[1].hasCause("LAM lam1 could not serve") ||
+		got[1].Late != 3 || got[1].MaxDelay != 27*time.Minute || !got[2].hasCause("slow") {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -191,7 +191,7 @@ func TestAHistoryThatCannotBeWrittenStaysInMemory(t *testing.T) {
 	b := open(dir, "a")
 	b.sees(t0, 5, Sample{Level: OK, Leader: "a"})
 	b.save()
-	if !b.faulty || b.Minutes(t0, t0.Add(time.Minute))[0].Level != OK {
+	if !b.saveFailed || b.Minutes(t0, t0.Add(time.Minute))[0].Level != OK {
 		t.Error("it is lost")
 	}
 	if err := os.Remove(dir); err != nil {

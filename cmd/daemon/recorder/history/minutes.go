@@ -6,28 +6,28 @@ import (
 	"time"
 )
 
-// Minute is how a minute went for the cluster.
+// Minute summarises one minute for the whole cluster.
 type Minute struct {
 	At                              time.Time
-	Level                           Level // the worst in it
-	StoppedSeconds, DegradedSeconds int   // seconds
+	Level                           Level // the worst level in the minute
+	StoppedSeconds, DegradedSeconds int
 	Leaders                         []string
 	Delivered, Filtered, Late       int
-	MaxDelay                        time.Duration // the longest
-	SettingsVersion                 uint16        // lower bits of their version
-	Cause                           string        // several are separated by Then
+	MaxDelay                        time.Duration
+	SettingsVersion                 uint16 // the lower 16 bits
+	Cause                           string // several causes are joined by CauseSeparator
 }
 
-// Since is when the history begins; zero: there is none.
-func (b *Store) Since() time.Time { return b.first() }
+// Since returns the time of the oldest minute, or zero if the history is empty.
+func (b *Store) Since() time.Time { return b.oldestMinute() }
 
-func (b *Store) first() time.Time {
+func (b *Store) oldestMinute() time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	first := uint32(0)
 	for _, r := range b.rings() {
-		for m := r.newest - min(r.newest, slots-1); m != 0 && m <= r.newest; m++ {
-			if r.at(m).minute != 0 {
+		for m := r.newest - min(r.newest, ringSlots-1); m != 0 && m <= r.newest; m++ {
+			if r.rowAt(m).minute != 0 {
 				if first == 0 || m < first {
 					first = m
 				}
@@ -41,24 +41,26 @@ func (b *Store) first() time.Time {
 	return timeOf(first)
 }
 
-// rings are this node's own and then the copies. b.mu is held.
+// rings returns this node's ring, followed by the copies. The caller holds the lock.
 func (b *Store) rings() []*ring {
 	return slices.AppendSeq([]*ring{b.local}, maps.Values(b.others))
 }
 
-// Minutes are those from one time to another, which is not included, oldest first. A minute in which no node ran is Unknown.
+// Minutes returns the minutes in [from, to), oldest first. A minute in which no node ran has the
+// level Unknown.
 func (b *Store) Minutes(from, to time.Time) []Minute {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var all []Minute
+	var minutes []Minute
 	for m := minuteOf(from); m < minuteOf(to); m++ {
-		all = append(all, b.minute(m))
+		minutes = append(minutes, b.mergeMinute(m))
 	}
-	return all
+	return minutes
 }
 
-// word is how much a node's row says about the cluster.
-func word(node, leader string) int {
+// authority ranks a node's view of the cluster. The leader's is best, and that of a node without a
+// leader is worst.
+func authority(node, leader string) int {
 	switch leader {
 	case "":
 		return 1
@@ -68,54 +70,59 @@ func word(node, leader string) int {
 	return 2
 }
 
-// minute joins what the nodes say. b.mu is held.
-func (b *Store) minute(m uint32) Minute {
-	out := Minute{At: timeOf(m)}
-	best := 0
+// mergeMinute combines the nodes' rows for one minute. The caller holds the lock.
+func (b *Store) mergeMinute(m uint32) Minute {
+	merged := Minute{At: timeOf(m)}
+	bestAuthority := 0
 	add := func(node string, r *ring) {
-		x := r.at(m)
-		if x.minute == 0 {
+		nodeRow := r.rowAt(m)
+		if nodeRow.minute == 0 {
 			return
 		}
-		out.Delivered += int(x.delivered)
-		out.Filtered += int(x.filtered)
-		out.Late += int(x.late)
-		out.MaxDelay = max(out.MaxDelay, time.Duration(x.delay)*time.Millisecond)
-		leader := r.texts[x.leader]
-		w := word(node, leader)
-		if w < best {
+
+		merged.Delivered += int(nodeRow.delivered)
+		merged.Filtered += int(nodeRow.filtered)
+		merged.Late += int(nodeRow.late)
+		merged.MaxDelay = max(merged.MaxDelay, time.Duration(nodeRow.maxDelayMillis)*time.Millisecond)
+
+		leader := r.texts[nodeRow.leaderHash]
+		rowAuthority := authority(node, leader)
+		if rowAuthority < bestAuthority {
 			return
 		}
-		if w > best {
-			best = w
-			out.Leaders = nil
-			out.StoppedSeconds = 0
-			out.DegradedSeconds = 0
-			out.Cause = ""
-			out.Level = Unknown
+		if rowAuthority > bestAuthority {
+			bestAuthority = rowAuthority
+			merged.Leaders = nil
+			merged.StoppedSeconds = 0
+			merged.DegradedSeconds = 0
+			merged.Cause = ""
+			merged.Level = Unknown
 		}
-		if leader != "" && !slices.Contains(out.Leaders, leader) {
-			out.Leaders = append(out.Leaders, leader)
-			slices.Sort(out.Leaders)
+
+		if leader != "" && !slices.Contains(merged.Leaders, leader) {
+			merged.Leaders = append(merged.Leaders, leader)
+			slices.Sort(merged.Leaders)
 		}
+
 		level := OK
 		switch {
-		case x.stopped > 0:
+		case nodeRow.stoppedSeconds > 0:
 			level = Stopped
-		case x.degraded > 0:
+		case nodeRow.degradedSeconds > 0:
 			level = Degraded
 		}
-		if level > out.Level {
-			out.Level = level
-			out.Cause = r.texts[x.cause]
+		if level > merged.Level {
+			merged.Level = level
+			merged.Cause = r.texts[nodeRow.causeHash]
 		}
-		out.StoppedSeconds = max(out.StoppedSeconds, int(x.stopped))
-		out.DegradedSeconds = max(out.DegradedSeconds, int(x.degraded))
-		out.SettingsVersion = max(out.SettingsVersion, x.settings)
+		merged.StoppedSeconds = max(merged.StoppedSeconds, int(nodeRow.stoppedSeconds))
+		merged.DegradedSeconds = max(merged.DegradedSeconds, int(nodeRow.degradedSeconds))
+		merged.SettingsVersion = max(merged.SettingsVersion, nodeRow.settingsVersion)
 	}
+
 	add(b.node, b.local)
 	for node, r := range b.others {
 		add(node, r)
 	}
-	return out
+	return merged
 }

@@ -19,181 +19,191 @@ import (
 )
 
 const (
-	// retentionDays are how far back the history goes.
+	// retentionDays is how far back the history goes.
 	retentionDays = 32
-	daySlots      = 24 * 60
-	slots         = retentionDays * daySlots
-	// rowBytes are a row's fields and its checksum.
+	slotsPerDay   = 24 * 60
+	ringSlots     = retentionDays * slotsPerDay
+	// rowBytes is the size of an encoded row, including its checksum.
 	rowBytes = 36
-	// maxTexts bounds the names of nodes and the causes that one ring knows, maxText each of them in bytes.
-	maxTexts = 2000
-	maxText  = 200
+	// maxTexts limits the node names and causes that one ring stores, and maxTextBytes the length
+	// of each.
+	maxTexts     = 2000
+	maxTextBytes = 200
 )
 
-var checksums = crc32.MakeTable(crc32.Castagnoli)
+var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
 // row is one minute of one node.
 type row struct {
-	minute                    uint32 // since 1970; 0: there is no row
-	stopped, degraded         uint8  // seconds in which nothing was delivered, or something was wrong
-	delivered, filtered, late uint32
-	delay                     uint32 // the longest, in milliseconds
-	settings                  uint16 // lower bits of their version
-	leader, cause             uint32 // sums of texts; 0: none
+	minute                          uint32 // since 1970; 0 means that there is no row
+	stoppedSeconds, degradedSeconds uint8
+	delivered, filtered, late       uint32
+	maxDelayMillis                  uint32
+	settingsVersion                 uint16 // the lower 16 bits
+	leaderHash, causeHash           uint32 // keys of ring.texts; 0 means none
 }
 
-func (r *row) append(b []byte) []byte {
+func (r *row) appendTo(b []byte) []byte {
 	le := binary.LittleEndian
 	start := len(b)
-	b = append(le.AppendUint32(b, r.minute), r.stopped, r.degraded)
+	b = append(le.AppendUint32(b, r.minute), r.stoppedSeconds, r.degradedSeconds)
 	b = le.AppendUint32(le.AppendUint32(le.AppendUint32(b, r.delivered), r.filtered), r.late)
-	b = le.AppendUint16(le.AppendUint32(b, r.delay), r.settings)
-	b = le.AppendUint32(le.AppendUint32(b, r.leader), r.cause)
-	return le.AppendUint32(b, crc32.Checksum(b[start:], checksums))
+	b = le.AppendUint16(le.AppendUint32(b, r.maxDelayMillis), r.settingsVersion)
+	b = le.AppendUint32(le.AppendUint32(b, r.leaderHash), r.causeHash)
+	return le.AppendUint32(b, crc32.Checksum(b[start:], crcTable))
 }
 
-// readRow returns no row for what is empty or damaged.
-func readRow(b []byte) (r row) {
+// decodeRow returns the zero row if b is empty or damaged.
+func decodeRow(b []byte) (r row) {
 	le := binary.LittleEndian
-	if le.Uint32(b) == 0 || crc32.Checksum(b[:rowBytes-4], checksums) != le.Uint32(b[rowBytes-4:]) {
+	if le.Uint32(b) == 0 || crc32.Checksum(b[:rowBytes-4], crcTable) != le.Uint32(b[rowBytes-4:]) {
 		return r
 	}
 	return row{
-		minute: le.Uint32(b), stopped: b[4], degraded: b[5], delivered: le.Uint32(b[6:]), filtered: le.Uint32(b[10:]), late: le.Uint32(b[14:]),
-		delay: le.Uint32(b[18:]), settings: le.Uint16(b[22:]), leader: le.Uint32(b[24:]), cause: le.Uint32(b[28:]),
+		minute: le.Uint32(b), stoppedSeconds: b[4], degradedSeconds: b[5], delivered: le.Uint32(b[6:]), filtered: le.Uint32(b[10:]), late: le.Uint32(b[14:]),
+		maxDelayMillis: le.Uint32(b[18:]), settingsVersion: le.Uint16(b[22:]), leaderHash: le.Uint32(b[24:]), causeHash: le.Uint32(b[28:]),
 	}
 }
 
-// ring is the last 32 days of one node, in memory as in its file. A minute has its place, so an old one is overwritten by the
-// one 32 days later.
+// ring holds the last 32 days of one node, in the same layout as its file. Each minute has a fixed
+// slot, and is overwritten 32 days later.
 type ring struct {
-	path   string                // without the endings; empty: it is kept in memory only
-	days   [retentionDays][]byte // the rows of each; nil: it has none
-	newest uint32
-	texts  map[uint32]string
-	order  []uint32 // of texts
-	dirty  map[int]bool
-	wrote  int // texts that are in the file
+	path       string                // without a suffix; empty if the ring is in memory only
+	days       [retentionDays][]byte // encoded rows; nil for a day without any
+	newest     uint32                // the newest minute
+	texts      map[uint32]string     // node names and causes, by hash
+	textOrder  []uint32              // the keys of texts, oldest first
+	dirtySlots map[int]bool
+	savedTexts int // how many of textOrder are in the file
 }
 
 func openRing(dir, node string) *ring {
-	r := &ring{texts: map[uint32]string{}, dirty: map[int]bool{}}
+	r := &ring{texts: map[uint32]string{}, dirtySlots: map[int]bool{}}
 	if dir == "" {
 		return r
 	}
+
 	r.path = filepath.Join(dir, node)
 	if f, err := os.Open(r.path + ringSuffix); err == nil {
 		defer f.Close()
-		r.load(bufio.NewReaderSize(f, daySlots*rowBytes))
+		r.load(bufio.NewReaderSize(f, slotsPerDay*rowBytes))
 	}
-	text, _ := os.ReadFile(r.path + textSuffix) // without it the causes are missing
+
+	text, _ := os.ReadFile(r.path + textSuffix) // without this file, only the leaders and causes are lost
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimSuffix(line, "\n")
 		if utf8.ValidString(line) {
-			r.text(line)
+			r.intern(line)
 		}
 	}
-	r.wrote = len(r.order)
+	r.savedTexts = len(r.textOrder)
 	return r
 }
 
-// load reads the rows of a file. What cannot be read is missing.
+// load reads the rows of a file, and skips any that are damaged.
 func (r *ring) load(file io.Reader) {
 	b := make([]byte, rowBytes)
-	for i := range slots {
+	for i := range ringSlots {
 		if _, err := io.ReadFull(file, b); err != nil {
 			return
 		}
-		if at := readRow(b).minute; at != 0 && int(at%slots) == i {
-			copy(r.place(i), b)
-			r.newest = max(r.newest, at)
+		if minute := decodeRow(b).minute; minute != 0 && int(minute%ringSlots) == i {
+			copy(r.slot(i), b)
+			r.newest = max(r.newest, minute)
 		}
 	}
 }
 
-// place is the memory of a row.
-func (r *ring) place(i int) []byte {
-	day := &r.days[i/daySlots]
+// slot returns the bytes of the row at index i, and allocates its day if necessary.
+func (r *ring) slot(i int) []byte {
+	day := &r.days[i/slotsPerDay]
 	if *day == nil {
-		*day = make([]byte, daySlots*rowBytes)
+		*day = make([]byte, slotsPerDay*rowBytes)
 	}
-	return (*day)[i%daySlots*rowBytes:][:rowBytes]
+	return (*day)[i%slotsPerDay*rowBytes:][:rowBytes]
 }
 
 const ringSuffix, textSuffix = ".minutes", ".texts"
 
-// text remembers one, and returns its sum.
-func (r *ring) text(s string) uint32 {
-	s = human.Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(s, "")), " "), maxText)
-	if s == "" {
+// intern stores a text, shortened and on one line, and returns its hash. The hash of an empty text
+// is 0.
+func (r *ring) intern(text string) uint32 {
+	text = human.Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(text, "")), " "), maxTextBytes)
+	if text == "" {
 		return 0
 	}
+
 	h := fnv.New32a()
-	h.Write([]byte(s)) //nolint:errcheck // never fails
-	sum := max(h.Sum32(), 1)
-	if _, known := r.texts[sum]; known {
-		return sum
+	h.Write([]byte(text)) //nolint:errcheck // never fails
+	hash := max(h.Sum32(), 1)
+	if _, known := r.texts[hash]; known {
+		return hash
 	}
-	if len(r.order) >= maxTexts { // a cause is then unknown that was seldom seen
-		for _, old := range r.order[:maxTexts/2] {
+
+	if len(r.textOrder) >= maxTexts { // forget the older half; rows that use those texts lose them
+		for _, old := range r.textOrder[:maxTexts/2] {
 			delete(r.texts, old)
 		}
-		r.order = append([]uint32(nil), r.order[maxTexts/2:]...)
-		r.wrote = 0
+		r.textOrder = append([]uint32(nil), r.textOrder[maxTexts/2:]...)
+		r.savedTexts = 0
 	}
-	r.texts[sum] = s
-	r.order = append(r.order, sum)
-	return sum
+	r.texts[hash] = text
+	r.textOrder = append(r.textOrder, hash)
+	return hash
 }
 
-func (r *ring) at(minute uint32) row {
-	i := int(minute % slots)
-	if r.days[i/daySlots] == nil {
+// rowAt returns the row of a minute, or the zero row.
+func (r *ring) rowAt(minute uint32) row {
+	i := int(minute % ringSlots)
+	if r.days[i/slotsPerDay] == nil {
 		return row{}
 	}
-	if one := readRow(r.place(i)); one.minute == minute {
-		return one
+	if stored := decodeRow(r.slot(i)); stored.minute == minute {
+		return stored
 	}
 	return row{}
 }
 
-func (r *ring) put(one row) {
-	i := int(one.minute % slots)
-	one.append(r.place(i)[:0])
-	r.newest = max(r.newest, one.minute)
-	r.dirty[i] = true
+func (r *ring) put(newRow row) {
+	i := int(newRow.minute % ringSlots)
+	newRow.appendTo(r.slot(i)[:0])
+	r.newest = max(r.newest, newRow.minute)
+	r.dirtySlots[i] = true
 }
 
-// changes is what save has to write: copies, so that nobody waits for the disk.
-type changes struct {
-	path  string
-	rows  map[int][]byte // by place
-	texts string
-	whole bool // texts are all
+// pendingWrite is a copy of a ring's unsaved changes, so that they can be written without holding
+// the lock.
+type pendingWrite struct {
+	path          string
+	rows          map[int][]byte // by slot
+	texts         string         // one on each line
+	replacesTexts bool           // texts replaces the file instead of being appended
 }
 
-func (r *ring) changes() changes {
-	c := changes{path: r.path, rows: map[int][]byte{}, whole: r.wrote == 0}
-	for i := range r.dirty {
-		c.rows[i] = bytes.Clone(r.place(i))
+// takeChanges returns the unsaved changes, and marks them as saved.
+func (r *ring) takeChanges() pendingWrite {
+	c := pendingWrite{path: r.path, rows: map[int][]byte{}, replacesTexts: r.savedTexts == 0}
+	for i := range r.dirtySlots {
+		c.rows[i] = bytes.Clone(r.slot(i))
 	}
-	for _, sum := range r.order[r.wrote:] {
-		c.texts += r.texts[sum] + "\n"
+	for _, hash := range r.textOrder[r.savedTexts:] {
+		c.texts += r.texts[hash] + "\n"
 	}
-	clear(r.dirty)
-	r.wrote = len(r.order)
+	clear(r.dirtySlots)
+	r.savedTexts = len(r.textOrder)
 	return c
 }
 
-// again takes changes back that could not be written.
-func (r *ring) again(c changes) {
+// markUnsaved makes the next save repeat a write that failed.
+func (r *ring) markUnsaved(c pendingWrite) {
 	for i := range c.rows {
-		r.dirty[i] = true
+		r.dirtySlots[i] = true
 	}
-	r.wrote = 0
+	r.savedTexts = 0
 }
 
-func (c changes) save() error {
+// save writes the changes, and creates the folder if it is missing.
+func (c pendingWrite) save() error {
 	if c.path == "" || len(c.rows) == 0 && c.texts == "" {
 		return nil
 	}
@@ -206,10 +216,10 @@ func (c changes) save() error {
 	return c.write()
 }
 
-func (c changes) write() error {
+func (c pendingWrite) write() error {
 	if c.texts != "" {
 		mode := os.O_APPEND
-		if c.whole {
+		if c.replacesTexts {
 			mode = os.O_TRUNC
 		}
 		f, err := os.OpenFile(c.path+textSuffix, os.O_CREATE|os.O_WRONLY|mode, 0o600)
@@ -221,6 +231,7 @@ func (c changes) write() error {
 			return err
 		}
 	}
+
 	f, err := os.OpenFile(c.path+ringSuffix, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

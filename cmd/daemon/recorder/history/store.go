@@ -1,0 +1,289 @@
+package history
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
+)
+
+const (
+	// saveInterval is how often the history is written, and thus how much a crash may lose.
+	saveInterval = 10 * time.Second
+	// maxChunkRows limits a Chunk to about 290 KB of rows.
+	maxChunkRows = 8000
+	// LateThreshold is the delay after a change beyond which its delivery counts as late.
+	LateThreshold = time.Minute
+)
+
+// Level is the state of delivery.
+type Level uint8
+
+// The levels, from good to bad.
+const (
+	Unknown  Level = iota // no node ran
+	OK                    // delivering
+	Degraded              // delivering, with a fault
+	Stopped               // not delivering
+)
+
+// Store holds this node's history, and copies of the other nodes' histories. It is safe for
+// concurrent use.
+type Store struct {
+	dir, node string
+	log       hclog.Logger
+	startedAt time.Time // when the history began
+
+	// Counts since the last call of Observe.
+	delivered, filtered, late atomic.Uint32
+	maxDelayMillis            atomic.Int64
+
+	mu         sync.Mutex // guards the fields below; never held while writing to disk
+	local      *ring
+	others     map[string]*ring // the copies, by NodeID
+	lastSample Sample           // its Cause is the text with which the cause first appeared
+	saveFailed bool
+}
+
+// Sample is the state of delivery in one second.
+type Sample struct {
+	Level           Level
+	Leader          string
+	SettingsVersion uint64
+	Cause           string // describes the fault, if there is one
+	CauseKey        string // identifies the cause, whose text may change while it lasts
+}
+
+// Open loads the histories in dir. If dir is empty, the Store works in memory only. Open cannot
+// fail: it skips unreadable data.
+func Open(dir, node string, log hclog.Logger) *Store {
+	b := &Store{dir: dir, node: node, log: log, local: openRing(dir, node), others: map[string]*ring{}}
+	files, _ := os.ReadDir(dir) // an unreadable folder has no copies
+	for _, f := range files {
+		if other, ok := strings.CutSuffix(f.Name(), ringSuffix); ok && other != node {
+			b.others[other] = openRing(dir, other)
+		}
+	}
+
+	now := time.Now()
+	b.startedAt = b.oldestMinute()
+	if b.startedAt.IsZero() || b.startedAt.After(now) {
+		b.startedAt = now
+	}
+	return b
+}
+
+// CountDelivered counts a change that a destination accepted with the given delay. The delay is
+// ignored for a change from before the history began.
+func (b *Store) CountDelivered(changed time.Time, delay time.Duration) {
+	b.delivered.Add(1)
+	if delay <= 0 || changed.Before(b.startedAt) {
+		return
+	}
+	if delay > LateThreshold {
+		b.late.Add(1)
+	}
+	for ms := delay.Milliseconds(); ; {
+		old := b.maxDelayMillis.Load()
+		if ms <= old || b.maxDelayMillis.CompareAndSwap(old, ms) {
+			return
+		}
+	}
+}
+
+// CountFiltered counts a change that the Filter excludes.
+func (b *Store) CountFiltered() { b.filtered.Add(1) }
+
+// Observe adds one second's sample, and the counts since the last call, to the current minute.
+func (b *Store) Observe(now time.Time, sample Sample) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	causeChanged := sample.CauseKey != b.lastSample.CauseKey || sample.Level != b.lastSample.Level
+	if !causeChanged {
+		sample.Cause = b.lastSample.Cause
+	}
+	b.lastSample = sample
+
+	current := b.local.rowAt(minuteOf(now))
+	current.minute = minuteOf(now)
+	current.delivered += b.delivered.Swap(0)
+	current.filtered += b.filtered.Swap(0)
+	current.late += b.late.Swap(0)
+	current.maxDelayMillis = max(current.maxDelayMillis, uint32(min(b.maxDelayMillis.Swap(0), 1<<32-1))) //nolint:gosec // it fits
+	current.settingsVersion = uint16(sample.SettingsVersion)                                             //nolint:gosec // its lower bits
+	if sample.Leader == b.node || current.leaderHash == 0 || current.leaderHash != b.local.intern(b.node) && sample.Leader != "" {
+		current.leaderHash = b.local.intern(sample.Leader)
+	}
+	// A minute has the causes of its worst level.
+	switch {
+	case sample.Level == Stopped && current.stoppedSeconds == 0, sample.Level == Degraded && current.stoppedSeconds+current.degradedSeconds == 0:
+		current.causeHash = b.local.intern(sample.Cause)
+	case causeChanged && (sample.Level == Stopped || sample.Level == Degraded && current.stoppedSeconds == 0):
+		current.causeHash = b.local.intern(appendCause(b.local.texts[current.causeHash], sample.Cause))
+	}
+
+	switch sample.Level {
+	case Stopped:
+		current.stoppedSeconds = min(current.stoppedSeconds+1, 60)
+	case Degraded:
+		current.degradedSeconds = min(current.degradedSeconds+1, 60)
+	}
+
+	b.local.put(current)
+	b.local.newest = current.minute // moves back if the clock was ahead before
+}
+
+// CauseSeparator separates the causes of one minute. A row holds a single text, which earlier
+// releases display unchanged.
+const CauseSeparator = "; then "
+
+// appendCause adds a cause to a minute's causes, if it is new and fits.
+func appendCause(causes, cause string) string {
+	if strings.Contains(causes, cause) || len(causes)+len(CauseSeparator)+len(cause) > maxTextBytes {
+		return causes
+	}
+	return human.Join(CauseSeparator, causes, cause)
+}
+
+// LastSample returns the sample that was observed last.
+func (b *Store) LastSample() Sample {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.lastSample
+}
+
+// Run writes the history to disk periodically, and a last time when ctx is done.
+func (b *Store) Run(ctx context.Context) {
+	for range retry.Every(ctx, saveInterval) {
+		b.save()
+	}
+	b.save()
+}
+
+// save writes the changes of all rings, without holding the lock. Failed writes are retried by the
+// next save.
+func (b *Store) save() {
+	b.mu.Lock()
+	rings := b.rings()
+	pending := make([]pendingWrite, len(rings))
+	for i, r := range rings {
+		pending[i] = r.takeChanges()
+	}
+	b.mu.Unlock()
+
+	errs := make([]error, len(rings))
+	for i := range pending {
+		errs[i] = pending[i].save()
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i, err := range errs {
+		if err != nil {
+			rings[i].markUnsaved(pending[i])
+		}
+	}
+	err := errors.Join(errs...)
+	if err != nil && !b.saveFailed {
+		b.log.Warn("the history cannot be written and is kept in memory; delivery goes on", "dir", b.dir, "error", err)
+	}
+	b.saveFailed = err != nil
+}
+
+// Chunk is a part of a node's history, as it is sent to other nodes.
+type Chunk struct {
+	Rows  []byte   `json:"rows"`  // encoded as on disk
+	Texts []string `json:"texts"` // the texts whose hashes the rows contain
+	More  bool     `json:"more"`  // later rows follow
+}
+
+// ExportFrom returns this node's own rows from the given minute on. The current minute is
+// incomplete, so the receiver requests it again.
+func (b *Store) ExportFrom(minute uint32) (chunk Chunk) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if oldest := b.local.newest - min(b.local.newest, ringSlots-1); minute < oldest {
+		minute = oldest
+	}
+
+	exported := map[uint32]bool{}
+	for ; minute <= b.local.newest; minute++ {
+		r := b.local.rowAt(minute)
+		if r.minute == 0 {
+			continue
+		}
+		if len(chunk.Rows) >= maxChunkRows*rowBytes {
+			chunk.More = true
+			break
+		}
+		chunk.Rows = r.appendTo(chunk.Rows)
+		for _, hash := range []uint32{r.leaderHash, r.causeHash} {
+			if text := b.local.texts[hash]; text != "" && !exported[hash] {
+				exported[hash] = true
+				chunk.Texts = append(chunk.Texts, text)
+			}
+		}
+	}
+	return chunk
+}
+
+// NewestMinute returns the last minute in the copy of a node's history. That minute's row may be
+// incomplete.
+func (b *Store) NewestMinute(node string) uint32 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if r := b.others[node]; r != nil {
+		return r.newest
+	}
+	return 0
+}
+
+var (
+	errInvalidChunk = errors.New("what it sent is no history")
+	errFutureRows   = errors.New("its minutes are of the future: one of the two clocks is wrong")
+)
+
+// Import adds a chunk from another node to the copy of its history. It skips rows that are more
+// than an hour in the future.
+func (b *Store) Import(node string, chunk Chunk, now time.Time) error {
+	if len(chunk.Rows)%rowBytes != 0 || len(chunk.Rows) > ringSlots*rowBytes || len(chunk.Texts) > 2*len(chunk.Rows)/rowBytes {
+		return errInvalidChunk
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	nodeCopy := b.others[node]
+	if nodeCopy == nil {
+		nodeCopy = openRing(b.dir, node)
+		b.others[node] = nodeCopy
+	}
+	for _, text := range chunk.Texts {
+		nodeCopy.intern(text)
+	}
+
+	maxMinute := minuteOf(now) + 60 // a clock that is far ahead must not hide the rows that follow
+	allInFuture := len(chunk.Rows) > 0
+	for rows := chunk.Rows; len(rows) > 0; rows = rows[rowBytes:] {
+		if binary.LittleEndian.Uint32(rows) > maxMinute {
+			continue
+		}
+		allInFuture = false
+		if decoded := decodeRow(rows[:rowBytes]); decoded.minute != 0 {
+			nodeCopy.put(decoded)
+		}
+	}
+	if allInFuture { // another request would return the same rows
+		return errFutureRows
+	}
+	return nil
+}
