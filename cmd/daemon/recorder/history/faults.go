@@ -50,8 +50,13 @@ func FindFaults(minutes []Minute) []Fault {
 		case Degraded:
 			seconds = minute.DegradedSeconds
 		}
+
+		// A fault continues across a single good minute.
 		causes := strings.Split(minute.Cause, CauseSeparator)
-		if n := len(faults) - 1; n < 0 || i-lastFaulty > 2 || faults[n].Level != minute.Level || minute.Level == Degraded && !faults[n].hasCause(causes[0]) {
+		n := len(faults) - 1
+		continues := n >= 0 && i-lastFaulty <= 2 && faults[n].Level == minute.Level
+		hasNewCause := continues && minute.Level == Degraded && !faults[n].hasCause(causes[0])
+		if !continues || hasNewCause {
 			faults = append(faults, Fault{From: minute.At, Level: minute.Level})
 		}
 
@@ -65,6 +70,17 @@ func FindFaults(minutes []Minute) []Fault {
 			}
 		}
 	}
+
+	attributeLateDeliveries(faults, minutes)
+	slices.SortStableFunc(faults, func(a, b Fault) int {
+		return cmp.Or(cmp.Compare(levelRank[a.Level], levelRank[b.Level]), b.From.Compare(a.From))
+	})
+	return faults
+}
+
+// attributeLateDeliveries adds each minute's late deliveries to the last fault that began before
+// them. Both lists are oldest first.
+func attributeLateDeliveries(faults []Fault, minutes []Minute) {
 	next := 0
 	for i := range minutes {
 		m := &minutes[i]
@@ -79,10 +95,7 @@ func FindFaults(minutes []Minute) []Fault {
 			f.MaxDelay = max(f.MaxDelay, m.MaxDelay)
 		}
 	}
-	slices.SortStableFunc(faults, func(a, b Fault) int {
-		return cmp.Or(cmp.Compare(levelRank[a.Level], levelRank[b.Level]), b.From.Compare(a.From))
-	})
-	return faults
 }
 
+// levelRank is the order in which FindFaults lists the levels.
 var levelRank = map[Level]int{Stopped: 0, Unknown: 0, Degraded: 1}

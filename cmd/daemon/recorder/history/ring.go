@@ -204,7 +204,8 @@ func (r *ring) markUnsaved(c pendingWrite) {
 
 // save writes the changes, and creates the folder if it is missing.
 func (c pendingWrite) save() error {
-	if c.path == "" || len(c.rows) == 0 && c.texts == "" {
+	isEmpty := len(c.rows) == 0 && c.texts == ""
+	if c.path == "" || isEmpty {
 		return nil
 	}
 	if err := c.write(); !errors.Is(err, fs.ErrNotExist) {

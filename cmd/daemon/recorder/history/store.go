@@ -121,14 +121,23 @@ func (b *Store) Observe(now time.Time, sample Sample) {
 	current.late += b.late.Swap(0)
 	current.maxDelayMillis = max(current.maxDelayMillis, uint32(min(b.maxDelayMillis.Swap(0), 1<<32-1))) //nolint:gosec // it fits
 	current.settingsVersion = uint16(sample.SettingsVersion)                                             //nolint:gosec // its lower bits
-	if sample.Leader == b.node || current.leaderHash == 0 || current.leaderHash != b.local.intern(b.node) && sample.Leader != "" {
+
+	// Once this node has led in a minute, it stays that minute's leader.
+	if sample.Leader == b.node || current.leaderHash == 0 {
+		current.leaderHash = b.local.intern(sample.Leader)
+	} else if current.leaderHash != b.local.intern(b.node) && sample.Leader != "" {
 		current.leaderHash = b.local.intern(sample.Leader)
 	}
-	// A minute has the causes of its worst level.
+
+	// A minute keeps the causes of its worst level.
+	isFirstStopped := sample.Level == Stopped && current.stoppedSeconds == 0
+	isFirstDegraded := sample.Level == Degraded && current.stoppedSeconds+current.degradedSeconds == 0
+	isDegradedAtWorst := sample.Level == Degraded && current.stoppedSeconds == 0
+	isWorstLevel := sample.Level == Stopped || isDegradedAtWorst
 	switch {
-	case sample.Level == Stopped && current.stoppedSeconds == 0, sample.Level == Degraded && current.stoppedSeconds+current.degradedSeconds == 0:
+	case isFirstStopped, isFirstDegraded:
 		current.causeHash = b.local.intern(sample.Cause)
-	case causeChanged && (sample.Level == Stopped || sample.Level == Degraded && current.stoppedSeconds == 0):
+	case causeChanged && isWorstLevel:
 		current.causeHash = b.local.intern(appendCause(b.local.texts[current.causeHash], sample.Cause))
 	}
 
