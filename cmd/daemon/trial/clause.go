@@ -8,14 +8,17 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// longTextBytes is the length from which texts are told apart only by their beginning, so that any clause fits into a Filter.
+// longTextBytes is the length from which texts are compared only by their beginning, so that any
+// clause fits into a Filter.
 const longTextBytes = 256
 
-// subject is what a clause excludes. Nil stands for any text.
-type subject struct{ name, host, object *string }
+// alertPattern describes the alerts that a suggested clause excludes. A nil field matches any text.
+// The texts are interned, so patterns can be compared with ==.
+type alertPattern struct{ name, host, object *string }
 
-// beginning cuts a text after the character with which it becomes long. All texts that start with the result are cut at the same place.
-func beginning(text string) string {
+// longTextPrefix cuts a text at the first character boundary at or after longTextBytes. All texts
+// that start with the result are cut at the same place.
+func longTextPrefix(text string) string {
 	for i := range text {
 		if i >= longTextBytes {
 			return text[:i]
@@ -24,32 +27,35 @@ func beginning(text string) string {
 	return text
 }
 
-func (s subject) clause() string {
+// clause returns a Filter expression that excludes the alerts which match the pattern.
+func (s alertPattern) clause() string {
 	switch {
 	case s.host == nil:
-		return differs("name", *s.name)
+		return notEqualsExpr("name", *s.name)
 	case s.name == nil:
-		return differs("host", *s.host)
+		return notEqualsExpr("host", *s.host)
 	}
-	return fmt.Sprintf("not (%s and %s and %s)", matches("name", *s.name), matches("host", *s.host), matches("displayName", *s.object))
+	return fmt.Sprintf("not (%s and %s and %s)", equalsExpr("name", *s.name), equalsExpr("host", *s.host), equalsExpr("displayName", *s.object))
 }
 
-func matches(field, text string) string {
+func equalsExpr(field, text string) string {
 	if len(text) >= longTextBytes {
-		return field + " startsWith " + literal(text)
+		return field + " startsWith " + quoteLiteral(text)
 	}
-	return field + " == " + literal(text)
+	return field + " == " + quoteLiteral(text)
 }
 
-func differs(field, text string) string {
+func notEqualsExpr(field, text string) string {
 	if len(text) >= longTextBytes {
-		return "not (" + matches(field, text) + ")"
+		return "not (" + equalsExpr(field, text) + ")"
 	}
-	return field + " != " + literal(text)
+	return field + " != " + quoteLiteral(text)
 }
 
-// literal quotes a text for an expression. Invisible characters become numbers: check takes \n and \t for a Windows name's lost backslash.
-func literal(text string) string {
+// quoteLiteral quotes a text for an expression. It writes unprintable characters as numeric
+// escapes, because the check command mistakes \n and \t for a Windows name with an unescaped
+// backslash.
+func quoteLiteral(text string) string {
 	var b strings.Builder
 	for _, r := range text {
 		switch {
@@ -66,8 +72,9 @@ func literal(text string) string {
 	return "'" + b.String() + "'"
 }
 
-// FilterTemplate returns a filter with the word CLAUSE where a clause goes. The clause is first, so that it
-// also removes the alerts that are sent because the rest of the filter fails.
+// FilterTemplate returns a filter with the word CLAUSE where a clause goes. The clause comes first,
+// so that it also removes the alerts that are sent because the rest of the filter fails to
+// evaluate.
 func FilterTemplate(filter string) string {
 	if filter == "" {
 		return "CLAUSE"

@@ -17,97 +17,108 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// The limits of a shown message. Those of all pipelines fit into an answer between nodes, and a long description leaves room for the rest.
+// Limits of an example message. They let the messages of all pipelines fit into a response between
+// nodes, and keep a long description from crowding out the other fields.
 const (
 	maxMessageBytes = 6 << 10
-	maxValue        = 300 // characters
+	maxValueLength  = 300 // characters
 	maxGoneFields   = 60
 )
 
-// Example chooses the alert that shows best what a destination would get, and makes its message. It is not safe for concurrent use.
-// A nil Example has no message.
+// Example picks the alert that best illustrates what a destination would get, and renders its
+// message. It is not safe for concurrent use. A nil *Example has no message.
 type Example struct {
-	dryRun    *DryRun
-	now, then settings.Destination
+	dryRun            *DryRun
+	current, proposed settings.Destination
 
-	best   *v1.SimulatedMessage // without Text and GoneFields; nil: there is no alert yet
-	merit  int
-	at     time.Time
-	before []byte // its event with the settings in use; empty if the destination is new
-	event  alert.Event
+	best          *v1.SimulatedMessage // without Text and GoneFields; nil until an alert is picked
+	bestScore     int
+	bestModified  time.Time
+	currentBody   []byte // the best alert's event under the current settings; empty for a new destination
+	proposedEvent alert.Event
 }
 
-// NewExample only uses the encoders and rules of t, which must not be a trial whose result is shown: it would count their failures.
-func NewExample(t *DryRun, now, then settings.Destination) *Example {
-	return &Example{dryRun: t, now: now, then: then}
+// NewExample returns an Example that uses the encoders and rules of dryRun. Do not show that
+// DryRun's result, because it would count the Example's failed expressions too.
+func NewExample(dryRun *DryRun, current, proposed settings.Destination) *Example {
+	return &Example{dryRun: dryRun, current: current, proposed: proposed}
 }
 
-// Add offers one alert. Of those with the same merit, the latest is shown. inGroups need not be known for a closed alert.
+// Add considers an alert as the example. Among equally good alerts, the latest wins. inGroups need
+// not be known for a closed alert.
 func (x *Example) Add(row *alert.Alert, inGroups bool) {
 	if x == nil {
 		return
 	}
-	t := x.dryRun
-	a, selected := t.policy.AsEvaluated(row)
+
+	dryRun := x.dryRun
+	a, selected := dryRun.policy.AsEvaluated(row)
 	if !inGroups && !row.Closed() {
 		selected = false
 	}
-	merit := 0
-	for _, good := range []bool{selected, inGroups, t.ChangesEvent(a), !row.Closed(), a.ResolutionState == alert.StateNew} { // the most important first
-		merit *= 2
+
+	score := 0
+	for _, good := range []bool{selected, inGroups, dryRun.ChangesEvent(a), !row.Closed(), a.ResolutionState == alert.StateNew} { // the most important first
+		score *= 2
 		if good {
-			merit++
+			score++
 		}
 	}
-	later := merit == x.merit && a.LastModified.After(x.at)
-	if x.best != nil && merit <= x.merit && !later {
+
+	winsTie := score == x.bestScore && a.LastModified.After(x.bestModified)
+	if x.best != nil && score <= x.bestScore && !winsTie {
 		return
 	}
-	body, err := t.then.Append(nil, a)
+	body, err := dryRun.proposed.Append(nil, a)
 	if err != nil { // it would be parked
 		return
 	}
-	x.merit = merit
-	x.at = a.LastModified
-	x.event = alert.Event{Version: a.Version(), Body: body, IsLogEntry: a.LogEntry != nil}
+
+	x.bestScore = score
+	x.bestModified = a.LastModified
+	x.proposedEvent = alert.Event{Version: a.Version(), Body: body, IsLogEntry: a.LogEntry != nil}
 	x.best = &v1.SimulatedMessage{
 		Alert: a.ID.String(), Name: strings.Clone(human.Clip(nameOf(a), maxValueBytes)), Host: strings.Clone(human.Clip(normalise.HostOf(a), maxValueBytes)),
 		Object: strings.Clone(human.Clip(normalise.ObjectOf(a), maxValueBytes)), FilteredOut: !selected,
 	}
-	if t.now != nil {
-		x.before, _ = t.now.Append(nil, a) // without an event, no field goes
+	if dryRun.current != nil {
+		x.currentBody, _ = dryRun.current.Append(nil, a) // after an error, no field is reported as gone
 	}
 }
 
-// Message is that of the chosen alert, or else of an invented one. It is nil for SCOM's events if there are none.
+// Message returns the message for the best alert, or for an invented alert if there is none. For
+// SCOM's events it returns nil instead of inventing one.
 func (x *Example) Message() *v1.SimulatedMessage {
 	if x == nil {
 		return nil
 	}
-	invents := x.best == nil && x.then.Stream != settings.StreamEvents
-	if invents {
+	isInvented := x.best == nil && x.proposed.Stream != settings.StreamEvents
+	if isInvented {
 		x.Add(inventedAlert(), true)
 	}
 	if x.best == nil {
 		return nil
 	}
-	shown := *x.best
-	if invents {
-		shown = v1.SimulatedMessage{Name: shown.Name, Host: shown.Host, Object: shown.Object}
+
+	result := *x.best
+	if isInvented {
+		result = v1.SimulatedMessage{Name: result.Name, Host: result.Host, Object: result.Object}
 	}
-	message := x.then.MessageOf(x.event)
+
+	message := x.proposed.MessageOf(x.proposedEvent)
 	text := redact.URLPasswords(message.Chat)
 	if message.JSON != nil {
 		text = fieldLines(message.JSON)
 	}
-	shown.Text = human.Truncate(text, maxMessageBytes)
+	result.Text = human.Truncate(text, maxMessageBytes)
 	if len(text) > maxMessageBytes {
-		shown.Text += "…"
+		result.Text += "…"
 	}
+
 	gone := x.goneFields(message)
-	shown.GoneFields = gone[:min(len(gone), maxGoneFields)]
-	shown.MoreGoneFields = len(gone) - len(shown.GoneFields)
-	return &shown
+	result.GoneFields = gone[:min(len(gone), maxGoneFields)]
+	result.MoreGoneFields = len(gone) - len(result.GoneFields)
+	return &result
 }
 
 func inventedAlert() *alert.Alert {
@@ -120,18 +131,19 @@ func inventedAlert() *alert.Alert {
 	}
 }
 
-// goneFields are those that the message has only with the settings in use. In a chat, they are lines of the text.
+// goneFields returns the fields that the message has only under the current settings. In a chat,
+// they are lines of the text.
 func (x *Example) goneFields(message settings.Message) (gone []string) {
 	if message.JSON == nil {
-		for _, name := range slices.Sorted(maps.Keys(x.now.Mapping)) {
-			if _, stays := x.then.Mapping[name]; !stays && strings.HasPrefix(name, "custom_info.") {
+		for _, name := range slices.Sorted(maps.Keys(x.current.Mapping)) {
+			if _, stays := x.proposed.Mapping[name]; !stays && strings.HasPrefix(name, "custom_info.") {
 				gone = append(gone, name)
 			}
 		}
 		return gone
 	}
-	kept := fieldsOf(x.event.Body)
-	for _, old := range fieldsOf(x.before) {
+	kept := fieldsOf(x.proposedEvent.Body)
+	for _, old := range fieldsOf(x.currentBody) {
 		if !slices.ContainsFunc(kept, func(f normalise.Field) bool { return f.Name == old.Name }) {
 			gone = append(gone, human.Clip(old.Name, maxValueBytes))
 		}
@@ -139,35 +151,37 @@ func (x *Example) goneFields(message settings.Message) (gone []string) {
 	return gone
 }
 
-// fieldLines has a line for each field. The values stay JSON, so that a number differs from a text.
+// fieldLines formats an event with one line for each field. The values stay JSON, so that a number
+// can be told from a string.
 func fieldLines(event []byte) string {
 	var lines []string
 	for _, f := range fieldsOf(event) {
-		lines = append(lines, f.Name+": "+human.Clip(redact.URLPasswords(f.Text), maxValue))
+		lines = append(lines, f.Name+": "+human.Clip(redact.URLPasswords(f.Text), maxValueLength))
 	}
 	return strings.Join(lines, "\n")
 }
 
-// fieldsOf lists the fields of a JSON object in their order, with dots between the names as in Mapping. A list is one value.
-func fieldsOf(object []byte) (all []normalise.Field) {
+// fieldsOf lists the fields of a JSON object in order, with nested names joined by dots as in
+// Mapping. An array is one value.
+func fieldsOf(object []byte) (fields []normalise.Field) {
 	dec := jsontext.NewDecoder(bytes.NewReader(object), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 	if _, err := dec.ReadToken(); err != nil {
 		return nil
 	}
 	for dec.PeekKind() == '"' {
-		token, _ := dec.ReadToken() // a fault also ends the value
+		token, _ := dec.ReadToken() // an error recurs in ReadValue
 		name := token.String()
 		value, err := dec.ReadValue()
 		if err != nil {
 			break
 		}
 		if value.Kind() != '{' {
-			all = append(all, normalise.Field{Name: name, Text: string(value)})
+			fields = append(fields, normalise.Field{Name: name, Text: string(value)})
 			continue
 		}
 		for _, inner := range fieldsOf(value) {
-			all = append(all, normalise.Field{Name: name + "." + inner.Name, Text: inner.Text})
+			fields = append(fields, normalise.Field{Name: name + "." + inner.Name, Text: inner.Text})
 		}
 	}
-	return all
+	return fields
 }

@@ -14,23 +14,26 @@ import (
 )
 
 const (
-	// NoiseDays is how long SCOM keeps closed alerts by default.
+	// NoiseDays is the period of a report. It equals how long SCOM keeps closed alerts by default.
 	NoiseDays = 7
-	// MinRecurrences is how often an alert must be raised for one object to count as coming back.
+	// MinRecurrences is how often an alert must be raised for one object to count as recurring.
 	MinRecurrences = 5
-	// noiseLines bounds each list of a report.
-	noiseLines = 10
-	// maxNoiseAlerts and maxNoiseTextBytes bound the memory. Estimating beyond them would break the promise that a clause removes what it says.
+	// maxSuggestions limits each list of a report.
+	maxSuggestions = 10
+	// maxNoiseAlerts and maxNoiseTextBytes limit the memory. Counting stops there, because an
+	// estimate would break the promise that a clause removes as many alerts as the report states.
 	maxNoiseAlerts    = 500_000
 	maxNoiseTextBytes = 64 << 20
 )
 
+// suggestedHolds are the values of HoldSeconds whose effect a report shows.
 var suggestedHolds = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute}
 
-// ErrTooManyAlerts says that a Noise takes no more alerts.
+// ErrTooManyAlerts means that a NoiseCounter is full.
 var ErrTooManyAlerts = errors.New("too many alerts for one report")
 
-// NoiseReport says which alerts each destination gets most, and what would remove them.
+// NoiseReport lists the alerts that each destination gets most often, and the settings that would
+// remove them.
 type NoiseReport struct {
 	Since        time.Time          `json:"since"`
 	Read         int                `json:"read"`       // alerts raised since then
@@ -41,13 +44,14 @@ type NoiseReport struct {
 	GlobalTemplate string `json:"globalFilterTemplate"`
 }
 
-// DestinationNoise is one destination's part of a report. Its lists are about the alerts in Sent.
+// DestinationNoise is one destination's part of a report. Its suggestions are based on the alerts
+// in Sent.
 type DestinationNoise struct {
 	Name           string             `json:"name"`
 	FilterTemplate string             `json:"filterTemplate"` // its Filter, with the word CLAUSE where a clause goes
 	HoldSeconds    float64            `json:"holdSeconds"`
-	Selected       int                `json:"selected"` // by Filter, GlobalFilter, Computers and Groups
-	Sent           Tally              `json:"sent"`     // of Selected, those that outlast HoldSeconds
+	Selected       int                `json:"selected"` // alerts that pass Filter, GlobalFilter, Computers and Groups
+	Sent           Tally              `json:"sent"`     // the selected alerts that outlast HoldSeconds
 	Names          []ClauseSuggestion `json:"names"`
 	Hosts          []ClauseSuggestion `json:"hosts"`
 	Recurring      []ClauseSuggestion `json:"recurring"`
@@ -61,7 +65,7 @@ type Tally struct {
 	Errors int `json:"errors"`
 }
 
-func (t Tally) plus(a raised) Tally {
+func (t Tally) with(a alertSummary) Tally {
 	t.Alerts++
 	if a.severity == alert.Error {
 		t.Errors++
@@ -69,58 +73,61 @@ func (t Tally) plus(a raised) Tally {
 	return t
 }
 
-// ClauseSuggestion is a suggested part of a Filter.
+// ClauseSuggestion is a clause that could be added to a Filter, with the alerts that it would
+// remove.
 type ClauseSuggestion struct {
 	Clause  string `json:"clause"`
 	Removes Tally  `json:"removes"`
 }
 
-// HoldSuggestion is a suggested HoldSeconds.
+// HoldSuggestion is a possible HoldSeconds, with the alerts that it would remove.
 type HoldSuggestion struct {
 	HoldSeconds float64 `json:"holdSeconds"`
-	Closed      int     `json:"closed"` // of Selected, within that time
+	Closed      int     `json:"closed"` // the selected alerts that closed within that time
 	Removes     Tally   `json:"removes"`
 }
 
-// Selection is what decides which alerts a destination gets.
+// Selection holds the settings that decide which alerts a destination gets.
 type Selection struct {
 	Name, Filter string
 	Policy       decide.Policy
 }
 
-// NoiseCounter keeps a few bytes of each alert, once for all destinations. It is not safe for concurrent use.
+// NoiseCounter builds a NoiseReport. It keeps a few bytes for each alert, shared by all
+// destinations. It is not safe for concurrent use.
 type NoiseCounter struct {
 	since        time.Time
 	destinations []Selection
-	alerts       map[alert.ID]raised
+	alerts       map[alert.ID]alertSummary
 	unreadable   map[alert.ID]bool
-	texts        map[string]*string // each name and host once
-	textBytes    int
-	full         bool
+	interned     map[string]*string // one copy of each name, host and object
+	textBytes    int                // total size of interned
+	isFull       bool
 }
 
-// raised is what is kept of an alert.
-type raised struct {
-	subject
+// alertSummary is the part of an alert that a NoiseCounter keeps.
+type alertSummary struct {
+	alertPattern
 	selected, sent uint64 // a bit for each destination; settings allow fewer than 64
 	severity       alert.Severity
-	closedWithin   [len(suggestedHolds)]bool
+	closedWithin   [len(suggestedHolds)]bool // for each of suggestedHolds
 }
 
-// NewNoiseCounter counts the alerts that were raised since a time.
+// NewNoiseCounter returns a counter for the alerts that were raised since the given time.
 func NewNoiseCounter(since time.Time, destinations []Selection) *NoiseCounter {
-	return &NoiseCounter{since: since, destinations: destinations, alerts: map[alert.ID]raised{}, unreadable: map[alert.ID]bool{}, texts: map[string]*string{}}
+	return &NoiseCounter{since: since, destinations: destinations, alerts: map[alert.ID]alertSummary{}, unreadable: map[alert.ID]bool{}, interned: map[string]*string{}}
 }
 
-// Len is the number of alerts so far.
+// Len returns the number of alerts counted so far.
 func (n *NoiseCounter) Len() int { return len(n.alerts) }
 
-// Add judges a row for the destinations with these indexes. An alert counts once, however often it is added. The only error is ErrTooManyAlerts.
+// Add evaluates a row for the destinations with the given indexes. An alert counts once, however
+// often it is added. The only error is ErrTooManyAlerts.
 func (n *NoiseCounter) Add(row alert.Row, destinations []int) error {
 	a := row.Alert
 	switch {
 	case len(n.alerts)+len(n.unreadable) >= maxNoiseAlerts || n.textBytes >= maxNoiseTextBytes:
-		n.full = true
+		n.isFull = true
 		return ErrTooManyAlerts
 	case a == nil:
 		n.unreadable[row.ID] = true
@@ -128,27 +135,29 @@ func (n *NoiseCounter) Add(row alert.Row, destinations []int) error {
 	case cmp.Or(a.TimeAdded, a.LastModified).Before(n.since):
 		return nil
 	}
-	r, known := n.alerts[a.ID]
+
+	summary, known := n.alerts[a.ID]
 	if !known {
-		// as a clause compares them
+		// Normalise the texts as a Filter sees them.
 		name := normalise.OneLine(a.Name)
 		object := normalise.OneLine(a.ObjectDisplayName)
-		r.subject = subject{name: n.keep(name), host: n.keep(strings.ToLower(normalise.HostOf(a))), object: n.keep(object)}
-		r.severity = a.Severity
+		summary.alertPattern = alertPattern{name: n.intern(name), host: n.intern(strings.ToLower(normalise.HostOf(a))), object: n.intern(object)}
+		summary.severity = a.Severity
 		for i, hold := range suggestedHolds {
-			r.closedWithin[i] = closedInHold(a, hold)
+			summary.closedWithin[i] = closedInHold(a, hold)
 		}
 	}
+
 	for _, i := range destinations {
 		policy := &n.destinations[i].Policy
 		if _, wanted := policy.AsEvaluated(a); wanted {
-			r.selected |= 1 << i
+			summary.selected |= 1 << i
 			if !closedInHold(a, policy.Hold) {
-				r.sent |= 1 << i
+				summary.sent |= 1 << i
 			}
 		}
 	}
-	n.alerts[a.ID] = r
+	n.alerts[a.ID] = summary
 	return nil
 }
 
@@ -157,71 +166,74 @@ func closedInHold(a *alert.Alert, hold time.Duration) bool {
 	return policy.ClosedInHold(a, &decide.Times{QueryStart: a.ClosedAt()})
 }
 
-// keep returns the one copy of a text's beginning.
-func (n *NoiseCounter) keep(text string) *string {
-	text = beginning(text)
-	if n.texts[text] == nil {
-		own := strings.Clone(text)
-		n.texts[own] = &own
-		n.textBytes += len(own)
+// intern returns the shared copy of a text, cut by longTextPrefix.
+func (n *NoiseCounter) intern(text string) *string {
+	text = longTextPrefix(text)
+	if n.interned[text] == nil {
+		cloned := strings.Clone(text)
+		n.interned[cloned] = &cloned
+		n.textBytes += len(cloned)
 	}
-	return n.texts[text]
+	return n.interned[text]
 }
 
-// Result is the report.
+// Result returns the report for the alerts added so far.
 func (n *NoiseCounter) Result() NoiseReport {
-	report := NoiseReport{Since: n.since, Read: len(n.alerts), Unreadable: len(n.unreadable), Truncated: n.full, Destinations: []DestinationNoise{}}
+	report := NoiseReport{Since: n.since, Read: len(n.alerts), Unreadable: len(n.unreadable), Truncated: n.isFull, Destinations: []DestinationNoise{}}
 	for i, d := range n.destinations {
-		report.Destinations = append(report.Destinations, n.of(d, 1<<i))
+		report.Destinations = append(report.Destinations, n.destinationReport(d, 1<<i))
 	}
 	return report
 }
 
-func (n *NoiseCounter) of(s Selection, bit uint64) DestinationNoise {
-	d := DestinationNoise{
-		Name: s.Name, FilterTemplate: FilterTemplate(s.Filter), HoldSeconds: s.Policy.Hold.Seconds(),
-		Names:     n.frequent(bit, 2, func(s subject) subject { return subject{name: s.name} }),
-		Hosts:     n.frequent(bit, 2, func(s subject) subject { return subject{host: s.host} }),
-		Recurring: n.frequent(bit, MinRecurrences, func(s subject) subject { return s }),
+// destinationReport builds the report for the destination whose bit in alertSummary is given.
+func (n *NoiseCounter) destinationReport(selection Selection, bit uint64) DestinationNoise {
+	report := DestinationNoise{
+		Name: selection.Name, FilterTemplate: FilterTemplate(selection.Filter), HoldSeconds: selection.Policy.Hold.Seconds(),
+		Names:     n.suggestClauses(bit, 2, func(s alertPattern) alertPattern { return alertPattern{name: s.name} }),
+		Hosts:     n.suggestClauses(bit, 2, func(s alertPattern) alertPattern { return alertPattern{host: s.host} }),
+		Recurring: n.suggestClauses(bit, MinRecurrences, func(s alertPattern) alertPattern { return s }),
 	}
-	selected, sent := n.count(bit, func(raised) bool { return true })
-	d.Selected = selected
-	d.Sent = sent
+	selected, sent := n.count(bit, func(alertSummary) bool { return true })
+	report.Selected = selected
+	report.Sent = sent
 	for i, hold := range suggestedHolds {
-		selected, sent = n.count(bit, func(a raised) bool { return a.closedWithin[i] })
-		d.Holds = append(d.Holds, HoldSuggestion{HoldSeconds: hold.Seconds(), Closed: selected, Removes: sent})
+		selected, sent = n.count(bit, func(a alertSummary) bool { return a.closedWithin[i] })
+		report.Holds = append(report.Holds, HoldSuggestion{HoldSeconds: hold.Seconds(), Closed: selected, Removes: sent})
 	}
-	return d
+	return report
 }
 
-func (n *NoiseCounter) count(bit uint64, matches func(raised) bool) (selected int, sent Tally) {
+func (n *NoiseCounter) count(bit uint64, matches func(alertSummary) bool) (selected int, sent Tally) {
 	for _, a := range n.alerts {
 		if a.selected&bit != 0 && matches(a) {
 			selected++
 		}
 		if a.sent&bit != 0 && matches(a) {
-			sent = sent.plus(a)
+			sent = sent.with(a)
 		}
 	}
 	return selected, sent
 }
 
-// frequent groups a destination's alerts, and returns the clauses for the largest groups that have at least so many.
-func (n *NoiseCounter) frequent(bit uint64, least int, groupOf func(subject) subject) []ClauseSuggestion {
-	groups := map[subject]Tally{}
+// suggestClauses groups the alerts sent to a destination, and returns clauses for the largest
+// groups that have at least minAlerts.
+func (n *NoiseCounter) suggestClauses(bit uint64, minAlerts int, groupOf func(alertPattern) alertPattern) []ClauseSuggestion {
+	groups := map[alertPattern]Tally{}
 	for _, a := range n.alerts {
-		if group := groupOf(a.subject); a.sent&bit != 0 {
-			groups[group] = groups[group].plus(a)
+		if group := groupOf(a.alertPattern); a.sent&bit != 0 {
+			groups[group] = groups[group].with(a)
 		}
 	}
-	maps.DeleteFunc(groups, func(_ subject, t Tally) bool { return t.Alerts < least })
+	maps.DeleteFunc(groups, func(_ alertPattern, t Tally) bool { return t.Alerts < minAlerts })
+
 	top := []ClauseSuggestion{}
 	for group, tally := range groups {
 		top = append(top, ClauseSuggestion{Clause: group.clause(), Removes: tally})
 		slices.SortFunc(top, func(a, b ClauseSuggestion) int {
 			return cmp.Or(cmp.Compare(b.Removes.Alerts, a.Removes.Alerts), strings.Compare(a.Clause, b.Clause))
 		})
-		top = top[:min(len(top), noiseLines)]
+		top = top[:min(len(top), maxSuggestions)]
 	}
 	return top
 }

@@ -22,11 +22,11 @@ func FuzzAClauseExcludesItsAlert(f *testing.F) {
 	}
 	f.Add(strings.Repeat(" a ", 200))
 	f.Fuzz(func(t *testing.T, name string) {
-		kept, host := beginning(normalise.OneLine(name)), "sql07"
+		kept, host := longTextPrefix(normalise.OneLine(name)), "sql07"
 		if !utf8.ValidString(name) || kept == "other" { // the client repairs SCOM's texts
 			return
 		}
-		clause := subject{name: &kept, host: &host, object: &kept}.clause()
+		clause := alertPattern{name: &kept, host: &host, object: &kept}.clause()
 		filter := compile(t, clause, nil)
 		a := alert.Alert{Name: name, PrincipalName: "SQL07", ObjectDisplayName: name}
 		other := a
@@ -95,7 +95,7 @@ func TestNamesThatOneClauseExcludesAreCountedTogether(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if len(n.texts) != 2 {
-		t.Errorf("got %v, want one name and one host", n.texts)
+	if len(n.interned) != 2 {
+		t.Errorf("got %v, want one name and one host", n.interned)
 	}
 }

@@ -1,0 +1,394 @@
+// Package trial predicts what settings would do with SCOM's alerts, without sending anything. A
+// DryRun compares proposed settings with the current settings, and an Example renders a sample
+// message. A Comparison compares with the alerts that another connector has sent to Moogsoft. A
+// NoiseCounter finds frequent alerts that settings could remove. The command line and the packages
+// delivery and operator use it. Start with dryrun.go.
+package trial
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/redact"
+	"scomconnector/publisher/normalise"
+)
+
+const (
+	// MaxAlerts limits the alerts in one dry run.
+	MaxAlerts = 100_000
+	// LookbackHours is how far back a dry run reads closed alerts.
+	LookbackHours = 24
+	// minRepresentative is the number of alerts below which a result warns that it may not be
+	// representative.
+	minRepresentative = 20
+	// maxListed limits the reasons and the fields in a result, and maxValueBytes the length of a
+	// value.
+	maxListed     = 20
+	maxValueBytes = 100
+	// MaxListedLocal limits the alerts in a result that does not pass between nodes. The client
+	// reads up to 64 MiB.
+	MaxListedLocal = 50_000
+	// MaxListedRemote limits the alerts in other results, and SCOM's events. A response between
+	// nodes holds 1 MiB.
+	MaxListedRemote = 1000
+	// maxEventLength limits a listed event, for the same reason.
+	maxEventLength = 32 << 10
+)
+
+// DryRun compares the current and the proposed settings of one destination. In the result, "Now"
+// stands for the current settings and "Then" for the proposed settings. It is not safe for
+// concurrent use.
+type DryRun struct {
+	name              string
+	terms             vocabulary
+	current, proposed *normalise.Normaliser // current is nil for a new destination
+	result            v1.SimulatedDestination
+	reasons           map[string]*v1.SimulatedReason // by the condition of the proposed Filter that excludes alerts
+	fields            map[string]*v1.SimulatedField  // the event fields that change, by path
+	errorsSentNow     int                            // alerts of severity Error that the current settings send
+	errorsStillSent   int                            // those of errorsSentNow that the proposed settings send too
+	tried             int                            // alerts added
+	globallyExcluded  int                            // by the GlobalFilter; counted only while no alert would be sent
+	policy            decide.Policy                  // of the proposed settings
+	rekeyedAlerts     int                            // open alerts whose key at the destination may change
+	changedKeyFields  map[string]bool
+	eventBuffers      [2][]byte // the last alert's current and proposed event
+	maxListedAlerts   int       // 0 turns listing off
+	listsEvents       bool
+	listedUnchanged   []v1.SimulatedAlert
+	listedChanged     []v1.SimulatedAlert // alerts that only one of the two settings sends
+}
+
+// vocabulary holds the words in which warnings about alerts and about SCOM's events differ.
+type vocabulary struct{ singular, plural, filter, filterWithArticle, severity string }
+
+var (
+	alertTerms = vocabulary{singular: "alert", plural: "alerts", filter: "Filter", filterWithArticle: "a Filter", severity: "severity"}
+	eventTerms = vocabulary{singular: "event", plural: "events", filter: "EventFilter", filterWithArticle: "an EventFilter", severity: "level"}
+)
+
+// New returns a DryRun for the named destination. current is nil if the destination is new.
+func New(name string, current, proposed *normalise.Normaliser) *DryRun {
+	return &DryRun{
+		name: name, terms: alertTerms, current: current, proposed: proposed, policy: decide.Policy{Filter: proposed},
+		reasons: map[string]*v1.SimulatedReason{}, fields: map[string]*v1.SimulatedField{}, changedKeyFields: map[string]bool{},
+	}
+}
+
+// NewForEvents is New for SCOM's events.
+func NewForEvents(name string, current, proposed *normalise.Normaliser) *DryRun {
+	t := New(name, current, proposed)
+	t.terms = eventTerms
+	return t
+}
+
+// nameOf returns the display name of an alert or an event.
+func nameOf(a *alert.Alert) string {
+	if a.LogEntry != nil {
+		return normalise.EventName(a.LogEntry)
+	}
+	return a.Name
+}
+
+// EnableListing makes the result list up to limit alerts, if either flag is set. withEvents also
+// lists their events, and is meant for a run with a single alert.
+func (t *DryRun) EnableListing(listAlerts, withEvents bool, limit int) {
+	if listAlerts || withEvents {
+		t.maxListedAlerts = max(limit, 1)
+		t.listsEvents = withEvents
+	}
+}
+
+// Encoders returns the encoders that Add uses.
+func (t *DryRun) Encoders() []*normalise.Normaliser {
+	return []*normalise.Normaliser{t.proposed, cmp.Or(t.current, t.proposed)}
+}
+
+// Filter returns the proposed filter.
+func (t *DryRun) Filter() decide.Filter { return t.proposed }
+
+// FilterInUse returns the current filter, and false if the destination is new.
+func (t *DryRun) FilterInUse() (decide.Filter, bool) { return t.current, t.current != nil }
+
+// SetPolicy makes the dry run apply a pipeline's rules. The policy's Filter must be the proposed
+// filter.
+func (t *DryRun) SetPolicy(p decide.Policy) {
+	t.policy = p
+	t.result.HoldSeconds = p.Hold.Seconds()
+}
+
+// addToListing adds an alert's outcome to the list for the result, unless that list is full.
+func (t *DryRun) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
+	listed := v1.SimulatedAlert{
+		Alert: a.ID.String(), Name: human.Clip(nameOf(a), maxValueBytes), Host: human.Clip(normalise.HostOf(a), maxValueBytes),
+		Object:   human.Clip(normalise.ObjectOf(a), maxValueBytes),
+		Severity: a.Severity.String(), SentNow: sentNow, SentThen: sentThen, Acknowledged: sentThen && t.isWithheldAsAcknowledged(a), Ended: ended,
+	}
+
+	excluder := t.proposed
+	if sentThen {
+		excluder = t.current
+	}
+	if (!sentNow || !sentThen) && excluder != nil {
+		if why := excluder.WhyFiltered(a); len(why) > 0 {
+			listed.Part = human.Clip(why[0].Label(), maxValueBytes)
+		}
+	}
+	if t.listsEvents {
+		listed.EventNow, listed.EventThen = eventOf(t.current, a), eventOf(t.proposed, a)
+	}
+
+	list := &t.listedUnchanged
+	if sentNow != sentThen {
+		list = &t.listedChanged
+	}
+	if len(*list) < t.maxListedAlerts {
+		*list = append(*list, listed)
+	}
+}
+
+// eventOf returns an alert's event as text without passwords, or "" if n is nil.
+func eventOf(n *normalise.Normaliser, a *alert.Alert) string {
+	if n == nil {
+		return ""
+	}
+	b, err := n.Append(nil, a)
+	if err != nil {
+		return "it cannot be converted to an event: " + err.Error()
+	}
+	return human.Clip(redact.URLPasswords(string(b)), maxEventLength)
+}
+
+// Add evaluates one alert. An alert that has ended is evaluated as it was while it was new, since
+// Filters decide about new alerts.
+func (t *DryRun) Add(row *alert.Alert) {
+	isOpen := !row.Closed()
+	closedInHold := t.policy.ClosedInHold(row, &decide.Times{QueryStart: row.ClosedAt()})
+	t.tried++
+	a, sentThen := t.policy.AsEvaluated(row)
+	sentNow := false
+	if t.current != nil {
+		inUse := decide.Policy{LifeCycle: t.policy.LifeCycle, Filter: t.current}
+		_, sentNow = inUse.AsEvaluated(row)
+	}
+
+	result := &t.result
+	if sentNow {
+		result.SentNow++
+	}
+	if sentThen {
+		result.SentThen++
+	}
+	if result.SentThen == 0 && slices.ContainsFunc(t.proposed.WhyFiltered(a), func(f normalise.FailedCondition) bool { return f.Global }) {
+		t.globallyExcluded++
+	}
+	if sentThen && t.isWithheldAsAcknowledged(a) {
+		result.Acknowledged++
+		if !sentNow {
+			result.FreedAcknowledged++
+		}
+	}
+	if sentThen && closedInHold {
+		result.Spared++
+	}
+	if a.Severity == alert.Error && sentNow {
+		t.errorsSentNow++
+		if sentThen {
+			t.errorsStillSent++
+		}
+	}
+
+	if t.maxListedAlerts > 0 {
+		t.addToListing(a, sentNow, sentThen, t.policy.IsEndState(row.ResolutionState))
+	}
+	switch {
+	case sentNow && !sentThen:
+		result.Held++
+		t.countExclusion(a)
+	case sentThen && !sentNow:
+		result.Freed++
+	case sentNow && sentThen:
+		t.countChangedFields(a, isOpen)
+	}
+}
+
+func (t *DryRun) isWithheldAsAcknowledged(a *alert.Alert) bool {
+	return t.policy.WithholdsAcknowledged() && a.ResolutionState == alert.StateAcknowledged
+}
+
+// countExclusion counts the first condition of the proposed Filter that excludes the alert.
+func (t *DryRun) countExclusion(a *alert.Alert) {
+	part := "the " + t.terms.filter
+	if why := t.proposed.WhyFiltered(a); len(why) > 0 {
+		part = why[0].Label()
+	}
+	r := t.reasons[part]
+	if r == nil {
+		r = &v1.SimulatedReason{Part: part, Name: strings.Clone(nameOf(a)), Host: strings.Clone(normalise.HostOf(a))}
+		t.reasons[part] = r
+	}
+	r.Count++
+}
+
+// ChangesEvent reports whether the proposed settings give the alert a different event.
+func (t *DryRun) ChangesEvent(a *alert.Alert) bool {
+	if t.current == nil {
+		return false
+	}
+	var err [2]error
+	t.eventBuffers[0], err[0] = t.current.Append(t.eventBuffers[0][:0], a)
+	t.eventBuffers[1], err[1] = t.proposed.Append(t.eventBuffers[1][:0], a)
+	return err[0] == nil && err[1] == nil && !bytes.Equal(t.eventBuffers[0], t.eventBuffers[1])
+}
+
+// countChangedFields counts the fields of the alert's event that the proposed settings change.
+func (t *DryRun) countChangedFields(a *alert.Alert, isOpen bool) {
+	if !t.ChangesEvent(a) {
+		return
+	}
+
+	before := flattenEvent(t.eventBuffers[0])
+	after := flattenEvent(t.eventBuffers[1])
+	for field := range after {
+		if _, known := before[field]; !known {
+			before[field] = ""
+		}
+	}
+
+	keyChanged := false
+	for field, oldValue := range before {
+		newValue := after[field]
+		if oldValue == newValue {
+			continue
+		}
+		f := t.fields[field]
+		if f == nil {
+			f = &v1.SimulatedField{Field: field, Now: displayValue(oldValue), Then: displayValue(newValue)}
+			t.fields[field] = f
+		}
+		f.Count++
+		if isOpen && oldValue != "" && t.current.MayBeKey(field) {
+			keyChanged = true
+			t.changedKeyFields[field] = true
+		}
+	}
+	if keyChanged {
+		t.rekeyedAlerts++
+	}
+}
+
+// displayValue returns a field's value without the passwords that a Mapping may have put into it.
+func displayValue(value string) string { return human.Clip(redact.URLPasswords(value), maxValueBytes) }
+
+// flattenEvent returns an event's values as text, by their dotted paths.
+func flattenEvent(event []byte) map[string]string {
+	values := map[string]string{}
+	var root any
+	if json.Unmarshal(event, &root) != nil {
+		return values
+	}
+	var walk func(path string, v any)
+	walk = func(path string, v any) {
+		if object, ok := v.(map[string]any); ok {
+			for name, inner := range object {
+				walk(strings.TrimPrefix(path+"."+name, "."), inner)
+			}
+			return
+		}
+		values[path] = fmt.Sprint(v)
+	}
+	walk("", root)
+	return values
+}
+
+// inListOrder groups the alerts by outcome, those whose outcome changes first, and sorts each group by title.
+func inListOrder(a, b v1.SimulatedAlert) int {
+	return cmp.Or(
+		cmp.Compare(outcomeRank(a), outcomeRank(b)),
+		strings.Compare(a.Name, b.Name), strings.Compare(a.Host, b.Host), strings.Compare(a.Object, b.Object),
+	)
+}
+
+func outcomeRank(a v1.SimulatedAlert) int {
+	switch {
+	case a.SentNow && !a.SentThen:
+		return 0
+	case !a.SentNow && a.SentThen:
+		return 1
+	case a.SentThen:
+		return 2
+	}
+	return 3
+}
+
+// causeOfNothingSent names the filters that together exclude every alert.
+func (t *DryRun) causeOfNothingSent() string {
+	switch t.globallyExcluded {
+	case 0:
+		return t.terms.filter
+	case t.tried:
+		return normalise.GlobalFilterKey
+	}
+	return t.terms.filter + ", together with the " + normalise.GlobalFilterKey + ","
+}
+
+// Result returns the comparison, with warnings about likely mistakes.
+func (t *DryRun) Result() v1.SimulatedDestination {
+	result := t.result
+	result.Name = t.name
+	result.Reasons = []v1.SimulatedReason{}
+	result.Fields = []v1.SimulatedField{}
+	result.Warnings = []string{}
+
+	result.Alerts = append(append([]v1.SimulatedAlert{}, t.listedChanged...), t.listedUnchanged...)
+	result.Alerts = result.Alerts[:min(len(result.Alerts), t.maxListedAlerts)]
+	slices.SortStableFunc(result.Alerts, inListOrder)
+	if t.maxListedAlerts > 0 {
+		result.More = t.tried - len(result.Alerts)
+	}
+
+	for _, reason := range t.reasons {
+		result.Reasons = append(result.Reasons, *reason)
+	}
+	slices.SortFunc(result.Reasons, func(a, b v1.SimulatedReason) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Part, b.Part))
+	})
+	for _, field := range slices.Sorted(maps.Keys(t.fields)) {
+		result.Fields = append(result.Fields, *t.fields[field])
+	}
+	result.Reasons = result.Reasons[:min(len(result.Reasons), maxListed)]
+	result.Fields = result.Fields[:min(len(result.Fields), maxListed)]
+	warn := func(format string, args ...any) {
+		result.Warnings = append(result.Warnings, fmt.Sprintf(format, args...))
+	}
+	switch {
+	case t.tried > 0 && result.SentThen == 0:
+		warn("NOTHING WOULD BE SENT. The %s lets none of %d %s through.", t.causeOfNothingSent(), t.tried, t.terms.plural)
+	case t.errorsSentNow > 0 && t.errorsStillSent == 0:
+		warn("No %s of %s Error would be sent; there were %d.", t.terms.singular, t.terms.severity, t.errorsSentNow)
+	case result.SentThen*10 < result.SentNow:
+		warn("Of %d %s that are sent now, %d would be left.", result.SentNow, t.terms.plural, result.SentThen)
+	case t.errorsStillSent < t.errorsSentNow:
+		warn("%d of the %d have %s Error.", t.errorsSentNow-t.errorsStillSent, result.Held, t.terms.severity)
+	}
+	if t.rekeyedAlerts > 0 {
+		warn("The %s of %d open alerts changes: a destination that merges by it will hold each of them twice, and the old ones will not be closed.",
+			human.List(slices.Sorted(maps.Keys(t.changedKeyFields)), "or"), t.rekeyedAlerts)
+	}
+	if n, err := t.proposed.ErrorCount(), t.proposed.LastError(); n > 0 {
+		warn("An expression fails %d times: %v. Then the default stays, and %s lets the %s through.", n, err, t.terms.filterWithArticle, t.terms.singular)
+	}
+	if t.tried < minRepresentative && !t.listsEvents {
+		warn("Only %d %s to test with: the result may not be representative.", t.tried, t.terms.plural)
+	}
+	return result
+}
