@@ -138,13 +138,15 @@ func (t *DryRun) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
 	if sentThen {
 		excluder = t.current
 	}
-	if (!sentNow || !sentThen) && excluder != nil {
+	sentByBoth := sentNow && sentThen
+	if !sentByBoth && excluder != nil {
 		if why := excluder.WhyFiltered(a); len(why) > 0 {
 			listed.Part = human.Clip(why[0].Label(), maxValueBytes)
 		}
 	}
 	if t.listsEvents {
-		listed.EventNow, listed.EventThen = eventOf(t.current, a), eventOf(t.proposed, a)
+		listed.EventNow = eventOf(t.current, a)
+		listed.EventThen = eventOf(t.proposed, a)
 	}
 
 	list := &t.listedUnchanged
@@ -347,7 +349,6 @@ func (t *DryRun) Result() v1.SimulatedDestination {
 	result.Name = t.name
 	result.Reasons = []v1.SimulatedReason{}
 	result.Fields = []v1.SimulatedField{}
-	result.Warnings = []string{}
 
 	result.Alerts = append(append([]v1.SimulatedAlert{}, t.listedChanged...), t.listedUnchanged...)
 	result.Alerts = result.Alerts[:min(len(result.Alerts), t.maxListedAlerts)]
@@ -367,9 +368,17 @@ func (t *DryRun) Result() v1.SimulatedDestination {
 	}
 	result.Reasons = result.Reasons[:min(len(result.Reasons), maxListed)]
 	result.Fields = result.Fields[:min(len(result.Fields), maxListed)]
-	warn := func(format string, args ...any) {
-		result.Warnings = append(result.Warnings, fmt.Sprintf(format, args...))
-	}
+
+	result.Warnings = t.warnings()
+	return result
+}
+
+// warnings describes the likely mistakes in the proposed settings. The result is never nil.
+func (t *DryRun) warnings() []string {
+	result := &t.result
+	warnings := []string{}
+	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+
 	switch {
 	case t.tried > 0 && result.SentThen == 0:
 		warn("NOTHING WOULD BE SENT. The %s lets none of %d %s through.", t.causeOfNothingSent(), t.tried, t.terms.plural)
@@ -390,5 +399,5 @@ func (t *DryRun) Result() v1.SimulatedDestination {
 	if t.tried < minRepresentative && !t.listsEvents {
 		warn("Only %d %s to test with: the result may not be representative.", t.tried, t.terms.plural)
 	}
-	return result
+	return warnings
 }

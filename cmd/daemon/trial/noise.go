@@ -221,7 +221,8 @@ func (n *NoiseCounter) count(bit uint64, matches func(alertSummary) bool) (selec
 func (n *NoiseCounter) suggestClauses(bit uint64, minAlerts int, groupOf func(alertPattern) alertPattern) []ClauseSuggestion {
 	groups := map[alertPattern]Tally{}
 	for _, a := range n.alerts {
-		if group := groupOf(a.alertPattern); a.sent&bit != 0 {
+		if a.sent&bit != 0 {
+			group := groupOf(a.alertPattern)
 			groups[group] = groups[group].with(a)
 		}
 	}
