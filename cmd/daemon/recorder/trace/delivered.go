@@ -12,87 +12,89 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// late is how long after SCOM's time of a change a delivery is late.
-const late = time.Minute
+// lateThreshold is the delay after a change in SCOM beyond which its delivery counts as late.
+const lateThreshold = time.Minute
 
 const noWorkflowText = "It was sent although the look-up of its rule or article had not succeeded in time. " +
 	"A Filter lets such an alert pass, and the missing fields are empty in a Mapping."
 
-// delivered is for a destination whose last entry is a receipt.
-func (s *alertTrace) delivered(out *v1.TracedAlert) {
-	out.Fate = v1.TracedDelivered
-	out.Word = s.deliveredWord()
-	switch e := s.first; {
-	case e.Delay > late && !e.Vanished: // the close of a vanished alert has the time of the change before it
-		out.Fate = v1.TracedLate
-		out.Word = "Delivered late"
-		out.Why, out.Do = s.lateness(e)
+// explainDelivered explains an alert whose last entry at the destination is a receipt.
+func (s *alertTrace) explainDelivered(line *v1.TracedAlert) {
+	line.Fate = v1.TracedDelivered
+	line.Word = s.deliveredWord()
+	switch e := s.firstReceipt; {
+	case e.Delay > lateThreshold && !e.Vanished: // the close of a vanished alert has the time of the previous change
+		line.Fate = v1.TracedLate
+		line.Word = "Delivered late"
+		line.Why, line.Do = s.explainLateness(e)
 	case s.dest.IsLAM:
-		out.Why = fmt.Sprintf("It went to LAM %s (%s)%s.", v1.OneLine(e.Endpoint), destination(s.dest.Pipeline), as(&e.Facts))
-		out.Do = "if nobody was notified, search Moogsoft for the " + s.key()
+		line.Why = fmt.Sprintf("It went to LAM %s (%s)%s.", v1.OneLine(e.Endpoint), destinationName(s.dest.Pipeline), severitySuffix(&e.Facts))
+		line.Do = "if nobody was notified, search Moogsoft for the " + s.destinationKey()
 	default:
-		out.Do = "if it is missing at the destination, search there for the " + s.key()
+		line.Do = "if it is missing at the destination, search there for the " + s.destinationKey()
 	}
-	out.Why = sentences(out.Why, s.earlierMute(), s.again(), s.closed())
+	line.Why = joinSentences(line.Why, s.describeEarlierMute(), s.describeResend(), s.describeClose())
 }
 
-// deliveredWord is for a destination that has the alert.
+// deliveredWord returns the label for an alert that the destination has.
 func (s *alertTrace) deliveredWord() string {
-	if s.receipt.Reminder {
+	if s.newestReceipt.Reminder {
 		return v1.WordReminded
 	}
 	return v1.WordDelivered
 }
 
-// reminders tells the last one; empty: there was none.
-func (s *alertTrace) reminders() string {
+// describeLastReminder returns a sentence about the last reminder, or "" if there was none.
+func (s *alertTrace) describeLastReminder() string {
 	for _, e := range slices.Backward(s.entries) {
 		if e.Reminder {
-			return "The last reminder was accepted at " + s.at(e.At) + "."
+			return "The last reminder was accepted at " + s.formatTime(e.At) + "."
 		}
 	}
 	return ""
 }
 
-const resolveOnly = "Resolve only"
+const wordResolveOnly = "Resolve only"
 
 // pagerGotOnlyResolves reports whether the alert has ended with no recorded trigger. A pager gets the resolve even after a failed trigger.
 func (s *alertTrace) pagerGotOnlyResolves() bool {
 	triggered := slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.IsReceipt() && e.State < alert.StateResolved })
-	return s.dest.IsPager && s.first != nil && !triggered && s.latest.State >= alert.StateResolved
+	return s.dest.IsPager && s.firstReceipt != nil && !triggered && s.latest.State >= alert.StateResolved
 }
 
-// key is what to look for at the destination.
-func (s *alertTrace) key() string {
+// destinationKey returns the ID or signature under which the alert can be found at the destination.
+func (s *alertTrace) destinationKey() string {
 	if !s.dest.IsLAM || s.dest.MapsSignature || s.ManagementGroup == "" || s.stream == streamEvents {
 		return "ID " + code(s.id.String())
 	}
 	return "signature " + code(s.ManagementGroup+"::"+s.id.String())
 }
 
-// lateness is what was recorded between a change and its late receipt.
-func (s *alertTrace) lateness(e *record.Entry) (why, do string) {
-	why = sentences(s.before(e), s.outage(e))
+// explainLateness explains a late receipt from the entries between the change and that receipt.
+func (s *alertTrace) explainLateness(e *record.Entry) (why, advice string) {
+	why = joinSentences(s.describeBeforeReceipt(e), s.describeOutage(e))
 	if e.InFirstRead {
-		why = sentences("It was part of this destination's initial sync with SCOM.", why)
-	} else if due := s.dueSince(e); due.Sub(e.At.Add(-e.Delay)) > late {
-		why = sentences("This destination was only added at "+s.at(due)+".", why)
+		why = joinSentences("It was part of this destination's initial sync with SCOM.", why)
+	} else if due := s.dueSince(e); due.Sub(e.At.Add(-e.Delay)) > lateThreshold {
+		why = joinSentences("This destination was only added at "+s.formatTime(due)+".", why)
 	}
+
 	switch began := s.found.Coverage.Since; {
 	case why != "", e.NoWorkflow:
 		return why, ""
 	case e.LastModified.Time().Before(began):
-		return "It changed before the record begins, at " + s.at(alert.MillisOf(began)) + ".", ""
+		return "It changed before the record begins, at " + s.formatTime(alert.MillisOf(began)) + ".", ""
 	case e.Lateness >= e.Delay/2:
-		return fmt.Sprintf("It first appeared in a poll at %s, at least %s after its time in SCOM.", s.at(e.ReadAt), human.Duration(e.Lateness)),
+		return fmt.Sprintf("It first appeared in a poll at %s, at least %s after its time in SCOM.", s.formatTime(e.ReadAt), human.Duration(e.Lateness)),
 			"compare the clocks of the management servers and of SCOM's database, and check the database's load."
 	case e.ReadAt != 0:
-		return "It was read at " + s.at(e.ReadAt) + ". No cause of the delay is recorded.", ""
+		return "It was read at " + s.formatTime(e.ReadAt) + ". No cause of the delay is recorded.", ""
 	}
 	return "No cause of the delay is recorded.", ""
 }
 
-// dueSince is when the wait for a receipt began: at the change, or when the destination was added.
+// dueSince returns when the wait for a receipt began: at the change, or when the destination was
+// added if that is later.
 func (s *alertTrace) dueSince(receipt *record.Entry) alert.Millis {
 	changed := receipt.At.Add(-receipt.Delay)
 	if s.existedEarlier() {
@@ -101,89 +103,94 @@ func (s *alertTrace) dueSince(receipt *record.Entry) alert.Millis {
 	return max(changed, s.dest.AddedAt)
 }
 
-// before is the last decision about the same version before its receipt, and who ordered it to be sent.
-func (s *alertTrace) before(receipt *record.Entry) string {
-	var why, order string
+// describeBeforeReceipt describes the last decision about the same version before its receipt, and
+// any manual request to send the alert.
+func (s *alertTrace) describeBeforeReceipt(receipt *record.Entry) string {
+	var decision, request string
 	for i := 0; &s.entries[i] != receipt; i++ {
 		switch e := &s.entries[i]; {
 		case e.Outcome == alert.OutcomeSendRequested:
-			order = fmt.Sprintf("It was sent manually by %s at %s.", cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.at(e.LastModified))
-		case e.Outcome == alert.OutcomeMuted: // the delay counts from its end
+			request = fmt.Sprintf("It was sent manually by %s at %s.", cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.formatTime(e.LastModified))
+		case e.Outcome == alert.OutcomeMuted: // the delay counts from the mute's end
 		case e.Version == receipt.Version:
-			why = human.Sentence(fmt.Sprintf("At %s it was %s", s.at(e.At), s.step(e)))
+			decision = human.Sentence(fmt.Sprintf("At %s it was %s", s.formatTime(e.At), s.describeStep(e)))
 		}
 	}
-	return sentences(why, order)
+	return joinSentences(decision, request)
 }
 
-// outage is the recorded outage that covers most of the delay.
-func (s *alertTrace) outage(e *record.Entry) string {
+// describeOutage describes the recorded outage that covers most of a receipt's delay, or returns
+// "".
+func (s *alertTrace) describeOutage(receipt *record.Entry) string {
 	var longest record.Entry
-	var most alert.Millis
-	for _, o := range s.found.Outages {
-		overlap := min(o.At, e.At) - max(o.LastModified, s.dueSince(e))
-		if overlap > most && (o.Pipeline == "" || s.current(o.Pipeline, o.SettingsVersion) == s.dest.Pipeline) {
-			longest = o
-			most = overlap
+	var longestOverlap alert.Millis
+	for _, outage := range s.found.Outages {
+		overlap := min(outage.At, receipt.At) - max(outage.LastModified, s.dueSince(receipt))
+		if overlap > longestOverlap && (outage.Pipeline == "" || s.currentName(outage.Pipeline, outage.SettingsVersion) == s.dest.Pipeline) {
+			longest = outage
+			longestOverlap = overlap
 		}
 	}
-	var what string
+
+	var clause string
 	switch longest.Outcome {
 	case alert.OutcomeDestinationDown:
-		what = s.who(s.dest.Pipeline) + " was down"
+		clause = s.sentenceSubject(s.dest.Pipeline) + " was down"
 	case alert.OutcomeSCOMDown:
-		what = "SCOM could not be polled"
+		clause = "SCOM could not be polled"
 	case alert.OutcomeNoLeader:
-		what = "Node " + longest.Node + " had no leader"
+		clause = "Node " + longest.Node + " had no leader"
 	default:
 		return ""
 	}
-	text := fmt.Sprintf("%s from %s to %s.", what, s.at(longest.LastModified), s.at(longest.At))
+
+	text := fmt.Sprintf("%s from %s to %s.", clause, s.formatTime(longest.LastModified), s.formatTime(longest.At))
 	if longest.Detail == "" {
 		return text
 	}
-	return sentences(text, human.Sentence(with("Recorded at the time", longest.Detail))) // in the present tense
+	return joinSentences(text, human.Sentence(withReason("Recorded at the time", longest.Detail))) // the detail is in the present tense
 }
 
-// again tells the last time that a version was accepted once more. Of the possible causes only an order is recorded.
-func (s *alertTrace) again() (text string) {
-	var order *record.Entry // since the last receipt
+// describeResend describes the last time that a version was accepted again, or returns "". A manual
+// request is the only cause of that which is recorded.
+func (s *alertTrace) describeResend() (text string) {
+	var request *record.Entry // the last send request since the previous receipt
 	seen := map[alert.Version]bool{}
 	for i := range s.entries {
 		e := &s.entries[i]
 		if e.Outcome == alert.OutcomeSendRequested {
-			order = e
+			request = e
 		}
 		switch {
 		case !e.IsReceipt():
 			continue
 		case e.Reminder:
-		case seen[e.Version] && order != nil:
-			text = fmt.Sprintf("It was resent by %s at %s.", cmp.Or(v1.OneLine(order.ChangedBy), "somebody"), s.at(order.LastModified))
+		case seen[e.Version] && request != nil:
+			text = fmt.Sprintf("It was resent by %s at %s.", cmp.Or(v1.OneLine(request.ChangedBy), "somebody"), s.formatTime(request.LastModified))
 		case seen[e.Version]:
-			text = fmt.Sprintf("Its change of %s was accepted again at %s.", s.at(e.LastModified), s.at(e.At))
+			text = fmt.Sprintf("Its change of %s was accepted again at %s.", s.formatTime(e.LastModified), s.formatTime(e.At))
 		}
 		seen[e.Version] = true
-		order = nil
+		request = nil
 	}
 	return text
 }
 
-// closed tells the close, if that is the newest version with a receipt.
-func (s *alertTrace) closed() string {
-	e := s.receipt
+// describeClose describes the close, if that is the newest version with a receipt.
+func (s *alertTrace) describeClose() string {
+	e := s.newestReceipt
 	if s.stream == streamEvents || e.State != alert.StateClosed {
 		return ""
 	}
-	told := fmt.Sprintf("; %s accepted the close at %s.", s.whom(s.dest.Pipeline), s.at(e.At))
-	if e == s.first { // the first sentence has said so
-		told = "."
+	ending := fmt.Sprintf("; %s accepted the close at %s.", s.sentenceObject(s.dest.Pipeline), s.formatTime(e.At))
+	if e == s.firstReceipt { // the line's first sentence already reports the acceptance
+		ending = "."
 	}
 	switch {
 	case e.Vanished:
-		return "It was no longer in SCOM" + told
+		return "It was no longer in SCOM" + ending
 	case e.ChangedBy == "":
-		return "It was closed in SCOM" + told
+		return "It was closed in SCOM" + ending
 	}
-	return "It was closed in SCOM, last modified by " + v1.OneLine(e.ChangedBy) + told
+	return "It was closed in SCOM, last modified by " + v1.OneLine(e.ChangedBy) + ending
 }

@@ -10,58 +10,60 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// latest is how many alerts Latest lists.
-const latest = 50
+// maxLatestAlerts is how many alerts Latest lists.
+const maxLatestAlerts = 50
 
-// ReadRecent reads from the record what Latest needs.
+// ReadRecent reads the entries that Latest needs from the record.
 func ReadRecent(ctx context.Context, r *record.Record) record.SearchResult {
-	return r.Recent(ctx, latest, streamAlerts+"/")
+	return r.Recent(ctx, maxLatestAlerts, streamAlerts+"/")
 }
 
-// Latest lists the alerts that SCOM changed last, the newest first, with the outcome of that change at each destination. Its lines have
-// no sentences or steps, and neither confirm nor deny a delivery, because these need an alert's earlier entries.
-func Latest(q Query, k Inputs, recent record.SearchResult) v1.Trace {
-	in := &tracer{Query: q, Inputs: k, found: recent}
-	out := v1.Trace{Now: in.unread(), Searched: in.gaps()}
-	for _, a := range in.changedLast() {
-		for _, s := range in.traces(a, LookupResult{}) {
+// Latest lists the alerts that SCOM changed last, newest first, with the outcome of that change at
+// each destination. Its lines have no explanations or steps, and neither confirm nor deny a
+// delivery, because that would need each alert's earlier entries.
+func Latest(q Query, inputs Inputs, recent record.SearchResult) v1.Trace {
+	in := &tracer{Query: q, Inputs: inputs, found: recent}
+	result := v1.Trace{Now: in.describeBlockers(), Searched: in.describeGaps()}
+	for _, a := range in.latestAlerts() {
+		for _, s := range in.tracesFor(a, LookupResult{}) {
 			line := s.heading()
-			full := v1.TracedAlert{}
-			s.cause(&full)
-			line.Fate = full.Fate
-			line.Word = full.Word
-			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raised) > late { // an alert is late only by its first delivery
+			explained := v1.TracedAlert{}
+			s.explainOutcome(&explained)
+			line.Fate = explained.Fate
+			line.Word = explained.Word
+
+			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raisedAt) > lateThreshold { // an alert is late only by its first delivery
 				line.Fate = v1.TracedDelivered
 				line.Word = s.deliveredWord()
 			}
-			if s.dest.IsPager && s.latest.State >= alert.StateResolved { // whether a trigger came before is in the earlier entries
+			if s.dest.IsPager && s.latest.State >= alert.StateResolved { // only earlier entries could show whether a trigger preceded it
 				line.Word = strings.Replace(line.Word, "Delivered", "Resolve sent", 1)
 			}
-			if line.Fate == v1.TracedDelivered && !s.accepted(s.latest) { // the receipt is that of an earlier change
+			if line.Fate == v1.TracedDelivered && !s.hasReceipt(s.latest) { // the receipt is for an earlier change
 				line.LatestDelivery = v1.DeliveryUnconfirmed
 			}
-			out.Alerts = append(out.Alerts, line)
+			result.Alerts = append(result.Alerts, line)
 		}
 	}
-	return out
+	return result
 }
 
-// changedLast merges the recorded alerts with those that are queued and have no entry yet.
-func (in *tracer) changedLast() []record.Alert {
-	all := slices.Clone(in.found.Alerts)
-	for _, w := range in.Waiting {
-		if streamOf(w.Pipeline) != streamAlerts {
+// latestAlerts merges the recorded alerts with the queued alerts that have no entry yet.
+func (in *tracer) latestAlerts() []record.Alert {
+	alerts := slices.Clone(in.found.Alerts)
+	for _, queued := range in.Waiting {
+		if streamOf(queued.Pipeline) != streamAlerts {
 			continue
 		}
-		i := slices.IndexFunc(all, func(a record.Alert) bool { return a.ID == w.Version.ID })
+		i := slices.IndexFunc(alerts, func(a record.Alert) bool { return a.ID == queued.Version.ID })
 		if i < 0 {
-			i = len(all)
-			all = append(all, record.Alert{ID: w.Version.ID})
+			i = len(alerts)
+			alerts = append(alerts, record.Alert{ID: queued.Version.ID})
 		}
-		if w.Version.LastModified > all[i].Match.LastModified {
-			all[i].Match.Version = w.Version
+		if queued.Version.LastModified > alerts[i].Match.LastModified {
+			alerts[i].Match.Version = queued.Version
 		}
 	}
-	slices.SortFunc(all, func(a, b record.Alert) int { return record.NewestFirst(a.Match.Version, b.Match.Version) })
-	return all[:min(len(all), latest)]
+	slices.SortFunc(alerts, func(a, b record.Alert) int { return record.NewestFirst(a.Match.Version, b.Match.Version) })
+	return alerts[:min(len(alerts), maxLatestAlerts)]
 }

@@ -32,7 +32,7 @@ func wideSite(t *testing.T) (Inputs, *record.Record) {
 func TestTheLimitCountsAlertsNotLines(t *testing.T) {
 	k, r := wideSite(t)
 	for asked, each := range map[v1.TraceQuery]int{{Text: "sql07"}: 32, {What: v1.TracedHeld}: 1, {What: v1.TracedHeld, AllDestinations: true}: 32} {
-		if got := answerFor(t, k, asked, r); len(got.Alerts) != listed*each || got.More != 60-listed {
+		if got := answerFor(t, k, asked, r); len(got.Alerts) != maxListedAlerts*each || got.More != 60-maxListedAlerts {
 			t.Errorf("%+v: got %d lines and %d more alerts", asked, len(got.Alerts), got.More)
 		}
 	}
@@ -47,8 +47,8 @@ func TestLatestHasEachDestinationOfRecordedAndQueuedAlerts(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := slices.Collect(slices.Chunk(Latest(q, k, ReadRecent(t.Context(), r)).Alerts, 32))
-	if len(rows) != latest {
-		t.Fatalf("got %d alerts, want %d", len(rows), latest)
+	if len(rows) != maxLatestAlerts {
+		t.Fatalf("got %d alerts, want %d", len(rows), maxLatestAlerts)
 	}
 	for i, row := range rows {
 		for j, line := range row {
@@ -120,7 +120,7 @@ func TestLatestDoesNotCallAPagersResolveADeliveredAlert(t *testing.T) {
 			e.State = alert.StateClosed
 		}
 		if c.late {
-			e.Delay, e.At = 2*late, e.LastModified.Add(2*late)
+			e.Delay, e.At = 2*lateThreshold, e.LastModified.Add(2*lateThreshold)
 		}
 		if c.nextWaits {
 			k.Waiting = []QueuedChange{{Pipeline: e.Pipeline, Version: alert.Version{ID: e.ID, State: e.State, LastModified: alert.MillisOf(time.Now())}}}

@@ -11,61 +11,63 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// muted tells a last entry with OutcomeMuted.
-func (s *alertTrace) muted(out *v1.TracedAlert) {
-	e := s.last
-	out.Fate = v1.TracedMuted
-	out.Word = "Muted"
+// explainMuted explains a last entry with OutcomeMuted.
+func (s *alertTrace) explainMuted(line *v1.TracedAlert) {
+	e := s.lastDecision
+	line.Fate = v1.TracedMuted
+	line.Word = "Muted"
 	s.excluded = true
 	if e.State >= alert.StateResolved {
-		out.Word = "Ended while muted"
+		line.Word = "Ended while muted"
 		s.reason = "it ended while it was muted"
-		out.Why = s.endedMuted(e)
+		line.Why = s.describeEndedWhileMuted(e)
 		return
 	}
-	send := code(s.sendCommand(out))
+
+	send := code(s.sendCommand(line))
 	end := s.muteEnd(e)
 	if !end.Time().After(s.now) {
-		out.Word = "Mute ended"
+		line.Word = "Mute ended"
 		s.reason = "it was muted"
-		out.Why = sentences(
-			fmt.Sprintf("It was held back by %s until %s. It is sent with the next reconcile, if SCOM still shows it as open.", muteName(e), s.at(end)),
-			s.aboutMute(e), s.blocker(s.dest))
-		out.Do = "to send it now: " + send
+		line.Why = joinSentences(
+			fmt.Sprintf("It was held back by %s until %s. It is sent with the next reconcile, if SCOM still shows it as open.", muteName(e), s.formatTime(end)),
+			s.describeMute(e), s.blocker(s.dest))
+		line.Do = "to send it now: " + send
 		return
 	}
+
 	s.reason = "it is muted"
-	out.Why = sentences(fmt.Sprintf("It is held back by %s until %s, and is sent if it is still open then.", muteName(e), s.at(end)), s.aboutMute(e))
-	out.Do = endMute(e) + ". To send only this alert now: " + send
+	line.Why = joinSentences(fmt.Sprintf("It is held back by %s until %s, and is sent if it is still open then.", muteName(e), s.formatTime(end)), s.describeMute(e))
+	line.Do = endMuteAdvice(e) + ". To send only this alert now: " + send
 }
 
-// awaitsFailure explains a last entry with OutcomeAwaitsFailure.
-func (s *alertTrace) awaitsFailure(out *v1.TracedAlert) {
-	e := s.last
-	out.Fate = v1.TracedMuted
+// explainAwaitsFailure explains a last entry with OutcomeAwaitsFailure.
+func (s *alertTrace) explainAwaitsFailure(line *v1.TracedAlert) {
+	e := s.lastDecision
+	line.Fate = v1.TracedMuted
 	s.excluded = true
-	out.Do = "to send it now: " + code(s.sendCommand(out))
+	line.Do = "to send it now: " + code(s.sendCommand(line))
 
 	end := s.muteEnd(e)
 	if end.Time().After(s.now) {
-		out.Word = "Muted"
+		line.Word = "Muted"
 		s.reason = "it is muted"
-		out.Why = fmt.Sprintf("It is held back by %s until %s. At its end, that mute sends a pager only the alerts of monitors.", muteName(e), s.at(end))
+		line.Why = fmt.Sprintf("It is held back by %s until %s. At its end, that mute sends a pager only the alerts of monitors.", muteName(e), s.formatTime(end))
 	} else {
-		out.Word = "Dropped by mute"
+		line.Word = "Dropped by mute"
 		s.reason = "it was muted"
-		out.Why = fmt.Sprintf("It was held back by %s until %s. At its end, that mute sent a pager only the alerts of monitors.", muteName(e), s.at(end))
+		line.Why = fmt.Sprintf("It was held back by %s until %s. At its end, that mute sent a pager only the alerts of monitors.", muteName(e), s.formatTime(end))
 	}
 
-	outlook := "This alert is a rule's, so it pages when the rule fails again outside a mute."
+	prediction := "This alert is a rule's, so it pages when the rule fails again outside a mute."
 	if e.RepeatCause == alert.RepeatStoppedByState {
-		outlook = stateStopsFailures(e)
+		prediction = describeStoppingState(e)
 	}
-	out.Why = sentences(out.Why, s.aboutMute(e), outlook)
+	line.Why = joinSentences(line.Why, s.describeMute(e), prediction)
 }
 
-// endMute is the remedy for the active mute that the entry names.
-func endMute(e *record.Entry) string {
+// endMuteAdvice returns how to end the active mute that the entry names.
+func endMuteAdvice(e *record.Entry) string {
 	if isWindow(e) {
 		return "to change the window, edit `MuteWindows` in the settings"
 	}
@@ -77,9 +79,9 @@ func isMuted(e *record.Entry) bool {
 	return e.Outcome == alert.OutcomeMuted || e.Outcome == alert.OutcomeAwaitsFailure
 }
 
-// endedMuted is about an entry with OutcomeMuted of an alert that is resolved or closed.
-func (s *alertTrace) endedMuted(e *record.Entry) string {
-	return sentences("It ended in SCOM during "+muteName(e)+".", s.aboutMute(e))
+// describeEndedWhileMuted describes an entry with OutcomeMuted whose alert is resolved or closed.
+func (s *alertTrace) describeEndedWhileMuted(e *record.Entry) string {
+	return joinSentences("It ended in SCOM during "+muteName(e)+".", s.describeMute(e))
 }
 
 func isWindow(e *record.Entry) bool { return strings.HasPrefix(e.Detail, mute.WindowPrefix) }
@@ -91,7 +93,8 @@ func muteName(e *record.Entry) string {
 	return "mute " + code(e.Detail)
 }
 
-// muteEnd prefers what the node knows now: the mute may have been removed since the entry.
+// muteEnd returns when the entry's mute ends. It prefers the mute's current end to the recorded
+// end, since the mute may have been removed in the meantime.
 func (s *alertTrace) muteEnd(e *record.Entry) alert.Millis {
 	if m, known := s.MuteOf(e); known && !m.Until.IsZero() {
 		return alert.MillisOf(m.Until)
@@ -99,56 +102,58 @@ func (s *alertTrace) muteEnd(e *record.Entry) alert.Millis {
 	return e.LastModified.Add(e.Delay)
 }
 
-// aboutMute says what the entry's mute selects, who set it and why; empty: the node has forgotten the mute.
-func (s *alertTrace) aboutMute(e *record.Entry) string {
-	m, known := s.MuteOf(e)
+// describeMute describes the selection, author and comment of the entry's mute. It returns "" if
+// the node no longer has the mute.
+func (s *alertTrace) describeMute(e *record.Entry) string {
+	found, known := s.MuteOf(e)
 	if !known {
 		return ""
 	}
-	text := "That mute is for " + plain(m.String())
-	if m.Schedule != "" {
-		text += ", each " + code(m.Schedule) // as code, so that no page moves its hours into another zone
+	text := "That mute is for " + plainText(found.String())
+	if found.Schedule != "" {
+		text += ", each " + code(found.Schedule) // marked as code, so that a page does not convert its hours to another zone
 	}
-	if m.By != "" {
-		text += ", and was set by " + plain(m.By)
+	if found.By != "" {
+		text += ", and was set by " + plainText(found.By)
 	}
-	if m.Comment != "" {
-		text += `: "` + plain(m.Comment) + `"`
+	if found.Comment != "" {
+		text += `: "` + plainText(found.Comment) + `"`
 	}
 	return text + "."
 }
 
-// afterMute reports whether the delay of the first receipt counts from the end of a mute.
-func (s *alertTrace) afterMute() bool {
+// wasSentAfterMute reports whether the delay of the first receipt counts from the end of a mute.
+func (s *alertTrace) wasSentAfterMute() bool {
 	wait := s.lastWait()
 	return wait != nil && wait.Outcome == alert.OutcomeMuted
 }
 
-// muteBeforeReceipt is the last muted entry before the first receipt; nil: there is none.
+// muteBeforeReceipt returns the last muted entry before the first receipt, or nil.
 func (s *alertTrace) muteBeforeReceipt() *record.Entry {
 	for i := range slices.Backward(s.entries) {
-		if e := &s.entries[i]; isMuted(e) && e.At <= s.first.At {
+		if e := &s.entries[i]; isMuted(e) && e.At <= s.firstReceipt.At {
 			return e
 		}
 	}
 	return nil
 }
 
-// earlierMute tells the mute that held a delivered alert back; empty: none did.
-func (s *alertTrace) earlierMute() string {
+// describeEarlierMute describes the mute that held back an alert before its delivery, or returns
+// "".
+func (s *alertTrace) describeEarlierMute() string {
 	e := s.muteBeforeReceipt()
 	switch {
 	case e == nil:
 		return ""
-	case s.first.State >= alert.StateResolved:
-		return sentences("While it was open, it was held back by "+muteName(e)+".", s.aboutMute(e))
-	case s.afterMute():
-		return sentences("It was held back by "+muteName(e)+", and sent when that ended.", s.aboutMute(e))
+	case s.firstReceipt.State >= alert.StateResolved:
+		return joinSentences("While it was open, it was held back by "+muteName(e)+".", s.describeMute(e))
+	case s.wasSentAfterMute():
+		return joinSentences("It was held back by "+muteName(e)+", and sent when that ended.", s.describeMute(e))
 	}
-	return sentences("Before that, it was held back by "+muteName(e)+".", s.aboutMute(e))
+	return joinSentences("Before that, it was held back by "+muteName(e)+".", s.describeMute(e))
 }
 
-// mutedStep is an entry with OutcomeMuted as a step.
+// mutedStep describes an entry with OutcomeMuted as a step of the timeline.
 func mutedStep(e *record.Entry) string {
 	if e.State >= alert.StateResolved {
 		return "skipped: it ended during mute " + v1.OneLine(e.Detail)

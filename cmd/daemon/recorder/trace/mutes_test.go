@@ -54,7 +54,7 @@ func TestWhatATraceSaysOfAMute(t *testing.T) {
 			return m, known
 		}
 		a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, c.entries...)).Alerts[0]
-		if got := sentences(a.Answer, a.Why, a.Do); a.Word != c.word || !strings.Contains(got, c.says) {
+		if got := joinSentences(a.Answer, a.Why, a.Do); a.Word != c.word || !strings.Contains(got, c.says) {
 			t.Errorf("%s: got %s: %s\nwant %s: %s", c.name, a.Word, got, c.word, c.says)
 		}
 	}

@@ -13,8 +13,9 @@ import (
 
 // This file explains why a pager or chat was not sent a rule's repeat, or a monitor's reminder.
 
-// shortPause names the quiet interval by its setting, whose value may have changed since an entry.
-const shortPause = "the pause before it was shorter than `RemindMinutes` plus a tenth"
+// shortPauseText describes the quiet interval by its setting, because the value may have changed
+// since the entry was written.
+const shortPauseText = "the pause before it was shorter than `RemindMinutes` plus a tenth"
 
 // unsentRepeat returns the newest entry that explains why the alert's last repeat was not sent. It
 // returns nil if there is none, or if the destination has accepted an event with that repeat.
@@ -22,7 +23,7 @@ func (s *alertTrace) unsentRepeat() *record.Entry {
 	var explained *record.Entry
 	for i := range s.entries {
 		switch e := &s.entries[i]; {
-		case e.RepeatCount != s.last.RepeatCount:
+		case e.RepeatCount != s.lastDecision.RepeatCount:
 		case e.IsReceipt():
 			return nil
 		case e.IsMinorUpdate() && e.RepeatCause != alert.NoRepeatCause:
@@ -40,23 +41,23 @@ func (s *alertTrace) repeatTime(e *record.Entry) alert.Millis {
 }
 
 // explainUnsentRepeat sets the cause and the remedy from an entry that unsentRepeat has returned.
-func (s *alertTrace) explainUnsentRepeat(out *v1.TracedAlert, e *record.Entry) {
-	out.Fate = v1.TracedQuiet
-	out.Word = "Nothing new"
+func (s *alertTrace) explainUnsentRepeat(line *v1.TracedAlert, e *record.Entry) {
+	line.Fate = v1.TracedQuiet
+	line.Word = "Nothing new"
 	repeated := s.repeatTime(e)
-	out.Why = fmt.Sprintf("Its repeat of %s was not sent: %s.", s.at(repeated), s.repeatCause(e))
+	line.Why = fmt.Sprintf("Its repeat of %s was not sent: %s.", s.formatTime(repeated), s.repeatCause(e))
 	if e.RepeatCause.IsMute() {
-		out.Why = sentences(out.Why, s.aboutMute(e))
+		line.Why = joinSentences(line.Why, s.describeMute(e))
 	}
-	outlook, remedy := s.predictRepeat(e)
-	out.Why = sentences(out.Why, outlook)
-	if s.last.LastModified != repeated {
-		out.Why = sentences(out.Why, s.unselectedChange(s.last))
+	prediction, remedy := s.predictRepeat(e)
+	line.Why = joinSentences(line.Why, prediction)
+	if s.lastDecision.LastModified != repeated {
+		line.Why = joinSentences(line.Why, s.describeUnselectedChange(s.lastDecision))
 	}
 
-	out.Do = "to send it now: " + code(s.sendCommand(out))
+	line.Do = "to send it now: " + code(s.sendCommand(line))
 	if remedy != "" {
-		out.Do = remedy + ". To send it now: " + code(s.sendCommand(out))
+		line.Do = remedy + ". To send it now: " + code(s.sendCommand(line))
 	}
 }
 
@@ -69,9 +70,9 @@ func (s *alertTrace) repeatCause(e *record.Entry) string {
 		return "the rule kept failing, and its next reminder was not due"
 	case alert.RepeatTooSoon:
 		if s.dest.IsPager {
-			return "the alert was Acknowledged, and " + shortPause
+			return "the alert was Acknowledged, and " + shortPauseText
 		}
-		return shortPause
+		return shortPauseText
 	case alert.RepeatStoppedByState:
 		return "the state " + stateName(e.State) + " stops reminders"
 	case alert.RepeatInMaintenance:
@@ -94,8 +95,9 @@ func (s *alertTrace) repeatCause(e *record.Entry) string {
 	return "this release does not know the recorded cause"
 }
 
-// predictRepeat says when the rule is sent again, and what the operator can change. Either may be empty.
-func (s *alertTrace) predictRepeat(e *record.Entry) (outlook, remedy string) {
+// predictRepeat returns when the rule's alert will be sent again, and what the operator can change.
+// Either may be empty.
+func (s *alertTrace) predictRepeat(e *record.Entry) (prediction, remedy string) {
 	switch e.RepeatCause {
 	case alert.RepeatNoReminders:
 		if s.dest.RemindInterval > 0 {
@@ -109,7 +111,7 @@ func (s *alertTrace) predictRepeat(e *record.Entry) (outlook, remedy string) {
 		if s.dest.IsPager {
 			remedy = "to page while it keeps failing, set the alert to New in SCOM"
 		}
-		return s.newFaultRule(), remedy
+		return s.describeNewFaultRule(), remedy
 	case alert.RepeatStoppedByState:
 		return "", "to send its next failure, set the alert to New in SCOM"
 	case alert.RepeatInMaintenance:
@@ -124,25 +126,26 @@ func (s *alertTrace) predictRepeat(e *record.Entry) (outlook, remedy string) {
 	return "", ""
 }
 
-func (s *alertTrace) predictMutedRepeat(e *record.Entry) (outlook, remedy string) {
+func (s *alertTrace) predictMutedRepeat(e *record.Entry) (prediction, remedy string) {
 	end := s.muteEnd(e)
 	isActive := end.Time().After(s.now)
 	if isActive {
-		remedy = endMute(e)
+		remedy = endMuteAdvice(e)
 	}
 	switch {
 	case e.RepeatCause == alert.RepeatPostponed && isActive:
-		return "The repeat is sent when the mute ends, at " + s.at(end) + ".", remedy
+		return "The repeat is sent when the mute ends, at " + s.formatTime(end) + ".", remedy
 	case e.RepeatCause == alert.RepeatPostponed:
-		return sentences("The mute ended at "+s.at(end)+", and no reminder is recorded since.", s.blocker(s.dest)), ""
+		return joinSentences("The mute ended at "+s.formatTime(end)+", and no reminder is recorded since.", s.blocker(s.dest)), ""
 	case isActive:
-		return "The mute ends at " + s.at(end) + ". Only a failure after that is sent.", remedy
+		return "The mute ends at " + s.formatTime(end) + ". Only a failure after that is sent.", remedy
 	}
-	return "The mute ended at " + s.at(end) + ". The rule's next failure outside a mute is sent.", ""
+	return "The mute ended at " + s.formatTime(end) + ". The rule's next failure outside a mute is sent.", ""
 }
 
-// newFaultRule says after which pause a rule's failure is sent again. It is empty without reminders.
-func (s *alertTrace) newFaultRule() string {
+// describeNewFaultRule states after which pause a rule's failure is sent again. It returns "" for a
+// destination without reminders.
+func (s *alertTrace) describeNewFaultRule() string {
 	if s.dest.RemindInterval == 0 {
 		return ""
 	}
@@ -162,17 +165,17 @@ var statesWithoutReminders = map[uint8]string{247: "Awaiting Evidence", 248: "As
 // reminderSlack is how long a reminder may wait for its turn before it counts as missing.
 const reminderSlack = 2 * time.Minute
 
-// missingReminder explains why a pager gets no reminders of a monitor's open alert. It is empty
-// unless a reminder is overdue, or none can be due. A skipped reminder leaves no entry, so only the
-// settings and the alert's state give a certain cause.
-func (s *alertTrace) missingReminder() string {
-	if !s.dest.IsPager || s.receipt == nil || !s.receipt.IsMonitorAlert || s.notOpen() {
+// explainMissingReminder explains why a pager gets no reminders of a monitor's open alert. It
+// returns "" unless a reminder is overdue, or none can be due. A skipped reminder leaves no entry,
+// so only the settings and the alert's state give a certain cause.
+func (s *alertTrace) explainMissingReminder() string {
+	if !s.dest.IsPager || s.newestReceipt == nil || !s.newestReceipt.IsMonitorAlert || s.isNotOpen() {
 		return ""
 	}
 	if s.dest.RemindInterval == 0 {
 		return "It gets no reminders, because the destination has no `RemindMinutes`."
 	}
-	if s.now.Sub(s.receipt.At.Time()) <= s.dest.RemindInterval+reminderSlack {
+	if s.now.Sub(s.newestReceipt.At.Time()) <= s.dest.RemindInterval+reminderSlack {
 		return ""
 	}
 
@@ -182,8 +185,8 @@ func (s *alertTrace) missingReminder() string {
 	if name, stops := statesWithoutReminders[s.latest.State]; stops {
 		return "The state " + name + " normally stops its reminders."
 	}
-	if obstacle := s.blocker(s.dest); obstacle != "" {
-		return "A reminder is overdue. " + obstacle
+	if blocker := s.blocker(s.dest); blocker != "" {
+		return "A reminder is overdue. " + blocker
 	}
 	return "No recent reminder is recorded. A mute, maintenance mode or a filter stops reminders, and a restart can skip one."
 }

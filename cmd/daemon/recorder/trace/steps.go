@@ -11,47 +11,49 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// maxSteps bounds the entries that are listed of one alert: the first ones and the newest.
+// maxSteps limits the entries in an alert's timeline. The oldest and the newest entries are kept.
 const maxSteps = 50
 
-// steps are the destination's entries and the alert's close requests.
-func (s *alertTrace) steps() []v1.TracedStep {
-	all := []v1.TracedStep{}
+// timeline lists the destination's entries and the alert's close requests in the order of time.
+func (s *alertTrace) timeline() []v1.TracedStep {
+	steps := []v1.TracedStep{}
 	add := func(at alert.Millis, text string) {
-		all = append(all, v1.TracedStep{At: at.Time(), Clock: s.brief(at), Text: text})
+		steps = append(steps, v1.TracedStep{At: at.Time(), Clock: s.formatShortTime(at), Text: text})
 	}
-	if s.raised != 0 {
-		add(s.raised, "raised in SCOM")
+	if s.raisedAt != 0 {
+		add(s.raisedAt, "raised in SCOM")
 	}
+
 	var entries []*record.Entry
-	for _, list := range [][]record.Entry{s.requests, s.entries} {
+	for _, list := range [][]record.Entry{s.closeRequests, s.entries} {
 		for i := range list {
 			entries = append(entries, &list[i])
 		}
 	}
 	slices.SortStableFunc(entries, func(a, b *record.Entry) int { return cmp.Compare(a.At, b.At) })
-	read := alert.Millis(0)
-	left := len(entries) - maxSteps
+
+	lastReadAt := alert.Millis(0)
+	omitted := len(entries) - maxSteps
 	for i, e := range entries {
 		switch {
-		case left > 0 && i == maxSteps/2:
-			add(e.At, fmt.Sprintf("entries not listed: %d", left))
-		case i > maxSteps/2 && i < maxSteps/2+left:
+		case omitted > 0 && i == maxSteps/2:
+			add(e.At, fmt.Sprintf("entries not listed: %d", omitted))
+		case i > maxSteps/2 && i < maxSteps/2+omitted:
 		case e.Pipeline == "":
-			add(e.At, s.request(e))
+			add(e.At, s.describeCloseRequest(e))
 		default:
-			if e.ReadAt != 0 && e.ReadAt != read {
-				read = e.ReadAt
-				add(read, "read from SCOM")
+			if e.ReadAt != 0 && e.ReadAt != lastReadAt {
+				lastReadAt = e.ReadAt
+				add(lastReadAt, "read from SCOM")
 			}
-			add(e.At, s.step(e))
+			add(e.At, s.describeStep(e))
 		}
 	}
-	return all
+	return steps
 }
 
-// step is one of the destination's entries in words.
-func (s *alertTrace) step(e *record.Entry) string {
+// describeStep describes one of the destination's entries for the timeline.
+func (s *alertTrace) describeStep(e *record.Entry) string {
 	if e.IsMinorUpdate() && e.RepeatCause != alert.NoRepeatCause && s.repeatTime(e) == e.LastModified {
 		return fmt.Sprintf("skipped as repeat %d: %s", e.RepeatCount, strings.ReplaceAll(s.repeatCause(e), "`", ""))
 	}
@@ -60,17 +62,17 @@ func (s *alertTrace) step(e *record.Entry) string {
 		if e.IsNotFound() {
 			return "sent as a close: the destination did not have the alert (HTTP 404)"
 		}
-		what := "accepted"
+		acceptance := "accepted"
 		if e.State == alert.StateClosed && s.stream != streamEvents {
-			what = "its close was accepted"
+			acceptance = "its close was accepted"
 		}
 		if e.Reminder {
-			what = "a reminder was accepted"
+			acceptance = "a reminder was accepted"
 		}
 		if !s.dest.IsLAM {
-			return what + " by " + destination(e.Pipeline)
+			return acceptance + " by " + destinationName(e.Pipeline)
 		}
-		return fmt.Sprintf("%s by %s (%s)%s", what, v1.OneLine(e.Endpoint), destination(e.Pipeline), as(&e.Facts))
+		return fmt.Sprintf("%s by %s (%s)%s", acceptance, v1.OneLine(e.Endpoint), destinationName(e.Pipeline), severitySuffix(&e.Facts))
 	case alert.OutcomeFiltered:
 		return fmt.Sprintf("filtered out by %s (settings version %d)", s.filterNames(e), e.SettingsVersion)
 	case alert.OutcomeRepeat:
@@ -90,7 +92,7 @@ func (s *alertTrace) step(e *record.Entry) string {
 	case alert.OutcomeClosedBeforeStart:
 		return "skipped: it was closed before the destination's first start"
 	case alert.OutcomeOnHold:
-		return "on hold until " + s.at(holdEnd(e))
+		return "on hold until " + s.formatTime(holdEnd(e))
 	case alert.OutcomeMuted:
 		return mutedStep(e)
 	case alert.OutcomeAwaitsFailure:
@@ -112,8 +114,8 @@ func (s *alertTrace) step(e *record.Entry) string {
 // stateAcknowledged is SCOM's built-in resolution state of that name.
 const stateAcknowledged = 249
 
-// request is a close request with its action and its result.
-func (s *alertTrace) request(e *record.Entry) string {
+// describeCloseRequest describes a close request: its sender, its action and its result.
+func (s *alertTrace) describeCloseRequest(e *record.Entry) string {
 	action := fmt.Sprintf("set its resolution state to %d", e.State)
 	switch {
 	case e.FieldsOnly:
@@ -125,18 +127,19 @@ func (s *alertTrace) request(e *record.Entry) string {
 	case e.State == alert.StateNew && !e.Written && !e.WriteUnneeded: // older releases record a change of fields like this
 		action = "change it"
 	}
+
 	result := "the request was completed; whether SCOM had to change anything is not recorded"
 	switch {
 	case e.Outcome == 0:
 		result = "the request is pending"
 	case e.Outcome == alert.OutcomeCloseRejected:
-		result = with("the request was parked", e.Detail)
+		result = withReason("the request was parked", e.Detail)
 	case e.Written:
-		result = with("SCOM confirmed it at "+s.at(e.At), e.Detail)
+		result = withReason("SCOM confirmed it at "+s.formatTime(e.At), e.Detail)
 	case e.Detail != "":
-		result = with("nothing was written", e.Detail)
+		result = withReason("nothing was written", e.Detail)
 	case e.WriteUnneeded:
 		result = "nothing was written, since SCOM needed no change"
 	}
-	return fmt.Sprintf("%s asked at %s to %s; %s", cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.at(e.ReadAt), action, result)
+	return fmt.Sprintf("%s asked at %s to %s; %s", cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.formatTime(e.ReadAt), action, result)
 }

@@ -92,7 +92,7 @@ func TestTimesWithAMAndPM(t *testing.T) {
 		"11:49 AM": "11:49:00", "11:49pm": "23:49:00", "12:05 a.m.": "00:05:00", "12 PM": "12:00:00", "02:10:30 PM": "14:10:30",
 	} {
 		q, err := ParseQuery(v1.TraceQuery{Text: "sql07 " + text}, now, time.UTC)
-		if got := q.to.Add(-around).Format(time.TimeOnly); err != nil || got != want || len(q.words) != 1 {
+		if got := q.to.Add(-timeMargin).Format(time.TimeOnly); err != nil || got != want || len(q.words) != 1 {
 			t.Errorf("%s: got %s, %q, %v; want %s", text, got, q.words, err, want)
 		}
 	}
@@ -105,7 +105,7 @@ func TestATypedTimeFollowsDaylightSaving(t *testing.T) {
 	winter := time.Date(2026, 10, 25, 12, 0, 0, 0, time.UTC) // the clocks went back in the night
 	for text, want := range map[string]string{"2026-07-01T12:00": "07-01 10:00", "23:00": "10-24 21:00", "12:00": "10-25 11:00"} {
 		q, err := ParseQuery(v1.TraceQuery{Text: text, Zone: "Europe/Berlin", Offset: 60}, winter, time.UTC)
-		if got := q.from.Add(around).UTC().Format("01-02 15:04"); err != nil || got != want {
+		if got := q.from.Add(timeMargin).UTC().Format("01-02 15:04"); err != nil || got != want {
 			t.Errorf("%s: got %s UTC, %v; want %s", text, got, err, want)
 		}
 	}
@@ -143,7 +143,7 @@ func TestALineSaysOnlyWhatIsRecorded(t *testing.T) {
 		},
 	} {
 		a := recorded(t, v1.TraceQuery{Text: "sql07"}, c.entries...).Alerts[0]
-		if text := sentences(a.Answer, a.Why, a.Do); a.Delivery != c.delivery || !strings.Contains(text, c.says) || strings.Contains(text, c.denies) {
+		if text := joinSentences(a.Answer, a.Why, a.Do); a.Delivery != c.delivery || !strings.Contains(text, c.says) || strings.Contains(text, c.denies) {
 			t.Errorf("%s: got %s: %s", name, a.Delivery, text)
 		}
 	}

@@ -56,7 +56,7 @@ func TestAVersionThatWasReplacedAfterTheClockWasSetBackIsNotTheLatest(t *testing
 	newest := accepted("alerts/default", -5*time.Minute, 3*time.Minute)
 	r := recordOf(t, accepted("alerts/default", 0, 0), newest, accepted("alerts/slow", 0, 4*time.Minute))
 	lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts
-	if want := traced(newest.Version); len(lines) != 2 || lines[0].Latest != want || lines[1].Latest != want {
+	if want := tracedVersion(newest.Version); len(lines) != 2 || lines[0].Latest != want || lines[1].Latest != want {
 		t.Errorf("got %+v, want the latest version %v at both destinations", lines, want)
 	}
 }
