@@ -60,7 +60,8 @@ func (in *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert
 			line.Link = normalise.AlertLink(in.WebConsole, a.ID)
 		}
 		arrived := line.Word == v1.WordDelivered || line.Word == v1.WordReminded
-		if s.matchesOutcome(line.Fate) || arrived && in.raw.What == v1.TracedDelivered {
+		wantsArrived := arrived && in.raw.What == v1.TracedDelivered
+		if s.matchesOutcome(line.Fate) || wantsArrived {
 			lines = append(lines, line)
 		} else {
 			others = append(others, line)
@@ -138,7 +139,8 @@ func (in *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHis
 			continue
 		}
 		e.Pipeline = in.currentName(e.Pipeline, e.SettingsVersion)
-		history.allEntries, history.stream = append(history.allEntries, e), streamOf(e.Pipeline)
+		history.allEntries = append(history.allEntries, e)
+		history.stream = streamOf(e.Pipeline)
 		if e.Outcome != alert.OutcomeSendRequested { // a send request has its own time in place of a version
 			if before := lastByPipeline[e.Pipeline]; before != nil && followsClockSetBack(&e, before) {
 				history.newest = alert.Version{}
@@ -195,6 +197,14 @@ func (in *tracer) newAlertTrace(history *alertHistory, d Destination) *alertTrac
 			s.entries = append(s.entries, history.allEntries[i])
 		}
 	}
+	s.findKeyEntries()
+	s.applyQueuedChanges()
+	return s
+}
+
+// findKeyEntries finds the receipts, the last decision and any pending send request among the
+// destination's entries.
+func (s *alertTrace) findKeyEntries() {
 	for i := range s.entries {
 		e := &s.entries[i]
 		if e.Outcome == alert.OutcomeSendRequested {
@@ -205,12 +215,14 @@ func (in *tracer) newAlertTrace(history *alertHistory, d Destination) *alertTrac
 		if !heldBack {
 			s.sendRequest = nil
 		}
-		if e.IsReceipt() && (s.newestReceipt == nil || e.LastModified >= s.newestReceipt.LastModified || followsClockSetBack(e, s.newestReceipt)) {
+
+		if e.IsReceipt() && isAtLeastAsNew(e, s.newestReceipt) {
 			s.firstReceipt = cmp.Or(s.firstReceipt, e)
 			s.newestReceipt = e
 		}
-		// After a rewind a changed Filter or a mute may hold back a version that the destination has.
-		newer := s.lastDecision == nil || e.LastModified >= s.lastDecision.LastModified || followsClockSetBack(e, s.lastDecision)
+
+		// After a rewind, a changed Filter or a mute may hold back a version that the destination has.
+		newer := isAtLeastAsNew(e, s.lastDecision)
 		arrivedAnyway := heldBack && s.hasReceipt(e.Version)
 		if newer && !arrivedAnyway {
 			s.lastDecision = e
@@ -219,9 +231,18 @@ func (in *tracer) newAlertTrace(history *alertHistory, d Destination) *alertTrac
 	if s.lastDecision != nil && s.lastDecision.Vanished && s.lastDecision.LastModified >= s.latest.LastModified {
 		s.latest = s.lastDecision.Version
 	}
-	for i := range in.Waiting {
-		w := &in.Waiting[i]
-		if w.Version.ID != s.id || in.currentName(w.Pipeline, 0) != d.Pipeline || s.hasResponse(w.Version) {
+}
+
+// isAtLeastAsNew reports whether e is about the same version as other, or a later one. other may be nil.
+func isAtLeastAsNew(e, other *record.Entry) bool {
+	return other == nil || e.LastModified >= other.LastModified || followsClockSetBack(e, other)
+}
+
+// applyQueuedChanges notes the alert's versions that wait in the destination's queue.
+func (s *alertTrace) applyQueuedChanges() {
+	for i := range s.Waiting {
+		w := &s.Waiting[i]
+		if w.Version.ID != s.id || s.currentName(w.Pipeline, 0) != s.dest.Pipeline || s.hasResponse(w.Version) {
 			continue
 		}
 		s.queued = true
@@ -230,7 +251,6 @@ func (in *tracer) newAlertTrace(history *alertHistory, d Destination) *alertTrac
 			s.latest = w.Version
 		}
 	}
-	return s
 }
 
 // isNotOpen reports whether the trace is about a SCOM event, or an alert that is resolved, closed
@@ -243,7 +263,8 @@ func (s *alertTrace) isNotOpen() bool {
 // range has an end, the outcome at that time matches too.
 func (s *alertTrace) matchesOutcome(outcome string) bool {
 	wanted := s.raw.What
-	if wanted == "" || wanted == outcome || wanted == v1.TracedDelivered && outcome == v1.TracedLate {
+	isLateDelivery := wanted == v1.TracedDelivered && outcome == v1.TracedLate
+	if wanted == "" || wanted == outcome || isLateDelivery {
 		return true
 	}
 	if s.to.IsZero() {
@@ -252,7 +273,8 @@ func (s *alertTrace) matchesOutcome(outcome string) bool {
 
 	for _, e := range slices.Backward(s.entries) {
 		if !e.At.Time().After(s.to) {
-			return slices.Contains(recordedOutcomes[wanted], e.Outcome) && !e.IsNotFound() && (wanted != v1.TracedLate || e.Delay > lateThreshold)
+			hasDelay := wanted != v1.TracedLate || e.Delay > lateThreshold
+			return slices.Contains(recordedOutcomes[wanted], e.Outcome) && !e.IsNotFound() && hasDelay
 		}
 	}
 	return false
@@ -273,10 +295,12 @@ func (s *alertTrace) heading() v1.TracedAlert {
 // buildLine returns the complete line, with its explanation and timeline.
 func (s *alertTrace) buildLine() v1.TracedAlert {
 	line := s.heading()
-	line.About, line.Steps = s.describeAlert(), s.timeline()
+	line.About = s.describeAlert()
+	line.Steps = s.timeline()
 	s.explainOutcome(&line)
 	if s.pagerGotOnlyResolves() {
-		line.Word, line.Why = wordResolveOnly, joinSentences("A resolve pages nobody.", line.Why)
+		line.Word = wordResolveOnly
+		line.Why = joinSentences("A resolve pages nobody.", line.Why)
 		line.Do = "look on the History page for an outage while the alert was open."
 		if s.muteBeforeReceipt() != nil {
 			line.Do = ""

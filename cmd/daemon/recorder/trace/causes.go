@@ -18,12 +18,13 @@ import (
 func (s *alertTrace) explainOutcome(line *v1.TracedAlert) {
 	line.Fate = v1.TracedWaiting
 	line.Word = "Waiting"
+	wasRejected := s.lastDecision != nil && s.lastDecision.Outcome == alert.OutcomeRejected
 	switch {
 	case s.awaitsLookup:
 		s.reason = "its rule is being looked up"
 		line.Why = joinSentences("It waits for SCOM to return its rule, management pack or article, which the Filter or Mapping uses.", s.blocker(s.dest))
 		line.Do = "to send it now: " + code(s.sendCommand(line))
-	case s.queued && (s.lastDecision == nil || s.lastDecision.Outcome != alert.OutcomeRejected):
+	case s.queued && !wasRejected:
 		line.Why = joinSentences("It was read from SCOM, and is in this destination's queue.", s.blocker(s.dest))
 	case s.sendRequest != nil:
 		text := fmt.Sprintf("%s asked at %s to send it; no result is recorded.",
@@ -118,8 +119,13 @@ func (s *alertTrace) hasUnreadChange() bool {
 	if s.lastDecision != nil {
 		return s.lastDecision.Outcome != alert.OutcomeFiltered && s.lastDecision.LastModified < modified
 	}
-	// An alert outside its Groups leaves no entry, and the cursor always trails a little.
-	return !s.filteredAtSimilarDestination() && (len(s.dest.Groups) == 0 || s.blocker(s.dest) != "")
+
+	// An alert outside the destination's Groups leaves no entry, and the cursor always trails a
+	// little. So with Groups, the change counts as unread only if something blocks the pipeline.
+	if s.filteredAtSimilarDestination() {
+		return false
+	}
+	return len(s.dest.Groups) == 0 || s.blocker(s.dest) != ""
 }
 
 // filteredAtSimilarDestination reports whether a destination with the same selection has filtered
@@ -147,14 +153,19 @@ func (s *alertTrace) explainNoEntry(line *v1.TracedAlert) {
 
 	key, parked := s.ParkedKey(s.dest.Pipeline, s.id)
 	version, handled := s.DeliveredVersion(s.dest.Pipeline, s.id)
-	switch at := s.latest.LastModified; {
+	modified := s.latest.LastModified
+	predatesFloor := modified != 0 && modified < s.dest.Floor
+	isSkippable := !s.dest.SendsSkipped || s.latest.State == alert.StateClosed
+	switch {
 	case parked:
-		line.Fate, line.Word, line.Do = v1.TracedParked, "Parked", "look for "+code(key)+" in `scomconnector parked list`"
+		line.Fate = v1.TracedParked
+		line.Word = "Parked"
+		line.Do = "look for " + code(key) + " in `scomconnector parked list`"
 	case handled && version.IsAttempt():
 		line.Why += " The cluster state shows that its change of " + s.formatTime(version.Modified()) + " was about to be sent, but not the result."
 	case handled && version.LastModified != 0:
 		line.Why += " The cluster state shows its change of " + s.formatTime(version.LastModified) + " as handled: delivered, parked or skipped."
-	case at != 0 && at < s.dest.Floor && (!s.dest.SendsSkipped || s.latest.State == alert.StateClosed):
+	case predatesFloor && isSkippable:
 		s.explainSkipped(line)
 		line.Why = "It was last changed before " + s.formatTime(s.dest.Floor) + ", and `FirstStart` selects only later changes."
 		if s.dest.InterruptsPeople && s.latest.State != alert.StateClosed {
@@ -275,8 +286,11 @@ func (s *alertTrace) explainParked(line *v1.TracedAlert) {
 	s.reason = "it was rejected"
 	line.Why = human.Sentence(fmt.Sprintf("It was parked at %s: %s", s.formatTime(s.lastDecision.At), s.rejectionText(s.lastDecision)))
 	key, ok := s.ParkedKey(s.dest.Pipeline, s.id)
-	// With the pipeline, since each destination that rejects this version parks it under the same key.
-	switch retry := code("scomconnector parked retry " + s.dest.Pipeline + "/" + key); {
+
+	// The command names the pipeline, since each destination that rejects this version parks it
+	// under the same key.
+	retry := code("scomconnector parked retry " + s.dest.Pipeline + "/" + key)
+	switch {
 	case !ok:
 		line.Why += " It is not in the parked list now."
 	case s.lastDecision.Endpoint == "":

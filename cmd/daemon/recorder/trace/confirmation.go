@@ -42,7 +42,10 @@ func (s *alertTrace) setDeliveryStatus(line *v1.TracedAlert) (uncertainty string
 		}
 		return uncertainty
 	}
-	line.Delivery, line.Delivered, line.Answer = v1.DeliveryConfirmed, tracedVersion(s.newestReceipt.Version), s.describeFirstReceipt()
+
+	line.Delivery = v1.DeliveryConfirmed
+	line.Delivered = tracedVersion(s.newestReceipt.Version)
+	line.Answer = s.describeFirstReceipt()
 	switch {
 	case line.LatestDelivery == v1.DeliveryUnconfirmed:
 		line.Answer += " Its last change is unconfirmed."
@@ -67,7 +70,8 @@ func (s *alertTrace) refreshUncertainty() string {
 // describeFirstReceipt returns the sentence about the first receipt, with its delay if that is
 // meaningful.
 func (s *alertTrace) describeFirstReceipt() string {
-	first, receiver := s.firstReceipt, s.sentenceSubject(s.dest.Pipeline)
+	first := s.firstReceipt
+	receiver := s.sentenceSubject(s.dest.Pipeline)
 	switch {
 	case s.stream == streamAlerts && s.newestReceipt.State == alert.StateClosed && first.State == alert.StateClosed:
 		return fmt.Sprintf("%s accepted its close at %s; no earlier delivery is recorded.", receiver, s.formatTime(first.At))
@@ -123,21 +127,11 @@ func (s *alertTrace) hasResponse(v alert.Version) bool {
 // although no receipt is recorded. It returns "" if that can be ruled out. began is SCOM's time
 // before which no such version existed, or zero if that is unknown.
 func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
-	for _, p := range s.Posts {
-		if p.Version.ID != s.id || p.Version.LastModified < oldest {
-			continue
-		}
-		switch name := s.currentName(p.Pipeline, 0); {
-		case name != s.dest.Pipeline && s.currentName(p.Pipeline, 1) != s.dest.Pipeline:
-			if !s.isConfigured(name) {
-				return sentToRemoved(name)
-			}
-		case !p.InLastBatch:
-			return "A request that contained it got no clear response, so it may have arrived."
-		case !s.hasReceipt(p.Version):
-			return "It is in the batch that is being sent."
-		}
+	if reason := s.postUncertainty(oldest); reason != "" {
+		return reason
 	}
+
+	// from becomes the earliest time at which a delivery could have happened.
 	from := began.Add(-s.SCOMAhead)
 	if v, _ := s.DeliveredVersion(s.dest.Pipeline, s.id); len(s.entries) == 0 && v.LastModified > 0 && v.LastModified >= oldest {
 		from = 0 // an entry is missing, regardless of the times
@@ -155,14 +149,43 @@ func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
 	if s.found.StoppedAt != 0 || s.found.CorruptBlocks > 0 {
 		return "Part of the record was not searched."
 	}
-	cutOff := s.IsPair && slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.IsZero() }) // such a node may lead too, with a state of its own
-	if s.excludedFromTheStart() && !s.endedUnrecorded() && !cutOff && !s.changedUnrecorded() {
+
+	// An unreachable node of a pair may lead too, with a state of its own.
+	mayHaveSecondLeader := s.IsPair && slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.IsZero() })
+	if s.excludedFromTheStart() && !s.endedUnrecorded() && !mayHaveSecondLeader && !s.changedUnrecorded() {
 		return ""
 	}
 
 	if !s.existedEarlier() {
 		from = max(from, s.dest.AddedAt.Add(time.Millisecond))
 	}
+	return s.gapUncertainty(from)
+}
+
+// postUncertainty returns why a post that the record lacks may have delivered a version from oldest
+// on, or "".
+func (s *alertTrace) postUncertainty(oldest alert.Millis) string {
+	for _, p := range s.Posts {
+		if p.Version.ID != s.id || p.Version.LastModified < oldest {
+			continue
+		}
+		switch name := s.currentName(p.Pipeline, 0); {
+		case name != s.dest.Pipeline && s.currentName(p.Pipeline, 1) != s.dest.Pipeline:
+			if !s.isConfigured(name) {
+				return sentToRemoved(name)
+			}
+		case !p.InLastBatch:
+			return "A request that contained it got no clear response, so it may have arrived."
+		case !s.hasReceipt(p.Version):
+			return "It is in the batch that is being sent."
+		}
+	}
+	return ""
+}
+
+// gapUncertainty describes a gap in a node's record that could hide a delivery since from, or
+// returns "".
+func (s *alertTrace) gapUncertainty(from alert.Millis) string {
 	for _, g := range s.Gaps {
 		if g.Until.IsZero() {
 			return "The current record of " + g.Node + " is not available."
@@ -181,7 +204,9 @@ func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
 // existedEarlier reports whether the destination is known to be older than the settings indicate,
 // as after a loss of data.
 func (s *alertTrace) existedEarlier() bool {
-	return s.dest.Restored || len(s.entries) > 0 && s.entries[0].At.Add(lateThreshold) < s.dest.AddedAt // the nodes' clocks may differ
+	// lateThreshold allows for a difference between the nodes' clocks.
+	hasEarlierEntry := len(s.entries) > 0 && s.entries[0].At.Add(lateThreshold) < s.dest.AddedAt
+	return s.dest.Restored || hasEarlierEntry
 }
 
 // excludedFromTheStart reports whether an open alert has not changed since before the destination

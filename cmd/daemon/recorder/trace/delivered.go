@@ -126,7 +126,8 @@ func (s *alertTrace) describeOutage(receipt *record.Entry) string {
 	var longestOverlap alert.Millis
 	for _, outage := range s.found.Outages {
 		overlap := min(outage.At, receipt.At) - max(outage.LastModified, s.dueSince(receipt))
-		if overlap > longestOverlap && (outage.Pipeline == "" || s.currentName(outage.Pipeline, outage.SettingsVersion) == s.dest.Pipeline) {
+		affectsDestination := outage.Pipeline == "" || s.currentName(outage.Pipeline, outage.SettingsVersion) == s.dest.Pipeline
+		if overlap > longestOverlap && affectsDestination {
 			longest = outage
 			longestOverlap = overlap
 		}

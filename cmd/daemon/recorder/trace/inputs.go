@@ -129,7 +129,11 @@ func (inputs *Inputs) isConfigured(pipeline string) bool {
 // version matters because a name may have been reused; 0 means that it is unknown.
 func (inputs *Inputs) currentName(pipeline string, settingsVersion uint64) string {
 	for _, r := range inputs.Renames {
-		if pipeline == r.From && (settingsVersion != 0 && settingsVersion < r.SettingsVersion || !inputs.isConfigured(pipeline)) {
+		if pipeline != r.From {
+			continue
+		}
+		predatesRename := settingsVersion != 0 && settingsVersion < r.SettingsVersion
+		if predatesRename || !inputs.isConfigured(pipeline) {
 			pipeline = r.To
 		}
 	}

@@ -87,7 +87,9 @@ func (in *tracer) find(search SearchFunc) {
 
 	in.found = search(query)
 	found := &in.found
-	found.Truncated = found.Truncated || len(query.ExtraIDs) > 0 && in.MoreWaiting
+	if len(query.ExtraIDs) > 0 && in.MoreWaiting {
+		found.Truncated = true
+	}
 	if !wantsWaiting || len(in.Destinations) < 2 {
 		return
 	}
