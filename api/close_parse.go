@@ -93,21 +93,21 @@ func parseClose(r *http.Request) (parsedClose, error) {
 
 // setConditions reads the conditions that keep the connector of another management group from
 // accepting the request.
-func (o *parsedClose) setConditions(values map[string]jsonMember) error {
+func (p *parsedClose) setConditions(values map[string]jsonMember) error {
 	if m := values["managementgroup"]; m.kind == '"' { // workflows that post whole alerts may have something else under this name
-		o.request.OnlyForGroup = strings.TrimSpace(m.text)
+		p.request.OnlyForGroup = strings.TrimSpace(m.text)
 	}
 	m, ok := values["onlyifsent"]
 	if ok && m.kind != 't' && m.kind != 'f' {
 		return malformed(`"onlyIfSent" must be true or false`)
 	}
-	o.request.OnlyIfSent = m.kind == 't'
+	p.request.OnlyIfSent = m.kind == 't'
 	return nil
 }
 
 // setID reads the alert's id, or its default signature GROUP::ID, which is all that some
 // destinations keep.
-func (o *parsedClose) setID(m jsonMember) error {
+func (p *parsedClose) setID(m jsonMember) error {
 	text := strings.TrimSpace(m.text)
 	isBlank := m.kind == '"' && text == ""
 	switch {
@@ -116,8 +116,8 @@ func (o *parsedClose) setID(m jsonMember) error {
 	case m.kind != '"':
 		return malformed(`"id" must be a string: the alert's id in SCOM (external_id), or its signature`)
 	case isEventID(text):
-		o.isSelfOrSCOMEvent = true
-		o.eventID = human.Truncate(withoutControls(text), 200)
+		p.isSelfOrSCOMEvent = true
+		p.eventID = human.Truncate(withoutControls(text), 200)
 		return nil
 	}
 
@@ -131,14 +131,14 @@ func (o *parsedClose) setID(m jsonMember) error {
 	if err != nil || id.IsZero() {
 		return malformed(`"id" is neither an alert's id in SCOM, which is a GUID, nor its signature GROUP::GUID: %q`, human.Clip(text, 64))
 	}
-	o.alert = id
-	o.request.Alert = id.String()
-	o.request.Group = group
+	p.alert = id
+	p.request.Alert = id.String()
+	p.request.Group = group
 	return nil
 }
 
 // id returns the id of the alert or event, or "" if none could be read.
-func (o *parsedClose) id() string { return cmp.Or(o.eventID, o.request.Alert) }
+func (p *parsedClose) id() string { return cmp.Or(p.eventID, p.request.Alert) }
 
 // parseWait reads how long to wait for SCOM's result, as a duration such as "5s" or as a number of
 // seconds.
@@ -193,7 +193,7 @@ const (
 	maxCommentLength = 1000
 )
 
-func (o *parsedClose) setFields(values map[string]jsonMember) error {
+func (p *parsedClose) setFields(values map[string]jsonMember) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		field := scomFieldName(name)
 		m := values[name]
@@ -204,10 +204,10 @@ func (o *parsedClose) setFields(values map[string]jsonMember) error {
 			return malformed("%q must be a string", name)
 		}
 		if name == "comment" {
-			o.request.Comment = truncateUTF16(withoutControls(m.text), maxCommentLength)
+			p.request.Comment = truncateUTF16(withoutControls(m.text), maxCommentLength)
 			continue
 		}
-		if err := o.setField(name, field, strings.TrimSpace(m.text)); err != nil {
+		if err := p.setField(name, field, strings.TrimSpace(m.text)); err != nil {
 			return err
 		}
 	}
@@ -216,7 +216,7 @@ func (o *parsedClose) setFields(values map[string]jsonMember) error {
 
 // setField rejects a value that does not fit instead of truncating it, because half a ticket number
 // is worse than none.
-func (o *parsedClose) setField(name, field, value string) error {
+func (p *parsedClose) setField(name, field, value string) error {
 	maxLength := maxFieldLength
 	if field == "TicketId" {
 		maxLength = maxTicketLength
@@ -227,10 +227,10 @@ func (o *parsedClose) setField(name, field, value string) error {
 	if withoutControls(value) != value {
 		return malformed("%q has line breaks or other control characters in it", name)
 	}
-	if o.request.Fields == nil {
-		o.request.Fields = map[string]string{}
+	if p.request.Fields == nil {
+		p.request.Fields = map[string]string{}
 	}
-	o.request.Fields[field] = value
+	p.request.Fields[field] = value
 	return nil
 }
 
@@ -255,8 +255,8 @@ func truncateUTF16(s string, maxUnits int) string {
 
 // responseStatus returns the status for the response. It replaces "closed" with "done" if the
 // request was not for a close.
-func (o *parsedClose) responseStatus(status string) string {
-	if o.request.KeepState || o.request.State != alert.StateClosed {
+func (p *parsedClose) responseStatus(status string) string {
+	if p.request.KeepState || p.request.State != alert.StateClosed {
 		switch status {
 		case "closed":
 			return "done"
@@ -269,19 +269,19 @@ func (o *parsedClose) responseStatus(status string) string {
 
 // auditText describes the request for the audit log. It includes the names of changed fields, but
 // not their values.
-func (o *parsedClose) auditText() string {
-	text := fmt.Sprintf("set %s to resolution state %d", o.id(), o.request.State)
+func (p *parsedClose) auditText() string {
+	text := fmt.Sprintf("set %s to resolution state %d", p.id(), p.request.State)
 	switch {
-	case o.isSelfOrSCOMEvent:
-		text = "close " + o.id()
-	case o.request.KeepState:
-		text = "change " + o.id()
+	case p.isSelfOrSCOMEvent:
+		text = "close " + p.id()
+	case p.request.KeepState:
+		text = "change " + p.id()
 	}
-	if len(o.request.Fields) > 0 {
-		text += ", set " + strings.Join(slices.Sorted(maps.Keys(o.request.Fields)), ", ")
+	if len(p.request.Fields) > 0 {
+		text += ", set " + strings.Join(slices.Sorted(maps.Keys(p.request.Fields)), ", ")
 	}
-	if len(o.ignoredKeys) > 0 {
-		text += ", ignored " + strings.Join(o.ignoredKeys, ", ")
+	if len(p.ignoredKeys) > 0 {
+		text += ", ignored " + strings.Join(p.ignoredKeys, ", ")
 	}
 	return text
 }

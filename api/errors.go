@@ -20,7 +20,7 @@ func newStatusError(code int, text, hint string) error {
 	return &statusError{code: code, text: text, hint: hint}
 }
 
-func (r *statusError) Error() string { return r.text }
+func (e *statusError) Error() string { return e.text }
 
 // Errors that several routes share. An error of a single route is declared next to its handler.
 var (
@@ -181,6 +181,6 @@ type HintedError struct {
 	Cause string // copied to v1.Error.Cause
 }
 
-func (u *HintedError) Error() string { return u.Err.Error() }
+func (e *HintedError) Error() string { return e.Err.Error() }
 
-func (u *HintedError) Unwrap() error { return u.Err }
+func (e *HintedError) Unwrap() error { return e.Err }

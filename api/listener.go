@@ -37,15 +37,15 @@ type limitListener struct {
 }
 
 // Accept waits for a connection within the limits.
-func (b *limitListener) Accept() (net.Conn, error) {
+func (l *limitListener) Accept() (net.Conn, error) {
 	for {
-		conn, err := b.Listener.Accept()
+		conn, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
 		network := clientNetwork(conn.RemoteAddr().String())
-		if b.acquire(network) {
-			return &limitedConn{Conn: conn, release: sync.OnceFunc(func() { b.release(network) })}, nil
+		if l.acquire(network) {
+			return &limitedConn{Conn: conn, release: sync.OnceFunc(func() { l.release(network) })}, nil
 		}
 		conn.Close()
 	}
@@ -55,29 +55,29 @@ func (b *limitListener) Accept() (net.Conn, error) {
 const limitLogInterval = 10 * time.Minute
 
 // acquire counts a new connection, or returns false if it exceeds the limits.
-func (b *limitListener) acquire(network string) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	isFull := b.open >= maxConnections || b.openByNetwork[network] >= maxConnectionsPerNetwork
+func (l *limitListener) acquire(network string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	isFull := l.open >= maxConnections || l.openByNetwork[network] >= maxConnectionsPerNetwork
 	if isFull && !isLoopbackNetwork(network) {
-		if b.lastLoggedAt.IsZero() || time.Since(b.lastLoggedAt) >= limitLogInterval {
-			b.lastLoggedAt = time.Now()
-			b.log.Warn("too many connections, new ones are closed", "from", network, "open", b.open, "from_there", b.openByNetwork[network])
+		if l.lastLoggedAt.IsZero() || time.Since(l.lastLoggedAt) >= limitLogInterval {
+			l.lastLoggedAt = time.Now()
+			l.log.Warn("too many connections, new ones are closed", "from", network, "open", l.open, "from_there", l.openByNetwork[network])
 		}
 		return false
 	}
-	b.open++
-	b.openByNetwork[network]++
+	l.open++
+	l.openByNetwork[network]++
 	return true
 }
 
-func (b *limitListener) release(network string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.open--
-	b.openByNetwork[network]--
-	if b.openByNetwork[network] == 0 {
-		delete(b.openByNetwork, network)
+func (l *limitListener) release(network string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open--
+	l.openByNetwork[network]--
+	if l.openByNetwork[network] == 0 {
+		delete(l.openByNetwork, network)
 	}
 }
 

@@ -30,8 +30,8 @@ type maintenanceRequest struct {
 }
 
 // formID identifies the form that has this action. A one-time code is valid for a single formID.
-func (o maintenanceRequest) formID() string {
-	if o.action == "takeover" {
+func (m maintenanceRequest) formID() string {
+	if m.action == "takeover" {
 		return "takeover"
 	}
 	return "maintenance"

@@ -36,24 +36,24 @@ func newInvalidLimiter() *invalidLimiter {
 }
 
 // allow counts an invalid request, and reports whether it is within the limit.
-func (s *invalidLimiter) allow(remoteAddr string) bool {
+func (l *invalidLimiter) allow(remoteAddr string) bool {
 	key := clientNetwork(remoteAddr)
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 
-	now := time.Since(s.createdAt)
-	if _, known := s.drainedAt[key]; !known && len(s.drainedAt) >= maxLimitedAddresses {
-		maps.DeleteFunc(s.drainedAt, func(_ string, drained time.Duration) bool { return drained <= now })
-		if len(s.drainedAt) >= maxLimitedAddresses {
+	now := time.Since(l.createdAt)
+	if _, known := l.drainedAt[key]; !known && len(l.drainedAt) >= maxLimitedAddresses {
+		maps.DeleteFunc(l.drainedAt, func(_ string, drained time.Duration) bool { return drained <= now })
+		if len(l.drainedAt) >= maxLimitedAddresses {
 			key = "all others"
 		}
 	}
 
-	drained := max(s.drainedAt[key], now) + invalidRefillInterval
+	drained := max(l.drainedAt[key], now) + invalidRefillInterval
 	if drained > now+invalidBurst*invalidRefillInterval {
 		return false
 	}
-	s.drainedAt[key] = drained
+	l.drainedAt[key] = drained
 	return true
 }
 

@@ -101,42 +101,42 @@ func nameOf(a *alert.Alert) string {
 
 // EnableListing makes the result list up to limit alerts, if either flag is set. withEvents also
 // lists their events, and is meant for a run with a single alert.
-func (t *DryRun) EnableListing(listAlerts, withEvents bool, limit int) {
+func (d *DryRun) EnableListing(listAlerts, withEvents bool, limit int) {
 	if listAlerts || withEvents {
-		t.maxListedAlerts = max(limit, 1)
-		t.listsEvents = withEvents
+		d.maxListedAlerts = max(limit, 1)
+		d.listsEvents = withEvents
 	}
 }
 
 // Encoders returns the encoders that Add uses.
-func (t *DryRun) Encoders() []*normalise.Normaliser {
-	return []*normalise.Normaliser{t.proposed, cmp.Or(t.current, t.proposed)}
+func (d *DryRun) Encoders() []*normalise.Normaliser {
+	return []*normalise.Normaliser{d.proposed, cmp.Or(d.current, d.proposed)}
 }
 
 // Filter returns the proposed filter.
-func (t *DryRun) Filter() decide.Filter { return t.proposed }
+func (d *DryRun) Filter() decide.Filter { return d.proposed }
 
 // FilterInUse returns the current filter, and false if the destination is new.
-func (t *DryRun) FilterInUse() (decide.Filter, bool) { return t.current, t.current != nil }
+func (d *DryRun) FilterInUse() (decide.Filter, bool) { return d.current, d.current != nil }
 
 // SetPolicy makes the dry run apply a pipeline's rules. The policy's Filter must be the proposed
 // filter.
-func (t *DryRun) SetPolicy(p decide.Policy) {
-	t.policy = p
-	t.result.HoldSeconds = p.Hold.Seconds()
+func (d *DryRun) SetPolicy(p decide.Policy) {
+	d.policy = p
+	d.result.HoldSeconds = p.Hold.Seconds()
 }
 
 // addToListing adds an alert's outcome to the list for the result, unless that list is full.
-func (t *DryRun) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
+func (d *DryRun) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
 	listed := v1.SimulatedAlert{
 		Alert: a.ID.String(), Name: human.Clip(nameOf(a), maxValueBytes), Host: human.Clip(normalise.HostOf(a), maxValueBytes),
 		Object:   human.Clip(normalise.ObjectOf(a), maxValueBytes),
-		Severity: a.Severity.String(), SentNow: sentNow, SentThen: sentThen, Acknowledged: sentThen && t.isWithheldAsAcknowledged(a), Ended: ended,
+		Severity: a.Severity.String(), SentNow: sentNow, SentThen: sentThen, Acknowledged: sentThen && d.isWithheldAsAcknowledged(a), Ended: ended,
 	}
 
-	excluder := t.proposed
+	excluder := d.proposed
 	if sentThen {
-		excluder = t.current
+		excluder = d.current
 	}
 	sentByBoth := sentNow && sentThen
 	if !sentByBoth && excluder != nil {
@@ -144,16 +144,16 @@ func (t *DryRun) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
 			listed.Part = human.Clip(why[0].Label(), maxValueBytes)
 		}
 	}
-	if t.listsEvents {
-		listed.EventNow = eventOf(t.current, a)
-		listed.EventThen = eventOf(t.proposed, a)
+	if d.listsEvents {
+		listed.EventNow = eventOf(d.current, a)
+		listed.EventThen = eventOf(d.proposed, a)
 	}
 
-	list := &t.listedUnchanged
+	list := &d.listedUnchanged
 	if sentNow != sentThen {
-		list = &t.listedChanged
+		list = &d.listedChanged
 	}
-	if len(*list) < t.maxListedAlerts {
+	if len(*list) < d.maxListedAlerts {
 		*list = append(*list, listed)
 	}
 }
@@ -172,28 +172,28 @@ func eventOf(n *normalise.Normaliser, a *alert.Alert) string {
 
 // Add evaluates one alert. An alert that has ended is evaluated as it was while it was new, since
 // Filters decide about new alerts.
-func (t *DryRun) Add(row *alert.Alert) {
+func (d *DryRun) Add(row *alert.Alert) {
 	isOpen := !row.Closed()
-	closedInHold := t.policy.ClosedInHold(row, &decide.Times{QueryStart: row.ClosedAt()})
-	t.tried++
-	a, sentThen := t.policy.AsEvaluated(row)
+	closedInHold := d.policy.ClosedInHold(row, &decide.Times{QueryStart: row.ClosedAt()})
+	d.tried++
+	a, sentThen := d.policy.AsEvaluated(row)
 	sentNow := false
-	if t.current != nil {
-		inUse := decide.Policy{LifeCycle: t.policy.LifeCycle, Filter: t.current}
+	if d.current != nil {
+		inUse := decide.Policy{LifeCycle: d.policy.LifeCycle, Filter: d.current}
 		_, sentNow = inUse.AsEvaluated(row)
 	}
 
-	result := &t.result
+	result := &d.result
 	if sentNow {
 		result.SentNow++
 	}
 	if sentThen {
 		result.SentThen++
 	}
-	if result.SentThen == 0 && slices.ContainsFunc(t.proposed.WhyFiltered(a), func(f normalise.FailedCondition) bool { return f.Global }) {
-		t.globallyExcluded++
+	if result.SentThen == 0 && slices.ContainsFunc(d.proposed.WhyFiltered(a), func(f normalise.FailedCondition) bool { return f.Global }) {
+		d.globallyExcluded++
 	}
-	if sentThen && t.isWithheldAsAcknowledged(a) {
+	if sentThen && d.isWithheldAsAcknowledged(a) {
 		result.Acknowledged++
 		if !sentNow {
 			result.FreedAcknowledged++
@@ -203,63 +203,63 @@ func (t *DryRun) Add(row *alert.Alert) {
 		result.Spared++
 	}
 	if a.Severity == alert.Error && sentNow {
-		t.errorsSentNow++
+		d.errorsSentNow++
 		if sentThen {
-			t.errorsStillSent++
+			d.errorsStillSent++
 		}
 	}
 
-	if t.maxListedAlerts > 0 {
-		t.addToListing(a, sentNow, sentThen, t.policy.IsEndState(row.ResolutionState))
+	if d.maxListedAlerts > 0 {
+		d.addToListing(a, sentNow, sentThen, d.policy.IsEndState(row.ResolutionState))
 	}
 	switch {
 	case sentNow && !sentThen:
 		result.Held++
-		t.countExclusion(a)
+		d.countExclusion(a)
 	case sentThen && !sentNow:
 		result.Freed++
 	case sentNow && sentThen:
-		t.countChangedFields(a, isOpen)
+		d.countChangedFields(a, isOpen)
 	}
 }
 
-func (t *DryRun) isWithheldAsAcknowledged(a *alert.Alert) bool {
-	return t.policy.WithholdsAcknowledged() && a.ResolutionState == alert.StateAcknowledged
+func (d *DryRun) isWithheldAsAcknowledged(a *alert.Alert) bool {
+	return d.policy.WithholdsAcknowledged() && a.ResolutionState == alert.StateAcknowledged
 }
 
 // countExclusion counts the first condition of the proposed Filter that excludes the alert.
-func (t *DryRun) countExclusion(a *alert.Alert) {
-	part := "the " + t.terms.filter
-	if why := t.proposed.WhyFiltered(a); len(why) > 0 {
+func (d *DryRun) countExclusion(a *alert.Alert) {
+	part := "the " + d.terms.filter
+	if why := d.proposed.WhyFiltered(a); len(why) > 0 {
 		part = why[0].Label()
 	}
-	r := t.reasons[part]
+	r := d.reasons[part]
 	if r == nil {
 		r = &v1.SimulatedReason{Part: part, Name: strings.Clone(nameOf(a)), Host: strings.Clone(normalise.HostOf(a))}
-		t.reasons[part] = r
+		d.reasons[part] = r
 	}
 	r.Count++
 }
 
 // ChangesEvent reports whether the proposed settings give the alert a different event.
-func (t *DryRun) ChangesEvent(a *alert.Alert) bool {
-	if t.current == nil {
+func (d *DryRun) ChangesEvent(a *alert.Alert) bool {
+	if d.current == nil {
 		return false
 	}
 	var err [2]error
-	t.eventBuffers[0], err[0] = t.current.Append(t.eventBuffers[0][:0], a)
-	t.eventBuffers[1], err[1] = t.proposed.Append(t.eventBuffers[1][:0], a)
-	return err[0] == nil && err[1] == nil && !bytes.Equal(t.eventBuffers[0], t.eventBuffers[1])
+	d.eventBuffers[0], err[0] = d.current.Append(d.eventBuffers[0][:0], a)
+	d.eventBuffers[1], err[1] = d.proposed.Append(d.eventBuffers[1][:0], a)
+	return err[0] == nil && err[1] == nil && !bytes.Equal(d.eventBuffers[0], d.eventBuffers[1])
 }
 
 // countChangedFields counts the fields of the alert's event that the proposed settings change.
-func (t *DryRun) countChangedFields(a *alert.Alert, isOpen bool) {
-	if !t.ChangesEvent(a) {
+func (d *DryRun) countChangedFields(a *alert.Alert, isOpen bool) {
+	if !d.ChangesEvent(a) {
 		return
 	}
 
-	before := flattenEvent(t.eventBuffers[0])
-	after := flattenEvent(t.eventBuffers[1])
+	before := flattenEvent(d.eventBuffers[0])
+	after := flattenEvent(d.eventBuffers[1])
 	for field := range after {
 		if _, known := before[field]; !known {
 			before[field] = ""
@@ -272,19 +272,19 @@ func (t *DryRun) countChangedFields(a *alert.Alert, isOpen bool) {
 		if oldValue == newValue {
 			continue
 		}
-		f := t.fields[field]
+		f := d.fields[field]
 		if f == nil {
 			f = &v1.SimulatedField{Field: field, Now: displayValue(oldValue), Then: displayValue(newValue)}
-			t.fields[field] = f
+			d.fields[field] = f
 		}
 		f.Count++
-		if isOpen && oldValue != "" && t.current.MayBeKey(field) {
+		if isOpen && oldValue != "" && d.current.MayBeKey(field) {
 			keyChanged = true
-			t.changedKeyFields[field] = true
+			d.changedKeyFields[field] = true
 		}
 	}
 	if keyChanged {
-		t.rekeyedAlerts++
+		d.rekeyedAlerts++
 	}
 }
 
@@ -333,71 +333,71 @@ func outcomeRank(a v1.SimulatedAlert) int {
 }
 
 // causeOfNothingSent names the filters that together exclude every alert.
-func (t *DryRun) causeOfNothingSent() string {
-	switch t.globallyExcluded {
+func (d *DryRun) causeOfNothingSent() string {
+	switch d.globallyExcluded {
 	case 0:
-		return t.terms.filter
-	case t.tried:
+		return d.terms.filter
+	case d.tried:
 		return normalise.GlobalFilterKey
 	}
-	return t.terms.filter + ", together with the " + normalise.GlobalFilterKey + ","
+	return d.terms.filter + ", together with the " + normalise.GlobalFilterKey + ","
 }
 
 // Result returns the comparison, with warnings about likely mistakes.
-func (t *DryRun) Result() v1.SimulatedDestination {
-	result := t.result
-	result.Name = t.name
+func (d *DryRun) Result() v1.SimulatedDestination {
+	result := d.result
+	result.Name = d.name
 	result.Reasons = []v1.SimulatedReason{}
 	result.Fields = []v1.SimulatedField{}
 
-	result.Alerts = append(append([]v1.SimulatedAlert{}, t.listedChanged...), t.listedUnchanged...)
-	result.Alerts = result.Alerts[:min(len(result.Alerts), t.maxListedAlerts)]
+	result.Alerts = append(append([]v1.SimulatedAlert{}, d.listedChanged...), d.listedUnchanged...)
+	result.Alerts = result.Alerts[:min(len(result.Alerts), d.maxListedAlerts)]
 	slices.SortStableFunc(result.Alerts, inListOrder)
-	if t.maxListedAlerts > 0 {
-		result.More = t.tried - len(result.Alerts)
+	if d.maxListedAlerts > 0 {
+		result.More = d.tried - len(result.Alerts)
 	}
 
-	for _, reason := range t.reasons {
+	for _, reason := range d.reasons {
 		result.Reasons = append(result.Reasons, *reason)
 	}
 	slices.SortFunc(result.Reasons, func(a, b v1.SimulatedReason) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Part, b.Part))
 	})
-	for _, field := range slices.Sorted(maps.Keys(t.fields)) {
-		result.Fields = append(result.Fields, *t.fields[field])
+	for _, field := range slices.Sorted(maps.Keys(d.fields)) {
+		result.Fields = append(result.Fields, *d.fields[field])
 	}
 	result.Reasons = result.Reasons[:min(len(result.Reasons), maxListed)]
 	result.Fields = result.Fields[:min(len(result.Fields), maxListed)]
 
-	result.Warnings = t.warnings()
+	result.Warnings = d.warnings()
 	return result
 }
 
 // warnings describes the likely mistakes in the proposed settings. The result is never nil.
-func (t *DryRun) warnings() []string {
-	result := &t.result
+func (d *DryRun) warnings() []string {
+	result := &d.result
 	warnings := []string{}
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
 
 	switch {
-	case t.tried > 0 && result.SentThen == 0:
-		warn("NOTHING WOULD BE SENT. The %s lets none of %d %s through.", t.causeOfNothingSent(), t.tried, t.terms.plural)
-	case t.errorsSentNow > 0 && t.errorsStillSent == 0:
-		warn("No %s of %s Error would be sent; there were %d.", t.terms.singular, t.terms.severity, t.errorsSentNow)
+	case d.tried > 0 && result.SentThen == 0:
+		warn("NOTHING WOULD BE SENT. The %s lets none of %d %s through.", d.causeOfNothingSent(), d.tried, d.terms.plural)
+	case d.errorsSentNow > 0 && d.errorsStillSent == 0:
+		warn("No %s of %s Error would be sent; there were %d.", d.terms.singular, d.terms.severity, d.errorsSentNow)
 	case result.SentThen*10 < result.SentNow:
-		warn("Of %d %s that are sent now, %d would be left.", result.SentNow, t.terms.plural, result.SentThen)
-	case t.errorsStillSent < t.errorsSentNow:
-		warn("%d of the %d have %s Error.", t.errorsSentNow-t.errorsStillSent, result.Held, t.terms.severity)
+		warn("Of %d %s that are sent now, %d would be left.", result.SentNow, d.terms.plural, result.SentThen)
+	case d.errorsStillSent < d.errorsSentNow:
+		warn("%d of the %d have %s Error.", d.errorsSentNow-d.errorsStillSent, result.Held, d.terms.severity)
 	}
-	if t.rekeyedAlerts > 0 {
+	if d.rekeyedAlerts > 0 {
 		warn("The %s of %d open alerts changes: a destination that merges by it will hold each of them twice, and the old ones will not be closed.",
-			human.List(slices.Sorted(maps.Keys(t.changedKeyFields)), "or"), t.rekeyedAlerts)
+			human.List(slices.Sorted(maps.Keys(d.changedKeyFields)), "or"), d.rekeyedAlerts)
 	}
-	if n, err := t.proposed.ErrorCount(), t.proposed.LastError(); n > 0 {
-		warn("An expression fails %d times: %v. Then the default stays, and %s lets the %s through.", n, err, t.terms.filterWithArticle, t.terms.singular)
+	if n, err := d.proposed.ErrorCount(), d.proposed.LastError(); n > 0 {
+		warn("An expression fails %d times: %v. Then the default stays, and %s lets the %s through.", n, err, d.terms.filterWithArticle, d.terms.singular)
 	}
-	if t.tried < minRepresentative && !t.listsEvents {
-		warn("Only %d %s to test with: the result may not be representative.", t.tried, t.terms.plural)
+	if d.tried < minRepresentative && !d.listsEvents {
+		warn("Only %d %s to test with: the result may not be representative.", d.tried, d.terms.plural)
 	}
 	return warnings
 }

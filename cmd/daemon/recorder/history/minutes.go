@@ -19,13 +19,13 @@ type Minute struct {
 }
 
 // Since returns the time of the oldest minute, or zero if the history is empty.
-func (b *Store) Since() time.Time { return b.oldestMinute() }
+func (s *Store) Since() time.Time { return s.oldestMinute() }
 
-func (b *Store) oldestMinute() time.Time {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (s *Store) oldestMinute() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	first := uint32(0)
-	for _, r := range b.rings() {
+	for _, r := range s.rings() {
 		for m := r.newest - min(r.newest, ringSlots-1); m != 0 && m <= r.newest; m++ {
 			if r.rowAt(m).minute != 0 {
 				if first == 0 || m < first {
@@ -42,18 +42,18 @@ func (b *Store) oldestMinute() time.Time {
 }
 
 // rings returns this node's ring, followed by the copies. The caller holds the lock.
-func (b *Store) rings() []*ring {
-	return slices.AppendSeq([]*ring{b.local}, maps.Values(b.others))
+func (s *Store) rings() []*ring {
+	return slices.AppendSeq([]*ring{s.local}, maps.Values(s.others))
 }
 
 // Minutes returns the minutes in [from, to), oldest first. A minute in which no node ran has the
 // level Unknown.
-func (b *Store) Minutes(from, to time.Time) []Minute {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (s *Store) Minutes(from, to time.Time) []Minute {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	var minutes []Minute
 	for m := minuteOf(from); m < minuteOf(to); m++ {
-		minutes = append(minutes, b.mergeMinute(m))
+		minutes = append(minutes, s.mergeMinute(m))
 	}
 	return minutes
 }
@@ -71,7 +71,7 @@ func authority(node, leader string) int {
 }
 
 // mergeMinute combines the nodes' rows for one minute. The caller holds the lock.
-func (b *Store) mergeMinute(m uint32) Minute {
+func (s *Store) mergeMinute(m uint32) Minute {
 	merged := Minute{At: timeOf(m)}
 	bestAuthority := 0
 	add := func(node string, r *ring) {
@@ -120,8 +120,8 @@ func (b *Store) mergeMinute(m uint32) Minute {
 		merged.SettingsVersion = max(merged.SettingsVersion, nodeRow.settingsVersion)
 	}
 
-	add(b.node, b.local)
-	for node, r := range b.others {
+	add(s.node, s.local)
+	for node, r := range s.others {
 		add(node, r)
 	}
 	return merged

@@ -66,67 +66,67 @@ type Sample struct {
 // Open loads the histories in dir. If dir is empty, the Store works in memory only. Open cannot
 // fail: it skips unreadable data.
 func Open(dir, node string, log hclog.Logger) *Store {
-	b := &Store{dir: dir, node: node, log: log, local: openRing(dir, node), others: map[string]*ring{}}
+	s := &Store{dir: dir, node: node, log: log, local: openRing(dir, node), others: map[string]*ring{}}
 	files, _ := os.ReadDir(dir) // an unreadable folder has no copies
 	for _, f := range files {
 		if other, ok := strings.CutSuffix(f.Name(), ringSuffix); ok && other != node {
-			b.others[other] = openRing(dir, other)
+			s.others[other] = openRing(dir, other)
 		}
 	}
 
 	now := time.Now()
-	b.startedAt = b.oldestMinute()
-	if b.startedAt.IsZero() || b.startedAt.After(now) {
-		b.startedAt = now
+	s.startedAt = s.oldestMinute()
+	if s.startedAt.IsZero() || s.startedAt.After(now) {
+		s.startedAt = now
 	}
-	return b
+	return s
 }
 
 // CountDelivered counts a change that a destination accepted with the given delay. The delay is
 // ignored for a change from before the history began.
-func (b *Store) CountDelivered(changed time.Time, delay time.Duration) {
-	b.delivered.Add(1)
-	if delay <= 0 || changed.Before(b.startedAt) {
+func (s *Store) CountDelivered(changed time.Time, delay time.Duration) {
+	s.delivered.Add(1)
+	if delay <= 0 || changed.Before(s.startedAt) {
 		return
 	}
 	if delay > LateThreshold {
-		b.late.Add(1)
+		s.late.Add(1)
 	}
 	for ms := delay.Milliseconds(); ; {
-		old := b.maxDelayMillis.Load()
-		if ms <= old || b.maxDelayMillis.CompareAndSwap(old, ms) {
+		old := s.maxDelayMillis.Load()
+		if ms <= old || s.maxDelayMillis.CompareAndSwap(old, ms) {
 			return
 		}
 	}
 }
 
 // CountFiltered counts a change that the Filter excludes.
-func (b *Store) CountFiltered() { b.filtered.Add(1) }
+func (s *Store) CountFiltered() { s.filtered.Add(1) }
 
 // Observe adds one second's sample, and the counts since the last call, to the current minute.
-func (b *Store) Observe(now time.Time, sample Sample) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (s *Store) Observe(now time.Time, sample Sample) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	causeChanged := sample.CauseKey != b.lastSample.CauseKey || sample.Level != b.lastSample.Level
+	causeChanged := sample.CauseKey != s.lastSample.CauseKey || sample.Level != s.lastSample.Level
 	if !causeChanged {
-		sample.Cause = b.lastSample.Cause
+		sample.Cause = s.lastSample.Cause
 	}
-	b.lastSample = sample
+	s.lastSample = sample
 
-	current := b.local.rowAt(minuteOf(now))
+	current := s.local.rowAt(minuteOf(now))
 	current.minute = minuteOf(now)
-	current.delivered += b.delivered.Swap(0)
-	current.filtered += b.filtered.Swap(0)
-	current.late += b.late.Swap(0)
-	current.maxDelayMillis = max(current.maxDelayMillis, uint32(min(b.maxDelayMillis.Swap(0), 1<<32-1))) //nolint:gosec // it fits
+	current.delivered += s.delivered.Swap(0)
+	current.filtered += s.filtered.Swap(0)
+	current.late += s.late.Swap(0)
+	current.maxDelayMillis = max(current.maxDelayMillis, uint32(min(s.maxDelayMillis.Swap(0), 1<<32-1))) //nolint:gosec // it fits
 	current.settingsVersion = uint16(sample.SettingsVersion)                                             //nolint:gosec // its lower bits
 
 	// Once this node has led in a minute, it stays that minute's leader.
-	if sample.Leader == b.node || current.leaderHash == 0 {
-		current.leaderHash = b.local.intern(sample.Leader)
-	} else if current.leaderHash != b.local.intern(b.node) && sample.Leader != "" {
-		current.leaderHash = b.local.intern(sample.Leader)
+	if sample.Leader == s.node || current.leaderHash == 0 {
+		current.leaderHash = s.local.intern(sample.Leader)
+	} else if current.leaderHash != s.local.intern(s.node) && sample.Leader != "" {
+		current.leaderHash = s.local.intern(sample.Leader)
 	}
 
 	// A minute keeps the causes of its worst level.
@@ -136,9 +136,9 @@ func (b *Store) Observe(now time.Time, sample Sample) {
 	isWorstLevel := sample.Level == Stopped || isDegradedAtWorst
 	switch {
 	case isFirstStopped, isFirstDegraded:
-		current.causeHash = b.local.intern(sample.Cause)
+		current.causeHash = s.local.intern(sample.Cause)
 	case causeChanged && isWorstLevel:
-		current.causeHash = b.local.intern(appendCause(b.local.texts[current.causeHash], sample.Cause))
+		current.causeHash = s.local.intern(appendCause(s.local.texts[current.causeHash], sample.Cause))
 	}
 
 	switch sample.Level {
@@ -148,8 +148,8 @@ func (b *Store) Observe(now time.Time, sample Sample) {
 		current.degradedSeconds = min(current.degradedSeconds+1, 60)
 	}
 
-	b.local.put(current)
-	b.local.newest = current.minute // moves back if the clock was ahead before
+	s.local.put(current)
+	s.local.newest = current.minute // moves back if the clock was ahead before
 }
 
 // CauseSeparator separates the causes of one minute. A row holds a single text, which earlier
@@ -165,48 +165,48 @@ func appendCause(causes, cause string) string {
 }
 
 // LastSample returns the sample that was observed last.
-func (b *Store) LastSample() Sample {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.lastSample
+func (s *Store) LastSample() Sample {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastSample
 }
 
 // Run writes the history to disk periodically, and a last time when ctx is done.
-func (b *Store) Run(ctx context.Context) {
+func (s *Store) Run(ctx context.Context) {
 	for range retry.Every(ctx, saveInterval) {
-		b.save()
+		s.save()
 	}
-	b.save()
+	s.save()
 }
 
 // save writes the changes of all rings, without holding the lock. Failed writes are retried by the
 // next save.
-func (b *Store) save() {
-	b.mu.Lock()
-	rings := b.rings()
+func (s *Store) save() {
+	s.mu.Lock()
+	rings := s.rings()
 	pending := make([]pendingWrite, len(rings))
 	for i, r := range rings {
 		pending[i] = r.takeChanges()
 	}
-	b.mu.Unlock()
+	s.mu.Unlock()
 
 	errs := make([]error, len(rings))
 	for i := range pending {
 		errs[i] = pending[i].save()
 	}
 
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for i, err := range errs {
 		if err != nil {
 			rings[i].markUnsaved(pending[i])
 		}
 	}
 	err := errors.Join(errs...)
-	if err != nil && !b.saveFailed {
-		b.log.Warn("the history cannot be written and is kept in memory; delivery goes on", "dir", b.dir, "error", err)
+	if err != nil && !s.saveFailed {
+		s.log.Warn("the history cannot be written and is kept in memory; delivery goes on", "dir", s.dir, "error", err)
 	}
-	b.saveFailed = err != nil
+	s.saveFailed = err != nil
 }
 
 // Chunk is a part of a node's history, as it is sent to other nodes.
@@ -218,16 +218,16 @@ type Chunk struct {
 
 // ExportFrom returns this node's own rows from the given minute on. The current minute is
 // incomplete, so the receiver requests it again.
-func (b *Store) ExportFrom(minute uint32) (chunk Chunk) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if oldest := b.local.newest - min(b.local.newest, ringSlots-1); minute < oldest {
+func (s *Store) ExportFrom(minute uint32) (chunk Chunk) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if oldest := s.local.newest - min(s.local.newest, ringSlots-1); minute < oldest {
 		minute = oldest
 	}
 
 	exported := map[uint32]bool{}
-	for ; minute <= b.local.newest; minute++ {
-		r := b.local.rowAt(minute)
+	for ; minute <= s.local.newest; minute++ {
+		r := s.local.rowAt(minute)
 		if r.minute == 0 {
 			continue
 		}
@@ -237,7 +237,7 @@ func (b *Store) ExportFrom(minute uint32) (chunk Chunk) {
 		}
 		chunk.Rows = r.appendTo(chunk.Rows)
 		for _, hash := range []uint32{r.leaderHash, r.causeHash} {
-			if text := b.local.texts[hash]; text != "" && !exported[hash] {
+			if text := s.local.texts[hash]; text != "" && !exported[hash] {
 				exported[hash] = true
 				chunk.Texts = append(chunk.Texts, text)
 			}
@@ -248,10 +248,10 @@ func (b *Store) ExportFrom(minute uint32) (chunk Chunk) {
 
 // NewestMinute returns the last minute in the copy of a node's history. That minute's row may be
 // incomplete.
-func (b *Store) NewestMinute(node string) uint32 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if r := b.others[node]; r != nil {
+func (s *Store) NewestMinute(node string) uint32 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.others[node]; r != nil {
 		return r.newest
 	}
 	return 0
@@ -264,17 +264,17 @@ var (
 
 // Import adds a chunk from another node to the copy of its history. It skips rows that are more
 // than an hour in the future.
-func (b *Store) Import(node string, chunk Chunk, now time.Time) error {
+func (s *Store) Import(node string, chunk Chunk, now time.Time) error {
 	if len(chunk.Rows)%rowBytes != 0 || len(chunk.Rows) > ringSlots*rowBytes || len(chunk.Texts) > 2*len(chunk.Rows)/rowBytes {
 		return errInvalidChunk
 	}
 
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	nodeCopy := b.others[node]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	nodeCopy := s.others[node]
 	if nodeCopy == nil {
-		nodeCopy = openRing(b.dir, node)
-		b.others[node] = nodeCopy
+		nodeCopy = openRing(s.dir, node)
+		s.others[node] = nodeCopy
 	}
 	for _, text := range chunk.Texts {
 		nodeCopy.intern(text)

@@ -60,7 +60,7 @@ func parseHeader(b []byte) (blockHeader, error) {
 }
 
 // timeSpan returns the period from the change in SCOM to the decision about it.
-func (e *Entry) span() (from, to alert.Millis) {
+func (e *Entry) timeSpan() (from, to alert.Millis) {
 	if e.LastModified == 0 || e.Reminder { // a reminder has not waited since its alert's last change
 		return e.At, e.At
 	}
@@ -84,7 +84,7 @@ func (enc *blockEncoder) encode(dst []byte, entries []Entry, first uint64) []byt
 	start := len(dst)
 	dst = append(dst, make([]byte, headerBytes)...)
 	header := blockHeader{count: len(entries), first: first}
-	header.from, header.to = entries[0].span()
+	header.from, header.to = entries[0].timeSpan()
 
 	clear(enc.textIndex)
 	enc.plain = enc.plain[:0]
@@ -93,7 +93,7 @@ func (enc *blockEncoder) encode(dst []byte, entries []Entry, first uint64) []byt
 	var row textRow
 	for i := range entries {
 		e := &entries[i]
-		from, to := e.span()
+		from, to := e.timeSpan()
 		header.from = min(header.from, from)
 		header.to = max(header.to, to)
 		dst = append(dst, e.ID[:]...)

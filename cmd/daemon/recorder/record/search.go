@@ -354,7 +354,7 @@ func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (s
 		}
 		for i := len(entries) - 1; i >= 0; i-- {
 			e := entries[i]
-			from, to := e.span()
+			from, to := e.timeSpan()
 			isTooLate := q.To != 0 && from > q.To
 			if isTooLate || to < q.From {
 				continue
@@ -388,7 +388,7 @@ func (r *Record) sources(from, to alert.Millis) []entrySource {
 	for _, h := range r.allLogs() {
 		v := h.snapshot.Load()
 		if n := len(v.tail); n > 0 { // a tail is ordered by its last entry, so the latest leader's comes first
-			_, to := v.tail[n-1].span()
+			_, to := v.tail[n-1].timeSpan()
 			sources = append(sources, entrySource{node: h.node, tail: v.tail, blockHeader: blockHeader{to: to}})
 		}
 		for _, s := range v.segments {
@@ -405,15 +405,15 @@ func (r *Record) sources(from, to alert.Millis) []entrySource {
 }
 
 // readBlock reads the block from disk and verifies it.
-func (p *entrySource) readBlock() ([]byte, error) {
-	f, err := os.Open(p.path)
+func (src *entrySource) readBlock() ([]byte, error) {
+	f, err := os.Open(src.path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	b := make([]byte, p.size)
-	if _, err := f.ReadAt(b, p.offset); err != nil {
+	b := make([]byte, src.size)
+	if _, err := f.ReadAt(b, src.offset); err != nil {
 		return nil, err
 	}
-	return b, verifyBlock(&p.blockHeader, b)
+	return b, verifyBlock(&src.blockHeader, b)
 }

@@ -47,20 +47,20 @@ type alertTrace struct {
 
 // linesFor returns an alert's lines that the query selects, the most urgent first. With
 // AllDestinations, the alert's other lines follow.
-func (in *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert {
+func (t *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert {
 	var lines, others []v1.TracedAlert
-	traces := in.tracesFor(a, lookup)
-	if in.raw.Open && slices.ContainsFunc(traces, (*alertTrace).isNotOpen) {
+	traces := t.tracesFor(a, lookup)
+	if t.raw.Open && slices.ContainsFunc(traces, (*alertTrace).isNotOpen) {
 		return nil
 	}
 
 	for _, s := range traces {
 		line := s.buildLine()
-		if s.stream == streamAlerts && in.WebConsole != "" {
-			line.Link = normalise.AlertLink(in.WebConsole, a.ID)
+		if s.stream == streamAlerts && t.WebConsole != "" {
+			line.Link = normalise.AlertLink(t.WebConsole, a.ID)
 		}
 		arrived := line.Word == v1.WordDelivered || line.Word == v1.WordReminded
-		wantsArrived := arrived && in.raw.What == v1.TracedDelivered
+		wantsArrived := arrived && t.raw.What == v1.TracedDelivered
 		if s.matchesOutcome(line.Fate) || wantsArrived {
 			lines = append(lines, line)
 		} else {
@@ -72,12 +72,12 @@ func (in *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert
 	}
 
 	slices.SortStableFunc(lines, byUrgency)
-	if _, byID := in.alertID(); byID && streamOf(lines[0].Pipeline) == streamAlerts {
-		details := in.lookUpDetails(a.ID)
+	if _, byID := t.alertID(); byID && streamOf(lines[0].Pipeline) == streamAlerts {
+		details := t.lookUpDetails(a.ID)
 		lines[0].About = human.Join("; ", lines[0].About, describeRule(details))
 		lines[0].Description = details.Description
 	}
-	if in.raw.AllDestinations {
+	if t.raw.AllDestinations {
 		return append(lines, others...)
 	}
 	return lines
@@ -85,11 +85,11 @@ func (in *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert
 
 // lookUpDetails queries SCOM for an alert's rule and description, which the record does not keep.
 // The search does not wait for a SCOM that is down.
-func (in *tracer) lookUpDetails(id alert.ID) LookupResult {
-	if in.Leaderless || slices.ContainsFunc(in.DownServers, func(n v1.NextTry) bool { return n.What == v1.TrySCOM && !n.OnlyGroups }) {
+func (t *tracer) lookUpDetails(id alert.ID) LookupResult {
+	if t.Leaderless || slices.ContainsFunc(t.DownServers, func(n v1.NextTry) bool { return n.What == v1.TrySCOM && !n.OnlyGroups }) {
 		return LookupResult{}
 	}
-	return in.LookupWithRule(id)
+	return t.LookupWithRule(id)
 }
 
 // describeRule names an alert's rule and management pack by the fields of a Filter.
@@ -107,25 +107,25 @@ func describeRule(lookup LookupResult) string {
 
 // tracesFor returns an alert's trace for each configured destination, and for each removed
 // destination that has entries.
-func (in *tracer) tracesFor(a record.Alert, lookup LookupResult) []*alertTrace {
-	history := in.newAlertHistory(a, lookup)
-	destinations := in.destinationsOf(history.stream)
+func (t *tracer) tracesFor(a record.Alert, lookup LookupResult) []*alertTrace {
+	history := t.newAlertHistory(a, lookup)
+	destinations := t.destinationsOf(history.stream)
 	for _, e := range history.allEntries {
 		if !slices.ContainsFunc(destinations, func(d Destination) bool { return d.Pipeline == e.Pipeline }) {
-			destinations = append(destinations, Destination{Pipeline: e.Pipeline, removed: len(in.Destinations) > 0})
+			destinations = append(destinations, Destination{Pipeline: e.Pipeline, removed: len(t.Destinations) > 0})
 		}
 	}
 
 	traces := make([]*alertTrace, len(destinations))
 	for i, d := range destinations {
-		traces[i] = in.newAlertTrace(history, d)
+		traces[i] = t.newAlertTrace(history, d)
 	}
 	return traces
 }
 
 // newAlertHistory combines an alert's entries with its queued changes, its pending close requests
 // and SCOM's current version, if that was looked up.
-func (in *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHistory {
+func (t *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHistory {
 	history := &alertHistory{id: a.ID, stream: streamAlerts}
 	history.observeVersion(lookup.Version, lookup.Facts)
 
@@ -138,7 +138,7 @@ func (in *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHis
 			history.closeRequests = append(history.closeRequests, e)
 			continue
 		}
-		e.Pipeline = in.currentName(e.Pipeline, e.SettingsVersion)
+		e.Pipeline = t.currentName(e.Pipeline, e.SettingsVersion)
 		history.allEntries = append(history.allEntries, e)
 		history.stream = streamOf(e.Pipeline)
 		if e.Outcome != alert.OutcomeSendRequested { // a send request has its own time in place of a version
@@ -153,15 +153,15 @@ func (in *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHis
 		}
 	}
 
-	for i := range in.Waiting {
-		if w := &in.Waiting[i]; w.Version.ID == a.ID {
+	for i := range t.Waiting {
+		if w := &t.Waiting[i]; w.Version.ID == a.ID {
 			history.stream = streamOf(w.Pipeline)
 			history.observeVersion(w.Version, w.Facts)
 		}
 	}
-	for i := range in.CloseRequests {
-		if in.CloseRequests[i].ID == a.ID {
-			history.closeRequests = append(history.closeRequests, in.CloseRequests[i])
+	for i := range t.CloseRequests {
+		if t.CloseRequests[i].ID == a.ID {
+			history.closeRequests = append(history.closeRequests, t.CloseRequests[i])
 		}
 	}
 	return history
@@ -190,8 +190,8 @@ func (h *alertHistory) observeVersion(v alert.Version, facts alert.Facts) {
 	}
 }
 
-func (in *tracer) newAlertTrace(history *alertHistory, d Destination) *alertTrace {
-	s := &alertTrace{tracer: in, alertHistory: history, dest: d, latest: history.newest}
+func (t *tracer) newAlertTrace(history *alertHistory, d Destination) *alertTrace {
+	s := &alertTrace{tracer: t, alertHistory: history, dest: d, latest: history.newest}
 	for i := range history.allEntries {
 		if history.allEntries[i].Pipeline == d.Pipeline {
 			s.entries = append(s.entries, history.allEntries[i])

@@ -22,10 +22,10 @@ func ReadRecent(ctx context.Context, r *record.Record) record.SearchResult {
 // each destination. Its lines have no explanations or steps, and neither confirm nor deny a
 // delivery, because that would need each alert's earlier entries.
 func Latest(q Query, inputs Inputs, recent record.SearchResult) v1.Trace {
-	in := &tracer{Query: q, Inputs: inputs, found: recent}
-	result := v1.Trace{Now: in.describeBlockers(), Searched: in.describeGaps()}
-	for _, a := range in.latestAlerts() {
-		for _, s := range in.tracesFor(a, LookupResult{}) {
+	t := &tracer{Query: q, Inputs: inputs, found: recent}
+	result := v1.Trace{Now: t.describeBlockers(), Searched: t.describeGaps()}
+	for _, a := range t.latestAlerts() {
+		for _, s := range t.tracesFor(a, LookupResult{}) {
 			line := s.heading()
 			explained := v1.TracedAlert{}
 			s.explainOutcome(&explained)
@@ -49,9 +49,9 @@ func Latest(q Query, inputs Inputs, recent record.SearchResult) v1.Trace {
 }
 
 // latestAlerts merges the recorded alerts with the queued alerts that have no entry yet.
-func (in *tracer) latestAlerts() []record.Alert {
-	alerts := slices.Clone(in.found.Alerts)
-	for _, queued := range in.Waiting {
+func (t *tracer) latestAlerts() []record.Alert {
+	alerts := slices.Clone(t.found.Alerts)
+	for _, queued := range t.Waiting {
 		if streamOf(queued.Pipeline) != streamAlerts {
 			continue
 		}

@@ -37,36 +37,36 @@ type tracer struct {
 }
 
 // lookupOnce queries SCOM for the only alert of a search. It does so once, since a failure can take seconds.
-func (in *tracer) lookupOnce(id alert.ID) LookupResult {
-	if in.lookupResult == nil {
-		in.lookupResult = new(in.Lookup(id))
+func (t *tracer) lookupOnce(id alert.ID) LookupResult {
+	if t.lookupResult == nil {
+		t.lookupResult = new(t.Lookup(id))
 	}
-	return *in.lookupResult
+	return *t.lookupResult
 }
 
 // Explain runs a search, and explains what happened to each alert that it finds.
 func Explain(q Query, inputs Inputs, search SearchFunc) v1.Trace {
-	in := &tracer{Query: q, Inputs: inputs}
-	in.find(search)
+	t := &tracer{Query: q, Inputs: inputs}
+	t.find(search)
 	result := v1.Trace{
-		Query: q.raw.Text, Now: in.describeBlockers(), Alerts: []v1.TracedAlert{}, Since: in.found.Coverage.Since.UTC(), Searched: in.describeCoverage(),
+		Query: q.raw.Text, Now: t.describeBlockers(), Alerts: []v1.TracedAlert{}, Since: t.found.Coverage.Since.UTC(), Searched: t.describeCoverage(),
 	}
 
 	var alerts [][]v1.TracedAlert
-	for _, a := range in.found.Alerts {
-		if lines := in.linesFor(a, LookupResult{}); len(lines) > 0 {
+	for _, a := range t.found.Alerts {
+		if lines := t.linesFor(a, LookupResult{}); len(lines) > 0 {
 			alerts = append(alerts, lines)
 		}
 	}
 	if len(alerts) == 0 {
-		in.explainNoMatch(search, &result)
-		result.Summary = joinSentences(result.Summary, in.openSearchNote())
+		t.explainNoMatch(search, &result)
+		result.Summary = joinSentences(result.Summary, t.openSearchNote())
 		return result
 	}
 
 	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int { return byUrgency(a[0], b[0]) })
-	result.Summary = joinSentences(in.summarize(alerts), in.openSearchNote())
-	result.Searched = joinSentences(result.Searched, in.skippedAlertsNote())
+	result.Summary = joinSentences(t.summarize(alerts), t.openSearchNote())
+	result.Searched = joinSentences(result.Searched, t.skippedAlertsNote())
 	result.Alerts = slices.Concat(alerts[:min(len(alerts), maxListedAlerts)]...)
 	result.More = max(len(alerts)-maxListedAlerts, 0)
 	return result
@@ -74,28 +74,28 @@ func Explain(q Query, inputs Inputs, search SearchFunc) v1.Trace {
 
 // find searches the record for the query's alerts. It includes queued alerts that have no entry
 // yet.
-func (in *tracer) find(search SearchFunc) {
-	query := in.recordQuery()
-	wantsWaiting := in.raw.What == v1.TracedWaiting
-	if wantsWaiting || in.raw.What == "" {
-		for _, w := range in.Waiting {
+func (t *tracer) find(search SearchFunc) {
+	query := t.recordQuery()
+	wantsWaiting := t.raw.What == v1.TracedWaiting
+	if wantsWaiting || t.raw.What == "" {
+		for _, w := range t.Waiting {
 			if query.To == 0 || w.Version.LastModified <= query.To {
 				query.ExtraIDs = append(query.ExtraIDs, w.Version.ID)
 			}
 		}
 	}
 
-	in.found = search(query)
-	found := &in.found
-	if len(query.ExtraIDs) > 0 && in.MoreWaiting {
+	t.found = search(query)
+	found := &t.found
+	if len(query.ExtraIDs) > 0 && t.MoreWaiting {
 		found.Truncated = true
 	}
-	if !wantsWaiting || len(in.Destinations) < 2 {
+	if !wantsWaiting || len(t.Destinations) < 2 {
 		return
 	}
 
 	// The changes that one destination has not read yet appear only in the entries of the others.
-	slowest := slices.MinFunc(in.Destinations, func(a, b Destination) int { return cmp.Compare(a.Cursor, b.Cursor) })
+	slowest := slices.MinFunc(t.Destinations, func(a, b Destination) int { return cmp.Compare(a.Cursor, b.Cursor) })
 	query.From = max(query.From, slowest.Cursor)
 	query.Outcomes = nil
 	query.ExtraIDs = nil
@@ -125,9 +125,9 @@ func byUrgency(a, b v1.TracedAlert) int {
 
 // summarize returns the sentences above the result. They count each alert once, by the worst of its
 // lines.
-func (in *tracer) summarize(alerts [][]v1.TracedAlert) string {
-	text := countAlerts(len(alerts), in.found.Truncated) + in.matchingPhrase() + "."
-	if in.raw.What != "" { // the lines of other destinations are left out
+func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
+	text := countAlerts(len(alerts), t.found.Truncated) + t.matchingPhrase() + "."
+	if t.raw.What != "" { // the lines of other destinations are left out
 		return text
 	}
 
@@ -143,7 +143,7 @@ func (in *tracer) summarize(alerts [][]v1.TracedAlert) string {
 		anyLine := func(matches func(v1.TracedAlert) bool) bool {
 			return slices.ContainsFunc(lines, func(a v1.TracedAlert) bool { return !a.Removed && matches(a) })
 		}
-		if anyLine(func(a v1.TracedAlert) bool { return !in.isMoogsoft(a.Pipeline) }) {
+		if anyLine(func(a v1.TracedAlert) bool { return !t.isMoogsoft(a.Pipeline) }) {
 			deliveredTo = "all destinations"
 			notSentTo = "one or more destinations"
 		}
@@ -194,7 +194,7 @@ func (in *tracer) summarize(alerts [][]v1.TracedAlert) string {
 	}
 	switch {
 	case unpaged+denied+filtered+unconfirmed+outdated > 0:
-	case len(alerts) > 1 && !in.found.Truncated:
+	case len(alerts) > 1 && !t.found.Truncated:
 		text += " All were delivered to " + deliveredTo + "."
 	default:
 		text += " " + subjectFor(len(alerts)) + " delivered to " + deliveredTo + "."
@@ -203,25 +203,25 @@ func (in *tracer) summarize(alerts [][]v1.TracedAlert) string {
 }
 
 // describeCoverage names the nodes whose records were searched, and any gaps.
-func (in *tracer) describeCoverage() string {
-	found := &in.found
-	text := fmt.Sprintf("Searched: %s, at %s %s.", human.List(found.Coverage.Nodes, "and"), in.formatTime(alert.MillisOf(found.Coverage.Until)), in.now.Format("MST"))
-	return joinSentences(text, in.describeGaps())
+func (t *tracer) describeCoverage() string {
+	found := &t.found
+	text := fmt.Sprintf("Searched: %s, at %s %s.", human.List(found.Coverage.Nodes, "and"), t.formatTime(alert.MillisOf(found.Coverage.Until)), t.now.Format("MST"))
+	return joinSentences(text, t.describeGaps())
 }
 
 // describeGaps describes the parts of the record that were not searched, or returns "".
-func (in *tracer) describeGaps() string {
-	found := &in.found
+func (t *tracer) describeGaps() string {
+	found := &t.found
 	text := ""
 	for _, m := range found.Coverage.Missing {
 		text += " Missing: the record of " + m.Node
 		if !m.After.IsZero() {
-			text += " after " + in.formatTime(alert.MillisOf(m.After))
+			text += " after " + t.formatTime(alert.MillisOf(m.After))
 		}
 		text += "."
 	}
 	if found.StoppedAt != 0 {
-		text += " Searched back to " + found.StoppedAt.Time().In(in.zone).Format("2 January, 15:04") + ". For older alerts, narrow the search or add a time."
+		text += " Searched back to " + found.StoppedAt.Time().In(t.zone).Format("2 January, 15:04") + ". For older alerts, narrow the search or add a time."
 	}
 	if found.CorruptBlocks > 0 {
 		text += " " + human.Count(found.CorruptBlocks, "damaged part", "damaged parts") + " of the record could not be read."
@@ -233,10 +233,10 @@ func (in *tracer) describeGaps() string {
 const maxBlockers = 3
 
 // describeBlockers explains why the newest changes may be missing from the result, or returns "".
-func (in *tracer) describeBlockers() string {
+func (t *tracer) describeBlockers() string {
 	var blockers []string
-	for _, d := range in.Destinations {
-		if text := in.blocker(d); text != "" && !slices.Contains(blockers, text) {
+	for _, d := range t.Destinations {
+		if text := t.blocker(d); text != "" && !slices.Contains(blockers, text) {
 			blockers = append(blockers, text)
 		}
 	}
@@ -248,42 +248,42 @@ func (in *tracer) describeBlockers() string {
 		blockers = append(blockers[:maxBlockers], human.Count(more, "more destination is", "more destinations are")+" down or behind.")
 	}
 	text := strings.Join(blockers, " ") + " Changes that have not been read from SCOM yet may be missing here."
-	if len(in.DownServers) > 0 && !in.DownServers[0].At.IsZero() {
-		text += fmt.Sprintf(" The next retry of %s is at %s.", v1.OneLine(in.DownServers[0].Name), in.formatTime(alert.MillisOf(in.DownServers[0].At)))
+	if len(t.DownServers) > 0 && !t.DownServers[0].At.IsZero() {
+		text += fmt.Sprintf(" The next retry of %s is at %s.", v1.OneLine(t.DownServers[0].Name), t.formatTime(alert.MillisOf(t.DownServers[0].At)))
 	}
 	return text
 }
 
 // blocker returns a sentence on what is holding up a pipeline now, or "" if nothing is known to.
-func (in *tracer) blocker(d Destination) string {
-	_, sentence := in.describeBlocker(d)
+func (t *tracer) blocker(d Destination) string {
+	_, sentence := t.describeBlocker(d)
 	return sentence
 }
 
 // describeBlocker describes what is holding up a pipeline, as a short clause and as a detailed
 // sentence.
-func (in *tracer) describeBlocker(d Destination) (clause, sentence string) {
-	for _, server := range in.DownServers {
+func (t *tracer) describeBlocker(d Destination) (clause, sentence string) {
+	for _, server := range t.DownServers {
 		state := " is down"
 		if !server.Since.IsZero() {
-			state = " has been down since " + in.formatTime(alert.MillisOf(server.Since))
+			state = " has been down since " + t.formatTime(alert.MillisOf(server.Since))
 		}
 		switch {
 		case server.OnlyGroups:
 			if d.WaitsForSCOM {
-				return "SCOM cannot select its `Groups`", in.sentenceSubject(d.Pipeline) + " waits, because SCOM cannot select its `Groups`."
+				return "SCOM cannot select its `Groups`", t.sentenceSubject(d.Pipeline) + " waits, because SCOM cannot select its `Groups`."
 			}
 		case server.What == v1.TrySCOM:
 			return "SCOM is down", "SCOM" + state + "."
 		case server.Pipeline == d.Pipeline:
-			return "the destination is down", human.Sentence(withReason(in.sentenceSubject(d.Pipeline)+state, server.Why))
+			return "the destination is down", human.Sentence(withReason(t.sentenceSubject(d.Pipeline)+state, server.Why))
 		}
 	}
 	switch {
 	case d.RateLimited:
-		return "it waits for a rate limit", in.sentenceSubject(d.Pipeline) + " is rate-limited, by HTTP 429 or by `MaxRequestsPerMinute`."
+		return "it waits for a rate limit", t.sentenceSubject(d.Pipeline) + " is rate-limited, by HTTP 429 or by `MaxRequestsPerMinute`."
 	case d.Behind:
-		return "it is part of a backlog", in.sentenceSubject(d.Pipeline) + " has a backlog."
+		return "it is part of a backlog", t.sentenceSubject(d.Pipeline) + " has a backlog."
 	}
 	return "", ""
 }
