@@ -5,9 +5,7 @@ import (
 	"compress/flate"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
-	"io"
 	"math"
 	"slices"
 	"sync"
@@ -185,33 +183,6 @@ func appendStored(dst, plain []byte) []byte {
 	return append(dst, 1, 0, 0, 0xff, 0xff) // the last block, which is empty
 }
 
-// blockDecoder decodes blocks, and reuses its buffers.
-type blockDecoder struct {
-	inflater  io.ReadCloser
-	textTable bytes.Buffer
-	columns   bytes.Buffer
-	lowerCase []byte // scratch space for matching
-
-	texts        [][]byte  // slices of textTable
-	termMasks    []uint64  // for each text, a bit for each search term that it contains
-	selected     []int     // positions of the entries to decode
-	selectedRows []textRow // the text indexes of those entries
-}
-
-func (d *blockDecoder) inflate(into *bytes.Buffer, b []byte) error {
-	if d.inflater == nil {
-		d.inflater = flate.NewReader(bytes.NewReader(b))
-	} else if err := d.inflater.(flate.Resetter).Reset(bytes.NewReader(b), nil); err != nil {
-		return err
-	}
-	into.Reset()
-	n, err := into.ReadFrom(io.LimitReader(d.inflater, maxBlockBytes))
-	if err == nil && n == maxBlockBytes {
-		err = errCorruptBlock
-	}
-	return err
-}
-
 // verifyBlock checks a block's size and checksum.
 func verifyBlock(h *blockHeader, b []byte) error {
 	if len(b) != h.size || crc32.Checksum(b[12:], crcTable) != h.checksum {
@@ -223,143 +194,4 @@ func verifyBlock(h *blockHeader, b []byte) error {
 // alertIDBytes returns the concatenated alert IDs of a block's entries.
 func alertIDBytes(h *blockHeader, b []byte) []byte {
 	return b[headerBytes : headerBytes+h.count*len(alert.ID{})]
-}
-
-// readTexts decompresses the text table of a block.
-func (d *blockDecoder) readTexts(h *blockHeader, b []byte) error {
-	start := headerBytes + h.count*len(alert.ID{})
-	return d.inflate(&d.textTable, b[start:start+h.textBytes])
-}
-
-// decodeEntries returns the entries of a block, after readTexts. If want is not nil, it decodes
-// only the entries that want selects. A search spends most of its time here, so the other entries
-// are skipped without allocating memory.
-func (d *blockDecoder) decodeEntries(h *blockHeader, b []byte, want func(i int, row textRow) bool) ([]Entry, error) {
-	if err := d.inflate(&d.columns, b[headerBytes+h.count*len(alert.ID{})+h.textBytes:]); err != nil {
-		return nil, err
-	}
-	if err := d.splitTexts(); err != nil {
-		return nil, err
-	}
-	columns := d.columns.Bytes()
-	if err := d.selectRows(h, skipVarints(columns, len(numberColumns)*h.count), want); err != nil {
-		return nil, err
-	}
-	if len(d.selected) == 0 {
-		return nil, nil
-	}
-
-	entries := make([]Entry, len(d.selected))
-	d.fillIDsAndTexts(entries, h, b)
-	if err := d.fillNumbers(entries, h, columns); err != nil {
-		return nil, err
-	}
-	return entries, nil
-}
-
-// selectRows reads each entry's text indexes, and remembers the entries that want selects.
-func (d *blockDecoder) selectRows(h *blockHeader, indexes []byte, want func(i int, row textRow) bool) error {
-	d.selected = d.selected[:0]
-	d.selectedRows = d.selectedRows[:0]
-	objects := skipVarints(indexes, objectColumn*h.count)
-	hasObjects := len(objects) > 0
-
-	row := textRow{objectColumn: uint64(len(d.texts) - 1)}
-	for i := range h.count {
-		for column := range objectColumn {
-			v, used := binary.Uvarint(indexes)
-			if used <= 0 || v >= uint64(len(d.texts)) {
-				return fmt.Errorf("%w: its texts are missing", errCorruptBlock)
-			}
-			row[column] = v
-			indexes = indexes[used:]
-		}
-		if hasObjects {
-			v, used := binary.Uvarint(objects)
-			if used <= 0 || v >= uint64(len(d.texts)) {
-				return fmt.Errorf("%w: its objects are missing", errCorruptBlock)
-			}
-			row[objectColumn] = v
-			objects = objects[used:]
-		}
-		if want == nil || want(i, row) {
-			d.selected = append(d.selected, i)
-			d.selectedRows = append(d.selectedRows, row)
-		}
-	}
-	return nil
-}
-
-// fillIDsAndTexts sets the ID, the Number and the texts of the selected entries. Equal texts share
-// one string.
-func (d *blockDecoder) fillIDsAndTexts(entries []Entry, h *blockHeader, b []byte) {
-	ids := alertIDBytes(h, b)
-	interned := map[uint64]string{}
-	for k, i := range d.selected {
-		e := &entries[k]
-		copy(e.ID[:], ids[i*len(e.ID):])
-		e.Number = h.first + uint64(i)
-		for column, field := range e.texts() {
-			index := d.selectedRows[k][column]
-			text, ok := interned[index]
-			if !ok {
-				text = string(d.texts[index])
-				interned[index] = text
-			}
-			*field = text
-		}
-	}
-}
-
-// fillNumbers decodes the delta-encoded columns into the selected entries.
-func (d *blockDecoder) fillNumbers(entries []Entry, h *blockHeader, columns []byte) error {
-	for _, column := range numberColumns {
-		value := int64(0)
-		next := 0
-		for k, i := range d.selected {
-			for ; next <= i; next++ {
-				delta, used := binary.Varint(columns)
-				if used <= 0 {
-					return fmt.Errorf("%w: its numbers end early", errCorruptBlock)
-				}
-				value += delta
-				columns = columns[used:]
-			}
-			column.set(&entries[k], value)
-		}
-		columns = skipVarints(columns, h.count-next)
-	}
-	return nil
-}
-
-// splitTexts splits the text table into d.texts. It appends an empty text, which serves as the
-// object in a block without objects.
-func (d *blockDecoder) splitTexts() error {
-	d.texts = d.texts[:0]
-	for rest := d.textTable.Bytes(); len(rest) > 0; {
-		n, used := binary.Uvarint(rest)
-		if used <= 0 || n > uint64(len(rest)-used) {
-			return fmt.Errorf("%w: its texts end early", errCorruptBlock)
-		}
-		d.texts = append(d.texts, rest[used:used+int(n)])
-		rest = rest[used+int(n):]
-	}
-	d.texts = append(d.texts, nil)
-	return nil
-}
-
-// skipVarints returns the part of b that follows the first n varints.
-func skipVarints(b []byte, n int) []byte {
-	if n == 0 {
-		return b
-	}
-	for i, c := range b {
-		if c < 0x80 {
-			n--
-			if n == 0 {
-				return b[i+1:]
-			}
-		}
-	}
-	return nil
 }

@@ -3,9 +3,7 @@ package record
 import (
 	"cmp"
 	"context"
-	"os"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -326,94 +324,4 @@ func (r *Record) coverage() Coverage {
 		}
 	}
 	return coverage
-}
-
-// scan calls visit for each entry that matches the query's terms and time range, newest first,
-// until visit returns false. If ctx is done first, stoppedAt is how far back it got. corrupt counts
-// the unreadable blocks.
-func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (stoppedAt alert.Millis, corrupt int) {
-	terms := termsOf(q.Words)
-	var decoder blockDecoder
-	var tailMatcher matcher
-	for _, src := range r.sources(q.From, q.To) {
-		if ctx.Err() != nil {
-			return cmp.Or(src.to, 1), corrupt
-		}
-		entries := src.tail
-		if entries == nil {
-			b, err := src.readBlock()
-			if err == nil {
-				entries, err = decoder.decodeMatching(&src.blockHeader, b, terms)
-			}
-			if err != nil {
-				if fileExists(src.path) { // otherwise it was pruned in the meantime
-					corrupt++
-				}
-				continue
-			}
-		}
-		for i := len(entries) - 1; i >= 0; i-- {
-			e := entries[i]
-			from, to := e.timeSpan()
-			isTooLate := q.To != 0 && from > q.To
-			if isTooLate || to < q.From {
-				continue
-			}
-			if src.tail != nil && !tailMatcher.matches(&e, terms) {
-				continue
-			}
-			e.Node = src.node
-			e.blockFirst = src.first
-			if !visit(&e) {
-				return 0, corrupt
-			}
-		}
-	}
-	return 0, corrupt
-}
-
-// entrySource is either a block on disk or, if tail is set, a tail in memory.
-type entrySource struct {
-	blockHeader
-	markers *atomic.Pointer[markerList]
-	path    string
-	offset  int64
-	node    string
-	tail    []Entry
-}
-
-// sources returns all tails, and the blocks that may have entries in the time range, newest first.
-func (r *Record) sources(from, to alert.Millis) []entrySource {
-	var sources []entrySource
-	for _, h := range r.allLogs() {
-		v := h.snapshot.Load()
-		if n := len(v.tail); n > 0 { // a tail is ordered by its last entry, so the latest leader's comes first
-			_, to := v.tail[n-1].timeSpan()
-			sources = append(sources, entrySource{node: h.node, tail: v.tail, blockHeader: blockHeader{to: to}})
-		}
-		for _, s := range v.segments {
-			for _, b := range s.blocks {
-				startsInTime := to == 0 || b.from <= to
-				if b.to >= from && startsInTime {
-					sources = append(sources, entrySource{blockHeader: b.blockHeader, markers: b.markers, path: s.path, offset: b.offset, node: h.node})
-				}
-			}
-		}
-	}
-	slices.SortStableFunc(sources, func(a, b entrySource) int { return cmp.Compare(b.to, a.to) })
-	return sources
-}
-
-// readBlock reads the block from disk and verifies it.
-func (src *entrySource) readBlock() ([]byte, error) {
-	f, err := os.Open(src.path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b := make([]byte, src.size)
-	if _, err := f.ReadAt(b, src.offset); err != nil {
-		return nil, err
-	}
-	return b, verifyBlock(&src.blockHeader, b)
 }
