@@ -10,10 +10,10 @@
 //
 //	GET /                the Overview, with /page.js to keep it up to date
 //	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /scom, /cluster, /settings, /help
-//	GET /act/...         pages that say what an action would do (transfer, retry, remove), with a form; POST is that form
-//	GET /maintenance     a page that shows the leader and what maintenance would do, with a form; POST is that form
-//	GET /healthz         200 while the process can work, else 503 and a reason a line
-//	GET /readyz          200 when this node can take a close request, else 503 and a reason a line
+//	GET /act/...         an action's preview and form, such as a failover or a mute; POST submits the form
+//	GET /maintenance     the leader, the effect of maintenance, and a form; POST submits the form
+//	GET /healthz         200 while the process can work, else 503 with one reason on each line
+//	GET /readyz          200 when this node can accept a close request, else 503 with one reason on each line
 //	GET /leader          200 on the node that polls, else 503: for a load balancer in front of the nodes
 //	GET /metrics         Prometheus
 //	GET /api/v1/...      the status, the settings, the outbox and the parked entries as JSON (/openapi.yaml)

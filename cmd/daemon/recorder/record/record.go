@@ -39,7 +39,8 @@ type Config struct {
 }
 
 // Record holds this node's entries, and copies of the other nodes' entries. It is safe for
-// concurrent use. A nil *Record can be written to and searched, but keeps and finds nothing.
+// concurrent use. Run, Append, Flush, Search and a few other methods accept a nil *Record, which
+// keeps and finds nothing.
 type Record struct {
 	cfg   Config
 	local *nodeLog

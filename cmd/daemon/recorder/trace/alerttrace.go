@@ -238,7 +238,7 @@ func isAtLeastAsNew(e, other *record.Entry) bool {
 	return other == nil || e.LastModified >= other.LastModified || followsClockSetBack(e, other)
 }
 
-// applyQueuedChanges notes the alert's versions that wait in the destination's queue.
+// applyQueuedChanges takes into account the alert's versions that wait in the destination's queue.
 func (s *alertTrace) applyQueuedChanges() {
 	for i := range s.Waiting {
 		w := &s.Waiting[i]
