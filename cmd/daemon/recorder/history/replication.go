@@ -2,6 +2,7 @@ package history
 
 import (
 	"encoding/binary"
+	"errors"
 	"time"
 )
 
@@ -87,3 +88,8 @@ func (s *Store) Import(node string, chunk Chunk, now time.Time) error {
 	}
 	return nil
 }
+
+var (
+	errInvalidChunk = errors.New("what it sent is no history")
+	errFutureRows   = errors.New("its minutes are of the future: one of the two clocks is wrong")
+)

@@ -207,8 +207,3 @@ func (s *Store) save() {
 	}
 	s.saveFailed = err != nil
 }
-
-var (
-	errInvalidChunk = errors.New("what it sent is no history")
-	errFutureRows   = errors.New("its minutes are of the future: one of the two clocks is wrong")
-)
