@@ -122,9 +122,11 @@ func (s *Store) Observe(now time.Time, sample Sample) {
 	current.settingsVersion = uint16(sample.SettingsVersion)                                             //nolint:gosec // its lower bits
 
 	// Once this node has led in a minute, it stays that minute's leader.
-	if sample.Leader == s.node || current.leaderHash == 0 {
-		current.leaderHash = s.local.intern(sample.Leader)
-	} else if current.leaderHash != s.local.intern(s.node) && sample.Leader != "" {
+	replacesLeader := sample.Leader == s.node || current.leaderHash == 0
+	if !replacesLeader {
+		replacesLeader = current.leaderHash != s.local.intern(s.node) && sample.Leader != ""
+	}
+	if replacesLeader {
 		current.leaderHash = s.local.intern(sample.Leader)
 	}
 
