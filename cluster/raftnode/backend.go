@@ -12,46 +12,49 @@ import (
 	"scomconnector/cluster/peer"
 )
 
-// caughtUp is how many entries a member may be behind and still be sent all it lacks at once.
-const caughtUp = 64
+// maxLagEntries is how far a member may lag and still count as caught up. Raft can send it the
+// missing entries at once.
+const maxLagEntries = 64
 
-// backend is what cluster/lead needs to know of a raft.
-type backend struct{ n *Node }
+// backend adapts a Node to lead.Backend.
+type backend struct{ node *Node }
 
 var _ lead.Backend = backend{}
 
-func (b backend) MayLead() bool { return b.n.mayLead() }
+func (b backend) MayLead() bool { return b.node.mayLead() }
 
 func (b backend) Leader() (nodeID string, known bool) {
-	m, ok := b.n.raft.leader()
+	m, ok := b.node.raft.leader()
 	return m.NodeID, ok
 }
 
 func (b backend) Stall() error { return nil }
 
-// CheckSuccessor says why the member may not be handed leadership. raft itself would try with any, and a
-// transfer to one that lags, or has no vote, can leave the leader refusing all proposals for ever.
+// CheckSuccessor returns why the member must not be handed leadership, or nil. Raft itself would
+// try any member, and a transfer to one that lags or has no vote can leave the leader rejecting all
+// proposals for ever.
 func (b backend) CheckSuccessor(nodeID string) error {
-	t := b.n.term.Load()
-	k := b.n.peers[nodeID].Status()
+	t := b.node.term.Load()
+	k := b.node.peers[nodeID].Status()
 	switch {
 	case t == nil:
 		return cluster.ErrTermOver
-	case !k.IsReachable(): // a pair has taken its vote away, too
+	case !k.IsReachable(): // checked before the vote, which a pair takes from an unreachable member
 		return fmt.Errorf("%s is unreachable: start it, or fix the network", nodeID)
-	case !b.n.raft.votes(nodeID):
+	case !b.node.raft.isVoter(nodeID):
 		return fmt.Errorf("%s has no vote yet: wait until it has caught up", nodeID)
-	case k.Empty || !k.Ready: // raft does not know yet that a wiped voter lacks everything
+	case k.Empty || !k.Ready: // Raft has not yet noticed that a wiped voter lacks everything
 		return fmt.Errorf("%s has lost its data: wait until it has caught up", nodeID)
 	}
-	if applied := t.inst.raft.AppliedIndex(); k.Applied+caughtUp < applied {
+
+	if applied := t.inst.raft.AppliedIndex(); k.Applied+maxLagEntries < applied {
 		return fmt.Errorf("%s has applied entry %d of %d: %w", nodeID, k.Applied, applied, lead.ErrBehind)
 	}
 	return nil
 }
 
 func (b backend) HandOver(ctx context.Context, nodeID string, why cluster.Reason) error {
-	n, t := b.n, b.n.term.Load()
+	n, t := b.node, b.node.term.Load()
 	m, ok := cluster.FindMember(n.cfg.Members, nodeID)
 	if t == nil || !ok {
 		return cluster.ErrTermOver
@@ -62,33 +65,37 @@ func (b backend) HandOver(ctx context.Context, nodeID string, why cluster.Reason
 	case resp.Fault != "":
 		return errors.New(resp.Fault)
 	}
-	// What was known of it may have been a second old. The last few entries are sent by raft
-	// itself.
+
+	// Check again with the status from that response, since the previous one may have been a second
+	// old. Raft itself sends the last few entries.
 	if err := b.CheckSuccessor(nodeID); err != nil {
 		return err
 	}
-	n.status.lead(phaseHandingOver, "", "")
+
+	n.status.setLeader(phaseHandingOver, "", "")
 	defer func() {
 		if t.ctx.Err() == nil {
-			n.status.lead(t.phase(), "", "")
+			n.status.setLeader(t.phase(), "", "")
 		}
 	}()
+
 	err := n.transferTo(ctx, t, m)
-	// A node that was told to start an election does not wait for this node's lease to end: it may
-	// lead already.
-	if err != nil && t.inst.transport.named.Load() {
+	// A node that has received TimeoutNow does not wait for this node's lease to end, so it may
+	// already lead.
+	if err != nil && t.inst.transport.sentTimeoutNow.Load() {
 		n.supervisor.dropTerm("it is not known whether " + nodeID + " is already the leader")
 	}
 	return err
 }
 
-func (n *Node) transferTo(ctx context.Context, t *term, heir cluster.Member) error {
-	t.inst.transport.named.Store(false)
-	f := t.inst.raft.LeadershipTransferToServer(raft.ServerID(heir.NodeID), raft.ServerAddress(heir.ClusterAddress))
+// transferTo runs Raft's leadership transfer, and waits until the term has ended.
+func (n *Node) transferTo(ctx context.Context, t *term, successor cluster.Member) error {
+	t.inst.transport.sentTimeoutNow.Store(false)
+	f := t.inst.raft.LeadershipTransferToServer(raft.ServerID(successor.NodeID), raft.ServerAddress(successor.ClusterAddress))
 	if err := n.raft.awaitFuture(ctx, f); err != nil {
 		return err
 	}
-	// raft's answer means that this node no longer leads, not yet that this node was told so.
+	// Raft has stepped down, but its notification may not have ended the term yet.
 	select {
 	case <-t.ctx.Done():
 		return nil
@@ -97,10 +104,10 @@ func (n *Node) transferTo(ctx context.Context, t *term, heir cluster.Member) err
 	}
 }
 
-// Call asks a member that perhaps only raft's configuration names.
+// Call sends a request to a member, which may be listed only in Raft's configuration.
 func (b backend) Call(ctx context.Context, nodeID string, r peer.Request) (peer.Response, error) {
-	if m, known := cluster.FindMember(b.n.raft.known(), nodeID); known && nodeID != b.n.cfg.NodeID {
-		return b.n.others.call(ctx, m, request{Op: r.Op, Command: r.Command, Target: r.Target, Reason: r.Reason, Body: r.Body})
+	if m, known := cluster.FindMember(b.node.raft.allMembers(), nodeID); known && nodeID != b.node.cfg.NodeID {
+		return b.node.others.call(ctx, m, request{Op: r.Op, Command: r.Command, Target: r.Target, Reason: r.Reason, Body: r.Body})
 	}
 	return peer.Response{}, errors.Join(peer.ErrNotSent, peer.ErrNoMember)
 }

@@ -14,17 +14,20 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// claimOf is the claim that the data folder of that identity makes.
+// claimOf returns a claim in the name of the data folder with this identity.
 func claimOf(id folder.Identity) claims.Claim {
 	return claims.Claim{ClusterID: id.ClusterID, NodeID: id.NodeID, Incarnation: id.Incarnation, ID: id.ClaimID, At: time.Now().UTC()}
 }
 
-// claim makes this node the one that goes on alone in the epoch, or says why it cannot.
-func (o *takeover) claim(ctx context.Context, epoch uint64, within time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*within)
+// claim tries to win the right to continue alone in the epoch. It returns errClaimLost if another
+// folder has that right. Writing the claim may take timeout, and reading it back after an error as
+// long again.
+func (o *takeover) claim(ctx context.Context, epoch uint64, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
-	first, done := context.WithTimeout(ctx, within)
-	defer done()
+	writeCtx, cancelWrite := context.WithTimeout(ctx, timeout)
+	defer cancelWrite()
+
 	err := o.folder.UpdateIdentity(func(id *folder.Identity) {
 		if id.ClaimEpoch != epoch || id.ClaimID == "" {
 			id.ClaimEpoch, id.ClaimID = epoch, datadir.RandomID()
@@ -34,21 +37,23 @@ func (o *takeover) claim(ctx context.Context, epoch uint64, within time.Duration
 		o.fail(err)
 		return err
 	}
-	o.recalled.Store(false)
-	id := o.ident()
-	owner, err := o.claims.Claim(first, epoch, claimOf(id))
-	if err != nil { // it may have been made all the same
+
+	o.claimResolved.Store(false)
+	id := o.identity()
+	owner, err := o.claims.Claim(writeCtx, epoch, claimOf(id))
+	if err != nil { // the claim may have been written anyway
 		var found bool
-		var again error
-		owner, found, again = o.claims.Owner(ctx, epoch)
-		if again != nil {
-			return fmt.Errorf("claim epoch %d: %w; read whose it is: %w", epoch, err, again)
+		var readErr error
+		owner, found, readErr = o.claims.Owner(ctx, epoch)
+		if readErr != nil {
+			return fmt.Errorf("claim epoch %d: %w; read whose it is: %w", epoch, err, readErr)
 		}
 		if !found {
 			return fmt.Errorf("claim epoch %d: %w", epoch, err)
 		}
 	}
-	o.recalled.Store(true) // it is known now what came of it
+
+	o.claimResolved.Store(true)
 	if err := owner.CheckCluster(id.ClusterID); err != nil {
 		return err
 	}
@@ -58,118 +63,125 @@ func (o *takeover) claim(ctx context.Context, epoch uint64, within time.Duration
 	return nil
 }
 
-// claimAndBegin goes on alone if the claim of the epoch after the one in this node's own log is its own: a node that was left
-// behind can never win.
-func (o *takeover) claimAndBegin(ctx context.Context, w seen, why cluster.Reason) error {
+// claimAndBegin claims the epoch after the one in this node's own log, and begins it. Because the
+// number comes from its own log, a node that was left behind cannot win.
+func (o *takeover) claimAndBegin(ctx context.Context, w observation, why cluster.Reason) error {
 	next, err := o.nextEpoch()
 	if err != nil {
 		return err
 	}
-	if w.won == 0 {
+	if w.wonEpoch == 0 {
 		if err := o.claim(ctx, next, time.Second); err != nil {
 			return err
 		}
-		o.useClaim(next)
-	} else if w.won != next {
-		o.useClaim(0)
-		return fmt.Errorf("the claim of epoch %d can no longer be used: the cluster is past it", w.won)
+		o.setWonEpoch(next)
+	} else if w.wonEpoch != next {
+		o.setWonEpoch(0)
+		return fmt.Errorf("the claim of epoch %d can no longer be used: the cluster is past it", w.wonEpoch)
 	}
-	// While the share or the disk was slow, this node may have been elected, and have used the same claim in goOnAlone.
-	if id := o.ident(); id.Forced.Pending() || id.Epoch.Number >= next {
-		o.useClaim(0)
+
+	// While the share or the disk was slow, this node may have been elected, and have used the same
+	// claim in continueAlone.
+	if id := o.identity(); id.Forced.Pending() || id.Epoch.Number >= next {
+		o.setWonEpoch(0)
 		return nil
 	}
-	return o.begin(next, why)
+	return o.beginEpoch(next, why)
 }
 
-// useClaim has the keeper begin the epoch whose claim is this node's; 0: there is none.
-func (o *takeover) useClaim(epoch uint64) {
+// setWonEpoch records the epoch whose claim this node has won, so that the supervisor begins it. 0
+// means none.
+func (o *takeover) setWonEpoch(epoch uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.watching.won = epoch
+	o.watching.wonEpoch = epoch
 }
 
-// nextEpoch is the number after that of the epoch in this node's own log. What is applied of the
-// log may be far behind it: once raft was started or restarted, that is the last snapshot.
+// nextEpoch returns the number after that of the epoch in this node's log. The applied state can be
+// far behind the log: after Raft has started, it is only the last snapshot.
 func (o *takeover) nextEpoch() (uint64, error) {
 	epoch, err := o.storedEpoch()
 	return epoch.Number + 1, err
 }
 
 func (o *takeover) storedEpoch() (state.Epoch, error) {
-	c, err := o.folder.Read()
+	content, err := o.folder.Read()
 	if err != nil {
 		return state.Epoch{}, err
 	}
-	return o.folder.Epoch(c), nil
+	return o.folder.Epoch(content), nil
 }
 
-// recallClaim finds out whether this node has won a claim that it set out to make, before its
-// process ended or without an answer of the share. No other node can go on alone then, so this one
-// must. A claim that is not there may still come: a share may be slow.
-func (o *takeover) recallClaim(ctx context.Context) error {
-	id := o.ident()
-	if o.claims == nil || o.recalled.Load() || id.ClaimEpoch <= id.Epoch.Number {
+// resolvePendingClaim finds out whether this node has won a claim whose outcome is unknown, because
+// the process ended or the share did not respond. If it has, no other node can continue alone, so
+// this node must. A missing claim stays pending, because a slow share may still write it.
+func (o *takeover) resolvePendingClaim(ctx context.Context) error {
+	id := o.identity()
+	if o.claims == nil || o.claimResolved.Load() || id.ClaimEpoch <= id.Epoch.Number {
 		return nil
 	}
-	if time.Since(o.recallAt) < recallEvery {
-		return errRecallSoon
+	if time.Since(o.claimCheckedAt) < claimCheckInterval {
+		return errClaimsJustRead
 	}
-	o.recallAt = time.Now()
-	look, cancel := context.WithTimeout(ctx, time.Second)
+
+	o.claimCheckedAt = time.Now()
+	readCtx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	owner, found, err := o.claims.Owner(look, id.ClaimEpoch)
+	owner, found, err := o.claims.Owner(readCtx, id.ClaimEpoch)
 	if err != nil || !found {
 		return err
 	}
-	o.recalled.Store(true)
+
+	o.claimResolved.Store(true)
 	if owner.SameOwner(claimOf(id)) {
-		o.useClaim(id.ClaimEpoch)
+		o.setWonEpoch(id.ClaimEpoch)
 	}
 	return nil
 }
 
-// errRecallSoon: the share was read a moment ago.
-var errRecallSoon = errors.New("the claims were read a moment ago")
+// errClaimsJustRead means that resolvePendingClaim skipped its read, so the outcome is still
+// unknown.
+var errClaimsJustRead = errors.New("the claims were read a moment ago")
 
-// mayOwnClaimAfter: the claim of an epoch after the given one is, or may be, this node's. An
-// operator's force can put both nodes into epochs of one number. The one that would rejoin must
-// then use its claim: the other one waits for that, and no node would lead.
+// mayOwnClaimAfter reports whether this node has, or may have, the claim of a later epoch than the
+// given one. A forced takeover can put both nodes into epochs of the same number. The node that
+// would rejoin must then use its claim, because the other node waits for that and no node would
+// lead.
 func (o *takeover) mayOwnClaimAfter(ctx context.Context, epoch state.Epoch) bool {
-	if o.claims == nil || o.ident().ClaimEpoch <= epoch.Number {
+	if o.claims == nil || o.identity().ClaimEpoch <= epoch.Number {
 		return false
 	}
-	if o.recallClaim(ctx) != nil {
+	if o.resolvePendingClaim(ctx) != nil {
 		return true
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.watching.won > epoch.Number
+	return o.watching.wonEpoch > epoch.Number
 }
 
-// awaitLeaseEnd waits, where claims promise that never two lead, until a leader to which this node
-// has confirmed anything, or which it has elected, must have stopped. The claim may be won long
-// after it was asked for, and such a leader may lead by then.
-func (o *takeover) awaitLeaseEnd(ended *instance) error {
+// awaitLeaseEnd waits until any leader that the stopped instance acknowledged or voted for must
+// have stepped down. It waits only with claims, which promise that two nodes never lead. A claim
+// can be won long after it was requested, and such a leader may lead by then.
+func (o *takeover) awaitLeaseEnd(stopped *instance) error {
 	if o.claims == nil {
 		return nil
 	}
-	over := make(chan error, 1)
-	time.AfterFunc(time.Until(ended.lastVoice().Add(o.timing.lease+claimAfter)), func() { over <- nil })
-	return o.Await(context.Background(), over)
+	expired := make(chan error, 1)
+	time.AfterFunc(time.Until(stopped.lastAckOrVote().Add(o.timing.lease+claimDelay)), func() { expired <- nil })
+	return o.Await(context.Background(), expired)
 }
 
-// maxClaims bounds how many claims of others an operator's force skips.
-const maxClaims = 16
+// maxSkippedClaims limits how many claims of other nodes a forced takeover skips.
+const maxSkippedClaims = 16
 
-// claimForOperator makes the claim that a takeover needs where claims decide, and returns its
-// epoch. With force it skips the claims of a node that never used them, and needs none where the
-// share is out of reach: the operator has made sure.
+// claimForOperator makes the claim for an operator's takeover, if claims are in use, and returns
+// the epoch to begin. With force it skips epochs that another node has claimed, and needs no claim
+// if the share is unreachable, since the operator guarantees that the other node is down.
 func (o *takeover) claimForOperator(ctx context.Context, epoch uint64, force bool) (uint64, error) {
 	if o.claims == nil {
 		return epoch, nil
 	}
-	for range maxClaims {
+	for range maxSkippedClaims {
 		err := o.claim(ctx, epoch, time.Second)
 		switch {
 		case err == nil:
@@ -182,41 +194,44 @@ func (o *takeover) claimForOperator(ctx context.Context, epoch uint64, force boo
 		}
 		epoch++
 	}
-	return 0, fmt.Errorf("the claims of %d epochs are another node's: look into ClaimDir", maxClaims)
+	return 0, fmt.Errorf("the claims of %d epochs are another node's: look into ClaimDir", maxSkippedClaims)
 }
 
-// claimAllows: with claims, a sole voter leads only if no other node has claimed the epoch after
-// its own.
-func (o *takeover) claimAllows(ctx context.Context) bool {
+// awaitClaimsAllowLeading keeps a sole voter from leading until it has read that no other folder
+// has claimed the next epoch. It returns false if ctx ends or a higher epoch appears.
+func (o *takeover) awaitClaimsAllowLeading(ctx context.Context) bool {
 	if o.claims == nil {
 		return true
 	}
 	self, _ := cluster.FindMember(o.cfg.Members, o.cfg.NodeID)
-	hold := func(kind cluster.Impasse, text string) {
-		o.status.setPending(text, cluster.Advice{Impasse: kind, DownNodes: []string{o.peers[o.sibling()].Label()}, ActOn: self})
+	reportWaiting := func(kind cluster.Impasse, text string) {
+		o.status.setPending(text, cluster.Advice{Impasse: kind, DownNodes: []string{o.peers[o.partnerName()].Label()}, ActOn: self})
 	}
+
 	for {
 		var owner claims.Claim
 		var found bool
 		next, err := o.nextEpoch()
 		if err == nil {
-			look, cancel := context.WithTimeout(ctx, time.Second)
-			owner, found, err = o.claims.Owner(look, next)
+			readCtx, cancel := context.WithTimeout(ctx, time.Second)
+			owner, found, err = o.claims.Owner(readCtx, next)
 			cancel()
 		}
+
 		switch {
 		case err != nil:
-			hold(cluster.ImpasseClaimsUnreadable, "this node cannot become leader until it has read the claims: "+err.Error())
-		case found && owner.CheckCluster(o.ident().ClusterID) != nil:
-			hold(cluster.ImpasseClaimsForeign, "this node cannot become leader: "+owner.CheckCluster(o.ident().ClusterID).Error())
-		case found && owner.NodeID == o.cfg.NodeID && !owner.SameOwner(claimOf(o.ident())):
-			hold(cluster.ImpasseClaimOutdated, "this node's claim is newer than its data: its data folder is an older copy, or was wiped")
-		case found && !owner.SameOwner(claimOf(o.ident())):
-			hold(cluster.ImpasseClaimLost, owner.NodeID+" holds the claim to continue alone: waiting for it")
+			reportWaiting(cluster.ImpasseClaimsUnreadable, "this node cannot become leader until it has read the claims: "+err.Error())
+		case found && owner.CheckCluster(o.identity().ClusterID) != nil:
+			reportWaiting(cluster.ImpasseClaimsForeign, "this node cannot become leader: "+owner.CheckCluster(o.identity().ClusterID).Error())
+		case found && owner.NodeID == o.cfg.NodeID && !owner.SameOwner(claimOf(o.identity())):
+			reportWaiting(cluster.ImpasseClaimOutdated, "this node's claim is newer than its data: its data folder is an older copy, or was wiped")
+		case found && !owner.SameOwner(claimOf(o.identity())):
+			reportWaiting(cluster.ImpasseClaimLost, owner.NodeID+" holds the claim to continue alone: waiting for it")
 		default:
 			return true
 		}
-		if !retry.Sleep(ctx, rejoinRetry) {
+
+		if !retry.Sleep(ctx, rejoinRetryInterval) {
 			return false
 		}
 		if _, lost := o.others.higherEpoch(); lost {

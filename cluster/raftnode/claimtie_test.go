@@ -55,7 +55,7 @@ func TestNodeThatYieldsUsesTheClaimThatTheOtherWaitsFor(t *testing.T) {
 
 				claims.away.Store(true)
 				net.Cut("primary", "secondary")
-				until(t, 10*time.Second, "the secondary goes on alone", func() bool { return b.term.Load() != nil && b.ident().Epoch.Number == 2 })
+				until(t, 10*time.Second, "the secondary goes on alone", func() bool { return b.term.Load() != nil && b.identity().Epoch.Number == 2 })
 				until(t, 10*time.Second, "the primary leads no more", func() bool { return a.term.Load() == nil })
 				if err := a.TakeOver(t.Context(), "the test", true); err != nil {
 					t.Fatal(err)
@@ -80,7 +80,7 @@ func TestNodeThatYieldsUsesTheClaimThatTheOtherWaitsFor(t *testing.T) {
 				time.Sleep(c.away)
 				claims.away.Store(false)
 				until(t, 20*time.Second, "the primary leads in epoch 3, and the secondary votes", func() bool {
-					return votes() && a.ident().Epoch.Number == 3
+					return votes() && a.identity().Epoch.Number == 3
 				})
 			})
 		})

@@ -11,25 +11,25 @@ import (
 )
 
 const (
-	// restingEvery is how often a node looks around that no other node can replace in the meantime.
-	restingEvery = 500 * time.Millisecond
-	// checkInterval is how often a node looks around that has others. What is done as often is done
-	// at the same moments (beat).
-	checkInterval = restingEvery / 2
+	// idleInterval is the interval of checks that are not urgent, such as those of a single node.
+	idleInterval = 500 * time.Millisecond
+	// checkInterval is the interval of checks on a node that has other members. It divides
+	// idleInterval, so that both kinds of check wake up together (see tick).
+	checkInterval = idleInterval / 2
 )
 
-// clock gives the parts of a node their common beat, and notices when this process stood still.
+// clock aligns the periodic checks of a node, and detects pauses of its process or machine.
 type clock struct {
 	opened time.Time
 	lease  time.Duration
 	wall   func() time.Time
 	slow   *slowness
 	log    hclog.Logger
-	jumped func() // ends the term, if there is one
+	onJump func() // ends the term, if there is one
 
-	mu             sync.Mutex // guards what follows
-	mono, lastWall time.Time  // both clocks at the last look
-	paused         time.Time  // when this process was last found to have stood still
+	mu                 sync.Mutex // guards the fields below
+	lastMono, lastWall time.Time  // both clocks at the last check
+	lastPause          time.Time  // when a pause was last detected
 }
 
 func newClock(cfg Config, log hclog.Logger) *clock {
@@ -39,88 +39,92 @@ func newClock(cfg Config, log hclog.Logger) *clock {
 		wall:     cfg.WallClock,
 		slow:     newSlowness(cfg, log),
 		log:      log,
-		mono:     time.Now(),
+		lastMono: time.Now(),
 		lastWall: cfg.WallClock(),
 	}
 }
 
-// beat waits until the next multiple of every since the node was opened; false: ctx has ended. What a node at rest costs is mostly its
-// waking up, so what it does for itself it does at the same moments.
-func (c *clock) beat(ctx context.Context, every time.Duration) bool {
-	return retry.Sleep(ctx, c.nextBeat(every))
+// tick waits until the next multiple of interval since the node was opened, and returns false if
+// ctx ends. Waking up is most of an idle node's cost, so its periodic checks run at the same
+// moments.
+func (c *clock) tick(ctx context.Context, interval time.Duration) bool {
+	return retry.Sleep(ctx, c.untilTick(interval))
 }
 
-// beatBefore is beat that waits no longer than to just after the deadline.
-func (c *clock) beatBefore(ctx context.Context, every time.Duration, deadline time.Time) bool {
-	return retry.Sleep(ctx, min(c.nextBeat(every), max(time.Until(deadline)+time.Millisecond, soonest)))
+// tickOrDeadline is like tick, but returns just after the deadline if that comes first.
+func (c *clock) tickOrDeadline(ctx context.Context, interval time.Duration, deadline time.Time) bool {
+	return retry.Sleep(ctx, min(c.untilTick(interval), max(time.Until(deadline)+time.Millisecond, minSleep)))
 }
 
-func (c *clock) nextBeat(every time.Duration) time.Duration {
-	return every - time.Since(c.opened)%every
+func (c *clock) untilTick(interval time.Duration) time.Duration {
+	return interval - time.Since(c.opened)%interval
 }
 
-// watchClock notices that this process stood still. A machine that is suspended may stop the
-// monotonic clock, by which leases are measured, but not the world: when the wall clock has gone
-// further than the monotonic one, by more than the lease, another node may lead already, and the
-// term is dropped. It is dropped as well when somebody sets the clock, which costs one election and
-// cannot be told apart. A process that was merely stopped sees both clocks jump; raft itself gives
-// up its leadership then, and the patience before a takeover restarts.
+// watchClock detects pauses until ctx ends.
 //
-// A term looks more often than a node without one, since another node could lead in its place:
-// while busy says that a term looks, the caller does not. A leader's heartbeats look as well.
-func (c *clock) watchClock(ctx context.Context, every time.Duration, busy func() bool) {
+// A suspended machine may stop the monotonic clock, which measures leases. If the wall clock and
+// the monotonic clock drift apart by more than the lease, another node may already lead, so the
+// term is dropped. Setting the clock looks the same, and costs one election. A process that was
+// merely stopped sees both clocks jump. Raft then steps down by itself, and the wait before a
+// takeover restarts.
+//
+// A leader checks more often, and before each heartbeat, because another node could replace it. The
+// node's slower loop passes a skip function that is true while the term's loop runs.
+func (c *clock) watchClock(ctx context.Context, interval time.Duration, skip func() bool) {
 	last := time.Now()
-	for c.beat(ctx, every) {
+	for c.tick(ctx, interval) {
 		now := time.Now()
 		passed := now.Sub(last)
 		last = now
-		if busy() {
+		if skip() {
 			continue
 		}
-		c.slow.stood(passed-every, now)
+
+		c.slow.observePause(passed-interval, now)
 		c.slow.logChange(now)
-		if !c.checkClock() && passed-every > c.lease {
-			c.stoodStill(now)
+		if !c.checkClock() && passed-interval > c.lease {
+			c.recordPause(now)
 			c.log.Warn("this process was paused", "for", passed.Round(time.Millisecond))
 		}
 	}
 }
 
-// checkClock drops the term if this machine stood still, as the clocks have it since the last
-// look.
+// checkClock drops the term, and returns true, if the two clocks have drifted apart by more than
+// the lease since the last check.
 func (c *clock) checkClock() (jumped bool) {
-	apart := c.apart()
-	if apart.Abs() <= c.lease {
+	drift := c.measureDrift()
+	if drift.Abs() <= c.lease {
 		return false
 	}
-	c.stoodStill(time.Now())
-	c.log.Warn("the clock jumped, or this machine was paused", "by", apart.Round(time.Millisecond))
-	c.jumped()
+	c.recordPause(time.Now())
+	c.log.Warn("the clock jumped, or this machine was paused", "by", drift.Round(time.Millisecond))
+	c.onJump()
 	return true
 }
 
-// apart is how much further the wall clock has gone than the monotonic one since the last look.
-func (c *clock) apart() time.Duration {
+// measureDrift returns how much further the wall clock has advanced than the monotonic clock since
+// the previous call.
+func (c *clock) measureDrift() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	mono := c.mono
-	shown := c.lastWall
-	c.mono, c.lastWall = time.Now(), c.wall()
-	return c.lastWall.Sub(shown) - c.mono.Sub(mono)
+	previousMono := c.lastMono
+	previousWall := c.lastWall
+	c.lastMono, c.lastWall = time.Now(), c.wall()
+	return c.lastWall.Sub(previousWall) - c.lastMono.Sub(previousMono)
 }
 
-func (c *clock) stoodStill(at time.Time) {
+func (c *clock) recordPause(at time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.paused = at
+	c.lastPause = at
 }
 
-// pausedAt is when this process was last found to have stood still; zero: never.
+// pausedAt returns when a pause was last detected, or zero.
 func (c *clock) pausedAt() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.paused
+	return c.lastPause
 }
 
-// awake is since when this process has run without standing still.
-func (c *clock) awake() time.Time { return later(c.pausedAt(), c.opened) }
+// runningSince returns the time since which this process has run without a pause.
+func (c *clock) runningSince() time.Time { return later(c.pausedAt(), c.opened) }

@@ -10,39 +10,40 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// common is what all parts of a node use. It does not change once the node is open; what changes in
-// it has a lock of its own.
+// common holds the dependencies that all parts of a node share. Its fields do not change once the
+// node is open. Values that change have their own locks.
 type common struct {
 	*lead.Lifetime
 	*clock
 	cancelTerm func()
 	cfg        Config
 	timing     timing
-	pair       *pairTiming // nil unless this is a strict pair
+	pair       *pairTiming // nil unless the cluster has exactly two members
 	log        hclog.Logger
-	folder     *folder.Folder // nil until it is open
+	folder     *folder.Folder // nil until the folder is open
 	port       *peer.Port
 	state      *state.State
 	status     *status
-	peers      map[string]*remote // all members but this one
-	// members is a hash of the file's Members.
-	members string
-	// cleanStart is that the process before this one ended as planned.
+	peers      map[string]*remote // the other members, by NodeID
+	// membersHash is the hash of cfg.Members.
+	membersHash string
+	// cleanStart is true if this node's previous process stopped as planned.
 	cleanStart bool
 
-	// reconfiguring has one slot. It keeps reconcile from adding a member again between its removal and its retirement.
+	// reconfiguring is a lock with one slot. It keeps reconcileMembers from adding a member again
+	// between its removal and its retirement.
 	reconfiguring chan struct{}
 }
 
-// ident is the identity now; its map must not be changed.
-func (c *common) ident() folder.Identity { return c.folder.Identity() }
+// identity returns the data folder's current identity. The caller must not change its map.
+func (c *common) identity() folder.Identity { return c.folder.Identity() }
 
-// mayLead: neither a witness nor in maintenance.
+// mayLead reports whether this node is neither a witness nor in maintenance.
 func (c *common) mayLead() bool {
 	return c.cfg.Role != cluster.Witness && !c.state.InMaintenance(c.cfg.NodeID)
 }
 
-// fail ends Run with err; the first one counts. The term, if any, ends at once.
+// fail makes Run return err, unless the node has already failed, and ends the term at once.
 func (c *common) fail(err error) {
 	c.Fail(err)
 	c.cancelTerm()

@@ -13,10 +13,11 @@ import (
 
 var _ cluster.Log = (*Node)(nil)
 
-// Formats implements cluster.Log. The keeper reads them, since it may replace the store.
+// Formats implements cluster.Log. It runs on the supervisor, which could otherwise replace the
+// store during the read.
 func (n *Node) Formats(ctx context.Context) (state.Formats, error) {
-	read := make(chan state.Formats, 1) // the keeper may still run when ctx has ended
-	err := n.supervisor.change(ctx, func() error {
+	read := make(chan state.Formats, 1) // the supervisor may still run the function after ctx has ended
+	err := n.supervisor.submit(ctx, func() error {
 		f, err := n.folder.Formats()
 		read <- f
 		return err
@@ -27,9 +28,9 @@ func (n *Node) Formats(ctx context.Context) (state.Formats, error) {
 	return <-read, nil
 }
 
-// Compact implements cluster.Log. raft's snapshot alone is not enough: it keeps trailingEntries, which a leader of an earlier release
-// would send to a member that is behind.
-func (n *Node) Compact(ctx context.Context, known byte) error {
+// Compact implements cluster.Log. A snapshot alone is not enough: Raft keeps trailingEntries, which
+// a leader of an earlier release would send to a lagging member.
+func (n *Node) Compact(ctx context.Context, maxKind byte) error {
 	i := n.raft.inst.Load()
 	if i == nil {
 		return nil // the folder is empty, or is being replaced
@@ -37,5 +38,5 @@ func (n *Node) Compact(ctx context.Context, known byte) error {
 	if err := n.raft.awaitFuture(ctx, i.raft.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return fmt.Errorf("take a snapshot: %w", err)
 	}
-	return n.supervisor.change(ctx, func() error { return n.folder.DropNewerCommands(known) })
+	return n.supervisor.submit(ctx, func() error { return n.folder.DropNewerCommands(maxKind) })
 }

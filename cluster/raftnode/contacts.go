@@ -15,39 +15,40 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// contacts is what this node knows of the other members, and asks them. It notices what is wrong
-// between them.
+// contacts polls and calls the other members, and detects mismatches between them and this node. It
+// is safe for concurrent use.
 type contacts struct {
 	*common
 	raft *engine
 
-	mu     sync.Mutex        // guards what follows
-	alarms map[string]string // by member: a fault that only a person can fix
-	unlike map[string]string // by member: which settings it has that should be the same as here
+	mu             sync.Mutex        // guards the fields below
+	foreignAlarms  map[string]string // by NodeID: the member belongs to another cluster
+	settingsAlarms map[string]string // by NodeID: the member's PairTakeover or Timing differs
 }
 
-// watch asks the member for its status until ctx ends.
+// watch polls the member's status until ctx ends.
 func (c *contacts) watch(ctx context.Context, p *remote) {
 	p.Watch(ctx, c.port, func() bool {
-		if c.settled(p) {
-			return c.beat(ctx, restingEvery)
+		if c.isFullMember(p) {
+			return c.tick(ctx, idleInterval)
 		}
-		return c.beat(ctx, peer.StatusInterval)
+		return c.tick(ctx, peer.StatusInterval)
 	}, func(g greeting, _ bool) { c.recordGreeting(g) })
 }
 
-// settled: the member has nothing to wait for from this node.
-func (c *contacts) settled(p *remote) bool {
+// isFullMember reports whether the member is a working voter in this node's epoch, so that it can
+// be polled less often.
+func (c *contacts) isFullMember(p *remote) bool {
 	k := p.Status()
 	if k.Fault != "" || k.Empty || !k.Ready {
 		return false
 	}
-	return k.Epoch == c.ident().Epoch && c.raft.votes(p.NodeID)
+	return k.Epoch == c.identity().Epoch && c.raft.isVoter(p.NodeID)
 }
 
-// call sends one request.
+// call sends one request to the member, and records the greeting in the response.
 func (c *contacts) call(ctx context.Context, m cluster.Member, r request) (response, error) {
-	var contact *peer.Contact // there is none for a member that only raft's configuration has
+	var contact *peer.Contact // stays nil for a member that only Raft's configuration lists
 	if p := c.peers[m.NodeID]; p != nil {
 		contact = p.Contact
 	}
@@ -67,94 +68,99 @@ func (c *contacts) connect(ctx context.Context, m cluster.Member) (net.Conn, err
 	if theirs.NodeID != "" {
 		c.recordGreeting(theirs)
 	}
-	if err == nil && c.foreign(theirs) {
+	if err == nil && c.isForeign(theirs) {
 		conn.Close()
 		return nil, errForeign
 	}
 	return conn, err
 }
 
-// recordGreeting records what a member answered. A call that came in is not recorded: that the member reaches
-// this node does not say that this node reaches it.
+// recordGreeting records a member's response. Inbound calls are not recorded, because they do not
+// prove that this node can reach the member.
 func (c *contacts) recordGreeting(g greeting) {
 	if p := c.peers[g.NodeID]; p != nil && !c.recordIfNewest(p, g) {
 		return
 	}
-	c.suspect(g)
+	c.updateAlarms(g)
 }
 
-// recordIfNewest reports whether the greeting is the newest: those of two connections may arrive in
-// another order than they were sent.
+// recordIfNewest records the greeting and returns true, unless a newer one has arrived. Greetings
+// on different connections can overtake each other.
 func (c *contacts) recordIfNewest(p *remote, g greeting) bool {
-	p.meeting <- struct{}{}
-	defer func() { <-p.meeting }()
-	if g.Process == p.heard.Process && g.Serial < p.heard.Serial {
+	p.greetingLock <- struct{}{}
+	defer func() { <-p.greetingLock }()
+	if g.Process == p.newestGreeting.Process && g.Serial < p.newestGreeting.Serial {
 		return false
 	}
-	p.heard = g
-	if older := c.checkOlderCopy(p, g); older != "" {
-		p.recordOlderCopy(g, older)
+
+	p.newestGreeting = g
+	if reason := c.checkOlderCopy(p, g); reason != "" {
+		p.recordOlderCopy(g, reason)
 	} else {
 		p.recordGreeting(g)
 	}
 	return true
 }
 
-// suspect raises or clears the alarms about foreign clusters and about other settings.
-func (c *contacts) suspect(g greeting) {
-	c.compare(g)
+// updateAlarms raises or clears the alarms about a member of another cluster and about differing
+// settings.
+func (c *contacts) updateAlarms(g greeting) {
+	c.updateSettingsAlarm(g)
 	text := ""
-	if c.foreign(g) {
+	if c.isForeign(g) {
 		text = fmt.Sprintf("%s: %v", g.NodeID, errForeign)
 	}
-	if c.alarm(c.alarms, g.NodeID, text) && text != "" {
-		c.log.Error("a member belongs to another cluster: not exchanging data with it", "member", g.NodeID, "cluster", g.ClusterID, "own", c.ident().ClusterID,
+	if c.setAlarm(c.foreignAlarms, g.NodeID, text) && text != "" {
+		c.log.Error("a member belongs to another cluster: not exchanging data with it", "member", g.NodeID, "cluster", g.ClusterID, "own", c.identity().ClusterID,
 			"do", cluster.ImpasseTwoClusters.Cause().Remedy())
 	}
 }
 
-// errForeign: only a person knows which of the two clusters is the right one.
+// errForeign leaves the repair to an operator, who alone knows which of the two clusters is the
+// right one.
 var errForeign = errors.New("it belongs to another cluster: stop the node whose data is not wanted, move its data folder away, and start it again")
 
-// foreign reports whether the greeting comes from a member of another cluster.
-func (c *contacts) foreign(g greeting) bool {
-	own := ""
+// isForeign reports whether the greeting comes from a member of another cluster.
+func (c *contacts) isForeign(g greeting) bool {
+	clusterID := ""
 	if c.raft.lastIndex() > 0 {
-		own = c.ident().ClusterID
+		clusterID = c.identity().ClusterID
 	}
-	return g.ClusterID != "" && own != "" && g.ClusterID != own
+	return g.ClusterID != "" && clusterID != "" && g.ClusterID != clusterID
 }
 
-const makeAlike = "set the same in node.json of each node, and restart those that were changed, one after the other"
+const settingsRemedy = "set the same in node.json of each node, and restart those that were changed, one after the other"
 
-// compare raises or clears the alarm about settings that must be the same on all nodes and are not:
-// one file is easily forgotten. The alarm lasts while the member is away, since only then it
-// matters. An older node does not say what it has.
-func (c *contacts) compare(g greeting) {
-	var what []string
+// updateSettingsAlarm raises or clears the alarm about settings that must be equal on all nodes,
+// since one node.json is easily forgotten. The alarm stays while the member is unreachable, which
+// is when the difference matters. Older releases do not report these settings.
+func (c *contacts) updateSettingsAlarm(g greeting) {
+	var differences []string
 	if c.pair != nil && g.PairTakeover != "" && g.PairTakeover != c.cfg.PairTakeover {
-		what = append(what,
+		differences = append(differences,
 			fmt.Sprintf("PairTakeover is %s here and %s on %s, so both could become leader if they lose contact", c.cfg.PairTakeover, g.PairTakeover, g.NodeID))
 	}
 	if g.Timing != "" && g.Timing != c.cfg.Timing {
-		what = append(what, fmt.Sprintf("Timing is %s here and %s on %s, so one may be elected before the other has stepped down", c.cfg.Timing, g.Timing, g.NodeID))
+		differences = append(differences, fmt.Sprintf("Timing is %s here and %s on %s, so one may be elected before the other has stepped down", c.cfg.Timing, g.Timing, g.NodeID))
 	}
-	text := strings.Join(what, "; ")
+
+	text := strings.Join(differences, "; ")
 	if text != "" {
-		text += ": " + makeAlike
+		text += ": " + settingsRemedy
 	}
 	switch {
-	case !c.alarm(c.unlike, g.NodeID, text):
+	case !c.setAlarm(c.settingsAlarms, g.NodeID, text):
 	case text == "":
 		c.log.Info("a member has the same settings again", "member", g.NodeID)
 	default:
-		c.log.Error("a member has different values for settings that must be the same on all nodes", "member", g.NodeID, "what", strings.Join(what, "; "), "do",
-			makeAlike)
+		c.log.Error("a member has different values for settings that must be the same on all nodes", "member", g.NodeID, "what", strings.Join(differences, "; "), "do",
+			settingsRemedy)
 	}
 }
 
-// alarm sets or clears the alarm about a member, and reports whether that is news.
-func (c *contacts) alarm(alarms map[string]string, nodeID, text string) (changed bool) {
+// setAlarm sets the alarm about a member, or clears it if text is empty. It reports whether the
+// alarm changed.
+func (c *contacts) setAlarm(alarms map[string]string, nodeID, text string) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	changed = alarms[nodeID] != text
@@ -165,22 +171,22 @@ func (c *contacts) alarm(alarms map[string]string, nodeID, text string) (changed
 	return changed
 }
 
-// faults are what only a person can fix, in one sentence each.
-func (c *contacts) faults() []string {
-	var links []string
+// alarms returns a sentence for each fault between the nodes that only an operator can fix.
+func (c *contacts) alarms() []string {
+	var linkAlarms []string
 	for _, p := range c.peers {
-		links = p.AppendAlarm(links)
+		linkAlarms = p.AppendAlarm(linkAlarms)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.alarms)+len(c.unlike) == 0 {
-		return links
+	if len(c.foreignAlarms)+len(c.settingsAlarms) == 0 {
+		return linkAlarms
 	}
-	return slices.Concat(links, slices.Sorted(maps.Values(c.alarms)), slices.Sorted(maps.Values(c.unlike)))
+	return slices.Concat(linkAlarms, slices.Sorted(maps.Values(c.foreignAlarms)), slices.Sorted(maps.Values(c.settingsAlarms)))
 }
 
-// unreached lists the members to which the newest request or connection has failed.
-func (c *contacts) unreached() (ids []string) {
+// unreachableMembers lists the members to which the last request or connection failed.
+func (c *contacts) unreachableMembers() (ids []string) {
 	for _, m := range c.cfg.Members {
 		if p := c.peers[m.NodeID]; p != nil {
 			if k := p.Status(); k.Fault != "" || k.Unreachable.Cause != "" {
@@ -191,32 +197,34 @@ func (c *contacts) unreached() (ids []string) {
 	return ids
 }
 
-// allKnow refuses a command that a member could not apply: it would have to stop. For a member that
-// this process has not heard from, what an earlier process has heard counts.
-func (c *contacts) allKnow(op state.Op) error {
+// checkMembersSupport rejects a command that a member's release cannot apply, because that member
+// would have to stop. For a member that has not responded since this process started, it uses the
+// stored last greeting.
+func (c *contacts) checkMembersSupport(op state.Op) error {
 	if c.state.OnlyEndsMutes(op) {
 		return nil
 	}
-	seen := c.ident().LastSeen
+	lastSeen := c.identity().LastSeen
 	for _, p := range c.peers {
-		k, s := p.Status(), seen[p.NodeID]
-		knows := k.MaxKind
+		k, stored := p.Status(), lastSeen[p.NodeID]
+		maxKind := k.MaxKind
 		version := k.Version
 		if k.Protocol == 0 {
-			knows = s.MaxKind
-			version = s.Version
+			maxKind = stored.MaxKind
+			version = stored.Version
 		}
-		older := knows != 0 && knows < state.KindOf(op)
-		if older && c.mustRead(p, op) {
+		tooOld := maxKind != 0 && maxKind < state.KindOf(op)
+		if tooOld && c.mustSupport(p, op) {
 			return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first", cluster.ErrOldMember, p.NodeID, version)
 		}
 	}
 	return nil
 }
 
-// mustRead reports whether op waits for the member. After a takeover the log has no other server, but the others will return. Marks and
-// mutes can wait for them, and must not keep them from rejoining.
-func (c *contacts) mustRead(p *remote, op state.Op) bool {
+// mustSupport reports whether op may be committed only if the member supports it. That holds for
+// every member in Raft's configuration. After a takeover the others are not in it, but will return.
+// Password marks and mutes can wait for their upgrade, and must not keep them from rejoining.
+func (c *contacts) mustSupport(p *remote, op state.Op) bool {
 	if suffrage(c.raft.servers(), p.NodeID) != "none" {
 		return true
 	}
@@ -227,11 +235,11 @@ func (c *contacts) mustRead(p *remote, op state.Op) bool {
 	return false
 }
 
-// higherEpoch is a member of this cluster that shows the committed beginning of a higher epoch.
+// higherEpoch returns a member of this cluster that has committed the start of a higher epoch.
 func (c *contacts) higherEpoch() (*remote, bool) {
-	id := c.ident()
+	id := c.identity()
 	if id.Forced.Pending() {
-		return nil, false // first this node's own is begun, then the two are compared
+		return nil, false // begin this node's own epoch first, and compare afterwards
 	}
 	for _, p := range c.peers {
 		k := p.Status()
@@ -242,9 +250,9 @@ func (c *contacts) higherEpoch() (*remote, bool) {
 	return nil, false
 }
 
-// highestEpoch is the greatest epoch number that this node has heard of.
+// highestEpoch returns the highest epoch number that this node or any member has reported.
 func (c *contacts) highestEpoch() uint64 {
-	highest := max(c.state.Token().Epoch.Number, c.ident().Epoch.Number)
+	highest := max(c.state.Token().Epoch.Number, c.identity().Epoch.Number)
 	for _, p := range c.peers {
 		highest = max(highest, p.Status().Epoch.Number)
 	}

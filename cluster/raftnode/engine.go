@@ -19,45 +19,49 @@ import (
 
 // Limits of the log. Together they keep the store's file, which never shrinks, in the tens of megabytes.
 const (
-	// snapshotEntries are enough small entries for a snapshot, looked at every snapshotEvery.
-	snapshotEntries = 1024
-	snapshotEvery   = 10 * time.Second
-	// trailingEntries stay behind a snapshot, so that a member which was away for a moment needs no
-	// whole snapshot. At most 8 MiB of them.
+	// A snapshot is taken once the log has grown by snapshotEntries. Raft checks that every
+	// snapshotInterval.
+	snapshotEntries  = 1024
+	snapshotInterval = 10 * time.Second
+	// trailingEntries is how many entries are kept behind a snapshot, so that a member that was
+	// briefly away needs no snapshot. They take at most 8 MiB.
 	trailingEntries = 128
-	// maxAppend entries of at most 64 KiB go in one message: 2 MiB.
-	maxAppend = 32
-	// rpcTimeout bounds one message of raft's between nodes; a snapshot gets as much for each snapshotScale bytes.
+	// maxAppendEntries limits a message to 2 MiB, since an entry has at most 64 KiB.
+	maxAppendEntries = 32
+	// rpcTimeout limits one Raft message. A snapshot gets that time for each snapshotScale bytes.
 	rpcTimeout    = time.Second
 	snapshotScale = 64 << 10
-	// shutdownTimeout, and the write deadline, bound how long raft may take to end; it is left behind then.
+	// shutdownTimeout plus the write deadline is how long Raft may take to stop before it is
+	// abandoned.
 	shutdownTimeout = time.Second
-	drainTime       = 50 * time.Millisecond
+	drainTimeout    = 50 * time.Millisecond
 )
 
-// engine runs raft on the data folder. Only the keeper starts and stops it, once the node is open.
+// engine runs Raft on the data folder. Once the node is open, only the supervisor starts and stops
+// it.
 type engine struct {
 	*common
 	fsm            *fsm
-	led            leadership
-	inst           atomic.Pointer[instance] // nil until this node belongs to a cluster
-	pendingFutures atomic.Int64             // questions to raft that it has not answered
-	leaving        atomic.Bool              // about to stop: would rather not lead
-	mixed          atomic.Bool              // what the folder holds is of no use, see history
-	onGreeting     func(greeting)           // gets what a member says of itself
+	leadership     leadership
+	inst           atomic.Pointer[instance] // nil while Raft does not run, as before this node has joined
+	pendingFutures atomic.Int64             // Raft futures that awaitFuture is still waiting for
+	leaving        atomic.Bool              // the node is about to stop, and avoids being elected
+	diverged       atomic.Bool              // the applied state conflicts with the leader's log; see guardedLog
+	onGreeting     func(greeting)           // receives the member's greeting from each outbound Raft connection
 }
 
-// start starts raft on the store. Where raft panics on what it finds, that is an error here.
+// start starts Raft on the store. It turns a panic of Raft's about the stored data into an error.
 func (e *engine) start() error {
 	i := e.newInstance()
-	i.partial.Store(e.ident().CatchUpIndex > 0)
+	i.catchingUp.Store(e.identity().CatchUpIndex > 0)
 	store := e.folder.Store
 	store.MarkRunning()
+
 	err := e.folder.RunGuarded(func() error {
-		r, err := raft.NewRaft(e.config(i), e.fsm, history{
-			Store: store,
-			fsm:   e.fsm,
-			mixed: &e.mixed,
+		r, err := raft.NewRaft(e.raftConfig(i), e.fsm, guardedLog{
+			Store:    store,
+			fsm:      e.fsm,
+			diverged: &e.diverged,
 		}, store, e.folder.Snapshots(), i.transport)
 		i.raft = r
 		return err
@@ -73,18 +77,19 @@ func (e *engine) start() error {
 		}
 		return fmt.Errorf("start from the data folder: %w", err)
 	}
-	go e.led.watch(i)
+
+	go e.leadership.watch(i)
 	e.inst.Store(i)
 	if len(e.cfg.Members) > 2 {
-		i.prompting.Go(func() { e.prompt(i) })
+		i.silenceWatcher.Go(func() { e.watchLeaderSilence(i) })
 	}
 	e.electAlone(i)
 	return nil
 }
 
-// electAlone has a sole voter start an election at once: there is no other node that could lead.
+// electAlone makes a sole voter start an election at once, since no other node could lead.
 func (e *engine) electAlone(i *instance) {
-	if !e.soleVoter() || i.partial.Load() {
+	if !e.isSoleVoter() || i.catchingUp.Load() {
 		return
 	}
 	id := raft.ServerID(e.cfg.NodeID)
@@ -95,45 +100,47 @@ func (e *engine) electAlone(i *instance) {
 	}
 }
 
-// stop ends raft in bounded time. All connections must be closed: raft waits for reads
-// that have no deadline.
+// stop shuts Raft down within a bounded time. The caller must have closed all connections, because
+// Raft waits for reads that have no deadline.
 func (e *engine) stop() error {
 	i := e.inst.Load()
 	if i == nil || !i.stopping.CompareAndSwap(false, true) {
 		return nil
 	}
+
 	close(i.transport.done)
 	i.transport.CloseStreams()
 	i.transport.Close() //nolint:errcheck // never fails
 	e.drain()
-	ended := make(chan error, 1)
-	go func() { ended <- i.raft.Shutdown().Error() }()
+
+	stopped := make(chan error, 1)
+	go func() { stopped <- i.raft.Shutdown().Error() }()
 	var err error
 	select {
-	case err = <-ended:
+	case err = <-stopped:
 	case <-time.After(e.cfg.WriteDeadline + shutdownTimeout):
 		err = errors.New("raft has not ended in time and was left behind")
 	}
+
 	close(i.done)
-	<-i.watched
-	i.prompting.Wait()
+	<-i.watcherDone
+	i.silenceWatcher.Wait()
 	return err
 }
 
-// drain gives raft a moment to answer what it was asked. A question that is between raft's own
-// goroutines when it is shut down is never answered, and has no deadline: the caller would wait for
-// ever.
+// drain gives Raft a moment to complete its pending futures. A future that is between Raft's
+// goroutines at shutdown never completes and has no deadline, so its goroutine would leak.
 func (e *engine) drain() {
-	for end := time.Now().Add(drainTime); e.pendingFutures.Load() > 0 && time.Now().Before(end); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(drainTimeout); e.pendingFutures.Load() > 0 && time.Now().Before(end); time.Sleep(time.Millisecond) {
 	}
 }
 
-// awaitFuture waits for a future of raft's, which has no context of its own and, once the store was given
-// up, perhaps no end.
+// awaitFuture waits for a Raft future until ctx ends or the node fails or is closed. A future has
+// no context, and may never complete once the store has failed.
 func (e *engine) awaitFuture(ctx context.Context, f raft.Future) error {
 	done := make(chan error, 1)
 	e.pendingFutures.Add(1)
-	go func() { // ends with raft at the latest, see drain
+	go func() { // ends with Raft at the latest; see drain
 		err := f.Error()
 		e.pendingFutures.Add(-1)
 		done <- err
@@ -141,26 +148,28 @@ func (e *engine) awaitFuture(ctx context.Context, f raft.Future) error {
 	return e.Await(ctx, done)
 }
 
-// leader is the member that raft takes for the leader; not this node while it is held back.
+// leader returns the member that Raft considers the leader. It does not return this node while its
+// phase is phasePending.
 func (e *engine) leader() (cluster.Member, bool) {
 	i := e.inst.Load()
 	if i == nil {
 		return cluster.Member{}, false
 	}
 	address, id := i.raft.LeaderWithID()
-	if id == "" || i.partial.Load() && time.Since(i.raft.LastContact()) > 2*e.timing.heartbeat { // such a raft never gives up a leader
+	if id == "" || i.catchingUp.Load() && time.Since(i.raft.LastContact()) > 2*e.timing.heartbeat { // such a raft never gives up a leader
 		return cluster.Member{}, false
 	}
 	if string(id) == e.cfg.NodeID && e.status.isPending() {
 		return cluster.Member{}, false
 	}
+
 	if m, ok := cluster.FindMember(e.cfg.Members, string(id)); ok {
 		return m, true
 	}
 	return cluster.Member{NodeID: string(id), ClusterAddress: string(address)}, true
 }
 
-// servers is raft's newest configuration, empty without one.
+// servers returns Raft's latest configuration, or nil if Raft does not run.
 func (e *engine) servers() []raft.Server {
 	i := e.inst.Load()
 	if i == nil {
@@ -169,11 +178,12 @@ func (e *engine) servers() []raft.Server {
 	return i.raft.GetConfiguration().Configuration().Servers
 }
 
-// known lists the members of the file, then those that only raft's configuration has. The list must not be changed.
-func (e *engine) known() []cluster.Member { return e.cfg.with(e.servers()) }
+// allMembers returns the configured members, followed by those that only Raft's configuration
+// lists. The caller must not change the list.
+func (e *engine) allMembers() []cluster.Member { return e.cfg.membersWith(e.servers()) }
 
-// with is Members, and then the servers that are not among them.
-func (c *Config) with(servers []raft.Server) []cluster.Member {
+// membersWith returns Members, followed by the servers that it lacks.
+func (c *Config) membersWith(servers []raft.Server) []cluster.Member {
 	list := slices.Clip(c.Members)
 	for _, s := range servers {
 		if _, ok := cluster.FindMember(c.Members, string(s.ID)); !ok {
@@ -183,10 +193,10 @@ func (c *Config) with(servers []raft.Server) []cluster.Member {
 	return list
 }
 
-// votes reports whether the node has a vote, in raft's newest configuration.
-func (e *engine) votes(nodeID string) bool { return suffrage(e.servers(), nodeID) == "voter" }
+// isVoter reports whether the node has a vote in Raft's latest configuration.
+func (e *engine) isVoter(nodeID string) bool { return suffrage(e.servers(), nodeID) == "voter" }
 
-// suffrage is "voter", "nonvoter" or "none".
+// suffrage returns "voter", "nonvoter" or, for a node that servers lacks, "none".
 func suffrage(servers []raft.Server, nodeID string) string {
 	for _, s := range servers {
 		if string(s.ID) != nodeID {
@@ -209,12 +219,12 @@ func addressOf(servers []raft.Server, nodeID string) raft.ServerAddress {
 	return ""
 }
 
-// soleVoter: this node needs no other vote to lead.
-func (e *engine) soleVoter() bool {
-	return e.voters() == 1 && e.votes(e.cfg.NodeID)
+// isSoleVoter reports whether this node needs no other vote to lead.
+func (e *engine) isSoleVoter() bool {
+	return e.voterCount() == 1 && e.isVoter(e.cfg.NodeID)
 }
 
-func (e *engine) voters() (n int) {
+func (e *engine) voterCount() (n int) {
 	for _, s := range e.servers() {
 		if s.Suffrage == raft.Voter {
 			n++
@@ -223,27 +233,28 @@ func (e *engine) voters() (n int) {
 	return n
 }
 
-// third is a voter that this node's file does not name: a witness that was taken out of the files
-// and is not removed yet. While there is one, a pair must not change the majority: without the
-// follower's vote, the leader would need the witness for each commit. If the witness is gone
-// already, no election could be won again.
-func (e *engine) third() string {
+// unlistedVoter returns a voter that Members does not list, or "". That is a witness that was
+// deleted from node.json but not yet removed. Until then a pair must not demote its follower,
+// because the leader would need the witness for every commit. If the witness were already gone, no
+// election could be won again.
+func (e *engine) unlistedVoter() string {
 	for _, s := range e.servers() {
-		if _, named := cluster.FindMember(e.cfg.Members, string(s.ID)); s.Suffrage == raft.Voter && !named {
+		if _, listed := cluster.FindMember(e.cfg.Members, string(s.ID)); s.Suffrage == raft.Voter && !listed {
 			return string(s.ID)
 		}
 	}
 	return ""
 }
 
-// partial: this node holds only a beginning of what the cluster has.
-func (e *engine) partial() bool {
+// isCatchingUp reports whether this node has joined but does not yet hold all that was committed by
+// then.
+func (e *engine) isCatchingUp() bool {
 	i := e.inst.Load()
-	return i != nil && i.partial.Load()
+	return i != nil && i.catchingUp.Load()
 }
 
-// lastIndex is how far the log of the folder goes, whether raft runs or not; 0: the folder is
-// empty.
+// lastIndex returns the last index of the log, whether or not Raft runs. It is 0 for an empty
+// folder.
 func (e *engine) lastIndex() uint64 {
 	if i := e.inst.Load(); i != nil {
 		return i.raft.LastIndex()
@@ -251,78 +262,79 @@ func (e *engine) lastIndex() uint64 {
 	return e.folder.CachedLastIndex()
 }
 
-// instance is one life of raft in this node.
+// instance is one run of Raft in this node, from its start to its shutdown.
 type instance struct {
-	raft      *raft.Raft
-	transport *transport
-	stream    *stream
-	started   time.Time
-	notify    chan bool
-	watched   chan struct{} // closed when the reader of notify has ended
-	prompting sync.WaitGroup
-	reloading sync.Mutex    // held from reading raft's timeouts to changing them, once the log is whole
-	done      chan struct{} // closed to end all of them
-	needed    atomic.Int64  // of a witness: unix nanoseconds when a candidate last had an older log than its own
-	stopping  atomic.Bool   // it was told to end; perhaps it has not, and was left behind
-	partial   atomic.Bool   // the folder holds only the beginning of the log: see fill
+	raft           *raft.Raft
+	transport      *transport
+	stream         *stream
+	started        time.Time
+	notify         chan bool      // Raft's notifications of gained and lost leadership
+	watcherDone    chan struct{}  // closed when leadership.watch has returned
+	silenceWatcher sync.WaitGroup // the goroutine of watchLeaderSilence
+	reloadMu       sync.Mutex     // serializes changes of Raft's timeouts, once the node has caught up
+	done           chan struct{}  // closed to end the instance's goroutines
+	neededAt       atomic.Int64   // on a witness: when a candidate's log was last older than its own, in Unix nanoseconds
+	stopping       atomic.Bool    // stop was called, although Raft may still hang
+	catchingUp     atomic.Bool    // the folder holds only the beginning of the log; see finishCatchUp
 }
 
 func (e *engine) newInstance() *instance {
-	i := &instance{started: time.Now(), notify: make(chan bool, 8), watched: make(chan struct{}), done: make(chan struct{})}
+	i := &instance{started: time.Now(), notify: make(chan bool, 8), watcherDone: make(chan struct{}), done: make(chan struct{})}
 	i.stream = newStream(e.cfg.ClusterAddress, func(ctx context.Context, address string) (net.Conn, error) { return e.dial(ctx, i, address) })
 	log := newRaftLog(e.log.Named("raft"))
 	i.transport = &transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			ServerAddressProvider: addresses{e.cfg},
+			ServerAddressProvider: addressProvider{e.cfg},
 			Logger:                log,
 			Stream:                i.stream,
 			MaxPool:               2,
 			MaxRPCsInFlight:       1, // see the package comment
 			Timeout:               e.rpcTimeout(),
 		}),
-		reluctant: func() bool { return e.staysReluctant(i) },
-		peers:     e.peers,
-		sending:   func() { e.checkClock() },
-		renew: func() {
+		skipsCampaign: func() bool { return e.skipsCampaign(i) },
+		peers:         e.peers,
+		beforeAppend:  func() { e.checkClock() },
+		triggerSnapshot: func() {
 			go i.raft.Snapshot() // an error only means that there is nothing new
 		},
-		hurry: func() {
-			if e.inst.Load() == i { // raft has started
-				e.nudge(i)
+		triggerHeartbeats: func() {
+			if e.inst.Load() == i { // Raft has started
+				e.triggerHeartbeatTimer(i)
 			}
 		},
 		done: make(chan struct{}),
 	}
 	if len(e.cfg.Members) > 2 {
-		i.transport.intercept = func(rpc raft.RPC) (forRaft bool) { return e.considerVote(i, rpc) }
+		i.transport.intercept = func(rpc raft.RPC) (forRaft bool) { return e.filterVoteRequest(i, rpc) }
 	}
 	i.transport.TimeoutScale = snapshotScale
 	return i
 }
 
-// rpcTimeout bounds one message. In a pair a black hole must be noticed within the lease.
+// rpcTimeout returns the timeout of one Raft message. A pair must notice a silent link within the
+// lease.
 func (e *engine) rpcTimeout() time.Duration {
 	if e.pair != nil {
-		return e.pair.rpc
+		return e.pair.rpcTimeout
 	}
 	return max(rpcTimeout, e.timing.election)
 }
 
-func (e *engine) config(i *instance) *raft.Config {
+func (e *engine) raftConfig(i *instance) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(e.cfg.NodeID)
 	c.HeartbeatTimeout = e.timing.heartbeat
 	c.ElectionTimeout = e.timing.election
 	c.LeaderLeaseTimeout = e.timing.lease
 	c.CommitTimeout = e.timing.commit
-	c.MaxAppendEntries = maxAppend
-	c.ShutdownOnRemove = false // a removed node stays up, to be taken back
+	c.MaxAppendEntries = maxAppendEntries
+	c.ShutdownOnRemove = false // a removed node stays up, so that it can be added again
 	c.TrailingLogs = trailingEntries
-	c.SnapshotInterval = snapshotEvery
+	c.SnapshotInterval = snapshotInterval
 	c.SnapshotThreshold = snapshotEntries
-	if i.partial.Load() {
-		c.HeartbeatTimeout = never
-		c.ElectionTimeout = never
+	if i.catchingUp.Load() {
+		c.HeartbeatTimeout = noElectionTimeout
+		c.ElectionTimeout = noElectionTimeout
 	}
 	c.NotifyCh = i.notify
 	c.NoLegacyTelemetry = true
@@ -330,14 +342,14 @@ func (e *engine) config(i *instance) *raft.Config {
 	return c
 }
 
-// dial connects to the member with that address, which may be this node itself.
+// dial opens a Raft connection to the member with the address, which may be this node.
 func (e *engine) dial(ctx context.Context, i *instance, address string) (net.Conn, error) {
 	if address == e.cfg.ClusterAddress {
 		near, far := net.Pipe()
 		go i.stream.deliver(far) // ends with the stream
 		return near, nil
 	}
-	for _, m := range e.known() {
+	for _, m := range e.allMembers() {
 		if m.ClusterAddress != address {
 			continue
 		}
@@ -350,10 +362,11 @@ func (e *engine) dial(ctx context.Context, i *instance, address string) (net.Con
 	return nil, fmt.Errorf("no member has the address %s", address)
 }
 
-// addresses has the file's address win over the one in raft's log, so that an address may change.
-type addresses struct{ cfg Config }
+// addressProvider makes the addresses in Members override those in Raft's log, so that an address
+// can change.
+type addressProvider struct{ cfg Config }
 
-func (a addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+func (a addressProvider) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	m, ok := cluster.FindMember(a.cfg.Members, string(id))
 	if !ok {
 		return "", errors.New("not in Members")
@@ -361,23 +374,24 @@ func (a addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	return raft.ServerAddress(m.ClusterAddress), nil
 }
 
-// lastVoice is the latest moment at which this instance, which has ended, may have confirmed something to another node or voted for it.
-// An earlier instance may have done so just before this one started.
-func (i *instance) lastVoice() time.Time { return later(i.started, i.raft.LastContact()) }
+// lastAckOrVote returns the latest time at which this stopped instance may have acknowledged a
+// leader or voted. A previous instance may have done so just before this one started.
+func (i *instance) lastAckOrVote() time.Time { return later(i.started, i.raft.LastContact()) }
 
-// leadership is what raft last said about it. It is kept so that raft never waits for us: it blocks
-// while its notification is not read, so a reading goroutine that calls raft waits for itself.
+// leadership mirrors Raft's leadership notifications as a context. Raft blocks until a notification
+// is read, so the reader must never call Raft. It only updates this value.
 type leadership struct {
-	mu      sync.Mutex // guards all but changed
-	ctx     context.Context
+	mu      sync.Mutex      // guards all but changed
+	ctx     context.Context // nil unless this node is Raft's leader
 	cancel  context.CancelFunc
 	inst    *instance
-	changed chan struct{} // one slot
+	changed chan struct{} // signals each notification; has one slot
 }
 
-// watch reads the notifications of one raft instance until it has ended. It is the only reader.
+// watch is the only reader of an instance's notifications. It returns when the instance has
+// stopped.
 func (l *leadership) watch(i *instance) {
-	defer close(i.watched)
+	defer close(i.watcherDone)
 	for {
 		select {
 		case leads := <-i.notify:
@@ -389,7 +403,8 @@ func (l *leadership) watch(i *instance) {
 	}
 }
 
-// set ends what was, also when leadership was lost and won again in between, and begins what is.
+// set ends the previous leadership, also if leadership was lost and regained in between. If leads
+// is true, it begins a new one.
 func (l *leadership) set(i *instance, leads bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -417,8 +432,8 @@ func (l *leadership) stopLocked() {
 	l.inst = nil
 }
 
-// now is the context of the present leadership, and the instance that has it; nil without.
-func (l *leadership) now() (context.Context, *instance) {
+// current returns the context of the current leadership and its instance, or nil for both.
+func (l *leadership) current() (context.Context, *instance) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ctx, l.inst

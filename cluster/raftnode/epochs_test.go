@@ -84,10 +84,10 @@ func TestRaftConnectionsEndWithTheirEpoch(t *testing.T) {
 		if len(before) == 0 {
 			t.Fatal("the leader has no connection to its follower: this tests nothing")
 		}
-		if err := n.term.Load().goOnAlone(t.Context(), n.peers["secondary"], "the test says so"); err != nil {
+		if err := n.term.Load().continueAlone(t.Context(), n.peers["secondary"], "the test says so"); err != nil {
 			t.Fatal(err)
 		}
-		until(t, 10*time.Second, "the epoch begins", func() bool { id := n.ident(); return id.Epoch.Number == 2 && !id.Forced.Pending() })
+		until(t, 10*time.Second, "the epoch begins", func() bool { id := n.identity(); return id.Epoch.Number == 2 && !id.Forced.Pending() })
 		synctest.Wait()
 		for _, c := range conns.open() {
 			for _, old := range before {
@@ -155,17 +155,17 @@ func TestNodeThatHasAppliedWhatItsLeaderReplacesStartsFromNothing(t *testing.T) 
 		n, s := inMemory(t, wires, "primary", two...), inMemory(t, wires, "secondary", two...)
 		until(t, 10*time.Second, "both vote", func() bool { return n.Health().Voters == 2 })
 		time.Sleep(time.Second)
-		log := history{s.folder.Store, s.raft.fsm, &s.raft.mixed}
+		log := guardedLog{s.folder.Store, s.raft.fsm, &s.raft.diverged}
 		last, err := log.LastIndex()
 		if err != nil {
 			t.Fatal(err)
 		}
-		before := s.ident().Incarnation
-		if err := log.DeleteRange(s.raft.fsm.index.Load(), last); !errors.Is(err, errMixed) {
+		before := s.identity().Incarnation
+		if err := log.DeleteRange(s.raft.fsm.index.Load(), last); !errors.Is(err, errDiverged) {
 			t.Fatalf("an entry that was applied is replaced: got %v", err)
 		}
 		until(t, 30*time.Second, "it was filled again", func() bool {
-			return s.ident().Incarnation != before && n.Health().Voters == 2 && s.Health().Voters == 2 && s.Health().Applied == n.Health().Applied
+			return s.identity().Incarnation != before && n.Health().Voters == 2 && s.Health().Voters == 2 && s.Health().Applied == n.Health().Applied
 		})
 		if got := len(s.folder.Archives()); got != 1 {
 			t.Errorf("what it had was archived %d times, want once", got)

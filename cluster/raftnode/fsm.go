@@ -16,65 +16,69 @@ import (
 
 var errStopped = errors.New("this node has stopped applying")
 
-// fsm feeds the committed commands to the state.
+// fsm applies the committed commands to the replicated state. It implements raft.FSM.
 type fsm struct {
-	state   *state.State
-	fail    func(error)  // called once, with the reason why nothing more is applied
-	begun   func()       // called after each TermStart; must not block
-	stopped atomic.Bool  // only Apply and Snapshot touch what follows it in time
-	applied atomic.Int64 // unix nanoseconds of the last command applied by this process, 0: none
-	last    state.Token  // after the last command; of raft's FSM goroutine
-	// index of the newest entry that the state has, 0 after a snapshot: raft applies its log from
-	// the beginning when it is restarted. Only raft's FSM goroutine changes it.
+	state         *state.State
+	fail          func(error)  // called with the reason when the fsm stops applying
+	onTermStart   func()       // called after each TermStart and restored snapshot; must not block
+	stopped       atomic.Bool  // set after a fatal error; Apply and Snapshot then fail
+	lastAppliedAt atomic.Int64 // in Unix nanoseconds; 0 if this process has applied no command
+	lastToken     state.Token  // the token after the last command; owned by Raft's FSM goroutine
+	// index is the last entry in the state, or 0 after a snapshot was restored. Apply skips entries
+	// up to it, because a restarted Raft replays its log. While Raft runs, only its FSM goroutine
+	// writes index.
 	index atomic.Uint64
 }
 
-// applied is what Apply answers the proposer.
-type applied struct {
+// applyResult is the value that Apply returns to the proposer.
+type applyResult struct {
 	result state.Result
 	err    error
 }
 
-func (f *fsm) Apply(l *raft.Log) any {
+func (f *fsm) Apply(entry *raft.Log) any {
 	if f.stopped.Load() {
-		return applied{err: errStopped}
+		return applyResult{err: errStopped}
 	}
-	if l.Index <= f.index.Load() {
-		return applied{}
+	if entry.Index <= f.index.Load() {
+		return applyResult{}
 	}
-	res, _, err := f.state.Apply(l.Term, l.Index, l.Data)
+
+	res, _, err := f.state.Apply(entry.Term, entry.Index, entry.Data)
 	if err != nil {
 		f.stopped.Store(true)
 		if errors.Is(err, state.ErrUnknownCommand) {
 			err = fmt.Errorf("%w: %w", folder.ErrNewerFormat, err)
 		}
 		f.fail(err)
-		return applied{err: err}
+		return applyResult{err: err}
 	}
-	f.index.Store(l.Index)
-	f.applied.Store(time.Now().UnixNano())
-	if token := f.state.Token(); token != f.last {
-		f.last = token
-		f.begun()
+
+	f.index.Store(entry.Index)
+	f.lastAppliedAt.Store(time.Now().UnixNano())
+	if token := f.state.Token(); token != f.lastToken {
+		f.lastToken = token
+		f.onTermStart()
 	}
-	return applied{result: res}
+	return applyResult{result: res}
 }
 
-// reset empties the state; raft must not run.
+// reset empties the state. Raft must not be running.
 func (f *fsm) reset() {
 	var empty bytes.Buffer
 	if _, err := state.New().Snapshot().WriteTo(&empty); err != nil {
-		panic(err) // a buffer takes everything
+		panic(err) // writing to a buffer cannot fail
 	}
 	if err := f.state.Restore(&empty); err != nil {
 		panic(err)
 	}
-	f.last = state.Token{}
+	f.lastToken = state.Token{}
 	f.index.Store(0)
-	f.applied.Store(0)
+	f.lastAppliedAt.Store(0)
 }
 
-// Snapshot is refused once a command was not understood: it would make the gap permanent.
+// Snapshot fails once a command could not be applied, because a snapshot would make the gap
+// permanent.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.stopped.Load() {
 		return nil, errStopped
@@ -90,34 +94,34 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 		f.stopped.Store(true)
 		f.fail(err)
 	}
-	f.index.Store(0) // what follows is newer than the snapshot
+	f.index.Store(0) // the entries that follow are newer than the snapshot
 	if err == nil {
-		f.begun()
+		f.onTermStart()
 	}
 	return err
 }
 
-// history is the log as raft sees it. raft replaces entries that were never committed by those of its
-// leader. If it is to replace one that is in the state, two histories were mixed, and the state would
-// be of neither: the keeper starts from nothing then.
-type history struct {
+// guardedLog is Raft's log store, guarded against the loss of applied entries. Raft replaces
+// uncommitted entries with its leader's. If it tries to replace an applied entry, two histories
+// have been mixed and the state would match neither. The supervisor then wipes the node.
+type guardedLog struct {
 	*folder.Store
-	fsm   *fsm
-	mixed *atomic.Bool
+	fsm      *fsm
+	diverged *atomic.Bool
 }
 
-var errMixed = errors.New("the leader has another history than this node has applied")
+var errDiverged = errors.New("the leader has another history than this node has applied")
 
-func (h history) DeleteRange(first, last uint64) error {
-	end, err := h.LastIndex()
+func (l guardedLog) DeleteRange(first, last uint64) error {
+	lastIndex, err := l.LastIndex()
 	if err != nil {
 		return err
 	}
-	if last >= end && first <= h.fsm.index.Load() { // older entries may go: a snapshot has them
-		h.mixed.Store(true)
-		return errMixed
+	if last >= lastIndex && first <= l.fsm.index.Load() { // deleting only older entries is compaction
+		l.diverged.Store(true)
+		return errDiverged
 	}
-	return h.Store.DeleteRange(first, last)
+	return l.Store.DeleteRange(first, last)
 }
 
 type fsmSnapshot struct{ *state.Snapshot }

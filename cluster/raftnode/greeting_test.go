@@ -24,7 +24,7 @@ func TestGreetingThatArrivesLateChangesNothing(t *testing.T) {
 		}
 		says.Serial = 8
 		n.others.recordGreeting(says)
-		if got, older := n.peers["secondary"].older(); older {
+		if got, older := n.peers["secondary"].olderCopy(); older {
 			t.Errorf("%+v is taken for an older copy", got)
 		}
 	})
@@ -50,7 +50,7 @@ func TestGreetingIsOfOneFolderWhileItIsWiped(t *testing.T) {
 		}
 	})
 	for i := range uint64(3000) {
-		holds[n.ident().Incarnation] = i + 1
+		holds[n.identity().Incarnation] = i + 1
 		n.folder.CacheLastIndex(i + 1)
 		if err := n.supervisor.wipe(); err != nil {
 			t.Fatal(err)

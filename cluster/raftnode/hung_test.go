@@ -36,7 +36,7 @@ func (h *hangs) before(op string) error {
 func running(n *Node) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.ran
+	return n.runDone
 }
 
 // The data folder hung together with the link, or when the other node was started again. The write
@@ -148,7 +148,7 @@ func TestSnapshotOrArchiveThatHangsEndsTheProcess(t *testing.T) {
 				s := inMemoryWith(t, net, Config{NodeID: "secondary", Role: cluster.Secondary, Members: two, BeforeWrite: disk.before})
 				if op == "archive" {
 					until(t, 10*time.Second, "both vote", func() bool { return n.Health().Voters == 2 && s.Health().Voters == 2 })
-					id := s.ident()
+					id := s.identity()
 					rejoin := request{Op: opRejoin, ClusterID: id.ClusterID, Epoch: id.Epoch, Body: []byte(id.Incarnation), Timeout: time.Minute}
 					go s.handleRequest(n.greeting(), rejoin) // as an older copy is told
 				}

@@ -202,7 +202,7 @@ func TestCommandIsNotProposedForAnOldMemberThatIsAway(t *testing.T) {
 		until(t, 10*time.Second, "the primary goes on alone", func() bool { return n.Health().Voters == 1 })
 		n.Close() //nolint:errcheck // as above
 		op := state.SetMaintenance{Node: "secondary", On: true, At: time.Now()}
-		f, err := folder.Open(n.cfg.folder(n.log))
+		f, err := folder.Open(n.cfg.folderOptions(n.log))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -368,8 +368,8 @@ func TestLateReaderOfTheStoreMeetsNeitherAWipeNorTheEnd(t *testing.T) {
 				}
 			}
 		}()
-		if err := n.supervisor.change(t.Context(), func() error {
-			if err := n.supervisor.pauseRaft(); err != nil {
+		if err := n.supervisor.submit(t.Context(), func() error {
+			if err := n.supervisor.stopRaft(); err != nil {
 				return err
 			}
 			return n.supervisor.wipe()
@@ -403,7 +403,7 @@ func TestDoubtThatTheLeaderDoesNotShareEnds(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		until(t, 5*time.Second, "the witness doubts it", func() bool { _, doubts := w.peers["secondary"].older(); return doubts })
+		until(t, 5*time.Second, "the witness doubts it", func() bool { _, doubts := w.peers["secondary"].olderCopy(); return doubts })
 		refusal := func() string { return w.checkCaller(peer.KindRaft, w.peers["secondary"].Status().Greeting) }
 		if refusal() == "" {
 			t.Error("it takes raft connections of a member that it doubts")
@@ -417,18 +417,18 @@ func TestDoubtThatTheLeaderDoesNotShareEnds(t *testing.T) {
 func TestRaftNeverWaitsForItsNotificationsToBeRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leadership{changed: make(chan struct{}, 1)}
-		i := &instance{notify: make(chan bool), watched: make(chan struct{}), done: make(chan struct{})}
+		i := &instance{notify: make(chan bool), watcherDone: make(chan struct{}), done: make(chan struct{})}
 		go l.watch(i)
 		for n := range 1001 { // no term is served
 			i.notify <- n%2 == 0
 		}
 		synctest.Wait()
-		ctx, of := l.now()
+		ctx, of := l.current()
 		if ctx == nil || ctx.Err() != nil || of != i {
 			t.Errorf("after the last one, which said that it leads: %v of %p", ctx, of)
 		}
 		close(i.done)
-		<-i.watched
+		<-i.watcherDone
 		if ctx.Err() == nil {
 			t.Error("the leadership has not ended with its raft")
 		}
@@ -439,9 +439,9 @@ func TestRaftNeverWaitsForItsNotificationsToBeRead(t *testing.T) {
 func TestLeadershipLostAndWonAgainUnnoticedIsAnotherOne(t *testing.T) {
 	l, i := leadership{changed: make(chan struct{}, 1)}, &instance{}
 	l.set(i, true)
-	first, _ := l.now()
+	first, _ := l.current()
 	l.set(i, true)
-	second, _ := l.now()
+	second, _ := l.current()
 	if first.Err() == nil || second.Err() != nil || second == first {
 		t.Errorf("first: %v, second: %v", first.Err(), second.Err())
 	}
@@ -453,13 +453,13 @@ func TestReasonOfANodeThatIsElectedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := inMemory(t, pipenet.New(), "primary", alone...)
 		until(t, 10*time.Second, "it leads", func() bool { return n.term.Load() != nil })
-		if got := n.reason("primary").Text; got != "primary was started again, and elected again" {
+		if got := n.leaderChangeReason("primary").Text; got != "primary was started again, and elected again" {
 			t.Errorf("got %q", got)
 		}
-		n.raft.led.stop()
+		n.raft.leadership.stop()
 		until(t, 10*time.Second, "its term has ended", func() bool { return n.term.Load() == nil })
 		time.Sleep(700 * time.Millisecond)
-		if got := n.reason("primary").Text; !strings.Contains(got, "elected again, 7") || !strings.Contains(got, "ms after it was paused") {
+		if got := n.leaderChangeReason("primary").Text; !strings.Contains(got, "elected again, 7") || !strings.Contains(got, "ms after it was paused") {
 			t.Errorf("got %q", got)
 		}
 	})

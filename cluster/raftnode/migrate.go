@@ -11,35 +11,36 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Export reads the folder of a node that is stopped, and keeps it from starting while use runs. It changes nothing there.
+// Export passes the state of a stopped node to use, and changes nothing. The folder stays locked
+// meanwhile, so that the node cannot start.
 func Export(cfg Config, log hclog.Logger, use func(folder.ExportedState) error) error {
-	return withStopped(cfg, log, func(f *folder.Folder) error {
-		c, err := f.Export()
+	return withLockedFolder(cfg, log, func(f *folder.Folder) error {
+		exported, err := f.Export()
 		if err != nil {
 			return err
 		}
-		return use(c)
+		return use(exported)
 	})
 }
 
-// Import makes an empty folder that of a cluster of this node alone, the founder: it leads from its
-// first start on, in the epoch that is given, and adds the others. A start finds an import that
-// was interrupted, and empties the folder.
+// Import writes st into the empty folder of the bootstrap node, as a cluster of that node alone.
+// From its first start the node leads in the given epoch, and adds the others. After an interrupted
+// import, the next start empties the folder.
 func Import(cfg Config, log hclog.Logger, st *state.State, epoch state.Epoch) error {
-	if founder := cluster.BootstrapNode(cfg.Members); cfg.NodeID != founder {
-		return fmt.Errorf("%s is not the Primary: only %s forms the cluster and adds the others", cfg.NodeID, founder)
+	if bootstrapNode := cluster.BootstrapNode(cfg.Members); cfg.NodeID != bootstrapNode {
+		return fmt.Errorf("%s is not the Primary: only %s forms the cluster and adds the others", cfg.NodeID, bootstrapNode)
 	}
-	return withStopped(cfg, log, func(f *folder.Folder) error { return f.Import(st, epoch) })
+	return withLockedFolder(cfg, log, func(f *folder.Folder) error { return f.Import(st, epoch) })
 }
 
-// withStopped opens and locks the folder of a node that does not run.
-func withStopped(cfg Config, log hclog.Logger, do func(*folder.Folder) error) error {
+// withLockedFolder opens and locks the folder of a stopped node, and calls do with it.
+func withLockedFolder(cfg Config, log hclog.Logger, do func(*folder.Folder) error) error {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return err
 	}
-	opts := cfg.folder(log)
-	opts.OnFault = func(error) {} // what is being done fails with the same error
+	opts := cfg.folderOptions(log)
+	opts.OnFault = func(error) {} // the failing operation returns the same error
 	f, err := folder.Open(opts)
 	if err != nil {
 		return err

@@ -189,7 +189,7 @@ func TestLogGrowthIsBoundedBySnapshots(t *testing.T) {
 func TestEndedStartIsFinishedByTheNextOne(t *testing.T) {
 	// What a kill leaves between the making of the store and that of the identity.
 	dir := filepath.Join(t.TempDir(), "data")
-	f, err := folder.Open(soloConfig(dir).folder(hclog.NewNullLogger()))
+	f, err := folder.Open(soloConfig(dir).folderOptions(hclog.NewNullLogger()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,15 +15,14 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// pairTiming is what a strict pair needs besides the timing of its elections. Two voters must both
-// agree, so a leader that loses its follower has to go on without it before its own lease ends;
-// afterwards it cannot. Measured: demoted 0.75 to 0.88 s after the follower was lost, with a lease
-// of 1 s.
+// pairTiming holds the additional timeouts of a cluster of two. Both voters are needed for a
+// commit, so a leader must demote a lost follower before its own lease ends. Afterwards it cannot.
+// With a lease of 1 s, the demotion was measured at 0.75 to 0.88 s after the loss.
 type pairTiming struct {
-	rpc     time.Duration // bounds one message: a black hole must be noticed within the lease
-	silence time.Duration // the follower has answered nothing for that long
-	stall   time.Duration // the follower answers, but nothing was committed for that long
-	share   time.Duration // bounds one access to the claims; with silence and a write it stays below the lease
+	rpcTimeout   time.Duration // limits one message, so that a silent link is noticed within the lease
+	maxSilence   time.Duration // the follower is lost after this long without a response
+	maxStall     time.Duration // the follower is lost if it responds but nothing commits for this long
+	claimTimeout time.Duration // limits one access to the claims; with maxSilence and a write, below the lease
 }
 
 var pairTimings = map[string]struct {
@@ -38,7 +37,7 @@ var pairTimings = map[string]struct {
 			commit:            250 * time.Millisecond,
 			heartbeatInterval: 200 * time.Millisecond,
 		},
-		pairTiming{rpc: 250 * time.Millisecond, silence: 400 * time.Millisecond, stall: time.Second, share: 200 * time.Millisecond},
+		pairTiming{rpcTimeout: 250 * time.Millisecond, maxSilence: 400 * time.Millisecond, maxStall: time.Second, claimTimeout: 200 * time.Millisecond},
 	},
 	"relaxed": { // a pause of 0.8 s costs neither a connection nor the follower's vote
 		timing{
@@ -48,26 +47,27 @@ var pairTimings = map[string]struct {
 			commit:            400 * time.Millisecond,
 			heartbeatInterval: 50 * time.Millisecond,
 		},
-		pairTiming{rpc: time.Second, silence: 1100 * time.Millisecond, stall: 2 * time.Second, share: 500 * time.Millisecond},
+		pairTiming{rpcTimeout: time.Second, maxSilence: 1100 * time.Millisecond, maxStall: 2 * time.Second, claimTimeout: 500 * time.Millisecond},
 	},
 }
 
-// strictPair: two members, which must both agree. A witness as the second one is no better than
-// another node.
-func (c Config) strictPair() bool { return len(c.Members) == 2 }
+// isPair reports whether the cluster has exactly two members, so that a majority needs both. That
+// also holds if one is a witness.
+func (c Config) isPair() bool { return len(c.Members) == 2 }
 
+// pair returns the timeouts of a pair, or nil for any other cluster.
 func (c Config) pair() *pairTiming {
-	if !c.strictPair() {
+	if !c.isPair() {
 		return nil
 	}
 	p := pairTimings[c.Timing].pairTiming
 	return &p
 }
 
-// claims is the arbiter of a pair that has one.
-func (c Config) claims() claims.Arbiter {
+// claimArbiter returns the arbiter of a pair that uses claims, or nil.
+func (c Config) claimArbiter() claims.Arbiter {
 	switch {
-	case !c.strictPair() || c.PairTakeover != takeoverClaim:
+	case !c.isPair() || c.PairTakeover != takeoverClaim:
 		return nil
 	case c.Claims != nil:
 		return c.Claims
@@ -77,7 +77,7 @@ func (c Config) claims() claims.Arbiter {
 
 func (c Config) timing() timing {
 	t := timings[c.Timing].forRole(c.Role)
-	if c.strictPair() {
+	if c.isPair() {
 		t = pairTimings[c.Timing].timing
 	}
 	t.heartbeatInterval = cmp.Or(c.HeartbeatInterval, t.heartbeatInterval)
@@ -85,58 +85,60 @@ func (c Config) timing() timing {
 }
 
 const (
-	// stalledEvery is how often the leader of a pair looks at what its follower has not confirmed.
-	stalledEvery = 50 * time.Millisecond
-	// againAfter is the first pause before a follower that was taken back and lost again within
-	// steadyFor is taken back once more; it doubles up to againLimit. Otherwise a follower with a
-	// slow disk would be demoted every second.
-	againAfter = 2 * time.Second
-	againLimit = time.Minute
-	steadyFor  = time.Minute
+	// stallCheckInterval is how often the leader of a pair checks for progress while entries are
+	// uncommitted.
+	stallCheckInterval = 50 * time.Millisecond
+	// A follower that is lost again within revoteResetAge of its promotion waits minRevoteDelay for
+	// the next one. The delay doubles up to maxRevoteDelay. Otherwise a follower with a slow disk
+	// would be demoted every second.
+	minRevoteDelay = 2 * time.Second
+	maxRevoteDelay = time.Minute
+	revoteResetAge = time.Minute
 )
 
-// revoteDelay is when a demoted follower may vote again.
+// revoteDelay is the backoff before a demoted follower gets its vote back.
 type revoteDelay struct {
-	demoted, promoted time.Time
-	pause             time.Duration
-	index             uint64 // of the demotion in the log
+	demotedAt, promotedAt time.Time
+	pause                 time.Duration
+	index                 uint64 // the log index of the demotion
 }
 
-func (r *revoteDelay) demote(now time.Time, index uint64) {
+func (r *revoteDelay) recordDemotion(now time.Time, index uint64) {
 	switch {
-	case r.demoted.IsZero() || now.Sub(r.promoted) > steadyFor:
+	case r.demotedAt.IsZero() || now.Sub(r.promotedAt) > revoteResetAge:
 		r.pause = 0
 	default:
-		r.pause = min(max(againAfter, 2*r.pause), againLimit)
+		r.pause = min(max(minRevoteDelay, 2*r.pause), maxRevoteDelay)
 	}
-	r.demoted = now
+	r.demotedAt = now
 	r.index = index
 }
 
-func (r *revoteDelay) may(now time.Time) bool {
-	return r.demoted.IsZero() || now.Sub(r.demoted) >= r.pause
+func (r *revoteDelay) hasElapsed(now time.Time) bool {
+	return r.demotedAt.IsZero() || now.Sub(r.demotedAt) >= r.pause
 }
 
-// guardPair has the leader of a strict pair go on without a follower that is lost, before its lease ends. With
-// claims it makes the claim first: the follower may have given up this leader, too.
+// guardPair runs on the leader of a pair, and demotes a lost follower before the lease ends. If
+// claims are in use, it claims the next epoch first, because the follower may be taking over at the
+// same time.
 func (t *term) guardPair(ctx context.Context) {
 	if t.pair == nil {
 		return
 	}
 	var p *remote
-	for _, p = range t.peers { // there is one
+	for _, p = range t.peers { // a pair has exactly one peer
 	}
-	progress := progress{at: time.Now(), rests: true}
-	for t.nextGuard(ctx, p, progress) {
-		if !t.raft.votes(p.NodeID) || t.raft.third() != "" {
+	progress := commitProgress{at: time.Now(), allCommitted: true}
+	for t.awaitPairCheck(ctx, p, progress) {
+		if !t.raft.isVoter(p.NodeID) || t.raft.unlistedVoter() != "" {
 			progress.at = time.Now()
 			continue
 		}
-		lost := t.lostFollower(p, &progress)
-		if lost == "" {
+		reason := t.checkFollower(p, &progress)
+		if reason == "" {
 			continue
 		}
-		if err := t.goOnAlone(ctx, p, lost); err != nil {
+		if err := t.continueAlone(ctx, p, reason); err != nil {
 			if errors.Is(err, errClaimLost) {
 				return
 			}
@@ -145,83 +147,89 @@ func (t *term) guardPair(ctx context.Context) {
 	}
 }
 
-// nextGuard waits for the moment at which the follower may be lost, or the next beat; false: ctx has ended.
-func (t *term) nextGuard(ctx context.Context, p *remote, last progress) bool {
-	if !last.rests {
-		return t.beat(ctx, stalledEvery)
+// awaitPairCheck waits until the follower could count as lost, or until the next tick. It returns
+// false if ctx ends.
+func (t *term) awaitPairCheck(ctx context.Context, p *remote, last commitProgress) bool {
+	if !last.allCommitted {
+		return t.tick(ctx, stallCheckInterval)
 	}
-	return t.beatBefore(ctx, checkInterval, later(p.lastAck(), t.since).Add(t.pair.silence))
+	return t.tickOrDeadline(ctx, checkInterval, later(p.lastAck(), t.startedAt).Add(t.pair.maxSilence))
 }
 
-// progress is when the commit index was last seen to follow the log.
-type progress struct {
-	commit uint64
-	at     time.Time
-	rests  bool // all was committed then: a stall counts from the first look that finds something uncommitted
+// commitProgress records when the commit index last advanced or was level with the log.
+type commitProgress struct {
+	commit       uint64
+	at           time.Time
+	allCommitted bool // if true, a stall counts from the next check that finds an uncommitted entry
 }
 
-// lostFollower says how the follower was lost; empty: it was not.
-func (t *term) lostFollower(p *remote, last *progress) string {
+// checkFollower returns why the follower counts as lost, or "". It updates last.
+func (t *term) checkFollower(p *remote, last *commitProgress) string {
 	now := time.Now()
-	if silent := now.Sub(later(p.lastAck(), t.since)); silent > t.pair.silence {
+	if silent := now.Sub(later(p.lastAck(), t.startedAt)); silent > t.pair.maxSilence {
 		return fmt.Sprintf("it has not responded for %v", silent.Round(time.Millisecond))
 	}
+
 	r := t.inst.raft
 	commit := r.CommitIndex()
-	rests := commit == r.LastIndex()
-	if commit != last.commit || rests || last.rests {
-		*last = progress{commit: commit, at: now, rests: rests}
+	allCommitted := commit == r.LastIndex()
+	if commit != last.commit || allCommitted || last.allCommitted {
+		*last = commitProgress{commit: commit, at: now, allCommitted: allCommitted}
 	}
-	if now.Sub(last.at) > t.pair.stall {
+	if now.Sub(last.at) > t.pair.maxStall {
 		return fmt.Sprintf("it responds, but has confirmed nothing for %v", now.Sub(last.at).Round(time.Millisecond))
 	}
 	return ""
 }
 
-// errClaimLost: the other node goes on alone.
+// errClaimLost means that this node did not win the claim, so the other node may continue alone.
 var errClaimLost = errors.New("the other node has claimed the next epoch")
 
-// goOnAlone takes the follower's vote away. With claims the epoch is claimed before, and begun
-// after. All that takes a while, in which the follower may come back. It must not get its vote back
-// then: the epoch that was claimed could never begin after that.
-func (t *term) goOnAlone(ctx context.Context, p *remote, lost string) (err error) {
-	t.parting.Store(true)
+// continueAlone demotes the follower. If claims are in use, it claims the next epoch first, and
+// begins it afterwards. The follower may return meanwhile, but must not get its vote back, because
+// the claimed epoch could then never begin.
+func (t *term) continueAlone(ctx context.Context, p *remote, reason string) (err error) {
+	t.demoting.Store(true)
 	defer func() {
-		if err != nil || t.takeover.claims == nil { // else the term ends
-			t.parting.Store(false)
+		if err != nil || t.takeover.claims == nil { // otherwise the term ends
+			t.demoting.Store(false)
 		}
 	}()
-	if !t.raft.votes(p.NodeID) {
+	if !t.raft.isVoter(p.NodeID) {
 		return errors.New("it has lost its vote already")
 	}
+
 	next := state.Epoch{Number: t.state.Token().Epoch.Number + 1, Node: t.cfg.NodeID}
 	if t.takeover.claims != nil {
-		if err := t.takeover.claim(ctx, next.Number, t.pair.share); err != nil {
-			t.log.Error("no longer leader: the other node is lost, and this node did not get the claim to continue alone", "member", p.NodeID, "lost", lost, "error",
+		if err := t.takeover.claim(ctx, next.Number, t.pair.claimTimeout); err != nil {
+			t.log.Error("no longer leader: the other node is lost, and this node did not get the claim to continue alone", "member", p.NodeID, "lost", reason, "error",
 				err)
 			t.drop("the claim was not won")
 			return errClaimLost
 		}
 	}
-	f := t.inst.raft.DemoteVoter(raft.ServerID(p.NodeID), 0, t.pair.silence)
+
+	f := t.inst.raft.DemoteVoter(raft.ServerID(p.NodeID), 0, t.pair.maxSilence)
 	if err := t.raft.awaitFuture(ctx, f); err != nil {
 		if t.takeover.claims != nil {
-			t.takeover.recalled.Store(false) // if this leadership ends with that, the claim must still be used
+			t.takeover.claimResolved.Store(false) // if this leadership ends here, the claim must still be used
 		}
 		return err
 	}
-	p.demotedNow(f.Index())
-	t.status.lead(phaseAlone, "", "")
-	t.log.Warn("the other node is lost: continuing alone until it has caught up", "member", p.NodeID, "lost", lost)
+
+	p.recordDemotion(f.Index())
+	t.status.setLeader(phaseAlone, "", "")
+	t.log.Warn("the other node is lost: continuing alone until it has caught up", "member", p.NodeID, "lost", reason)
 	if t.takeover.claims == nil {
 		return nil
 	}
+
 	why := cluster.Reason{Cause: cluster.CauseAlone, Text: p.NodeID + " was lost"}
 	err = t.folder.SaveForcedEpoch(folder.ForcedEpoch{Epoch: next, Reason: why}, t.token.Epoch, f.Index())
 	if err != nil {
 		t.fail(err)
 		return err
 	}
-	t.again()
+	t.restartInNewEpoch()
 	return nil
 }

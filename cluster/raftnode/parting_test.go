@@ -46,7 +46,7 @@ func TestFollowerIsGivenNoVoteWhileItIsLeftBehind(t *testing.T) {
 				t.Error("the secondary was given a vote while the primary went on alone")
 			}
 		}
-		if err := n.term.Load().goOnAlone(t.Context(), n.peers["secondary"], "the test says so"); err != nil {
+		if err := n.term.Load().continueAlone(t.Context(), n.peers["secondary"], "the test says so"); err != nil {
 			t.Fatal(err)
 		}
 		claims.during = func() {}
@@ -61,11 +61,11 @@ func TestFollowerThatGotItsVoteWithTheLastMessageTakesOver(t *testing.T) {
 		net, claims := pipenet.New(), &slowClaims{during: func() {}}
 		leader := inMemoryWith(t, net, Config{NodeID: "primary", Role: cluster.Primary, Members: two, PairTakeover: takeoverClaim, Claims: claims})
 		n := inMemoryWith(t, net, Config{NodeID: "secondary", Role: cluster.Secondary, Members: two, PairTakeover: takeoverClaim, Claims: claims})
-		until(t, 10*time.Second, "the secondary votes", func() bool { return n.raft.votes("secondary") })
+		until(t, 10*time.Second, "the secondary votes", func() bool { return n.raft.isVoter("secondary") })
 		net.Cut("primary", "secondary")
 		synctest.Wait()
 		n.takeover.mu.Lock()
-		n.takeover.watching = takeoverWatch{heard: n.raft.inst.Load().raft.LastContact()}
+		n.takeover.watching = takeoverWatch{lastContact: n.raft.inst.Load().raft.LastContact()}
 		n.takeover.mu.Unlock()
 		if err := leader.Close(); err != nil {
 			t.Fatal(err)
@@ -114,7 +114,7 @@ func TestAMemberIsNotToldToJoinBeforeItsPlaceIsCommitted(t *testing.T) {
 		n := inMemory(t, net, "primary", members...)
 		inMemory(t, net, "secondary", members...)
 		witness := inMemory(t, net, "witness", members...)
-		until(t, 10*time.Second, "all vote", func() bool { return n.term.Load() != nil && n.raft.votes("secondary") && n.raft.votes("witness") })
+		until(t, 10*time.Second, "all vote", func() bool { return n.term.Load() != nil && n.raft.isVoter("secondary") && n.raft.isVoter("witness") })
 		term := n.term.Load()
 		if err := errors.Join(term.inst.raft.Barrier(0).Error(), witness.Close()); err != nil {
 			t.Fatal(err)
@@ -125,7 +125,7 @@ func TestAMemberIsNotToldToJoinBeforeItsPlaceIsCommitted(t *testing.T) {
 		term.inst.raft.DemoteVoter("witness", 0, 0)
 		synctest.Wait()
 		err := term.sendJoin(term.ctx, n.peers["witness"])
-		if id := witness.ident(); id.ClusterID != "" {
+		if id := witness.identity(); id.ClusterID != "" {
 			t.Errorf("it has joined, and counts from entry %d; its vote is taken away by entry %d (%v)", id.CatchUpIndex, term.inst.raft.LastIndex(), err)
 		}
 	})

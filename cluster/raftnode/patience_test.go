@@ -39,11 +39,11 @@ func TestLeaderThatIsBackWhileItIsAskedDoesNotHoldTheKeeper(t *testing.T) {
 		}
 		<-asked
 		inMemoryWith(t, net, primary)
-		until(t, mayTimeout, "there is a leader again", s.leaderAlive)
+		until(t, takeoverCheckTimeout, "there is a leader again", s.hasLeader)
 		close(back)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := s.supervisor.change(ctx, func() error { return nil }); err != nil {
+		if err := s.supervisor.submit(ctx, func() error { return nil }); err != nil {
 			t.Errorf("the keeper does nothing: %v", err)
 		}
 	})
@@ -60,10 +60,10 @@ func TestPairAvailabilityDoesNotTakeOverFromANodeThatAnswers(t *testing.T) {
 		if err := p.raft.inst.Load().raft.Shutdown().Error(); err != nil {
 			t.Fatal(err)
 		}
-		until(t, 10*time.Second, "the leader has fallen silent", func() bool { return !s.leaderAlive() })
+		until(t, 10*time.Second, "the leader has fallen silent", func() bool { return !s.hasLeader() })
 		for range 120 {
 			time.Sleep(time.Second)
-			if got := s.ident(); got.Epoch.Number != 1 || got.Forced.Pending() {
+			if got := s.identity(); got.Epoch.Number != 1 || got.Forced.Pending() {
 				t.Fatalf("it takes over from a node that answers: %+v", got)
 			}
 		}

@@ -16,38 +16,41 @@ import (
 )
 
 const (
-	// soleVoterWait is how long a sole voter that has just started asks the others for their epoch
-	// before it leads.
+	// soleVoterWait is how long after its start or a pause a sole voter waits for the others'
+	// epochs before it leads.
 	soleVoterWait = 10 * time.Second
-	// rejoinRetry is the pause before this node tries again to send what only it has.
-	rejoinRetry = time.Second
-	// winnerGracePeriod is how long the winner may be out of contact during that.
+	// rejoinRetryInterval is the pause before a rejected part of a merge is sent again.
+	rejoinRetryInterval = time.Second
+	// winnerGracePeriod is how long the winner may be out of contact during a merge.
 	winnerGracePeriod = 15 * time.Second
 )
 
-// rejoin gives up this node's history for that of a higher epoch, or of an older copy that leads. It stops leading, archives the state, sends
-// what the other side does not have, and starts from nothing as a member of the winner's cluster.
-// If it is interrupted, all of it is repeated: what is sent twice changes nothing.
+// rejoin gives up this node's history for the winner's. The winner is a node in a higher epoch, or
+// an older copy that leads. rejoin stops Raft, archives the state, sends the winner what it lacks,
+// and wipes the folder so that the node can join again. After an interruption all steps are
+// repeated, which is safe because the merge is idempotent.
 func (k *supervisor) rejoin(ctx context.Context, winner greeting) error {
-	own, theirs := k.ident().Epoch, winner.Epoch
+	localEpoch, winnerEpoch := k.identity().Epoch, winner.Epoch
 	k.log.Warn("another node has continued as leader without this one; archiving local state and rejoining",
-		"member", winner.NodeID, "epoch", theirs.Number, "own", own.Number)
-	k.status.keep(phaseRejoining, fmt.Sprintf("rejoining %s, the leader of epoch %d", winner.NodeID, theirs.Number), soon)
-	if err := k.pauseRaft(); err != nil {
+		"member", winner.NodeID, "epoch", winnerEpoch.Number, "own", localEpoch.Number)
+	k.status.setSupervisor(phaseRejoining, fmt.Sprintf("rejoining %s, the leader of epoch %d", winner.NodeID, winnerEpoch.Number), transientRemedy)
+
+	if err := k.stopRaft(); err != nil {
 		return err
 	}
 	content, err := k.folder.Read()
 	if err != nil {
 		return err
 	}
-	held := content.State
-	if k.ident().CatchUpIndex == 0 { // a node that was still being filled has nothing
-		spare, err := k.folder.Archive(held)
+
+	local := content.State
+	if k.identity().CatchUpIndex == 0 { // a node that was still catching up has nothing of its own
+		spare, err := k.folder.Archive(local)
 		if err != nil {
 			return err
 		}
-		if held.Leader() != theirs.Node || !k.reachedBy(ctx, theirs.Node, held.Token().Epoch, content.Index) {
-			spare, err = "", k.sendUnreplicated(ctx, held, winner.Settings, k.unshared(ctx, theirs.Node, content))
+		if local.Leader() != winnerEpoch.Node || !k.continuedWithLog(ctx, winnerEpoch.Node, local.Token().Epoch, content.Index) {
+			spare, err = "", k.sendUnreplicated(ctx, local, winner.Settings, k.unsharedAlerts(ctx, winnerEpoch.Node, content))
 		}
 		if errors.Is(err, errWinnerGone) {
 			k.log.Warn("the node of the newer epoch is unreachable: continuing in the old epoch until it is reachable again", "member", winner.NodeID)
@@ -60,11 +63,12 @@ func (k *supervisor) rejoin(ctx context.Context, winner greeting) error {
 			return err
 		}
 	}
+
 	if err := k.wipe(); err != nil {
 		return err
 	}
-	for _, p := range k.peers { // an empty node accepts older copies, but it may have joined before their next answer
-		if g, older := p.older(); older {
+	for _, p := range k.peers { // accept older copies now, while empty; this node may join before they respond again
+		if g, older := p.olderCopy(); older {
 			k.others.recordGreeting(g)
 		}
 	}
@@ -72,47 +76,52 @@ func (k *supervisor) rejoin(ctx context.Context, winner greeting) error {
 	return nil
 }
 
-// reachedBy reports whether the node that has begun the winner's epoch, and was the last leader
-// that this node knew, went on with all that is here: then it lacks nothing. If its folder is an
-// older copy, or it does not know, it may lack something. raft must not run.
-func (k *supervisor) reachedBy(ctx context.Context, nodeID string, from state.Epoch, last uint64) bool {
+// continuedWithLog reports whether nodeID confirms that it held the log up to lastIndex when it
+// left the epoch from. It returns false if that node does not respond, does not know, or runs on an
+// older copy. Raft must not be running.
+func (k *supervisor) continuedWithLog(ctx context.Context, nodeID string, from state.Epoch, lastIndex uint64) bool {
 	p := k.peers[nodeID]
 	if p == nil {
 		return false
 	}
-	// A node that was restarted is refused for as long as its earlier process counts as in contact.
+	// Retry, because a restarted node is rejected while its previous process still counts as in
+	// contact.
 	ctx, cancel := context.WithTimeout(ctx, lead.HandoverTimeout)
 	defer cancel()
 	for {
-		resp, err := k.others.call(ctx, p.Member, request{Op: opReached, Epoch: from, Last: last})
+		resp, err := k.others.call(ctx, p.Member, request{Op: opReached, Epoch: from, Last: lastIndex})
 		if err == nil {
 			return resp.Fault == ""
 		}
-		if !retry.Sleep(ctx, retryTerm) {
+		if !retry.Sleep(ctx, termRetryInterval) {
 			return false
 		}
 	}
 }
 
-// unshared returns a test for the alerts whose delivery the winner may not know of. In a pair, the log that the winner went on with is a
-// beginning of this one, so these are the alerts in the later entries. If those entries are gone, or the logs may differ, it is all alerts.
-// So it is if this node went on alone: it may have repeated any of them, which leaves no entry.
-func (k *supervisor) unshared(ctx context.Context, winner string, own folder.Content) func(alert.ID) bool {
+// unsharedAlerts returns a predicate for the alerts whose delivery the winner may not know of. In a
+// pair, the winner's log is a prefix of this node's, so these are the alerts in the later entries.
+// It matches all alerts if those entries are gone or the logs may differ. It also does if this node
+// continued alone, because it may have repeated any alert, which leaves no entry.
+func (k *supervisor) unsharedAlerts(ctx context.Context, winner string, local folder.Content) func(alert.ID) bool {
 	all := func(alert.ID) bool { return true }
-	reached := func(last uint64) bool { return k.reachedBy(ctx, winner, own.State.Token().Epoch, last) }
+	winnerHas := func(last uint64) bool { return k.continuedWithLog(ctx, winner, local.State.Token().Epoch, last) }
 	first, err := k.folder.Store.FirstIndex()
-	if err != nil || first == 0 || k.pair == nil || !reached(first-1) {
+	if err != nil || first == 0 || k.pair == nil || !winnerHas(first-1) {
 		return all
 	}
+
+	// Search for the last entry that the winner has.
 	shared := first - 1
-	for lacked := own.Index + 1; lacked-shared > 1; {
-		if middle := shared + (lacked-shared)/2; reached(middle) {
+	for missing := local.Index + 1; missing-shared > 1; {
+		if middle := shared + (missing-shared)/2; winnerHas(middle) {
 			shared = middle
 		} else {
-			lacked = middle
+			missing = middle
 		}
 	}
-	ids, alone, err := k.folder.AlertsIn(shared+1, own.Index)
+
+	ids, alone, err := k.folder.AlertsIn(shared+1, local.Index)
 	if err != nil {
 		k.log.Debug("the end of the log cannot be read: passing all open alerts to the leader", "error", err)
 		return all
@@ -120,47 +129,51 @@ func (k *supervisor) unshared(ctx context.Context, winner string, own folder.Con
 	return func(id alert.ID) bool { return alone || ids[id] }
 }
 
-// sendUnreplicated has the winner's side commit what only this node has, however long that takes.
-// Its error is ctx's or the node's.
-func (k *supervisor) sendUnreplicated(ctx context.Context, held *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool) error {
-	// The alerts come first: the settings may rename their pipelines, and the notes make the winner reconcile.
+// sendUnreplicated makes the winner's cluster commit the data that only this node has. It retries
+// until ctx ends, and returns errWinnerGone if the winner stays out of contact.
+func (k *supervisor) sendUnreplicated(ctx context.Context, local *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool) error {
+	// Send the alerts first: the settings may rename their pipelines, and the notes make the winner
+	// reconcile.
 	var ops []state.Op
-	for _, c := range state.MergeSentAlerts(held, unshared) {
+	for _, c := range state.MergeSentAlerts(local, unshared) {
 		ops = append(ops, c)
 	}
-	ops = append(ops, state.MergeEarlierSettings(k.cfg.NodeID, held, theirSettings)...)
-	said := ""
-	reached := time.Now()
-	for _, op := range append(ops, state.Merge(k.cfg.NodeID, held, time.Now().UTC())...) {
+	ops = append(ops, state.MergeEarlierSettings(k.cfg.NodeID, local, theirSettings)...)
+
+	loggedErr := ""
+	winnerSeenAt := time.Now()
+	for _, op := range append(ops, state.Merge(k.cfg.NodeID, local, time.Now().UTC())...) {
 		data, err := state.Encode(state.Command{Op: op})
 		if err != nil {
 			return fmt.Errorf("send what only this node has: %w", err)
 		}
 		r := request{Command: data}
 		if pipeline := state.PipelineOf(op); pipeline != "" {
-			r.Names = k.cfg.OtherPipelineNames(held.ConfigHistory(), pipeline)
+			r.Names = k.cfg.OtherPipelineNames(local.ConfigHistory(), pipeline)
 		}
+
 		for {
-			err := k.sendOne(ctx, r, op)
+			err := k.sendMergePart(ctx, r, op)
 			if err == nil {
 				break
 			}
-			if mute, is := op.(state.SetMute); is && rejectsMutes(err) {
+			if mute, ok := op.(state.SetMute); ok && rejectsMutes(err) {
 				k.log.Warn("a mute was not passed to the leader: set it again if it is missing", "mute", mute.ID, "reason", err)
 				break
 			}
+
 			_, higher := k.others.higherEpoch()
 			if _, older := k.others.olderLeader(); higher || older {
-				reached = time.Now()
-			} else if time.Since(reached) > winnerGracePeriod {
+				winnerSeenAt = time.Now()
+			} else if time.Since(winnerSeenAt) > winnerGracePeriod {
 				return errWinnerGone
 			}
-			if err.Error() != said {
-				said = err.Error()
-				k.status.keep(phaseRejoining, "sending what only this node has: "+said, k.capacityRemedy(err))
+			if err.Error() != loggedErr {
+				loggedErr = err.Error()
+				k.status.setSupervisor(phaseRejoining, "sending what only this node has: "+loggedErr, k.capacityRemedy(err))
 				k.log.Warn("what only this node has cannot be sent yet; it stays here until then", "reason", err)
 			}
-			if !retry.Sleep(ctx, rejoinRetry) {
+			if !retry.Sleep(ctx, rejoinRetryInterval) {
 				return ctx.Err()
 			}
 		}
@@ -168,15 +181,17 @@ func (k *supervisor) sendUnreplicated(ctx context.Context, held *state.State, th
 	return nil
 }
 
-// rejectsMutes reports whether the other side would never take a mute from this node, which must rejoin all the same.
+// rejectsMutes reports whether err means that the winner will never accept a mute from this node.
+// The node must rejoin anyway.
 func rejectsMutes(err error) bool {
 	return errors.Is(err, cluster.ErrWitnessSettings) || errors.Is(err, cluster.ErrOldMember)
 }
 
-// soon is what to do about a state that ends by itself.
-var soon = cluster.Advice{Impasse: cluster.ImpasseTransient}.String()
+// transientRemedy is the advice for a situation that ends by itself.
+var transientRemedy = cluster.Advice{Impasse: cluster.ImpasseTransient}.String()
 
-// capacityRemedy is what a person can do if the other side refuses what this node sends.
+// capacityRemedy returns what an operator can do if the winner rejects a part of the merge with
+// err.
 func (k *supervisor) capacityRemedy(err error) string {
 	switch {
 	case errors.Is(err, state.ErrParkedFull):
@@ -186,59 +201,62 @@ func (k *supervisor) capacityRemedy(err error) string {
 	case errors.Is(err, state.ErrFull):
 		return "remove pipelines that are not used from the settings: there is no room for this node's"
 	}
-	return soon
+	return transientRemedy
 }
 
-// errWinnerGone: the node that was to receive it is out of contact.
+// errWinnerGone means that the winner has been out of contact for winnerGracePeriod.
 var errWinnerGone = errors.New("the node of the higher epoch is unreachable")
 
-// errNoLeaderThere: no member of a higher epoch could commit it.
-var errNoLeaderThere = errors.New("the higher epoch has no leader at the moment")
+// errWinnerHasNoLeader means that no member of a higher epoch could commit a part of the merge.
+var errWinnerHasNoLeader = errors.New("the higher epoch has no leader at the moment")
 
-// sendOne asks each member of a higher epoch, since one of them leads, or the older copy that leads.
-// An older program applies a command as it is, so it gets no alerts.
-func (k *supervisor) sendOne(ctx context.Context, r request, op state.Op) error {
-	_, alerts := op.(state.Commit)
-	last, own := errNoLeaderThere, k.ident().Epoch
+// sendMergePart offers op to each member of a higher epoch, one of which leads, and to an older
+// copy that leads. A release without opAdopt would apply op unadapted, so it is sent no alerts.
+func (k *supervisor) sendMergePart(ctx context.Context, r request, op state.Op) error {
+	_, carriesAlerts := op.(state.Commit)
+	lastErr, localEpoch := errWinnerHasNoLeader, k.identity().Epoch
 	older, _ := k.others.olderLeader()
 	for _, p := range k.peers {
-		their := p.Status()
+		theirs := p.Status()
 		if p.NodeID == older.NodeID {
-			their.Greeting = older
-		} else if !their.IsFresh() || their.Epoch.Compare(own) <= 0 {
+			theirs.Greeting = older
+		} else if !theirs.IsFresh() || theirs.Epoch.Compare(localEpoch) <= 0 {
 			continue
 		}
-		_, mute := op.(state.SetMute)
+
+		_, isMute := op.(state.SetMute)
 		switch {
-		case mute && their.MaxKind < state.KindOf(op):
-			return fmt.Errorf("%w: %s runs %s", cluster.ErrOldMember, p.NodeID, their.Version)
-		case their.SupportsAdopt:
+		case isMute && theirs.MaxKind < state.KindOf(op):
+			return fmt.Errorf("%w: %s runs %s", cluster.ErrOldMember, p.NodeID, theirs.Version)
+		case theirs.SupportsAdopt:
 			r.Op = opAdopt
-		case !alerts:
+		case !carriesAlerts:
 			r.Op = opPropose
-		case their.Leader == p.NodeID:
+		case theirs.Leader == p.NodeID:
 			return nil
 		default:
 			continue
 		}
-		try, cancel := context.WithTimeout(ctx, lead.HandoverTimeout)
-		resp, err := k.others.call(try, p.Member, r)
+
+		callCtx, cancel := context.WithTimeout(ctx, lead.HandoverTimeout)
+		resp, err := k.others.call(callCtx, p.Member, r)
 		cancel()
 		switch {
 		case err != nil:
-			last = peer.RootCause(err)
+			lastErr = peer.RootCause(err)
 		case resp.Fault != "" && resp.Fault != peer.FaultNotLeader:
-			last = errors.New(resp.Fault)
+			lastErr = errors.New(resp.Fault)
 		case resp.Fault == "" && resp.Rejection != "":
-			last = peer.RejectionFromWire(resp.Rejection)
+			lastErr = peer.RejectionFromWire(resp.Rejection)
 		case resp.Fault == "":
 			return nil
 		}
 	}
-	return last
+	return lastErr
 }
 
-// handleAdopt commits a part of what a node that rejoins hands over, as far as this cluster lacks it.
+// handleAdopt runs on the leader. It commits a part of a rejoining node's merge, as far as this
+// cluster lacks it.
 func (n *Node) handleAdopt(ctx context.Context, from string, r request) response {
 	t := n.term.Load()
 	if t == nil {
@@ -251,7 +269,7 @@ func (n *Node) handleAdopt(ctx context.Context, from string, r request) response
 				names = append(names, n.cfg.OtherPipelineNames(n.state.ConfigHistory(), name)...)
 			}
 		}
-		if mute, is := op.(state.SetMute); is {
+		if mute, ok := op.(state.SetMute); ok {
 			return n.adoptMute(ctx, t, mute)
 		}
 		op = n.state.Adapt(op, names)
@@ -262,30 +280,31 @@ func (n *Node) handleAdopt(ctx context.Context, from string, r request) response
 	})
 }
 
-// adoptMute leaves out a mute that is unknown here and began long ago. This side may have removed and then forgotten it while the other
-// node was away, and it must not return.
+// adoptMute commits a rejoining node's mute, unless it is unknown here and began long ago. This
+// side may have ended and forgotten such a mute while the other node was away, and it must not
+// return.
 func (n *Node) adoptMute(ctx context.Context, t *term, op state.SetMute) (state.Result, error) {
 	if _, known := n.state.Mute(op.ID); !known && time.Since(op.From) > state.MuteRetention {
 		return state.Result{}, nil
 	}
 	res, err := t.propose(ctx, op)
-	if errors.Is(err, cluster.ErrOldMember) { // a fault would be repeated for ever
+	if errors.Is(err, cluster.ErrOldMember) { // after an error the other node would retry for ever
 		n.log.Warn("a mute of a node that rejoins was left out: set it again if it is missing", "mute", op.ID, "reason", err)
 		return state.Result{}, nil
 	}
 	return res, err
 }
 
-// replaceCopy archives a copy of the data that is of no use, and starts from nothing.
-func (k *supervisor) replaceCopy() error {
-	if err := k.pauseRaft(); err != nil {
+// archiveAndWipe stops Raft, archives data that cannot be used, and empties the folder.
+func (k *supervisor) archiveAndWipe() error {
+	if err := k.stopRaft(); err != nil {
 		return err
 	}
-	c, err := k.folder.Read()
+	content, err := k.folder.Read()
 	if err == nil {
-		_, err = k.folder.Archive(c.State)
+		_, err = k.folder.Archive(content.State)
 	}
-	if err == nil { // what it knows of the others' folders is no better
+	if err == nil { // its records of the other members' folders are just as outdated
 		err = k.folder.UpdateIdentity(func(id *folder.Identity) { id.LastSeen = nil })
 	}
 	if err == nil {
@@ -294,14 +313,14 @@ func (k *supervisor) replaceCopy() error {
 	return err
 }
 
-// wipe makes this node an empty one with a new incarnation. raft must not run.
+// wipe empties this node and gives it a new incarnation. Raft must not be running.
 func (k *supervisor) wipe() error {
 	if err := k.folder.Wipe(); err != nil {
 		return err
 	}
-	k.status.keep(phaseEmpty, "", "")
-	k.takeover.forget()
+	k.status.setSupervisor(phaseEmpty, "", "")
+	k.takeover.reset()
 	k.raft.fsm.reset()
-	k.raft.mixed.Store(false)
+	k.raft.diverged.Store(false)
 	return nil
 }

@@ -11,33 +11,34 @@ import (
 	"scomconnector/cluster/peer"
 )
 
-// remote is what this node knows of another member.
+// remote is another member: its contact, and the state that this backend tracks about it. It is
+// safe for concurrent use.
 type remote struct {
 	*peer.Contact
 
-	meeting chan struct{} // one slot, guards heard: held while a greeting is looked at, which may wait for the disk
-	heard   greeting      // the newest of all, an older copy's too
+	greetingLock   chan struct{} // has one slot; guards newestGreeting, and may be held during a disk write
+	newestGreeting greeting      // including those from an older copy
 
-	mu             sync.Mutex  // guards all below
-	doubted        time.Time   // when raft last failed to reach it
-	acked          time.Time   // when what it last answered was sent by raft
-	revote         revoteDelay // in a strict pair
-	duplicate      greeting    // of another process that uses its name
-	duplicateAt    time.Time
-	duplicateSince time.Time
-	original       string   // process that answered when the rival called
-	oldCopy        greeting // of an older copy of its folder
-	oldAt          time.Time
-	oldLeadsAt     time.Time // since when that copy answers as the leader; zero: it does not
-	doubtAt        time.Time // since when its answers are an older copy's; zero: they are not
-	highestApplied uint64    // highest log index it has had applied, for its present incarnation
+	mu              sync.Mutex  // guards the fields below
+	appendFailedAt  time.Time   // when Raft last failed to send the member entries
+	ackedSentAt     time.Time   // when Raft sent the last message that the member acknowledged
+	revote          revoteDelay // used only in a pair
+	duplicate       greeting    // the last call from a second process with the member's name
+	duplicateAt     time.Time   // when that call came
+	duplicateSince  time.Time   // when that process first called
+	original        string      // the process that was in contact when the duplicate called
+	olderGreeting   greeting    // the last response from an older copy of the member's folder
+	olderSeenAt     time.Time   // when that response came
+	olderLeadsSince time.Time   // since when that copy claims to lead; zero if it does not
+	suspectedSince  time.Time   // since when the member seems to be an older copy; zero if it does not
+	highestApplied  uint64      // the highest applied index of the member's current incarnation
 }
 
-func newPeer(m cluster.Member, log hclog.Logger) *remote {
-	return &remote{Contact: peer.NewContact(m, log), meeting: make(chan struct{}, 1)}
+func newRemote(m cluster.Member, log hclog.Logger) *remote {
+	return &remote{Contact: peer.NewContact(m, log), greetingLock: make(chan struct{}, 1)}
 }
 
-// recordGreeting records an answer.
+// recordGreeting records a response, and tracks the highest index that the member has applied.
 func (p *remote) recordGreeting(g greeting) {
 	p.mu.Lock()
 	if p.Status().Incarnation != g.Incarnation {
@@ -48,55 +49,58 @@ func (p *remote) recordGreeting(g greeting) {
 	p.RecordGreeting(g)
 }
 
-// ack records an answer to what was sent then.
-func (p *remote) ack(sent time.Time) {
+// recordAck records that the member has acknowledged a Raft message that was sent at the given
+// time.
+func (p *remote) recordAck(sent time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if sent.After(p.acked) {
-		p.acked = sent
+	if sent.After(p.ackedSentAt) {
+		p.ackedSentAt = sent
 	}
 }
 
-// lastAck is when what it last answered was sent by raft; zero: never in this process's lifetime.
+// lastAck returns when the last acknowledged Raft message was sent, or zero.
 func (p *remote) lastAck() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.acked
+	return p.ackedSentAt
 }
 
-func (p *remote) demotedNow(index uint64) {
+func (p *remote) recordDemotion(index uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.revote.demote(time.Now(), index)
+	p.revote.recordDemotion(time.Now(), index)
 }
 
-func (p *remote) promotedNow() {
+func (p *remote) recordPromotion() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.revote.promoted = time.Now()
+	p.revote.promotedAt = time.Now()
 }
 
-func (p *remote) mayReturn(applied uint64) bool {
+// mayVoteAgain reports whether the member has applied its demotion and has waited out its backoff.
+func (p *remote) mayVoteAgain(applied uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return applied >= p.revote.index && p.revote.may(time.Now())
+	return applied >= p.revote.index && p.revote.hasElapsed(time.Now())
 }
 
-// doubt has await wait for the next answer.
-func (p *remote) doubt() {
+// recordAppendFailure makes awaitReady wait for the member's next response.
+func (p *remote) recordAppendFailure() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.doubted = time.Now()
+	p.appendFailedAt = time.Now()
 }
 
-// await returns once the member has said that it takes raft connections, after any doubt.
-func (p *remote) await(done <-chan struct{}) {
+// awaitReady waits until the member has reported, after the last failed append, that it accepts
+// Raft connections. It also returns when done is closed.
+func (p *remote) awaitReady(done <-chan struct{}) {
 	for {
 		k, changed := p.StatusAndChange()
 		p.mu.Lock()
-		doubted := p.doubted
+		failedAt := p.appendFailedAt
 		p.mu.Unlock()
-		if k.Fault == "" && k.Ready && k.LastSeen.After(doubted) {
+		if k.Fault == "" && k.Ready && k.LastSeen.After(failedAt) {
 			return
 		}
 		select {
@@ -107,7 +111,8 @@ func (p *remote) await(done <-chan struct{}) {
 	}
 }
 
-// highestAppliedBy is the highest log index that the folder of the greeting is known to have held; 0 for another folder.
+// highestAppliedBy returns the highest index that the greeting's data folder is known to have
+// applied, or 0 for an unknown incarnation.
 func (p *remote) highestAppliedBy(g greeting) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -117,87 +122,91 @@ func (p *remote) highestAppliedBy(g greeting) uint64 {
 	return p.highestApplied
 }
 
-// recordOlderCopy records an answer from an older copy of the member's folder: it is out of contact until it was replaced.
+// recordOlderCopy records a response from an older copy of the member's folder. It counts as a
+// failure, so the member stays out of contact until the copy is replaced.
 func (p *remote) recordOlderCopy(g greeting, why string) {
 	p.mu.Lock()
 	if g.Leader != g.NodeID {
-		p.oldLeadsAt = time.Time{}
-	} else if p.oldLeadsAt.IsZero() || g.Process != p.oldCopy.Process {
-		p.oldLeadsAt = time.Now()
+		p.olderLeadsSince = time.Time{}
+	} else if p.olderLeadsSince.IsZero() || g.Process != p.olderGreeting.Process {
+		p.olderLeadsSince = time.Now()
 	}
-	p.oldCopy = g
-	p.oldAt = time.Now()
+	p.olderGreeting = g
+	p.olderSeenAt = time.Now()
 	p.mu.Unlock()
 	p.RecordFailure(fmt.Errorf("its data folder is an older copy that was put back: %s", why))
 }
 
-// olderLedFor is for how long an older copy has answered as the leader.
+// olderLedFor returns how long an older copy has reported itself as the leader.
 func (p *remote) olderLedFor() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.oldLeadsAt.IsZero() {
+	if p.olderLeadsSince.IsZero() {
 		return 0
 	}
-	return p.oldAt.Sub(p.oldLeadsAt)
+	return p.olderSeenAt.Sub(p.olderLeadsSince)
 }
 
-// doubtedSince is for how long its answers have been an older copy's, this one included.
-func (p *remote) doubtedSince() time.Duration {
+// markSuspected notes that the member seems to be an older copy, and returns how long it has seemed
+// so.
+func (p *remote) markSuspected() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.doubtAt.IsZero() {
-		p.doubtAt = time.Now()
+	if p.suspectedSince.IsZero() {
+		p.suspectedSince = time.Now()
 	}
-	return time.Since(p.doubtAt)
+	return time.Since(p.suspectedSince)
 }
 
-// believe ends all doubts about the member.
-func (p *remote) believe() {
+// clearSuspicion accepts a member that was suspected of being an older copy.
+func (p *remote) clearSuspicion() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.doubtAt.IsZero() {
-		p.doubtAt = time.Time{}
-		p.oldLeadsAt = time.Time{}
+	if !p.suspectedSince.IsZero() {
+		p.suspectedSince = time.Time{}
+		p.olderLeadsSince = time.Time{}
 		p.highestApplied = 0
 	}
 }
 
-// older is the newest answer of an older copy, while it goes on answering.
-func (p *remote) older() (greeting, bool) {
+// olderCopy returns the last greeting from an older copy, and whether that greeting is fresh.
+func (p *remote) olderCopy() (greeting, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.oldCopy, !p.oldAt.IsZero() && time.Since(p.oldAt) < peer.MaxContactAge
+	return p.olderGreeting, !p.olderSeenAt.IsZero() && time.Since(p.olderSeenAt) < peer.MaxContactAge
 }
 
-func (p *remote) replaced() {
+func (p *remote) forgetOlderCopy() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.oldAt = time.Time{}
+	p.olderSeenAt = time.Time{}
 }
 
+// recordDuplicate records a call from a second process with the member's name.
 func (p *remote) recordDuplicate(g greeting) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	answers := p.Status().Process
-	if g.Process != p.duplicate.Process || answers != p.original || now.Sub(p.duplicateAt) > duplicateAlarmAge {
+	responding := p.Status().Process
+	if g.Process != p.duplicate.Process || responding != p.original || now.Sub(p.duplicateAt) > duplicateAlarmAge {
 		p.duplicateSince = now
-		p.original = answers
+		p.original = responding
 	}
 	p.duplicate = g
 	p.duplicateAt = now
 }
 
-// twin reports whether two processes of this name run: one goes on answering after the other one
-// has called. A process that answers for the first time after that has replaced both: the node was
-// restarted twice. from is the address of the one that has called.
-func (p *remote) twin() (from string, is bool) {
+// runningDuplicate reports whether two processes with the member's name run: the original keeps
+// responding after the duplicate has called. If a third process responds instead, the node was only
+// restarted twice. from is the duplicate's address.
+func (p *remote) runningDuplicate() (from string, bothRun bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	k := p.Status()
-	// its first answer may overtake its call
-	lately := !p.duplicateAt.IsZero() && time.Since(p.duplicateAt) < duplicateAlarmAge && p.duplicate.Process != p.original
-	return p.duplicate.RemoteAddress, lately && k.Process == p.original && k.LastSeen.After(p.duplicateSince.Add(peer.StatusTimeout))
+	// A restarted process can look like its own duplicate, because its first response may overtake
+	// its call.
+	calledRecently := !p.duplicateAt.IsZero() && time.Since(p.duplicateAt) < duplicateAlarmAge && p.duplicate.Process != p.original
+	return p.duplicate.RemoteAddress, calledRecently && k.Process == p.original && k.LastSeen.After(p.duplicateSince.Add(peer.StatusTimeout))
 }
 
 func (p *remote) duplicateMachine() string {
@@ -206,10 +215,10 @@ func (p *remote) duplicateMachine() string {
 	return p.duplicate.Machine
 }
 
-// hasNothing: the member is in contact and has no data, or an older copy of it. It does not lead,
-// and cannot be elected without this node.
-func (p *remote) hasNothing() bool {
-	if g, older := p.older(); older {
+// lacksUsableData reports whether the member responds, but is empty, or is an older copy without a
+// leader. Such a member cannot be elected without this node.
+func (p *remote) lacksUsableData() bool {
+	if g, older := p.olderCopy(); older {
 		return g.Leader == ""
 	}
 	k := p.Status()

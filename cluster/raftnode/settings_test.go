@@ -58,7 +58,7 @@ func TestNodesWithOtherSettingsSaySo(t *testing.T) {
 				time.Sleep(time.Second)
 				for i, n := range nodes {
 					got := n.View().Alarm
-					if !strings.Contains(got, c.want[i]) || (got == "") != (c.want[i] == "") || got != "" && !strings.Contains(got, makeAlike) {
+					if !strings.Contains(got, c.want[i]) || (got == "") != (c.want[i] == "") || got != "" && !strings.Contains(got, settingsRemedy) {
 						t.Errorf("%s: got %q, want %q and what to do", n.cfg.NodeID, got, c.want[i])
 					}
 				}
@@ -85,7 +85,7 @@ func TestNodesWithOtherSettingsSaySo(t *testing.T) {
 func TestSettingsThatAreNotSaidAreNotOtherOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := inMemory(t, pipenet.New(), "primary", two...)
-		says := greeting{NodeID: "secondary", Incarnation: "i", StartCount: 1, Process: "p", Serial: 1, Empty: true, MembersHash: n.members}
+		says := greeting{NodeID: "secondary", Incarnation: "i", StartCount: 1, Process: "p", Serial: 1, Empty: true, MembersHash: n.membersHash}
 		n.others.recordGreeting(says)
 		if got := n.View().Alarm; got != "" {
 			t.Errorf("of a node that does not say: %q", got)

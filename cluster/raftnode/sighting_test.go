@@ -23,15 +23,15 @@ func TestANodeRestartedTwiceInAMinuteIsNoClone(t *testing.T) {
 		"a clone that is there": {"first", true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p := newPeer(cluster.Member{NodeID: "secondary"}, hclog.NewNullLogger())
+			p := newRemote(cluster.Member{NodeID: "secondary"}, hclog.NewNullLogger())
 			p.recordGreeting(greeting{Process: "first"})
 			p.recordDuplicate(greeting{Process: "second", RemoteAddress: "192.0.2.7"})
-			if _, is := p.twin(); is {
+			if _, is := p.runningDuplicate(); is {
 				t.Errorf("%s: an alarm before anybody has answered", name)
 			}
 			time.Sleep(2 * peer.StatusTimeout)
 			p.recordGreeting(greeting{Process: c.answers})
-			if from, got := p.twin(); got != c.want || from != "192.0.2.7" {
+			if from, got := p.runningDuplicate(); got != c.want || from != "192.0.2.7" {
 				t.Errorf("%s: two processes: %v, from %q; want %v", name, got, from, c.want)
 			}
 		})

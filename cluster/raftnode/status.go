@@ -9,13 +9,13 @@ import (
 	"scomconnector/cluster/peer"
 )
 
-// phase is what a node is doing. The table in doc.go says what ends each of them.
+// phase is what a node is doing. The table in doc.go explains each phase.
 type phase string
 
 const (
-	// The keeper's phases.
+	// The supervisor's phases.
 	phaseEmpty      phase = "empty"
-	phaseFilling    phase = "filling"
+	phaseCatchingUp phase = "filling"
 	phaseFollowing  phase = "following"
 	phaseTakingOver phase = "taking over"
 	phaseRejoining  phase = "rejoining"
@@ -30,24 +30,27 @@ const (
 	phaseFailed phase = "failed"
 )
 
-// condition is a phase with what it waits for, and what a person can do about that. An empty text:
-// it waits for nothing.
+// condition is a phase, with what the node waits for and the remedy. Text is empty if it waits for
+// nothing.
 type condition struct {
 	phase phase
 	peer.NoLeaderReason
 }
 
-// status is what a node is doing now. The keeper and Run each write their own half.
+// status holds a node's current condition. The supervisor and Run each write their own field. It is
+// safe for concurrent use.
 type status struct {
 	log hclog.Logger
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	supervisor condition
-	leader     condition // without a phase: this node does not lead
+	leader     condition // has no phase unless this node is elected
 	failed     bool
 }
 
-func (s *status) now() condition {
+// current returns the leader's condition if this node is elected and the supervisor waits for
+// nothing, and otherwise the supervisor's.
+func (s *status) current() condition {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -59,27 +62,29 @@ func (s *status) now() condition {
 	return s.leader
 }
 
-// keep is for the keeper.
-func (s *status) keep(p phase, text, do string) { s.set(&s.supervisor, p.waiting(text, do)) }
-
-// keepEmpty is for the keeper of a node without data.
-func (s *status) keepEmpty(waits peer.NoLeaderReason) {
-	s.set(&s.supervisor, condition{phase: phaseEmpty, NoLeaderReason: waits})
+// setSupervisor sets the supervisor's condition.
+func (s *status) setSupervisor(p phase, text, remedy string) {
+	s.set(&s.supervisor, p.condition(text, remedy))
 }
 
-// lead is for Run; without a phase, this node does not lead.
-func (s *status) lead(p phase, text, do string) { s.set(&s.leader, p.waiting(text, do)) }
+// setEmpty sets the supervisor's condition to phaseEmpty, with the reason why the node waits.
+func (s *status) setEmpty(reason peer.NoLeaderReason) {
+	s.set(&s.supervisor, condition{phase: phaseEmpty, NoLeaderReason: reason})
+}
 
-// setPending is for Run, if this node was elected and may need a person before it leads.
+// setLeader sets Run's condition. An empty phase means that this node does not lead.
+func (s *status) setLeader(p phase, text, remedy string) { s.set(&s.leader, p.condition(text, remedy)) }
+
+// setPending records that this node was elected, but may need an operator before it can lead.
 func (s *status) setPending(text string, a cluster.Advice) {
 	s.set(&s.leader, condition{phase: phasePending, NoLeaderReason: peer.NewNoLeaderReason(text, a)})
 }
 
-// waiting is the condition of a phase that ends by itself.
-func (p phase) waiting(text, do string) condition {
-	c := condition{phase: p, NoLeaderReason: peer.NoLeaderReason{Text: text, Remedy: do}}
+// condition returns the condition of a phase that ends by itself.
+func (p phase) condition(text, remedy string) condition {
+	c := condition{phase: p, NoLeaderReason: peer.NoLeaderReason{Text: text, Remedy: remedy}}
 	switch {
-	case do == "":
+	case remedy == "":
 	case p == phaseRejoining:
 		c.Impasse = cluster.ImpasseRejoining
 	default:
@@ -88,17 +93,18 @@ func (p phase) waiting(text, do string) condition {
 	return c
 }
 
-func (s *status) set(half *condition, now condition) {
+// set stores next in field, and logs a change.
+func (s *status) set(field *condition, next condition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	same := now.phase == half.phase && now.Text == half.Text
-	*half = now
+	same := next.phase == field.phase && next.Text == field.Text
+	*field = next
 	switch {
 	case same:
-	case now.Text != "":
-		s.log.Info("this node waits", "state", string(now.phase), "reason", now.Text, "do", now.Remedy)
-	case now.phase != "":
-		s.log.Debug("this node has another state", "state", string(now.phase))
+	case next.Text != "":
+		s.log.Info("this node waits", "state", string(next.phase), "reason", next.Text, "do", next.Remedy)
+	case next.phase != "":
+		s.log.Debug("this node has another state", "state", string(next.phase))
 	}
 }
 
@@ -108,7 +114,7 @@ func (s *status) fail() {
 	s.failed = true
 }
 
-// isPending: this node was elected and does not lead yet, for a reason that may last.
+// isPending reports whether this node was elected but is still waiting before it leads.
 func (s *status) isPending() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

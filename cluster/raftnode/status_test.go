@@ -15,7 +15,7 @@ func TestANodeNamesItsState(t *testing.T) {
 		net, data := pipenet.New(), memdisk.New()
 		is := func(n *Node, want phase) {
 			t.Helper()
-			until(t, time.Minute, n.cfg.NodeID+" is "+string(want), func() bool { return n.status.now().phase == want })
+			until(t, time.Minute, n.cfg.NodeID+" is "+string(want), func() bool { return n.status.current().phase == want })
 		}
 		secondary := func() *Node {
 			return inMemoryWith(t, net, Config{NodeID: "secondary", Role: cluster.Secondary, Members: two, Medium: data})

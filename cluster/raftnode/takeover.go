@@ -19,260 +19,275 @@ import (
 )
 
 const (
-	// claimAfter is added to the lease before a follower claims: the leader must have had its chance, and its last
-	// publishing its end.
-	claimAfter = time.Second
-	// takeoverEvery is the pause between two attempts to take over by itself.
-	takeoverEvery = time.Second
-	// recallEvery is the pause between two looks at what became of a claim.
-	recallEvery = 5 * time.Second
-	// visitTime is what Config.MayTakeOver mostly takes.
-	visitTime = 3 * time.Second
-	// mayTimeout bounds Config.MayTakeOver.
-	mayTimeout = 5 * time.Second
-	// bootFactor times TakeoverAfter is how long a node waits that has met no leader since its start: its partner may still be booting.
+	// claimDelay is added to the lease before a follower claims. It gives the leader the chance to
+	// claim first, and time to finish its last post.
+	claimDelay = time.Second
+	// takeoverRetryInterval is the pause between two attempts at an automatic takeover.
+	takeoverRetryInterval = time.Second
+	// claimCheckInterval is the pause between two reads of a claim whose outcome is unknown.
+	claimCheckInterval = 5 * time.Second
+	// typicalCheckDuration is how long Config.MayTakeOver usually takes.
+	typicalCheckDuration = 3 * time.Second
+	// takeoverCheckTimeout limits Config.MayTakeOver.
+	takeoverCheckTimeout = 5 * time.Second
+	// bootFactor multiplies TakeoverAfter on a node that has seen no leader since its start,
+	// because its partner may still be booting.
 	bootFactor = 4
-	// oldCopy is how old this node's copy may be before a takeover needs force.
-	oldCopy = 10 * time.Minute
-	// leadTimeout bounds how long a node that is its own only voter takes to lead.
+	// maxCopyAge is how old this node's data may be before a takeover needs force.
+	maxCopyAge = 10 * time.Minute
+	// leadTimeout is how long TakeOver waits for this node to lead after it has become the only
+	// voter.
 	leadTimeout = 15 * time.Second
 )
 
-// takeoverWatch is what the keeper has seen of leaders, guarded by takeover.mu.
+// takeoverWatch holds the supervisor's observations for deciding on a takeover. takeover.mu guards
+// it.
 type takeoverWatch struct {
-	// followed is when this node was last a voter in contact with a leader, or led itself, in this process's lifetime.
-	followed time.Time
-	// heard is when there was last a leader of any kind.
-	heard      time.Time
-	met        time.Time // the first value of heard
-	triedAt    time.Time
-	skipReason string // why the last attempt by itself was not made; logged when it changes
-	// won is the epoch whose claim is this node's: it must be begun, even if the other node is back
-	// by then.
-	won    uint64
-	stored stored
+	// lastContactAsVoter is the last value of lastContact at which this node had a vote.
+	lastContactAsVoter time.Time
+	// lastContact is when this process last had contact with a leader, or led itself.
+	lastContact  time.Time
+	firstContact time.Time // the first value of lastContact
+	triedAt      time.Time // the last attempt at an automatic takeover
+	skipReason   string    // why that attempt failed; logged when it changes
+	// wonEpoch is the epoch whose claim this node has won, or 0. That epoch must be begun, even if
+	// the other node has returned.
+	wonEpoch uint64
+	stored   storedState
 }
 
-// stored is what a takeover would go on with. A restarted node applies nothing of its log before there is a leader, so its state
-// may lack the newest settings and its maintenance.
-type stored struct {
-	index       uint64 // of the log's last entry when it was read; 0: it was not
+// storedState is the part of the data folder that a takeover depends on. A restarted node applies
+// none of its log until there is a leader, so its applied state may lack the newest settings and
+// its maintenance.
+type storedState struct {
+	index       uint64 // the log's last index at the time of reading; 0 if not read yet
 	settings    state.ConfigVersion
 	maintenance []state.Maintenance
 }
 
-// takeover decides whether this node must go on without the others, and begins an epoch in which it
-// is the only voter. Its methods are the keeper's, but for watched, aloneAt, claim and claimAllows.
+// takeover decides whether this node must continue without the others, and begins an epoch in which
+// it is the only voter. The methods that begin an epoch run on the supervisor's goroutine. Terms
+// and views also call the methods that read its state or handle claims.
 type takeover struct {
 	*common
-	raft    *engine
-	others  *contacts
-	claims  claims.Arbiter           // nil unless a claim decides which node goes on alone
-	leads   func() bool              // this node serves a term
-	without func(func() error) error // runs a function while raft does not run
+	raft            *engine
+	others          *contacts
+	claims          claims.Arbiter           // nil unless a claim decides which node continues alone
+	leads           func() bool              // reports whether this node is serving a term
+	withRaftStopped func(func() error) error // see supervisor.withRaftStopped
 
-	recalled atomic.Bool // what became of the claim of an earlier process is known
-	recallAt time.Time   // of the last look at that
+	claimResolved  atomic.Bool // the outcome of this node's last claim is known
+	claimCheckedAt time.Time   // when resolvePendingClaim last read the claim
 
 	mu       sync.Mutex // guards watching
 	watching takeoverWatch
 }
 
-// forget is called when the folder was wiped.
-func (o *takeover) forget() {
+// reset drops all observations. It is called when the folder is wiped.
+func (o *takeover) reset() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.watching = takeoverWatch{}
 }
 
-// consider is the keeper's look at whether this node must go on alone by itself.
-func (o *takeover) consider(ctx context.Context) {
-	o.recallClaim(ctx) //nolint:errcheck // it is tried again
+// takeOverIfDue updates the observations, and attempts an automatic takeover if one is due.
+func (o *takeover) takeOverIfDue(ctx context.Context) {
+	o.resolvePendingClaim(ctx) //nolint:errcheck // it is tried again
 	w := o.observeLeader()
-	if o.cfg.Role == cluster.Witness || !o.cfg.strictPair() || o.cfg.PairTakeover == takeoverOperator || o.ident().Forced.Pending() {
+	if o.cfg.Role == cluster.Witness || !o.cfg.isPair() || o.cfg.PairTakeover == takeoverOperator || o.identity().Forced.Pending() {
 		return
 	}
-	if o.cfg.PairTakeover == takeoverAvailability && !w.leaderNow && !o.raft.soleVoter() {
+	if o.cfg.PairTakeover == takeoverAvailability && !w.hasLeader && !o.raft.isSoleVoter() {
 		w.stored = o.readStored(w.stored)
 	}
+
 	now := time.Now()
-	due := !w.leaderNow && o.mayGoAlone(w) && !now.Before(o.takeoverAt(w).Add(-o.checkLeadTime()))
-	if w.won == 0 && (!due || now.Sub(w.triedAt) < takeoverEvery) {
+	due := !w.hasLeader && o.mayContinueAlone(w) && !now.Before(o.takeoverAt(w).Add(-o.checkLeadTime()))
+	if w.wonEpoch == 0 && (!due || now.Sub(w.triedAt) < takeoverRetryInterval) {
 		return
 	}
+
 	o.mu.Lock()
 	o.watching.triedAt = now
 	o.mu.Unlock()
-	if err := o.try(ctx, w); err != nil && ctx.Err() == nil {
+	if err := o.tryTakeOver(ctx, w); err != nil && ctx.Err() == nil {
 		o.mu.Lock()
-		again := o.watching.skipReason == err.Error()
+		alreadyLogged := o.watching.skipReason == err.Error()
 		o.watching.skipReason = err.Error()
 		o.mu.Unlock()
-		if !again {
+		if !alreadyLogged {
 			o.log.Warn("not taking over", "reason", err)
 		}
 	}
 }
 
-// seen is a copy of the watch, with the leader and the pause as they are now.
-type seen struct {
+// observation is a copy of the takeoverWatch, with the current leader and the last pause.
+type observation struct {
 	takeoverWatch
-	leaderNow bool
-	paused    time.Time
+	hasLeader bool // set only by observeLeader
+	pausedAt  time.Time
 }
 
-// observeLeader keeps the watch up to date.
-func (o *takeover) observeLeader() seen {
+// observeLeader updates the takeoverWatch from Raft, and returns a copy.
+func (o *takeover) observeLeader() observation {
 	now := time.Now()
 	i := o.raft.inst.Load()
 	_, id := i.raft.LeaderWithID()
 	leads := o.leads()
-	voter := o.raft.votes(o.cfg.NodeID)
-	heard := now
+	voter := o.raft.isVoter(o.cfg.NodeID)
+	contact := now
 	if !leads {
-		heard = i.raft.LastContact()
+		contact = i.raft.LastContact()
 	}
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	w := &o.watching
-	present := id != "" && (leads || string(id) != o.cfg.NodeID)
-	if present && !heard.Before(w.heard) { // the last look may have seen this contact, but not the vote that came with it
-		w.heard = heard
-		w.met = cmp.Or(w.met, heard)
+	hasLeader := id != "" && (leads || string(id) != o.cfg.NodeID)
+	if hasLeader && !contact.Before(w.lastContact) { // also if equal: the last check may have missed a vote that came with this contact
+		w.lastContact = contact
+		w.firstContact = cmp.Or(w.firstContact, contact)
 		if voter {
-			w.followed = heard
+			w.lastContactAsVoter = contact
 		}
-		if w.won == 0 {
+		if w.wonEpoch == 0 {
 			w.skipReason = ""
 		}
 	}
-	return seen{takeoverWatch: *w, leaderNow: present, paused: o.pausedAt()}
+	return observation{takeoverWatch: *w, hasLeader: hasLeader, pausedAt: o.pausedAt()}
 }
 
-// readStored reads the folder if the log has changed since old was read.
-func (o *takeover) readStored(old stored) stored {
+// readStored rereads the data folder if the log has changed since old was read.
+func (o *takeover) readStored(old storedState) storedState {
 	index := o.raft.lastIndex()
 	if old.index == index {
 		return old
 	}
-	c, err := o.folder.Read()
-	if err != nil { // raft may just have compacted the log; the next look tries again
+	content, err := o.folder.Read()
+	if err != nil { // Raft may just have compacted the log; the next check retries
 		o.log.Debug("the data folder was not read", "error", err)
 		return old
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.watching.stored = stored{index: index, settings: c.State.Config(), maintenance: c.State.Maintenance()}
+	o.watching.stored = storedState{index: index, settings: content.State.Config(), maintenance: content.State.Maintenance()}
 	return o.watching.stored
 }
 
-// mayGoAlone reports whether this node's data and role allow it to take over by itself.
+// mayContinueAlone reports whether this node's data and role allow an automatic takeover.
 //
-// With claims, only a node may that is a voter in its own log, and that was in contact with the leader in this process's lifetime until
-// the silence began, or led itself until its lease ended: its copy lacks nothing. Availability accepts an older copy, since the partner
-// hands over the rest when it returns.
-func (o *takeover) mayGoAlone(w seen) bool {
-	if o.raft.partial() || o.raft.third() != "" {
+// With claims, the node's data must be complete: it is a voter in its own log, and this process was
+// a voter at its last contact with a leader, or led itself. With "availability" older data is
+// accepted, because the partner sends the rest when it returns.
+func (o *takeover) mayContinueAlone(w observation) bool {
+	if o.raft.isCatchingUp() || o.raft.unlistedVoter() != "" {
 		return false
 	}
 	if o.cfg.PairTakeover == takeoverClaim {
-		return o.raft.votes(o.cfg.NodeID) && !w.followed.IsZero() && w.followed.Equal(w.heard) && !o.state.InMaintenance(o.cfg.NodeID)
+		return o.raft.isVoter(o.cfg.NodeID) && !w.lastContactAsVoter.IsZero() && w.lastContactAsVoter.Equal(w.lastContact) && !o.state.InMaintenance(o.cfg.NodeID)
 	}
-	// A third member without a vote may have got one since. The only voter leads without a takeover.
-	return o.isCurrent(w.stored) && !o.inMaintenance(w.stored) && len(o.raft.known()) == 2 && !o.raft.soleVoter()
+	// A third member without a vote may have been given one since. A sole voter leads without a
+	// takeover.
+	return o.isCurrent(w.stored) && !o.inMaintenance(w.stored) && len(o.raft.allMembers()) == 2 && !o.raft.isSoleVoter()
 }
 
 // isCurrent reports whether s was read, and the log has not changed since.
-func (o *takeover) isCurrent(s stored) bool { return s.index > 0 && s.index == o.raft.lastIndex() }
+func (o *takeover) isCurrent(s storedState) bool { return s.index > 0 && s.index == o.raft.lastIndex() }
 
-// inMaintenance reports whether s has this node in a maintenance that its restart has not ended.
-func (o *takeover) inMaintenance(s stored) bool {
+// inMaintenance reports whether s has this node in maintenance, and the node's restart has not
+// ended that.
+func (o *takeover) inMaintenance(s storedState) bool {
 	return slices.ContainsFunc(s.maintenance, func(m state.Maintenance) bool {
-		return m.Node == o.cfg.NodeID && !m.ClearedByRestart(o.ident().StartCount, o.cleanStart, time.Since(o.opened))
+		return m.Node == o.cfg.NodeID && !m.ClearedByRestart(o.identity().StartCount, o.cleanStart, time.Since(o.opened))
 	})
 }
 
-// takeoverAt is when the patience ends. It restarts after a pause, since the network may come back
-// later than the process.
-func (o *takeover) takeoverAt(w seen) time.Time {
-	from := later(w.heard, w.paused)
+// takeoverAt returns when the wait for a lost leader ends. The wait restarts after a pause, because
+// the network may recover later than the process.
+func (o *takeover) takeoverAt(w observation) time.Time {
+	from := later(w.lastContact, w.pausedAt)
 	if o.cfg.PairTakeover == takeoverClaim {
-		return from.Add(o.timing.lease + claimAfter)
+		return from.Add(o.timing.lease + claimDelay)
 	}
-	if w.heard.IsZero() {
+	if w.lastContact.IsZero() {
 		from = later(from, o.opened)
-		if len(o.others.older()) == 0 { // else the partner has booted
+		if len(o.others.olderCopies()) == 0 { // an older copy that responds has finished booting
 			return later(o.opened.Add(bootFactor*o.cfg.TakeoverAfter), from.Add(o.cfg.TakeoverAfter))
 		}
 	}
 	return from.Add(o.cfg.TakeoverAfter)
 }
 
-// lostFor is the reason of a takeover that is begun now.
-func (o *takeover) lostFor(w seen) cluster.Reason {
-	text := fmt.Sprintf("%s was lost for %v", o.sibling(), time.Since(w.heard).Round(time.Second))
-	if w.heard.IsZero() {
-		text = fmt.Sprintf("%s did not become leader within %v of the start of %s", o.sibling(), time.Since(o.opened).Round(time.Second), o.cfg.NodeID)
+// takeoverReason returns the reason for an automatic takeover that begins now.
+func (o *takeover) takeoverReason(w observation) cluster.Reason {
+	text := fmt.Sprintf("%s was lost for %v", o.partnerName(), time.Since(w.lastContact).Round(time.Second))
+	if w.lastContact.IsZero() {
+		text = fmt.Sprintf("%s did not become leader within %v of the start of %s", o.partnerName(), time.Since(o.opened).Round(time.Second), o.cfg.NodeID)
 	}
 	return cluster.Reason{Cause: cluster.CauseTakeover, Text: fmt.Sprintf("%s (%s)", text, o.cfg.PairTakeover)}
 }
 
-// try takes over by itself, or says why not. It is the keeper's.
-func (o *takeover) try(ctx context.Context, w seen) error {
+// tryTakeOver attempts an automatic takeover, and returns why it did not take over.
+func (o *takeover) tryTakeOver(ctx context.Context, w observation) error {
 	next := o.others.highestEpoch() + 1
 	if o.cfg.PairTakeover == takeoverClaim {
-		return o.claimAndBegin(ctx, w, o.lostFor(w))
+		return o.claimAndBegin(ctx, w, o.takeoverReason(w))
 	}
-	if err := o.stillLost(w); err != nil {
+
+	if err := o.checkStillLost(w); err != nil {
 		return err
 	}
-	// A node that answers without its data can never lead without this one: whether this one can
-	// deliver does not matter then.
-	if !o.peers[o.sibling()].hasNothing() && o.cfg.MayTakeOver != nil {
-		may, cancel := context.WithTimeout(ctx, mayTimeout)
+
+	// A partner that responds without its data cannot lead without this node. It then does not
+	// matter whether this node can deliver.
+	if !o.peers[o.partnerName()].lacksUsableData() && o.cfg.MayTakeOver != nil {
+		checkCtx, cancel := context.WithTimeout(ctx, takeoverCheckTimeout)
 		defer cancel()
-		if err := o.cfg.MayTakeOver(may, w.stored.settings); err != nil {
+		if err := o.cfg.MayTakeOver(checkCtx, w.stored.settings); err != nil {
 			return err
 		}
 	}
-	// The question may have taken less time than it was given: wait for the rest.
-	if err := o.stillLost(w); err != nil {
+
+	// The check began early, and may have been quick. Wait for the rest of the time.
+	if err := o.checkStillLost(w); err != nil {
 		return err
 	}
 	if !retry.Sleep(ctx, time.Until(o.takeoverAt(w))) {
 		return ctx.Err()
 	}
-	if err := o.stillLost(w); err != nil {
+	if err := o.checkStillLost(w); err != nil {
 		return err
 	}
-	return o.begin(next, o.lostFor(w))
+	return o.beginEpoch(next, o.takeoverReason(w))
 }
 
-// stillLost says why the patience has to restart; nil: the leader is still lost.
-func (o *takeover) stillLost(since seen) error {
+// checkStillLost returns nil if the leader is still lost, and otherwise why the takeover is called
+// off.
+func (o *takeover) checkStillLost(before observation) error {
 	switch now := o.observeLeader(); {
-	case now.leaderNow || now.heard.After(since.heard):
+	case now.hasLeader || now.lastContact.After(before.lastContact):
 		return errors.New("there is a leader again")
-	case now.paused.After(since.paused):
+	case now.pausedAt.After(before.pausedAt):
 		return errors.New("this process was suspended; TakeoverAfter restarts")
 	}
-	if p := o.peers[o.sibling()]; p.Status().IsFresh() && !p.hasNothing() {
+	if p := o.peers[o.partnerName()]; p.Status().IsFresh() && !p.lacksUsableData() {
 		return fmt.Errorf("%s responds on its ClusterAddress", p.NodeID)
 	}
 	return nil
 }
 
-// checkLeadTime is how long before the end of its patience a node finds out whether it may take over: an address that is silent takes a
-// few seconds to be given up.
+// checkLeadTime returns how long before takeoverAt Config.MayTakeOver is called. That check takes a
+// few seconds if an address is silent.
 func (o *takeover) checkLeadTime() time.Duration {
 	if o.cfg.PairTakeover != takeoverAvailability || o.cfg.MayTakeOver == nil {
 		return 0
 	}
-	return min(visitTime, o.cfg.TakeoverAfter/2)
+	return min(typicalCheckDuration, o.cfg.TakeoverAfter/2)
 }
 
-// sibling is the other member of a pair; of three, those that this node needs.
-func (o *takeover) sibling() string {
+// partnerName returns the NodeID of the other member of a pair. In a larger cluster it lists all
+// other members.
+func (o *takeover) partnerName() string {
 	var ids []string
 	for _, m := range o.cfg.Members {
 		if m.NodeID != o.cfg.NodeID {
@@ -282,25 +297,26 @@ func (o *takeover) sibling() string {
 	return human.List(ids, "and")
 }
 
-// begin makes this node the only voter of a new epoch. The decision is written before it is carried
-// out, so that the next start finishes what a kill has interrupted.
-func (o *takeover) begin(number uint64, why cluster.Reason) error {
+// beginEpoch makes this node the only voter of a new epoch. The decision is saved before it is
+// carried out, so that the next start can finish it after a crash.
+func (o *takeover) beginEpoch(number uint64, why cluster.Reason) error {
 	i := o.raft.inst.Load()
 	if i == nil || i.raft.LastIndex() == 0 {
 		return errors.New("this node has no data to continue with")
 	}
+
 	epoch := state.Epoch{Number: number, Node: o.cfg.NodeID}
-	o.status.keep(phaseTakingOver, "", "")
+	o.status.setSupervisor(phaseTakingOver, "", "")
 	o.log.Warn("taking over: this node is the only voter of a new epoch", "epoch", number, "reason", why.Text)
-	err := o.without(func() error {
+	err := o.withRaftStopped(func() error {
 		if err := o.awaitLeaseEnd(i); err != nil {
 			return err
 		}
-		c, err := o.folder.Read()
+		content, err := o.folder.Read()
 		if err != nil {
 			return err
 		}
-		if err := o.folder.SaveForcedEpoch(folder.ForcedEpoch{Epoch: epoch, Reason: why, Recover: true}, o.folder.Epoch(c), c.Index); err != nil {
+		if err := o.folder.SaveForcedEpoch(folder.ForcedEpoch{Epoch: epoch, Reason: why, Recover: true}, o.folder.Epoch(content), content.Index); err != nil {
 			return err
 		}
 		return o.folder.Recover()
@@ -308,20 +324,21 @@ func (o *takeover) begin(number uint64, why cluster.Reason) error {
 	if err != nil {
 		return err
 	}
-	o.useClaim(0)
+	o.setWonEpoch(0)
 	return nil
 }
 
-// watched is what was seen at the keeper's last look.
-func (o *takeover) watched() seen {
+// lastObservation returns the observations from the supervisor's last check.
+func (o *takeover) lastObservation() observation {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return seen{takeoverWatch: o.watching, paused: o.pausedAt()}
+	return observation{takeoverWatch: o.watching, pausedAt: o.pausedAt()}
 }
 
-// aloneAt is when this node takes over by itself if nothing changes; zero: it will not.
-func (o *takeover) aloneAt(w seen) time.Time {
-	if !o.cfg.strictPair() || o.cfg.PairTakeover == takeoverOperator || o.cfg.Role == cluster.Witness || !o.mayGoAlone(w) {
+// automaticTakeoverAt returns when this node will take over by itself if nothing changes, or zero
+// if it will not.
+func (o *takeover) automaticTakeoverAt(w observation) time.Time {
+	if !o.cfg.isPair() || o.cfg.PairTakeover == takeoverOperator || o.cfg.Role == cluster.Witness || !o.mayContinueAlone(w) {
 		return time.Time{}
 	}
 	return o.takeoverAt(w).UTC()

@@ -12,58 +12,59 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errReluctant must not read "unexpected command", which raft takes for a vote.
-var errReluctant = errors.New("this node would rather not lead")
+// errNotCampaigning fails an outbound vote request. Its text must not contain "unexpected command",
+// which Raft counts as a granted vote.
+var errNotCampaigning = errors.New("this node would rather not lead")
 
-// transport is raft's own with three changes, and those of distance.go.
+// transport wraps Raft's network transport with three changes, besides those in latency.go.
 //
-// A reluctant node asks for no votes. In the end it still may: a voter that never led would block
-// the cluster if it alone had the newest committed entry.
+// A node that should not lead requests no votes. It does so eventually, because a voter that never
+// led would block the cluster if it alone had the newest committed entry.
 //
-// Entries for a member that is away wait until it is back, in place of failing: raft backs off up
-// to ten seconds, which would add to how long a restarted member stays behind. Heartbeats do not
-// wait.
+// Entries for an unreachable member wait until it is back, instead of failing. Raft would back off
+// for up to ten seconds, and keep a restarted member behind for longer. Heartbeats do not wait.
 //
-// A snapshot that did not help is not sent again at once; a newer one is taken first. A member
-// keeps what its log holds beyond a snapshot that it receives. If all of that is of another
-// history, and the entry before it is in a snapshot only, the member finds nothing to go on from,
-// and raft sends the same snapshot again, without a pause, until one reaches beyond that log.
+// A snapshot that did not help is not resent at once, and a newer one is taken first. A member
+// keeps the entries beyond a snapshot that it receives. If they all belong to another history, and
+// the entry before them is only in a snapshot, the member finds no common entry. Raft then resends
+// the same snapshot without a pause, until one reaches beyond that member's log.
 type transport struct {
 	*raft.NetworkTransport
-	reluctant func() bool
-	peers     map[string]*remote // lacks a member that only raft's configuration has
-	// sending is called before each request to append, heartbeats too.
-	sending func()
-	done    chan struct{}
-	// hurry has the next heartbeats sent without a pause; it does not wait for them.
-	hurry func()
-	// renew has a new snapshot taken; it does not wait for it.
-	renew func()
-	// named: another node was told to start an election at once.
-	named atomic.Bool
-	// intercept, if not nil, sees each request before raft does; false: it was answered here.
+	skipsCampaign func() bool
+	peers         map[string]*remote // lacks members that only Raft's configuration lists
+	// beforeAppend is called before each AppendEntries request, including heartbeats.
+	beforeAppend func()
+	done         chan struct{}
+	// triggerHeartbeats makes Raft send the next heartbeats at once, without waiting for them.
+	triggerHeartbeats func()
+	// triggerSnapshot starts a new snapshot, without waiting for it.
+	triggerSnapshot func()
+	// sentTimeoutNow is set when another node is instructed to start an election at once.
+	sentTimeoutNow atomic.Bool
+	// intercept, if not nil, sees each inbound request before Raft. It returns false if it has
+	// responded itself.
 	intercept func(raft.RPC) (forRaft bool)
 	once      sync.Once
 	rpcs      chan raft.RPC
 
-	mu       sync.Mutex             // guards restored
-	restored map[raft.ServerID]bool // members that were sent a snapshot, and have taken no entries since
+	mu           sync.Mutex             // guards sentSnapshot
+	sentSnapshot map[raft.ServerID]bool // members that have accepted no entries since their last snapshot
 }
 
-// Consumer is where raft takes requests from; it asks once.
+// Consumer returns the channel from which Raft reads inbound requests. Raft calls it once.
 func (t *transport) Consumer() <-chan raft.RPC {
 	if t.intercept == nil {
 		return t.NetworkTransport.Consumer()
 	}
 	t.once.Do(func() {
 		t.rpcs = make(chan raft.RPC)
-		go t.pump()
+		go t.forwardRPCs()
 	})
 	return t.rpcs
 }
 
-// pump ends with the transport.
-func (t *transport) pump() {
+// forwardRPCs passes inbound requests through intercept to Raft, until the transport is done.
+func (t *transport) forwardRPCs() {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
@@ -83,59 +84,61 @@ func (t *transport) pump() {
 }
 
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if t.reluctant() {
-		return errReluctant
+	if t.skipsCampaign() {
+		return errNotCampaigning
 	}
 	spare := raft.RequestPreVoteRequest{RPCHeader: args.RPCHeader, Term: args.Term, LastLogIndex: args.LastLogIndex, LastLogTerm: args.LastLogTerm}
-	return t.withSpare(id, target, spare, func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+	return t.withSpareConn(id, target, spare, func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
 }
 
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if t.reluctant() {
-		return errReluctant
+	if t.skipsCampaign() {
+		return errNotCampaigning
 	}
-	return t.withSpare(id, target, *args, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	return t.withSpareConn(id, target, *args, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
 }
 
 func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	t.named.Store(true)
+	t.sentTimeoutNow.Store(true)
 	return t.NetworkTransport.TimeoutNow(id, target, args, resp)
 }
 
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	heartbeat := args.PrevLogEntry == 0 && args.PrevLogTerm == 0 && len(args.Entries) == 0 && args.LeaderCommitIndex == 0
+	isHeartbeat := args.PrevLogEntry == 0 && args.PrevLogTerm == 0 && len(args.Entries) == 0 && args.LeaderCommitIndex == 0
 	p := t.peers[string(id)]
-	if p != nil && !heartbeat {
-		p.await(t.done)
+	if p != nil && !isHeartbeat {
+		p.awaitReady(t.done)
 	}
-	t.sending()
+
+	t.beforeAppend()
 	sent := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	switch {
 	case err == nil:
 		if p != nil {
-			p.ack(sent) // the other node's patience began no earlier
+			p.recordAck(sent) // the member's heartbeat timeout cannot have restarted earlier
 		}
-		if heartbeat && time.Since(sent) >= farRoundTrip {
-			t.hurry()
+		if isHeartbeat && time.Since(sent) >= farRoundTrip {
+			t.triggerHeartbeats()
 		}
-		if !heartbeat && resp.Success {
-			t.swapRestored(id, false)
+		if !isHeartbeat && resp.Success {
+			t.swapSentSnapshot(id, false)
 		}
-	case p != nil && !heartbeat:
-		p.doubt()
+	case p != nil && !isHeartbeat:
+		p.recordAppendFailure()
 	}
 	return err
 }
 
-// againSnapshot is the pause before a member is sent a snapshot again that has taken no entries after the last one.
-const againSnapshot = 500 * time.Millisecond
+// snapshotResendDelay is the pause before another snapshot is sent to a member that has accepted no
+// entries since the last one.
+const snapshotResendDelay = 500 * time.Millisecond
 
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	if t.swapRestored(id, true) {
-		t.renew()
+	if t.swapSentSnapshot(id, true) {
+		t.triggerSnapshot()
 		select {
-		case <-time.After(againSnapshot):
+		case <-time.After(snapshotResendDelay):
 		case <-t.done:
 			return raft.ErrTransportShutdown
 		}
@@ -143,19 +146,19 @@ func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	return t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 }
 
-// swapRestored records whether the member was sent a snapshot last, and reports what was so before.
-func (t *transport) swapRestored(id raft.ServerID, restored bool) (before bool) {
+// swapSentSnapshot sets the member's entry in sentSnapshot, and returns the previous value.
+func (t *transport) swapSentSnapshot(id raft.ServerID, sent bool) (before bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	before = t.restored[id]
-	if t.restored == nil {
-		t.restored = map[raft.ServerID]bool{}
+	before = t.sentSnapshot[id]
+	if t.sentSnapshot == nil {
+		t.sentSnapshot = map[raft.ServerID]bool{}
 	}
-	t.restored[id] = restored
+	t.sentSnapshot[id] = sent
 	return before
 }
 
-// stream is what raft's transport sees of the port.
+// stream adapts the cluster port to raft.StreamLayer.
 type stream struct {
 	address string
 	dial    func(ctx context.Context, address string) (net.Conn, error)
@@ -165,10 +168,11 @@ type stream struct {
 }
 
 func newStream(address string, dial func(context.Context, string) (net.Conn, error)) *stream {
-	open, end := context.WithCancel(context.Background())
-	return &stream{address: address, dial: dial, queue: make(chan net.Conn), open: open, close: end}
+	open, cancel := context.WithCancel(context.Background())
+	return &stream{address: address, dial: dial, queue: make(chan net.Conn), open: open, close: cancel}
 }
 
+// deliver passes an inbound connection to Accept, or closes it if the stream is closed.
 func (s *stream) deliver(conn net.Conn) {
 	select {
 	case s.queue <- conn:
@@ -191,8 +195,9 @@ func (s *stream) Close() error {
 	return nil
 }
 
-// Dial gives up with Close: raft waits for its calls when it ends, and nodes of a lost machine do not answer. perMessage is raft's limit
-// for one round trip; a connection takes three, and has the port's own limit.
+// Dial is cancelled by Close, because Raft waits for its calls at shutdown and a lost machine does
+// not respond. perMessage is Raft's timeout for one round trip. Connecting takes three, so it uses
+// the port's own timeout.
 func (s *stream) Dial(address raft.ServerAddress, perMessage time.Duration) (net.Conn, error) {
 	conn, err := s.dial(s.open, string(address))
 	if err != nil {

@@ -39,8 +39,8 @@ func TestSnapshotThatDidNotHelpIsRenewedAndNotSentAgainAtOnce(t *testing.T) {
 		renewed := 0
 		leader := &transport{
 			NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: pipes{out: calls, closed: make(chan struct{})}, MaxPool: 1, Timeout: time.Second}),
-			sending:          func() {},
-			renew:            func() { renewed++ },
+			beforeAppend:     func() {},
+			triggerSnapshot:  func() { renewed++ },
 			done:             make(chan struct{}),
 		}
 		defer leader.Close() //nolint:errcheck // as above
@@ -62,7 +62,7 @@ func TestSnapshotThatDidNotHelpIsRenewedAndNotSentAgainAtOnce(t *testing.T) {
 			accepts bool
 			pause   time.Duration
 			renewed int
-		}{{false, 0, 0}, {false, againSnapshot, 1}, {true, againSnapshot, 2}, {false, 0, 2}, {false, againSnapshot, 3}} {
+		}{{false, 0, 0}, {false, snapshotResendDelay, 1}, {true, snapshotResendDelay, 2}, {false, 0, 2}, {false, snapshotResendDelay, 3}} {
 			if got := restore("m"); got != c.pause || renewed != c.renewed {
 				t.Errorf("snapshot %d: after %v and %d new ones, want %v and %d", i, got, renewed, c.pause, c.renewed)
 			}

@@ -241,7 +241,7 @@ func TestFlippedBitsStartWholeOrNotAtAll(t *testing.T) {
 		if err := os.WriteFile(path, broken, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if f, err := folder.Open(soloConfig(work).folder(hclog.NewNullLogger())); err != nil {
+		if f, err := folder.Open(soloConfig(work).folderOptions(hclog.NewNullLogger())); err != nil {
 			refused++
 			openIsRefused(t, work, i)
 		} else {

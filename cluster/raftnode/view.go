@@ -8,7 +8,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// View is what this node knows now, perhaps stale.
+// View returns this node's view of the cluster, which may be stale.
 func (n *Node) View() cluster.View {
 	v := cluster.View{NodeID: n.cfg.NodeID, State: n.state, Token: n.state.Token()}
 	if m, ok := n.raft.leader(); ok {
@@ -18,30 +18,33 @@ func (n *Node) View() cluster.View {
 		v.Leading = n.terms.Leading() && t.ctx.Err() == nil
 	}
 	v.Archives = n.folder.Archives()
-	waiting := n.status.now().NoLeaderReason
-	id := n.ident()
+	waiting := n.status.current().NoLeaderReason
+	id := n.identity()
 	v.StartCount = id.StartCount
 	v.CleanStart = n.cleanStart
-	v.RaiseAlarm(cluster.AlarmMemberMismatch, n.others.faults()...)
+
+	v.RaiseAlarm(cluster.AlarmMemberMismatch, n.others.alarms()...)
 	for _, p := range n.peers {
-		if from, is := p.twin(); is && !n.cfg.Machines.IsRetired(p.duplicateMachine()) {
+		if from, bothRun := p.runningDuplicate(); bothRun && !n.cfg.Machines.IsRetired(p.duplicateMachine()) {
 			v.RaiseAlarm(cluster.AlarmClone, fmt.Sprintf("%s: two processes of that name are running, on %s: stop the one that was cloned or replaced",
 				p.NodeID, human.Join(" and on ", p.Host(), from)))
 		}
 	}
+
 	if why := n.noLeaderReason(n.describe(id)); why.Text != "" {
 		waiting = why
 	}
 	if v.Leader == "" && waiting.Text == "" {
-		waiting = n.twoClusters()
+		waiting = n.twoClustersReason()
 		v.WaitingIsAlarm = waiting.Text != "" && v.AlarmCounts[cluster.AlarmMemberMismatch] > 0
 	}
 	v.WaitingFor = waiting.Text
 	v.Impasse = waiting.Impasse
 	v.Remedy = waiting.Remedy
 	v.TakeoverPreview = n.takeoverPreview()
+
 	servers := n.raft.servers()
-	members := n.cfg.with(servers)
+	members := n.cfg.membersWith(servers)
 	v.Members = make([]cluster.MemberView, 0, len(members))
 	for _, m := range members {
 		mv := n.memberView(m, suffrage(servers, m.NodeID))
@@ -50,27 +53,30 @@ func (n *Node) View() cluster.View {
 		}
 		v.Members = append(v.Members, mv)
 	}
+
 	v.RaiseAlarm(cluster.AlarmSharedStore, n.shareAlarms()...)
 	n.port.AddRetiredToView(&v)
 	for i, m := range v.Members {
-		if at := string(addressOf(servers, m.NodeID)); m.Retired != "" && at != "" && at != m.ClusterAddress {
+		if raftAddress := string(addressOf(servers, m.NodeID)); m.Retired != "" && raftAddress != "" && raftAddress != m.ClusterAddress {
 			v.Members[i].Retired = cluster.Replaced // it was added again, so another removal would retire its new machine
 		}
 	}
 	return v
 }
 
+// memberView returns the view of one member, which may be this node.
 func (n *Node) memberView(m cluster.Member, suffrage string) cluster.MemberView {
 	mv := cluster.MemberView{Member: m, Suffrage: suffrage}
 	if m.NodeID == n.cfg.NodeID {
-		mv.LastContact, mv.Version, mv.SpaceWarning, mv.Slowness = time.Now().UTC(), n.cfg.Version, n.space.Warning(), n.slow.now(time.Now())
-		id := n.ident()
-		mv.Epoch, mv.StartCount, mv.UnreachableMembers, mv.ClaimFault = id.Epoch, id.StartCount, n.others.unreached(), n.share.Fault()
+		mv.LastContact, mv.Version, mv.SpaceWarning, mv.Slowness = time.Now().UTC(), n.cfg.Version, n.space.Warning(), n.slow.report(time.Now())
+		id := n.identity()
+		mv.Epoch, mv.StartCount, mv.UnreachableMembers, mv.ClaimFault = id.Epoch, id.StartCount, n.others.unreachableMembers(), n.share.Fault()
 		if i := n.raft.inst.Load(); i != nil {
 			mv.Applied = i.raft.AppliedIndex()
 		}
 		return mv
 	}
+
 	p := n.peers[m.NodeID]
 	if p == nil {
 		return mv
@@ -83,17 +89,17 @@ func (n *Node) memberView(m cluster.Member, suffrage string) cluster.MemberView 
 	return mv
 }
 
-// Health is what the watchdogs know.
+// Health returns the latest measurements of Raft and the store.
 func (n *Node) Health() cluster.Health {
-	h := cluster.Health{Voters: n.raft.voters(), StoreWriteLatency: n.folder.Store.LastWriteLatency(), Slowness: n.slow.now(time.Now())}
+	h := cluster.Health{Voters: n.raft.voterCount(), StoreWriteLatency: n.folder.Store.LastWriteLatency(), Slowness: n.slow.report(time.Now())}
 	if err := n.folder.Store.CurrentFault(); err != nil {
 		h.StoreFault = err.Error()
 	}
-	if at := n.raft.fsm.applied.Load(); at != 0 {
+	if at := n.raft.fsm.lastAppliedAt.Load(); at != 0 {
 		h.LastCommit = time.Unix(0, at).UTC()
 	}
 	if t := n.term.Load(); t != nil {
-		h.LeaderSince = t.since
+		h.LeaderSince = t.startedAt
 	}
 	if i := n.raft.inst.Load(); i != nil {
 		h.CommitIndex, h.Applied = i.raft.CommitIndex(), i.raft.AppliedIndex()
@@ -101,93 +107,98 @@ func (n *Node) Health() cluster.Health {
 	return h
 }
 
-// shareAlarms are what is wrong with the claims' folder.
-func (n *Node) shareAlarms() (all []string) {
+// shareAlarms returns the faults of ClaimDir: it is unusable, or the nodes see different folders.
+func (n *Node) shareAlarms() (alarms []string) {
 	if fault := n.share.Fault(); fault != "" {
-		all = append(all, fault)
+		alarms = append(alarms, fault)
 	}
-	place := n.share.DirID()
+	dirID := n.share.DirID()
 	for _, p := range n.peers {
-		if k := p.Status(); place != "" && k.IsFresh() && k.ClaimDirID != "" && k.ClaimDirID != place {
-			all = append(all, fmt.Sprintf("%s and this node see different folders as ClaimDir, so both could become leader if they lose contact: "+
+		if k := p.Status(); dirID != "" && k.IsFresh() && k.ClaimDirID != "" && k.ClaimDirID != dirID {
+			alarms = append(alarms, fmt.Sprintf("%s and this node see different folders as ClaimDir, so both could become leader if they lose contact: "+
 				"mount the same share on both, and empty the folder that was not the share", p.NodeID))
 		}
 	}
-	return all
+	return alarms
 }
 
-// takeoverPreview is whether this node could take over by force.
+// takeoverPreview returns whether this node could take over by force, and at what risk.
 func (n *Node) takeoverPreview() cluster.TakeoverPreview {
 	i := n.raft.inst.Load()
-	if i == nil || i.raft.LastIndex() == 0 { // joined, and nothing has come yet
+	if i == nil || i.raft.LastIndex() == 0 { // it has not joined, or has received nothing yet
 		return cluster.TakeoverPreview{Rejection: "this node belongs to no cluster yet: it has no data to continue with"}
 	}
-	w := n.takeover.watched()
-	o := cluster.TakeoverPreview{LastLeaderContact: w.heard.UTC()}
-	if w.heard.IsZero() {
-		o.LastLeaderContact = time.Time{}
+
+	w := n.takeover.lastObservation()
+	preview := cluster.TakeoverPreview{LastLeaderContact: w.lastContact.UTC()}
+	if w.lastContact.IsZero() {
+		preview.LastLeaderContact = time.Time{}
 	}
 	if m, ok := n.raft.leader(); ok {
-		o.Rejection = m.NodeID + " is the leader: use transfer"
-		return o
+		preview.Rejection = m.NodeID + " is the leader: use transfer"
+		return preview
 	}
+
 	switch {
 	case n.term.Load() != nil:
-		o.Rejection = "this node is already the leader"
-	case n.cfg.Role == cluster.Witness && !n.lastCopy():
-		o.Rejection = "a witness cannot become leader: take over on the Primary or the Secondary"
+		preview.Rejection = "this node is already the leader"
+	case n.cfg.Role == cluster.Witness && !n.hasBestRemainingCopy():
+		preview.Rejection = "a witness cannot become leader: take over on the Primary or the Secondary"
 	case len(n.peers) == 0:
-		o.Rejection = "Members has one node, which needs no takeover; if it waits for a removed node, put that back into Members, restart, and take over"
-	case n.ident().Forced.Pending():
-		o.Rejection = "this node is taking over"
+		preview.Rejection = "Members has one node, which needs no takeover; if it waits for a removed node, put that back into Members, restart, and take over"
+	case n.identity().Forced.Pending():
+		preview.Rejection = "this node is taking over"
 	default:
-		o.Possible = true
+		preview.Possible = true
 	}
-	if !o.Possible {
-		return o
+	if !preview.Possible {
+		return preview
 	}
-	o.Warnings = n.takeoverWarnings(w)
-	o.AutomaticAt = n.takeover.aloneAt(w)
-	o.InMaintenance = n.takeover.isCurrent(w.stored) && n.takeover.inMaintenance(w.stored)
-	return o
+
+	preview.Warnings = n.takeoverWarnings(w)
+	preview.AutomaticAt = n.takeover.automaticTakeoverAt(w)
+	preview.InMaintenance = n.takeover.isCurrent(w.stored) && n.takeover.inMaintenance(w.stored)
+	return preview
 }
 
-// takeoverWarnings are the reasons why a takeover needs force.
-func (n *Node) takeoverWarnings(w seen) (list []string) {
+// takeoverWarnings returns the reasons why a takeover needs force.
+func (n *Node) takeoverWarnings(w observation) (warnings []string) {
 	switch {
-	case w.heard.IsZero():
-		list = append(list, "this node has not heard from a leader since it was started: its copy may be old")
-	case time.Since(w.heard) > oldCopy && !w.followed.Equal(w.heard):
-		list = append(list, fmt.Sprintf("this node's copy is %v old", time.Since(w.heard).Round(time.Second)))
+	case w.lastContact.IsZero():
+		warnings = append(warnings, "this node has not heard from a leader since it was started: its copy may be old")
+	case time.Since(w.lastContact) > maxCopyAge && !w.lastContactAsVoter.Equal(w.lastContact):
+		warnings = append(warnings, fmt.Sprintf("this node's copy is %v old", time.Since(w.lastContact).Round(time.Second)))
 	}
-	if n.raft.partial() {
-		list = append(list, "this node was still receiving its first copy, and holds only part of the data")
+	if n.raft.isCatchingUp() {
+		warnings = append(warnings, "this node was still receiving its first copy, and holds only part of the data")
 	}
-	if !n.raft.votes(n.cfg.NodeID) {
-		list = append(list, "this node had no vote: the other one continued without it, so its copy may lack later changes")
+	if !n.raft.isVoter(n.cfg.NodeID) {
+		warnings = append(warnings, "this node had no vote: the other one continued without it, so its copy may lack later changes")
 	}
-	all, _, _ := n.candidacies(n.describe(n.ident()))
-	if best := newest(all); n.noLeaderReason(n.describe(n.ident())).Text != "" {
+
+	all, _, _ := n.candidacies(n.describe(n.identity()))
+	if best := bestCandidate(all); n.noLeaderReason(n.describe(n.identity())).Text != "" {
 		if best.member.NodeID != n.cfg.NodeID {
-			list = append(list, "the data of "+best.member.NodeID+" is newer than this node's: take over there")
+			warnings = append(warnings, "the data of "+best.member.NodeID+" is newer than this node's: take over there")
 		}
-		return list
+		return warnings
 	}
 	for _, s := range all {
 		if s.member.NodeID != n.cfg.NodeID && !s.Empty {
-			list = append(list, s.member.NodeID+" is in contact: wait for a leader to be elected")
+			warnings = append(warnings, s.member.NodeID+" is in contact: wait for a leader to be elected")
 		}
 	}
-	return list
+	return warnings
 }
 
-// lastCopy: of the nodes in contact only this one has its data, and a leader must bring the others up to date. Then even a witness may
-// take over: it hands over as soon as it has done that.
-func (n *Node) lastCopy() bool {
-	own := n.describe(n.ident())
-	if n.noLeaderReason(own).Text == "" {
+// hasBestRemainingCopy reports whether no leader can be elected for lack of data, and this node has
+// the best copy. Even a witness may then take over. It hands over once it has brought the others up
+// to date.
+func (n *Node) hasBestRemainingCopy() bool {
+	local := n.describe(n.identity())
+	if n.noLeaderReason(local).Text == "" {
 		return false
 	}
-	all, _, _ := n.candidacies(own)
-	return newest(all).member.NodeID == n.cfg.NodeID
+	all, _, _ := n.candidacies(local)
+	return bestCandidate(all).member.NodeID == n.cfg.NodeID
 }

@@ -35,7 +35,7 @@ func TestVoterThatHasJustStartedVotesForNobodyButANamedHeir(t *testing.T) {
 		defer i.transport.Close() //nolint:errcheck // it was not used
 		asks := func(command any) (granted, forRaft bool) {
 			answer := make(chan raft.RPCResponse, 1)
-			forRaft = n.raft.considerVote(i, raft.RPC{Command: command, RespChan: answer})
+			forRaft = n.raft.filterVoteRequest(i, raft.RPC{Command: command, RespChan: answer})
 			select {
 			case a := <-answer:
 				switch r := a.Response.(type) {
@@ -57,7 +57,7 @@ func TestVoterThatHasJustStartedVotesForNobodyButANamedHeir(t *testing.T) {
 			{0, &raft.RequestVoteRequest{}, false},
 			{0, &raft.RequestVoteRequest{LeadershipTransfer: true}, true},
 			{0, &raft.AppendEntriesRequest{}, true},
-			{n.cfg.silence(), &raft.RequestPreVoteRequest{}, true},
+			{n.cfg.minSilenceBeforeVote(), &raft.RequestPreVoteRequest{}, true},
 			{0, &raft.RequestVoteRequest{}, true},
 		} {
 			time.Sleep(c.after)
@@ -74,8 +74,8 @@ func TestNodeThatHoldsOnlyTheBeginningStandsForNoElection(t *testing.T) {
 		n := inMemory(t, pipenet.New(), "primary", two...)
 		i := n.raft.newInstance()
 		defer i.transport.Close() //nolint:errcheck // it was not used
-		i.partial.Store(true)
-		if c := n.raft.config(i); c.HeartbeatTimeout < 10*365*24*time.Hour || c.ElectionTimeout < c.HeartbeatTimeout {
+		i.catchingUp.Store(true)
+		if c := n.raft.raftConfig(i); c.HeartbeatTimeout < 10*365*24*time.Hour || c.ElectionTimeout < c.HeartbeatTimeout {
 			t.Errorf("it stands for election after %v and %v", c.HeartbeatTimeout, c.ElectionTimeout)
 		}
 	})

@@ -13,7 +13,7 @@ import (
 
 func TestAQuickRestartIsNotCalledAClone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPeer(cluster.Member{NodeID: "secondary"}, hclog.NewNullLogger())
+		p := newRemote(cluster.Member{NodeID: "secondary"}, hclog.NewNullLogger())
 		c := &contacts{common: &common{peers: map[string]*remote{"secondary": p}}}
 		p.recordGreeting(greeting{NodeID: "secondary", Process: "old"})
 		restarted := greeting{NodeID: "secondary", Process: "new"}
@@ -24,7 +24,7 @@ func TestAQuickRestartIsNotCalledAClone(t *testing.T) {
 		p.recordDuplicate(restarted) // its call was judged just before its answer came
 		time.Sleep(5 * time.Second)
 		p.recordGreeting(restarted)
-		if _, is := p.twin(); is {
+		if _, is := p.runningDuplicate(); is {
 			t.Error("the process counts as its own clone")
 		}
 	})

@@ -10,8 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftLog brings raft's own lines to our levels: its Info and Warn lines are part of any election. That a member is away is
-// shown by the view. cmd/system/logging leaves out lines that repeat.
+// raftLog lowers the levels of Raft's log lines. Its Info and Warn lines are part of any election,
+// and the view already shows an unreachable member. Repeated lines are dropped by
+// cmd/system/logging.
 type raftLog struct{ hclog.Logger }
 
 func newRaftLog(log hclog.Logger) hclog.Logger { return raftLog{log} }
@@ -19,28 +20,27 @@ func newRaftLog(log hclog.Logger) hclog.Logger { return raftLog{log} }
 func (l raftLog) Info(msg string, args ...any) { l.Debug(msg, args...) }
 func (l raftLog) Warn(msg string, args ...any) { l.Debug(msg, args...) }
 
-// loggedElsewhere are errors of raft's for which there is a line of our own, with the member's name and
-// what to do: that a member is out of contact, has not joined yet, or is in a newer term.
+// loggedElsewhere holds Raft's errors that this program reports itself, with the member's name and
+// a remedy: a member is unreachable, has not joined yet, or is in a newer term.
 var loggedElsewhere = map[string]bool{
 	"failed to heartbeat to": true, "failed to appendEntries to": true, "failed to pipeline appendEntries": true, "failed to start pipeline replication to": true,
 	"failed to make requestVote RPC": true, "peer has newer term, stopping replication": true,
 }
 
-// shutdownErrors are errors that follow from what this node itself has done.
-var shutdownErrors = []error{net.ErrClosed, io.ErrClosedPipe, raft.ErrTransportShutdown, raft.ErrLogNotFound}
+// expectedErrors result from this node's own actions: it has closed the connection or the
+// transport, or has compacted an entry, for which a lagging follower then gets a snapshot.
+var expectedErrors = []error{net.ErrClosed, io.ErrClosedPipe, raft.ErrTransportShutdown, raft.ErrLogNotFound}
 
-// isKnown reports whether the line says nothing new. It does not if we ourselves have closed the
-// connection or transport, or if the entry is in a snapshot by now: a follower that fell behind
-// receives the snapshot.
-func isKnown(msg string, args []any) bool {
+// isExpected reports whether an error line of Raft's needs no operator's attention.
+func isExpected(msg string, args []any) bool {
 	return loggedElsewhere[msg] || slices.ContainsFunc(args, func(a any) bool {
-		err, is := a.(error)
-		return is && slices.ContainsFunc(shutdownErrors, func(e error) bool { return errors.Is(err, e) })
+		err, ok := a.(error)
+		return ok && slices.ContainsFunc(expectedErrors, func(e error) bool { return errors.Is(err, e) })
 	})
 }
 
 func (l raftLog) Error(msg string, args ...any) {
-	if isKnown(msg, args) {
+	if isExpected(msg, args) {
 		l.Debug(msg, args...)
 		return
 	}

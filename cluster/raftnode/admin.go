@@ -18,26 +18,27 @@ import (
 
 var _ cluster.MemberAdmin = (*Node)(nil)
 
-// TakeOver makes this node lead by force; see cluster.Members.
+// TakeOver makes this node the leader by force. See cluster.MemberAdmin.
 func (n *Node) TakeOver(ctx context.Context, by string, force bool) error {
-	if o := n.takeoverPreview(); !o.Possible {
-		if n.leaderAlive() {
-			return fmt.Errorf("%w: %s", cluster.ErrLeaderAlive, o.Rejection)
+	if preview := n.takeoverPreview(); !preview.Possible {
+		if n.hasLeader() {
+			return fmt.Errorf("%w: %s", cluster.ErrLeaderAlive, preview.Rejection)
 		}
-		return errors.New(o.Rejection)
-	} else if len(o.Warnings) > 0 && !force {
-		return fmt.Errorf("%w: %s", cluster.ErrForceRequired, strings.Join(o.Warnings, "; "))
+		return errors.New(preview.Rejection)
+	} else if len(preview.Warnings) > 0 && !force {
+		return fmt.Errorf("%w: %s", cluster.ErrForceRequired, strings.Join(preview.Warnings, "; "))
 	}
 	if err := n.checkNoLeader(ctx); err != nil {
 		return err
 	}
+
 	before := n.state.Token()
-	err := n.supervisor.change(ctx, func() error {
+	err := n.supervisor.submit(ctx, func() error {
 		next, err := n.takeover.claimForOperator(ctx, n.others.highestEpoch()+1, force)
 		if err != nil {
 			return err
 		}
-		return n.takeover.begin(next, cluster.Reason{Cause: cluster.CauseTakeover, Text: "requested by " + by})
+		return n.takeover.beginEpoch(next, cluster.Reason{Cause: cluster.CauseTakeover, Text: "requested by " + by})
 	})
 	if err != nil {
 		return err
@@ -45,8 +46,8 @@ func (n *Node) TakeOver(ctx context.Context, by string, force bool) error {
 	return n.awaitLocalTerm(ctx, before)
 }
 
-// awaitLocalTerm waits until this node leads a term after before. It ends its own maintenance, since
-// no other node could. A witness is done once it has handed over.
+// awaitLocalTerm waits until this node leads a term that is later than before. It ends this node's
+// maintenance, since no other node could. On a witness it waits until the witness has handed over.
 func (n *Node) awaitLocalTerm(ctx context.Context, before state.Token) error {
 	ctx, cancel := context.WithTimeout(ctx, leadTimeout)
 	defer cancel()
@@ -65,22 +66,24 @@ func (n *Node) awaitLocalTerm(ctx context.Context, before state.Token) error {
 				return fmt.Errorf("end the maintenance of this node: %w", err)
 			}
 		}
+
 		if err := n.Failure(); err != nil {
 			return err
 		}
-		if !retry.Sleep(ctx, retryPropose) {
+		if !retry.Sleep(ctx, proposeRetryInterval) {
 			return fmt.Errorf("this node has taken over but is not the leader yet: %w", ctx.Err())
 		}
 	}
 }
 
-// leaderAlive: there is a leader as far as this node knows.
-func (n *Node) leaderAlive() bool {
+// hasLeader reports whether this node knows of a leader, including itself.
+func (n *Node) hasLeader() bool {
 	_, ok := n.raft.leader()
 	return ok || n.term.Load() != nil
 }
 
-// checkNoLeader asks each member that can be reached whether it knows a leader.
+// checkNoLeader queries the other members, and returns cluster.ErrLeaderAlive if any of them
+// reports a leader.
 func (n *Node) checkNoLeader(ctx context.Context) error {
 	for _, m := range n.cfg.Members {
 		if n.peers[m.NodeID] == nil {
@@ -93,7 +96,8 @@ func (n *Node) checkNoLeader(ctx context.Context) error {
 	return nil
 }
 
-// requestStatus asks a member now, since it may have started or stopped after the last regular status request.
+// requestStatus fetches a member's greeting now, since the member may have started or stopped after
+// the last poll.
 func (n *Node) requestStatus(ctx context.Context, m cluster.Member) (greeting, error) {
 	ctx, cancel := context.WithTimeout(ctx, peer.HandshakeTimeout)
 	defer cancel()
@@ -101,27 +105,30 @@ func (n *Node) requestStatus(ctx context.Context, m cluster.Member) (greeting, e
 	return resp.Greeting, err
 }
 
-// Remove drops a member and retires its machine, from any node; see cluster.Members.
+// Remove drops a member and retires its machine, and works on any node. See cluster.MemberAdmin.
 func (n *Node) Remove(ctx context.Context, nodeID string) error {
 	for {
 		err := n.tryRemove(ctx, nodeID)
 		if !errors.Is(err, cluster.ErrTermOver) {
 			return err
 		}
-		if !retry.Sleep(ctx, retryPropose) {
+		if !retry.Sleep(ctx, proposeRetryInterval) {
 			return fmt.Errorf("%w: %w", cluster.ErrNoLeader, ctx.Err())
 		}
 	}
 }
 
+// tryRemove makes one attempt, locally or at the leader. After cluster.ErrTermOver it may be
+// retried.
 func (n *Node) tryRemove(ctx context.Context, nodeID string) error {
 	if t := n.term.Load(); t != nil {
-		return n.removeHere(ctx, t, n.cfg.NodeID, nodeID)
+		return n.removeAsLeader(ctx, t, n.cfg.NodeID, nodeID)
 	}
 	leader, ok := n.raft.leader()
 	if !ok || leader.NodeID == n.cfg.NodeID {
 		return cluster.ErrTermOver
 	}
+
 	resp, err := n.others.call(ctx, leader, request{Op: opRemove, Target: nodeID})
 	switch {
 	case errors.Is(err, peer.ErrNotSent), resp.Fault == peer.FaultNotLeader:
@@ -131,41 +138,44 @@ func (n *Node) tryRemove(ctx context.Context, nodeID string) error {
 	case resp.Fault != "":
 		return errors.New(resp.Fault)
 	}
+
 	if n.cfg.Role == cluster.Witness {
 		return nil
 	}
-	return n.cfg.Machines.Remove(nodeID, n.cfg.Members) // the leader may never have met the machine
+	return n.cfg.Machines.Remove(nodeID, n.cfg.Members) // the leader may never have seen the machine
 }
 
-// checkRemoval is the leader's judgement of a removal that the member from has asked for.
+// checkRemoval runs on the leader, and returns why the member from may not remove nodeID, or nil.
 func (n *Node) checkRemoval(ctx context.Context, from, nodeID string) error {
 	target := n.peers[nodeID]
 	switch {
 	case n.cfg.Role == cluster.Witness:
-		return cluster.ErrTermOver // it hands over
+		return cluster.ErrTermOver // this node is about to hand over
 	case !cluster.MayChangeSettings(n.cfg.Members, from) && (nodeID == n.cfg.NodeID || target != nil && n.cfg.Machines.RetirementOf(target.Member) == ""):
 		return errors.New("a witness cannot remove a member: run this on the Primary or the Secondary first")
 	case nodeID == n.cfg.NodeID:
 		return fmt.Errorf("%s is the leader", nodeID)
 	}
+
 	for id, p := range n.peers {
-		if id == nodeID || !n.raft.votes(id) || !n.raft.votes(nodeID) {
+		if id == nodeID || !n.raft.isVoter(id) || !n.raft.isVoter(nodeID) {
 			continue
 		}
 		if _, err := n.requestStatus(ctx, p.Member); err != nil {
 			return fmt.Errorf("delivery would stop, since %s is unreachable: start it, or remove it first", id)
 		}
-		if err := (backend{n}).CheckSuccessor(id); err != nil && !errors.Is(err, lead.ErrBehind) { // one that only lags still commits
+		if err := (backend{n}).CheckSuccessor(id); err != nil && !errors.Is(err, lead.ErrBehind) { // a voter that only lags can still commit
 			return fmt.Errorf("delivery would stop, since %w", err)
 		}
 	}
+
 	if target == nil {
 		return nil
 	}
 	return n.cfg.Machines.CheckRemoval(target.Status())
 }
 
-func (n *Node) removeHere(ctx context.Context, t *term, from, nodeID string) error {
+func (n *Node) removeAsLeader(ctx context.Context, t *term, from, nodeID string) error {
 	select {
 	case n.reconfiguring <- struct{}{}:
 		defer func() { <-n.reconfiguring }()
@@ -175,21 +185,22 @@ func (n *Node) removeHere(ctx context.Context, t *term, from, nodeID string) err
 	if err := n.checkRemoval(ctx, from, nodeID); err != nil {
 		return err
 	}
-	known := n.raft.known()
+
+	members := n.raft.allMembers()
 	n.log.Info("removing a member", "member", nodeID)
 	err := n.raft.awaitFuture(ctx, t.inst.raft.RemoveServer(raft.ServerID(nodeID), 0, changeTimeout))
 	switch {
-	case errors.Is(err, raft.ErrNotLeader): // nothing has happened: the next leader is asked
+	case errors.Is(err, raft.ErrNotLeader): // nothing has changed, so retry with the next leader
 		return cluster.ErrTermOver
 	case err != nil:
 		return fmt.Errorf("remove %s: %w", nodeID, err)
 	}
-	return n.cfg.Machines.Remove(nodeID, known)
+	return n.cfg.Machines.Remove(nodeID, members)
 }
 
 var _ cluster.Peers = (*Node)(nil)
 
-// Request sends a request to the member's Config.Serve; see cluster.Peers.
+// Request sends a request to the member's Config.Serve. See cluster.Peers.
 func (n *Node) Request(ctx context.Context, nodeID string, body []byte) ([]byte, error) {
 	return peer.SendRequest(ctx, nodeID, body, backend{n}.Call)
 }

@@ -30,7 +30,7 @@ func TestAMachineThatIsTooSlowSaysSo(t *testing.T) {
 			s := newSlowness(Config{Timing: c.timing, Members: members(c.members)}, hclog.New(&hclog.LoggerOptions{Output: &log}))
 			says := func(what string, want ...string) {
 				t.Helper()
-				now := s.now(time.Now())
+				now := s.report(time.Now())
 				if (now.Text != "") != (len(want) > 0) || (now.Remedy != "") != (len(want) > 0) {
 					t.Errorf("%d members, %s, %s: says %q, do %q", c.members, c.timing, what, now.Text, now.Remedy)
 				}
@@ -41,52 +41,52 @@ func TestAMachineThatIsTooSlowSaysSo(t *testing.T) {
 				}
 			}
 			for range 1000 {
-				s.stood(c.still-time.Millisecond, time.Now())
-				s.wrote(c.disk-time.Millisecond, time.Now())
+				s.observePause(c.still-time.Millisecond, time.Now())
+				s.observeWrite(c.disk-time.Millisecond, time.Now())
 				time.Sleep(time.Second)
 			}
 			says("always just fast enough")
 			for range 9 { // one bad moment
-				s.stood(c.still, time.Now())
+				s.observePause(c.still, time.Now())
 				time.Sleep(time.Second)
 			}
 			says("one occasion")
 			time.Sleep(time.Minute)
-			s.stood(c.still, time.Now())
+			s.observePause(c.still, time.Now())
 			says("two")
-			s.wrote(c.disk, time.Now())
+			s.observeWrite(c.disk, time.Now())
 			says("two, and one of the disk")
 			time.Sleep(time.Minute)
-			s.stood(3*c.still, time.Now())
+			s.observePause(3*c.still, time.Now())
 			says("three", "Timing "+c.timing, "paused 3 times for "+c.still.String(), "at worst "+(3*c.still).String(), "CPU")
 			for range 2 {
 				time.Sleep(time.Minute)
-				s.wrote(2*c.disk, time.Now())
+				s.observeWrite(2*c.disk, time.Now())
 			}
 			says("the disk, too", "paused 3 times", "its disk took "+c.disk.String(), "DataDir")
-			if advised := strings.Contains(s.now(time.Now()).Remedy, "relaxed"); advised != (c.timing != "relaxed") {
+			if advised := strings.Contains(s.report(time.Now()).Remedy, "relaxed"); advised != (c.timing != "relaxed") {
 				t.Errorf("%s: advises relaxed: %v", c.timing, advised)
 			}
-			time.Sleep(slowWithin)
+			time.Sleep(slowWindow)
 			s.logChange(time.Now())
 			says("ten quiet minutes later")
 			if warns, infos := strings.Count(log.String(), "[WARN]"), strings.Count(log.String(), "[INFO]"); warns != 1 || infos != 1 {
 				t.Errorf("%d warnings and %d notes in the log, want one each: %s", warns, infos, log.String())
 			}
 			for n := range 1000 {
-				s.stood(time.Duration(n)*time.Second, time.Now())
-				time.Sleep(slowApart)
+				s.observePause(time.Duration(n)*time.Second, time.Now())
+				time.Sleep(minEpisodeGap)
 			}
-			if len(s.pauses) > slowKept {
-				t.Errorf("%d occasions are kept, want at most %d", len(s.pauses), slowKept)
+			if len(s.pauses) > maxEpisodes {
+				t.Errorf("%d occasions are kept, want at most %d", len(s.pauses), maxEpisodes)
 			}
 		})
 	}
 	lone := newSlowness(Config{Timing: "lan", Members: members(1)}, hclog.NewNullLogger())
 	for n := range 10 {
-		lone.stood(time.Hour, time.Now().Add(time.Duration(n)*time.Minute))
+		lone.observePause(time.Hour, time.Now().Add(time.Duration(n)*time.Minute))
 	}
-	if got := lone.now(time.Now().Add(10 * time.Minute)); got.Text != "" {
+	if got := lone.report(time.Now().Add(10 * time.Minute)); got.Text != "" {
 		t.Errorf("a single node, which nobody takes for lost, says %q", got.Text)
 	}
 }

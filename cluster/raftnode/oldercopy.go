@@ -1,0 +1,123 @@
+package raftnode
+
+import (
+	"reflect"
+	"time"
+)
+
+// duplicateAlarmAge is how long the alarm about two nodes of one name lasts after the duplicate's
+// last call.
+const duplicateAlarmAge = time.Minute
+
+// checkOlderCopy returns why the member's data folder is an older copy, such as a restored
+// snapshot. Otherwise it stores the greeting as the member's last sighting and returns "". Pass it
+// only responses, not inbound calls.
+func (c *contacts) checkOlderCopy(p *remote, g greeting) (reason string) {
+	lastSeen := c.identity().LastSeen[p.NodeID]
+	reason = lastSeen.OlderCopyReason(g, p.highestAppliedBy(g))
+	if reason != "" && !c.isInNewerEpoch(g) && !c.hasCaughtUp(p, g) {
+		return reason
+	}
+
+	p.clearSuspicion()
+	if g.Incarnation == "" || reflect.DeepEqual(lastSeen, lastSeen.Updated(g)) {
+		return ""
+	}
+	err := c.folder.RecordLastSeen(p.NodeID, g)
+	if err != nil { // disk faults are reported elsewhere, and the next change retries the write
+		c.log.Debug("what is known of a member was not written", "member", p.NodeID, "error", err)
+	}
+	return ""
+}
+
+// isInNewerEpoch reports whether the member is in an epoch that this node has not reached. It was
+// then decided to continue with the member's copy, even if that copy is older. A node that did not
+// accept this could never rejoin.
+func (c *contacts) isInNewerEpoch(g greeting) bool {
+	return !g.Empty && g.Epoch.Compare(c.identity().Epoch) > 0
+}
+
+// olderCopyGracePeriod is how long an older copy is observed before this node accepts it as a
+// follower, or rejoins it as the leader.
+const olderCopyGracePeriod = 10 * time.Second
+
+// hasCaughtUp reports whether a suspected older copy can be accepted because the leader has
+// accepted it. Not every node sees each start of the others, and the leader replaces real older
+// copies. The suspicion must have lasted for a while, and the member must follow this node's leader
+// and have all of this node's log. Under another leader, a log of the same length may hold another
+// history.
+func (c *contacts) hasCaughtUp(p *remote, g greeting) bool {
+	i := c.raft.inst.Load()
+	leader, hasLeader := c.raft.leader()
+	if since := p.markSuspected(); since < olderCopyGracePeriod || !hasLeader || g.Leader != leader.NodeID || i == nil || g.Applied < i.raft.LastIndex() {
+		return false
+	}
+	p.Log.Info("a member that seemed to have an older copy of its data has caught up: accepting it again")
+	return true
+}
+
+// olderLeader returns a member that has led this node's epoch for olderCopyGracePeriod, although
+// its folder is an older copy. It was the only voter, or a majority was restored with it. The two
+// histories have then diverged, as after a takeover.
+func (c *contacts) olderLeader() (greeting, bool) {
+	id := c.identity()
+	for _, p := range c.peers {
+		if g, older := p.olderCopy(); older && g.ClusterID == id.ClusterID && g.Epoch == id.Epoch && p.olderLedFor() >= olderCopyGracePeriod {
+			return g, true
+		}
+	}
+	return greeting{}, false
+}
+
+// checkImpostor returns why a greeting must not count as the member's own: it comes from a second
+// process of that name, or from an older copy. It returns "" otherwise.
+func (c *contacts) checkImpostor(g greeting) string {
+	p := c.peers[g.NodeID]
+	if p == nil {
+		return ""
+	}
+	if reason := c.recordDuplicate(g); reason != "" { // checked first, because a clone's folder may also look older
+		return reason
+	}
+	if reason := c.identity().LastSeen[g.NodeID].OlderCopyReason(g, p.highestAppliedBy(g)); reason != "" && !c.isInNewerEpoch(g) {
+		return "its data folder is an older copy that was put back: " + reason
+	}
+	return ""
+}
+
+// recordDuplicate records the greeting and returns a rejection if another process of the same name
+// is in contact. It returns "" otherwise.
+func (c *contacts) recordDuplicate(g greeting) string {
+	if !c.isDuplicate(g) {
+		return ""
+	}
+	p := c.peers[g.NodeID]
+	p.recordDuplicate(g)
+	if _, bothRun := p.runningDuplicate(); !bothRun { // after a quick restart, the stopped process's last response is still fresh
+		return "the previous process of " + g.NodeID + " was in contact a moment ago; retrying"
+	}
+	return "another process called " + g.NodeID + " is in contact: was the machine or its data folder cloned?"
+}
+
+// isDuplicate reports whether a different process is in contact under the greeting's NodeID.
+func (c *contacts) isDuplicate(g greeting) bool {
+	p := c.peers[g.NodeID]
+	if p == nil {
+		return false
+	}
+	k := p.Status()
+	return k.IsReachable() && k.Process != "" && g.Process != k.Process
+}
+
+// olderCopies lists the members that have recently responded from an older copy of their data
+// folder.
+func (c *contacts) olderCopies() (ids []string) {
+	for _, m := range c.cfg.Members {
+		if p := c.peers[m.NodeID]; p != nil {
+			if _, older := p.olderCopy(); older {
+				ids = append(ids, m.NodeID)
+			}
+		}
+	}
+	return ids
+}
