@@ -20,12 +20,14 @@ var _ cluster.MemberAdmin = (*Node)(nil)
 
 // TakeOver makes this node the leader by force. See cluster.MemberAdmin.
 func (n *Node) TakeOver(ctx context.Context, by string, force bool) error {
-	if preview := n.takeoverPreview(); !preview.Possible {
+	preview := n.takeoverPreview()
+	if !preview.Possible {
 		if n.hasLeader() {
 			return fmt.Errorf("%w: %s", cluster.ErrLeaderAlive, preview.Rejection)
 		}
 		return errors.New(preview.Rejection)
-	} else if len(preview.Warnings) > 0 && !force {
+	}
+	if len(preview.Warnings) > 0 && !force {
 		return fmt.Errorf("%w: %s", cluster.ErrForceRequired, strings.Join(preview.Warnings, "; "))
 	}
 	if err := n.checkNoLeader(ctx); err != nil {
@@ -148,10 +150,11 @@ func (n *Node) tryRemove(ctx context.Context, nodeID string) error {
 // checkRemoval runs on the leader, and returns why the member from may not remove nodeID, or nil.
 func (n *Node) checkRemoval(ctx context.Context, from, nodeID string) error {
 	target := n.peers[nodeID]
+	isActiveMember := func() bool { return target != nil && n.cfg.Machines.RetirementOf(target.Member) == "" }
 	switch {
 	case n.cfg.Role == cluster.Witness:
 		return cluster.ErrTermOver // this node is about to hand over
-	case !cluster.MayChangeSettings(n.cfg.Members, from) && (nodeID == n.cfg.NodeID || target != nil && n.cfg.Machines.RetirementOf(target.Member) == ""):
+	case !cluster.MayChangeSettings(n.cfg.Members, from) && (nodeID == n.cfg.NodeID || isActiveMember()):
 		return errors.New("a witness cannot remove a member: run this on the Primary or the Secondary first")
 	case nodeID == n.cfg.NodeID:
 		return fmt.Errorf("%s is the leader", nodeID)

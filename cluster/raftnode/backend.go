@@ -54,7 +54,8 @@ func (b backend) CheckSuccessor(nodeID string) error {
 }
 
 func (b backend) HandOver(ctx context.Context, nodeID string, why cluster.Reason) error {
-	n, t := b.node, b.node.term.Load()
+	n := b.node
+	t := n.term.Load()
 	m, ok := cluster.FindMember(n.cfg.Members, nodeID)
 	if t == nil || !ok {
 		return cluster.ErrTermOver

@@ -109,7 +109,8 @@ func (c *clock) measureDrift() time.Duration {
 	defer c.mu.Unlock()
 	previousMono := c.lastMono
 	previousWall := c.lastWall
-	c.lastMono, c.lastWall = time.Now(), c.wall()
+	c.lastMono = time.Now()
+	c.lastWall = c.wall()
 	return c.lastWall.Sub(previousWall) - c.lastMono.Sub(previousMono)
 }
 

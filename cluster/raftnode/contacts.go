@@ -206,7 +206,8 @@ func (c *contacts) checkMembersSupport(op state.Op) error {
 	}
 	lastSeen := c.identity().LastSeen
 	for _, p := range c.peers {
-		k, stored := p.Status(), lastSeen[p.NodeID]
+		k := p.Status()
+		stored := lastSeen[p.NodeID]
 		maxKind := k.MaxKind
 		version := k.Version
 		if k.Protocol == 0 {

@@ -131,7 +131,9 @@ func (e *engine) stop() error {
 // drain gives Raft a moment to complete its pending futures. A future that is between Raft's
 // goroutines at shutdown never completes and has no deadline, so its goroutine would leak.
 func (e *engine) drain() {
-	for end := time.Now().Add(drainTimeout); e.pendingFutures.Load() > 0 && time.Now().Before(end); time.Sleep(time.Millisecond) {
+	deadline := time.Now().Add(drainTimeout)
+	for e.pendingFutures.Load() > 0 && time.Now().Before(deadline) {
+		time.Sleep(time.Millisecond)
 	}
 }
 
@@ -156,7 +158,11 @@ func (e *engine) leader() (cluster.Member, bool) {
 		return cluster.Member{}, false
 	}
 	address, id := i.raft.LeaderWithID()
-	if id == "" || i.catchingUp.Load() && time.Since(i.raft.LastContact()) > 2*e.timing.heartbeat { // such a raft never gives up a leader
+	if id == "" {
+		return cluster.Member{}, false
+	}
+	// A node that is catching up has no heartbeat timeout, so Raft never forgets its leader.
+	if i.catchingUp.Load() && time.Since(i.raft.LastContact()) > 2*e.timing.heartbeat {
 		return cluster.Member{}, false
 	}
 	if string(id) == e.cfg.NodeID && e.status.isPending() {

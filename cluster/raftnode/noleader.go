@@ -96,7 +96,8 @@ func (n *Node) candidacies(local greeting) (all []candidacy, away []string, hasL
 			g, inContact = p.olderCopy()
 			if !inContact {
 				k := p.Status()
-				g, inContact = k.Greeting, k.IsFresh()
+				g = k.Greeting
+				inContact = k.IsFresh()
 			}
 		}
 		if !inContact {
@@ -123,8 +124,12 @@ func (n *Node) candidacies(local greeting) (all []candidacy, away []string, hasL
 func bestCandidate(all []candidacy) *candidacy {
 	var best *candidacy
 	for i := range all {
-		if s := &all[i]; !s.Empty && (best == nil || s.isBetterThan(best)) {
-			best = s
+		c := &all[i]
+		if c.Empty {
+			continue
+		}
+		if best == nil || c.isBetterThan(best) {
+			best = c
 		}
 	}
 	return best

@@ -49,7 +49,8 @@ const olderCopyGracePeriod = 10 * time.Second
 func (c *contacts) hasCaughtUp(p *remote, g greeting) bool {
 	i := c.raft.inst.Load()
 	leader, hasLeader := c.raft.leader()
-	if since := p.markSuspected(); since < olderCopyGracePeriod || !hasLeader || g.Leader != leader.NodeID || i == nil || g.Applied < i.raft.LastIndex() {
+	suspectedFor := p.markSuspected()
+	if suspectedFor < olderCopyGracePeriod || !hasLeader || g.Leader != leader.NodeID || i == nil || g.Applied < i.raft.LastIndex() {
 		return false
 	}
 	p.Log.Info("a member that seemed to have an older copy of its data has caught up: accepting it again")

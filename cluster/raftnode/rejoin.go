@@ -30,7 +30,8 @@ const (
 // and wipes the folder so that the node can join again. After an interruption all steps are
 // repeated, which is safe because the merge is idempotent.
 func (k *supervisor) rejoin(ctx context.Context, winner greeting) error {
-	localEpoch, winnerEpoch := k.identity().Epoch, winner.Epoch
+	localEpoch := k.identity().Epoch
+	winnerEpoch := winner.Epoch
 	k.log.Warn("another node has continued as leader without this one; archiving local state and rejoining",
 		"member", winner.NodeID, "epoch", winnerEpoch.Number, "own", localEpoch.Number)
 	k.status.setSupervisor(phaseRejoining, fmt.Sprintf("rejoining %s, the leader of epoch %d", winner.NodeID, winnerEpoch.Number), transientRemedy)
@@ -50,7 +51,8 @@ func (k *supervisor) rejoin(ctx context.Context, winner greeting) error {
 			return err
 		}
 		if local.Leader() != winnerEpoch.Node || !k.continuedWithLog(ctx, winnerEpoch.Node, local.Token().Epoch, content.Index) {
-			spare, err = "", k.sendUnreplicated(ctx, local, winner.Settings, k.unsharedAlerts(ctx, winnerEpoch.Node, content))
+			spare = ""
+			err = k.sendUnreplicated(ctx, local, winner.Settings, k.unsharedAlerts(ctx, winnerEpoch.Node, content))
 		}
 		if errors.Is(err, errWinnerGone) {
 			k.log.Warn("the node of the newer epoch is unreachable: continuing in the old epoch until it is reachable again", "member", winner.NodeID)
@@ -214,7 +216,8 @@ var errWinnerHasNoLeader = errors.New("the higher epoch has no leader at the mom
 // copy that leads. A release without opAdopt would apply op unadapted, so it is sent no alerts.
 func (k *supervisor) sendMergePart(ctx context.Context, r request, op state.Op) error {
 	_, carriesAlerts := op.(state.Commit)
-	lastErr, localEpoch := errWinnerHasNoLeader, k.identity().Epoch
+	lastErr := errWinnerHasNoLeader
+	localEpoch := k.identity().Epoch
 	older, _ := k.others.olderLeader()
 	for _, p := range k.peers {
 		theirs := p.Status()

@@ -49,7 +49,9 @@ type episode struct {
 }
 
 func newSlowness(c Config, log hclog.Logger) *slowness {
-	s, t, p := &slowness{timing: c.Timing, log: log}, c.timing(), c.pair()
+	s := &slowness{timing: c.Timing, log: log}
+	t := c.timing()
+	p := c.pair()
 	switch {
 	case len(c.Members) < 2:
 	case c.isPair():

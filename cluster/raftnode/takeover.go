@@ -103,7 +103,8 @@ func (o *takeover) takeOverIfDue(ctx context.Context) {
 
 	now := time.Now()
 	due := !w.hasLeader && o.mayContinueAlone(w) && !now.Before(o.takeoverAt(w).Add(-o.checkLeadTime()))
-	if w.wonEpoch == 0 && (!due || now.Sub(w.triedAt) < takeoverRetryInterval) {
+	mustWait := !due || now.Sub(w.triedAt) < takeoverRetryInterval
+	if w.wonEpoch == 0 && mustWait {
 		return
 	}
 

@@ -18,7 +18,8 @@ import (
 // was committed for a while, it commits a barrier. If no commit succeeds for the write timeout plus
 // one write deadline, it hands over, or else fails the node.
 func (t *term) watchCommits(ctx context.Context) {
-	limit, interval := t.cfg.writeTimeout()+t.cfg.WriteDeadline, t.cfg.WriteDeadline/2
+	limit := t.cfg.writeTimeout() + t.cfg.WriteDeadline
+	interval := t.cfg.WriteDeadline / 2
 	lastProgress := time.Now()
 	lastCommit := t.inst.raft.CommitIndex()
 	for retry.Sleep(ctx, interval) {

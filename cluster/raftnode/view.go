@@ -68,9 +68,15 @@ func (n *Node) View() cluster.View {
 func (n *Node) memberView(m cluster.Member, suffrage string) cluster.MemberView {
 	mv := cluster.MemberView{Member: m, Suffrage: suffrage}
 	if m.NodeID == n.cfg.NodeID {
-		mv.LastContact, mv.Version, mv.SpaceWarning, mv.Slowness = time.Now().UTC(), n.cfg.Version, n.space.Warning(), n.slow.report(time.Now())
+		mv.LastContact = time.Now().UTC()
+		mv.Version = n.cfg.Version
+		mv.SpaceWarning = n.space.Warning()
+		mv.Slowness = n.slow.report(time.Now())
 		id := n.identity()
-		mv.Epoch, mv.StartCount, mv.UnreachableMembers, mv.ClaimFault = id.Epoch, id.StartCount, n.others.unreachableMembers(), n.share.Fault()
+		mv.Epoch = id.Epoch
+		mv.StartCount = id.StartCount
+		mv.UnreachableMembers = n.others.unreachableMembers()
+		mv.ClaimFault = n.share.Fault()
 		if i := n.raft.inst.Load(); i != nil {
 			mv.Applied = i.raft.AppliedIndex()
 		}
@@ -84,7 +90,8 @@ func (n *Node) memberView(m cluster.Member, suffrage string) cluster.MemberView 
 	k := p.Status()
 	mv = k.View(m, suffrage)
 	if k.IsFresh() {
-		mv.SpaceWarning, mv.Slowness = k.SpaceWarning, k.Slowness
+		mv.SpaceWarning = k.SpaceWarning
+		mv.Slowness = k.Slowness
 	}
 	return mv
 }
@@ -102,7 +109,8 @@ func (n *Node) Health() cluster.Health {
 		h.LeaderSince = t.startedAt
 	}
 	if i := n.raft.inst.Load(); i != nil {
-		h.CommitIndex, h.Applied = i.raft.CommitIndex(), i.raft.AppliedIndex()
+		h.CommitIndex = i.raft.CommitIndex()
+		h.Applied = i.raft.AppliedIndex()
 	}
 	return h
 }

@@ -56,7 +56,11 @@ func (i *instance) observeVote(rpc raft.RPC) {
 		return
 	}
 	localTerm, err := strconv.ParseUint(i.raft.Stats()["last_log_term"], 10, 64)
-	if err == nil && (term < localTerm || term == localTerm && index < i.raft.LastIndex()) {
+	if err != nil {
+		return
+	}
+	shorterInSameTerm := term == localTerm && index < i.raft.LastIndex()
+	if term < localTerm || shorterInSameTerm {
 		i.neededAt.Store(time.Now().UnixNano())
 	}
 }
