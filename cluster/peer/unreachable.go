@@ -76,8 +76,8 @@ func (t TLS) explainLocalCertificate(err error) error {
 	}
 	if now := time.Now(); now.After(cert.NotAfter) || now.Before(cert.NotBefore) {
 		return &localCertificateError{cert: cert, err: err}
-	return err
 	}
+	return err
 }
 
 // describeInvalidDates says when the certificate expired, or when it becomes valid.
