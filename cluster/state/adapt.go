@@ -8,11 +8,13 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Adapt is the leader's half of a merge. It turns an op of Merge or MergeSentAlerts into the op that has the intended effect on this state,
-// or returns nil if nothing is missing. otherNames are the names that the op's pipeline may have here after a rename.
+// Adapt is the leader's half of a merge. It turns an op from Merge or MergeSentAlerts into an op
+// that has the intended effect on this state, or returns nil if this state lacks nothing.
+// otherNames are the names that the op's pipeline may have here after a rename.
 //
-// The leader decides this before it proposes, because the effect of a command in the log must never change between versions. If the state
-// changes in between, the op is refused with ErrStale or ErrRewound, and may be adapted again.
+// The leader adapts an op before it proposes it, because the effect of a command in the log must
+// never change between releases. If the state changes in between, the op is rejected with ErrStale
+// or ErrRewound, and may be adapted again.
 func (s *State) Adapt(op Op, otherNames []string) Op {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -20,40 +22,44 @@ func (s *State) Adapt(op Op, otherNames []string) Op {
 	case AdoptSettings:
 		return s.configs.adapt(op)
 	case Commit:
-		return s.pipes.adapt(op, otherNames)
+		return s.pipelines.adapt(op, otherNames)
 	case AdoptPipeline:
-		op.Pipeline, _ = s.pipes.nameHere(op.Pipeline, otherNames)
+		op.Pipeline, _ = s.pipelines.localName(op.Pipeline, otherNames)
 		return op
 	}
 	return op
 }
 
-// adapt puts the other side's settings into use if only that side has changed them. If both have, it keeps them in the history.
-// So it does if the other side has made as many changes as its history holds, since the common version is gone from it.
-func (c configs) adapt(theirs AdoptSettings) Op {
+// adapt puts the other side's settings into use if only that side has changed them. If both sides
+// have, it only adds them to the history. It does the same if the other side has made so many
+// changes that the common version has left its history.
+func (c configHistory) adapt(theirs AdoptSettings) Op {
 	used := c.current()
-	if bytes.Equal(used.Text, theirs.Text) || slices.ContainsFunc(c, theirs.is) {
+	if bytes.Equal(used.Text, theirs.Text) || slices.ContainsFunc(c, theirs.matches) {
 		return nil
 	}
 	if used.Version == 0 || slices.Contains(theirs.KnownVersions, used.sum()) {
 		return SetConfig{ExpectedVersion: used.Version, Text: theirs.Text, Author: theirs.Author, At: theirs.At}
 	}
-	// AdoptSettings ignores a text that the history has, as after a rollback. Another line end makes it a version, which Conflict finds.
+	// AdoptSettings ignores a text that is already in the history, as after a rollback. An extra
+	// newline makes it a new version, which State.SettingsConflict can then find.
 	for len(theirs.Text) < MaxConfigBytes && c.hasText(theirs.Text) {
 		theirs.Text = append(slices.Clip(theirs.Text), '\n')
 	}
 	return theirs
 }
 
-// is reports whether v is the version in use on the other side: both sides had it, or an interrupted merge has brought it.
-func (op AdoptSettings) is(v ConfigVersion) bool {
+// matches reports whether v is the version in use on the other side. Either both sides had that
+// version, or an interrupted merge has already copied it.
+func (op AdoptSettings) matches(v ConfigVersion) bool {
 	if len(op.KnownVersions) > 0 && op.KnownVersions[len(op.KnownVersions)-1] == v.sum() {
 		return true
 	}
 	return v.At.Equal(op.At) && bytes.Equal(bytes.TrimRight(v.Text, "\n"), bytes.TrimRight(op.Text, "\n"))
 }
 
-// SettingsConflict is a version of the settings that another node made while this cluster made its own. It is kept, and not in use.
+// SettingsConflict describes a version of the settings that another node made while this cluster
+// made its own. The version is in the history, but not in use.
 type SettingsConflict struct {
 	Kept    ConfigVersion // without its text
 	FoundAt time.Time     // when the two sides merged
@@ -66,7 +72,7 @@ func (s *State) SettingsConflict() (SettingsConflict, bool) {
 	if len(s.configs) < 3 {
 		return SettingsConflict{}, false
 	}
-	// Only a merge repeats a version with its time.
+	// Only a merge repeats a version with the same text and time.
 	last := s.configs[len(s.configs)-3:]
 	own := last[0]
 	kept := last[1]
@@ -82,10 +88,11 @@ func (s *State) SettingsConflict() (SettingsConflict, bool) {
 	return SettingsConflict{Kept: kept, FoundAt: s.notes[i].At}, true
 }
 
-// adapt keeps the alerts that this side does not know to be open at the destination. A pipeline that only the other side has is taken
-// whole; any other keeps its own position.
+// adapt reduces the other side's commit to the alerts that this side does not know to be open at
+// the destination. A pipeline that only the other side has is adopted whole. Any other pipeline
+// keeps its own position.
 func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
-	name, known := ps.nameHere(theirs.Pipeline, otherNames)
+	name, known := ps.localName(theirs.Pipeline, otherNames)
 	p := ps.get(name)
 	if !known {
 		theirs.Rewinds = p.rewinds
@@ -94,17 +101,19 @@ func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
 	missing := Commit{Pipeline: name, Rewinds: p.rewinds}
 	for _, v := range theirs.Handled {
 		switch own, known := p.delivered.get(v.ID); {
-		case !known && p.delivered.n+len(missing.Handled) < MaxRemembered: // a full map must not keep a node from rejoining
+		case !known && p.delivered.count+len(missing.Handled) < MaxRemembered: // a full map must not keep a node from rejoining
 			missing.Handled = append(missing.Handled, v)
 		case known && own.State == alert.StateClosed && v.Modified() > own.LastModified:
-			// It was reopened. Which side posted last is not known, so it is sent again.
+			// The alert was reopened. It is unknown which side posted last, so it is sent again.
 			v.LastModified = v.Modified()
 			missing.Handled = append(missing.Handled, v.AsResend())
 		case known && own.State >= alert.StateResolved && v.State < own.State:
-			// The other side may have posted or repeated it after this side's close, so the close is sent again.
+			// The other side may have posted or repeated the alert after this side's close, so the
+			// close is sent again.
 			missing.Handled = append(missing.Handled, own.AsUnknownState())
 		case known && own.IsAttempt() && !v.IsAttempt():
-			// The other side knows that it is open, so the Filter must no longer hold back its updates.
+			// The other side has confirmed that the alert is open at the destination, so the Filter
+			// must not hold back its updates.
 			missing.Handled = append(missing.Handled, v.AsResend())
 		}
 	}
@@ -114,8 +123,9 @@ func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
 	return missing
 }
 
-// nameHere is the first of the names under which something was read or delivered here; otherwise name.
-func (ps pipelines) nameHere(name string, otherNames []string) (_ string, known bool) {
+// localName returns the first of name and otherNames under which this side has read or delivered
+// anything. If there is none, it returns name and false.
+func (ps pipelines) localName(name string, otherNames []string) (_ string, known bool) {
 	for _, candidate := range append([]string{name}, otherNames...) {
 		if !ps.get(candidate).isBlank() {
 			return candidate, true
@@ -124,7 +134,7 @@ func (ps pipelines) nameHere(name string, otherNames []string) (_ string, known 
 	return name, false
 }
 
-// PipelineOf is the pipeline of an op that Adapt may give another name; empty for other ops.
+// PipelineOf returns the pipeline's name for an op that Adapt may rename, and "" for other ops.
 func PipelineOf(op Op) string {
 	switch op := op.(type) {
 	case Commit:
@@ -135,13 +145,16 @@ func PipelineOf(op Op) string {
 	return ""
 }
 
-// sentPerCommit leaves room in a command for the longest names of a pipeline and a token.
+// sentPerCommit is the most versions in one Commit of MergeSentAlerts. It leaves space in the
+// command for the longest pipeline name and the longest token.
 const sentPerCommit = (MaxCommandBytes - 2<<10) / maxVersionBytes
 
-// MergeSentAlerts is the part of a merge that needs Adapt: for each pipeline its position, and the alerts that are open at its destination.
-// The winner may have the older copy, and must close them even if its Filter would not select them any more.
+// MergeSentAlerts returns the part of a merge that must go through Adapt: each pipeline's position,
+// and the alerts that are open at its destination. The winning side may have the older copy of the
+// state, and must close these alerts even if its Filter no longer selects them.
 //
-// The winner closes each of them again that it has closed since the split. So only alerts are included for which unshared returns true.
+// The winner repeats the close of each listed alert that it has closed since the split. Therefore
+// only the alerts for which unshared returns true are listed.
 func MergeSentAlerts(yielded *State, unshared func(alert.ID) bool) (ops []Commit) {
 	for _, p := range yielded.Pipelines() {
 		c := Commit{Pipeline: p.Name, Start: p.Started, Cursor: p.Cursor, Floor: p.Floor}

@@ -75,7 +75,7 @@ func TestFullParkedEntriesRefuseTheWholeAdoption(t *testing.T) {
 func TestAdoptedSelfAlertsAreLimited(t *testing.T) {
 	s := started(t)
 	var kinds []string
-	for i := range maxKinds - 1 {
+	for i := range maxAlarmKinds - 1 {
 		kinds = append(kinds, fmt.Sprint("kind-", i))
 	}
 	op := adopted()
@@ -190,8 +190,8 @@ func TestTheLastFiftyNotesAreKeptOnce(t *testing.T) {
 	}
 	long := AdoptNote{Node: "primary", Text: strings.Repeat("ü", 5000), At: t0}
 	mustApply(t, s, 1, long)
-	if got := len(s.Notes()[0].Text); got != maxNoteText {
-		t.Errorf("a note of %d bytes is kept, want it cut to %d", got, maxNoteText)
+	if got := len(s.Notes()[0].Text); got != maxNoteBytes {
+		t.Errorf("a note of %d bytes is kept, want it cut to %d", got, maxNoteBytes)
 	}
 	mustChangeNothing(t, s, long)
 }

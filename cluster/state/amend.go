@@ -7,45 +7,47 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// The third format. A Commit only moves times forward, and has no place for a severity. A pipeline that was amended is stored in a way
-// that earlier releases refuse, until a Downgrade.
+// This file holds the third format. A Commit only moves times forward, and cannot record a
+// severity. An amended pipeline is stored in a way that earlier releases reject, until a Downgrade.
 
-// Amend changes what a Commit cannot. Alerts that are not in the delivered map are passed over.
+// Amend makes the changes to a pipeline that a Commit cannot make. It ignores alerts that are not
+// in the delivered map.
 type Amend struct {
 	Pipeline string
 	Rewinds  uint64 // as in Commit
-	// SetBack lowers the cursor and the floor to this time; zero: it does not.
+	// SetBack lowers the cursor and the floor to this time, unless it is zero.
 	SetBack alert.Millis
-	// Replaced take the places of the recorded versions, also of newer ones.
+	// Replaced overwrite the recorded versions, even newer ones.
 	Replaced []alert.Version
 	// Severities replace the recorded ones. Later Commits keep them.
 	Severities []alert.SeverityUpdate
 }
 
-// MaxAmendEntries is how many entries each list of an Amend may have, so that it fits into a command.
+// MaxAmendEntries limits the length of each list of an Amend, so that it fits into a command.
 const MaxAmendEntries = 1000
 
-// Downgrade forgets all severities and marks of passwords, so that a state without mutes has the second format again.
-// Times that were set back stay as they are.
+// Downgrade removes all severities and password marks, so that a state without mutes has the second
+// format again. Times that were set back stay as they are.
 type Downgrade struct{}
 
 // NeedsDowngrade reports whether a Downgrade would change the state.
 func (s *State) NeedsDowngrade() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for _, p := range s.pipes {
+	for _, p := range s.pipelines {
 		if p.amended {
 			return true
 		}
 	}
-	return len(s.marks) > 0
+	return len(s.passwordMarks) > 0
 }
 
-// Severity is the highest that was sent since the alert opened, if the pipeline records that.
+// Severity returns the highest severity that was sent since the alert opened, if the pipeline
+// records severities.
 func (s *State) Severity(pipeline string, id alert.ID) alert.Severity {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	e, _ := s.pipes.get(pipeline).delivered.entry(id)
+	e, _ := s.pipelines.get(pipeline).delivered.entry(id)
 	return e.severity()
 }
 
@@ -57,10 +59,12 @@ func (ps pipelines) amend(op *Amend) (Result, Parts) {
 	case op.Rewinds != p.rewinds:
 		return reject(ErrRewound)
 	}
+
 	if op.SetBack != 0 {
 		p.cursor = min(p.cursor, op.SetBack)
 		p.floor = min(p.floor, op.SetBack)
 	}
+
 	p.amended = true
 	p.delivered.amend(op.Replaced, op.Severities)
 	return Result{}, partsOf(Part{Kind: PartPipeline, Pipeline: op.Pipeline}, Part{Kind: PartDelta, Pipeline: op.Pipeline})
@@ -68,11 +72,12 @@ func (ps pipelines) amend(op *Amend) (Result, Parts) {
 
 func (s *State) downgrade() (Result, Parts) {
 	var parts []Part
-	if len(s.marks) > 0 {
-		s.marks = nil
+	if len(s.passwordMarks) > 0 {
+		s.passwordMarks = nil
 		parts = append(parts, Part{Kind: PartPasswordMarks})
 	}
-	for name, p := range s.pipes {
+
+	for name, p := range s.pipelines {
 		if p.amended {
 			p.amended = false
 			p.delivered.forgetSeverities()
@@ -82,30 +87,30 @@ func (s *State) downgrade() (Result, Parts) {
 	return Result{}, partsOf(parts...)
 }
 
-func (d *delivered) amend(replaced []alert.Version, severities []alert.SeverityUpdate) {
+func (d *deliveredMap) amend(replaced []alert.Version, severities []alert.SeverityUpdate) {
 	for _, v := range replaced {
-		d.change(v.ID, func(e entry) entry { return e.withVersion(v) })
+		d.update(v.ID, func(e deliveredEntry) deliveredEntry { return e.withVersion(v) })
 	}
 	for _, r := range severities {
-		d.change(r.ID, func(e entry) entry { return e.withSeverity(r.Severity) })
+		d.update(r.ID, func(e deliveredEntry) deliveredEntry { return e.withSeverity(r.Severity) })
 	}
 }
 
-// change replaces an entry, if there is one.
-func (d *delivered) change(id alert.ID, to func(entry) entry) {
+// update replaces the entry for id by the result of transform. It ignores an unknown id.
+func (d *deliveredMap) update(id alert.ID, transform func(deliveredEntry) deliveredEntry) {
 	s := sliceOf(id)
-	i, known := find(d.shards.slice(s), id)
+	i, known := searchEntries(d.shards.slice(s), id)
 	if !known {
 		return
 	}
 	list := d.writable(s)
-	list[i] = to(list[i])
+	list[i] = transform(list[i])
 	if list[i].isClosed() {
-		d.listClosed(list[i].version())
+		d.indexClosed(list[i].version())
 	}
 }
 
-func (d *delivered) forgetSeverities() {
+func (d *deliveredMap) forgetSeverities() {
 	for s, list := range d.shards.all {
 		for i, e := range list {
 			if e.severity() != alert.SeverityUnknown {
@@ -126,19 +131,19 @@ func validateAmend(op *Amend) error {
 	return errors.Join(errs...)
 }
 
-func (f *fields) amend(x *Amend) {
+func (f *codec) amend(x *Amend) {
 	f.string(&x.Pipeline)
 	f.number(&x.Rewinds)
 	f.millis(&x.SetBack)
 	f.amendments(x)
 }
 
-// amendments are the part of an Amend that changes the delivered map.
-func (f *fields) amendments(x *Amend) {
+// amendments codes the fields of an Amend that change the delivered map.
+func (f *codec) amendments(x *Amend) {
 	f.versions(&x.Replaced)
-	each(f, &x.Severities, len(alert.ID{})+1, func(f *fields, r *alert.SeverityUpdate) {
+	codeList(f, &x.Severities, len(alert.ID{})+1, func(f *codec, r *alert.SeverityUpdate) {
 		f.id(&r.ID)
-		field(f, &r.Severity, appendByte, (*reader).severity)
+		codeField(f, &r.Severity, appendByte, (*reader).severity)
 	})
 }
 

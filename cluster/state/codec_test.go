@@ -139,7 +139,7 @@ func TestEncodeRefusesWhatIsOutOfBounds(t *testing.T) {
 	long := strings.Repeat("x", 256)
 	far := time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)
 	var kinds []string
-	for range maxKinds + 1 {
+	for range maxAlarmKinds + 1 {
 		kinds = append(kinds, "k")
 	}
 	for _, c := range []struct {
@@ -154,8 +154,8 @@ func TestEncodeRefusesWhatIsOutOfBounds(t *testing.T) {
 		{TermStart{Node: "n", At: far}, "not within the years 0 to 9999"},
 		{SetMute{Mute: Mute{ID: long}}, "mute: a name must"},
 		{SetMute{Mute: Mute{ID: "a", Destination: long}}, "destination: a name must"},
-		{SetMute{Mute: Mute{ID: "a", Host: "h", Comment: strings.Repeat("x", maxMuteText)}}, "a mute's texts of 4097 bytes"},
-		{SetMute{Mute: Mute{ID: "a", Host: "h", Object: strings.Repeat("x", maxMuteText)}}, "a mute's texts of 4097 bytes"},
+		{SetMute{Mute: Mute{ID: "a", Host: "h", Comment: strings.Repeat("x", maxMuteTextBytes)}}, "a mute's texts of 4097 bytes"},
+		{SetMute{Mute: Mute{ID: "a", Host: "h", Object: strings.Repeat("x", maxMuteTextBytes)}}, "a mute's texts of 4097 bytes"},
 		{SetMute{Mute: Mute{ID: "a", Until: far}}, "not within the years 0 to 9999"},
 		{SetMute{ForgetBefore: far}, "not within the years 0 to 9999"},
 		{Commit{}, "pipeline: a name must"},
@@ -208,7 +208,7 @@ func TestEncodeRefusesWhatIsOutOfBounds(t *testing.T) {
 		{accept(with(request(1), func(q *CloseRequest) { q.Fields = []Field{{"b", "1"}, {"a", "2"}} })), "field a: fields must be sorted by name, each once"},
 		{accept(with(request(1), func(q *CloseRequest) { q.Fields = []Field{{"a", "1"}, {"a", "2"}} })), "field a: fields must be sorted by name, each once"},
 		{accept(with(request(1), func(q *CloseRequest) { q.Fields = []Field{{"", "1"}} })), "field: a name"},
-		{accept(with(request(1), func(q *CloseRequest) { q.Fields = make([]Field, maxFields+1) })), "33 fields are more than 32"},
+		{accept(with(request(1), func(q *CloseRequest) { q.Fields = make([]Field, maxRequestFields+1) })), "33 fields are more than 32"},
 		{Settle{Results: []RequestResult{{ID: "r"}}, At: t0}, "0 is no outcome"},
 		{Settle{Results: []RequestResult{{ID: "r", Outcome: RequestRejected + 1}}, At: t0}, "4 is no outcome"},
 		{Settle{Results: []RequestResult{{Outcome: RequestDone}}, At: t0}, "the ID of a request"},
@@ -349,7 +349,7 @@ func TestSplitCommitMovesThePositionLast(t *testing.T) {
 		}
 	}
 	direct.mu.Lock()
-	direct.pipes.commit(&whole) // too long for a command, so by hand
+	direct.pipelines.commit(&whole) // too long for a command, so by hand
 	direct.mu.Unlock()
 	if !bytes.Equal(snapshotBytes(t, s), snapshotBytes(t, direct)) {
 		t.Error("the pieces do not make the same state as the whole")

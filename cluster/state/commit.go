@@ -6,8 +6,7 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// commit applies one Commit as a whole or not at all: everything that can refuse it is looked at
-// before anything is changed.
+// commit applies a Commit as a whole or not at all. It runs all checks before it changes anything.
 func (ps pipelines) commit(c *Commit) (Result, Parts) {
 	p, known := ps[c.Pipeline]
 	if !known {
@@ -16,12 +15,13 @@ func (ps pipelines) commit(c *Commit) (Result, Parts) {
 		}
 		p = newPipeline()
 	}
-	if err := p.check(c); err != nil {
+	if err := p.checkCommit(c); err != nil {
 		return reject(err)
 	}
+
 	ps[c.Pipeline] = p
 	parts := []Part{{Kind: PartPipeline, Pipeline: c.Pipeline}}
-	if p.deliver(c) {
+	if p.recordVersions(c) {
 		parts = append(parts, Part{Kind: PartDelta, Pipeline: c.Pipeline})
 	}
 	for i := range c.Parked {
@@ -31,54 +31,57 @@ func (ps pipelines) commit(c *Commit) (Result, Parts) {
 	if len(p.sendRequests) > 0 {
 		parts = append(parts, p.completeSendRequests(c.Pipeline, c.sentOrParked())...)
 	}
-	p.raised = raised(p.raised, c.Raised, c.Cleared)
-	p.move(c)
+	p.updateRaised = raised(p.updateRaised, c.Raised, c.Cleared)
+	p.advance(c)
 	return Result{}, partsOf(parts...)
 }
 
 func newPipeline() *pipeline { return &pipeline{parked: map[alert.ID]*Parked{}} }
 
-// check says why c cannot be applied, or nil.
-func (p *pipeline) check(c *Commit) error {
+// checkCommit returns the reason to reject c, or nil.
+func (p *pipeline) checkCommit(c *Commit) error {
 	if c.Rewinds != p.rewinds {
 		return ErrRewound
 	}
 	if !p.delivered.fits(c.Forget, c.Sent, c.Handled) {
 		return ErrFull
 	}
-	if len(c.Raised) > 0 && len(raised(p.raised, c.Raised, c.Cleared)) > maxKinds {
+	if len(c.Raised) > 0 && len(raised(p.updateRaised, c.Raised, c.Cleared)) > maxAlarmKinds {
 		return ErrFull
 	}
 	return p.checkParked(c.Parked)
 }
 
-// checkParked counts an entry that is parked already, or twice in the list, once.
+// checkParked returns ErrParkedFull if parking list would exceed a limit. An entry that is already
+// parked, or is listed twice, counts once.
 func (p *pipeline) checkParked(list []Parked) error {
 	if len(list) == 0 {
 		return nil
 	}
 	count := len(p.parked)
 	bytes := p.parkedBytes
-	fresh := make(map[alert.ID]int, len(list))
+	sizeByKey := make(map[alert.ID]int, len(list))
+
 	for i := range list {
 		key, size := list[i].Key, list[i].size()
-		if old, twice := fresh[key]; twice {
+		if old, repeated := sizeByKey[key]; repeated {
 			bytes -= old
 		} else if old, known := p.parked[key]; known {
 			bytes -= old.size()
 		} else {
 			count++
 		}
-		fresh[key] = size
+		sizeByKey[key] = size
 		bytes += size
 	}
+
 	if count > MaxParked || bytes > MaxParkedBytes {
 		return ErrParkedFull
 	}
 	return nil
 }
 
-// park stores an entry; one of the same key is replaced, and counts only once.
+// park stores a copy of e. It replaces an entry with the same key, which is not counted again.
 func (p *pipeline) park(e *Parked) {
 	if old, known := p.parked[e.Key]; known {
 		p.parkedBytes -= old.size()
@@ -90,17 +93,18 @@ func (p *pipeline) park(e *Parked) {
 	p.parkedBytes += kept.size()
 }
 
-// size is what an entry counts against MaxParkedBytes.
+// size returns the bytes that the entry counts against MaxParkedBytes.
 func (e *Parked) size() int {
 	const fixed = 64 // the key, version, time and status
 	return fixed + len(e.Reason) + len(e.Endpoint) + len(e.ResponseText) + len(e.Payload)
 }
 
-// deliver records what was sent or handled otherwise, then forgets. Forgetting comes last so that a
-// commit does the same in one piece as in several: only the last of them forgets. What was sent
-// comes first, so that it is counted although a newer version of the same alert was held back. It
-// reports whether anything changed.
-func (p *pipeline) deliver(c *Commit) bool {
+// recordVersions applies c to the delivered map, and reports whether the map changed.
+//
+// Sent comes first, so that a version is counted even if Handled has a newer version of the same
+// alert. Forgetting comes last, so that a commit has the same effect whole as in pieces, of which
+// only the last forgets.
+func (p *pipeline) recordVersions(c *Commit) bool {
 	changed := false
 	for _, v := range c.Sent {
 		if p.delivered.put(v) {
@@ -114,24 +118,24 @@ func (p *pipeline) deliver(c *Commit) bool {
 	return p.delivered.forget(c.Forget) || changed
 }
 
-// move moves the position. The cursor only rises, and the floor is set once.
-func (p *pipeline) move(c *Commit) {
+// advance moves the pipeline's position. The cursor only rises, and the floor is set once.
+func (p *pipeline) advance(c *Commit) {
 	if c.Start && !p.started {
 		p.started = true
 		p.floor = c.Floor
 	}
-	if c.Cursor != 0 { // zero is no time of SCOM's, but would lie above one before 1970
+	if c.Cursor != 0 { // zero means "unchanged", but would exceed a cursor before 1970
 		p.cursor = max(p.cursor, c.Cursor)
 	}
 }
 
-// raised is the sorted set of kinds after raising up, then clearing down.
-func raised(kinds, up, down []string) []string {
-	if len(up)+len(down) == 0 {
+// updateRaised returns the sorted set of kinds, with raise added and then cleared removed.
+func raised(kinds, raise, cleared []string) []string {
+	if len(raise)+len(cleared) == 0 {
 		return kinds
 	}
-	out := slices.Concat(kinds, up)
+	out := slices.Concat(kinds, raise)
 	slices.Sort(out)
 	out = slices.Compact(out)
-	return slices.DeleteFunc(out, func(k string) bool { return slices.Contains(down, k) })
+	return slices.DeleteFunc(out, func(k string) bool { return slices.Contains(cleared, k) })
 }

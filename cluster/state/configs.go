@@ -18,15 +18,16 @@ type ConfigVersion struct {
 
 var sumTable = crc64.MakeTable(crc64.ECMA)
 
-// Sum tells texts apart; a version's author and time do not count.
+// Sum returns the checksum of the version's text.
 func (c ConfigVersion) Sum() uint64 { return crc64.Checksum(c.Text, sumTable) }
 
 func (c ConfigVersion) sum() ConfigSum { return ConfigSum{Version: c.Version, Sum: c.Sum()} }
 
-// configs are the versions of the settings: oldest first, without a gap, at most MaxConfigVersions.
-type configs []ConfigVersion
+// configs holds the history of the settings, oldest first and without gaps. It has at most
+// MaxConfigVersions entries.
+type configHistory []ConfigVersion
 
-// Config is the current version of the settings; Version is 0 if there is none yet.
+// Config returns the current version of the settings. Its Version is 0 if there is none yet.
 func (s *State) Config() ConfigVersion {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -45,7 +46,7 @@ func (s *State) ConfigVersions() []ConfigVersion {
 	return out
 }
 
-// ConfigVersionNumber is Config().Version.
+// ConfigVersionNumber returns Config().Version, without copying the text.
 func (s *State) ConfigVersionNumber() uint64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -75,32 +76,33 @@ func (c ConfigVersion) clone() ConfigVersion {
 	return c
 }
 
-// current shares its text with the state; its version is 0 if there is none.
-func (c configs) current() ConfigVersion {
+// current returns the newest version, which shares its text with the state. Its Version is 0 if
+// there is none.
+func (c configHistory) current() ConfigVersion {
 	if len(c) == 0 {
 		return ConfigVersion{}
 	}
 	return c[len(c)-1]
 }
 
-func (c configs) find(version uint64) (int, bool) {
+func (c configHistory) find(version uint64) (int, bool) {
 	return slices.BinarySearchFunc(c, version, func(v ConfigVersion, n uint64) int { return cmp.Compare(v.Version, n) })
 }
 
-func (c configs) hasText(text []byte) bool {
+func (c configHistory) hasText(text []byte) bool {
 	return slices.ContainsFunc(c, func(v ConfigVersion) bool { return bytes.Equal(v.Text, text) })
 }
 
-func (c *configs) set(op SetConfig) (Result, []Part) {
+func (c *configHistory) set(op SetConfig) (Result, []Part) {
 	current := c.current().Version
 	if op.ExpectedVersion != current {
 		return Result{Err: ErrStale, Version: current}, nil
 	}
-	return Result{Version: current + 1}, c.add(ConfigVersion{Text: bytes.Clone(op.Text), Author: clip(op.Author), At: op.At})
+	return Result{Version: current + 1}, c.add(ConfigVersion{Text: bytes.Clone(op.Text), Author: truncateText(op.Author), At: op.At})
 }
 
-// add makes v the next version.
-func (c *configs) add(v ConfigVersion) []Part {
+// add appends v as the next version, and drops the oldest version if the history is full.
+func (c *configHistory) add(v ConfigVersion) []Part {
 	v.Version = c.current().Version + 1
 	parts := []Part{{Kind: PartConfig, Version: v.Version}}
 	*c = append(*c, v)
@@ -111,16 +113,18 @@ func (c *configs) add(v ConfigVersion) []Part {
 	return parts
 }
 
-// adopt never takes away settings that this cluster has made for itself: those stay in use, and the
-// others go before them in the history. The two sides have the same version where number and text
-// agree; the number counts, since a text that was rolled back to is a change, too.
-// After MaxConfigVersions changes on one side, no common version is left, which looks as if both sides had made changes.
-func (c *configs) adopt(op AdoptSettings) (Result, []Part) {
+// adopt applies an AdoptSettings. It never displaces settings that this cluster has changed itself:
+// they stay in use, and the adopted settings go before them in the history.
+//
+// A version is common to both sides if its number and text agree. The number matters because a
+// rollback to an earlier text is a change too. After MaxConfigVersions changes on one side no
+// common version is left, which is treated as if both sides had made changes.
+func (c *configHistory) adopt(op AdoptSettings) (Result, []Part) {
 	used := c.current()
 	if c.hasText(op.Text) {
 		return Result{Version: used.Version}, nil
 	}
-	parts := c.add(ConfigVersion{Text: bytes.Clone(op.Text), Author: clip(op.Author), At: op.At})
+	parts := c.add(ConfigVersion{Text: bytes.Clone(op.Text), Author: truncateText(op.Author), At: op.At})
 	if used.Version != 0 && !slices.Contains(op.KnownVersions, used.sum()) {
 		parts = append(parts, c.add(used)...)
 	}

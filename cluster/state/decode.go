@@ -7,28 +7,34 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// ErrUnknownCommand is wrapped by Decode, Apply and Restore for what a newer program has written.
-// The node must stop applying, take no snapshot, and ask to be upgraded.
+// ErrUnknownCommand is wrapped by Decode, Apply and Restore for data that a newer release has
+// written. The node must stop applying commands, take no snapshot, and report that it needs an
+// upgrade.
 var ErrUnknownCommand = errors.New("written by a newer version of this program")
 
-// Decode is the inverse of Encode, of any version of this program up to this one. It knows no limits: they are for those who propose a
-// command, and one that has become lower must not make a log unreadable that was written before. There is one encoding of each
-// command, and anything else is refused. Decode copies what it keeps of data.
+// Decode is the inverse of Encode, in this and all earlier releases. Each command has exactly one
+// encoding, and any other is rejected. The result shares no memory with data.
+//
+// Decode does not check the limits for proposals, because lowering a limit must not make an
+// existing log unreadable.
 func Decode(data []byte) (Command, error) {
-	r := &reader{b: data}
+	r := &reader{unread: data}
 	if v := r.byte(); r.err == nil && v != commandVersion {
 		return Command{}, fmt.Errorf("decode command of version %d: %w", v, ErrUnknownCommand)
 	}
-	k := kind(r.byte())
+
+	k := opKind(r.byte())
 	if r.err != nil {
 		return Command{}, fmt.Errorf("decode command: %w", r.err)
 	}
-	list, known := ops[k]
+
+	codeOp, known := opCodecs[k]
 	if !known {
 		return Command{}, fmt.Errorf("decode command of kind %d: %w", k, ErrUnknownCommand)
 	}
+
 	c := Command{Token: r.token()}
-	c.Op = list(&fields{r: r}, nil)
+	c.Op = codeOp(&codec{in: r}, nil)
 	if c.Op.kind() != k {
 		r.fail(errNumber)
 	}
@@ -56,7 +62,7 @@ func (r *reader) versions() []alert.Version {
 	return vs
 }
 
-func (r *reader) carry() map[string]string {
+func (r *reader) previousNames() map[string]string {
 	n := r.count(2)
 	if n == 0 {
 		return nil

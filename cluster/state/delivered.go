@@ -9,84 +9,93 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// delivered remembers the newest version sent of each alert: entries sorted by id, 24 bytes each and
-// without pointers. Sorted slices beat maps here: half the memory, nothing for the garbage collector to
-// follow, a slice is copied by one memmove, and they are in their order when a snapshot is written.
+// delivered is a pipeline's delivered map: the newest version that was sent of each alert. The zero
+// value is empty.
 //
-// Each of the 256 shards in which it is stored has 16 slices, by the first digit of the id, since to put in
-// an entry moves those behind it: 60 on average in a map at its limit.
+// Its entries take 24 bytes, contain no pointers, and are kept in slices sorted by ID. Compared
+// with a Go map, that halves the memory, gives the garbage collector nothing to scan, lets one
+// memmove copy a slice, and keeps the entries in the order in which a snapshot writes them.
 //
-// The zero value is empty.
-type delivered struct {
+// The map is stored in 256 shards. In memory each shard is divided into 16 slices by the first hex
+// digit of the ID, because an insertion moves all later entries of its slice: 60 on average in a
+// full map.
+type deliveredMap struct {
 	shards shards
-	// unshared has a bit for each slice of a shard that was copied since the last snapshot. The others, and a shard without any bit, may
-	// belong to a snapshot, too: they are copied before they are changed.
+	// unshared has, for each shard, a bit for each slice that was copied since the last snapshot. A
+	// slice without its bit, and a shard without any bit, may be shared with a snapshot, and is
+	// copied before it is changed.
 	unshared [ShardCount]uint16
-	n        int // entries
-	// closed lists, by the 10 s in which they were last modified, the ids of closed versions, so
-	// that forgetting costs what it forgets. An id whose version has changed since may still be
-	// listed: what is there decides. Which ids are stale has no effect on the state.
+	count    int // number of entries
+	// closed indexes the IDs of closed versions by the 10 s bucket of their last modification, so
+	// that forget need not scan the whole map. An ID may stay listed after its version has changed.
+	// That has no effect on the state, because forget checks the entry itself.
 	closed        map[int64][]alert.ID
 	closedBuckets []int64 // the keys of closed, sorted
 }
 
-// shards hold all slices, which are numbered one shard after the other. A shard that never had an entry is nil, so that a small map
-// and its snapshots are small.
-type shards [ShardCount]*[perShard][]entry
+// shards holds all slices of a delivered map, numbered consecutively across the shards. A shard
+// that never had an entry is nil, so that a small map and its snapshots stay small.
+type shards [ShardCount]*[slicesPerShard][]deliveredEntry
 
-const perShard = 16
+const slicesPerShard = 16
 
-func (a *shards) slice(s int) []entry {
-	if shard := a[s/perShard]; shard != nil {
-		return shard[s%perShard]
+func (a *shards) slice(s int) []deliveredEntry {
+	if shard := a[s/slicesPerShard]; shard != nil {
+		return shard[s%slicesPerShard]
 	}
 	return nil
 }
 
 // all yields the slices that have entries, with their numbers.
-func (a *shards) all(yield func(int, []entry) bool) {
+func (a *shards) all(yield func(int, []deliveredEntry) bool) {
 	for i, shard := range a {
 		if shard == nil {
 			continue
 		}
 		for j, list := range shard {
-			if len(list) > 0 && !yield(i*perShard+j, list) {
+			if len(list) > 0 && !yield(i*slicesPerShard+j, list) {
 				return
 			}
 		}
 	}
 }
 
-// entry is one version, and the severity that was sent. They share a word.
-type entry struct {
+// entry is an alert's version and the severity that was sent, packed to save memory.
+type deliveredEntry struct {
 	id     alert.ID
 	packed int64 // Millis << 10 | severity << 8 | state
 }
 
 const severityBits = 3 << 8
 
-func newEntry(v alert.Version) entry {
-	return entry{id: v.ID, packed: int64(v.LastModified)<<10 | int64(v.State)}
+func newEntry(v alert.Version) deliveredEntry {
+	return deliveredEntry{id: v.ID, packed: int64(v.LastModified)<<10 | int64(v.State)}
 }
 
-func (e entry) lastModified() alert.Millis { return alert.Millis(e.packed >> 10) }
-func (e entry) severity() alert.Severity   { return alert.Severity(e.packed & severityBits >> 8) }
-func (e entry) isClosed() bool             { return uint8(e.packed) == alert.StateClosed }
-func (e entry) version() alert.Version {
+func (e deliveredEntry) lastModified() alert.Millis { return alert.Millis(e.packed >> 10) }
+func (e deliveredEntry) severity() alert.Severity {
+	return alert.Severity(e.packed & severityBits >> 8)
+}
+func (e deliveredEntry) isClosed() bool { return uint8(e.packed) == alert.StateClosed }
+func (e deliveredEntry) version() alert.Version {
 	return alert.Version{ID: e.id, LastModified: e.lastModified(), State: uint8(e.packed)}
 }
 
-func (e entry) withVersion(v alert.Version) entry { return newEntry(v).withSeverity(e.severity()) }
+func (e deliveredEntry) withVersion(v alert.Version) deliveredEntry {
+	return newEntry(v).withSeverity(e.severity())
+}
 
-func (e entry) withSeverity(s alert.Severity) entry {
-	return entry{id: e.id, packed: e.packed&^severityBits | int64(s)<<8}
+func (e deliveredEntry) withSeverity(s alert.Severity) deliveredEntry {
+	return deliveredEntry{id: e.id, packed: e.packed&^severityBits | int64(s)<<8}
 }
 
 // forgettable reports whether e is closed and older than bound.
-func (e entry) forgettable(bound alert.Millis) bool { return e.isClosed() && e.lastModified() < bound }
+func (e deliveredEntry) forgettable(bound alert.Millis) bool {
+	return e.isClosed() && e.lastModified() < bound
+}
 
-// shardOf mixes all bytes: the GUIDs that SCOM draws are random, but those that SQL Server makes
-// one after the other differ only in a few bytes.
+// shardOf returns the shard of id. It mixes all bytes, because SCOM's GUIDs are random, but SQL
+// Server's sequential GUIDs differ in only a few bytes.
 func shardOf(id alert.ID) uint8 {
 	hi := binary.LittleEndian.Uint64(id[:8])
 	lo := binary.LittleEndian.Uint64(id[8:])
@@ -94,21 +103,23 @@ func shardOf(id alert.ID) uint8 {
 	return uint8((h ^ h>>32) * 0xD6E8FEB86659FD93 >> 56)
 }
 
-// sliceOf is the slice that id is in.
-func sliceOf(id alert.ID) int { return int(shardOf(id))*perShard + int(id[0]>>4) }
+// sliceOf returns the number of the slice that holds id.
+func sliceOf(id alert.ID) int { return int(shardOf(id))*slicesPerShard + int(id[0]>>4) }
 
 func compareIDs(a, b alert.ID) int { return bytes.Compare(a[:], b[:]) }
 
-// find is where id is in its slice, or would have to be. Ids are mostly random: then the place follows
-// from the number, and the search looks at one or two lines of memory. It doubles its steps from there.
-func find(list []entry, id alert.ID) (int, bool) {
-	want := binary.BigEndian.Uint64(id[:8])
-	rest := binary.BigEndian.Uint64(id[8:])
+// searchEntries returns the index of id in list, or its insertion point, and whether it was found.
+// IDs are mostly random, so the search guesses the index from the ID's value, and usually touches
+// only one or two cache lines. From the guess it gallops in doubling steps, and then bisects.
+func searchEntries(list []deliveredEntry, id alert.ID) (int, bool) {
+	wantHigh := binary.BigEndian.Uint64(id[:8])
+	wantLow := binary.BigEndian.Uint64(id[8:])
 	before := func(i int) bool {
-		have := binary.BigEndian.Uint64(list[i].id[:8])
-		return have < want || have == want && binary.BigEndian.Uint64(list[i].id[8:]) < rest
+		high := binary.BigEndian.Uint64(list[i].id[:8])
+		return high < wantHigh || high == wantHigh && binary.BigEndian.Uint64(list[i].id[8:]) < wantLow
 	}
-	guess, _ := bits.Mul64(want*perShard, uint64(len(list))) // without the first digit, which all have
+
+	guess, _ := bits.Mul64(wantHigh*slicesPerShard, uint64(len(list))) // drops the first digit, which the whole slice shares
 	lo := int(guess)
 	hi := len(list)
 	if lo < hi && before(lo) {
@@ -131,6 +142,7 @@ func find(list []entry, id alert.ID) (int, bool) {
 			hi -= step
 		}
 	}
+
 	for lo < hi {
 		if mid := int(uint(lo+hi) >> 1); before(mid) {
 			lo = mid + 1
@@ -141,56 +153,57 @@ func find(list []entry, id alert.ID) (int, bool) {
 	return lo, lo < len(list) && list[lo].id == id
 }
 
-func (d *delivered) entry(id alert.ID) (entry, bool) {
-	shard := d.shards.slice(sliceOf(id))
-	i, ok := find(shard, id)
+func (d *deliveredMap) entry(id alert.ID) (deliveredEntry, bool) {
+	list := d.shards.slice(sliceOf(id))
+	i, ok := searchEntries(list, id)
 	if !ok {
-		return entry{}, false
+		return deliveredEntry{}, false
 	}
-	return shard[i], true
+	return list[i], true
 }
 
-func (d *delivered) get(id alert.ID) (alert.Version, bool) {
+func (d *deliveredMap) get(id alert.ID) (alert.Version, bool) {
 	e, ok := d.entry(id)
 	return e.version(), ok
 }
 
-// put records v unless the version that is there is v itself or newer; it reports whether it did.
-func (d *delivered) put(v alert.Version) bool {
-	s := sliceOf(v.ID)
-	i, known := find(d.shards.slice(s), v.ID)
-	if known && !v.Supersedes(d.shards.slice(s)[i].version()) {
+// put records v, unless the map already has v or a newer version. It reports whether it recorded v.
+func (d *deliveredMap) put(v alert.Version) bool {
+	sliceNum := sliceOf(v.ID)
+	i, known := searchEntries(d.shards.slice(sliceNum), v.ID)
+	if known && !v.Supersedes(d.shards.slice(sliceNum)[i].version()) {
 		return false
 	}
-	shard := d.writable(s)
+
+	list := d.writable(sliceNum)
 	if known {
-		shard[i] = shard[i].withVersion(v)
+		list[i] = list[i].withVersion(v)
 	} else {
-		d.set(s, slices.Insert(growIfFull(shard), i, newEntry(v)))
-		d.n++
+		d.setSlice(sliceNum, slices.Insert(growIfFull(list), i, newEntry(v)))
+		d.count++
 	}
 	if v.State == alert.StateClosed {
-		d.listClosed(v)
+		d.indexClosed(v)
 	}
 	return true
 }
 
-// writable is the slice, copied if a snapshot has it, too.
-func (d *delivered) writable(s int) []entry {
+// writable returns slice s for modification. It first copies a slice that a snapshot may share.
+func (d *deliveredMap) writable(s int) []deliveredEntry {
 	list := d.shards.slice(s)
-	if d.unshared[s/perShard]&(1<<(s%perShard)) == 0 {
-		list = append(make([]entry, 0, capacityFor(len(list))), list...)
-		d.set(s, list)
+	if d.unshared[s/slicesPerShard]&(1<<(s%slicesPerShard)) == 0 {
+		list = append(make([]deliveredEntry, 0, capacityFor(len(list))), list...)
+		d.setSlice(s, list)
 	}
 	return list
 }
 
-// set replaces a slice by one that no snapshot has.
-func (d *delivered) set(s int, list []entry) {
-	i := s / perShard
-	j := s % perShard
+// setSlice replaces slice s by list, which no snapshot may share.
+func (d *deliveredMap) setSlice(s int, list []deliveredEntry) {
+	i := s / slicesPerShard
+	j := s % slicesPerShard
 	if d.unshared[i] == 0 {
-		shard := new([perShard][]entry)
+		shard := new([slicesPerShard][]deliveredEntry)
 		if d.shards[i] != nil {
 			*shard = *d.shards[i]
 		}
@@ -200,15 +213,17 @@ func (d *delivered) set(s int, list []entry) {
 	d.unshared[i] |= 1 << j
 }
 
-// growIfFull grows a full shard by an eighth: append would double it, and most shards stay as they are.
-func growIfFull(shard []entry) []entry {
-	if len(shard) < cap(shard) {
-		return shard
+// growIfFull grows a full slice by about an eighth. append would double it, although most slices
+// never grow again.
+func growIfFull(list []deliveredEntry) []deliveredEntry {
+	if len(list) < cap(list) {
+		return list
 	}
-	return append(make([]entry, 0, capacityFor(len(shard))), shard...)
+	return append(make([]deliveredEntry, 0, capacityFor(len(list))), list...)
 }
 
-// capacityFor is the capacity for n entries. At most sites a slice has one or two, for each destination.
+// capacityFor returns the capacity to allocate for n entries. The spare capacity is small, because
+// at most sites a slice has only one or two entries, and each destination has its own slices.
 func capacityFor(n int) int { return n + n/8 + min(n+2, 8) }
 
 func bucketOf(m alert.Millis) int64 {
@@ -219,7 +234,8 @@ func bucketOf(m alert.Millis) int64 {
 	return b
 }
 
-func (d *delivered) listClosed(v alert.Version) {
+// indexClosed adds v to the index of closed versions.
+func (d *deliveredMap) indexClosed(v alert.Version) {
 	if d.closed == nil {
 		d.closed = map[int64][]alert.ID{}
 	}
@@ -232,82 +248,86 @@ func (d *delivered) listClosed(v alert.Version) {
 	d.closed[b] = append(ids, v.ID)
 }
 
-// forget drops closed versions last modified before the 10 s in which before lies. Open ones stay,
-// however old. It reports whether it dropped any.
-func (d *delivered) forget(before alert.Millis) bool {
-	due, _ := slices.BinarySearch(d.closedBuckets, bucketOf(before))
-	if due == 0 {
+// forget drops the closed versions that were last modified before the 10 s bucket that contains
+// before. Open versions stay, however old they are. It reports whether it dropped any.
+func (d *deliveredMap) forget(before alert.Millis) bool {
+	expiredBuckets, _ := slices.BinarySearch(d.closedBuckets, bucketOf(before))
+	if expiredBuckets == 0 {
 		return false
 	}
+
 	bound := forgetBound(before)
-	had := d.n
+	countBefore := d.count
 	listed := 0
-	for _, b := range d.closedBuckets[:due] {
+	for _, b := range d.closedBuckets[:expiredBuckets] {
 		listed += len(d.closed[b])
 	}
-	if listed > d.n/16 {
-		// One pass over everything is cheaper than moving the rest of a shard for each entry.
-		d.removeIf(func(e entry) bool { return e.forgettable(bound) })
+	if listed > d.count/16 {
+		// One pass over the whole map is cheaper than shifting a slice for each entry.
+		d.removeIf(func(e deliveredEntry) bool { return e.forgettable(bound) })
 	} else {
-		for _, b := range d.closedBuckets[:due] {
+		for _, b := range d.closedBuckets[:expiredBuckets] {
 			d.removeForgettable(d.closed[b], bound)
 		}
 	}
-	for _, b := range d.closedBuckets[:due] {
+
+	for _, b := range d.closedBuckets[:expiredBuckets] {
 		delete(d.closed, b)
 	}
-	d.closedBuckets = slices.Delete(d.closedBuckets, 0, due)
-	return d.n != had
+	d.closedBuckets = slices.Delete(d.closedBuckets, 0, expiredBuckets)
+	return d.count != countBefore
 }
 
+// forgetBound rounds before down to the start of its bucket.
 func forgetBound(before alert.Millis) alert.Millis {
 	return alert.Millis(bucketOf(before) * bucketMillis)
 }
 
-func (d *delivered) removeForgettable(ids []alert.ID, bound alert.Millis) {
+func (d *deliveredMap) removeForgettable(ids []alert.ID, bound alert.Millis) {
 	for _, id := range ids {
 		s := sliceOf(id)
-		i, known := find(d.shards.slice(s), id)
+		i, known := searchEntries(d.shards.slice(s), id)
 		if !known || !d.shards.slice(s)[i].forgettable(bound) {
 			continue
 		}
-		d.set(s, slices.Delete(d.writable(s), i, i+1))
-		d.n--
+		d.setSlice(s, slices.Delete(d.writable(s), i, i+1))
+		d.count--
 	}
 }
 
-// removeIf leaves a shard as it is if nothing in it is dropped, and gives back the memory of the
-// others.
-func (d *delivered) removeIf(drop func(entry) bool) {
-	for s, shard := range d.shards.all {
-		gone := 0
-		for _, e := range shard {
+// removeIf removes the entries for which drop returns true. It reallocates the slices that shrink,
+// to release their memory.
+func (d *deliveredMap) removeIf(drop func(deliveredEntry) bool) {
+	for sliceNum, list := range d.shards.all {
+		dropped := 0
+		for _, e := range list {
 			if drop(e) {
-				gone++
+				dropped++
 			}
 		}
-		if gone == 0 {
+		if dropped == 0 {
 			continue
 		}
-		left := make([]entry, 0, capacityFor(len(shard)-gone))
-		for _, e := range shard {
+
+		kept := make([]deliveredEntry, 0, capacityFor(len(list)-dropped))
+		for _, e := range list {
 			if !drop(e) {
-				left = append(left, e)
+				kept = append(kept, e)
 			}
 		}
-		d.set(s, left)
-		d.n -= gone
+		d.setSlice(sliceNum, kept)
+		d.count -= dropped
 	}
 }
 
 // rewind drops every version last modified at or after to, open or closed.
-func (d *delivered) rewind(to alert.Millis) {
-	d.removeIf(func(e entry) bool { return e.lastModified() >= to })
-	d.relist()
+func (d *deliveredMap) rewind(to alert.Millis) {
+	d.removeIf(func(e deliveredEntry) bool { return e.lastModified() >= to })
+	d.rebuildClosedIndex()
 }
 
-// markDue marks every version last modified at or after to.
-func (d *delivered) markDue(to alert.Millis) {
+// markForResend marks every version last modified at or after to, so that it is sent again.
+func (d *deliveredMap) markForResend(to alert.Millis) {
 	to = max(to, minMillis+1) // a mark may be a millisecond older
 	for s, list := range d.shards.all {
 		for i, e := range list {
@@ -316,51 +336,53 @@ func (d *delivered) markDue(to alert.Millis) {
 			}
 		}
 	}
-	d.relist()
+	d.rebuildClosedIndex()
 }
 
-// relist makes the list of closed versions again from what is there.
-func (d *delivered) relist() {
+// rebuildClosedIndex rebuilds the index of closed versions from the entries.
+func (d *deliveredMap) rebuildClosedIndex() {
 	d.closed = nil
 	d.closedBuckets = nil
 	for _, list := range d.shards.all {
 		for _, e := range list {
 			if e.isClosed() {
-				d.listClosed(e.version())
+				d.indexClosed(e.version())
 			}
 		}
 	}
 }
 
-// fits reports whether at most MaxRemembered entries are there once sent and handled are recorded and
-// what lies before before is forgotten.
-func (d *delivered) fits(before alert.Millis, sent, handled []alert.Version) bool {
-	if d.n+len(sent)+len(handled) <= MaxRemembered {
+// fits reports whether the map would have at most MaxRemembered entries after recording sent and
+// handled, and then calling forget(before).
+func (d *deliveredMap) fits(before alert.Millis, sent, handled []alert.Version) bool {
+	if d.count+len(sent)+len(handled) <= MaxRemembered {
 		return true
 	}
+
 	bound := forgetBound(before)
-	after := make(map[alert.ID]entry, len(sent)+len(handled))
+	updated := make(map[alert.ID]deliveredEntry, len(sent)+len(handled))
 	for _, list := range [][]alert.Version{sent, handled} {
 		for _, v := range list {
 			old, known := d.get(v.ID)
-			if e, twice := after[v.ID]; twice {
+			if e, repeated := updated[v.ID]; repeated {
 				old = e.version()
 				known = true
 			}
 			if !known || v.Supersedes(old) {
-				after[v.ID] = newEntry(v)
+				updated[v.ID] = newEntry(v)
 			}
 		}
 	}
+
 	n := 0
-	for _, e := range after {
+	for _, e := range updated {
 		if !e.forgettable(bound) {
 			n++
 		}
 	}
 	for _, list := range d.shards.all {
 		for _, e := range list {
-			if _, replaced := after[e.id]; !replaced && !e.forgettable(bound) {
+			if _, replaced := updated[e.id]; !replaced && !e.forgettable(bound) {
 				n++
 			}
 		}
@@ -368,8 +390,8 @@ func (d *delivered) fits(before alert.Millis, sent, handled []alert.Version) boo
 	return n <= MaxRemembered
 }
 
-// each calls f for each version, in the one order of shard and id.
-func (d *delivered) each(f func(alert.Version)) {
+// each calls f for each version, ordered by shard and ID.
+func (d *deliveredMap) each(f func(alert.Version)) {
 	for _, list := range d.shards.all {
 		for _, e := range list {
 			f(e.version())
@@ -377,8 +399,8 @@ func (d *delivered) each(f func(alert.Version)) {
 	}
 }
 
-// share is a copy of the shards for a snapshot; what it refers to is not changed any more.
-func (d *delivered) share() *shards {
+// share returns the shards for a snapshot. From then on, the map copies a slice before changing it.
+func (d *deliveredMap) share() *shards {
 	clear(d.unshared[:])
 	all := d.shards
 	return &all

@@ -23,23 +23,23 @@ func TestFindInIDsOfAnyKind(t *testing.T) {
 		"all at the top":           func(i int) alert.ID { return alert.ID{0x0F, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, byte(i >> 8), byte(i)} },
 	} {
 		for _, n := range []int{0, 1, 2, 3, 5, 17, 500} {
-			var list []entry
+			var list []deliveredEntry
 			for i := range 2 * n {
-				list = append(list, entry{id: next(i)})
+				list = append(list, deliveredEntry{id: next(i)})
 			}
-			slices.SortFunc(list, func(a, b entry) int { return compareIDs(a.id, b.id) })
-			var there []entry
+			slices.SortFunc(list, func(a, b deliveredEntry) int { return compareIDs(a.id, b.id) })
+			var there []deliveredEntry
 			for i, e := range list {
 				if i%2 == 0 {
 					there = append(there, e)
 				}
 			}
 			for i, e := range list {
-				if at, found := find(there, e.id); at != (i+1)/2 || found != (i%2 == 0) {
+				if at, found := searchEntries(there, e.id); at != (i+1)/2 || found != (i%2 == 0) {
 					t.Fatalf("%s, number %d of %d: got %d, %v", kind, i, len(list), at, found)
 				}
 			}
-			if at, found := find(there, next(3000)); found || at > len(there) {
+			if at, found := searchEntries(there, next(3000)); found || at > len(there) {
 				t.Fatalf("%s: got %d, %v for an id that is not there", kind, at, found)
 			}
 		}

@@ -134,7 +134,7 @@ func TestASplitSettleFitsAndLeavesNothingOut(t *testing.T) {
 		t.Errorf("%d settlements in %d pieces, want 5100 in 4", len(got), len(pieces))
 	}
 	for i, x := range got {
-		if want := whole.Results[i]; x.ID != want.ID || x.Outcome != want.Outcome || x.Reason != human.Truncate(want.Reason, maxReason) {
+		if want := whole.Results[i]; x.ID != want.ID || x.Outcome != want.Outcome || x.Reason != human.Truncate(want.Reason, maxReasonBytes) {
 			t.Fatalf("settlement %d is %.80v, want that of %s", i, x, want.ID)
 		}
 	}
@@ -146,9 +146,9 @@ func TestASplitSettleFitsAndLeavesNothingOut(t *testing.T) {
 func TestAnAdoptionBeyondTheHardLimitIsRefused(t *testing.T) {
 	s := started(t)
 	op := AdoptOutbox{Node: "n", Requests: []CloseRequest{request(1)}}
-	s.outbox.bytes = MaxOutboxBytes - op.Requests[0].size() + 1 // as if so many waited
+	s.outbox.pendingBytes = MaxOutboxBytes - op.Requests[0].size() + 1 // as if so many waited
 	mustRefuse(t, s, 1, op, ErrOutboxFull)
-	s.outbox.bytes--
+	s.outbox.pendingBytes--
 	mustApply(t, s, 1, op)
 }
 

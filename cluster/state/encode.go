@@ -12,100 +12,103 @@ import (
 // commandVersion is the first byte of every command.
 const commandVersion = 1
 
-// The kinds are in logs on disk: never renumber, never reuse.
+// These numbers are stored in logs on disk. Never renumber or reuse them.
 const (
-	kindTermStart          kind = 1
-	kindCommit             kind = 2
-	kindSetConfig          kind = 3
-	kindSetManagementGroup kind = 4
-	kindRewind             kind = 5
-	kindUnpark             kind = 6
-	kindSetPipelines       kind = 7
-	kindSetMaintenance     kind = 8
-	kindAdoptPipeline      kind = 9
-	kindAdoptSettings      kind = 10
-	kindAdoptNote          kind = 11
-	kindAccept             kind = 12
-	kindSettle             kind = 13
-	kindRetry              kind = 14
-	kindDiscard            kind = 15
-	kindAdoptOutbox        kind = 16
-	kindCommitRewound      kind = 17 // a Commit to a pipeline that was rewound before
-	kindBegin              kind = 18
-	kindNoteLogon          kind = 19
-	kindUncheckedLogon     kind = 20 // a NoteLogon of LogonUnchecked
-	kindSend               kind = 21
-	kindCancelSend         kind = 22
-	kindRewindKeeping      kind = 23 // a Rewind with Keep
-	kindAmend              kind = 24
-	kindDowngrade          kind = 25
-	kindPasswordMark       kind = 26
-	kindSetMute            kind = 27
-	kindSetExtendedMute    kind = 28
+	kindTermStart          opKind = 1
+	kindCommit             opKind = 2
+	kindSetConfig          opKind = 3
+	kindSetManagementGroup opKind = 4
+	kindRewind             opKind = 5
+	kindUnpark             opKind = 6
+	kindSetPipelines       opKind = 7
+	kindSetMaintenance     opKind = 8
+	kindAdoptPipeline      opKind = 9
+	kindAdoptSettings      opKind = 10
+	kindAdoptNote          opKind = 11
+	kindAccept             opKind = 12
+	kindSettle             opKind = 13
+	kindRetry              opKind = 14
+	kindDiscard            opKind = 15
+	kindAdoptOutbox        opKind = 16
+	kindCommitRewound      opKind = 17 // a Commit to a pipeline that was rewound before
+	kindBegin              opKind = 18
+	kindNoteLogon          opKind = 19
+	kindUncheckedLogon     opKind = 20 // a NoteLogon of LogonUnchecked
+	kindSend               opKind = 21
+	kindCancelSend         opKind = 22
+	kindRewindKeeping      opKind = 23 // a Rewind with Keep
+	kindAmend              opKind = 24
+	kindDowngrade          opKind = 25
+	kindPasswordMark       opKind = 26
+	kindSetMute            opKind = 27
+	kindSetExtendedMute    opKind = 28
 )
 
-// MaxKind is the highest number of an op that this program knows. A leader proposes an op (KindOf) only if
-// every member knows it, since a member that does not must stop.
+// MaxKind is the highest kind of op that this release supports. A leader proposes an op only if
+// every member supports its kind (see KindOf), because a member must stop at an unknown command.
 const MaxKind = byte(kindSetExtendedMute)
 
-// KindOf is the number of the op in commands.
+// KindOf returns the number that identifies op's kind in an encoded command.
 func KindOf(op Op) byte { return byte(op.kind()) }
 
-func (TermStart) kind() kind          { return kindTermStart }
-func (SetConfig) kind() kind          { return kindSetConfig }
-func (SetManagementGroup) kind() kind { return kindSetManagementGroup }
-func (Unpark) kind() kind             { return kindUnpark }
-func (SetPipelines) kind() kind       { return kindSetPipelines }
-func (SetMaintenance) kind() kind     { return kindSetMaintenance }
-func (AdoptPipeline) kind() kind      { return kindAdoptPipeline }
-func (AdoptSettings) kind() kind      { return kindAdoptSettings }
-func (AdoptNote) kind() kind          { return kindAdoptNote }
-func (Accept) kind() kind             { return kindAccept }
-func (Settle) kind() kind             { return kindSettle }
-func (Retry) kind() kind              { return kindRetry }
-func (Discard) kind() kind            { return kindDiscard }
-func (AdoptOutbox) kind() kind        { return kindAdoptOutbox }
-func (Begin) kind() kind              { return kindBegin }
-func (Send) kind() kind               { return kindSend }
-func (CancelSend) kind() kind         { return kindCancelSend }
-func (Amend) kind() kind              { return kindAmend }
-func (Downgrade) kind() kind          { return kindDowngrade }
-func (PasswordMark) kind() kind       { return kindPasswordMark }
+func (TermStart) kind() opKind          { return kindTermStart }
+func (SetConfig) kind() opKind          { return kindSetConfig }
+func (SetManagementGroup) kind() opKind { return kindSetManagementGroup }
+func (Unpark) kind() opKind             { return kindUnpark }
+func (SetPipelines) kind() opKind       { return kindSetPipelines }
+func (SetMaintenance) kind() opKind     { return kindSetMaintenance }
+func (AdoptPipeline) kind() opKind      { return kindAdoptPipeline }
+func (AdoptSettings) kind() opKind      { return kindAdoptSettings }
+func (AdoptNote) kind() opKind          { return kindAdoptNote }
+func (Accept) kind() opKind             { return kindAccept }
+func (Settle) kind() opKind             { return kindSettle }
+func (Retry) kind() opKind              { return kindRetry }
+func (Discard) kind() opKind            { return kindDiscard }
+func (AdoptOutbox) kind() opKind        { return kindAdoptOutbox }
+func (Begin) kind() opKind              { return kindBegin }
+func (Send) kind() opKind               { return kindSend }
+func (CancelSend) kind() opKind         { return kindCancelSend }
+func (Amend) kind() opKind              { return kindAmend }
+func (Downgrade) kind() opKind          { return kindDowngrade }
+func (PasswordMark) kind() opKind       { return kindPasswordMark }
 
-// kind makes a difference so that logs from before there were rewinds are understood.
-func (c Commit) kind() kind {
+// kind keeps the original kind for a pipeline that was never rewound, so that logs without rewind
+// counts stay readable.
+func (c Commit) kind() opKind {
 	if c.Rewinds > 0 {
 		return kindCommitRewound
 	}
 	return kindCommit
 }
 
-// kind makes a difference for an event that members of older versions do not know.
-func (l NoteLogon) kind() kind {
+// kind has a separate value for LogonUnchecked, which older releases do not support.
+func (l NoteLogon) kind() opKind {
 	if l.Event == LogonUnchecked {
 		return kindUncheckedLogon
 	}
 	return kindNoteLogon
 }
 
-// kind makes a difference because members of older versions would forget what Keep keeps.
-func (r Rewind) kind() kind {
+// kind has a separate value for KeepDelivered, because older releases would drop the versions that
+// it keeps.
+func (r Rewind) kind() opKind {
 	if r.KeepDelivered {
 		return kindRewindKeeping
 	}
 	return kindRewind
 }
 
-// kind differs for an extended mute, so that a member of 0.6.0 cannot take it for a wider one.
-func (op SetMute) kind() kind {
+// kind has a separate value for an extended mute, so that release 0.6.0 cannot mistake it for a
+// wider mute.
+func (op SetMute) kind() opKind {
 	if op.IsExtended() {
 		return kindSetExtendedMute
 	}
 	return kindSetMute
 }
 
-// Encode is c as bytes for the log. The error names the field that is out of bounds, or says that
-// the command is longer than MaxCommandBytes. What Encode accepts, Decode accepts, in every later version too.
+// Encode returns c as bytes for the log. It fails if a field is out of bounds, or the command is
+// longer than MaxCommandBytes. Decode accepts the result, in all later releases too.
 func Encode(c Command) ([]byte, error) {
 	size := 256
 	if op, ok := c.Op.(Commit); ok {
@@ -114,7 +117,7 @@ func Encode(c Command) ([]byte, error) {
 	return encodeTo(make([]byte, 0, size), c)
 }
 
-// encodeTo appends what Encode returns to dst. On an error it returns dst as it was.
+// encodeTo appends the encoding of c to dst. On an error it returns dst unchanged.
 func encodeTo(dst []byte, c Command) ([]byte, error) {
 	if err := validate(c); err != nil {
 		return dst, fmt.Errorf("encode command: %w", err)
@@ -127,12 +130,12 @@ func encodeTo(dst []byte, c Command) ([]byte, error) {
 }
 
 func appendOp(dst []byte, op Op) []byte {
-	f := fields{b: dst}
-	ops[op.kind()](&f, op)
-	return f.b
+	f := codec{out: dst}
+	opCodecs[op.kind()](&f, op)
+	return f.out
 }
 
-func appendCarry(dst []byte, names map[string]string) []byte {
+func appendPreviousNames(dst []byte, names map[string]string) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(names)))
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		dst = appendString(appendString(dst, name), names[name])

@@ -5,16 +5,17 @@ import (
 	"io"
 )
 
-// Formats is what a program must know to read something that is stored, or what it knows.
+// Formats are the format versions that stored data requires, or that a release supports.
 type Formats struct {
 	Command  byte `json:"Command"`  // the highest kind; 0: there is no command
 	Snapshot byte `json:"Snapshot"` // the version; 0: there is no snapshot
 }
 
-// SupportedFormats are the formats that this program reads.
+// SupportedFormats returns the newest formats that this release reads.
 func SupportedFormats() Formats { return Formats{Command: MaxKind, Snapshot: snapshotVersion} }
 
-// KindOfEncoded is KindOf an encoded command, without decoding it.
+// KindOfEncoded returns the kind of an encoded command without decoding it, or 0 if it is too
+// short.
 func KindOfEncoded(command []byte) byte {
 	if len(command) < 2 {
 		return 0
@@ -22,7 +23,7 @@ func KindOfEncoded(command []byte) byte {
 	return command[1]
 }
 
-// SnapshotFormat is the version of the snapshot that r begins with.
+// SnapshotFormat reads the header of a snapshot, and returns its format version.
 func SnapshotFormat(r io.Reader) (byte, error) {
 	var head [len(snapshotMagic) + 1]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -31,5 +32,6 @@ func SnapshotFormat(r io.Reader) (byte, error) {
 	return head[len(snapshotMagic)], nil
 }
 
-// Format is the version that a snapshot of the state would have now. A program that knows it can also read the stored parts.
+// Format returns the format version that a snapshot of the state would have. A release that
+// supports this version can also read the stored parts.
 func (s *State) Format() byte { return s.Snapshot().version() }

@@ -152,14 +152,14 @@ func TestAnOlderSnapshotIsRestored(t *testing.T) {
 // Settings of 50 KB were committed, and a program that allowed 40 KB ended at each start: every limit was part of the format. What is here has
 // been written under higher limits than today's.
 func TestCommandsBeyondTheLimitsAreReadAndApplied(t *testing.T) {
-	long, kinds := strings.Repeat("x", 300), make([]string, maxKinds+1)
+	long, kinds := strings.Repeat("x", 300), make([]string, maxAlarmKinds+1)
 	for i := range kinds {
 		kinds[i] = fmt.Sprintf("%s%03d", long, i)
 	}
 	large := with(fullRequest(1), func(q *CloseRequest) {
 		q.ID, q.IdempotencyKey, q.Node, q.Comment = long, long, long, strings.Repeat("c", MaxRequestBytes)
 		q.Fields = nil
-		for i := range maxFields + 1 {
+		for i := range maxRequestFields + 1 {
 			q.Fields = append(q.Fields, Field{fmt.Sprintf("%s%03d", long, i), "v"})
 		}
 	})
@@ -208,24 +208,24 @@ func TestCommandsBeyondTheLimitsAreReadAndApplied(t *testing.T) {
 }
 
 func TestASnapshotBeyondTheLimitsIsRestored(t *testing.T) {
-	for name, grow := range map[string]func(d *data){
-		"flags": func(d *data) {
-			d.flags = nil
+	for name, grow := range map[string]func(d *contents){
+		"flags": func(d *contents) {
+			d.maintenance = nil
 			for i := range maxMaintenance + 1 {
-				d.flags = append(d.flags, Maintenance{Node: fmt.Sprintf("n%03d", i), At: t0})
+				d.maintenance = append(d.maintenance, Maintenance{Node: fmt.Sprintf("n%03d", i), At: t0})
 			}
 		},
-		"notes":           func(d *data) { d.notes = make([]Note, maxNotes+1) },
-		"leader changes":  func(d *data) { d.changes = make([]LeaderChange, maxChanges+1) },
-		"parked requests": func(d *data) { d.outbox.parked["q"].Reason = strings.Repeat("x", 100_000); d.fillParked(170) },
-		"settled": func(d *data) {
+		"notes":           func(d *contents) { d.notes = make([]Note, maxNotes+1) },
+		"leader changes":  func(d *contents) { d.leaderChanges = make([]LeaderChange, maxLeaderChanges+1) },
+		"parked requests": func(d *contents) { d.outbox.parked["q"].Reason = strings.Repeat("x", 100_000); d.fillParked(170) },
+		"settled": func(d *contents) {
 			for i := range MaxCompleted {
 				d.outbox.recordCompleted(CloseRequest{ID: fmt.Sprint("s", i), At: t0}, RequestDone, "", t0)
 			}
 		},
 	} {
 		s := furnished(t, 1)
-		grow(&s.data)
+		grow(&s.contents)
 		want, got := snapshotBytes(t, s), New()
 		if err := got.Restore(bytes.NewReader(want)); err != nil || !bytes.Equal(snapshotBytes(t, got), want) {
 			t.Errorf("more %s than may be: %v", name, err)
@@ -237,8 +237,8 @@ func TestASnapshotBeyondTheLimitsIsRestored(t *testing.T) {
 // that node alone.
 func TestLimitsOfWhatIsAppliedNeverChange(t *testing.T) {
 	got := fmt.Sprint(MaxRemembered, MaxParked, MaxParkedBytes, MaxOutbox, MaxOutboxBytes, MaxCompleted,
-		completedRetention, MaxPipelines, maxKinds, MaxConfigVersions,
-		maxChanges, maxText, maxNotes, maxNoteText, maxReason, maxMaintenance, maxLogons, logonRetention,
+		completedRetention, MaxPipelines, maxAlarmKinds, MaxConfigVersions,
+		maxLeaderChanges, maxTextBytes, maxNotes, maxNoteBytes, maxReasonBytes, maxMaintenance, maxLogons, logonRetention,
 		maxUnknownOutcomes, RemovedPipelineRetention, bucketMillis, maxMutes)
 	const want = "500000 1000 16777216 1000000 1073741824 1000 24h0m0s 64 64 20 100 512 50 2048 1024 32 64 24h0m0s 2 168h0m0s 10000 2000"
 	if got != want {

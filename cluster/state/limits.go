@@ -6,77 +6,84 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Limits of what may be proposed. Encode holds commands to them, and nothing that reads does: what was written under a higher one stays
-// readable. Each may be lowered, if what is stored can still be handed over (Merge). A higher one needs a new kind of command, since
-// the first released versions hold to these when they read, too, and would stop.
+// Limits for proposals. Encode enforces them but decoding does not, so data that was written under
+// a higher limit stays readable. A limit may be lowered if Merge can still hand over the stored
+// data. Raising one needs a new kind of command, because the first releases also enforce these
+// limits when they decode, and would stop.
 const (
-	// MaxCommandBytes is the most bytes an encoded command may have: raft advises against long
-	// entries, since heartbeats wait behind them.
+	// MaxCommandBytes limits an encoded command. The raft library advises against long entries,
+	// because heartbeats wait behind them.
 	MaxCommandBytes = 64 << 10
-	// MaxRequestBytes bounds one request as it is encoded: SCOM's fields have 255 characters, and a few of them must fit into a command.
+	// MaxRequestBytes limits an encoded close request. SCOM's fields have 255 characters, and a few
+	// requests must fit into a command.
 	MaxRequestBytes = 16 << 10
-	// MaxConfigBytes leaves room in a command for the author and the token.
+	// MaxConfigBytes limits the text of the settings. It leaves space in a command for the author
+	// and the token.
 	MaxConfigBytes = 60 << 10
 	// MaxNameBytes bounds the names of pipelines, nodes, clusters and management groups.
 	MaxNameBytes = 255
 
-	maxKindName  = 64      // bytes
-	maxRequestID = 64      // bytes; it is part of a comment in SCOM
-	maxFields    = 32      // of a request; SCOM has twelve that may be changed
-	maxMuteText  = 4 << 10 // bytes of host, alert, object, author and comment together; the commands allow less
+	maxAlarmKindBytes = 64
+	maxRequestIDBytes = 64      // the ID is part of a comment in SCOM
+	maxRequestFields  = 32      // SCOM has twelve fields that may be changed
+	maxMuteTextBytes  = 4 << 10 // host, alert, object, author and comment together; the CLI allows less
 )
 
-// Limits that commands are applied with. They are replicated behaviour: nodes of all versions must
-// make the same of the same log, today and when it is read again. So none of them ever changes.
-// Another one needs a new kind of command, or a command that carries it, as Accept does.
+// Limits that apply when a command is applied. They must never change, because nodes of all
+// releases must derive the same state from the same log. A different limit needs a new kind of
+// command, or a command that carries the limit, as Accept does.
 const (
 	// MaxRemembered bounds one pipeline's delivered map; 500,000 entries take about 20 MB.
 	MaxRemembered = 500_000
-	// MaxParked and MaxParkedBytes bound one pipeline's parked entries. A person must look at each
-	// of them; a thousand are one fault a thousand times.
+	// MaxParked and MaxParkedBytes bound one pipeline's parked entries, and also the parked close
+	// requests. An operator must review each entry, and a thousand entries are most likely one
+	// repeated fault.
 	MaxParked      = 1000
 	MaxParkedBytes = 16 << 20
-	// MaxOutbox and MaxOutboxBytes bound the requests that wait. The limits of the settings go up
-	// to this.
+	// MaxOutbox and MaxOutboxBytes bound the pending close requests. The settings may choose lower
+	// limits.
 	MaxOutbox      = 1_000_000
 	MaxOutboxBytes = 1 << 30
-	// MaxCompleted and completedRetention bound the settled requests that are remembered: for the page, and so that a repeated Key is known.
+	// MaxCompleted and completedRetention bound the completed close requests. These are kept for
+	// display, and to recognise a repeated Idempotency-Key.
 	MaxCompleted       = 1000
 	completedRetention = 24 * time.Hour
-	// MaxPipelines includes the removed ones that are still kept.
+	// MaxPipelines bounds the number of pipelines, including removed ones that are still kept.
 	MaxPipelines = 64
-	// MaxConfigVersions of the settings are kept for a rollback.
+	// MaxConfigVersions is the number of versions of the settings that are kept for a rollback.
 	MaxConfigVersions = 20
 
-	// maxMutes has room for the 500 active mutes of each side of a split pair, and for as many that have ended.
+	// maxMutes allows for 500 active mutes on each side of a split pair, and as many ended ones.
 	maxMutes = 2000
 
-	maxSendRequests = 1000 // alerts to be sent whatever the Filter says, of a pipeline
-	maxKinds        = 64   // raised self-alerts of a pipeline; the kinds are a closed set of a few
-	maxChanges      = 100  // leader changes kept for the page
-	maxText         = 512  // bytes kept of a reason or author: a sentence, not a document
-	maxNotes        = 50   // notes of merges kept for the page
-	maxNoteText     = 2048
-	maxReason       = 1 << 10 // bytes kept of SCOM's words about a request
-	// maxMaintenance bounds the nodes with a flag. Their notes, and the three of Merge's own, fit in maxNotes.
+	maxSendRequests  = 1000 // per pipeline
+	maxAlarmKinds    = 64   // raised alarms per pipeline; only a few kinds exist
+	maxLeaderChanges = 100  // kept for display
+	maxTextBytes     = 512  // a longer reason or author is truncated
+	maxNotes         = 50   // merge notes kept for display
+	maxNoteBytes     = 2048
+	maxReasonBytes   = 1 << 10 // a longer response from SCOM to a close request is truncated
+	// maxMaintenance bounds the nodes in maintenance. A merge note for each of them, and three more
+	// from Merge, fit in maxNotes.
 	maxMaintenance   = 32
-	maxLogons        = 64             // accounts and their secrets
+	maxLogons        = 64             // pairs of account and secret
 	maxPasswordMarks = 64             // one for each account
-	logonRetention   = 24 * time.Hour // without news
-	// maxUnknownOutcomes is how many tries to log on in a row may end with an unknown outcome: a node
-	// was killed in the middle.
+	logonRetention   = 24 * time.Hour // counted from the later of LogonBlock.At and Until
+	// maxUnknownOutcomes is the number of consecutive logon attempts without an outcome at which
+	// logons pause. An attempt has no outcome if its node was killed during it.
 	maxUnknownOutcomes = 2
 
-	// bucketMillis is the grain in which closed versions are forgotten.
+	// bucketMillis is the granularity with which closed versions are forgotten.
 	bucketMillis = 10_000
 )
 
-// RemovedPipelineRetention is how long a removed pipeline is kept: one taken out by mistake comes back where it was.
-// Its parked entries are kept as long, and do not affect the status.
+// RemovedPipelineRetention is how long a removed pipeline is kept, so that a pipeline that was
+// removed by mistake can resume at its position. Its parked entries are kept as long, but do not
+// affect the status.
 const RemovedPipelineRetention = 7 * 24 * time.Hour
 
-// The times that commands may carry are those that can be printed: years 0 to 9999. A version's
-// time is packed next to its state in 64 bits, which needs a bound anyway.
+// Commands may carry only times that can be printed, in the years 0 to 9999. A bound is needed
+// anyway, because a version's time and state are packed into 64 bits.
 const (
 	minMillis alert.Millis = -62_167_219_200_000
 	maxMillis alert.Millis = 253_402_300_799_999

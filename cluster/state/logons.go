@@ -9,36 +9,38 @@ import (
 	"time"
 )
 
-// LogonBlock is a reason not to log on to SCOM with one secret of an account: that it was refused, or is
-// being tried.
+// LogonBlock records that a logon to SCOM with one secret of an account was rejected, or is in
+// progress. All nodes use it to avoid locking the account.
 type LogonBlock struct {
-	Account string // as people write it; case does not count
-	// SecretHash tells the account's secrets apart. It has few bits on purpose: they must not help to guess a password.
+	Account string // as configured; compared without regard to case
+	// SecretHash distinguishes the account's secrets. It is short on purpose, so that it does not
+	// help to guess a password.
 	SecretHash   uint16
-	Rejections   uint64    // how often in a row
-	OpenAttempts uint64    // tries since the last outcome that nobody knows the outcome of
-	At           time.Time // of the last refusal; without one, of the first try
-	Until        time.Time // nobody tries before; zero: anybody may
-	Reason       string    // the console's words
+	Rejections   uint64    // consecutive rejections
+	OpenAttempts uint64    // attempts since the last outcome whose own outcome is unknown
+	At           time.Time // time of the last rejection, or else of the first attempt
+	Until        time.Time // no node may try before this time; zero if there is no pause
+	Reason       string    // the console's response
 	Console      string
-	Node         string // that was refused
+	Node         string // the node that was rejected
 }
 
-// LogonEvent is what happened to a log-on.
+// LogonEvent is a step or the outcome of a logon attempt.
 type LogonEvent uint8
 
-// The events of a log-on.
+// The events of a logon attempt.
 const (
-	LogonBegun     LogonEvent = iota + 1 // it is about to be tried
-	LogonRejected                        // the console has refused it
-	LogonAccepted                        // the console has accepted it: its Logon is removed
-	LogonUnchecked                       // nobody has looked at it, such as behind a wrong URL: as if it had not been tried
+	LogonBegun     LogonEvent = iota + 1 // the attempt is about to be made
+	LogonRejected                        // the console rejected the credentials
+	LogonAccepted                        // the console accepted the credentials; removes the LogonBlock
+	LogonUnchecked                       // nothing checked the credentials, as with a wrong URL; cancels the attempt
 )
 
-// NoteLogon tells all nodes about a log-on at SCOM, so that none tries again what was refused a
-// minute ago. Begun is refused with ErrStale where nobody may try, and counts as a refusal until
-// Until if the try before had no outcome either. A refusal that is known already, by its time,
-// changes nothing.
+// NoteLogon records a logon event, so that no node retries credentials that SCOM has just rejected.
+//
+// LogonBegun is rejected with ErrStale during a pause. If the previous attempt has no outcome
+// either, it starts a pause that lasts until Until. A LogonRejected that is no newer than the
+// recorded rejection changes nothing.
 type NoteLogon struct {
 	Account    string
 	SecretHash uint16
@@ -50,14 +52,14 @@ type NoteLogon struct {
 	Node       string
 }
 
-// LogonBlocks lists the reasons not to log on, by account and secret.
+// LogonBlocks lists all blocks, sorted by account and secret.
 func (s *State) LogonBlocks() []LogonBlock {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return slices.Clone(s.logons)
 }
 
-// LogonBlock is the reason not to log on with that secret; ok is false if there is none.
+// LogonBlock returns the block for this account and secret, if there is one.
 func (s *State) LogonBlock(account string, secret uint16) (l LogonBlock, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -72,15 +74,15 @@ func compareLogons(l LogonBlock, m LogonBlock) int {
 	return cmp.Or(strings.Compare(strings.ToLower(l.Account), strings.ToLower(m.Account)), cmp.Compare(l.SecretHash, m.SecretHash))
 }
 
-// logons are sorted, at most maxLogons. The list is replaced, never changed: a snapshot may have
-// it.
-type logons []LogonBlock
+// logonBlocks is a sorted list of at most maxLogons blocks. It is copied on write, because a
+// snapshot may share it.
+type logonBlocks []LogonBlock
 
-func (ls logons) find(account string, secret uint16) (int, bool) {
+func (ls logonBlocks) find(account string, secret uint16) (int, bool) {
 	return slices.BinarySearchFunc(ls, LogonBlock{Account: account, SecretHash: secret}, compareLogons)
 }
 
-func (ls *logons) recordEvent(op *NoteLogon) (Result, Parts) {
+func (ls *logonBlocks) recordEvent(op *NoteLogon) (Result, Parts) {
 	i, known := ls.find(op.Account, op.SecretHash)
 	if op.Event == LogonAccepted {
 		if !known {
@@ -89,54 +91,56 @@ func (ls *logons) recordEvent(op *NoteLogon) (Result, Parts) {
 		*ls = slices.Delete(slices.Clone(*ls), i, i+1)
 		return Result{}, partsOf(Part{Kind: PartLogons})
 	}
-	l := LogonBlock{Account: op.Account, SecretHash: op.SecretHash, At: op.At}
+
+	block := LogonBlock{Account: op.Account, SecretHash: op.SecretHash, At: op.At}
 	if known {
-		l = (*ls)[i]
+		block = (*ls)[i]
 	}
 	if op.Event == LogonUnchecked {
-		return ls.cancelAttempt(l, op.At)
+		return ls.cancelAttempt(block, op.At)
 	}
+
 	switch {
-	case op.Event == LogonBegun && l.Until.After(op.At):
+	case op.Event == LogonBegun && block.Until.After(op.At):
 		return reject(ErrStale)
 	case op.Event == LogonBegun:
-		l.OpenAttempts++
-		if l.OpenAttempts >= maxUnknownOutcomes {
-			l.Until = op.Until
+		block.OpenAttempts++
+		if block.OpenAttempts >= maxUnknownOutcomes {
+			block.Until = op.Until
 		}
-	case l.Rejections > 0 && !op.At.After(l.At):
+	case block.Rejections > 0 && !op.At.After(block.At):
 		return Result{}, nil
 	default:
-		l = LogonBlock{Account: op.Account, SecretHash: op.SecretHash, Rejections: l.Rejections + 1, At: op.At, Until: op.Until,
-			Reason: clip(op.Reason), Console: op.Console, Node: op.Node}
+		block = LogonBlock{Account: op.Account, SecretHash: op.SecretHash, Rejections: block.Rejections + 1, At: op.At, Until: op.Until,
+			Reason: truncateText(op.Reason), Console: op.Console, Node: op.Node}
 	}
-	ls.put(l, op.At)
+	ls.put(block, op.At)
 	return Result{}, partsOf(Part{Kind: PartLogons})
 }
 
-// cancelAttempt ends a try without an outcome, and the pause that it began.
-func (ls *logons) cancelAttempt(l LogonBlock, now time.Time) (Result, Parts) {
-	if l.OpenAttempts == 0 { // refused since, or accepted
+// cancelAttempt withdraws an attempt that has no outcome, and ends the pause that it started.
+func (ls *logonBlocks) cancelAttempt(block LogonBlock, now time.Time) (Result, Parts) {
+	if block.OpenAttempts == 0 { // a rejection or a success was recorded in the meantime
 		return Result{}, nil
 	}
-	l.OpenAttempts--
-	if l.Until.After(now) {
-		l.Until = now
+	block.OpenAttempts--
+	if block.Until.After(now) {
+		block.Until = now
 	}
-	if l.OpenAttempts == 0 && l.Rejections == 0 {
-		i, _ := ls.find(l.Account, l.SecretHash)
+	if block.OpenAttempts == 0 && block.Rejections == 0 {
+		i, _ := ls.find(block.Account, block.SecretHash)
 		*ls = slices.Delete(slices.Clone(*ls), i, i+1)
 	} else {
-		ls.put(l, now)
+		ls.put(block, now)
 	}
 	return Result{}, partsOf(Part{Kind: PartLogons})
 }
 
-// put keeps l. What is a day out of date goes, and the oldest where there are too many: accounts
-// are few, and their secrets change seldom.
-func (ls *logons) put(l LogonBlock, now time.Time) {
+// put stores block. It drops expired blocks, and the oldest block if the list is full. That is
+// rare, because there are few accounts and their secrets seldom change.
+func (ls *logonBlocks) put(block LogonBlock, now time.Time) {
 	list := slices.DeleteFunc(slices.Clone(*ls), func(o LogonBlock) bool {
-		return compareLogons(o, l) == 0 || now.Sub(latest(o.At, o.Until)) > logonRetention
+		return compareLogons(o, block) == 0 || now.Sub(latest(o.At, o.Until)) > logonRetention
 	})
 	if len(list) >= maxLogons {
 		oldest := 0
@@ -147,8 +151,9 @@ func (ls *logons) put(l LogonBlock, now time.Time) {
 		}
 		list = slices.Delete(list, oldest, oldest+1)
 	}
-	i, _ := slices.BinarySearchFunc(list, l, compareLogons)
-	*ls = slices.Insert(list, i, l)
+
+	i, _ := slices.BinarySearchFunc(list, block, compareLogons)
+	*ls = slices.Insert(list, i, block)
 }
 
 func latest(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
@@ -161,8 +166,8 @@ func validateLogon(op *NoteLogon) error {
 		checkTime(op.At), checkTime(op.Until))
 }
 
-// logons hands over what the yielding node knows to be refused: the account is the same on both sides.
-func (m *merger) logons() {
+// addLogonRejections hands over the rejected logons, because both sides use the same accounts.
+func (m *merger) addLogonRejections() {
 	for _, l := range m.state.LogonBlocks() {
 		if l.Rejections > 0 {
 			m.add(NoteLogon{

@@ -40,8 +40,8 @@ func TestAFlagIsReplacedAsAWhole(t *testing.T) {
 	again := SetMaintenance{Node: "primary", On: true, StartCount: 4, Author: strings.Repeat("ü", 1000), At: t0.AddDate(0, 0, 1)}
 	mustApply(t, s, 1, again)
 	got := s.Maintenance()
-	if len(got) != 1 || got[0].Sticky || got[0].StartCount != 4 || len(got[0].Author) != maxText || !got[0].At.Equal(again.At) {
-		t.Errorf("got %+v, want the second with its author cut to %d bytes", got, maxText)
+	if len(got) != 1 || got[0].Sticky || got[0].StartCount != 4 || len(got[0].Author) != maxTextBytes || !got[0].At.Equal(again.At) {
+		t.Errorf("got %+v, want the second with its author cut to %d bytes", got, maxTextBytes)
 	}
 	got[0].Node = "x"
 	if !s.InMaintenance("primary") || s.Maintenance()[0].Node != "primary" {

@@ -12,61 +12,67 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Merge is what node, which yields the epoch of its state, hands over to the cluster that went on
-// in a higher one: its settings, notes for people, its mutes, for each pipeline the self-alerts that are out
-// and the parked entries, and the close requests that wait or are parked. Each op fits into a
-// command under any token. The order is always the same, and what may be refused for lack of room
-// comes last.
+// Merge returns the ops with which node hands its state over to a cluster with a higher epoch. They
+// carry the settings, notes for operators, rejected logons, mutes, each pipeline's raised alarms
+// and parked entries, and the pending and parked close requests. Each op fits into a command under
+// any token. The order is deterministic, and the ops that may be rejected for lack of space come
+// last.
 //
-// All parked entries are handed over, not only those since the two sides went apart: that moment
-// cannot be known for certain from one side, and an entry too many costs a person a look, one too
-// few an alert. One that somebody has since removed on the other side is there again.
+// All parked entries are handed over, because one side cannot tell for certain when the split
+// began. A surplus entry only costs an operator a check, while a missing entry loses an alert. An
+// entry that an operator has removed on the other side therefore reappears.
 func Merge(node string, yielded *State, at time.Time) []Op {
 	if yielded.Token().IsZero() {
 		return nil
 	}
+
 	m := merger{node: node, epoch: yielded.Token().Epoch, state: yielded, at: at}
 	m.fork, m.forked = m.findFork()
-	m.settings()
+
+	m.addSettings()
 	m.noteTerms()
 	m.noteRewinds()
 	m.noteMaintenance()
-	m.sendRequests()
-	m.logons()
-	m.mutes()
-	pipes := yielded.Pipelines()
-	for _, p := range pipes {
+	m.noteSendRequests()
+	m.addLogonRejections()
+	m.addMutes()
+	pipelineInfos := yielded.Pipelines()
+	for _, p := range pipelineInfos {
 		if len(p.Raised) > 0 {
 			m.add(AdoptPipeline{Node: node, Epoch: m.epoch, Pipeline: p.Name, Raised: p.Raised})
 		}
 	}
-	m.outbox() // before what is parked: it is to be done, and there is always room for it but for a million
-	for _, p := range pipes {
-		m.parked(p.Name)
+
+	// Pending requests go before parked entries: they are still to be carried out, and the outbox
+	// has space for a million of them.
+	m.addPendingRequests()
+	for _, p := range pipelineInfos {
+		m.addParkedEntries(p.Name)
 	}
-	m.parkedRequests()
+	m.addParkedRequests()
 	return m.ops
 }
 
 // merger collects the ops of one Merge.
 type merger struct {
 	node   string
-	epoch  Epoch
-	state  *State
+	epoch  Epoch  // the yielded epoch
+	state  *State // the yielded state
 	at     time.Time
-	fork   LeaderChange // the beginning of the yielded epoch, or the oldest known
-	forked bool         // fork has something before it, so that this side went apart there at the earliest
+	fork   LeaderChange // the oldest known term of the yielded epoch
+	forked bool         // a term of an earlier epoch precedes fork, so the split began no earlier than fork
 	ops    []Op
 }
 
 func (m *merger) add(op Op) { m.ops = append(m.ops, op) }
 
 func (m *merger) addNote(text string) {
-	m.add(AdoptNote{Node: m.node, Epoch: m.epoch, Text: human.Truncate(text, maxNoteText), At: m.at})
+	m.add(AdoptNote{Node: m.node, Epoch: m.epoch, Text: human.Truncate(text, maxNoteBytes), At: m.at})
 }
 
-// findFork finds the first term of the yielded epoch. Terms of the epoch before it, if any are kept, were common to both
-// sides; without any, the two went apart somewhere within this epoch.
+// findFork returns the oldest known term of the yielded epoch, and whether a term of an earlier
+// epoch precedes it. Such earlier terms were common to both sides. If there are none, the split
+// began somewhere within this epoch.
 func (m *merger) findFork() (first LeaderChange, forked bool) {
 	for _, c := range m.state.LeaderChanges() { // newest first
 		if c.Token.Epoch != m.epoch {
@@ -77,17 +83,19 @@ func (m *merger) findFork() (first LeaderChange, forked bool) {
 	return first, false
 }
 
-// isAfterFork reports whether what was done at that time was done on this side alone, as far as this side can know.
+// isAfterFork reports whether a change at this time may have been made on this side alone.
 func (m *merger) isAfterFork(at time.Time) bool { return !m.forked || !at.Before(m.fork.At) }
 
-func (m *merger) settings() {
+func (m *merger) addSettings() {
 	if history := m.state.ConfigHistory(); len(history) > 0 {
 		m.add(adoptSettings(m.node, m.epoch, history))
 	}
 }
 
-// MergeEarlierSettings go before Merge, if only the yielded side has changed the settings: the versions between the winner's and the newest.
-// A version has only one previous name of a destination. Without these, the winner would take one that was renamed twice for a new one.
+// MergeEarlierSettings returns the ops that must precede those of Merge if only the yielded side
+// has changed the settings. They carry the versions between the winner's and the newest. A version
+// names only one previous name of a destination, so without them the winner would treat a
+// destination that was renamed twice as new.
 func MergeEarlierSettings(node string, yielded *State, winner ConfigSum) (ops []Op) {
 	history := yielded.ConfigHistory()
 	shared := slices.IndexFunc(history, func(v ConfigVersion) bool { return v.sum() == winner })
@@ -98,7 +106,7 @@ func MergeEarlierSettings(node string, yielded *State, winner ConfigSum) (ops []
 	return ops
 }
 
-// adoptSettings hands over the first, which is the newest, of a history.
+// adoptSettings returns the op that hands over history[0]. history is sorted newest first.
 func adoptSettings(node string, epoch Epoch, history []ConfigVersion) AdoptSettings {
 	op := AdoptSettings{Node: node, Epoch: epoch, Text: history[0].Text, Author: history[0].Author, At: history[0].At}
 	for _, v := range slices.Backward(history) {
@@ -107,7 +115,7 @@ func adoptSettings(node string, epoch Epoch, history []ConfigVersion) AdoptSetti
 	return op
 }
 
-// noteTerms says who led in the yielded epoch, and how far it came.
+// noteTerms adds a note that says which nodes led in the yielded epoch, and how far they delivered.
 func (m *merger) noteTerms() {
 	var leaders []string
 	var last LeaderChange
@@ -119,48 +127,50 @@ func (m *merger) noteTerms() {
 			}
 		}
 	}
-	what := "from"
+
+	preposition := "from"
 	since := m.fork
 	if !m.forked {
-		what = "last from"
+		preposition = "last from"
 		since = last
 	}
 	text := fmt.Sprintf("It has rejoined with its state of epoch %d, which was led by %s, %s %s",
-		m.epoch.Number, strings.Join(leaders, " and then "), what, stamp(since.At))
+		m.epoch.Number, strings.Join(leaders, " and then "), preposition, formatTime(since.At))
 	if since.Reason != "" {
 		text += " (" + since.Reason + ")"
 	}
-	m.addNote(text + "." + m.cursors(maxNoteText-len(text)-64))
+	m.addNote(text + "." + m.describeCursors(maxNoteBytes-len(text)-64))
 }
 
-// cursors says up to where each pipeline had delivered, of as many as room bytes hold.
-func (m *merger) cursors(room int) string {
-	var moved []string
+// describeCursors returns a sentence with the cursors of as many pipelines as fit into maxBytes.
+func (m *merger) describeCursors(maxBytes int) string {
+	var clauses []string
 	size := 0
-	left := 0
+	omitted := 0
 	for _, p := range m.state.Pipelines() {
 		if p.Cursor == 0 {
 			continue
 		}
 		s := fmt.Sprintf("%s up to %s", p.Name, p.Cursor)
 		size += len(s) + len(", ")
-		if size > room {
-			left++
+		if size > maxBytes {
+			omitted++
 			continue
 		}
-		moved = append(moved, s)
+		clauses = append(clauses, s)
 	}
+
 	switch {
-	case len(moved)+left == 0:
+	case len(clauses)+omitted == 0:
 		return " Nothing had been delivered."
-	case left > 0:
-		moved = append(moved, fmt.Sprintf("and %d more", left))
+	case omitted > 0:
+		clauses = append(clauses, fmt.Sprintf("and %d more", omitted))
 	}
-	return " Delivered were: " + strings.Join(moved, ", ") + "."
+	return " Delivered were: " + strings.Join(clauses, ", ") + "."
 }
 
-// noteRewinds notes which pipelines were rewound. When that was is not kept, so it may have been
-// while the two were one.
+// noteRewinds adds a note that lists the rewound pipelines. The time of a rewind is not stored, so
+// it may have happened before the split.
 func (m *merger) noteRewinds() {
 	var rewound []string
 	for _, p := range m.state.Pipelines() {
@@ -177,68 +187,73 @@ func (m *merger) noteRewinds() {
 func (m *merger) noteMaintenance() {
 	for _, f := range m.state.Maintenance() {
 		if m.isAfterFork(f.At) {
-			m.addNote(fmt.Sprintf("%s was put into maintenance there by %s at %s; set it again if it is still wanted.", f.Node, author(f.Author), stamp(f.At)))
+			m.addNote(fmt.Sprintf("%s was put into maintenance there by %s at %s; set it again if it is still wanted.", f.Node, describeAuthor(f.Author), formatTime(f.At)))
 		}
 	}
 }
 
-func author(name string) string { return cmp.Or(name, "somebody") }
+func describeAuthor(name string) string { return cmp.Or(name, "somebody") }
 
-func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-// parked hands over the pipeline's parked entries, the oldest first, as many in one op as fit.
-func (m *merger) parked(pipeline string) {
+// addParkedEntries hands over the pipeline's parked entries, oldest first, in as few ops as
+// possible.
+func (m *merger) addParkedEntries(pipeline string) {
 	op := AdoptPipeline{Node: m.node, Epoch: m.epoch, Pipeline: pipeline}
-	room := remainingCapacity(op)
+	capacity := remainingCapacity(op)
 	entries := m.state.ParkedList(pipeline)
 	slices.Reverse(entries)
 	for i := range entries {
-		entries[i] = m.fitted(entries[i], room)
+		entries[i] = m.shrinkToFit(entries[i], capacity)
 	}
-	for _, op.Parked = range packed(entries, room, (*fields).parked) {
+	for _, op.Parked = range splitBySize(entries, capacity, (*codec).parked) {
 		m.add(op)
 	}
 }
 
-// outbox hands over all requests that wait, also those from before the two sides went apart: the other side knows those that it has,
-// and of one that it has settled long ago SCOM shows the mark.
-func (m *merger) outbox() {
+// addPendingRequests hands over all pending close requests, including those from before the split.
+// The other side ignores requests that it already has. If it completed a request long ago, it finds
+// the request's tag in SCOM.
+func (m *merger) addPendingRequests() {
 	op := AdoptOutbox{Node: m.node, Epoch: m.epoch}
 	requests := m.state.Outbox(MaxOutbox)
 	for i := range requests {
 		requests[i].SeenModified = 0
 	}
-	for _, op.Requests = range packed(requests, remainingCapacity(op), (*fields).request) {
+	for _, op.Requests = range splitBySize(requests, remainingCapacity(op), (*codec).request) {
 		m.add(op)
 	}
 }
 
-// parkedRequests hands over the parked requests, the oldest first.
-func (m *merger) parkedRequests() {
+// addParkedRequests hands over the parked close requests, oldest first.
+func (m *merger) addParkedRequests() {
 	op := AdoptOutbox{Node: m.node, Epoch: m.epoch}
 	parked := m.state.ParkedRequests()
 	slices.Reverse(parked)
-	for _, op.Parked = range packed(parked, remainingCapacity(op), (*fields).parkedRequest) {
+	for _, op.Parked = range splitBySize(parked, remainingCapacity(op), (*codec).parkedRequest) {
 		m.add(op)
 	}
 }
 
-// longestToken has the longest encoding: the leader of the other side stamps the commands.
+// longestToken is the token with the longest encoding. Ops are sized for it when the token under
+// which they will be proposed is unknown.
 var longestToken = Token{Epoch: Epoch{Number: math.MaxUint64, Node: strings.Repeat("n", MaxNameBytes)}, Term: math.MaxUint64}
 
-// fitted is e, made to fit: a Commit has more room for an entry than AdoptPipeline, which also names the node and its epoch.
-func (m *merger) fitted(e Parked, room int) Parked {
-	if len(appended(nil, &e, (*fields).parked)) <= room {
+// shrinkToFit returns e, shortened if its encoding exceeds maxBytes. An entry that fitted into a
+// Commit may not fit into an AdoptPipeline, which also names the node and its epoch.
+func (m *merger) shrinkToFit(e Parked, maxBytes int) Parked {
+	if len(appendEncoded(nil, &e, (*codec).parked)) <= maxBytes {
 		return e
 	}
-	lost := " (its texts were cut to be carried over from " + m.node + ")"
+
+	remark := " (its texts were cut to be carried over from " + m.node + ")"
 	if len(e.Payload) > 0 {
-		lost = fmt.Sprintf(" (its payload of %d bytes was too large to be carried over from %s)", len(e.Payload), m.node)
+		remark = fmt.Sprintf(" (its payload of %d bytes was too large to be carried over from %s)", len(e.Payload), m.node)
 	}
 	e.Payload = nil
-	if len(appended(nil, &e, (*fields).parked))+len(lost)+binary.MaxVarintLen16 > room {
-		e.Reason, e.Endpoint, e.ResponseText = clip(e.Reason), clip(e.Endpoint), clip(e.ResponseText)
+	if len(appendEncoded(nil, &e, (*codec).parked))+len(remark)+binary.MaxVarintLen16 > maxBytes {
+		e.Reason, e.Endpoint, e.ResponseText = truncateText(e.Reason), truncateText(e.Endpoint), truncateText(e.ResponseText)
 	}
-	e.Reason += lost
+	e.Reason += remark
 	return e
 }

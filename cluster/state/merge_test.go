@@ -198,7 +198,7 @@ func TestEachOpOfAMergeFitsUnderAnyToken(t *testing.T) {
 		inEpoch(t, s, s.Token().Epoch, Commit{Pipeline: long[:250] + fmt.Sprint(i), Cursor: ms0})
 	}
 	winner, parked, notes := New(), 0, 0
-	winner.termStart(longestToken, TermStart{Node: "w", At: t0})
+	winner.startTerm(longestToken, TermStart{Node: "w", At: t0})
 	for _, op := range Merge(long, s, t0) {
 		b, err := Encode(Command{Token: longestToken, Op: op})
 		if err != nil {
@@ -229,7 +229,7 @@ func TestMergeFillsItsOpsAndLeavesRoomForTheWinnersToken(t *testing.T) {
 	s, size := started(t), 0
 	for i := range MaxParked {
 		e := parkedEntry(i, 150)
-		size += len(appended(nil, &e, (*fields).parked))
+		size += len(appendEncoded(nil, &e, (*codec).parked))
 		mustApply(t, s, 1, Commit{Pipeline: "p", Parked: []Parked{e}})
 	}
 	n := 0
@@ -292,13 +292,13 @@ func TestAMergeOfAFullOutboxFitsAndKeepsItsOrder(t *testing.T) {
 		}
 		inEpoch(t, s, s.Token().Epoch, accept(q))
 		if size += q.size(); i%5 == 0 {
-			inEpoch(t, s, s.Token().Epoch, Settle{At: t0, Results: []RequestResult{{q.ID, RequestRejected, strings.Repeat("r", maxReason)}}})
-			size += maxReason
+			inEpoch(t, s, s.Token().Epoch, Settle{At: t0, Results: []RequestResult{{q.ID, RequestRejected, strings.Repeat("r", maxReasonBytes)}}})
+			size += maxReasonBytes
 			refused++
 		}
 	}
 	winner, ops := New(), 0
-	winner.termStart(longestToken, TermStart{Node: "w", At: t0})
+	winner.startTerm(longestToken, TermStart{Node: "w", At: t0})
 	for _, op := range Merge(long, s, t0) {
 		b, err := Encode(Command{Token: longestToken, Op: op})
 		if err != nil {

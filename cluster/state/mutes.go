@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// A state with a Mute has the fourth format, which releases up to 0.5.0 refuse. A Downgrade keeps mutes: it has no time by which to tell
-// those that have ended.
+// A state with a Mute has the fourth format, which releases up to 0.5.0 reject. A Downgrade keeps
+// all mutes, because it carries no time by which to recognise the ended ones.
 //
-// A state with an extended Mute has the fifth format, which releases up to 0.6.0 refuse. All other
-// mutes keep the bytes of the fourth format.
+// A state with an extended Mute has the fifth format, which releases up to 0.6.0 reject. All other
+// mutes keep the encoding of the fourth format.
 
 // Mute keeps alerts or alarms from being sent for a while. Package mute says what its fields mean.
 type Mute struct {
@@ -25,36 +25,37 @@ type Mute struct {
 	All, Alarms     bool
 	By, Comment     string
 
-	// The extension.
+	// A mute that uses one of these fields is extended; see IsExtended.
 	Object        string
 	AtEndMonitors bool
 }
 
-// IsExtended reports whether the mute uses a field that 0.6.0 does not know.
+// IsExtended reports whether the mute uses a field that release 0.6.0 does not support.
 func (m Mute) IsExtended() bool { return m.Object != "" || m.AtEndMonitors }
 
 // MuteRetention is how long after its end a mute is kept, unless an operator prepares to go back to an earlier release.
 const MuteRetention = 7 * 24 * time.Hour
 
-// SetMute forgets the mutes that ended before Forget, and then adds the mute, if it has an ID. Of a known ID it can only bring Until
-// forward. So it may be repeated, and the two sides of a pair merge in any order.
+// SetMute removes the mutes that ended before ForgetBefore, and then adds Mute if it has an ID. If
+// that ID exists, the op can only make Until earlier. It may therefore be repeated, and the two
+// sides of a pair can merge in any order.
 type SetMute struct {
 	Mute
-	ForgetBefore time.Time // zero: nothing is forgotten
+	ForgetBefore time.Time // zero removes nothing
 }
 
-// mutes are sorted by ID, at most maxMutes. The list is replaced, and never changed.
-type mutes []Mute
+// muteList is a list of at most maxMutes mutes, sorted by ID. It is copied on write.
+type muteList []Mute
 
-// Mutes also lists those that have ended. The caller must not change the list. Another list has another first element, so the
-// address of that shows a change.
+// Mutes lists all mutes, including ended ones. The caller must not change the list. Each change
+// allocates a new list, so the caller can detect changes by the address of the first element.
 func (s *State) Mutes() []Mute {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.mutes
 }
 
-// Mute is the mute with this ID, which may have ended.
+// Mute returns the mute with this ID, even if it has ended.
 func (s *State) Mute(id string) (m Mute, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -65,11 +66,12 @@ func (s *State) Mute(id string) (m Mute, ok bool) {
 	return s.mutes[i], true
 }
 
-// OnlyEndsMutes reports whether op shortens or forgets mutes that the state has. Such an op takes nothing from a member of an earlier
-// release, which cannot read the mutes anyway, and it is the way back to that release.
+// OnlyEndsMutes reports whether op only shortens or removes existing mutes. Such an op does not
+// harm a member of an earlier release, which cannot read the mutes anyway, and it is needed to go
+// back to that release.
 func (s *State) OnlyEndsMutes(op Op) bool {
-	set, is := op.(SetMute)
-	if !is {
+	set, ok := op.(SetMute)
+	if !ok {
 		return false
 	}
 	if set.ID == "" {
@@ -80,13 +82,13 @@ func (s *State) OnlyEndsMutes(op Op) bool {
 	return known && !needsNewerFormat
 }
 
-func (ms mutes) find(id string) (int, bool) {
+func (ms muteList) find(id string) (int, bool) {
 	return slices.BinarySearchFunc(ms, id, func(m Mute, id string) int { return strings.Compare(m.ID, id) })
 }
 
-func (ms *mutes) set(op SetMute) (Result, Parts) {
+func (ms *muteList) set(op SetMute) (Result, Parts) {
 	var parts []Part
-	list := make(mutes, 0, len(*ms)+1)
+	list := make(muteList, 0, len(*ms)+1)
 	for _, m := range *ms {
 		if !op.ForgetBefore.IsZero() && m.Until.Before(op.ForgetBefore) {
 			parts = append(parts, mutePart(m.ID))
@@ -94,6 +96,7 @@ func (ms *mutes) set(op SetMute) (Result, Parts) {
 			list = append(list, m)
 		}
 	}
+
 	switch i, known := list.find(op.ID); {
 	case op.ID == "":
 	case !known:
@@ -103,7 +106,9 @@ func (ms *mutes) set(op SetMute) (Result, Parts) {
 		list[i].Until = op.Until
 		parts = append(parts, mutePart(op.ID))
 	}
-	// A refusal would keep a node from rejoining. Whatever the time is, a mute that has ended has an earlier end than one that has not.
+
+	// Evict a mute rather than reject the op, which would keep a node from rejoining. If any mute
+	// has ended, the one with the earliest end has.
 	if len(list) > maxMutes {
 		earliest := slices.MinFunc(list, func(a, b Mute) int { return a.Until.Compare(b.Until) })
 		i, _ := list.find(earliest.ID)
@@ -116,8 +121,8 @@ func (ms *mutes) set(op SetMute) (Result, Parts) {
 	return Result{}, partsOf(parts...)
 }
 
-// format is the oldest version of a snapshot that has a place for the mutes.
-func (ms mutes) format() byte {
+// format returns the oldest snapshot version that can hold the mutes.
+func (ms muteList) format() byte {
 	switch {
 	case slices.ContainsFunc(ms, Mute.IsExtended):
 		return withExtendedMutes
@@ -127,22 +132,23 @@ func (ms mutes) format() byte {
 	return withoutSendRequests
 }
 
-// mutes also hands over those that have ended, since this side may have ended them early.
-func (m *merger) mutes() {
+// addMutes hands over all mutes. It includes ended ones, because this side may have ended them
+// early.
+func (m *merger) addMutes() {
 	for _, mute := range m.state.Mutes() {
 		m.add(SetMute{Mute: mute})
 	}
 }
 
 func validateMute(op *SetMute) error {
-	if size := len(op.Host) + len(op.Alert) + len(op.Object) + len(op.By) + len(op.Comment); size > maxMuteText {
-		return fmt.Errorf("a mute's texts of %d bytes are more than the %d they may have", size, maxMuteText)
+	if size := len(op.Host) + len(op.Alert) + len(op.Object) + len(op.By) + len(op.Comment); size > maxMuteTextBytes {
+		return fmt.Errorf("a mute's texts of %d bytes are more than the %d they may have", size, maxMuteTextBytes)
 	}
 	return errors.Join(checkOptionalName("mute", op.ID), checkOptionalName("destination", op.Destination),
 		checkTime(op.From), checkTime(op.Until), checkTime(op.ForgetBefore))
 }
 
-func (f *fields) mute(x *Mute) {
+func (f *codec) mute(x *Mute) {
 	f.string(&x.ID)
 	f.time(&x.From)
 	f.time(&x.Until)
@@ -153,17 +159,17 @@ func (f *fields) mute(x *Mute) {
 	f.string(&x.By, &x.Comment)
 }
 
-func (f *fields) setMute(x *SetMute) {
+func (f *codec) setMute(x *SetMute) {
 	f.mute(&x.Mute)
 	f.time(&x.ForgetBefore)
 }
 
-func (f *fields) setExtendedMute(x *SetMute) {
+func (f *codec) setExtendedMute(x *SetMute) {
 	f.setMute(x)
 	f.muteExtension(&x.Mute)
 }
 
-func (f *fields) muteExtension(x *Mute) {
+func (f *codec) muteExtension(x *Mute) {
 	f.string(&x.Object)
 	f.bool(&x.AtEndMonitors)
 }
@@ -172,14 +178,14 @@ func (f *fields) muteExtension(x *Mute) {
 // fields of a later release.
 const muteExtensionMark = 1
 
-// storedMute lists a mute that is a whole part, or a whole record of a snapshot. The extension is
-// left out while it is zero.
-func (f *fields) storedMute(x *Mute) {
+// storedMute codes a mute that is a whole part, or a whole record of a snapshot. The extension is
+// omitted while it is zero.
+func (f *codec) storedMute(x *Mute) {
 	f.mute(x)
 
 	hasExtension := x.IsExtended()
-	if f.r != nil {
-		hasExtension = len(f.r.b) > 0 && f.r.b[0] == muteExtensionMark
+	if f.in != nil {
+		hasExtension = len(f.in.unread) > 0 && f.in.unread[0] == muteExtensionMark
 	}
 	if !hasExtension {
 		return
@@ -188,15 +194,16 @@ func (f *fields) storedMute(x *Mute) {
 	mark := byte(muteExtensionMark)
 	f.byte(&mark)
 	f.muteExtension(x)
-	if f.r != nil && !x.IsExtended() {
-		f.r.fail(errNumber) // a mute has only one encoding
+	if f.in != nil && !x.IsExtended() {
+		f.in.fail(errNumber) // a mute has only one encoding
 	}
 }
 
-// mutePart is a part for each mute: the whole list could exceed the size of a request to etcd.
+// mutePart returns the part of one mute. Each mute is its own part, because the whole list could
+// exceed the size of a request to etcd.
 func mutePart(id string) Part { return Part{Kind: PartMute, Mute: id} }
 
-func muteName(p *Part, rest string) error {
+func parseMuteName(p *Part, rest string) error {
 	p.Mute = rest
 	return nil
 }
@@ -225,7 +232,7 @@ func putMute(s *State, p Part, _ uint64, m Mute) error {
 	if known {
 		later = later[1:]
 	}
-	s.mutes = slices.Concat(s.mutes[:i], mutes{m}, later)
+	s.mutes = slices.Concat(s.mutes[:i], muteList{m}, later)
 	return nil
 }
 

@@ -7,7 +7,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Note is a sentence for people about what a node did in an epoch that it has yielded.
+// Note tells operators what a node did in an epoch that it has yielded.
 type Note struct {
 	Node  string
 	Epoch Epoch
@@ -24,12 +24,12 @@ func (s *State) Notes() []Note {
 	return out
 }
 
-// notes are oldest first, at most maxNotes.
-type notes []Note
+// noteList is a list of at most maxNotes notes, oldest first.
+type noteList []Note
 
-func (l *notes) adopt(op AdoptNote) (Result, Parts) {
-	n := Note{Node: op.Node, Epoch: op.Epoch, Text: human.Truncate(op.Text, maxNoteText), At: op.At}
-	// The time is that of the attempt to hand over.
+func (l *noteList) adopt(op AdoptNote) (Result, Parts) {
+	n := Note{Node: op.Node, Epoch: op.Epoch, Text: human.Truncate(op.Text, maxNoteBytes), At: op.At}
+	// At is not compared, because each attempt to merge has its own time.
 	if slices.ContainsFunc(*l, func(o Note) bool { return o.Node == n.Node && o.Epoch == n.Epoch && o.Text == n.Text }) {
 		return Result{}, nil
 	}

@@ -6,54 +6,57 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Op is one change of the state, without the token it is made under.
-type Op interface{ kind() kind }
+// Op is one change to the state.
+type Op interface{ kind() opKind }
 
-type kind byte
+// opKind identifies the type of an Op in an encoded command.
+type opKind byte
 
-// Command is an Op as it is in the log.
+// Command is an entry of the log: an Op, and the token of the term in which it was proposed.
 type Command struct {
 	Token Token
 	Op    Op
 }
 
-// Result is what applying one command did.
+// Result is the outcome of applying one command.
 type Result struct {
-	// Err is one of this package's refusals, or nil.
+	// Err is one of this package's rejections, or nil.
 	Err error
-	// Version is the config version for SetConfig, else zero.
+	// Version is the version of the settings in use after a SetConfig or AdoptSettings.
 	Version uint64
-	// ID is the request's, for Accept.
+	// ID is the ID under which an Accept's request is carried out.
 	ID string
 }
 
-// TermStart begins a term. It is the only op whose token is new; it is refused unless its token is
-// greater than the current one. The first TermStart of all also names the cluster.
+// TermStart begins a term. It is the only op with a new token, and is rejected unless that token is
+// greater than the current one. The first TermStart also sets the cluster's ID.
 type TermStart struct {
 	Node      string
-	ClusterID string // taken only if the state has none
-	Cause     string // the kind of change: cluster.Cause
-	Reason    string // why leadership changed, for people
+	ClusterID string // used only if the state has no ID yet
+	Cause     string // a cluster.Cause
+	Reason    string // why leadership changed, for operators
 	At        time.Time
 }
 
-// Commit moves one pipeline; see poller.Commit, whose fields these are. It creates the pipeline.
+// Commit records a pipeline's progress, and creates the pipeline if necessary. It mirrors
+// poller.Commit.
 type Commit struct {
 	Pipeline        string
-	Start           bool
-	Cursor          alert.Millis
-	Floor           alert.Millis
-	Forget          alert.Millis
-	Sent            []alert.Version // accepted by a LAM, and counted so
-	Handled         []alert.Version // remembered as Sent is, but not counted: parked, or held back
+	Start           bool            // the first read is complete
+	Cursor          alert.Millis    // the new cursor; ignored if it is zero or before the current one
+	Floor           alert.Millis    // see poller.Position; used only with the first Start
+	Forget          alert.Millis    // closed versions last modified before this time may be dropped
+	Sent            []alert.Version // versions that the destination has accepted
+	Handled         []alert.Version // recorded like Sent, but not counted as accepted
 	Parked          []Parked
-	Raised, Cleared []string
-	// Rewinds is how often the pipeline had been rewound (PipelineInfo.Rewinds) when that position was read which the commit leads on
-	// from. ErrRewound if it has been rewound since: such a commit would pass over what is to be delivered again.
+	Raised, Cleared []string // kinds of alarms to add to and remove from PipelineInfo.Raised
+	// Rewinds is PipelineInfo.Rewinds at the time when the proposer read its position. After
+	// another rewind the commit is rejected with ErrRewound, because it would skip the alerts that
+	// are to be sent again.
 	Rewinds uint64
 }
 
-// Parked is one thing that was refused and is not tried again.
+// Parked is an event or row that a pipeline has given up delivering. It is kept for an operator.
 type Parked struct {
 	Key          alert.ID
 	Version      alert.Version
@@ -62,12 +65,14 @@ type Parked struct {
 	Endpoint     string
 	Status       int
 	ResponseText string
-	// Payload is deflated by the caller (compress/flate), at most 64 KiB less the rest of the command.
+	// Payload is compressed with Deflate. It must fit into a command, together with the other
+	// fields.
 	Payload []byte
 }
 
-// SetConfig makes a new version of the cluster-wide settings if Expect is the current version
-// (0: there is none yet). The proposer has validated the text.
+// SetConfig adds a version of the cluster-wide settings. It is rejected with ErrStale unless
+// ExpectedVersion is the current version, or 0 if there is none yet. The proposer must validate
+// Text.
 type SetConfig struct {
 	ExpectedVersion uint64
 	Text            []byte
@@ -75,82 +80,92 @@ type SetConfig struct {
 	At              time.Time
 }
 
-// SetManagementGroup fixes the name; refused with ErrStale if another one is set already, unless Force.
+// SetManagementGroup records the name of SCOM's management group. Without Force, it is rejected
+// with ErrStale if another name is recorded.
 type SetManagementGroup struct {
 	Name  string
 	Force bool
 }
 
-// Rewind lowers a pipeline's cursor and forgets what was delivered from there on. No Commit made before it is applied after it.
+// Rewind lowers a pipeline's cursor to To, and forgets the versions delivered from that time on. A
+// Commit that was made before the Rewind is rejected after it.
 type Rewind struct {
 	Pipeline string
 	To       alert.Millis
 	Author   string
 	At       time.Time
-	// KeepDelivered marks the delivered versions as due (alert.Version.Due) instead of forgetting them, so that they are sent again and closed
-	// whatever the Filter says by then.
+	// KeepDelivered marks the delivered versions with alert.Version.AsResend instead of forgetting
+	// them, so that they are sent again and closed regardless of the Filter.
 	KeepDelivered bool
 }
 
-// Unpark removes parked entries, because somebody has dealt with them.
+// Unpark removes parked entries that have been dealt with.
 type Unpark struct {
 	Pipeline string
 	Keys     []alert.ID
 }
 
-// SetPipelines names the pipelines that the settings want. Others are kept for 7 days after At, then dropped;
-// Carry gives a renamed pipeline the state of its previous name.
+// SetPipelines lists the pipelines that the settings define. Any other pipeline is marked as
+// removed, and a later SetPipelines drops it after RemovedPipelineRetention. A renamed pipeline
+// inherits the state of its previous name.
 type SetPipelines struct {
 	Names         []string
 	PreviousNames map[string]string // new name -> previous name
 	At            time.Time
 }
 
-// SetMaintenance forbids a node to lead, or allows it again. On replaces a flag that is there.
+// SetMaintenance forbids a node to lead, or allows it again. With On, it replaces an existing flag.
 type SetMaintenance struct {
-	Node       string
-	On         bool
-	Sticky     bool   // On: only an operator ends it
-	StartCount uint64 // On: the start number of the node's process; off: end it only if it carries this one (0: any)
-	// UnlessInMaintenance names nodes. If one of them, other than Node, is in maintenance, the op is refused
-	// with ErrMaintenance. Only for On.
+	Node   string
+	On     bool
+	Sticky bool // with On, only an operator can end the maintenance
+	// StartCount is, with On, the start count of the node's process. Without On, the flag is
+	// cleared only if it has this StartCount; 0 matches any.
+	StartCount uint64
+	// UnlessInMaintenance makes an op with On fail with ErrMaintenance if one of these nodes, other
+	// than Node, is in maintenance.
 	UnlessInMaintenance []string
 	Author              string
 	At                  time.Time
 }
 
-// AdoptPipeline gives this cluster what a node that yields its own epoch held of a pipeline. It creates the
-// pipeline. Entries that are there already stay as they are, so that it may be repeated.
+// AdoptPipeline adds a pipeline's parked entries and raised alarms from a node that yields its
+// epoch. It creates the pipeline if necessary. Existing entries stay unchanged, so the op may be
+// repeated.
 type AdoptPipeline struct {
 	Node     string
-	Epoch    Epoch // that the node yields
+	Epoch    Epoch // the yielded epoch
 	Pipeline string
 	Parked   []Parked
-	Raised   []string // self-alerts that are out: this cluster must clear them
+	Raised   []string // raised alarms, which this cluster must clear
 }
 
-// AdoptSettings gives this cluster the settings of a node that yields its own epoch. A text that is kept as any
-// version changes nothing. Where this cluster has not changed its own since the two had the same, the text becomes the
-// version in use; else it becomes a version and the one in use before is put back as the next one, so that an operator may
-// compare the two and roll back. Result.Version is the version in use then.
+// AdoptSettings adds the settings of a node that yields its epoch. It changes nothing if the text
+// is already in the history.
+//
+// If this cluster has not changed its settings since the last common version, the text goes into
+// use. Otherwise the text is added to the history, and the current settings are added again after
+// it, so that an operator can compare the two and roll back. Result.Version is the version in use
+// afterwards.
 type AdoptSettings struct {
 	Node   string
 	Epoch  Epoch
 	Text   []byte
-	Author string // who made that version
+	Author string // the author of the adopted version
 	At     time.Time
-	// KnownVersions are the versions that the node keeps, to find the last one that both have.
+	// KnownVersions is the yielding node's history, oldest first. It serves to find the last common
+	// version.
 	KnownVersions []ConfigSum
 }
 
-// ConfigSum names a version of the settings by its content.
+// ConfigSum identifies a version of the settings by its number and the checksum of its text.
 type ConfigSum struct {
 	Version uint64 `json:"Version"`
 	Sum     uint64 `json:"Sum"` // ConfigVersion.Sum
 }
 
-// AdoptNote keeps a sentence for people about what a node that yields its own epoch did there and what was not
-// carried over. The same note is kept once.
+// AdoptNote stores a Note about something that a yielding node did and that was not carried over. A
+// repeated note is stored once.
 type AdoptNote struct {
 	Node  string
 	Epoch Epoch
@@ -158,39 +173,48 @@ type AdoptNote struct {
 	At    time.Time
 }
 
-// CloseRequest is one accepted close request: what is to be changed of one alert in SCOM.
+// CloseRequest is an accepted request to change one alert in SCOM.
 type CloseRequest struct {
-	// ID is random, 16 hex digits, made by the node that accepted it; package syncback derives its own. Each write to SCOM carries it as [sc:ID].
+	// ID is 16 random hex digits from the node that accepted the request. Package syncback derives
+	// its own IDs. Each write to SCOM is tagged with [sc:ID].
 	ID             string
-	IdempotencyKey string // Idempotency-Key of the caller; mostly empty
+	IdempotencyKey string // the caller's Idempotency-Key; usually empty
 	Alert          alert.ID
-	// State is the resolution state that is asked for; Keep leaves it as it is (only Fields are to be changed).
+	// State is the requested resolution state. It is ignored if KeepState is set.
 	State     uint8
 	KeepState bool
 	Comment   string
-	Fields    []Field // by name, each name once
-	From      string  // who asked, from where; for people
-	Node      string  // that accepted it
+	Fields    []Field // sorted by name, each name once
+	From      string  // the sender and its address, for operators
+	Node      string  // the node that accepted the request
 	At        time.Time
-	// InDoubt: it may have been written to SCOM already, so its mark is to be looked for first. Set by Begin, by AdoptOutbox, and
-	// by the first term of an epoch, since the one before may have gone on elsewhere.
+	// InDoubt means that the request may already have been written, so SCOM must first be searched
+	// for its tag. Begin and AdoptOutbox set it. So does the first term of an epoch, because the
+	// previous epoch may have continued elsewhere.
 	InDoubt bool
-	// SeenModified is set by Begin, for the cluster's own use: what SCOM showed as the alert's last modification just before. Zero: not known.
+	// SeenModified is the alert's last modification in SCOM just before the write, or zero if that
+	// is unknown. Only Begin may set it.
 	SeenModified alert.Millis
 }
 
-// Field is one field of an alert that is to be changed: TicketId, Owner, CustomField1 to CustomField10.
+// Field is a new value for one field of an alert: TicketId, Owner, or CustomField1 to
+// CustomField10.
 type Field struct{ Name, Value string }
 
-// Accept puts a request into the outbox; Result.ID is the ID under which it is done. It adds nothing, and Result.ID names the one
-// that is there, if the request asks the same as the newest one of its alert that is not settled, or has the Key of one that is
-// not settled, parked, or was settled within completedRetention. Nor does it if its own ID is known, so that it may be proposed again.
-// Only the newest one counts: between two closes of an alert it may have been asked to be opened again, and then the second close
-// is not the first. Refused with ErrOutboxFull beyond the limits, which come from the settings.
+// Accept adds a request to the outbox, and returns its ID in Result.ID. It is rejected with
+// ErrOutboxFull beyond the limits, which come from the settings.
+//
+// For a duplicate it adds nothing, and Result.ID names the existing request. A request is a
+// duplicate if:
+//   - its ID is known, so that an Accept may be proposed again;
+//   - its IdempotencyKey belongs to a request that is pending, is parked, or completed within
+//     completedRetention; or
+//   - it has the same effect as the alert's newest pending request. Older requests do not count,
+//     because a request to reopen the alert may lie between two closes.
 type Accept struct {
 	Request    CloseRequest
 	MaxEntries int // 1 to MaxOutbox
-	MaxBytes   int // of all requests together, as they are encoded; 1 to MaxOutboxBytes
+	MaxBytes   int // total size of the encoded requests; 1 to MaxOutboxBytes
 }
 
 // RequestOutcome is how a request ended.
@@ -198,50 +222,59 @@ type RequestOutcome uint8
 
 // The outcomes of a request.
 const (
-	RequestDone        RequestOutcome = iota + 1 // SCOM shows it
-	RequestAlreadyDone                           // SCOM showed it before, or does not know the alert; nothing was written
-	RequestRejected                              // SCOM refuses it: parked for a person
+	RequestDone        RequestOutcome = iota + 1 // SCOM has the requested change
+	RequestAlreadyDone                           // SCOM already had the change, or has no such alert; nothing was written
+	RequestRejected                              // SCOM rejected the request, which is parked for an operator
 )
 
-// Begin notes that the leader is about to write these requests to SCOM, one group of them: from then on they are Doubtful to every
-// leader after it. What no leader has begun need not be looked up, however many wait. Requests that do not wait are passed over.
+// Begin records that the leader is about to write a group of requests to SCOM. From then on they
+// are InDoubt for every later leader. Requests that no leader has begun need no look-up in SCOM,
+// however many there are. IDs that are not pending are ignored.
 type Begin struct{ Requests []BegunRequest }
 
-// BegunRequest is one request that is about to be written, and what its alert's last modification was then; zero if SCOM does not show it.
+// BegunRequest identifies a request that is about to be written. SeenModified is its alert's last
+// modification at that time, or zero if SCOM did not return it.
 type BegunRequest struct {
 	ID           string
 	SeenModified alert.Millis
 }
 
-// Settle takes requests out of the outbox. Those that are not in it (any more) are passed over. Refused with ErrParkedFull as a
-// whole if there is no room for those that SCOM refuses: the others can be settled without them. SplitSettle cuts a long one.
+// Settle records the outcomes of requests, and removes them from the outbox. IDs that are not
+// pending are ignored. The whole op is rejected with ErrParkedFull if there is no space to park the
+// rejected requests; the others can then be settled without them. SplitSettle splits a long Settle.
 type Settle struct {
 	Results []RequestResult
 	At      time.Time
 }
 
-// RequestResult is how one request ended. Reason is SCOM's own words, up to 1 KiB; for Refused, and
-// for Already where SCOM does not know the alert. A request of package syncback may have one with any outcome.
+// RequestResult is the outcome of one request. Reason is SCOM's response, of which 1 KiB is kept.
+// It is set for RequestRejected, and for RequestAlreadyDone if SCOM has no such alert. A request
+// from package syncback may have a Reason with any outcome.
 type RequestResult struct {
 	ID      string
 	Outcome RequestOutcome
 	Reason  string
 }
 
-// Retry puts parked requests back into the outbox, behind all others; ErrNotFound if none of them is parked, ErrOutboxFull if there
-// is no room for all of them. The reason why they were refused is forgotten.
+// Retry moves parked requests to the end of the outbox, and drops the reasons for their rejection.
+// It fails with ErrNotFound if none of them is parked, and with ErrOutboxFull unless all of them
+// fit.
 type Retry struct {
 	IDs        []string
 	MaxEntries int
 	MaxBytes   int
 }
 
-// Discard takes parked requests away, because somebody has dealt with them; ErrNotFound if none of them is parked.
+// Discard removes parked requests that have been dealt with. It fails with ErrNotFound if none of
+// them is parked.
 type Discard struct{ IDs []string }
 
-// AdoptOutbox gives this cluster the requests that a node which yields its own epoch has accepted and not settled, and those it
-// has parked. Those that are here already, settled or not, by their ID or their Key, stay as they are. What was accepted is not
-// turned away for the settings' limits, only beyond MaxOutbox and MaxOutboxBytes (ErrOutboxFull), or parked entries' (ErrParkedFull).
+// AdoptOutbox adds the pending and parked requests of a node that yields its epoch. It ignores
+// requests whose ID or IdempotencyKey is already known here.
+//
+// The settings' limits do not apply, because the requests were already accepted. The op is rejected
+// only beyond MaxOutbox and MaxOutboxBytes (ErrOutboxFull), or beyond the limits for parked entries
+// (ErrParkedFull).
 type AdoptOutbox struct {
 	Node     string
 	Epoch    Epoch
@@ -249,9 +282,9 @@ type AdoptOutbox struct {
 	Parked   []ParkedRequest
 }
 
-// ParkedRequest is a request that SCOM has refused.
+// ParkedRequest is a close request that SCOM has rejected.
 type ParkedRequest struct {
 	Request CloseRequest
 	Reason  string
-	At      time.Time // of the refusal
+	At      time.Time // time of the rejection
 }

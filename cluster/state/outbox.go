@@ -9,70 +9,71 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// outbox is what was asked of SCOM: what waits, what SCOM has refused, and what has ended. Nothing
-// in its lists is changed once a snapshot may have it: chunks are replaced, or grow behind what the
-// snapshot sees.
+// outbox holds the pending, parked and completed close requests. Data that a snapshot may share is
+// never modified: a chunk is either replaced, or appended to beyond the snapshot's length.
 type outbox struct {
-	chunks [][]*pending // what waits, by seq; none is empty
-	byID   map[string]*pending
-	newest map[alert.ID]*pending // of each alert
-	bytes  int                   // Invariant: the sum of size over what waits
+	chunks        [][]*pendingRequest          // pending requests, ordered by seq; no chunk is empty
+	byID          map[string]*pendingRequest   // pending requests
+	newestByAlert map[alert.ID]*pendingRequest // each alert's newest pending request
+	pendingBytes  int                          // the sum of size over the pending requests
 
 	parked      map[string]*ParkedRequest // values are never changed once stored
-	parkedBytes int                       // Invariant: the sum of size() over parked
-	keys        map[string]string         // Idempotency-Key -> ID of what waits and what is parked; each Key once
+	parkedBytes int                       // the sum of size() over parked
+	idByKey     map[string]string         // IDs of pending and parked requests, by Idempotency-Key
 
 	completed     []*CompletedRequest // oldest first, each ID once; values are never changed once stored
 	completedByID map[string]*CompletedRequest
 }
 
-// pending is a request that waits. A snapshot reads the fields above the links.
-type pending struct {
+// pendingRequest is a request that waits to be written to SCOM. A snapshot reads all its fields
+// except older and newer.
+type pendingRequest struct {
 	CloseRequest
-	seq  uint64 // places it in the order, together with its ID: a backend may order several at once
-	size int
+	seq  uint64 // position in the outbox; the ID breaks ties, since a backend may commit several at once
+	size int    // encoded size, in bytes
 
-	older, younger *pending // of the same alert
+	older, newer *pendingRequest // neighbours among the pending requests for the same alert
 }
 
-// CompletedRequest is a request that has come to its end, without its comment and fields.
+// CompletedRequest is the outcome of a close request. Request lacks its comment and fields.
 type CompletedRequest struct {
 	Request CloseRequest
 	Outcome RequestOutcome
 	Reason  string
 	At      time.Time
 
-	seq uint64 // places it among the settled ones, for who stores each by itself
+	seq uint64 // position among the completed requests, for a backend that stores each separately
 }
 
-// chunkLen is small, since a chunk is copied for each request that leaves it.
+// chunkLen is the most requests in a chunk. It is small, because removing a request copies its
+// chunk.
 const chunkLen = 64
 
 func newOutbox() outbox {
 	return outbox{
-		byID: map[string]*pending{}, newest: map[alert.ID]*pending{},
-		parked: map[string]*ParkedRequest{}, keys: map[string]string{}, completedByID: map[string]*CompletedRequest{},
+		byID: map[string]*pendingRequest{}, newestByAlert: map[alert.ID]*pendingRequest{},
+		parked: map[string]*ParkedRequest{}, idByKey: map[string]string{}, completedByID: map[string]*CompletedRequest{},
 	}
 }
 
-// size is what a request counts against the outbox's limit.
-func (q *CloseRequest) size() int { return len(appended(nil, q, (*fields).request)) }
+// size returns the bytes that the request counts against the outbox's limit.
+func (q *CloseRequest) size() int { return len(appendEncoded(nil, q, (*codec).request)) }
 
-// hasSameEffect reports whether p and q want the same of their alert.
+// hasSameEffect reports whether p and q request the same change to the same alert.
 func (q *CloseRequest) hasSameEffect(p *CloseRequest) bool {
 	state := q.KeepState == p.KeepState && (q.KeepState || q.State == p.State)
 	return state && q.Alert == p.Alert && q.Comment == p.Comment && slices.Equal(q.Fields, p.Fields)
 }
 
-// same is the ID of the request that q is: by its own, or by its Key.
-func (o *outbox) same(q *CloseRequest) (string, bool) {
+// findByIDOrKey returns the ID of the known request that has q's ID or Idempotency-Key.
+func (o *outbox) findByIDOrKey(q *CloseRequest) (string, bool) {
 	if o.byID[q.ID] != nil || o.parked[q.ID] != nil || o.completedByID[q.ID] != nil {
 		return q.ID, true
 	}
 	if q.IdempotencyKey == "" {
 		return "", false
 	}
-	if id, known := o.keys[q.IdempotencyKey]; known {
+	if id, known := o.idByKey[q.IdempotencyKey]; known {
 		return id, true
 	}
 	for _, e := range slices.Backward(o.completed) {
@@ -83,128 +84,133 @@ func (o *outbox) same(q *CloseRequest) (string, bool) {
 	return "", false
 }
 
-// fits reports whether n more requests of size bytes together stay within the limits.
+// fits reports whether n more requests, of size bytes in total, stay within the limits.
 func (o *outbox) fits(n, size, maxEntries, maxBytes int) bool {
-	return len(o.byID)+n <= maxEntries && o.bytes+size <= maxBytes
+	return len(o.byID)+n <= maxEntries && o.pendingBytes+size <= maxBytes
 }
 
-// add puts q behind all others.
+// add appends q to the pending requests, with the next sequence number.
 func (o *outbox) add(q CloseRequest) {
 	seq := uint64(1)
 	if n := len(o.chunks); n > 0 {
 		c := o.chunks[n-1]
 		seq = c[len(c)-1].seq + 1
 	}
-	o.put(&pending{CloseRequest: q, seq: seq, size: q.size()})
+	o.push(&pendingRequest{CloseRequest: q, seq: seq, size: q.size()})
 }
 
-func comparePending(p, q *pending) int {
+func comparePending(p, q *pendingRequest) int {
 	return cmp.Or(cmp.Compare(p.seq, q.seq), strings.Compare(p.ID, q.ID))
 }
 
-// put appends p, which is the last in the order.
-func (o *outbox) put(p *pending) {
+// push appends p, which must sort after all pending requests.
+func (o *outbox) push(p *pendingRequest) {
 	if n := len(o.chunks); n > 0 && len(o.chunks[n-1]) < chunkLen {
 		o.chunks[n-1] = append(o.chunks[n-1], p)
 	} else {
-		o.chunks = append(o.chunks, []*pending{p})
+		o.chunks = append(o.chunks, []*pendingRequest{p})
 	}
-	p.older = o.newest[p.Alert]
+
+	p.older = o.newestByAlert[p.Alert]
 	if p.older != nil {
-		p.older.younger = p
+		p.older.newer = p
 	}
-	o.newest[p.Alert] = p
+
+	o.newestByAlert[p.Alert] = p
 	o.byID[p.ID] = p
-	o.bytes += p.size
+	o.pendingBytes += p.size
 	if p.IdempotencyKey != "" {
-		o.keys[p.IdempotencyKey] = p.ID
+		o.idByKey[p.IdempotencyKey] = p.ID
 	}
 }
 
-// chunkOf is the index of the chunk that has p.
-func (o *outbox) chunkOf(p *pending) int {
-	i, _ := slices.BinarySearchFunc(o.chunks, p, func(c []*pending, p *pending) int {
+// chunkOf returns the index of the chunk that holds p.
+func (o *outbox) chunkOf(p *pendingRequest) int {
+	i, _ := slices.BinarySearchFunc(o.chunks, p, func(c []*pendingRequest, p *pendingRequest) int {
 		if comparePending(c[len(c)-1], p) < 0 {
 			return -1
 		}
-		return 1 // the first chunk that does not end before it is the one
+		return 1 // finds the first chunk that does not end before p
 	})
 	return i
 }
 
-// all is what waits, in its order.
-func (o *outbox) all() []*pending { return slices.Concat(o.chunks...) }
+// allPending returns the pending requests in order.
+func (o *outbox) allPending() []*pendingRequest { return slices.Concat(o.chunks...) }
 
-// markInDoubt puts a doubtful copy in p's place.
-func (o *outbox) markInDoubt(p *pending, seen alert.Millis) {
-	q := *p
-	q.InDoubt = true
-	q.SeenModified = seen
+// markInDoubt replaces p by a copy that is InDoubt, because a snapshot may share p.
+func (o *outbox) markInDoubt(p *pendingRequest, seen alert.Millis) {
+	marked := *p
+	marked.InDoubt = true
+	marked.SeenModified = seen
 	i := o.chunkOf(p)
 	o.chunks[i] = slices.Clone(o.chunks[i])
-	o.chunks[i][slices.Index(o.chunks[i], p)] = &q
-	if q.older != nil {
-		q.older.younger = &q
+	o.chunks[i][slices.Index(o.chunks[i], p)] = &marked
+
+	if marked.older != nil {
+		marked.older.newer = &marked
 	}
-	if q.younger != nil {
-		q.younger.older = &q
+	if marked.newer != nil {
+		marked.newer.older = &marked
 	} else {
-		o.newest[q.Alert] = &q
+		o.newestByAlert[marked.Alert] = &marked
 	}
-	o.byID[q.ID] = &q
+	o.byID[marked.ID] = &marked
 }
 
-// remove takes p out of what waits.
-func (o *outbox) remove(p *pending) {
+// remove removes p from the pending requests.
+func (o *outbox) remove(p *pendingRequest) {
 	i := o.chunkOf(p)
 	if c := o.chunks[i]; len(c) == 1 {
 		o.chunks = slices.Delete(o.chunks, i, i+1)
 	} else {
-		o.chunks[i] = slices.DeleteFunc(slices.Clone(c), func(q *pending) bool { return q == p })
+		o.chunks[i] = slices.DeleteFunc(slices.Clone(c), func(q *pendingRequest) bool { return q == p })
 	}
+
 	switch {
-	case p.younger != nil:
-		p.younger.older = p.older
+	case p.newer != nil:
+		p.newer.older = p.older
 	case p.older != nil:
-		o.newest[p.Alert] = p.older
+		o.newestByAlert[p.Alert] = p.older
 	default:
-		delete(o.newest, p.Alert)
+		delete(o.newestByAlert, p.Alert)
 	}
 	if p.older != nil {
-		p.older.younger = p.younger
+		p.older.newer = p.newer
 	}
+
 	delete(o.byID, p.ID)
-	o.bytes -= p.size
-	delete(o.keys, p.IdempotencyKey)
+	o.pendingBytes -= p.size
+	delete(o.idByKey, p.IdempotencyKey)
 }
 
-// size is what an entry counts against MaxParkedBytes.
+// size returns the bytes that the request counts against MaxParkedBytes.
 func (p *ParkedRequest) size() int { return p.Request.size() + len(p.Reason) }
 
-// park keeps p for a person. What SCOM has refused is not doubtful any more.
+// park keeps p for an operator. A request that SCOM has rejected is no longer in doubt.
 func (o *outbox) park(p ParkedRequest) {
 	p.Request.InDoubt = false
 	p.Request.SeenModified = 0
 	o.parked[p.Request.ID] = &p
 	o.parkedBytes += p.size()
 	if p.Request.IdempotencyKey != "" {
-		o.keys[p.Request.IdempotencyKey] = p.Request.ID
+		o.idByKey[p.Request.IdempotencyKey] = p.Request.ID
 	}
 }
 
 func (o *outbox) unpark(p *ParkedRequest) {
 	delete(o.parked, p.Request.ID)
 	o.parkedBytes -= p.size()
-	delete(o.keys, p.Request.IdempotencyKey)
+	delete(o.idByKey, p.Request.IdempotencyKey)
 }
 
 // recordCompleted remembers how a request ended.
-func (o *outbox) recordCompleted(q CloseRequest, x RequestOutcome, reason string, at time.Time) {
+func (o *outbox) recordCompleted(q CloseRequest, outcome RequestOutcome, reason string, at time.Time) {
 	q.Comment = ""
 	q.Fields = nil
 	q.InDoubt = false
 	q.SeenModified = 0
-	e := &CompletedRequest{Request: q, Outcome: x, Reason: reason, At: at, seq: 1}
+	e := &CompletedRequest{Request: q, Outcome: outcome, Reason: reason, At: at, seq: 1}
 	if n := len(o.completed); n > 0 {
 		e.seq = o.completed[n-1].seq + 1
 	}
@@ -212,14 +218,16 @@ func (o *outbox) recordCompleted(q CloseRequest, x RequestOutcome, reason string
 	o.completedByID[q.ID] = e
 }
 
-// forgetCompleted drops what is too old at that time, and the oldest beyond MaxCompleted. It looks at the time of this one command and
-// not at the latest ever seen: after a node with a wrong clock has led, nothing would be remembered for as long as its clock was ahead.
+// forgetCompleted drops the completed requests that have expired, and the oldest beyond
+// MaxCompleted. now is the time of the current command, not the latest time ever seen. Otherwise,
+// after a leader whose clock was ahead, nothing would be kept until the real time had caught up.
 func (o *outbox) forgetCompleted(now time.Time) []Part {
 	excess := len(o.completed) - MaxCompleted
 	tooOld := func(e *CompletedRequest) bool { return now.Sub(e.At) >= completedRetention }
 	if excess <= 0 && !slices.ContainsFunc(o.completed, tooOld) {
 		return nil
 	}
+
 	var parts []Part
 	kept := make([]*CompletedRequest, 0, MaxCompleted+chunkLen)
 	for i, e := range o.completed {
@@ -234,8 +242,8 @@ func (o *outbox) forgetCompleted(now time.Time) []Part {
 	return parts
 }
 
-// reopen forgets how a request ended, since it has not.
-func (o *outbox) reopen(id string) []Part {
+// removeCompleted removes the record of a request's outcome, if there is one.
+func (o *outbox) removeCompleted(id string) []Part {
 	e, known := o.completedByID[id]
 	if !known {
 		return nil

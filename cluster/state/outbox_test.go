@@ -65,7 +65,7 @@ func furnishOutbox(t testing.TB, s *State, n int) {
 }
 
 // fillParked parks n copies of a large request.
-func (d *data) fillParked(n int) {
+func (d *contents) fillParked(n int) {
 	for i := range n {
 		p := *d.outbox.parked["q"]
 		p.Request.ID, p.Request.IdempotencyKey = fmt.Sprint("r", i), ""
@@ -273,8 +273,8 @@ func TestASettledRequestTellsHowItEnded(t *testing.T) {
 			t.Errorf("request %d is settled, and waits", i)
 		}
 	}
-	if e, _ := s.CompletedRequest(requestID(2)); e.Reason != strings.Repeat("ü", maxReason/2) {
-		t.Errorf("%d bytes of SCOM's words are kept, want %d", len(e.Reason), maxReason)
+	if e, _ := s.CompletedRequest(requestID(2)); e.Reason != strings.Repeat("ü", maxReasonBytes/2) {
+		t.Errorf("%d bytes of SCOM's words are kept, want %d", len(e.Reason), maxReasonBytes)
 	}
 	list := s.CompletedRequests(2)
 	if len(list) != 2 || list[0].Request.ID != requestID(2) || list[1].Request.ID != requestID(1) {
@@ -339,7 +339,7 @@ func TestManySettledAtOnceLeaveTheLastThousand(t *testing.T) {
 
 func TestFullParkedRequestsRefuseTheWholeSettle(t *testing.T) {
 	t.Parallel()
-	comment, words := strings.Repeat("x", MaxRequestBytes-200), strings.Repeat("y", maxReason)
+	comment, words := strings.Repeat("x", MaxRequestBytes-200), strings.Repeat("y", maxReasonBytes)
 	// Those of the first second take a few bytes less than this one, together less than one of them.
 	large := with(request(999), func(q *CloseRequest) { q.Comment = comment })
 	for name, c := range map[string]struct {

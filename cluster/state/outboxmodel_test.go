@@ -79,7 +79,7 @@ func (m *modelBox) accept(op Accept) error {
 		}
 		break
 	}
-	if len(m.waits) >= op.MaxEntries || m.bytes()+len(appended(nil, &q, (*fields).request)) > op.MaxBytes {
+	if len(m.waits) >= op.MaxEntries || m.bytes()+len(appendEncoded(nil, &q, (*codec).request)) > op.MaxBytes {
 		return ErrOutboxFull
 	}
 	m.waits = append(m.waits, q)
@@ -90,7 +90,7 @@ func (m *modelBox) accept(op Accept) error {
 func (m *modelBox) bytes() int {
 	n := 0
 	for i := range m.waits {
-		n += len(appended(nil, &m.waits[i], (*fields).request))
+		n += len(appendEncoded(nil, &m.waits[i], (*codec).request))
 	}
 	return n
 }
@@ -154,7 +154,7 @@ func (m *modelBox) retry(op Retry) error {
 		p, parked := m.parked[id]
 		if parked && !slices.ContainsFunc(back, func(q CloseRequest) bool { return q.ID == id }) {
 			back = append(back, p.Request)
-			bytes += len(appended(nil, &p.Request, (*fields).request))
+			bytes += len(appendEncoded(nil, &p.Request, (*codec).request))
 		}
 	}
 	if len(back) == 0 {
@@ -256,13 +256,13 @@ func compareOutbox(t *testing.T, s *State, m *modelBox) {
 // checkLinks compares what else the outbox keeps with its lists.
 func checkLinks(t *testing.T, o *outbox) {
 	t.Helper()
-	newest, keys, bytes := map[alert.ID]*pending{}, map[string]string{}, 0
+	newest, keys, bytes := map[alert.ID]*pendingRequest{}, map[string]string{}, 0
 	for _, c := range o.chunks {
 		if len(c) == 0 {
 			t.Error("a chunk is empty")
 		}
 		for _, p := range c {
-			if before := newest[p.Alert]; p.older != before || (before != nil && before.younger != p) {
+			if before := newest[p.Alert]; p.older != before || (before != nil && before.newer != p) {
 				t.Errorf("%s is not linked to the request before it", p.ID)
 			}
 			newest[p.Alert] = p
@@ -279,7 +279,7 @@ func checkLinks(t *testing.T, o *outbox) {
 			keys[p.Request.IdempotencyKey] = id
 		}
 	}
-	if !maps.Equal(newest, o.newest) || !maps.Equal(keys, o.keys) || bytes != o.bytes || parkedBytes != o.parkedBytes || len(o.completedByID) != len(o.completed) {
-		t.Errorf("the indexes are not those of the lists: newest %v, keys %v, bytes %d, parked %d", o.newest, o.keys, o.bytes, o.parkedBytes)
+	if !maps.Equal(newest, o.newestByAlert) || !maps.Equal(keys, o.idByKey) || bytes != o.pendingBytes || parkedBytes != o.parkedBytes || len(o.completedByID) != len(o.completed) {
+		t.Errorf("the indexes are not those of the lists: newest %v, keys %v, bytes %d, parked %d", o.newestByAlert, o.idByKey, o.pendingBytes, o.parkedBytes)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// PartKind says which kind of part of the state a Part names.
+// PartKind is the kind of a Part.
 type PartKind uint8
 
 // The kinds of parts, in the order in which Parts lists them.
@@ -17,33 +17,34 @@ const (
 	PartMeta          PartKind = iota // token, leader, cluster id, management group, totals of dropped pipelines
 	PartLeaders                       // the list of leader changes
 	PartMaintenance                   // the flags of all nodes
-	PartNotes                         // the notes of merges
-	PartLogons                        // reasons not to log on to SCOM
+	PartNotes                         // the merge notes
+	PartLogons                        // the logon blocks
 	PartConfig                        // one version of the settings
-	PartPipeline                      // a pipeline's position, totals and raised self-alerts
-	PartDelta                         // a pipeline's delivered map: exactly what the command names was recorded or forgotten
+	PartPipeline                      // a pipeline's position, totals and raised alarms
+	PartDelta                         // the changes that one command made to a pipeline's delivered map
 	PartBase                          // a pipeline's delivered map as a whole
 	PartParked                        // one parked entry
-	PartSendRequest                   // one alert that is to be sent whatever the Filter says
-	PartOutbox                        // one request that waits
-	PartParkedRequest                 // one parked request
-	PartCompleted                     // one request that has been settled
-	PartPasswordMarks                 // the passwords that SCOM has accepted last
+	PartSendRequest                   // one send request
+	PartOutbox                        // one pending close request
+	PartParkedRequest                 // one parked close request
+	PartCompleted                     // one completed close request
+	PartPasswordMarks                 // the passwords that SCOM last accepted
 	PartMute                          // one mute
 )
 
-// Part names one part of the state, so that a backend without snapshots can store what changed.
-// A part named by Apply that no longer exists afterwards was removed.
+// Part identifies one part of the state, so that a backend without snapshots can store only the
+// parts that changed. If Apply returns a part that does not exist afterwards, the command removed
+// it.
 type Part struct {
 	Kind     PartKind
-	Pipeline string   // PartPipeline, PartDelta, PartBase, PartParked, PartSendRequest
-	Key      alert.ID // PartParked; PartSendRequest: the alert
-	Version  uint64   // PartConfig
-	Request  string   // PartOutbox, PartParkedRequest, PartCompleted: the request's ID
-	Mute     string   // PartMute: the mute's ID
+	Pipeline string   // for PartPipeline, PartDelta, PartBase, PartParked and PartSendRequest
+	Key      alert.ID // the entry's key for PartParked, or the alert's ID for PartSendRequest
+	Version  uint64   // for PartConfig
+	Request  string   // the request's ID, for PartOutbox, PartParkedRequest and PartCompleted
+	Mute     string   // the mute's ID, for PartMute
 }
 
-// String is the part's name as a path, such as "parked/default/<key>".
+// String returns the part's path, such as "parked/default/<key>".
 func (p Part) String() string {
 	switch p.Kind {
 	case PartMeta:
@@ -87,7 +88,8 @@ func (p Part) compare(q Part) int {
 		cmp.Compare(p.Version, q.Version), compareIDs(p.Key, q.Key), strings.Compare(p.Request, q.Request), strings.Compare(p.Mute, q.Mute))
 }
 
-// Parts is a set of parts, sorted, each once. It may name a part whose content came out the same.
+// Parts is a sorted set of parts. When it lists changes, it may include a part whose content stayed
+// the same.
 type Parts []Part
 
 func partsOf(p ...Part) Parts {

@@ -7,33 +7,36 @@ import (
 	"time"
 )
 
-// The fourth format. A state with a PasswordMark is stored in a way that releases up to 0.5.0 refuse, until a Downgrade.
+// A state with a PasswordMark has the fourth format, which releases up to 0.5.0 reject, until a
+// Downgrade.
 
-// PasswordMark names the password of a domain account that SCOM has accepted last. As an Op it replaces the account's mark,
-// unless that one is as new.
+// PasswordMark identifies the password that SCOM last accepted for a domain account. As an Op, it
+// replaces the account's mark if its At is later.
 type PasswordMark struct {
-	Account    string // as people write it; case does not count
-	SecretHash uint16 // as in Logon, but independent of the servers' addresses
-	// At is when the mark was changed last.
+	Account    string // as configured; compared without regard to case
+	SecretHash uint16 // as in LogonBlock, but independent of the servers' addresses
+	// At is when the mark last changed.
 	At time.Time
-	// WorkedAt is when SCOM accepted the password. Not each logon is recorded, so there may have been later ones.
+	// WorkedAt is when SCOM accepted the password. Not every logon is recorded, so there may have
+	// been later ones.
 	WorkedAt time.Time
-	// FailingSince is the first failed logon since the last accepted one; zero: there is none.
+	// FailingSince is the time of the first failed logon since the last accepted one, or zero.
 	FailingSince time.Time
 }
 
-// PasswordMark is the account's mark; ok is false if it has none.
+// PasswordMark returns the account's mark, if it has one.
 func (s *State) PasswordMark(account string) (m PasswordMark, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	i, ok := s.marks.find(account)
+	i, ok := s.passwordMarks.find(account)
 	if !ok {
 		return PasswordMark{}, false
 	}
-	return s.marks[i], true
+	return s.passwordMarks[i], true
 }
 
-// passwordMarks are sorted by account, at most maxPasswordMarks. The list is replaced, never changed: a snapshot may have it.
+// passwordMarks is a list of at most maxPasswordMarks marks, sorted by account. It is copied on
+// write, because a snapshot may share it.
 type passwordMarks []PasswordMark
 
 func compareMarks(a, b PasswordMark) int {
@@ -54,6 +57,7 @@ func (ms *passwordMarks) put(m PasswordMark) (Result, Parts) {
 	default:
 		return Result{}, nil
 	}
+
 	if len(list) > maxPasswordMarks {
 		oldest := slices.MinFunc(list, func(a, b PasswordMark) int { return a.At.Compare(b.At) })
 		i, _ := list.find(oldest.Account)
@@ -67,25 +71,28 @@ func validatePasswordMark(m *PasswordMark) error {
 	return errors.Join(checkName("account", m.Account), checkTime(m.At), checkTime(m.WorkedAt), checkTime(m.FailingSince))
 }
 
-func (f *fields) passwordMark(x *PasswordMark) {
+func (f *codec) passwordMark(x *PasswordMark) {
 	f.string(&x.Account)
-	f.secret(&x.SecretHash)
+	f.secretHash(&x.SecretHash)
 	f.time(&x.At)
 	f.time(&x.WorkedAt)
 	f.time(&x.FailingSince)
 }
 
-// storedPasswordMarks is a part that exists only while there is a mark, since earlier releases refuse an unknown part.
-func storedPasswordMarks() storedPart {
-	list := func(f *fields, s *State) { each(f, (*[]PasswordMark)(&s.marks), 1, (*fields).passwordMark) }
-	part := single(PartPasswordMarks, "password-marks", list)
+// passwordMarksCodec returns the codec of a part that exists only while there is a mark, because
+// earlier releases reject an unknown part.
+func passwordMarksCodec() partCodec {
+	code := func(f *codec, s *State) { codeList(f, (*[]PasswordMark)(&s.passwordMarks), 1, (*codec).passwordMark) }
+	part := singlePartCodec(PartPasswordMarks, "password-marks", code)
 	part.list = func(s *State) []Part {
-		if len(s.marks) == 0 {
+		if len(s.passwordMarks) == 0 {
 			return nil
 		}
 		return []Part{{Kind: PartPasswordMarks}}
 	}
-	part.write = func(s *State, _ Part, b []byte) ([]byte, bool) { return appended(b, s, list), len(s.marks) > 0 }
-	part.remove = func(s *State, _ Part) { s.marks = nil }
+	part.encode = func(s *State, _ Part, b []byte) ([]byte, bool) {
+		return appendEncoded(b, s, code), len(s.passwordMarks) > 0
+	}
+	part.remove = func(s *State, _ Part) { s.passwordMarks = nil }
 	return part
 }

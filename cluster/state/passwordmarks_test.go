@@ -20,8 +20,8 @@ func TestOnlyTheNewestMarkOfAnAccountIsKept(t *testing.T) {
 	for i := range maxPasswordMarks {
 		mustApply(t, s, 1, PasswordMark{Account: fmt.Sprint("other", i), At: t0.Add(time.Hour)})
 	}
-	if _, kept := s.PasswordMark(newest.Account); kept || len(s.marks) != maxPasswordMarks {
-		t.Errorf("got %d marks, the oldest among them: %t; want %d without it", len(s.marks), kept, maxPasswordMarks)
+	if _, kept := s.PasswordMark(newest.Account); kept || len(s.passwordMarks) != maxPasswordMarks {
+		t.Errorf("got %d marks, the oldest among them: %t; want %d without it", len(s.passwordMarks), kept, maxPasswordMarks)
 	}
 }
 

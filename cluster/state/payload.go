@@ -6,11 +6,11 @@ import (
 	"io"
 )
 
-// maxPayload bounds what a parked payload may grow to when it is shown. An event has at most MaxPayloadSizeInMB,
-// which is at most 100 MB, but what is kept of it has at most 64 KiB deflated.
+// maxPayload bounds the size of an inflated payload. An event may have up to 100 MB
+// (MaxPayloadSizeInMB), but at most 64 KiB of deflated data is kept.
 const maxPayload = 16 << 20
 
-// Deflate packs the payload of a parked entry.
+// Deflate compresses the payload of a parked entry.
 func Deflate(payload []byte) ([]byte, error) {
 	if len(payload) == 0 {
 		return nil, nil
@@ -29,7 +29,7 @@ func Deflate(payload []byte) ([]byte, error) {
 	return buf.Bytes(), nil
 }
 
-// Inflate unpacks what Deflate has packed.
+// Inflate reverses Deflate. It truncates the result at maxPayload bytes.
 func Inflate(packed []byte) ([]byte, error) {
 	if len(packed) == 0 {
 		return nil, nil
@@ -37,7 +37,8 @@ func Inflate(packed []byte) ([]byte, error) {
 	return io.ReadAll(NewInflateReader(packed))
 }
 
-// NewInflateReader is Inflate for a reader that may need only the beginning. It holds nothing that must be closed.
+// NewInflateReader is like Inflate, for a caller that may need only the beginning. The reader need
+// not be closed.
 func NewInflateReader(packed []byte) io.Reader {
 	return io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxPayload)
 }

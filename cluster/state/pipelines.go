@@ -8,10 +8,11 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// pipelines are by name, at most MaxPipelines.
+// pipelines holds at most MaxPipelines pipelines, by name.
 type pipelines map[string]*pipeline
 
-// get is for reading: a pipeline that is not there has nothing.
+// get returns the named pipeline, or an empty one if there is none. The caller must not change the
+// result.
 func (ps pipelines) get(name string) *pipeline {
 	if p := ps[name]; p != nil {
 		return p
@@ -21,44 +22,44 @@ func (ps pipelines) get(name string) *pipeline {
 
 var noPipeline pipeline // never changed
 
-// pipeline is one stream to one destination.
+// pipeline is the replicated state of the delivery to one destination.
 type pipeline struct {
 	position
-	delivered   delivered
+	delivered   deliveredMap
 	parked      map[alert.ID]*Parked // values are never changed once stored
-	parkedBytes int                  // Invariant: the sum of size() over parked
+	parkedBytes int                  // the sum of size() over parked
 }
 
-// position is what is small of a pipeline.
+// position holds a pipeline's small fields, which a snapshot copies by value.
 type position struct {
-	started      bool
+	started      bool // the first read is complete
 	cursor       alert.Millis
 	floor        alert.Millis
-	rewinds      uint64 // how often it was rewound
-	accepted     uint64
+	rewinds      uint64 // number of rewinds
+	accepted     uint64 // versions that the destination has ever accepted
 	parkedEver   uint64
-	raised       []string  // kinds, sorted
-	removedAt    time.Time // zero while the settings want it
+	updateRaised []string  // kinds of the raised alarms, sorted
+	removedAt    time.Time // zero while the settings define the pipeline
 	sendRequests sendRequestList
-	amended      bool // since the last Downgrade; only then may entries have a severity
+	amended      bool // an Amend was applied since the last Downgrade; only then may entries have a severity
 }
 
-// rewind lowers the cursor, so that everything from there on is read and sent again. A
-// floor above the new cursor is lowered with it: an operator who rewinds to a time wants what was
-// then.
+// rewind lowers the cursor, so that all changes from op.To on are read and sent again. It also
+// lowers the floor, because the operator wants the alerts of that time.
 //
-// Commits under way were made by a reader at the old cursor. The count of rewinds gives them away,
-// not the cursor: by the time a slow one arrives, the cursor may have risen above the old one
-// again.
+// Commits in flight stem from a reader at the old cursor. They are recognised by the rewind count.
+// The cursor would not do, because it may have passed its old value again when a slow commit
+// arrives.
 func (ps pipelines) rewind(op Rewind) (Result, Parts) {
 	p, known := ps[op.Pipeline]
 	if !known {
 		return reject(ErrNotFound)
 	}
+
 	p.cursor = min(p.cursor, op.To)
 	p.floor = min(p.floor, op.To)
 	if op.KeepDelivered {
-		p.delivered.markDue(op.To)
+		p.delivered.markForResend(op.To)
 	} else {
 		p.delivered.rewind(op.To)
 	}
@@ -66,12 +67,13 @@ func (ps pipelines) rewind(op Rewind) (Result, Parts) {
 	return Result{}, partsOf(Part{Kind: PartPipeline, Pipeline: op.Pipeline}, Part{Kind: PartBase, Pipeline: op.Pipeline})
 }
 
-// unpark removes the entries that are there; it is refused only if none of them is.
+// unpark removes the listed entries. It fails only if none of them is parked.
 func (ps pipelines) unpark(op Unpark) (Result, Parts) {
 	p, known := ps[op.Pipeline]
 	if !known {
 		return reject(ErrNotFound)
 	}
+
 	var parts []Part
 	for _, key := range op.Keys {
 		e, parked := p.parked[key]
@@ -88,14 +90,14 @@ func (ps pipelines) unpark(op Unpark) (Result, Parts) {
 	return Result{}, partsOf(parts...)
 }
 
-// set keeps the pipelines that the settings want, and drops those that were removed long ago:
-// retired gets their totals.
-func (ps pipelines) set(op SetPipelines, retired *Totals) (Result, Parts) {
+// set applies a SetPipelines. It adds the totals of each pipeline that it drops to droppedTotals.
+func (ps pipelines) set(op SetPipelines, droppedTotals *Totals) (Result, Parts) {
 	wanted := make(map[string]bool, len(op.Names))
 	for _, name := range op.Names {
 		wanted[name] = true
 	}
-	parts := ps.carry(op.PreviousNames, wanted)
+
+	parts := ps.applyRenames(op.PreviousNames, wanted)
 	for _, name := range slices.Sorted(maps.Keys(ps)) {
 		p := ps[name]
 		if wanted[name] {
@@ -107,8 +109,8 @@ func (ps pipelines) set(op SetPipelines, retired *Totals) (Result, Parts) {
 			p.removedAt = op.At
 			parts = append(parts, Part{Kind: PartPipeline, Pipeline: name})
 		} else if op.At.Sub(p.removedAt) >= RemovedPipelineRetention {
-			retired.Accepted += p.accepted
-			retired.Parked += p.parkedEver
+			droppedTotals.Accepted += p.accepted
+			droppedTotals.Parked += p.parkedEver
 			delete(ps, name)
 			parts = append(append(parts, p.parts(name)...), Part{Kind: PartMeta})
 		}
@@ -116,30 +118,30 @@ func (ps pipelines) set(op SetPipelines, retired *Totals) (Result, Parts) {
 	return Result{}, partsOf(parts...)
 }
 
-// carry gives a new name the pipeline of its previous one. It does nothing where the new name has a
-// pipeline already, so that settings which go on naming the previous name can be applied again, and
-// nothing where the previous name is itself still wanted. A pipeline that has no position yet, since it was
-// only adopted from a node that yielded, goes into the previous one's.
-func (ps pipelines) carry(names map[string]string, wanted map[string]bool) []Part {
+// applyRenames moves each renamed pipeline to its new name. It skips a rename if the previous name
+// is still wanted. It also skips it if the new name already has a pipeline, so that settings that
+// keep naming the previous name can be applied again. The exception is a blank pipeline that was
+// only adopted from a yielding node: the renamed pipeline absorbs it.
+func (ps pipelines) applyRenames(previousNames map[string]string, wanted map[string]bool) []Part {
 	var parts []Part
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		previous := names[name]
-		p, known := ps[previous]
-		q, taken := ps[name]
+	for _, name := range slices.Sorted(maps.Keys(previousNames)) {
+		previous := previousNames[name]
+		renamed, known := ps[previous]
+		existing, taken := ps[name]
 		if !known || !wanted[name] || wanted[previous] {
 			continue
 		}
-		if taken && (!q.isBlank() || p.isBlank()) {
+		if taken && (!existing.isBlank() || renamed.isBlank()) {
 			continue
 		}
-		before := p.parts(previous)
-		if taken && !p.fold(q) {
+		oldParts := renamed.parts(previous)
+		if taken && !renamed.absorb(existing) {
 			continue
 		}
-		parts = append(parts, before...)
-		parts = append(parts, p.parts(name)...)
+		parts = append(parts, oldParts...)
+		parts = append(parts, renamed.parts(name)...)
 		delete(ps, previous)
-		ps[name] = p
+		ps[name] = renamed
 	}
 	return parts
 }
@@ -147,47 +149,50 @@ func (ps pipelines) carry(names map[string]string, wanted map[string]bool) []Par
 // isBlank reports whether nothing was ever read or delivered.
 func (p *pipeline) isBlank() bool {
 	unread := !p.started && p.cursor == 0 && p.floor == 0
-	return unread && p.accepted == 0 && p.delivered.n == 0
+	return unread && p.accepted == 0 && p.delivered.count == 0
 }
 
-// fold takes over what a blank pipeline has, or changes nothing where there is no room for it.
-func (p *pipeline) fold(q *pipeline) bool {
+// absorb copies the parked entries, raised alarms and send requests of a blank pipeline into p. If
+// the entries or alarms do not fit, it changes nothing and returns false.
+func (p *pipeline) absorb(blank *pipeline) bool {
 	var fresh []Parked
-	for key, e := range q.parked {
+	for key, e := range blank.parked {
 		if p.parked[key] == nil {
 			fresh = append(fresh, *e)
 		}
 	}
-	kinds := raised(p.raised, q.raised, nil)
-	if p.checkParked(fresh) != nil || len(kinds) > maxKinds {
+	kinds := raised(p.updateRaised, blank.updateRaised, nil)
+	if p.checkParked(fresh) != nil || len(kinds) > maxAlarmKinds {
 		return false
 	}
-	ever := p.parkedEver + q.parkedEver
+
+	parkedEver := p.parkedEver + blank.parkedEver
 	for i := range fresh {
 		p.park(&fresh[i])
 	}
-	p.parkedEver = ever
-	p.raised = kinds
-	for _, o := range q.sendRequests {
-		p.sendRequests.put(o)
+	p.parkedEver = parkedEver
+	p.updateRaised = kinds
+	for _, request := range blank.sendRequests {
+		p.sendRequests.put(request)
 	}
 	return true
 }
 
-// parts names all parts of a pipeline.
+// parts returns all parts of the pipeline.
 func (p *pipeline) parts(name string) []Part {
 	parts := []Part{{Kind: PartPipeline, Pipeline: name}, {Kind: PartBase, Pipeline: name}}
 	for key := range p.parked {
 		parts = append(parts, Part{Kind: PartParked, Pipeline: name, Key: key})
 	}
-	for _, o := range p.sendRequests {
-		parts = append(parts, Part{Kind: PartSendRequest, Pipeline: name, Key: o.Alert})
+	for _, request := range p.sendRequests {
+		parts = append(parts, Part{Kind: PartSendRequest, Pipeline: name, Key: request.Alert})
 	}
 	return parts
 }
 
-// adopt is repeated when a handover was interrupted, so what is there already stays as it is: an
-// entry of the same key is the same refused version, and this cluster may know more of it.
+// adopt applies an AdoptPipeline. An interrupted merge repeats the op, so existing entries stay
+// unchanged. An entry with the same key is the same rejected version, and this cluster may have
+// newer details about it.
 func (ps pipelines) adopt(op *AdoptPipeline) (Result, Parts) {
 	p, known := ps[op.Pipeline]
 	if !known {
@@ -196,19 +201,21 @@ func (ps pipelines) adopt(op *AdoptPipeline) (Result, Parts) {
 		}
 		p = newPipeline()
 	}
-	kinds := raised(p.raised, op.Raised, nil)
-	if len(kinds) > maxKinds {
+
+	kinds := raised(p.updateRaised, op.Raised, nil)
+	if len(kinds) > maxAlarmKinds {
 		return reject(ErrFull)
 	}
-	fresh := p.unknown(op.Parked)
+	fresh := p.notYetParked(op.Parked)
 	if err := p.checkParked(fresh); err != nil {
 		return reject(err)
 	}
-	if known && len(fresh) == 0 && len(kinds) == len(p.raised) {
+	if known && len(fresh) == 0 && len(kinds) == len(p.updateRaised) {
 		return Result{}, nil
 	}
+
 	ps[op.Pipeline] = p
-	p.raised = kinds
+	p.updateRaised = kinds
 	parts := []Part{{Kind: PartPipeline, Pipeline: op.Pipeline}}
 	for i := range fresh {
 		p.park(&fresh[i])
@@ -217,8 +224,8 @@ func (ps pipelines) adopt(op *AdoptPipeline) (Result, Parts) {
 	return Result{}, partsOf(parts...)
 }
 
-// unknown are the entries of list that are not parked, each key once.
-func (p *pipeline) unknown(list []Parked) []Parked {
+// notYetParked returns the entries of list that are not parked, each key once.
+func (p *pipeline) notYetParked(list []Parked) []Parked {
 	var out []Parked
 	seen := make(map[alert.ID]bool, len(list))
 	for i := range list {

@@ -68,7 +68,7 @@ func TestSelfAlertsAreASet(t *testing.T) {
 		t.Error("Raised differs from the list")
 	}
 	var many []string
-	for i := range maxKinds {
+	for i := range maxAlarmKinds {
 		many = append(many, fmt.Sprint("kind-", i))
 	}
 	mustRefuse(t, s, 1, Commit{Pipeline: "p", Raised: many}, ErrFull)

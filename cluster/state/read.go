@@ -9,104 +9,105 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// LeaderChange is one beginning of a term.
+// LeaderChange records the start of a term.
 type LeaderChange struct {
 	At     time.Time
 	Node   string
 	Token  Token
-	Cause  string // the kind of change: cluster.Cause
-	Reason string // for people
+	Cause  string // a cluster.Cause
+	Reason string // for operators
 }
 
-// Totals count over the whole life of the cluster.
+// Totals are counters over the whole life of the cluster.
 type Totals struct {
-	Accepted uint64 // alert versions that a LAM has accepted
+	Accepted uint64 // alert versions that destinations have accepted
 	Parked   uint64 // entries ever parked
 }
 
-// PipelineInfo is what the state knows of one pipeline, without its lists.
+// PipelineInfo summarises the state of one pipeline.
 type PipelineInfo struct {
 	Name       string
 	Started    bool // the first read is complete
 	Cursor     alert.Millis
 	Floor      alert.Millis
-	Rewinds    uint64 // how often it was rewound; see Commit
-	Accepted   uint64 // versions that a LAM ever accepted
+	Rewinds    uint64 // number of rewinds; see Commit.Rewinds
+	Accepted   uint64 // versions that the destination has ever accepted
 	ParkedEver uint64
 	ParkedNow  int
-	Remembered int       // ids in the delivered map
-	Raised     []string  // self-alerts that are out, sorted
-	RemovedAt  time.Time // zero while the settings want it
+	Remembered int       // entries in the delivered map
+	Raised     []string  // kinds of the raised alarms, sorted
+	RemovedAt  time.Time // zero while the settings define the pipeline
 }
 
-// ActivePipelines are the Pipelines that are not removed.
+// ActivePipelines lists the pipelines that are not removed.
 func (s *State) ActivePipelines() []PipelineInfo {
 	return slices.DeleteFunc(s.Pipelines(), func(p PipelineInfo) bool { return !p.RemovedAt.IsZero() })
 }
 
-// Token is the current term's, zero before the first term.
+// Token returns the token of the current term. It is zero before the first term.
 func (s *State) Token() Token {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.token
 }
 
-// Leader is the node that began the current term; it may have lost it since. Empty before the first.
+// Leader returns the node that began the current term, or "" before the first term. That node may
+// have lost leadership since.
 func (s *State) Leader() string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.leader
 }
 
-// ClusterID is the cluster's name for itself, empty before the first term.
+// ClusterID returns the cluster's ID, or "" before the first term.
 func (s *State) ClusterID() string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.clusterID
 }
 
-// ManagementGroup is the name that was fixed, or empty.
+// ManagementGroup returns the name that SetManagementGroup recorded, or "".
 func (s *State) ManagementGroup() string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.group
+	return s.managementGroup
 }
 
-// LeaderChanges lists the last 100 beginnings of terms, newest first.
+// LeaderChanges lists the starts of the last 100 terms, newest first.
 func (s *State) LeaderChanges() []LeaderChange {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	out := slices.Clone(s.changes)
+	out := slices.Clone(s.leaderChanges)
 	slices.Reverse(out)
 	return out
 }
 
-// Pipelines lists all pipelines by name, the removed ones that are still kept too.
+// Pipelines lists all pipelines by name, including removed ones that are still kept.
 func (s *State) Pipelines() []PipelineInfo {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	out := make([]PipelineInfo, 0, len(s.pipes))
-	for _, name := range slices.Sorted(maps.Keys(s.pipes)) {
-		out = append(out, s.pipes[name].info(name))
+	out := make([]PipelineInfo, 0, len(s.pipelines))
+	for _, name := range slices.Sorted(maps.Keys(s.pipelines)) {
+		out = append(out, s.pipelines[name].info(name))
 	}
 	return out
 }
 
-// Pipeline is one of Pipelines; ok is false for one that has never committed.
+// Pipeline returns the summary of the named pipeline, and whether it exists.
 func (s *State) Pipeline(name string) (info PipelineInfo, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.pipes.get(name).info(name), s.pipes[name] != nil
+	return s.pipelines.get(name).info(name), s.pipelines[name] != nil
 }
 
-// CountDeliveredSince counts the open alerts with a remembered version that was last modified at or after to.
-// A Rewind to that time has them sent again. It takes time in proportion to all that are remembered.
-// Closed entries are left out, because pipelines also store baselines and other marks in that form.
+// CountDeliveredSince counts the open alerts whose delivered version was last modified at or after
+// to. A Rewind to that time sends them again. It scans the whole delivered map. Closed entries are
+// left out, because pipelines also store baselines and other marks in that form.
 func (s *State) CountDeliveredSince(pipeline string, to alert.Millis) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	n := 0
-	s.pipes.get(pipeline).delivered.each(func(v alert.Version) {
+	s.pipelines.get(pipeline).delivered.each(func(v alert.Version) {
 		if v.LastModified >= to && v.State != alert.StateClosed {
 			n++
 		}
@@ -114,34 +115,37 @@ func (s *State) CountDeliveredSince(pipeline string, to alert.Millis) int {
 	return n
 }
 
-// SettingsChangedOrRewound is closed the next time that there is another version of the settings, a pipeline is rewound, or a snapshot
-// replaces the state. Take it first and then read them: then no change is missed.
-func (s *State) SettingsChangedOrRewound() <-chan struct{} { return s.pipelineSetupNotifier.wait() }
+// SettingsChangedOrRewound returns a channel that is closed when the settings change, a pipeline is
+// rewound, or a snapshot replaces the state. Call it before reading the state, so that no change is
+// missed.
+func (s *State) SettingsChangedOrRewound() <-chan struct{} { return s.pipelineSetupNotifier.changed() }
 
-// rewound must be called after the change, with mu held.
-func (s *State) rewound() { s.pipelineSetupNotifier.publish() }
+// notifyRewound must be called after the change, with mu held.
+func (s *State) notifyRewound() { s.pipelineSetupNotifier.notify() }
 
 func (p *pipeline) info(name string) PipelineInfo {
 	return PipelineInfo{
 		Name: name, Started: p.started, Cursor: p.cursor, Floor: p.floor, Rewinds: p.rewinds,
 		Accepted: p.accepted, ParkedEver: p.parkedEver, ParkedNow: len(p.parked),
-		Remembered: p.delivered.n, Raised: slices.Clone(p.raised), RemovedAt: p.removedAt,
+		Remembered: p.delivered.count, Raised: slices.Clone(p.updateRaised), RemovedAt: p.removedAt,
 	}
 }
 
-// Sent is the newest version of id that the pipeline has delivered and still remembers, or a mark: see alert.Version.Due and Attempt.
+// Sent returns the alert's entry in the pipeline's delivered map. That is the newest delivered
+// version, or a mark such as those of alert.Version.AsResend and AsAttempt.
 func (s *State) Sent(pipeline string, id alert.ID) (alert.Version, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.pipes.get(pipeline).delivered.get(id)
+	return s.pipelines.get(pipeline).delivered.get(id)
 }
 
-// OpenAlerts lists what the pipeline has sent and not seen closed since, in no order that means anything.
+// OpenAlerts lists the versions in the pipeline's delivered map that are not closed, in no
+// particular order.
 func (s *State) OpenAlerts(pipeline string) []alert.Version {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	var out []alert.Version
-	s.pipes.get(pipeline).delivered.each(func(v alert.Version) {
+	s.pipelines.get(pipeline).delivered.each(func(v alert.Version) {
 		if v.State != alert.StateClosed {
 			out = append(out, v)
 		}
@@ -149,11 +153,12 @@ func (s *State) OpenAlerts(pipeline string) []alert.Version {
 	return out
 }
 
-// CountDelivered is how many versions in the pipeline's delivered map meet the condition, which must not use the State.
+// CountDelivered counts the versions in the pipeline's delivered map that meet the condition.
+// condition runs under the lock, and must not use the State.
 func (s *State) CountDelivered(pipeline string, condition func(alert.Version) bool) (n int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	s.pipes.get(pipeline).delivered.each(func(v alert.Version) {
+	s.pipelines.get(pipeline).delivered.each(func(v alert.Version) {
 		if condition(v) {
 			n++
 		}
@@ -161,46 +166,49 @@ func (s *State) CountDelivered(pipeline string, condition func(alert.Version) bo
 	return n
 }
 
-// RemainingCapacity is how many more ids fit into the pipeline's delivered map.
+// RemainingCapacity returns how many more alerts fit into the pipeline's delivered map.
 func (s *State) RemainingCapacity(pipeline string) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return MaxRemembered - s.pipes.get(pipeline).delivered.n
+	return MaxRemembered - s.pipelines.get(pipeline).delivered.count
 }
 
-// IsRaised reports whether the self-alert of this kind is out and not cleared.
+// IsRaised reports whether the pipeline has raised the alarm of this kind, and not cleared it.
 func (s *State) IsRaised(pipeline, kind string) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return slices.Contains(s.pipes.get(pipeline).raised, kind)
+	return slices.Contains(s.pipelines.get(pipeline).updateRaised, kind)
 }
 
-// HasParked reports whether an entry of this key is parked.
+// HasParked reports whether the pipeline has a parked entry with this key.
 func (s *State) HasParked(pipeline string, key alert.ID) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.pipes.get(pipeline).parked[key] != nil
+	return s.pipelines.get(pipeline).parked[key] != nil
 }
 
-// ParkedEntry is the one of this key. Payload is shared with the state, as in ParkedList.
+// ParkedEntry returns the parked entry with this key. Its Payload is shared with the state, and
+// must not be changed.
 func (s *State) ParkedEntry(pipeline string, key alert.ID) (Parked, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	e, ok := s.pipes.get(pipeline).parked[key]
+	e, ok := s.pipelines.get(pipeline).parked[key]
 	if !ok {
 		return Parked{}, false
 	}
 	return *e, true
 }
 
-// OutdatedParkedKeys are the keys of the pipeline's parked versions that are no newer than one of delivered.
+// OutdatedParkedKeys returns the keys of the pipeline's parked entries for which delivered has the
+// same or a newer version of the alert.
 func (s *State) OutdatedParkedKeys(pipeline string, delivered []alert.Version) (keys []alert.ID) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	parked := s.pipes.get(pipeline).parked
+	parked := s.pipelines.get(pipeline).parked
 	if len(parked) == 0 {
 		return nil
 	}
+
 	newest := make(map[alert.ID]alert.Millis, len(delivered))
 	for _, v := range delivered {
 		newest[v.ID] = max(newest[v.ID], v.LastModified)
@@ -214,25 +222,25 @@ func (s *State) OutdatedParkedKeys(pipeline string, delivered []alert.Version) (
 	return keys
 }
 
-// ParkedList lists the pipeline's parked entries, newest first. Payload is shared with the state,
-// since all of them may have 16 MiB: it must not be changed.
+// ParkedList lists the pipeline's parked entries, newest first. The payloads may total 16 MiB, so
+// they are shared with the state, and must not be changed.
 func (s *State) ParkedList(pipeline string) []Parked {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	var out []Parked
-	for _, e := range s.pipes.get(pipeline).parked {
+	for _, e := range s.pipelines.get(pipeline).parked {
 		out = append(out, *e)
 	}
 	slices.SortFunc(out, func(a, b Parked) int { return cmp.Or(b.At.Compare(a.At), compareIDs(a.Key, b.Key)) })
 	return out
 }
 
-// Totals are those of all pipelines, dropped ones too.
+// Totals returns the sums over all pipelines, including dropped ones.
 func (s *State) Totals() Totals {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	t := s.retired
-	for _, p := range s.pipes {
+	t := s.droppedTotals
+	for _, p := range s.pipelines {
 		t.Accepted += p.accepted
 		t.Parked += p.parkedEver
 	}

@@ -14,104 +14,111 @@ import (
 )
 
 var (
-	errMagic  = errors.New("it is no snapshot of this program")
-	errSum    = errors.New("its checksum is wrong")
-	errRecord = errors.New("a record is not where it belongs")
+	errMagic    = errors.New("it is no snapshot of this program")
+	errChecksum = errors.New("its checksum is wrong")
+	errRecord   = errors.New("a record is not where it belongs")
 )
 
-// Restore replaces the whole state by what Snapshot.WriteTo wrote, or leaves it as it is and says
-// why. It reads r to its end. ErrUnknownCommand: a newer program wrote it.
+// Restore replaces the whole state by a snapshot that Snapshot.WriteTo wrote. It reads r to its
+// end. On an error the state is unchanged. The error wraps ErrUnknownCommand if a newer release
+// wrote the snapshot.
 func (s *State) Restore(r io.Reader) error {
 	d, err := readSnapshot(r)
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	s.mu.Lock()
-	s.data = d
-	s.outboxNotifier.publish()
-	s.rewound()
+	s.contents = d
+	s.outboxNotifier.notify()
+	s.notifyRewound()
 	s.mu.Unlock()
 	return nil
 }
 
-func readSnapshot(r io.Reader) (data, error) {
-	in := &recordReader{r: bufio.NewReaderSize(r, 64<<10)}
-	if err := in.header(); err != nil {
-		return data{}, err
+func readSnapshot(r io.Reader) (contents, error) {
+	in := &recordReader{src: bufio.NewReaderSize(r, 64<<10)}
+	if err := in.readHeader(); err != nil {
+		return contents{}, err
 	}
-	d, err := in.state()
+	d, err := in.readState()
 	if err != nil {
-		return data{}, err
+		return contents{}, err
 	}
 	return d, in.finish()
 }
 
-// state reads everything between header and checksum.
-func (in *recordReader) state() (data, error) {
-	d := newData()
-	var n counts
-	err := in.next(recordMeta, func(f *fields) {
+// readState reads all records between the header and the checksum.
+func (in *recordReader) readState() (contents, error) {
+	d := newContents()
+	var counts recordCounts
+	err := in.decodeRecord(recordMeta, func(f *codec) {
 		f.meta(&d)
-		f.counts(&n, in.version)
+		f.counts(&counts, in.version)
 	})
 	if err != nil {
 		return d, err
 	}
-	var e [7]error
-	d.changes, e[0] = readRecords(in, recordChange, n.changes, (*fields).change, nil)
-	d.flags, e[1] = readRecords(in, recordFlag, n.flags, (*fields).flag, func(a, b *Maintenance) bool { return a.Node < b.Node })
-	d.notes, e[2] = readRecords(in, recordNote, n.notes, (*fields).note, nil)
-	d.configs, e[3] = readRecords(in, recordConfig, n.configs, (*fields).config, func(a, b *ConfigVersion) bool { return a.Version+1 == b.Version })
-	d.logons, e[4] = readRecords(in, recordLogon, n.logons, (*fields).logon, func(a, b *LogonBlock) bool { return compareLogons(*a, *b) < 0 })
-	d.marks, e[5] = readRecords(in, recordMark, n.marks, (*fields).passwordMark, func(a, b *PasswordMark) bool { return compareMarks(*a, *b) < 0 })
-	d.mutes, e[6] = readRecords(in, recordMute, n.mutes, (*fields).storedMute, func(a, b *Mute) bool { return a.ID < b.ID })
-	if err := cmp.Or(e[:]...); err != nil {
+
+	var errs [7]error
+	d.leaderChanges, errs[0] = readRecords(in, recordLeaderChange, counts.leaderChanges, (*codec).leaderChange, nil)
+	d.maintenance, errs[1] = readRecords(in, recordMaintenance, counts.maintenance, (*codec).maintenance, func(a, b *Maintenance) bool { return a.Node < b.Node })
+	d.notes, errs[2] = readRecords(in, recordNote, counts.notes, (*codec).note, nil)
+	d.configs, errs[3] = readRecords(in, recordConfig, counts.configs, (*codec).config, func(a, b *ConfigVersion) bool { return a.Version+1 == b.Version })
+	d.logons, errs[4] = readRecords(in, recordLogon, counts.logons, (*codec).logon, func(a, b *LogonBlock) bool { return compareLogons(*a, *b) < 0 })
+	d.passwordMarks, errs[5] = readRecords(in, recordPasswordMark, counts.passwordMarks, (*codec).passwordMark, func(a, b *PasswordMark) bool { return compareMarks(*a, *b) < 0 })
+	d.mutes, errs[6] = readRecords(in, recordMute, counts.mutes, (*codec).storedMute, func(a, b *Mute) bool { return a.ID < b.ID })
+	if err := cmp.Or(errs[:]...); err != nil {
 		return d, err
 	}
 	if d.mutes.format() > max(in.version, withoutSendRequests) {
 		return d, errRecord
 	}
-	if err := in.outbox(&d.outbox, &n); err != nil {
+
+	if err := in.readOutbox(&d.outbox, &counts); err != nil {
 		return d, err
 	}
-	last := ""
-	needed := max(d.marks.format(), d.mutes.format())
-	for i := range n.pipes {
-		name, p, err := in.pipeline()
+
+	lastName := ""
+	neededVersion := max(d.passwordMarks.format(), d.mutes.format())
+	for i := range counts.pipelines {
+		name, p, err := in.readPipeline()
 		if err != nil {
 			return d, err
 		}
-		if i > 0 && name <= last {
+		if i > 0 && name <= lastName {
 			return d, errOrder
 		}
-		d.pipes[name] = p
-		last = name
-		needed = max(needed, p.format())
+		d.pipelines[name] = p
+		lastName = name
+		neededVersion = max(neededVersion, p.format())
 	}
-	if in.version > needed {
+
+	if in.version > neededVersion {
 		return d, errRecord
 	}
 	return d, nil
 }
 
-// next reads a record of that kind, which has what list reads and nothing else.
-func (in *recordReader) next(kind byte, list func(*fields)) error {
-	r, err := in.record(kind)
+// decodeRecord reads the next record, which must be of this kind, and decodes it with code. It
+// fails if bytes are left over.
+func (in *recordReader) decodeRecord(kind byte, code func(*codec)) error {
+	r, err := in.readRecord(kind)
 	if err != nil {
 		return err
 	}
-	list(&fields{r: r})
+	code(&codec{in: r})
 	return r.finish()
 }
 
-// readRecords reads n records of one kind. Each must follow the one before it, if follows says so.
-func readRecords[T any](in *recordReader, kind byte, n int, one func(*fields, *T), follows func(a, b *T) bool) (list []T, err error) {
+// readRecords reads n records of one kind. If inOrder is not nil, it must hold for each pair of
+// neighbours.
+func readRecords[T any](in *recordReader, kind byte, n int, code func(*codec, *T), inOrder func(a, b *T) bool) (list []T, err error) {
 	for i := range n {
 		var x T
-		if err := in.next(kind, func(f *fields) { one(f, &x) }); err != nil {
+		if err := in.decodeRecord(kind, func(f *codec) { code(f, &x) }); err != nil {
 			return nil, err
 		}
-		if i > 0 && follows != nil && !follows(&list[i-1], &x) {
+		if i > 0 && inOrder != nil && !inOrder(&list[i-1], &x) {
 			return nil, errOrder
 		}
 		list = append(list, x)
@@ -119,27 +126,28 @@ func readRecords[T any](in *recordReader, kind byte, n int, one func(*fields, *T
 	return list, nil
 }
 
-func (in *recordReader) pipeline() (name string, p *pipeline, err error) {
+func (in *recordReader) readPipeline() (name string, p *pipeline, err error) {
 	p = newPipeline()
-	var versions, parked int
-	err = in.next(recordPipe, func(f *fields) {
+	var versionCount, parkedCount int
+	err = in.decodeRecord(recordPipeline, func(f *codec) {
 		f.string(&name)
 		f.position(&p.position, in.version)
-		f.size(&versions, &parked)
+		f.size(&versionCount, &parkedCount)
 		f.sendRequests(&p.sendRequests, in.version)
 	})
 	if err != nil {
 		return "", nil, err
 	}
-	for i := 1; i < len(p.raised); i++ {
-		if p.raised[i] <= p.raised[i-1] {
+	for i := 1; i < len(p.updateRaised); i++ {
+		if p.updateRaised[i] <= p.updateRaised[i-1] {
 			return "", nil, errOrder
 		}
 	}
-	if err := in.versions(&p.delivered, versions, p.amended); err != nil {
+
+	if err := in.readVersions(&p.delivered, versionCount, p.amended); err != nil {
 		return "", nil, err
 	}
-	entries, err := readRecords(in, recordParked, parked, (*fields).parked, func(a, b *Parked) bool { return compareIDs(a.Key, b.Key) < 0 })
+	entries, err := readRecords(in, recordParked, parkedCount, (*codec).parked, func(a, b *Parked) bool { return compareIDs(a.Key, b.Key) < 0 })
 	for _, e := range entries {
 		p.parked[e.Key] = &e
 		p.parkedBytes += e.size()
@@ -147,29 +155,31 @@ func (in *recordReader) pipeline() (name string, p *pipeline, err error) {
 	return name, p, err
 }
 
-func (in *recordReader) versions(d *delivered, n int, rated bool) error {
-	last := -1
+// readVersions reads n versions into d. hasSeverities means that a severity follows each version.
+func (in *recordReader) readVersions(d *deliveredMap, n int, hasSeverities bool) error {
+	lastShard := -1
 	var lastID alert.ID
-	for d.n < n {
-		r, err := in.record(recordVersions)
+	for d.count < n {
+		r, err := in.readRecord(recordVersions)
 		if err != nil {
 			return err
 		}
 		var prev alert.Millis
-		for range min(chunk, n-d.n) {
+		for range min(versionsPerRecord, n-d.count) {
 			v := r.version(prev)
-			s := shardOf(v.ID)
-			if int(s) < last || (int(s) == last && compareIDs(v.ID, lastID) <= 0) {
+			shard := shardOf(v.ID)
+			if int(shard) < lastShard || (int(shard) == lastShard && compareIDs(v.ID, lastID) <= 0) {
 				r.fail(errOrder)
 			}
 			if r.err != nil {
 				return r.err
 			}
+
 			d.put(v)
-			if rated {
+			if hasSeverities {
 				d.amend(nil, []alert.SeverityUpdate{{ID: v.ID, Severity: r.severity()}})
 			}
-			last = int(s)
+			lastShard = int(shard)
 			lastID = v.ID
 			prev = v.LastModified
 		}
@@ -180,15 +190,15 @@ func (in *recordReader) versions(d *delivered, n int, rated bool) error {
 	return nil
 }
 
-// recordReader reads one record at a time and sums them up.
+// recordReader reads the records of a snapshot one at a time, and computes their checksum.
 type recordReader struct {
-	r       *bufio.Reader
-	version byte // of the format
-	sum     uint32
-	buf     []byte
+	src      *bufio.Reader
+	version  byte // the snapshot's format version
+	checksum uint32
+	buf      []byte
 }
 
-func (in *recordReader) header() error {
+func (in *recordReader) readHeader() error {
 	head := make([]byte, len(snapshotMagic)+1)
 	if err := in.read(head); err != nil {
 		return err
@@ -203,18 +213,20 @@ func (in *recordReader) header() error {
 	return nil
 }
 
-// record reads the next record, which must be of this kind. Its body is valid until the next call.
-func (in *recordReader) record(kind byte) (*reader, error) {
-	size, err := in.length()
+// readRecord reads the next record, which must be of this kind. Its body is valid until the next
+// call.
+func (in *recordReader) readRecord(kind byte) (*reader, error) {
+	size, err := in.readLength()
 	if err != nil {
 		return nil, err
 	}
 	b := in.buf[:0]
-	for want := int(size) + 1; len(b) < want; { // a length alone allocates no more than a usual record has
-		had := len(b)
-		b = slices.Grow(b, min(want-had, max(had, usualRecord)))
+	// Grow the buffer as the data arrives, so that a damaged length cannot cause a huge allocation.
+	for want := int(size) + 1; len(b) < want; {
+		filled := len(b)
+		b = slices.Grow(b, min(want-filled, max(filled, usualRecordBytes)))
 		b = b[:min(want, cap(b))]
-		if err := in.read(b[had:]); err != nil {
+		if err := in.read(b[filled:]); err != nil {
 			return nil, err
 		}
 	}
@@ -222,20 +234,20 @@ func (in *recordReader) record(kind byte) (*reader, error) {
 	if b[0] != kind {
 		return nil, errRecord
 	}
-	return &reader{b: b[1:]}, nil
+	return &reader{unread: b[1:]}, nil
 }
 
-// usualRecord is more than the fields of any command have.
-const usualRecord = 128 << 10
+// usualRecordBytes is larger than any record that holds the fields of one command.
+const usualRecordBytes = 128 << 10
 
-func (in *recordReader) length() (uint64, error) {
+func (in *recordReader) readLength() (uint64, error) {
 	var b [4]byte // no record has 256 MB
 	for i := range b {
 		if err := in.read(b[i : i+1]); err != nil {
 			return 0, err
 		}
 		if b[i] < 0x80 {
-			r := reader{b: b[:i+1]}
+			r := reader{unread: b[:i+1]}
 			n := r.uvarint()
 			return n, r.err
 		}
@@ -244,20 +256,20 @@ func (in *recordReader) length() (uint64, error) {
 }
 
 func (in *recordReader) read(b []byte) error {
-	if _, err := io.ReadFull(in.r, b); err != nil {
+	if _, err := io.ReadFull(in.src, b); err != nil {
 		if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
 			return errShort
 		}
 		return err
 	}
-	in.sum = crc32.Update(in.sum, castagnoli, b)
+	in.checksum = crc32.Update(in.checksum, castagnoli, b)
 	return nil
 }
 
-// finish reads the checksum, and then nothing may follow.
+// finish verifies the checksum, and that no data follows it.
 func (in *recordReader) finish() error {
-	want := in.sum
-	r, err := in.record(recordSum)
+	want := in.checksum
+	r, err := in.readRecord(recordChecksum)
 	if err != nil {
 		return err
 	}
@@ -266,9 +278,9 @@ func (in *recordReader) finish() error {
 		return err
 	}
 	if binary.BigEndian.Uint32(sum) != want {
-		return errSum
+		return errChecksum
 	}
-	if _, err := in.r.ReadByte(); err != io.EOF {
+	if _, err := in.src.ReadByte(); err != io.EOF {
 		if err == nil {
 			err = errTrailing
 		}

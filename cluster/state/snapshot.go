@@ -10,135 +10,137 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// A snapshot is a header and then records: length, kind, body. Each list's length is in a
-// record before it, and a record has 1,024 versions, so that there is one way to write a
-// state and Restore holds one record at a time. The last record is the checksum of all before it.
+// A snapshot is a header followed by records, each with a length, a kind and a body. An earlier
+// record holds the length of each list, and delivered versions are grouped 1,024 to a record. A
+// state therefore has exactly one encoding, and Restore holds only one record in memory. The last
+// record is the checksum of all preceding bytes.
 const (
 	snapshotMagic = "scomconnector state\n"
-	// A new version is written only by a state that needs it, see doc.go. In version 1 neither rewinds were counted, nor was it known which
-	// requests were begun, or which log-ons refused. Version 3 has orders to send alerts; mostly there are none. Version 4 has amended
-	// pipelines, in which a severity follows each version. Version 5 has marks of passwords, and mutes.
-	// Version 6 has extended mutes.
+	// snapshotVersion is the newest format version. A snapshot is written in the oldest version
+	// from 2 on that can hold the state; see doc.go. Version 1 had no rewind counts, no
+	// SeenModified and no logon blocks.
 	snapshotVersion     = withExtendedMutes
 	withExtendedMutes   = 6
 	withMarksAndMutes   = 5
-	withAmendments      = 4
+	withAmendments      = 4 // in an amended pipeline, a severity follows each version
 	withSendRequests    = 3
 	withoutSendRequests = 2
-	chunk               = 1024 // versions in a record
+	versionsPerRecord   = 1024
 )
 
-// The kinds of records, in their order.
+// The kinds of records, in the order in which they appear.
 const (
 	recordMeta             = 'M'
-	recordChange           = 'L'
-	recordFlag             = 'F'
+	recordLeaderChange     = 'L'
+	recordMaintenance      = 'F'
 	recordNote             = 'N'
 	recordConfig           = 'C'
 	recordLogon            = 'G'
-	recordMark             = 'W'
+	recordPasswordMark     = 'W'
 	recordMute             = 'U'
 	recordRequest          = 'O'
 	recordParkedRequest    = 'Q'
 	recordCompletedRequest = 'E'
-	recordPipe             = 'P'
+	recordPipeline         = 'P'
 	recordVersions         = 'V'
 	recordParked           = 'R'
-	recordSum              = 'S'
+	recordChecksum         = 'S'
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Snapshot is the state at one moment. It may be written while commands are applied.
 type Snapshot struct {
-	data   // without pipes and outbox
-	outbox outboxSnapshot
-	pipes  []pipeSnapshot
+	contents  // without the pipelines and the outbox
+	outbox    outboxSnapshot
+	pipelines []pipelineSnapshot
 }
 
-type pipeSnapshot struct {
+type pipelineSnapshot struct {
 	position
-	name   string
-	n      int
-	shards *shards
-	parked []*Parked
+	name         string
+	versionCount int
+	shards       *shards
+	parked       []*Parked
 }
 
-// Snapshot takes the state as it is now. It copies no versions: it shares them, and a shard is
-// copied before it is changed. It holds readers up for some 10 µs for each pipeline, and some
-// 50 µs for 100,000 requests that wait.
+// Snapshot captures the current state. It shares the delivered maps, which are copied on write. It
+// blocks readers for about 10 µs per pipeline, and about 50 µs per 100,000 pending requests.
 func (s *State) Snapshot() *Snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	snap := &Snapshot{data: data{
-		token: s.token, leader: s.leader, clusterID: s.clusterID, group: s.group, retired: s.retired,
-		changes: slices.Clone(s.changes), configs: slices.Clone(s.configs),
-		flags: slices.Clone(s.flags), notes: slices.Clone(s.notes), logons: s.logons, marks: s.marks, mutes: s.mutes,
+	snap := &Snapshot{contents: contents{
+		token: s.token, leader: s.leader, clusterID: s.clusterID, managementGroup: s.managementGroup, droppedTotals: s.droppedTotals,
+		leaderChanges: slices.Clone(s.leaderChanges), configs: slices.Clone(s.configs),
+		maintenance: slices.Clone(s.maintenance), notes: slices.Clone(s.notes), logons: s.logons, passwordMarks: s.passwordMarks, mutes: s.mutes,
 	}, outbox: s.outbox.snapshot()}
-	for _, name := range slices.Sorted(maps.Keys(s.pipes)) {
-		snap.pipes = append(snap.pipes, s.pipes[name].snapshot(name))
+	for _, name := range slices.Sorted(maps.Keys(s.pipelines)) {
+		snap.pipelines = append(snap.pipelines, s.pipelines[name].snapshot(name))
 	}
 	return snap
 }
 
-func (p *pipeline) snapshot(name string) pipeSnapshot {
-	s := pipeSnapshot{position: p.position, name: name, n: p.delivered.n, shards: p.delivered.share()}
-	s.raised = slices.Clone(p.raised)
+func (p *pipeline) snapshot(name string) pipelineSnapshot {
+	s := pipelineSnapshot{position: p.position, name: name, versionCount: p.delivered.count, shards: p.delivered.share()}
+	s.updateRaised = slices.Clone(p.updateRaised)
 	s.parked = slices.SortedFunc(maps.Values(p.parked), func(a, b *Parked) int { return compareIDs(a.Key, b.Key) })
 	return s
 }
 
-// counts is how many records of each kind follow the first one.
-type counts struct{ changes, flags, notes, configs, logons, marks, mutes, requests, parkedRequests, completed, pipes int }
+// recordCounts holds the number of records of each kind that follow the first record.
+type recordCounts struct{ leaderChanges, maintenance, notes, configs, logons, passwordMarks, mutes, requests, parkedRequests, completed, pipelines int }
 
-func (f *fields) counts(x *counts, version byte) {
-	f.size(&x.changes, &x.flags, &x.notes, &x.configs)
+func (f *codec) counts(x *recordCounts, version byte) {
+	f.size(&x.leaderChanges, &x.maintenance, &x.notes, &x.configs)
 	if version > 1 {
 		f.size(&x.logons)
 	}
 	if version > withAmendments {
-		f.size(&x.marks, &x.mutes)
+		f.size(&x.passwordMarks, &x.mutes)
 	}
-	f.size(&x.requests, &x.parkedRequests, &x.completed, &x.pipes)
+	f.size(&x.requests, &x.parkedRequests, &x.completed, &x.pipelines)
 }
 
 // WriteTo writes the snapshot. Two states that have applied the same commands write the same bytes.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
-	o := &recordWriter{w: w}
+	out := &recordWriter{dst: w}
 	version := s.version()
-	o.write(append([]byte(snapshotMagic), version))
-	f := fields{b: o.body()}
-	f.meta(&s.data)
-	f.counts(&counts{
-		changes: len(s.changes), flags: len(s.flags), notes: len(s.notes), configs: len(s.configs), logons: len(s.logons), marks: len(s.marks),
-		mutes: len(s.mutes), requests: s.outbox.n, parkedRequests: len(s.outbox.parked), completed: len(s.outbox.completed), pipes: len(s.pipes),
+	out.write(append([]byte(snapshotMagic), version))
+
+	f := codec{out: out.body()}
+	f.meta(&s.contents)
+	f.counts(&recordCounts{
+		leaderChanges: len(s.leaderChanges), maintenance: len(s.maintenance), notes: len(s.notes), configs: len(s.configs), logons: len(s.logons), passwordMarks: len(s.passwordMarks),
+		mutes: len(s.mutes), requests: s.outbox.pendingCount, parkedRequests: len(s.outbox.parked), completed: len(s.outbox.completed), pipelines: len(s.pipelines),
 	}, version)
-	o.record(recordMeta, f.b)
-	writeRecords(o, recordChange, s.changes, (*fields).change)
-	writeRecords(o, recordFlag, s.flags, (*fields).flag)
-	writeRecords(o, recordNote, s.notes, (*fields).note)
-	writeRecords(o, recordConfig, s.configs, (*fields).config)
-	writeRecords(o, recordLogon, s.logons, (*fields).logon)
-	writeRecords(o, recordMark, s.marks, (*fields).passwordMark)
-	writeRecords(o, recordMute, s.mutes, (*fields).storedMute)
-	s.outbox.write(o)
-	for i := range s.pipes {
-		s.pipes[i].write(o, version)
+	out.writeRecord(recordMeta, f.out)
+
+	writeRecords(out, recordLeaderChange, s.leaderChanges, (*codec).leaderChange)
+	writeRecords(out, recordMaintenance, s.maintenance, (*codec).maintenance)
+	writeRecords(out, recordNote, s.notes, (*codec).note)
+	writeRecords(out, recordConfig, s.configs, (*codec).config)
+	writeRecords(out, recordLogon, s.logons, (*codec).logon)
+	writeRecords(out, recordPasswordMark, s.passwordMarks, (*codec).passwordMark)
+	writeRecords(out, recordMute, s.mutes, (*codec).storedMute)
+	s.outbox.write(out)
+	for i := range s.pipelines {
+		s.pipelines[i].write(out, version)
 	}
-	o.record(recordSum, binary.BigEndian.AppendUint32(o.body(), o.sum))
-	return o.n, o.err
+
+	out.writeRecord(recordChecksum, binary.BigEndian.AppendUint32(out.body(), out.checksum))
+	return out.written, out.err
 }
 
-// version is the oldest format that has a place for everything.
+// version returns the oldest format version that can hold the snapshot.
 func (s *Snapshot) version() byte {
-	version := max(s.marks.format(), s.mutes.format())
-	for i := range s.pipes {
-		version = max(version, s.pipes[i].format())
+	version := max(s.passwordMarks.format(), s.mutes.format())
+	for i := range s.pipelines {
+		version = max(version, s.pipelines[i].format())
 	}
 	return version
 }
 
-// format is the oldest version of a snapshot that has a place for p.
+// format returns the oldest snapshot version that can hold p.
 func (p *position) format() byte {
 	switch {
 	case p.amended:
@@ -149,7 +151,7 @@ func (p *position) format() byte {
 	return withoutSendRequests
 }
 
-// format is the oldest version of a snapshot that has a place for the marks.
+// format returns the oldest snapshot version that can hold the marks.
 func (ms passwordMarks) format() byte {
 	if len(ms) > 0 {
 		return withMarksAndMutes
@@ -157,64 +159,65 @@ func (ms passwordMarks) format() byte {
 	return withoutSendRequests
 }
 
-func (p *pipeSnapshot) write(o *recordWriter, version byte) {
-	f, parked := fields{b: o.body()}, len(p.parked)
+func (p *pipelineSnapshot) write(out *recordWriter, version byte) {
+	f, parkedCount := codec{out: out.body()}, len(p.parked)
 	f.string(&p.name)
 	f.position(&p.position, version)
-	f.size(&p.n, &parked)
+	f.size(&p.versionCount, &parkedCount)
 	f.sendRequests(&p.sendRequests, version)
-	o.record(recordPipe, f.b)
-	p.writeVersions(o)
+	out.writeRecord(recordPipeline, f.out)
+	p.writeVersions(out)
 	for _, e := range p.parked {
-		o.record(recordParked, appended(o.body(), e, (*fields).parked))
+		out.writeRecord(recordParked, appendEncoded(out.body(), e, (*codec).parked))
 	}
 }
 
-func (p *pipeSnapshot) writeVersions(o *recordWriter) {
-	b := o.body()
-	n := 0
+func (p *pipelineSnapshot) writeVersions(out *recordWriter) {
+	body := out.body()
+	inRecord := 0
 	var prev alert.Millis
-	for _, shard := range p.shards.all {
-		for _, e := range shard {
+	for _, list := range p.shards.all {
+		for _, e := range list {
 			v := e.version()
-			b = appendVersion(b, v, prev)
+			body = appendVersion(body, v, prev)
 			if p.amended {
-				b = appendByte(b, e.severity())
+				body = appendByte(body, e.severity())
 			}
 			prev = v.LastModified
-			n++
-			if n == chunk {
-				o.record(recordVersions, b)
-				b = o.body()
-				n = 0
+			inRecord++
+			if inRecord == versionsPerRecord {
+				out.writeRecord(recordVersions, body)
+				body = out.body()
+				inRecord = 0
 				prev = 0
 			}
 		}
 	}
-	if n > 0 {
-		o.record(recordVersions, b)
+	if inRecord > 0 {
+		out.writeRecord(recordVersions, body)
 	}
 }
 
-// recordWriter writes records and sums them up. After the first fault it writes nothing more.
+// recordWriter writes the records of a snapshot, and computes their checksum. After the first error
+// it writes nothing more.
 type recordWriter struct {
-	w   io.Writer
-	n   int64
-	sum uint32
-	err error
-	buf []byte // memory of the last record's body
+	dst      io.Writer
+	written  int64
+	checksum uint32
+	err      error
+	buf      []byte // the last record's body, kept for reuse
 }
 
-func writeRecords[T any](o *recordWriter, kind byte, list []T, one func(*fields, *T)) {
+func writeRecords[T any](out *recordWriter, kind byte, list []T, code func(*codec, *T)) {
 	for i := range list {
-		o.record(kind, appended(o.body(), &list[i], one))
+		out.writeRecord(kind, appendEncoded(out.body(), &list[i], code))
 	}
 }
 
-// body is the empty body of the next record.
+// body returns an empty buffer for the body of the next record.
 func (o *recordWriter) body() []byte { return o.buf[:0] }
 
-func (o *recordWriter) record(kind byte, body []byte) {
+func (o *recordWriter) writeRecord(kind byte, body []byte) {
 	var head [binary.MaxVarintLen64 + 1]byte
 	h := append(binary.AppendUvarint(head[:0], uint64(len(body))), kind)
 	o.write(h)
@@ -226,8 +229,8 @@ func (o *recordWriter) write(b []byte) {
 	if o.err != nil {
 		return
 	}
-	n, err := o.w.Write(b)
-	o.n += int64(n)
+	n, err := o.dst.Write(b)
+	o.written += int64(n)
 	o.err = err
-	o.sum = crc32.Update(o.sum, castagnoli, b)
+	o.checksum = crc32.Update(o.checksum, castagnoli, b)
 }

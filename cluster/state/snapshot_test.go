@@ -60,7 +60,7 @@ func furnishLogons(t testing.TB, s *State) {
 }
 
 func TestASnapshotRestoresEverything(t *testing.T) {
-	for _, n := range []int{0, 1, chunk - 1, chunk, chunk + 1, 3 * chunk} {
+	for _, n := range []int{0, 1, versionsPerRecord - 1, versionsPerRecord, versionsPerRecord + 1, 3 * versionsPerRecord} {
 		s := furnished(t, n)
 		want := snapshotBytes(t, s)
 		got := New()
@@ -131,22 +131,22 @@ func (w *failingWriter) Read([]byte) (int, error) { return 0, errDisk }
 
 func TestASnapshotWithListsOutOfOrderIsRefused(t *testing.T) {
 	for name, c := range map[string]struct {
-		spoil func(*data)
+		spoil func(*contents)
 		want  error
 	}{
-		"flags out of order": {func(d *data) { d.flags[0], d.flags[1] = d.flags[1], d.flags[0] }, errOrder},
-		"a flag twice":       {func(d *data) { d.flags[1] = d.flags[0] }, errOrder},
-		"requests out of order": {func(d *data) {
+		"flags out of order": {func(d *contents) { d.maintenance[0], d.maintenance[1] = d.maintenance[1], d.maintenance[0] }, errOrder},
+		"a flag twice":       {func(d *contents) { d.maintenance[1] = d.maintenance[0] }, errOrder},
+		"requests out of order": {func(d *contents) {
 			c := d.outbox.chunks[0]
 			c[0], c[1] = c[1], c[0]
 		}, errOrder},
-		"a request that waits and is parked":  {func(d *data) { d.outbox.chunks[0][0].ID = "q" }, errOrder},
-		"a Key twice":                         {func(d *data) { d.outbox.chunks[0][0].IdempotencyKey = d.outbox.parked["q"].Request.IdempotencyKey }, errOrder},
-		"a request that waits and is settled": {func(d *data) { d.outbox.completed[0].Request.ID = d.outbox.chunks[0][0].ID }, errOrder},
-		"settled twice":                       {func(d *data) { d.outbox.completed[0] = d.outbox.completed[1] }, errOrder},
+		"a request that waits and is parked":  {func(d *contents) { d.outbox.chunks[0][0].ID = "q" }, errOrder},
+		"a Key twice":                         {func(d *contents) { d.outbox.chunks[0][0].IdempotencyKey = d.outbox.parked["q"].Request.IdempotencyKey }, errOrder},
+		"a request that waits and is settled": {func(d *contents) { d.outbox.completed[0].Request.ID = d.outbox.chunks[0][0].ID }, errOrder},
+		"settled twice":                       {func(d *contents) { d.outbox.completed[0] = d.outbox.completed[1] }, errOrder},
 	} {
 		s := furnished(t, 1)
-		c.spoil(&s.data)
+		c.spoil(&s.contents)
 		if err := New().Restore(bytes.NewReader(snapshotBytes(t, s))); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
@@ -291,7 +291,7 @@ func FuzzRestore(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// The fuzzer cannot guess checksums: it gets the right one.
 		sum := crc32.Checksum(b, castagnoli)
-		b = binary.BigEndian.AppendUint32(append(bytes.Clone(b), 4, recordSum), sum)
+		b = binary.BigEndian.AppendUint32(append(bytes.Clone(b), 4, recordChecksum), sum)
 		s := New()
 		if err := s.Restore(bytes.NewReader(b)); err != nil {
 			if !bytes.Equal(snapshotBytes(t, s), snapshotBytes(t, New())) {

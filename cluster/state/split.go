@@ -10,18 +10,19 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// ErrTooLarge is SplitCommit's: a single parked entry does not fit into a command. It helps to keep less
-// of its payload.
+// ErrTooLarge is returned by SplitCommit if a single parked entry does not fit into a command. The
+// caller can retry with a shorter payload.
 var ErrTooLarge = errors.New("too large for a command")
 
-// SplitCommit cuts c into pieces that each fit into a command under token, to be proposed in this
-// order, each after the one before was accepted. Only the last piece carries Cursor, Start, Forget,
-// Floor and the self-alerts: a crash between two pieces leaves some versions recorded and the
-// cursor where it was, never the cursor past a version that nobody recorded. Parked entries come
-// first, since they may be refused for want of room; then nothing of Sent or Handled has been recorded.
+// SplitCommit splits c into pieces that each fit into a command under token. Propose them in order,
+// each after the previous one was accepted. The error is ErrTooLarge, or an error of Encode.
 //
-// Pieces already accepted stay when a later one is refused, and proposing c again is harmless: it
-// counts nothing twice. The error is ErrTooLarge, or says what Encode would refuse.
+// Only the last piece carries Cursor, Start, Forget, Floor and the alarms, so that a crash between
+// two pieces cannot leave the cursor past an unrecorded version. Parked entries come first, so that
+// no version has been recorded if they are rejected for lack of space.
+//
+// Accepted pieces stay when a later piece is rejected. Proposing c again is harmless, and counts
+// nothing twice.
 func SplitCommit(token Token, c Commit) ([]Commit, error) {
 	tail := c
 	tail.Sent = nil
@@ -31,108 +32,112 @@ func SplitCommit(token Token, c Commit) ([]Commit, error) {
 	if err != nil {
 		return nil, fmt.Errorf("split commit: %w", err)
 	}
+
 	if len(c.Parked) == 0 && len(head)+2*binary.MaxVarintLen16+maxVersionBytes*(len(c.Sent)+len(c.Handled)) <= MaxCommandBytes {
-		return []Commit{c}, nil // as nearly all are
+		return []Commit{c}, nil // the usual case
 	}
-	// The head of each piece is at most that of the last, with three lengths of up to three bytes.
-	room := MaxCommandBytes - len(head) - 3*binary.MaxVarintLen16
-	s := splitter{pipeline: c.Pipeline, rewinds: c.Rewinds, capacity: room, left: room}
+
+	// No piece's fixed fields are longer than the last piece's. Each of its three lists adds a
+	// length of up to three bytes.
+	capacity := MaxCommandBytes - len(head) - 3*binary.MaxVarintLen16
+	s := splitter{pipeline: c.Pipeline, rewinds: c.Rewinds, capacity: capacity, remaining: capacity}
 	for i := range c.Parked {
-		if err := s.parked(&c.Parked[i]); err != nil {
+		if err := s.addParked(&c.Parked[i]); err != nil {
 			return nil, fmt.Errorf("split commit: %w", err)
 		}
 	}
 	for _, v := range c.Sent {
-		s.version(&s.piece.Sent, v)
+		s.addVersion(&s.piece.Sent, v)
 	}
-	s.prev = 0
+	s.prevModified = 0
 	for _, v := range c.Handled {
-		s.version(&s.piece.Handled, v)
+		s.addVersion(&s.piece.Handled, v)
 	}
+
 	tail.Parked = s.piece.Parked
 	tail.Sent = s.piece.Sent
 	tail.Handled = s.piece.Handled
-	return append(s.done, tail), nil
+	return append(s.finished, tail), nil
 }
 
-// splitter fills one piece after the other.
+// splitter distributes the lists of a Commit over pieces.
 type splitter struct {
-	pipeline string
-	rewinds  uint64
-	capacity int // bytes for the lists of one piece
-	left     int // of piece
-	piece    Commit
-	prev     alert.Millis
-	done     []Commit
-	scratch  []byte
+	pipeline     string
+	rewinds      uint64
+	capacity     int          // bytes for the lists of one piece
+	remaining    int          // bytes still free in piece
+	piece        Commit       // the piece being filled
+	prevModified alert.Millis // time of the previous version, to which the next one is delta-encoded
+	finished     []Commit
+	scratch      []byte
 }
 
-func (s *splitter) parked(p *Parked) error {
-	s.scratch = appended(s.scratch[:0], p, (*fields).parked)
+func (s *splitter) addParked(p *Parked) error {
+	s.scratch = appendEncoded(s.scratch[:0], p, (*codec).parked)
 	if len(s.scratch) > s.capacity {
 		return fmt.Errorf("parked alert %s has %d bytes, more than the %d there is room for: %w", p.Version.ID, len(s.scratch), s.capacity, ErrTooLarge)
 	}
-	if len(s.scratch) > s.left {
-		s.next()
+	if len(s.scratch) > s.remaining {
+		s.startNextPiece()
 	}
 	s.piece.Parked = append(s.piece.Parked, *p)
-	s.left -= len(s.scratch)
+	s.remaining -= len(s.scratch)
 	return nil
 }
 
-// version adds v to one of piece's lists.
-func (s *splitter) version(list *[]alert.Version, v alert.Version) {
-	s.scratch = appendVersion(s.scratch[:0], v, s.prev)
-	if len(s.scratch) > s.left {
-		s.next()
-		s.scratch = appendVersion(s.scratch[:0], v, s.prev)
+// addVersion adds v to list, which is a field of s.piece.
+func (s *splitter) addVersion(list *[]alert.Version, v alert.Version) {
+	s.scratch = appendVersion(s.scratch[:0], v, s.prevModified)
+	if len(s.scratch) > s.remaining {
+		s.startNextPiece()
+		s.scratch = appendVersion(s.scratch[:0], v, s.prevModified)
 	}
 	*list = append(*list, v)
-	s.left -= len(s.scratch)
-	s.prev = v.LastModified
+	s.remaining -= len(s.scratch)
+	s.prevModified = v.LastModified
 }
 
-func (s *splitter) next() {
+func (s *splitter) startNextPiece() {
 	s.piece.Pipeline = s.pipeline
 	s.piece.Rewinds = s.rewinds
-	s.done = append(s.done, s.piece)
+	s.finished = append(s.finished, s.piece)
 	s.piece = Commit{}
-	s.left = s.capacity
-	s.prev = 0
+	s.remaining = s.capacity
+	s.prevModified = 0
 }
 
-// SplitSettle cuts s into pieces that each fit into a command under any token. Each settles what it
-// names, even if the others fail. Reasons are cut to what is kept of them.
+// SplitSettle splits s into independent pieces that each fit into a command under any token. It
+// truncates the reasons to the length that the state keeps.
 func SplitSettle(s Settle) []Settle {
 	settled := slices.Clone(s.Results)
 	for i := range settled {
-		settled[i].Reason = human.Truncate(settled[i].Reason, maxReason)
+		settled[i].Reason = human.Truncate(settled[i].Reason, maxReasonBytes)
 	}
 	var out []Settle
-	for _, piece := range packed(settled, remainingCapacity(Settle{At: s.At}), (*fields).requestResult) {
+	for _, piece := range splitBySize(settled, remainingCapacity(Settle{At: s.At}), (*codec).requestResult) {
 		out = append(out, Settle{At: s.At, Results: piece})
 	}
 	return out
 }
 
-// remainingCapacity is how many bytes a list may have that is still missing in op, under any token.
+// remainingCapacity returns how many bytes an empty list in op may grow to, under any token.
 func remainingCapacity(op Op) int {
 	return MaxCommandBytes - len(appendCommand(nil, Command{Token: longestToken, Op: op})) - binary.MaxVarintLen16
 }
 
-// packed divides all into pieces of at most room bytes.
-func packed[T any](all []T, room int, one func(*fields, *T)) (pieces [][]T) {
-	left := 0
+// splitBySize splits all into pieces whose encodings have at most maxBytes.
+func splitBySize[T any](all []T, maxBytes int, code func(*codec, *T)) (pieces [][]T) {
+	remaining := 0
 	var scratch []byte
 	for i := range all {
-		scratch = appended(scratch[:0], &all[i], one)
-		if len(pieces) == 0 || len(scratch) > left {
+		scratch = appendEncoded(scratch[:0], &all[i], code)
+		if len(pieces) == 0 || len(scratch) > remaining {
 			pieces = append(pieces, nil)
-			left = room
+			remaining = maxBytes
 		}
 		last := &pieces[len(pieces)-1]
 		*last = append(*last, all[i])
-		left -= len(scratch)
+		remaining -= len(scratch)
 	}
 	return pieces
 }

@@ -8,44 +8,46 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// State is the replicated state of one node. One goroutine applies; any number may read at the same
-// time.
+// State is one node's copy of the replicated state. One goroutine applies commands, and any number
+// may read concurrently.
 type State struct {
-	mu sync.RWMutex // guards data
-	data
-	outboxNotifier        notifier // of requests; published after the change, with mu held
-	pipelineSetupNotifier notifier // of rewinds, and of the version of the settings in use
-	sendRequestNotifier   notifier // of orders to send alerts
+	mu sync.RWMutex // guards contents
+	contents
+	outboxNotifier        notifier // close requests changed; fired after the change, with mu held
+	pipelineSetupNotifier notifier // a pipeline was rewound, or the settings changed
+	sendRequestNotifier   notifier // a send request was added
 }
 
-// data is everything that Restore replaces at once.
-type data struct {
-	token     Token
-	leader    string // node of the current term
-	clusterID string
-	group     string         // management group
-	changes   []LeaderChange // oldest first, at most maxChanges
-	configs   configs
-	flags     flags
-	notes     notes
-	logons    logons
-	marks     passwordMarks
-	mutes     mutes
-	pipes     pipelines
-	retired   Totals // of pipelines that were dropped
-	outbox    outbox
+// contents holds all replicated data, so that Restore can replace it at once.
+type contents struct {
+	token           Token
+	leader          string // the node that began the current term
+	clusterID       string
+	managementGroup string
+	leaderChanges   []LeaderChange // oldest first, at most maxLeaderChanges
+	configs         configHistory
+	maintenance     maintenanceFlags
+	notes           noteList
+	logons          logonBlocks
+	passwordMarks   passwordMarks
+	mutes           muteList
+	pipelines       pipelines
+	droppedTotals   Totals // totals of the pipelines that were dropped
+	outbox          outbox
 }
 
-// New is the state before the first command.
-func New() *State { return &State{data: newData()} }
+// New returns the state before the first command.
+func New() *State { return &State{contents: newContents()} }
 
-func newData() data { return data{pipes: pipelines{}, outbox: newOutbox()} }
+func newContents() contents { return contents{pipelines: pipelines{}, outbox: newOutbox()} }
 
-// Apply applies one committed command. raftTerm is the term in which the log ordered it; a backend
-// without terms passes 0. Result.Err is the state machine's refusal: nothing was changed, Parts is
-// empty. The error is not a refusal: the command is unknown (ErrUnknownCommand) or damaged, and the
-// caller must stop applying, since no node can know what others made of it. index, the command's
-// place in the log, is only named in that error. Calls must not overlap.
+// Apply applies one committed command, and returns the parts that it changed. Calls must not
+// overlap. raftTerm is the term of the log entry, or 0 for a backend without terms. index is the
+// entry's position in the log, and is used only in the error.
+//
+// If the state machine rejects the command, Result.Err is set and nothing has changed. An error
+// instead means that the command is unknown (ErrUnknownCommand) or damaged. The caller must then
+// stop applying, because it cannot tell what effect the command had on other nodes.
 func (s *State) Apply(raftTerm, index uint64, data []byte) (Result, Parts, error) {
 	c, err := Decode(data)
 	if err != nil {
@@ -58,107 +60,111 @@ func (s *State) Apply(raftTerm, index uint64, data []byte) (Result, Parts, error
 }
 
 func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
-	// A log entry keeps the term it was appended in, so a command under this term's token that the
-	// log ordered in another one was stamped by a leader that had already lost.
+	// A log entry keeps the term in which it was appended. If the command's token has another term,
+	// the command was stamped by a leader that had already lost leadership.
 	if raftTerm != 0 && c.Token.Term != raftTerm {
 		return reject(ErrTermOver)
 	}
 	if op, ok := c.Op.(TermStart); ok {
-		return s.termStart(c.Token, op)
+		return s.startTerm(c.Token, op)
 	}
 	if s.token.IsZero() || c.Token != s.token {
 		return reject(ErrTermOver)
 	}
+
 	switch op := c.Op.(type) {
 	case Commit:
-		return s.pipes.commit(&op)
+		return s.pipelines.commit(&op)
 	case Amend:
-		return s.pipes.amend(&op)
+		return s.pipelines.amend(&op)
 	case Downgrade:
 		return s.downgrade()
 	case SetConfig:
-		return s.steered(s.configs.set(op))
+		return s.notifyIfSettingsChanged(s.configs.set(op))
 	case SetManagementGroup:
-		return s.setGroup(op)
+		return s.setManagementGroup(op)
 	case Rewind:
-		res, parts := s.pipes.rewind(op)
+		res, parts := s.pipelines.rewind(op)
 		if res.Err == nil {
-			s.rewound()
+			s.notifyRewound()
 		}
 		return res, parts
 	case Unpark:
-		return s.pipes.unpark(op)
+		return s.pipelines.unpark(op)
 	case Send:
-		res, parts := s.pipes.send(&op)
+		res, parts := s.pipelines.send(&op)
 		if len(parts) > 0 {
-			s.sendRequestNotifier.publish()
+			s.sendRequestNotifier.notify()
 		}
 		return res, parts
 	case CancelSend:
-		return s.pipes.cancelSend(&op)
+		return s.pipelines.cancelSend(&op)
 	case SetPipelines:
-		return s.pipes.set(op, &s.retired)
+		return s.pipelines.set(op, &s.droppedTotals)
 	case SetMaintenance:
-		return s.flags.set(op)
+		return s.maintenance.set(op)
 	case AdoptPipeline:
-		return s.pipes.adopt(&op)
+		return s.pipelines.adopt(&op)
 	case AdoptSettings:
-		return s.steered(s.configs.adopt(op))
+		return s.notifyIfSettingsChanged(s.configs.adopt(op))
 	case AdoptNote:
 		return s.notes.adopt(op)
 	case NoteLogon:
 		return s.logons.recordEvent(&op)
 	case PasswordMark:
-		return s.marks.put(op)
+		return s.passwordMarks.put(op)
 	case SetMute:
 		return s.mutes.set(op)
 	}
+
 	res, parts := s.outbox.apply(c.Op)
 	if len(parts) > 0 {
-		s.outboxNotifier.publish()
+		s.outboxNotifier.notify()
 	}
 	return res, partsOf(parts...)
 }
 
-// steered tells waiters of a change of the settings.
-func (s *State) steered(res Result, parts []Part) (Result, Parts) {
+// notifyIfSettingsChanged wakes the waiters for new settings if parts is not empty, and passes its
+// arguments on.
+func (s *State) notifyIfSettingsChanged(res Result, parts []Part) (Result, Parts) {
 	if len(parts) > 0 {
-		s.pipelineSetupNotifier.publish()
+		s.pipelineSetupNotifier.notify()
 	}
 	return res, partsOf(parts...)
 }
 
 func reject(err error) (Result, Parts) { return Result{Err: err}, nil }
 
-func (s *State) termStart(token Token, op TermStart) (Result, Parts) {
+func (s *State) startTerm(token Token, op TermStart) (Result, Parts) {
 	if token.Compare(s.token) <= 0 {
 		return reject(ErrTermOver)
 	}
 	parts := []Part{{Kind: PartMeta}, {Kind: PartLeaders}}
 	if token.Epoch != s.token.Epoch {
-		if doubtful := s.outbox.markAllInDoubt(); len(doubtful) > 0 {
-			parts = append(parts, doubtful...)
-			s.outboxNotifier.publish()
+		if marked := s.outbox.markAllInDoubt(); len(marked) > 0 {
+			parts = append(parts, marked...)
+			s.outboxNotifier.notify()
 		}
 	}
+
 	s.token = token
 	s.leader = op.Node
 	s.clusterID = cmp.Or(s.clusterID, op.ClusterID)
-	s.changes = append(s.changes, LeaderChange{At: op.At, Node: op.Node, Token: token, Cause: op.Cause, Reason: clip(op.Reason)})
-	if n := len(s.changes) - maxChanges; n > 0 {
-		s.changes = append([]LeaderChange(nil), s.changes[n:]...)
+	s.leaderChanges = append(s.leaderChanges, LeaderChange{At: op.At, Node: op.Node, Token: token, Cause: op.Cause, Reason: truncateText(op.Reason)})
+	if n := len(s.leaderChanges) - maxLeaderChanges; n > 0 {
+		s.leaderChanges = append([]LeaderChange(nil), s.leaderChanges[n:]...)
 	}
 	return Result{}, partsOf(parts...)
 }
 
-// clip bounds what a person wrote. It is done here and not refused, since no term may fail to begin
-// for a long sentence.
-func clip(s string) string { return human.Truncate(s, maxText) }
+// truncateText shortens a reason or author to maxTextBytes. A long text is not rejected, because it
+// must not keep a term from starting.
+func truncateText(s string) string { return human.Truncate(s, maxTextBytes) }
 
-func (s *State) setGroup(op SetManagementGroup) (Result, Parts) {
-	if s.group != "" && s.group != op.Name && !op.Force {
+func (s *State) setManagementGroup(op SetManagementGroup) (Result, Parts) {
+	if s.managementGroup != "" && s.managementGroup != op.Name && !op.Force {
 		return reject(ErrStale)
 	}
-	s.group = op.Name
+	s.managementGroup = op.Name
 	return Result{}, partsOf(Part{Kind: PartMeta})
 }

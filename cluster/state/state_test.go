@@ -464,13 +464,13 @@ func TestShardsAreEvenForSequentialIDs(t *testing.T) {
 }
 
 func TestDeliveredSinceCountsWhatARewindForgets(t *testing.T) {
-	var d delivered
+	var d deliveredMap
 	for i := range 10 {
 		d.put(alert.Version{ID: alert.ID{byte(i)}, LastModified: alert.Millis(1000 * i)})
 	}
 	d.put(alert.Version{ID: alert.ID{99}, LastModified: 1 << 40, State: alert.StateClosed}) // a baseline
 	s := New()
-	s.pipes["alerts/default"] = &pipeline{delivered: d}
+	s.pipelines["alerts/default"] = &pipeline{delivered: d}
 	for to, want := range map[alert.Millis]int{0: 10, 1: 9, 5000: 5, 9000: 1, 9001: 0} {
 		if got := s.CountDeliveredSince("alerts/default", to); got != want {
 			t.Errorf("since %d: got %d, want %d", to, got, want)

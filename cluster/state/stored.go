@@ -11,72 +11,78 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// This file is for a backend that keeps the state in parts. Parts of the delivered map are in storeddelivered.go.
+// This file serves backends that store the state in parts. The parts of the delivered map are in
+// stored_delivered.go.
 
-// Stored is one part as it is kept. Content nil: there is none (any more).
+// Stored is one encoded part. A nil Content means that the part does not exist.
 type Stored struct {
 	Part    Part
 	Content []byte
-	// Order places a request that waits: requests are done in the order of (Order, ID). Other parts ignore it.
+	// Order is the position of a pending close request; requests are carried out sorted by Order
+	// and ID. Other parts ignore it.
 	Order uint64
 }
 
-// storedPart is how the parts of one kind are kept: one row of storedParts.
-type storedPart struct {
+// partCodec defines how the parts of one kind are named, encoded and loaded.
+type partCodec struct {
 	kind PartKind
-	// prefix begins the parts' paths; name reads the rest of one into p, nil if there is one part of this kind.
-	prefix string
-	name   func(p *Part, rest string) error
-	// list names those that are there; write appends one, false: it is not there; put is its inverse; remove takes one out.
-	list   func(s *State) []Part
-	write  func(s *State, p Part, b []byte) ([]byte, bool)
-	put    func(s *State, p Part, order uint64, r *reader) error
+	// prefix begins the path of each part. parseName parses the rest of a path into p, and is nil
+	// if the kind has only one part.
+	prefix    string
+	parseName func(p *Part, rest string) error
+	// list returns the existing parts; it is nil for a single part that always exists.
+	list func(s *State) []Part
+	// encode appends the part to b. It returns false if the part does not exist.
+	encode func(s *State, p Part, b []byte) ([]byte, bool)
+	// load is the inverse of encode.
+	load   func(s *State, p Part, order uint64, r *reader) error
 	remove func(s *State, p Part)
 }
 
-// storedParts has one row for each kind of part but the delivered map's. A new one is a line here,
-// and its name in Part.String.
-var storedParts = []storedPart{
-	single(PartMeta, "meta", func(f *fields, s *State) { f.meta(&s.data) }),
-	single(PartLeaders, "leaders", func(f *fields, s *State) { each(f, &s.changes, 1, (*fields).change) }),
-	single(PartMaintenance, "maintenance", func(f *fields, s *State) { each(f, (*[]Maintenance)(&s.flags), 1, (*fields).flag) }),
-	single(PartNotes, "notes", func(f *fields, s *State) { each(f, (*[]Note)(&s.notes), 1, (*fields).note) }),
-	single(PartLogons, "logons", func(f *fields, s *State) { each(f, (*[]LogonBlock)(&s.logons), 1, (*fields).logon) }),
-	storedPasswordMarks(),
-	several(PartMute, "mute/", muteName, listMutes, findMute, (*fields).storedMute, putMute, removeMute),
-	several(PartConfig, "config/", versionName, listConfigs, findConfig, (*fields).config, putConfig, removeConfig),
-	{PartPipeline, "pipe/", pipelineName, listPipes, writePipe, putPipe, func(s *State, p Part) { delete(s.pipes, p.Pipeline) }},
-	several(PartParked, "parked/", parkedName, listParked, findParked, (*fields).parked, putParked, removeParked),
-	several(PartSendRequest, "order/", parkedName, listSendRequests, findSendRequest, (*fields).sendRequest, putSendRequest, removeSendRequest),
-	several(PartOutbox, "outbox/", requestName, requestParts(PartOutbox, func(s *State) map[string]*pending { return s.outbox.byID }),
-		findWaiting, (*fields).waiting, putOutbox, removeOutbox),
-	several(PartParkedRequest, "parked-request/", requestName, requestParts(PartParkedRequest, func(s *State) map[string]*ParkedRequest { return s.outbox.parked }),
-		func(s *State, p Part) *ParkedRequest { return s.outbox.parked[p.Request] }, (*fields).parkedRequest, putParkedRequest, removeParkedRequest),
-	several(PartCompleted, "settled/", requestName, requestParts(PartCompleted, func(s *State) map[string]*CompletedRequest { return s.outbox.completedByID }),
+// partCodecs has a row for each kind of part, except those of the delivered map. A new kind needs a
+// row here, and a path in Part.String.
+var partCodecs = []partCodec{
+	singlePartCodec(PartMeta, "meta", func(f *codec, s *State) { f.meta(&s.contents) }),
+	singlePartCodec(PartLeaders, "leaders", func(f *codec, s *State) { codeList(f, &s.leaderChanges, 1, (*codec).leaderChange) }),
+	singlePartCodec(PartMaintenance, "maintenance", func(f *codec, s *State) { codeList(f, (*[]Maintenance)(&s.maintenance), 1, (*codec).maintenance) }),
+	singlePartCodec(PartNotes, "notes", func(f *codec, s *State) { codeList(f, (*[]Note)(&s.notes), 1, (*codec).note) }),
+	singlePartCodec(PartLogons, "logons", func(f *codec, s *State) { codeList(f, (*[]LogonBlock)(&s.logons), 1, (*codec).logon) }),
+	passwordMarksCodec(),
+	multiPartCodec(PartMute, "mute/", parseMuteName, listMutes, findMute, (*codec).storedMute, putMute, removeMute),
+	multiPartCodec(PartConfig, "config/", parseConfigName, listConfigs, findConfig, (*codec).config, putConfig, removeConfig),
+	{PartPipeline, "pipe/", parsePipelineName, listPipelines, encodePipeline, putPipeline, func(s *State, p Part) { delete(s.pipelines, p.Pipeline) }},
+	multiPartCodec(PartParked, "parked/", parsePipelineAndKey, listParked, findParked, (*codec).parked, putParked, removeParked),
+	multiPartCodec(PartSendRequest, "order/", parsePipelineAndKey, listSendRequests, findSendRequest, (*codec).sendRequest, putSendRequest, removeSendRequest),
+	multiPartCodec(PartOutbox, "outbox/", parseRequestName, requestLister(PartOutbox, func(s *State) map[string]*pendingRequest { return s.outbox.byID }),
+		findPending, (*codec).pendingRequest, putPending, removePending),
+	multiPartCodec(PartParkedRequest, "parked-request/", parseRequestName, requestLister(PartParkedRequest, func(s *State) map[string]*ParkedRequest { return s.outbox.parked }),
+		func(s *State, p Part) *ParkedRequest { return s.outbox.parked[p.Request] }, (*codec).parkedRequest, putParkedRequest, removeParkedRequest),
+	multiPartCodec(PartCompleted, "settled/", parseRequestName, requestLister(PartCompleted, func(s *State) map[string]*CompletedRequest { return s.outbox.completedByID }),
 		func(s *State, p Part) *CompletedRequest {
 			return s.outbox.completedByID[p.Request]
-		}, (*fields).placed, putCompleted, func(s *State, p Part) { s.outbox.reopen(p.Request) }),
+		}, (*codec).storedCompletedRequest, putCompleted, func(s *State, p Part) { s.outbox.removeCompleted(p.Request) }),
 }
 
-func storedKind(k PartKind) *storedPart {
-	i := slices.IndexFunc(storedParts, func(sp storedPart) bool { return sp.kind == k })
+func codecForKind(k PartKind) *partCodec {
+	i := slices.IndexFunc(partCodecs, func(sp partCodec) bool { return sp.kind == k })
 	if i < 0 {
 		return nil
 	}
-	return &storedParts[i]
+	return &partCodecs[i]
 }
 
-// ParsePart is the inverse of Part.String for all parts that Stored writes. ErrUnknownCommand: a newer program's.
+// ParsePart is the inverse of Part.String for all parts that ExportPart accepts. The error wraps
+// ErrUnknownCommand for a part of a newer release.
 func ParsePart(path string) (Part, error) {
-	for i := range storedParts {
-		sp := &storedParts[i]
-		rest, ok := strings.CutPrefix(path, sp.prefix)
-		if !ok || (sp.name == nil) != (rest == "") {
+	for i := range partCodecs {
+		row := &partCodecs[i]
+		rest, ok := strings.CutPrefix(path, row.prefix)
+		if !ok || (row.parseName == nil) != (rest == "") {
 			continue
 		}
-		p := Part{Kind: sp.kind}
-		if sp.name != nil {
-			if err := sp.name(&p, rest); err != nil {
+		p := Part{Kind: row.kind}
+		if row.parseName != nil {
+			if err := row.parseName(&p, rest); err != nil {
 				return Part{}, fmt.Errorf("part %q: %w", path, err)
 			}
 		}
@@ -85,69 +91,70 @@ func ParsePart(path string) (Part, error) {
 	return Part{}, fmt.Errorf("part %q: %w", path, ErrUnknownCommand)
 }
 
-// ExportPart is the part as it is now.
+// ExportPart encodes the current content of a part. It panics for a part of the delivered map.
 func (s *State) ExportPart(p Part) Stored {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	sp := storedKind(p.Kind)
-	if sp == nil {
+	row := codecForKind(p.Kind)
+	if row == nil {
 		panic(fmt.Sprintf("state: %v is not stored as one part", p))
 	}
-	b, ok := sp.write(s, p, nil)
+	b, ok := row.encode(s, p, nil)
 	if !ok {
 		return Stored{Part: p}
 	}
 	if b == nil {
 		b = []byte{}
 	}
-	st := Stored{Part: p, Content: b}
+	stored := Stored{Part: p, Content: b}
 	if q := s.outbox.byID[p.Request]; p.Kind == PartOutbox && q != nil {
-		st.Order = q.seq
+		stored.Order = q.seq
 	}
-	return st
+	return stored
 }
 
-// StoredParts names every part that there is, but those of the delivered maps.
+// StoredParts lists all existing parts, except those of the delivered maps.
 func (s *State) StoredParts() Parts {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	var all []Part
-	for i := range storedParts {
-		sp := &storedParts[i]
-		if sp.list == nil {
-			all = append(all, Part{Kind: sp.kind})
+	for i := range partCodecs {
+		row := &partCodecs[i]
+		if row.list == nil {
+			all = append(all, Part{Kind: row.kind})
 			continue
 		}
-		all = append(all, sp.list(s)...)
+		all = append(all, row.list(s)...)
 	}
 	return partsOf(all...)
 }
 
-// Install puts parts in, in place of what is there, all at once for readers. Parked entries and orders of a pipeline come after the pipeline.
-// After an error some may have been put in.
+// Install adds, replaces or removes parts, atomically for readers. A pipeline must precede its
+// parked entries and send requests. After an error, some parts may have been installed.
 func (s *State) Install(parts ...Stored) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, st := range parts {
-		sp := storedKind(st.Part.Kind)
-		if st.Content == nil {
-			sp.remove(s, st.Part)
+	for _, stored := range parts {
+		row := codecForKind(stored.Part.Kind)
+		if stored.Content == nil {
+			row.remove(s, stored.Part)
 		} else {
-			r := &reader{b: st.Content}
-			err := sp.put(s, st.Part, st.Order, r)
+			r := &reader{unread: stored.Content}
+			err := row.load(s, stored.Part, stored.Order, r)
 			if err := errors.Join(err, r.finishPart()); err != nil {
-				return fmt.Errorf("part %s: %w", st.Part, err)
+				return fmt.Errorf("part %s: %w", stored.Part, err)
 			}
 		}
-		switch st.Part.Kind {
+		switch stored.Part.Kind {
 		case PartOutbox, PartParkedRequest, PartCompleted:
-			s.outboxNotifier.publish()
+			s.outboxNotifier.notify()
 		}
 	}
 	return nil
 }
 
-// finishPart is end for what is stored by itself. What follows the fields that this version knows are a newer one's.
+// finishPart is finish for a separately stored part. It treats trailing bytes as the fields of a
+// newer release.
 func (r *reader) finishPart() error {
 	err := r.finish()
 	if errors.Is(err, errTrailing) {
@@ -156,34 +163,35 @@ func (r *reader) finishPart() error {
 	return err
 }
 
-// single is a kind with only one part.
-func single(k PartKind, prefix string, list func(*fields, *State)) storedPart {
-	return storedPart{
+// singlePartCodec returns the codec of a kind that has only one part.
+func singlePartCodec(k PartKind, prefix string, code func(*codec, *State)) partCodec {
+	return partCodec{
 		kind: k, prefix: prefix,
-		write: func(s *State, _ Part, b []byte) ([]byte, bool) { return appended(b, s, list), true },
-		put: func(s *State, _ Part, _ uint64, r *reader) error {
-			list(&fields{r: r}, s)
+		encode: func(s *State, _ Part, b []byte) ([]byte, bool) { return appendEncoded(b, s, code), true },
+		load: func(s *State, _ Part, _ uint64, r *reader) error {
+			code(&codec{in: r}, s)
 			return r.err
 		},
-		remove: func(*State, Part) {}, // nothing of this program removes it
+		remove: func(*State, Part) {}, // this release never removes such a part
 	}
 }
 
-// several is a kind with a part for each T. find returns nil if there is none of that name.
-func several[T any](k PartKind, prefix string, name func(*Part, string) error, list func(*State) []Part, find func(*State, Part) *T,
-	one func(*fields, *T), put func(*State, Part, uint64, T) error, remove func(*State, Part)) storedPart {
-	return storedPart{
-		kind: k, prefix: prefix, name: name, list: list, remove: remove,
-		write: func(s *State, p Part, b []byte) ([]byte, bool) {
+// multiPartCodec returns the codec of a kind that has one part for each T. find returns nil if the
+// part does not exist.
+func multiPartCodec[T any](k PartKind, prefix string, parseName func(*Part, string) error, list func(*State) []Part, find func(*State, Part) *T,
+	code func(*codec, *T), put func(*State, Part, uint64, T) error, remove func(*State, Part)) partCodec {
+	return partCodec{
+		kind: k, prefix: prefix, parseName: parseName, list: list, remove: remove,
+		encode: func(s *State, p Part, b []byte) ([]byte, bool) {
 			x := find(s, p)
 			if x == nil {
 				return nil, false
 			}
-			return appended(b, x, one), true
+			return appendEncoded(b, x, code), true
 		},
-		put: func(s *State, p Part, order uint64, r *reader) error {
+		load: func(s *State, p Part, order uint64, r *reader) error {
 			var x T
-			one(&fields{r: r}, &x)
+			code(&codec{in: r}, &x)
 			if r.err != nil {
 				return r.err
 			}
@@ -192,7 +200,7 @@ func several[T any](k PartKind, prefix string, name func(*Part, string) error, l
 	}
 }
 
-func versionName(p *Part, rest string) (err error) {
+func parseConfigName(p *Part, rest string) (err error) {
 	p.Version, err = strconv.ParseUint(rest, 10, 64)
 	return err
 }
@@ -224,60 +232,61 @@ func putConfig(s *State, p Part, _ uint64, c ConfigVersion) error {
 		list = slices.Insert(list, i, c)
 	}
 	s.configs = list
-	s.pipelineSetupNotifier.publish()
+	s.pipelineSetupNotifier.notify()
 	return nil
 }
 
 func removeConfig(s *State, p Part) {
 	if i, known := s.configs.find(p.Version); known {
 		s.configs = slices.Delete(slices.Clone(s.configs), i, i+1)
-		s.pipelineSetupNotifier.publish()
+		s.pipelineSetupNotifier.notify()
 	}
 }
 
-func pipelineName(p *Part, rest string) error {
+func parsePipelineName(p *Part, rest string) error {
 	p.Pipeline = rest
 	return nil
 }
 
-func listPipes(s *State) (out []Part) {
-	for name := range maps.Keys(s.pipes) {
+func listPipelines(s *State) (out []Part) {
+	for name := range maps.Keys(s.pipelines) {
 		out = append(out, Part{Kind: PartPipeline, Pipeline: name})
 	}
 	return out
 }
 
-func writePipe(s *State, part Part, b []byte) ([]byte, bool) {
-	p, ok := s.pipes[part.Pipeline]
+func encodePipeline(s *State, part Part, b []byte) ([]byte, bool) {
+	p, ok := s.pipelines[part.Pipeline]
 	if !ok {
 		return nil, false
 	}
-	f := fields{b: b}
+	f := codec{out: b}
 	f.position(&p.position, p.format())
-	return f.b, true
+	return f.out, true
 }
 
-func putPipe(s *State, part Part, _ uint64, r *reader) error {
-	p, known := s.pipes[part.Pipeline]
+func putPipeline(s *State, part Part, _ uint64, r *reader) error {
+	p, known := s.pipelines[part.Pipeline]
 	if !known {
 		p = newPipeline()
 	}
-	before := p.rewinds
-	(&fields{r: r}).position(&p.position, withSendRequests)
-	p.amended = len(r.b) > 0 && r.b[0] == 1 // the field is left out while it is false
+	oldRewinds := p.rewinds
+	(&codec{in: r}).position(&p.position, withSendRequests)
+	p.amended = len(r.unread) > 0 && r.unread[0] == 1 // the field is left out while it is false
 	if p.amended {
 		r.byte()
 	}
-	if p.rewinds != before {
-		s.rewound()
+
+	if p.rewinds != oldRewinds {
+		s.notifyRewound()
 	}
 	if r.err == nil {
-		s.pipes[part.Pipeline] = p
+		s.pipelines[part.Pipeline] = p
 	}
 	return r.err
 }
 
-func parkedName(p *Part, rest string) error {
+func parsePipelineAndKey(p *Part, rest string) error {
 	i := strings.LastIndexByte(rest, '/')
 	if i < 0 {
 		return errShort
@@ -289,7 +298,7 @@ func parkedName(p *Part, rest string) error {
 }
 
 func listParked(s *State) (out []Part) {
-	for name, p := range s.pipes {
+	for name, p := range s.pipelines {
 		for key := range p.parked {
 			out = append(out, Part{Kind: PartParked, Pipeline: name, Key: key})
 		}
@@ -297,10 +306,10 @@ func listParked(s *State) (out []Part) {
 	return out
 }
 
-func findParked(s *State, part Part) *Parked { return s.pipes.get(part.Pipeline).parked[part.Key] }
+func findParked(s *State, part Part) *Parked { return s.pipelines.get(part.Pipeline).parked[part.Key] }
 
 func putParked(s *State, part Part, _ uint64, e Parked) error {
-	p := s.pipes[part.Pipeline]
+	p := s.pipelines[part.Pipeline]
 	if p == nil || e.Key != part.Key {
 		return errRecord
 	}
@@ -311,7 +320,7 @@ func putParked(s *State, part Part, _ uint64, e Parked) error {
 }
 
 func removeParked(s *State, part Part) {
-	if p := s.pipes[part.Pipeline]; p != nil && p.parked[part.Key] != nil {
+	if p := s.pipelines[part.Pipeline]; p != nil && p.parked[part.Key] != nil {
 		p.parkedBytes -= p.parked[part.Key].size()
 		delete(p.parked, part.Key)
 	}

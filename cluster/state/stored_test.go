@@ -150,7 +150,7 @@ func TestRequestsAreOrderedWhereverTheyAreLearnedOfFirst(t *testing.T) {
 		t.Error("two orders of learning make two orders of doing")
 	}
 	var again State
-	again.data = newData()
+	again.contents = newContents()
 	if err := again.Restore(bytes.NewReader(snapshotBytes(t, b))); err != nil {
 		t.Errorf("a snapshot with several of one revision: %v", err)
 	}

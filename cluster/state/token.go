@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// Epoch counts the forced beginnings of a cluster; Node tells apart two that were
-// forced at the same time.
+// Epoch counts the forced takeovers of a cluster. Node distinguishes two takeovers that have the
+// same Number.
 type Epoch struct {
 	Number uint64 `json:"Number"`
 	Node   string `json:"Node"`
@@ -18,7 +18,7 @@ func (e Epoch) Compare(f Epoch) int {
 	return cmp.Or(cmp.Compare(e.Number, f.Number), cmp.Compare(e.Node, f.Node))
 }
 
-// Token names one term: totally ordered, and owned by at most one node.
+// Token identifies a term. Tokens are totally ordered, and each is owned by at most one node.
 type Token struct {
 	Epoch Epoch  `json:"Epoch"`
 	Term  uint64 `json:"Term"`
@@ -32,26 +32,29 @@ func (t Token) Compare(u Token) int {
 // IsZero reports whether no term was ever begun.
 func (t Token) IsZero() bool { return t == Token{} }
 
-// String is the term's one name in the log, in the status and on the page.
+// String returns the term's name, as used in the log, the status and the pages.
 func (t Token) String() string { return fmt.Sprintf("%d.%s.%d", t.Epoch.Number, t.Epoch.Node, t.Term) }
 
-// Refusals of the state machine. They are part of a Result: the command was committed, and changed
-// nothing. One that another node must recognise needs a code in package peer.
+// The rejections of the state machine, which appear in Result.Err. A rejected command was
+// committed, but changed nothing. A rejection that another node must recognise needs a code in
+// package peer.
 var (
-	// ErrTermOver: the command's token is not the current term's.
+	// ErrTermOver means that the command's token is not that of the current term.
 	ErrTermOver = errors.New("term is over")
-	// ErrStale: the version the command expected is not the current one.
+	// ErrStale means that the command expected a version or value that is no longer current.
 	ErrStale = errors.New("the version has changed meanwhile")
-	// ErrRewound: the pipeline was rewound since the Commit's position was read.
+	// ErrRewound means that the pipeline was rewound after the proposer read its position.
 	ErrRewound = errors.New("the pipeline was rewound meanwhile")
-	// ErrParkedFull: the parked entries, of the destination or of close requests, are at their limit.
+	// ErrParkedFull means that a pipeline's parked entries, or the parked close requests, are at
+	// their limit.
 	ErrParkedFull = errors.New("parked entries are at their limit")
-	// ErrOutboxFull: as many close requests wait as may.
+	// ErrOutboxFull means that the pending close requests are at their limit.
 	ErrOutboxFull = errors.New("too many close requests wait already")
-	// ErrFull: the delivered map, or the number of pipelines, raised self-alerts or maintenance flags, is at its limit.
+	// ErrFull means that the delivered map, or the number of pipelines, raised alarms, send
+	// requests or maintenance flags, is at its limit.
 	ErrFull = errors.New("a limit of the replicated state is reached")
-	// ErrMaintenance: a node that must not be in maintenance at the same time is.
+	// ErrMaintenance means that a node in SetMaintenance.UnlessInMaintenance is in maintenance.
 	ErrMaintenance = errors.New("another node is in maintenance already")
-	// ErrNotFound: what the command names is not there.
+	// ErrNotFound means that the pipeline, entries or requests that the command names do not exist.
 	ErrNotFound = errors.New("not found")
 )

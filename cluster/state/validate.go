@@ -8,10 +8,11 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// validate holds what is proposed to the limits. It is for Encode alone: see Decode.
+// validate checks a command against the limits for proposals. Only encoding calls it; see Decode
+// for the reason.
 func validate(c Command) error {
 	if len(c.Token.Epoch.Node) > MaxNameBytes {
-		return fmt.Errorf("the epoch's node: %w", errName)
+		return fmt.Errorf("the epoch's node: %w", errNameLength)
 	}
 	switch op := c.Op.(type) {
 	case TermStart:
@@ -28,7 +29,7 @@ func validate(c Command) error {
 	case Downgrade:
 		return nil
 	case SetConfig:
-		return errors.Join(checkText(op.Text), checkTime(op.At))
+		return errors.Join(checkConfigText(op.Text), checkTime(op.At))
 	case SetManagementGroup:
 		return checkName("management group", op.Name)
 	case Rewind:
@@ -44,17 +45,17 @@ func validate(c Command) error {
 	case SetMaintenance:
 		return validateMaintenance(&op)
 	case AdoptPipeline:
-		return errors.Join(checkYielded(op.Node, op.Epoch), checkName("pipeline", op.Pipeline), checkKinds(op.Raised), checkParkedTimes(op.Parked))
+		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkName("pipeline", op.Pipeline), checkAlarmKinds(op.Raised), checkParkedTimes(op.Parked))
 	case AdoptSettings:
 		if len(op.KnownVersions) > MaxConfigVersions {
 			return fmt.Errorf("%d known versions of the settings are more than the %d that are kept", len(op.KnownVersions), MaxConfigVersions)
 		}
-		return errors.Join(checkYielded(op.Node, op.Epoch), checkText(op.Text), checkTime(op.At))
+		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkConfigText(op.Text), checkTime(op.At))
 	case AdoptNote:
 		if op.Text == "" {
 			return errors.New("the note says nothing")
 		}
-		return errors.Join(checkYielded(op.Node, op.Epoch), checkTime(op.At))
+		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkTime(op.At))
 	}
 	if op, ok := c.Op.(NoteLogon); ok {
 		return validateLogon(&op)
@@ -69,7 +70,7 @@ func validateCommit(c *Commit) error {
 		return err
 	}
 	for _, list := range [][]string{c.Raised, c.Cleared} {
-		if err := checkKinds(list); err != nil {
+		if err := checkAlarmKinds(list); err != nil {
 			return err
 		}
 	}
@@ -83,13 +84,13 @@ func validateCommit(c *Commit) error {
 	return checkParkedTimes(c.Parked)
 }
 
-func checkKinds(kinds []string) error {
-	if len(kinds) > maxKinds {
-		return fmt.Errorf("%d self-alerts at once are more than %d", len(kinds), maxKinds)
+func checkAlarmKinds(kinds []string) error {
+	if len(kinds) > maxAlarmKinds {
+		return fmt.Errorf("%d self-alerts at once are more than %d", len(kinds), maxAlarmKinds)
 	}
 	for _, k := range kinds {
-		if k == "" || len(k) > maxKindName {
-			return fmt.Errorf("the kind of a self-alert must have 1 to %d bytes: %.80q", maxKindName, k)
+		if k == "" || len(k) > maxAlarmKindBytes {
+			return fmt.Errorf("the kind of a self-alert must have 1 to %d bytes: %.80q", maxAlarmKindBytes, k)
 		}
 	}
 	return nil
@@ -105,7 +106,7 @@ func checkParkedTimes(list []Parked) error {
 	return nil
 }
 
-func checkText(text []byte) error {
+func checkConfigText(text []byte) error {
 	if len(text) > MaxConfigBytes {
 		return fmt.Errorf("settings of %d bytes are more than the %d they may have", len(text), MaxConfigBytes)
 	}
@@ -124,7 +125,7 @@ func validateMaintenance(op *SetMaintenance) error {
 	return errors.Join(checkName("node", op.Node), checkTime(op.At))
 }
 
-func checkYielded(node string, e Epoch) error {
+func checkYieldingNode(node string, e Epoch) error {
 	return errors.Join(checkName("node", node), checkOptionalName("the epoch's node", e.Node))
 }
 
@@ -148,25 +149,25 @@ func validatePipelines(op *SetPipelines) error {
 	return checkTime(op.At)
 }
 
-var errName = fmt.Errorf("a name must have 1 to %d bytes", MaxNameBytes)
+var errNameLength = fmt.Errorf("a name must have 1 to %d bytes", MaxNameBytes)
 
-func checkName(what, name string) error {
+func checkName(label, name string) error {
 	if name == "" {
-		return fmt.Errorf("%s: %w", what, errName)
+		return fmt.Errorf("%s: %w", label, errNameLength)
 	}
-	return checkOptionalName(what, name)
+	return checkOptionalName(label, name)
 }
 
-func checkOptionalName(what, name string) error {
+func checkOptionalName(label, name string) error {
 	if len(name) > MaxNameBytes {
-		return fmt.Errorf("%s: %w", what, errName)
+		return fmt.Errorf("%s: %w", label, errNameLength)
 	}
 	return nil
 }
 
-func checkMillis(what string, m alert.Millis) error {
+func checkMillis(label string, m alert.Millis) error {
 	if m < minMillis || m > maxMillis {
-		return fmt.Errorf("%s: %d ms is not within the years 0 to 9999", what, m)
+		return fmt.Errorf("%s: %d ms is not within the years 0 to 9999", label, m)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// The errors of damaged bytes. Nobody branches on them; they tell a person what is wrong.
+// These errors describe damaged data.
 var (
 	errShort    = errors.New("it ends too early")
 	errTrailing = errors.New("bytes follow its end")
@@ -56,50 +56,51 @@ func appendEpoch(dst []byte, e Epoch) []byte {
 	return appendString(binary.AppendUvarint(dst, e.Number), e.Node)
 }
 
-// appendVersion appends about 19 bytes: versions of one command were modified close to each other,
-// so the time is written as the difference to prev.
+// appendVersion appends v in about 19 bytes. The versions of one command have similar times, so the
+// time is written as the difference from prev.
 func appendVersion(dst []byte, v alert.Version, prev alert.Millis) []byte {
 	dst = append(dst, v.ID[:]...)
 	dst = appendMillis(dst, v.LastModified-prev)
 	return append(dst, v.State)
 }
 
-func appendAlone(dst []byte, v alert.Version) []byte { return appendVersion(dst, v, 0) }
+func appendSingleVersion(dst []byte, v alert.Version) []byte { return appendVersion(dst, v, 0) }
 
 const (
 	minVersionBytes = 16 + 1 + 1
 	maxVersionBytes = 16 + binary.MaxVarintLen64 + 1
 )
 
-// reader takes values off the front of b. After the first fault it returns zero values, so that
-// callers check err once, at the end. It never allocates more than b has bytes left.
+// reader decodes values from the front of a buffer. After the first error it returns zero values,
+// so that callers need to check err only once, at the end. It rejects a length that exceeds the
+// remaining bytes, so damaged data cannot cause a huge allocation.
 type reader struct {
-	b   []byte
-	err error
+	unread []byte
+	err    error
 }
 
 func (r *reader) fail(err error) {
 	if r.err == nil {
 		r.err = err
 	}
-	r.b = nil
+	r.unread = nil
 }
 
-// finish reports the first fault, or that something follows.
+// finish returns the first error, or errTrailing if bytes are left.
 func (r *reader) finish() error {
-	if r.err == nil && len(r.b) > 0 {
+	if r.err == nil && len(r.unread) > 0 {
 		r.fail(errTrailing)
 	}
 	return r.err
 }
 
 func (r *reader) byte() byte {
-	if len(r.b) == 0 {
+	if len(r.unread) == 0 {
 		r.fail(errShort)
 		return 0
 	}
-	c := r.b[0]
-	r.b = r.b[1:]
+	c := r.unread[0]
+	r.unread = r.unread[1:]
 	return c
 }
 
@@ -112,7 +113,7 @@ func (r *reader) bool() bool {
 }
 
 func (r *reader) uvarint() uint64 {
-	n, size := binary.Uvarint(r.b)
+	n, size := binary.Uvarint(r.unread)
 	if !r.consumeNumber(size) {
 		return 0
 	}
@@ -120,31 +121,32 @@ func (r *reader) uvarint() uint64 {
 }
 
 func (r *reader) varint() int64 {
-	n, size := binary.Varint(r.b)
+	n, size := binary.Varint(r.unread)
 	if !r.consumeNumber(size) {
 		return 0
 	}
 	return n
 }
 
-// consumeNumber consumes a number of size bytes unless it was cut, too big, or longer than it had to be.
+// consumeNumber skips a varint whose size package binary reported. It fails if the varint was
+// truncated, overflowed, or was longer than necessary.
 func (r *reader) consumeNumber(size int) bool {
 	if size == 0 {
 		r.fail(errShort)
 		return false
 	}
-	if size < 0 || (size > 1 && r.b[size-1] == 0) {
+	if size < 0 || (size > 1 && r.unread[size-1] == 0) {
 		r.fail(errNumber)
 		return false
 	}
-	r.b = r.b[size:]
+	r.unread = r.unread[size:]
 	return true
 }
 
-// count reads the length of a list whose elements take at least min bytes each.
-func (r *reader) count(min int) int {
+// count reads the length of a list whose elements take at least minBytes each.
+func (r *reader) count(minBytes int) int {
 	n := r.uvarint()
-	if n > uint64(len(r.b)/min) {
+	if n > uint64(len(r.unread)/minBytes) {
 		r.fail(errShort)
 		return 0
 	}
@@ -152,16 +154,16 @@ func (r *reader) count(min int) int {
 }
 
 func (r *reader) raw(n int) []byte {
-	if n > len(r.b) {
+	if n > len(r.unread) {
 		r.fail(errShort)
 		return nil
 	}
-	b := r.b[:n]
-	r.b = r.b[n:]
+	b := r.unread[:n]
+	r.unread = r.unread[n:]
 	return b
 }
 
-// bytes copies, since the log may reuse its buffer; nil for none.
+// bytes returns a copy, because the log may reuse its buffer. It returns nil for an empty value.
 func (r *reader) bytes() []byte {
 	b := r.raw(r.count(1))
 	if len(b) == 0 {
@@ -177,7 +179,7 @@ func (r *reader) strings() []string {
 	if n == 0 {
 		return nil
 	}
-	ss := make([]string, 0, min(n, maxKinds)) // a string is 16 times its least encoding
+	ss := make([]string, 0, min(n, maxAlarmKinds)) // capped, because a string header is 16 times the shortest encoding
 	for range n {
 		ss = append(ss, r.string())
 	}
@@ -225,7 +227,7 @@ func (r *reader) uint64() uint64 {
 
 func (r *reader) version(prev alert.Millis) alert.Version {
 	v := alert.Version{ID: r.id()}
-	// A sum of a bounded time and any difference cannot wrap round into the bounds.
+	// An overflow cannot wrap a bounded time plus any difference back into the bounds.
 	v.LastModified = prev + alert.Millis(r.varint())
 	v.State = r.byte()
 	if v.LastModified < minMillis || v.LastModified > maxMillis {
@@ -234,9 +236,10 @@ func (r *reader) version(prev alert.Millis) alert.Version {
 	return v
 }
 
-func (r *reader) alone() alert.Version { return r.version(0) }
+func (r *reader) singleVersion() alert.Version { return r.version(0) }
 
-// size is a limit that a command has from the settings, or how many records follow: nothing is allocated for a number alone.
+// size reads a limit from the settings, or a count of records. Unlike count, it is not bounded by
+// the remaining bytes, so callers must not allocate by it.
 func (r *reader) size() int {
 	n := r.uvarint()
 	if n > math.MaxInt {
@@ -262,7 +265,7 @@ func (r *reader) logonEvent() LogonEvent {
 	return e
 }
 
-func (r *reader) secret() uint16 {
+func (r *reader) secretHash() uint16 {
 	n := r.uvarint()
 	if n > math.MaxUint16 {
 		r.fail(errNumber)

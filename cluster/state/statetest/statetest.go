@@ -1,5 +1,5 @@
-// Package statetest has commands that the tests of both backends store. Package clustertest cannot
-// have them, because it imports a backend.
+// Package statetest provides sample commands for the tests of raftnode and etcdnode. They cannot be
+// in package clustertest, because that package imports a backend.
 package statetest
 
 import (

@@ -12,11 +12,11 @@ func validateOutbox(op Op) error {
 		return errors.Join(checkOutboxLimits(op.MaxEntries, op.MaxBytes), checkRequest(&op.Request))
 	case Settle:
 		for i := range op.Results {
-			x := &op.Results[i]
-			if x.Outcome < RequestDone || x.Outcome > RequestRejected {
-				return fmt.Errorf("request %s: %d is no outcome", x.ID, x.Outcome)
+			result := &op.Results[i]
+			if result.Outcome < RequestDone || result.Outcome > RequestRejected {
+				return fmt.Errorf("request %s: %d is no outcome", result.ID, result.Outcome)
 			}
-			if err := checkRequestID(x.ID); err != nil {
+			if err := checkRequestID(result.ID); err != nil {
 				return err
 			}
 		}
@@ -49,7 +49,7 @@ func validateAdoptOutbox(op *AdoptOutbox) error {
 			return err
 		}
 	}
-	return checkYielded(op.Node, op.Epoch)
+	return checkYieldingNode(op.Node, op.Epoch)
 }
 
 func checkOutboxLimits(entries, bytes int) error {
@@ -78,8 +78,8 @@ func checkRequest(q *CloseRequest) error {
 }
 
 func checkFields(fields []Field) error {
-	if len(fields) > maxFields {
-		return fmt.Errorf("%d fields are more than %d", len(fields), maxFields)
+	if len(fields) > maxRequestFields {
+		return fmt.Errorf("%d fields are more than %d", len(fields), maxRequestFields)
 	}
 	for i, f := range fields {
 		if err := checkName("field", f.Name); err != nil {
@@ -102,8 +102,8 @@ func checkRequestIDs(ids []string) error {
 }
 
 func checkRequestID(id string) error {
-	if id == "" || len(id) > maxRequestID {
-		return fmt.Errorf("the ID of a request must have 1 to %d bytes", maxRequestID)
+	if id == "" || len(id) > maxRequestIDBytes {
+		return fmt.Errorf("the ID of a request must have 1 to %d bytes", maxRequestIDBytes)
 	}
 	return nil
 }

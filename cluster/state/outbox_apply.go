@@ -6,7 +6,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// apply applies one op to the outbox, or refuses it and returns no parts.
+// apply applies one op to the outbox. A rejected op returns no parts.
 func (o *outbox) apply(op Op) (Result, []Part) {
 	switch op := op.(type) {
 	case Accept:
@@ -27,7 +27,7 @@ func (o *outbox) apply(op Op) (Result, []Part) {
 
 func (o *outbox) accept(op *Accept) (Result, []Part) {
 	q := &op.Request
-	if id, known := o.known(q); known {
+	if id, known := o.findDuplicate(q); known {
 		return Result{ID: id}, nil
 	}
 	if !o.fits(1, q.size(), op.MaxEntries, op.MaxBytes) {
@@ -37,12 +37,12 @@ func (o *outbox) accept(op *Accept) (Result, []Part) {
 	return Result{ID: q.ID}, []Part{{Kind: PartOutbox, Request: q.ID}}
 }
 
-// known is the ID of the request that q is, or that asks the same.
-func (o *outbox) known(q *CloseRequest) (string, bool) {
-	if id, same := o.same(q); same {
+// findDuplicate returns the ID of the known request that q duplicates; see Accept.
+func (o *outbox) findDuplicate(q *CloseRequest) (string, bool) {
+	if id, same := o.findByIDOrKey(q); same {
 		return id, true
 	}
-	if last := o.newest[q.Alert]; last != nil && last.hasSameEffect(q) {
+	if last := o.newestByAlert[q.Alert]; last != nil && last.hasSameEffect(q) {
 		return last.ID, true
 	}
 	return "", false
@@ -51,8 +51,8 @@ func (o *outbox) known(q *CloseRequest) (string, bool) {
 func (o *outbox) begin(op Begin) []Part {
 	var parts []Part
 	for _, b := range op.Requests {
-		p, waits := o.byID[b.ID]
-		if !waits || p.InDoubt && p.SeenModified == b.SeenModified {
+		p, isPending := o.byID[b.ID]
+		if !isPending || p.InDoubt && p.SeenModified == b.SeenModified {
 			continue
 		}
 		o.markInDoubt(p, b.SeenModified)
@@ -61,11 +61,11 @@ func (o *outbox) begin(op Begin) []Part {
 	return parts
 }
 
-// markAllInDoubt makes everything that waits doubtful: a leader of the epoch before may have begun it,
-// and noted that only in a copy that is not here.
+// markAllInDoubt marks all pending requests as in doubt. A leader of the previous epoch may have
+// begun them, and recorded that only in another copy of the state.
 func (o *outbox) markAllInDoubt() []Part {
 	var parts []Part
-	for _, p := range o.all() {
+	for _, p := range o.allPending() {
 		if !p.InDoubt || p.SeenModified != 0 {
 			o.markInDoubt(p, 0)
 			parts = append(parts, Part{Kind: PartOutbox, Request: p.ID})
@@ -78,50 +78,53 @@ func (o *outbox) settle(op *Settle) (Result, []Part) {
 	if !o.fitsRejected(op) {
 		return reject(ErrParkedFull)
 	}
+
 	var parts []Part
 	for i := range op.Results {
-		x := &op.Results[i]
-		p, waits := o.byID[x.ID]
-		if !waits {
+		result := &op.Results[i]
+		p, isPending := o.byID[result.ID]
+		if !isPending {
 			continue
 		}
-		reason := human.Truncate(x.Reason, maxReason)
+		reason := human.Truncate(result.Reason, maxReasonBytes)
 		o.remove(p)
-		o.recordCompleted(p.CloseRequest, x.Outcome, reason, op.At)
-		parts = append(parts, Part{Kind: PartOutbox, Request: x.ID}, Part{Kind: PartCompleted, Request: x.ID})
-		if x.Outcome == RequestRejected {
+		o.recordCompleted(p.CloseRequest, result.Outcome, reason, op.At)
+		parts = append(parts, Part{Kind: PartOutbox, Request: result.ID}, Part{Kind: PartCompleted, Request: result.ID})
+		if result.Outcome == RequestRejected {
 			o.park(ParkedRequest{Request: p.CloseRequest, Reason: reason, At: op.At})
-			parts = append(parts, Part{Kind: PartParkedRequest, Request: x.ID})
+			parts = append(parts, Part{Kind: PartParkedRequest, Request: result.ID})
 		}
 	}
+
 	if len(parts) == 0 {
 		return Result{}, nil
 	}
 	return Result{}, append(parts, o.forgetCompleted(op.At)...)
 }
 
-// fitsRejected reports whether there is room to park what op says SCOM refuses. Of a request named twice the first counts.
+// fitsRejected reports whether there is space to park the requests that op records as rejected. If
+// a request is listed twice, its first result counts.
 func (o *outbox) fitsRejected(op *Settle) bool {
-	n := len(o.parked)
+	count := len(o.parked)
 	bytes := o.parkedBytes
 	seen := make(map[string]bool, len(op.Results))
 	for i := range op.Results {
-		x := &op.Results[i]
-		p, waits := o.byID[x.ID]
-		if !waits || seen[x.ID] {
+		result := &op.Results[i]
+		p, isPending := o.byID[result.ID]
+		if !isPending || seen[result.ID] {
 			continue
 		}
-		seen[x.ID] = true
-		if x.Outcome == RequestRejected {
-			n++
-			bytes += p.size + len(human.Truncate(x.Reason, maxReason))
+		seen[result.ID] = true
+		if result.Outcome == RequestRejected {
+			count++
+			bytes += p.size + len(human.Truncate(result.Reason, maxReasonBytes))
 		}
 	}
-	return n <= MaxParked && bytes <= MaxParkedBytes
+	return count <= MaxParked && bytes <= MaxParkedBytes
 }
 
 func (o *outbox) retry(op *Retry) (Result, []Part) {
-	list := o.parkedOf(op.IDs)
+	list := o.findParked(op.IDs)
 	if len(list) == 0 {
 		return reject(ErrNotFound)
 	}
@@ -132,19 +135,20 @@ func (o *outbox) retry(op *Retry) (Result, []Part) {
 	if !o.fits(len(list), size, op.MaxEntries, op.MaxBytes) {
 		return reject(ErrOutboxFull)
 	}
+
 	var parts []Part
 	for _, p := range list {
 		id := p.Request.ID
 		o.unpark(p)
 		o.add(p.Request)
 		parts = append(parts, Part{Kind: PartOutbox, Request: id}, Part{Kind: PartParkedRequest, Request: id})
-		parts = append(parts, o.reopen(id)...)
+		parts = append(parts, o.removeCompleted(id)...)
 	}
 	return Result{}, parts
 }
 
 func (o *outbox) discard(op Discard) (Result, []Part) {
-	list := o.parkedOf(op.IDs)
+	list := o.findParked(op.IDs)
 	if len(list) == 0 {
 		return reject(ErrNotFound)
 	}
@@ -156,8 +160,8 @@ func (o *outbox) discard(op Discard) (Result, []Part) {
 	return Result{}, parts
 }
 
-// parkedOf are those of ids that are parked, each once, in the order of ids.
-func (o *outbox) parkedOf(ids []string) []*ParkedRequest {
+// findParked returns the parked requests with these IDs, each once, in the order of ids.
+func (o *outbox) findParked(ids []string) []*ParkedRequest {
 	var list []*ParkedRequest
 	seen := make(map[string]bool, len(ids))
 	for _, id := range ids {
@@ -169,11 +173,12 @@ func (o *outbox) parkedOf(ids []string) []*ParkedRequest {
 	return list
 }
 
-// adopt is repeated when a handover was interrupted. A request with the Key of one that is here was
-// posted to both sides, and is one. One that merely asks the same as another is taken: the caller
-// may watch its ID, and wants to see it end.
+// adopt applies an AdoptOutbox, which an interrupted merge repeats. A request with a known
+// Idempotency-Key was posted to both sides, and is skipped. A request that merely has the same
+// effect as another is added, because its sender may be polling its ID for the outcome.
 func (o *outbox) adopt(op *AdoptOutbox) (Result, []Part) {
-	requests, parked := o.unknown(op)
+	requests, parked := o.newRequests(op)
+
 	size := 0
 	parkedSize := 0
 	for i := range requests {
@@ -190,6 +195,7 @@ func (o *outbox) adopt(op *AdoptOutbox) (Result, []Part) {
 	case len(requests)+len(parked) == 0:
 		return Result{}, nil
 	}
+
 	var parts []Part
 	for _, q := range requests {
 		q.InDoubt = true
@@ -203,27 +209,29 @@ func (o *outbox) adopt(op *AdoptOutbox) (Result, []Part) {
 	return Result{}, parts
 }
 
-// unknown is what op names and is not here, each ID and Key once.
-func (o *outbox) unknown(op *AdoptOutbox) (requests []CloseRequest, parked []ParkedRequest) {
+// newRequests returns op's requests that the outbox does not know, each ID and Idempotency-Key
+// once.
+func (o *outbox) newRequests(op *AdoptOutbox) (requests []CloseRequest, parked []ParkedRequest) {
 	ids := map[string]bool{}
 	keys := map[string]bool{}
-	fresh := func(q *CloseRequest) bool {
-		if _, known := o.same(q); known || ids[q.ID] || (q.IdempotencyKey != "" && keys[q.IdempotencyKey]) {
+	claimIfNew := func(q *CloseRequest) bool {
+		if _, known := o.findByIDOrKey(q); known || ids[q.ID] || (q.IdempotencyKey != "" && keys[q.IdempotencyKey]) {
 			return false
 		}
 		ids[q.ID] = true
 		keys[q.IdempotencyKey] = true
 		return true
 	}
+
 	for i := range op.Requests {
-		if fresh(&op.Requests[i]) {
+		if claimIfNew(&op.Requests[i]) {
 			requests = append(requests, op.Requests[i])
 		}
 	}
 	for i := range op.Parked {
-		if fresh(&op.Parked[i].Request) {
+		if claimIfNew(&op.Parked[i].Request) {
 			p := op.Parked[i]
-			p.Reason = human.Truncate(p.Reason, maxReason)
+			p.Reason = human.Truncate(p.Reason, maxReasonBytes)
 			parked = append(parked, p)
 		}
 	}

@@ -4,47 +4,50 @@ import (
 	"slices"
 )
 
-func requestName(p *Part, rest string) error {
+func parseRequestName(p *Part, rest string) error {
 	p.Request = rest
 	return nil
 }
 
-// requestParts names the parts of all that is in a map by the ID of its request.
-func requestParts[T any](k PartKind, of func(*State) map[string]T) func(*State) []Part {
+// requestLister returns a function that lists a part of kind k for each ID in the map that byID
+// returns.
+func requestLister[T any](k PartKind, byID func(*State) map[string]T) func(*State) []Part {
 	return func(s *State) (out []Part) {
-		for id := range of(s) {
+		for id := range byID(s) {
 			out = append(out, Part{Kind: k, Request: id})
 		}
 		return out
 	}
 }
 
-func findWaiting(s *State, p Part) *CloseRequest {
+func findPending(s *State, p Part) *CloseRequest {
 	if q := s.outbox.byID[p.Request]; q != nil {
 		return &q.CloseRequest
 	}
 	return nil
 }
 
-// putOutbox places the request by order: a node may learn of an earlier one later.
-func putOutbox(s *State, part Part, order uint64, q CloseRequest) error {
+// putPending inserts the request at the position that order gives it, because a node may receive
+// requests out of order.
+func putPending(s *State, part Part, order uint64, q CloseRequest) error {
 	if q.ID != part.Request || q.SeenModified != 0 && !q.InDoubt {
 		return errRecord
 	}
-	removeOutbox(s, part)
-	s.outbox.insert(&pending{CloseRequest: q, seq: order, size: q.size()})
+	removePending(s, part)
+	s.outbox.insert(&pendingRequest{CloseRequest: q, seq: order, size: q.size()})
 	return nil
 }
 
-func removeOutbox(s *State, part Part) {
+func removePending(s *State, part Part) {
 	if p, ok := s.outbox.byID[part.Request]; ok {
 		s.outbox.remove(p)
 	}
 }
 
-// insert is put for a request that is perhaps not the newest: those behind it are taken out and put again.
-func (o *outbox) insert(p *pending) {
-	var later []*pending
+// insert adds p at its position in the order. It removes the later requests, and appends them again
+// after p.
+func (o *outbox) insert(p *pendingRequest) {
+	var later []*pendingRequest
 	for len(o.chunks) > 0 {
 		c := o.chunks[len(o.chunks)-1]
 		last := c[len(c)-1]
@@ -53,12 +56,13 @@ func (o *outbox) insert(p *pending) {
 		}
 		o.remove(last)
 		last.older = nil
-		last.younger = nil
+		last.newer = nil
 		later = append(later, last)
 	}
-	o.put(p)
+
+	o.push(p)
 	for _, q := range slices.Backward(later) {
-		o.put(q)
+		o.push(q)
 	}
 }
 
@@ -77,8 +81,9 @@ func removeParkedRequest(s *State, part Part) {
 	}
 }
 
-// placed begins with the order in which requests were settled, which their parts must say themselves.
-func (f *fields) placed(x *CompletedRequest) {
+// storedCompletedRequest codes a completed request as a part. It begins with the sequence number,
+// because the backend does not order these parts.
+func (f *codec) storedCompletedRequest(x *CompletedRequest) {
 	f.number(&x.seq)
 	f.completedRequest(x)
 }
@@ -87,8 +92,9 @@ func putCompleted(s *State, part Part, _ uint64, e CompletedRequest) error {
 	if e.Request.ID != part.Request {
 		return errRecord
 	}
+
 	o := &s.outbox
-	o.reopen(part.Request)
+	o.removeCompleted(part.Request)
 	i := len(o.completed)
 	for i > 0 && o.completed[i-1].seq > e.seq {
 		i--
@@ -102,20 +108,20 @@ func putCompleted(s *State, part Part, _ uint64, e CompletedRequest) error {
 	return nil
 }
 
-// CheckAccept reports whether Accept would add nothing, since the request is there; id is what Accept would answer then. Else full
-// reports whether Accept would be refused.
+// CheckAccept predicts the result of op without applying it. If the request is a duplicate, known
+// is true and id names the existing request. Otherwise full reports whether op would be rejected.
 func (s *State) CheckAccept(op Accept) (id string, known, full bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	o := &s.outbox
 	q := &op.Request
-	if id, known := o.known(q); known {
+	if id, known := o.findDuplicate(q); known {
 		return id, true, false
 	}
 	return "", false, !o.fits(1, q.size(), op.MaxEntries, op.MaxBytes)
 }
 
-// StoredRequest is the part that accepting the request adds.
+// StoredRequest returns the part that accepting q would add.
 func StoredRequest(q CloseRequest) Stored {
-	return Stored{Part: Part{Kind: PartOutbox, Request: q.ID}, Content: appended(nil, &q, (*fields).waiting)}
+	return Stored{Part: Part{Kind: PartOutbox, Request: q.ID}, Content: appendEncoded(nil, &q, (*codec).pendingRequest)}
 }

@@ -8,13 +8,15 @@ import (
 	"time"
 )
 
-// What these return shares Fields with the state: they must not be changed.
+// The requests that these methods return share their Fields with the state. Callers must not change
+// them.
 
-// OutboxChanged is closed at the next change of a waiting, parked or settled request, and when a
-// snapshot replaces the state. Take it first and then read the outbox: then no change is missed.
-func (s *State) OutboxChanged() <-chan struct{} { return s.outboxNotifier.wait() }
+// OutboxChanged returns a channel that is closed at the next change of a pending, parked or
+// completed request, or when a snapshot replaces the state. Call it before reading the outbox, so
+// that no change is missed.
+func (s *State) OutboxChanged() <-chan struct{} { return s.outboxNotifier.changed() }
 
-// Outbox lists at most limit requests that are not settled, in the order in which they came in.
+// Outbox lists at most limit pending requests, in the order of their arrival.
 func (s *State) Outbox(limit int) []CloseRequest {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -31,7 +33,8 @@ func (s *State) Outbox(limit int) []CloseRequest {
 	return out
 }
 
-// OutboxInfo is how many requests wait, how many bytes they have, and when the first in the order was accepted; zero for none.
+// OutboxInfo returns the number and total size of the pending requests, and the time at which the
+// first of them was accepted.
 func (s *State) OutboxInfo() (pending, bytes int, oldest time.Time) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -39,22 +42,22 @@ func (s *State) OutboxInfo() (pending, bytes int, oldest time.Time) {
 	if len(o.chunks) > 0 {
 		oldest = o.chunks[0][0].At
 	}
-	return len(o.byID), o.bytes, oldest
+	return len(o.byID), o.pendingBytes, oldest
 }
 
-// PendingRequest is the one of this ID that is not settled.
+// PendingRequest returns the pending request with this ID.
 func (s *State) PendingRequest(id string) (CloseRequest, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	p, waits := s.outbox.byID[id]
-	if !waits {
+	p, ok := s.outbox.byID[id]
+	if !ok {
 		return CloseRequest{}, false
 	}
 	return p.CloseRequest, true
 }
 
-// CompletedRequest says how the request of this ID ended, if that was within completedRetention and it is among the last MaxCompleted. Refused is an
-// end, too; one that is put back by Retry has not ended any more.
+// CompletedRequest returns the outcome of the request with this ID, within the limits of
+// completedRetention and MaxCompleted. A rejected request counts as completed until it is retried.
 func (s *State) CompletedRequest(id string) (CompletedRequest, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -62,17 +65,17 @@ func (s *State) CompletedRequest(id string) (CompletedRequest, bool) {
 	if !ended {
 		return CompletedRequest{}, false
 	}
-	return e.public(), true
+	return e.withoutSeq(), true
 }
 
-// public is e without its place in the list.
-func (e *CompletedRequest) public() CompletedRequest {
+// withoutSeq returns a copy of e without its internal sequence number.
+func (e *CompletedRequest) withoutSeq() CompletedRequest {
 	c := *e
 	c.seq = 0
 	return c
 }
 
-// CompletedRequests lists at most limit of the requests that Settled knows, newest first.
+// CompletedRequests lists at most limit completed requests, newest first.
 func (s *State) CompletedRequests(limit int) []CompletedRequest {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -82,12 +85,12 @@ func (s *State) CompletedRequests(limit int) []CompletedRequest {
 		if len(out) == limit {
 			break
 		}
-		out = append(out, e.public())
+		out = append(out, e.withoutSeq())
 	}
 	return out
 }
 
-// ParkedRequests lists the requests that SCOM has refused, newest first.
+// ParkedRequests lists the requests that SCOM has rejected, newest first.
 func (s *State) ParkedRequests() []ParkedRequest {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
