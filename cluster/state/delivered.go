@@ -116,7 +116,10 @@ func searchEntries(list []deliveredEntry, id alert.ID) (int, bool) {
 	wantLow := binary.BigEndian.Uint64(id[8:])
 	before := func(i int) bool {
 		high := binary.BigEndian.Uint64(list[i].id[:8])
-		return high < wantHigh || high == wantHigh && binary.BigEndian.Uint64(list[i].id[8:]) < wantLow
+		if high != wantHigh {
+			return high < wantHigh
+		}
+		return binary.BigEndian.Uint64(list[i].id[8:]) < wantLow
 	}
 
 	guess, _ := bits.Mul64(wantHigh*slicesPerShard, uint64(len(list))) // drops the first digit, which the whole slice shares

@@ -22,7 +22,8 @@ const minStableUptime = 5 * time.Minute
 // ClearedByRestart reports whether a restart of the node has ended its maintenance. startCount and
 // uptime describe the current process. cleanStart means that the previous process ended as planned.
 func (m Maintenance) ClearedByRestart(startCount uint64, cleanStart bool, uptime time.Duration) bool {
-	return !m.Sticky && m.StartCount != startCount && (cleanStart || uptime >= minStableUptime)
+	isStable := cleanStart || uptime >= minStableUptime
+	return !m.Sticky && m.StartCount != startCount && isStable
 }
 
 // Maintenance lists the nodes that must not lead, by name.

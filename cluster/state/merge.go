@@ -252,7 +252,9 @@ func (m *merger) shrinkToFit(e Parked, maxBytes int) Parked {
 	}
 	e.Payload = nil
 	if len(appendEncoded(nil, &e, (*codec).parked))+len(remark)+binary.MaxVarintLen16 > maxBytes {
-		e.Reason, e.Endpoint, e.ResponseText = truncateText(e.Reason), truncateText(e.Endpoint), truncateText(e.ResponseText)
+		e.Reason = truncateText(e.Reason)
+		e.Endpoint = truncateText(e.Endpoint)
+		e.ResponseText = truncateText(e.ResponseText)
 	}
 	e.Reason += remark
 	return e

@@ -61,8 +61,11 @@ func (q *CloseRequest) size() int { return len(appendEncoded(nil, q, (*codec).re
 
 // hasSameEffect reports whether p and q request the same change to the same alert.
 func (q *CloseRequest) hasSameEffect(p *CloseRequest) bool {
-	state := q.KeepState == p.KeepState && (q.KeepState || q.State == p.State)
-	return state && q.Alert == p.Alert && q.Comment == p.Comment && slices.Equal(q.Fields, p.Fields)
+	if q.KeepState != p.KeepState {
+		return false
+	}
+	sameState := q.KeepState || q.State == p.State
+	return sameState && q.Alert == p.Alert && q.Comment == p.Comment && slices.Equal(q.Fields, p.Fields)
 }
 
 // findByIDOrKey returns the ID of the known request that has q's ID or Idempotency-Key.

@@ -52,7 +52,10 @@ func (o *outbox) begin(op Begin) []Part {
 	var parts []Part
 	for _, b := range op.Requests {
 		p, isPending := o.byID[b.ID]
-		if !isPending || p.InDoubt && p.SeenModified == b.SeenModified {
+		if !isPending {
+			continue
+		}
+		if p.InDoubt && p.SeenModified == b.SeenModified {
 			continue
 		}
 		o.markInDoubt(p, b.SeenModified)
@@ -187,10 +190,11 @@ func (o *outbox) adopt(op *AdoptOutbox) (Result, []Part) {
 	for i := range parked {
 		parkedSize += parked[i].size()
 	}
+	parkedOverflows := len(o.parked)+len(parked) > MaxParked || o.parkedBytes+parkedSize > MaxParkedBytes
 	switch {
 	case len(requests) > 0 && !o.fits(len(requests), size, MaxOutbox, MaxOutboxBytes):
 		return reject(ErrOutboxFull)
-	case len(parked) > 0 && (len(o.parked)+len(parked) > MaxParked || o.parkedBytes+parkedSize > MaxParkedBytes):
+	case len(parked) > 0 && parkedOverflows:
 		return reject(ErrParkedFull)
 	case len(requests)+len(parked) == 0:
 		return Result{}, nil
@@ -215,7 +219,8 @@ func (o *outbox) newRequests(op *AdoptOutbox) (requests []CloseRequest, parked [
 	ids := map[string]bool{}
 	keys := map[string]bool{}
 	claimIfNew := func(q *CloseRequest) bool {
-		if _, known := o.findByIDOrKey(q); known || ids[q.ID] || (q.IdempotencyKey != "" && keys[q.IdempotencyKey]) {
+		repeatsKey := q.IdempotencyKey != "" && keys[q.IdempotencyKey]
+		if _, known := o.findByIDOrKey(q); known || ids[q.ID] || repeatsKey {
 			return false
 		}
 		ids[q.ID] = true

@@ -99,8 +99,9 @@ func (in *recordReader) readPendingRequest(o *outbox, previous *pendingRequest) 
 	if previous != nil {
 		p.seq += previous.seq
 	}
-	ordered := p.seq != 0 && (previous == nil || comparePending(previous, p) < 0)
-	if !ordered || o.hasIDOrKey(&p.CloseRequest) || p.SeenModified != 0 && !p.InDoubt {
+	followsPrevious := previous == nil || comparePending(previous, p) < 0
+	seenWithoutBegin := p.SeenModified != 0 && !p.InDoubt
+	if p.seq == 0 || !followsPrevious || o.hasIDOrKey(&p.CloseRequest) || seenWithoutBegin {
 		return nil, errOrder
 	}
 	p.size = p.CloseRequest.size()

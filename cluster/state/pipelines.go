@@ -131,9 +131,11 @@ func (ps pipelines) applyRenames(previousNames map[string]string, wanted map[str
 		if !known || !wanted[name] || wanted[previous] {
 			continue
 		}
-		if taken && (!existing.isBlank() || renamed.isBlank()) {
+		canAbsorb := taken && existing.isBlank() && !renamed.isBlank()
+		if taken && !canAbsorb {
 			continue
 		}
+
 		oldParts := renamed.parts(previous)
 		if taken && !renamed.absorb(existing) {
 			continue

@@ -168,7 +168,8 @@ func (in *recordReader) readVersions(d *deliveredMap, n int, hasSeverities bool)
 		for range min(versionsPerRecord, n-d.count) {
 			v := r.version(prev)
 			shard := shardOf(v.ID)
-			if int(shard) < lastShard || (int(shard) == lastShard && compareIDs(v.ID, lastID) <= 0) {
+			unsortedInShard := int(shard) == lastShard && compareIDs(v.ID, lastID) <= 0
+			if int(shard) < lastShard || unsortedInShard {
 				r.fail(errOrder)
 			}
 			if r.err != nil {

@@ -160,7 +160,8 @@ func (ms passwordMarks) format() byte {
 }
 
 func (p *pipelineSnapshot) write(out *recordWriter, version byte) {
-	f, parkedCount := codec{out: out.body()}, len(p.parked)
+	f := codec{out: out.body()}
+	parkedCount := len(p.parked)
 	f.string(&p.name)
 	f.position(&p.position, version)
 	f.size(&p.versionCount, &parkedCount)

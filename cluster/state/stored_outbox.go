@@ -30,7 +30,8 @@ func findPending(s *State, p Part) *CloseRequest {
 // putPending inserts the request at the position that order gives it, because a node may receive
 // requests out of order.
 func putPending(s *State, part Part, order uint64, q CloseRequest) error {
-	if q.ID != part.Request || q.SeenModified != 0 && !q.InDoubt {
+	seenWithoutBegin := q.SeenModified != 0 && !q.InDoubt
+	if q.ID != part.Request || seenWithoutBegin {
 		return errRecord
 	}
 	removePending(s, part)

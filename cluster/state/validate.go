@@ -56,8 +56,7 @@ func validate(c Command) error {
 			return errors.New("the note says nothing")
 		}
 		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkTime(op.At))
-	}
-	if op, ok := c.Op.(NoteLogon); ok {
+	case NoteLogon:
 		return validateLogon(&op)
 	}
 	return validateOutbox(c.Op)

@@ -135,7 +135,8 @@ func (r *reader) consumeNumber(size int) bool {
 		r.fail(errShort)
 		return false
 	}
-	if size < 0 || (size > 1 && r.unread[size-1] == 0) {
+	isPadded := size > 1 && r.unread[size-1] == 0
+	if size < 0 || isPadded {
 		r.fail(errNumber)
 		return false
 	}
