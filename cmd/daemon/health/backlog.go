@@ -13,65 +13,71 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// backlogFindings are about changes that are late, or may be, although nothing has failed. m.mu is held.
+// backlogFindings reports changes that are late, or may be, although nothing has failed. It also
+// updates m.overdueAt. m.mu must be held.
 func (m *Monitor) backlogFindings(in verdictInput) []finding {
 	if !in.View.Leading {
 		return nil
 	}
+
 	now := time.Now()
 	inherited := m.overdueAt
 	m.overdueAt = map[string]time.Time{}
 	var out []finding
-	for _, p := range in.expected() {
+	for _, p := range in.expectedPipelines() {
 		deadline := p.OverdueAt
-		if p.Starting { // the pipeline before it, here or on the last leader, vouches for a moment longer
+		if p.Starting { // the deadline of the previous pipeline, here or on the last leader, still applies
 			deadline = inherited[p.Name]
 		}
 		if !deadline.IsZero() {
 			m.overdueAt[p.Name] = deadline
 		}
-		// The settings' own limit makes changes wait every day, so it is a finding only once one of them is overdue.
-		throttled := !p.Paced && now.Sub(p.RateLimitedSince) >= onTheWay
+
+		// The configured rate limit delays changes routinely, so it is a finding only once a change
+		// is overdue.
+		throttled := !p.Paced && now.Sub(p.RateLimitedSince) >= maxRoutineDelay
 		switch {
-		case p.RateLimitedBy != "" && (throttled || passed(deadline) || passed(p.OverdueAt)):
+		case p.RateLimitedBy != "" && (throttled || hasPassed(deadline) || hasPassed(p.OverdueAt)):
 			f := finding{Key: Key{
 				Area:    AreaOther,
-				Cause:   limitOf(p),
+				Cause:   rateLimitCause(p),
 				Subject: p.Name,
 			}, level: v1.Degraded, stillDelivering: true}
-			f.server, f.destination = p.RateLimitedBy, labelOf(p)
-			out = append(out, f.worded(wording.Facts{Detail: backlog(p)}))
-		case p.Retrying > 0 || len(pipelineFindings(p)) > 0: // these name the cause
+			f.server, f.destination = p.RateLimitedBy, destinationLabel(p)
+			out = append(out, f.withWording(wording.Facts{Detail: backlogText(p)}))
+		case p.Retrying > 0 || len(pipelineFindings(p)) > 0: // other findings name the cause
 		case p.Starting && !p.ReconcileFails && !now.Before(deadline) && (p.OverdueAt.IsZero() || now.Before(p.OverdueAt)):
-			out = append(out, firstRead(p))
-		case passed(deadline), p.Starting && deadline.IsZero():
+			out = append(out, firstReadFinding(p))
+		case hasPassed(deadline), p.Starting && deadline.IsZero():
 			f := finding{Key: Key{
 				Area:    AreaOther,
 				Cause:   alert.CauseOverdue,
 				Subject: p.Name,
-			}, level: v1.Degraded, stillDelivering: true, destination: labelOf(p)}
-			out = append(out, f.worded(wording.Facts{Detail: delayOf(p)}))
+			}, level: v1.Degraded, stillDelivering: true, destination: destinationLabel(p)}
+			out = append(out, f.withWording(wording.Facts{Detail: delayText(p)}))
 		}
 	}
 	return out
 }
 
-// firstRead is left out of the log, since every start passes through it.
-func firstRead(p poller.Status) finding {
-	f := finding{Key: Key{Cause: alert.CauseFirstRead}, level: v1.Degraded, loggedElsewhere: true, destination: labelOf(p)}
-	return f.worded(wording.Facts{Subject: p.Name, Detail: delayOf(p)})
+// firstReadFinding reports that a pipeline is in its first read. It is not logged, because every
+// start includes a first read.
+func firstReadFinding(p poller.Status) finding {
+	f := finding{Key: Key{Cause: alert.CauseFirstRead}, level: v1.Degraded, loggedElsewhere: true, destination: destinationLabel(p)}
+	return f.withWording(wording.Facts{Subject: p.Name, Detail: delayText(p)})
 }
 
-// IsStarting reports whether the verdict says only that the first read is under way.
-func (f Assessment) IsStarting() bool {
-	return f.Key.fault() == starting || f.Key == relayed(alert.CauseLeaderReports, f.leader, starting)
+// IsStarting reports whether the verdict is only that the first read is in progress.
+func (a Assessment) IsStarting() bool {
+	return a.Key.faultKey() == startingKey || a.Key == relayedKey(alert.CauseLeaderReports, a.leader, startingKey)
 }
 
-func passed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
+func hasPassed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
 
-// expected are the running pipelines or, while none runs, those that are about to.
-func (in verdictInput) expected() []poller.Status {
-	all := slices.Concat(in.pipes, in.events)
+// expectedPipelines returns the running pipelines or, while none runs, those that are about to
+// start.
+func (in verdictInput) expectedPipelines() []poller.Status {
+	all := slices.Concat(in.main, in.events)
 	if len(all) > 0 || in.Settings == nil {
 		return all
 	}
@@ -83,33 +89,35 @@ func (in verdictInput) expected() []poller.Status {
 	return all
 }
 
-// limitOf is the cause for a pipeline that is rate-limited.
-func limitOf(p poller.Status) alert.Cause {
+// rateLimitCause distinguishes the configured rate limit from one that the destination imposes.
+func rateLimitCause(p poller.Status) alert.Cause {
 	if p.Paced {
 		return alert.CausePaced
 	}
 	return alert.CauseRateLimited
 }
 
-// fewQueued changes may wait for MaxRequestsPerMinute at a destination that is up to date. Once overdue, they are a finding all the same.
-const fewQueued = 20
+// maxRoutineQueue is how many changes may wait for MaxRequestsPerMinute while the destination still
+// counts as up to date. Overdue changes are a finding regardless.
+const maxRoutineQueue = 20
 
-// queued counts the changes that wait only for the ordinary spacing of requests.
-func queued(p poller.Status) int {
-	if !p.Paced || p.Starting || p.Undelivered > fewQueued {
+// routinelyQueued counts the changes that wait only for the configured spacing of requests.
+func routinelyQueued(p poller.Status) int {
+	if !p.Paced || p.Starting || p.Undelivered > maxRoutineQueue {
 		return 0
 	}
 	return p.Undelivered
 }
 
-// skippedWarning says how many open alerts FirstStart has left out, and how to send them.
+// skippedWarning reports how many open alerts FirstStart has skipped, and how to send them.
 func skippedWarning(p poller.Status) string {
 	return wording.Skipped.Fill(wording.Facts{Subject: strings.TrimPrefix(p.Name, p.Stream+"/"), Count: p.Skipped})
 }
 
-// withheld names the alerts that pass the Filter and that the settings keep from a destination; empty if there are none.
-func withheld(pipes []poller.Status) string {
-	most := func(phrase wording.Phrase, count func(poller.Status) int) string {
+// withheldText describes the alerts that pass the Filter but that the settings keep from a
+// destination. It returns "" if there are none.
+func withheldText(pipes []poller.Status) string {
+	describe := func(phrase wording.Phrase, count func(poller.Status) int) string {
 		highest := 0
 		sum := 0
 		for _, p := range pipes {
@@ -122,25 +130,25 @@ func withheld(pipes []poller.Status) string {
 		return phrase.Fill(wording.Facts{Count: highest, More: sum > highest}) // several destinations may count the same alerts
 	}
 	return human.Join(", and ",
-		most(wording.ExceptQueued, queued),
-		most(wording.ExceptOnHold, func(p poller.Status) int { return p.OnHold }),
-		most(wording.ExceptSkipped, func(p poller.Status) int { return p.Skipped }),
-		most(wording.ExceptAcknowledged, func(p poller.Status) int { return p.Acknowledged }))
+		describe(wording.ExceptQueued, routinelyQueued),
+		describe(wording.ExceptOnHold, func(p poller.Status) int { return p.OnHold }),
+		describe(wording.ExceptSkipped, func(p poller.Status) int { return p.Skipped }),
+		describe(wording.ExceptAcknowledged, func(p poller.Status) int { return p.Acknowledged }))
 }
 
-func backlog(p poller.Status) string {
+func backlogText(p poller.Status) string {
 	return wording.Backlog.Fill(wording.Facts{Count: p.Undelivered, More: p.MoreWaiting})
 }
 
-// delayOf says what the pipeline is waiting for.
-func delayOf(p poller.Status) string {
+// delayText describes why the pipeline is delayed.
+func delayText(p poller.Status) string {
 	switch {
 	case p.Phase == poller.PhaseStopped:
 		return wording.WaitsForPipelines.Fill(wording.Facts{})
 	case p.Phase == poller.PhaseClusterDown:
 		return p.Phase
 	case p.Undelivered > 0:
-		return wording.WaitsForDestination.Fill(wording.Facts{Detail: backlog(p)})
+		return wording.WaitsForDestination.Fill(wording.Facts{Detail: backlogText(p)})
 	case p.Progress != "" && !p.LastPoll.IsZero():
 		return p.Phase + " " + p.Progress
 	case p.ReconcileFails:

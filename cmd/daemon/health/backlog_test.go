@@ -9,7 +9,7 @@ import (
 
 func TestADelayNamesTheFailingReconcile(t *testing.T) {
 	for fails, phrase := range map[bool]wording.Phrase{false: wording.WaitsForSCOM, true: wording.WaitsForReconcile} {
-		got := delayOf(poller.Status{Phase: poller.PhaseIdle, ReconcileFails: fails})
+		got := delayText(poller.Status{Phase: poller.PhaseIdle, ReconcileFails: fails})
 		if want := phrase.Fill(wording.Facts{}); got != want {
 			t.Errorf("with ReconcileFails %t: got %q, want %q", fails, got, want)
 		}

@@ -15,20 +15,22 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// expiryAlarmLead is how long before a certificate's end Moogsoft is told.
+// expiryAlarmLead is how long before a certificate's expiry the alarm is raised.
 const expiryAlarmLead = 14 * 24 * time.Hour
 
-// Certificate is the end of one that a node works with. Nodes send it to each other as JSON.
+// Certificate describes the expiry of a node's certificate file. Nodes exchange it as JSON.
 type Certificate struct {
-	Source    string    `json:"what"` // key of node.json, a blank, and the file; empty: there is none
+	Source    string    `json:"what"` // key in node.json, a space, and the path; empty if there is no file
 	ExpiresAt time.Time `json:"end"`
-	// HTTPSExpiresAt is when the file stops working for the API port; zero: that port does not depend on it.
+	// HTTPSExpiresAt is when the file stops working for the API port, or zero if that port does not
+	// use it.
 	HTTPSExpiresAt time.Time `json:"-"`
-	// AlarmExpiresAt is End without the certificates that the file can do without.
+	// AlarmExpiresAt is like ExpiresAt, but ignores the certificates in the file that are
+	// dispensable.
 	AlarmExpiresAt time.Time `json:"-"`
 }
 
-// certificates are those of this node, and why others cannot be read.
+// certificates returns this node's certificates and unreadable files in their API form.
 func (in *Snapshot) certificates() []v1.Certificate {
 	out := make([]v1.Certificate, 0, len(in.Certificates)+len(in.CertificateErrors))
 	for _, f := range in.CertificateErrors {
@@ -44,12 +46,12 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 	out := slices.Clone(in.CertificateErrors)
 	for _, c := range in.Certificates {
 		if c.ExpiresAt.Sub(now) < settings.NodeCertWarningPeriod {
-			out = append(out, fmt.Sprintf("%s; %s", c.expiryText(now), c.howToRenew()))
+			out = append(out, fmt.Sprintf("%s; %s", c.expiryText(now), c.renewalAdvice()))
 		}
 	}
 	for _, m := range in.View.Members {
 		if c := in.MemberCertificates[m.NodeID]; m.NodeID != in.View.NodeID && c.Source != "" && c.ExpiresAt.Sub(now) < settings.NodeCertWarningPeriod {
-			out = append(out, fmt.Sprintf("node %s: %s; %s", m.NodeID, c.expiryText(now), c.howToRenew()))
+			out = append(out, fmt.Sprintf("node %s: %s; %s", m.NodeID, c.expiryText(now), c.renewalAdvice()))
 		}
 	}
 	for _, s := range in.ServerCertificates() {
@@ -61,32 +63,34 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 	return out
 }
 
-// httpsFindings say that the API port's handshakes fail, and with them every close request.
+// httpsFindings reports an expired certificate of the API port, which makes every close request
+// fail.
 func (in *Snapshot) httpsFindings() []finding {
 	for _, c := range in.Certificates {
-		if passed(c.HTTPSExpiresAt) {
+		if hasPassed(c.HTTPSExpiresAt) {
 			c.ExpiresAt = c.HTTPSExpiresAt
 			f := finding{Key: Key{Cause: alert.CauseHTTPSExpired}, level: v1.Degraded, since: c.ExpiresAt, stillDelivering: true}
-			return []finding{f.worded(wording.Facts{Node: in.Node.NodeID, Detail: c.expiryText(time.Now()), Advice: c.howToRenew()})}
+			return []finding{f.withWording(wording.Facts{Node: in.Node.NodeID, Detail: c.expiryText(time.Now()), Advice: c.renewalAdvice()})}
 		}
 	}
 	return nil
 }
 
-// ServerCertificate is that of a SCOM server or destination.
+// ServerCertificate is the certificate of a SCOM server or a destination.
 type ServerCertificate struct {
 	Server string // such as "LAM moog1"
 	netfault.Expiry
 }
 
-// ServerCertificates are those whose dates count, one for each name. Only the leader has any. Token servers are not among them.
+// ServerCertificates returns the certificate that expires first for each server, excluding token
+// servers. Only the leader has any.
 func (in *Snapshot) ServerCertificates() []ServerCertificate {
 	var all []ServerCertificate
 	for _, c := range in.Consoles {
 		all = append(all, ServerCertificate{Server: "SCOM server " + c.Name, Expiry: c.Certificate})
 	}
 	for _, l := range in.Endpoints {
-		all = append(all, ServerCertificate{Server: whatIs(l.Type) + " " + l.Name, Expiry: l.Certificate})
+		all = append(all, ServerCertificate{Server: endpointNoun(l.Type) + " " + l.Name, Expiry: l.Certificate})
 	}
 	all = slices.DeleteFunc(all, func(s ServerCertificate) bool { return s.ExpiresAt.IsZero() })
 	slices.SortFunc(all, func(a, b ServerCertificate) int {
@@ -95,19 +99,19 @@ func (in *Snapshot) ServerCertificates() []ServerCertificate {
 	return slices.CompactFunc(all, func(a, b ServerCertificate) bool { return a.Server == b.Server })
 }
 
-// Alarm tells Moogsoft before the certificate ends, which is the first of the node's to end.
+// Alarm returns the alarm about the node's certificates. c must be the first of them to expire.
 func (c Certificate) Alarm(kind, node string, now time.Time) alarms.Alarm {
 	a := alarms.Alarm{Kind: kind, Raised: c.Source != "" && c.ExpiresAt.Sub(now) < expiryAlarmLead}
 	a.ClearedText = wording.CertificatesRenewed.Fill(wording.Facts{Node: node})
 	key, _, _ := strings.Cut(c.Source, " ")
 	a.Headline = settings.ExpiryCause(key).Headline("", node)
 	if a.Raised {
-		a.Text = wording.CertificateAlarm.Fill(wording.Facts{Node: node, Detail: c.expiryText(now), Advice: c.howToRenew()})
+		a.Text = wording.CertificateAlarm.Fill(wording.Facts{Node: node, Detail: c.expiryText(now), Advice: c.renewalAdvice()})
 	}
 	return a
 }
 
-// expiryText says when.
+// expiryText describes when the certificate expires, or has expired.
 func (c Certificate) expiryText(now time.Time) string {
 	phrase := wording.CertificateExpires
 	left := c.ExpiresAt.Sub(now)
@@ -117,7 +121,7 @@ func (c Certificate) expiryText(now time.Time) string {
 	return phrase.Fill(wording.Facts{Subject: c.Source, Time: c.ExpiresAt.Format(time.DateOnly), Count: int(left / (24 * time.Hour))})
 }
 
-func (c Certificate) howToRenew() string {
+func (c Certificate) renewalAdvice() string {
 	key, _, _ := strings.Cut(c.Source, " ")
 	return settings.ExpiryCause(key).Remedy()
 }

@@ -10,50 +10,55 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// cutOff remembers since when no connection can be opened to the member that leads. The zero value: one can.
-type cutOff struct {
+// cutOffDetector tracks since when this node cannot connect to the leader. It is zero while the
+// node can.
+type cutOffDetector struct {
 	leader string
 	since  time.Time
 }
 
-// check takes the view of this moment, and says why this node is cut off once that has lasted. A leader that was lost is still named for
-// some seconds, with an etcd until its lease ends, and an ordinary change of leader is no fault of this node.
-func (c *cutOff) check(v cluster.View, h cluster.Health) (why cluster.Stall, is bool) {
+// check updates c from the view, and reports whether this node has been cut off for longer than a
+// change of leader takes. A lost leader stays in the view for some seconds, or until its etcd lease
+// ends, and that is no fault of this node.
+func (c *cutOffDetector) check(v cluster.View, h cluster.Health) (stall cluster.Stall, isCutOff bool) {
 	leader, _ := v.Member(v.Leader)
 	if leader.Unreachable.Cause == "" {
-		*c = cutOff{}
-		return why, false
+		*c = cutOffDetector{}
+		return stall, false
 	}
+
 	if c.leader != v.Leader {
-		*c = cutOff{leader: v.Leader, since: time.Now()}
+		*c = cutOffDetector{leader: v.Leader, since: time.Now()}
 	}
-	if time.Since(c.since) < max(settling, h.Lease.TTL+settling/2) {
-		return why, false
+	if time.Since(c.since) < max(gracePeriod, h.Lease.TTL+gracePeriod/2) {
+		return stall, false
 	}
-	why = leader.Unreachable.LeaderStall(v.Leader)
-	why.Since = c.since
-	return why, true
+
+	stall = leader.Unreachable.LeaderStall(v.Leader)
+	stall.Since = c.since
+	return stall, true
 }
 
-// CheckCutOff says why this node cannot open a connection to its leader, if that has lasted for longer than a change of leader takes.
-func (m *Monitor) CheckCutOff(v cluster.View, h cluster.Health) (why cluster.Stall, is bool) {
+// CheckCutOff reports whether, and why, this node has been unable to connect to its leader for
+// longer than a change of leader takes.
+func (m *Monitor) CheckCutOff(v cluster.View, h cluster.Health) (stall cluster.Stall, isCutOff bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.cutOff.check(v, h)
 }
 
-func (c *cutOff) findings(in verdictInput) []finding {
-	why, is := c.check(in.View, in.Cluster)
-	if !is {
+func (c *cutOffDetector) findings(in verdictInput) []finding {
+	stall, isCutOff := c.check(in.View, in.Cluster)
+	if !isCutOff {
 		return nil
 	}
 	f := finding{Key: Key{
 		Area:    AreaNode,
 		Cause:   alert.CauseLeaderUnreachable,
 		Subject: "",
-	}, level: v1.Degraded, since: why.Since, unready: why.Text}
+	}, level: v1.Degraded, since: stall.Since, notReadyReason: stall.Text}
 	leader, _ := in.View.Member(c.leader)
 	f.server = c.leader
 	f.link = leader.Unreachable.Cause
-	return []finding{f.worded(wording.Facts{Detail: human.Sentence(why.Text), Advice: why.Remedy})}
+	return []finding{f.withWording(wording.Facts{Detail: human.Sentence(stall.Text), Advice: stall.Remedy})}
 }

@@ -12,10 +12,10 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// EvaluateDestinations judges each destination by the rest of the status, including its verdict. It needs nothing else, so that it also
-// serves for the report of an older leader and the status of an older node.
+// EvaluateDestinations derives each destination's state from the rest of the status, including the
+// verdict. It needs no other input, so it also works on a status from an older release.
 func EvaluateDestinations(s *v1.Status) []v1.Destination {
-	names := slices.Concat(each(s.LAMs, func(l v1.LAM) string { return l.Destination }), each(s.Pipelines, v1.Pipeline.Destination))
+	names := slices.Concat(mapSlice(s.LAMs, func(l v1.LAM) string { return l.Destination }), mapSlice(s.Pipelines, v1.Pipeline.Destination))
 	all := []v1.Destination{}
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
@@ -27,9 +27,9 @@ func EvaluateDestinations(s *v1.Status) []v1.Destination {
 			d.Product = settings.ProductName(servers[0].Type)
 			d.Pager = servers[0].Type == settings.TypePagerDuty
 		}
-		d.Condition, d.State, d.Detail = destinationState(s, servers, progressOf(s, pipelines))
+		d.Condition, d.State, d.Detail = destinationState(s, servers, sumProgress(s, pipelines))
 		if back := s.SyncBackOf(name); back != nil && back.Uncompared > 0 {
-			d.Detail = human.Join(" · ", "SyncBack: "+human.Number(back.Uncompared)+" left to compare", d.Detail) // the Overview cuts off the end
+			d.Detail = human.Join(" · ", "SyncBack: "+human.Number(back.Uncompared)+" left to compare", d.Detail) // first, because the Overview page clips the text
 		}
 		all = append(all, d)
 	}
@@ -49,7 +49,8 @@ func markPagingWebhooks(all []v1.Destination, cfg *settings.Cluster) {
 	}
 }
 
-// markAffectedPipelines marks the leader's pipelines that a finding affects. Some faults, such as a missing group, show in no phase or counter.
+// markAffectedPipelines sets Finding on each of the leader's pipelines that a finding affects. Some
+// faults, such as a missing group, appear in no phase or counter.
 func markAffectedPipelines(s *v1.Status, findings []finding) {
 	for i := range s.Pipelines {
 		p := &s.Pipelines[i]
@@ -72,44 +73,45 @@ func (f finding) affects(p *v1.Pipeline) bool {
 	return f.Subject == p.Name
 }
 
-// destinationState has three values for a destination without a fault, because scripts may know them. The pages show them alike.
-func destinationState(s *v1.Status, servers []v1.LAM, g progress) (_ v1.Condition, state, detail string) {
+// destinationState returns how a destination is displayed. A destination without a fault has one of
+// three states, because scripts may depend on them. The pages display the three alike.
+func destinationState(s *v1.Status, servers []v1.LAM, progress destinationProgress) (_ v1.Condition, state, detail string) {
 	failing := slices.DeleteFunc(slices.Clone(servers), func(l v1.LAM) bool { return l.State != "failing" })
 	last := "no alert sent yet"
-	if !g.lastSent.IsZero() {
-		last = "last alert " + human.Ago(s.Time, g.lastSent)
-	} else if g.everSent {
+	if !progress.lastSent.IsZero() {
+		last = "last alert " + human.Ago(s.Time, progress.lastSent)
+	} else if progress.everSent {
 		last = "no alert since the restart"
 	}
-	if g.queued > 0 {
-		last = human.Number(g.queued) + " queued · " + last
+	if progress.queued > 0 {
+		last = human.Number(progress.queued) + " queued · " + last
 	}
-	if g.onHold > 0 {
-		last = human.Number(g.onHold) + " on hold · " + last
+	if progress.onHold > 0 {
+		last = human.Number(progress.onHold) + " on hold · " + last
 	}
 	switch {
-	case g.phases[poller.PhaseDestinationDown] || g.phases[phaseDestinationDown] || slices.ContainsFunc(failing, func(l v1.LAM) bool { return l.InUse }):
-		return v1.ConditionFailing, "Down", g.backlog()
+	case progress.phases[poller.PhaseDestinationDown] || progress.phases[phaseDestinationDown] || slices.ContainsFunc(failing, func(l v1.LAM) bool { return l.InUse }):
+		return v1.ConditionFailing, "Down", progress.backlogText()
 	case s.Leader == "":
 		return v1.ConditionCaution, "Waiting", s.WhyUnknown()
-	case !g.running:
+	case !progress.running:
 		return v1.ConditionUnknown, "Unknown", s.WhyUnknown()
-	case g.phases[poller.PhaseBlocked] || g.phases[poller.PhaseStopped]:
-		return v1.ConditionFailing, "Blocked", g.backlog()
-	case g.phases[poller.PhaseSCOMDown]:
+	case progress.phases[poller.PhaseBlocked] || progress.phases[poller.PhaseStopped]:
+		return v1.ConditionFailing, "Blocked", progress.backlogText()
+	case progress.phases[poller.PhaseSCOMDown]:
 		return v1.ConditionCaution, "Waiting for SCOM", last
-	case g.phases[poller.PhaseClusterDown]:
+	case progress.phases[poller.PhaseClusterDown]:
 		return v1.ConditionCaution, "Waiting", "the cluster cannot store the cursor"
-	case g.phases[poller.PhaseRateLimited]:
-		return v1.ConditionCaution, "Rate-limited", g.backlog()
-	case g.retrying:
-		return v1.ConditionCaution, "Retrying", g.backlog()
-	case g.parked > 0:
-		return v1.ConditionCaution, "Rejected", human.Number(g.parked) + " parked"
-	case g.phases[poller.PhaseFirstRead] || g.phases[poller.PhaseCatchingUp] || !g.lagKnown || g.moreWaiting || g.waiting > 0 && g.lag >= onTheWay:
-		return v1.ConditionUnknown, "Catching up", g.backlog()
-	case g.finding != "":
-		return v1.ConditionCaution, "Degraded", g.finding
+	case progress.phases[poller.PhaseRateLimited]:
+		return v1.ConditionCaution, "Rate-limited", progress.backlogText()
+	case progress.retrying:
+		return v1.ConditionCaution, "Retrying", progress.backlogText()
+	case progress.parked > 0:
+		return v1.ConditionCaution, "Rejected", human.Number(progress.parked) + " parked"
+	case progress.phases[poller.PhaseFirstRead] || progress.phases[poller.PhaseCatchingUp] || !progress.lagKnown || progress.moreWaiting || progress.waiting > 0 && progress.lag >= maxRoutineDelay:
+		return v1.ConditionUnknown, "Catching up", progress.backlogText()
+	case progress.finding != "":
+		return v1.ConditionCaution, "Degraded", progress.finding
 	case len(failing) > 0:
 		return v1.ConditionCaution, "Connected", failing[0].Name + " is down"
 	case s.Verdict.Level == v1.OK:
@@ -120,8 +122,8 @@ func destinationState(s *v1.Status, servers []v1.LAM, g progress) (_ v1.Conditio
 	return v1.ConditionUnknown, "Idle", last
 }
 
-// progress sums up the pipelines of a destination.
-type progress struct {
+// destinationProgress sums up the pipelines of one destination.
+type destinationProgress struct {
 	running, lagKnown, moreWaiting, retrying, everSent bool
 	finding                                            string
 	waiting, queued, onHold, parked                    int
@@ -130,55 +132,60 @@ type progress struct {
 	phases                                             map[string]bool
 }
 
-func progressOf(s *v1.Status, pipelines []v1.Pipeline) progress {
+func sumProgress(s *v1.Status, pipelines []v1.Pipeline) destinationProgress {
 	hasAlerts := slices.ContainsFunc(pipelines, func(p v1.Pipeline) bool { return p.Phase != "" && !p.OfEvents() })
-	g := progress{lagKnown: true, phases: map[string]bool{}}
+	sum := destinationProgress{lagKnown: true, phases: map[string]bool{}}
 	for _, p := range pipelines {
-		if p.Paced && p.Finding == "" && p.Phase == poller.PhaseRateLimited { // the settings' own limit is no fault
+		if p.Paced && p.Finding == "" && p.Phase == poller.PhaseRateLimited { // the configured limit is no fault
 			p.Phase = poller.PhaseCatchingUp
-			if p.Flow.Waiting <= fewQueued {
-				g.queued += p.Flow.Waiting
+			if p.Flow.Waiting <= maxRoutineQueue {
+				sum.queued += p.Flow.Waiting
 				p.Phase = poller.PhaseIdle
 				p.Flow = v1.Flow{}
 			}
 		}
-		g.finding = cmp.Or(g.finding, p.Finding)
-		g.everSent = g.everSent || p.Sent > 0
-		g.running = g.running || p.Phase != ""
-		g.phases[p.Phase] = true
-		g.waiting += p.Flow.Waiting
-		g.onHold += p.OnHold
-		g.parked += p.Parked
-		g.lastSent = later(g.lastSent, p.LastDelivery())
-		// Events are polled less often, so next to alerts their lag counts only if something holds them up.
+
+		sum.finding = cmp.Or(sum.finding, p.Finding)
+		sum.everSent = sum.everSent || p.Sent > 0
+		sum.running = sum.running || p.Phase != ""
+		sum.phases[p.Phase] = true
+		sum.waiting += p.Flow.Waiting
+		sum.onHold += p.OnHold
+		sum.parked += p.Parked
+		sum.lastSent = later(sum.lastSent, p.LastDelivery())
+
+		// Events are polled less often. If there is a pipeline of alerts too, their lag counts only
+		// outside the routine phases.
 		routine := p.Phase == poller.PhaseIdle || p.Phase == poller.PhasePolling
 		if p.Phase != "" && (!p.OfEvents() || !hasAlerts || !routine) {
-			g.lagKnown = g.lagKnown && p.LagKnown
-			g.moreWaiting = g.moreWaiting || p.Flow.MoreWaiting
-			g.lag = max(g.lag, time.Duration(min(p.LagSeconds, 1e9)*float64(time.Second)))
+			sum.lagKnown = sum.lagKnown && p.LagKnown
+			sum.moreWaiting = sum.moreWaiting || p.Flow.MoreWaiting
+			sum.lag = max(sum.lag, time.Duration(min(p.LagSeconds, 1e9)*float64(time.Second)))
 		}
-		// An older leader does not count by pipeline. Its list is cut, so it may miss a destination.
+
+		// A leader of an older release does not count retries by pipeline. Its list is truncated,
+		// so it may miss a destination.
 		listed := slices.ContainsFunc(s.SetAside.Oldest, func(a v1.RefusedAlert) bool { return a.Pipeline == p.Name })
-		g.retrying = g.retrying || p.Retrying > 0 || listed
+		sum.retrying = sum.retrying || p.Retrying > 0 || listed
 	}
-	return g
+	return sum
 }
 
-// backlog says how much waits, and for how long.
-func (g progress) backlog() string {
+// backlogText describes how many changes wait, and for how long.
+func (p destinationProgress) backlogText() string {
 	switch {
-	case !g.running:
+	case !p.running:
 		return "backlog unknown"
-	case !g.lagKnown:
+	case !p.lagKnown:
 		return "SCOM has not been read completely yet"
-	case g.waiting == 0 && g.moreWaiting && g.lag < onTheWay:
+	case p.waiting == 0 && p.moreWaiting && p.lag < maxRoutineDelay:
 		return "changes may be waiting in SCOM"
-	case g.waiting == 0 && g.moreWaiting:
-		return "SCOM was read up to " + human.Duration(g.lag) + " ago"
-	case g.waiting == 0:
+	case p.waiting == 0 && p.moreWaiting:
+		return "SCOM was read up to " + human.Duration(p.lag) + " ago"
+	case p.waiting == 0:
 		return "nothing waiting"
-	case g.moreWaiting:
-		return "at least " + human.Number(g.waiting) + " waiting · oldest " + human.Duration(g.lag)
+	case p.moreWaiting:
+		return "at least " + human.Number(p.waiting) + " waiting · oldest " + human.Duration(p.lag)
 	}
-	return human.Number(g.waiting) + " waiting · oldest " + human.Duration(g.lag)
+	return human.Number(p.waiting) + " waiting · oldest " + human.Duration(p.lag)
 }

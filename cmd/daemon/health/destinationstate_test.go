@@ -35,7 +35,7 @@ func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
 	}
 	lacksGroup := func(pipeline string) func(*v1.Status) {
 		return func(s *v1.Status) {
-			found := missingGroups(poller.Status{Name: pipeline, MissingGroups: "SQL"})
+			found := missingGroupFindings(poller.Status{Name: pipeline, MissingGroups: "SQL"})
 			found[0].headline = "no group"
 			markAffectedPipelines(s, found)
 		}
@@ -107,10 +107,10 @@ func TestADestinationIsRetryingEvenIfAnotherFillsTheListOfRejectedAlerts(t *test
 		return Snapshot{Node: &settings.Node{NodeID: id}, View: view, FreeBytes: -1, Pipelines: pipelines, Titles: titleInEvent}
 	}
 	leader, standby := New(time.Now()), New(time.Now())
-	s := leader.Status(node("a", rejected(names[0], newestParked, time.Hour), rejected(names[1], 1, time.Minute)))
+	s := leader.Status(node("a", rejected(names[0], maxListedEntries, time.Hour), rejected(names[1], 1, time.Minute)))
 	standby.SetLeaderReport("a", leader.Report(s))
 	for _, s := range []v1.Status{s, standby.Status(node("b"))} {
-		if got := each(s.Destinations, func(d v1.Destination) string { return d.State }); !slices.Equal(got, []string{"Retrying", "Retrying"}) {
+		if got := mapSlice(s.Destinations, func(d v1.Destination) string { return d.State }); !slices.Equal(got, []string{"Retrying", "Retrying"}) {
 			t.Errorf("node %s: got %q, want both retrying", s.Node, got)
 		}
 	}

@@ -15,12 +15,13 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// Events of SCOM's wake nobody: whatever is wrong with them alone turns the page amber, and the first line
-// goes on being about alerts.
+// This file handles the pipelines of SCOM's events. Events page nobody, so a fault that affects
+// only events degrades the status, and the verdict stays about alerts.
 
-// byStream separates the pipelines of events from those that decide whether the node delivers. Where only
-// events are polled, they decide.
-func byStream(all []poller.Status) (main, events []poller.Status) {
+// splitByStream separates the main pipelines, which determine whether the node counts as
+// delivering, from the pipelines of events. If only events are polled, their pipelines are the main
+// ones.
+func splitByStream(all []poller.Status) (main, events []poller.Status) {
 	for _, p := range all {
 		if p.Stream == poller.StreamEvents {
 			events = append(events, p)
@@ -34,8 +35,8 @@ func byStream(all []poller.Status) (main, events []poller.Status) {
 	return main, events
 }
 
-// leading are the running pipelines without those of events, as byStream has them.
-func (in *Snapshot) leading() []Pipeline {
+// mainPipelines returns the running main pipelines, as splitByStream defines them.
+func (in *Snapshot) mainPipelines() []Pipeline {
 	ofEvents := func(p Pipeline) bool { return p.Stream == poller.StreamEvents }
 	if slices.ContainsFunc(in.Pipelines, ofEvents) {
 		if main := slices.DeleteFunc(slices.Clone(in.Pipelines), ofEvents); len(main) > 0 {
@@ -45,29 +46,32 @@ func (in *Snapshot) leading() []Pipeline {
 	return in.Pipelines
 }
 
-// destinationOf is the name of a pipeline's destination.
+// destinationOf returns the name of a pipeline's destination.
 func destinationOf(pipeline string) string {
 	_, name, _ := strings.Cut(pipeline, "/")
 	return name
 }
 
-// eventFindings are about events. What keeps alerts from their destination is not said twice.
+// eventFindings reports the faults of the pipelines of events. It omits an outage or a missing
+// group that the destination's pipeline of alerts reports.
 func eventFindings(events, alerts []poller.Status) []finding {
 	var out []finding
 	for _, p := range events {
-		also := slices.ContainsFunc(alerts, func(a poller.Status) bool {
+		alertsAlsoDown := slices.ContainsFunc(alerts, func(a poller.Status) bool {
 			return destinationOf(a.Name) == destinationOf(p.Name) && !a.DestinationDownSince.IsZero()
 		})
-		if !p.DestinationDownSince.IsZero() && !also {
-			f := destinationDown(p)
+		if !p.DestinationDownSince.IsZero() && !alertsAlsoDown {
+			f := destinationDownFinding(p)
 			f.Cause = alert.CauseEventsUndelivered
 			f.level = v1.Degraded
 			f.stillDelivering = true
-			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(p.DestinationErrorSummary)}))
+			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.DestinationErrorSummary)}))
 		}
+
 		if !slices.ContainsFunc(alerts, func(a poller.Status) bool { return destinationOf(a.Name) == destinationOf(p.Name) }) {
-			out = append(out, missingGroups(p)...)
+			out = append(out, missingGroupFindings(p)...)
 		}
+
 		if p.Blocked != "" {
 			f := finding{Key: Key{
 				Area:    AreaOther,
@@ -75,61 +79,63 @@ func eventFindings(events, alerts []poller.Status) []finding {
 				Subject: p.Name,
 			}, level: v1.Degraded, stillDelivering: true}
 			f.reason = p.BlockedCause
-			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(p.Blocked), Advice: p.BlockedRemedy}))
+			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.Blocked), Advice: p.BlockedRemedy}))
 		}
-		if since := eventsUnread(p); !since.IsZero() {
+
+		if since := eventsUnreadSince(p); !since.IsZero() {
 			f := scomFault(p, alert.CauseEventsUnread, v1.Degraded, since)
-			if p.SCOMCause == alert.CauseNoEvents { // which has nothing to do with an outage
+			if p.SCOMCause == alert.CauseNoEvents { // unrelated to an outage of SCOM
 				f.Area = AreaOther
 			}
 			f.stillDelivering = true
-			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(cmp.Or(p.SCOMErrorSummary, p.SCOMError))}))
+			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(cmp.Or(p.SCOMErrorSummary, p.SCOMError))}))
 		}
 	}
 	return out
 }
 
-// eventsUnread is since when a pipeline of events could not read SCOM; zero: it can.
-func eventsUnread(p poller.Status) time.Time {
+// eventsUnreadSince returns since when a pipeline of events has failed to read SCOM, or zero.
+func eventsUnreadSince(p poller.Status) time.Time {
 	if !p.ConsolesDownSince.IsZero() {
 		return p.ConsolesDownSince
 	}
 	return p.PollsFailingSince
 }
 
-// kindEvents is part of the signature of the self-alert.
-const kindEvents = "events-outage"
+// eventsAlarmKind is part of the alarm's signature.
+const eventsAlarmKind = "events-outage"
 
-// EventsAlarms tell a destination that its events cannot be read although its alerts can. The alarm is cleared, too, where events are
-// no longer polled. With an empty result it stays as it is.
+// EventsAlarms returns the alarm that a destination's events cannot be read although its alerts
+// can. It also clears the alarm if events are not polled. An empty result leaves the alarm
+// unchanged.
 func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluster) []alarms.Alarm {
 	row := alert.CauseEventsUnread.Wording()
-	a := alarms.Alarm{Kind: kindEvents, Headline: alert.CauseEventsUnread.Headline("", ""), ClearedText: row.AlarmCleared.Fill(wording.Facts{})}
-	own := statusOf(pipeline, running)
-	p := statusOf(poller.StreamEvents+"/"+destinationOf(pipeline), running)
-	since := eventsUnread(p)
+	alarm := alarms.Alarm{Kind: eventsAlarmKind, Headline: alert.CauseEventsUnread.Headline("", ""), ClearedText: row.AlarmCleared.Fill(wording.Facts{})}
+	receiver := statusOf(pipeline, running)
+	events := statusOf(poller.StreamEvents+"/"+destinationOf(pipeline), running)
+	since := eventsUnreadSince(events)
 	switch {
-	case own.Name == "":
+	case receiver.Name == "":
 		return nil
-	case p.Name == "", p.SCOMTries == 0 && !p.LastPoll.IsZero():
-		return []alarms.Alarm{a}
-	case since.IsZero(), p.SCOMDownFor() < cfg.OutageAlertAfter:
+	case events.Name == "", events.SCOMTries == 0 && !events.LastPoll.IsZero():
+		return []alarms.Alarm{alarm}
+	case since.IsZero(), events.SCOMDownFor() < cfg.OutageAlertAfter:
 		return nil
-	case own.SCOMTries > 0, p.SCOMLastTry.Before(own.SCOMRecovered): // an outage of all of SCOM has its own alarm
+	case receiver.SCOMTries > 0, events.SCOMLastTry.Before(receiver.SCOMRecovered): // an outage of all of SCOM has its own alarm
 		return nil
 	}
-	a.Raised, a.Headline, a.LastTry = true, alert.CauseEventsUnread.Headline(p.SCOMCause, p.SCOMConsole), p.SCOMLastTry
-	// Only a destination with events gets this alarm, so there may be no other one to tell.
-	a.DestinationOnly = p.SCOMCause.IsAboutGroups() || !slices.ContainsFunc(cfg.EventPipelines(), settings.Destination.GetsAlarms)
-	a.Text = row.Alarm.Fill(wording.Facts{
-		Time:   since.Add(-p.EarlierOutages.SCOM).UTC().Format(alarmTime),
-		Detail: human.Sentence(cmp.Or(p.SCOMErrorSummary, p.SCOMError)), Advice: ConsoleRemedy(p.SCOMCause),
+	alarm.Raised, alarm.Headline, alarm.LastTry = true, alert.CauseEventsUnread.Headline(events.SCOMCause, events.SCOMConsole), events.SCOMLastTry
+	// Only a destination with events gets this alarm, so there may be no other recipient.
+	alarm.DestinationOnly = events.SCOMCause.IsAboutGroups() || !slices.ContainsFunc(cfg.EventPipelines(), settings.Destination.GetsAlarms)
+	alarm.Text = row.Alarm.Fill(wording.Facts{
+		Time:   since.Add(-events.EarlierOutages.SCOM).UTC().Format(alarmTimeLayout),
+		Detail: human.Sentence(cmp.Or(events.SCOMErrorSummary, events.SCOMError)), Advice: ConsoleRemedy(events.SCOMCause),
 	})
-	return []alarms.Alarm{a}
+	return []alarms.Alarm{alarm}
 }
 
-// eventsFollow says how far events are behind, if they are; empty: they are not.
-func eventsFollow(events []poller.Status) string {
+// eventsLagText returns a sentence to append if events are catching up, or "".
+func eventsLagText(events []poller.Status) string {
 	for _, p := range events {
 		if p.Phase == poller.PhaseCatchingUp {
 			return " " + wording.EventsFollow.Fill(wording.Facts{Detail: p.Phase + " " + p.Progress})

@@ -37,7 +37,7 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 			[]alert.Cause{alert.CauseEventsUndelivered}},
 		"full": {well, events(func(p *poller.Status) { p.Blocked = "more events come than fit" }), []alert.Cause{alert.CauseEventsBlocked}},
 	} {
-		main, others := byStream([]poller.Status{c.alerts, c.events})
+		main, others := splitByStream([]poller.Status{c.alerts, c.events})
 		found := eventFindings(others, main)
 		if len(main) != 1 || len(found) != len(c.want) {
 			t.Errorf("%s: got %+v", name, found)
@@ -50,7 +50,7 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 		}
 	}
 	only := events(func(*poller.Status) {})
-	if main, others := byStream([]poller.Status{only}); len(main) != 1 || len(others) != 0 {
+	if main, others := splitByStream([]poller.Status{only}); len(main) != 1 || len(others) != 0 {
 		t.Error("where only events are polled they do not decide")
 	}
 }

@@ -12,17 +12,19 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// minFilteredToWarn is how many alerts a Filter may hold back, without one that passes, before there is a warning.
+// minFilteredToWarn is how many alerts a Filter must exclude, without passing any, to cause a
+// warning.
 const minFilteredToWarn = 20
 
-// selections are what selects alerts, by pipeline. They lack the pipelines that are sent everything.
-type selections map[string]string
+// filterTexts holds the text of each pipeline's selection, by pipeline. It omits the pipelines that
+// are sent everything.
+type filterTexts map[string]string
 
-func selectionsIn(cfg *settings.Cluster) selections {
+func filterTextsOf(cfg *settings.Cluster) filterTexts {
 	if cfg == nil {
 		return nil
 	}
-	all := selections{}
+	all := filterTexts{}
 	for _, d := range cfg.Pipelines() {
 		if s := d.SelectionText(); s != "" {
 			all[d.Pipeline()] = s
@@ -31,83 +33,88 @@ func selectionsIn(cfg *settings.Cluster) selections {
 	return all
 }
 
-// filtered adds up the counts of one Filter for a pipeline, which starts again with each term and each change that affects it.
-type filtered struct {
-	text  string // of the Filter
-	run   time.Time
-	until v1.Filtered // when the present pipeline began
-	now   v1.Filtered
+// filterTotals adds up a Filter's counts across restarts of its pipeline. A pipeline restarts with
+// each term, and with each change of the settings that affects it.
+type filterTotals struct {
+	text     string      // of the Filter
+	runSince time.Time   // when the current pipeline began counting
+	earlier  v1.Filtered // totals when the current pipeline began
+	current  v1.Filtered
 }
 
-// count takes what the present pipeline has counted. Each new pipeline counts the alerts that are held back again, and not those
-// that have passed.
-func (f *filtered) count(text string, c poller.FilterCounts) v1.Filtered {
-	if f.text != text || f.now.Since.IsZero() {
-		*f = filtered{text: text, now: v1.Filtered{Since: c.Since}}
+// update adds the counts of the current pipeline, and returns the totals. A new pipeline counts the
+// excluded alerts again, but not the alerts that have passed.
+func (f *filterTotals) update(text string, c poller.FilterCounts) v1.Filtered {
+	if f.text != text || f.current.Since.IsZero() {
+		*f = filterTotals{text: text, current: v1.Filtered{Since: c.Since}}
 	}
-	if !f.run.Equal(c.Since) {
-		f.run, f.until = c.Since, f.now
+	if !f.runSince.Equal(c.Since) {
+		f.runSince, f.earlier = c.Since, f.current
 	}
-	f.now.Passed = f.until.Passed + c.Passed
-	f.now.Held = max(f.until.Held, c.Filtered)
-	return f.now
+	f.current.Passed = f.earlier.Passed + c.Passed
+	f.current.Held = max(f.earlier.Held, c.Filtered)
+	return f.current
 }
 
-// countFiltered puts these numbers into the status of a leader, and remembers those of another leader.
-func (m *Monitor) countFiltered(s *v1.Status, selected selections, pipes []poller.Status) {
+// updateFilterTotals sets the Filter counts in a leader's status. On another node it stores the
+// leader's counts, to continue them after a failover.
+func (m *Monitor) updateFilterTotals(s *v1.Status, selected filterTexts, pipes []poller.Status) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	before := m.filters
-	m.filters = map[string]*filtered{}
+	m.filters = map[string]*filterTotals{}
 	for i := range s.Pipelines {
 		p := &s.Pipelines[i]
 		text := selected[p.Name]
-		f := cmp.Or(before[p.Name], &filtered{})
+		f := cmp.Or(before[p.Name], &filterTotals{})
 		if text == "" {
 			continue
 		}
 		m.filters[p.Name] = f
 		if !p.Filter.Since.IsZero() { // from the leader
-			*f = filtered{text: text, now: p.Filter}
+			*f = filterTotals{text: text, current: p.Filter}
 		}
 		for _, running := range pipes {
 			if running.Name == p.Name {
-				p.Filter = f.count(text, running.Filter)
+				p.Filter = f.update(text, running.Filter)
 			}
 		}
 	}
 }
 
-// filterWarnings are for Filters that have let nothing through since the counts began. That is no fault, since a team may be quiet.
+// filterWarnings warns of each Filter that has passed nothing since counting began. That is not a
+// fault, because a team may have no alerts.
 func filterWarnings(pipelines []v1.Pipeline) (all []string) {
 	for _, p := range pipelines {
-		if !p.OfEvents() && p.Filter.Passed == 0 && p.Filter.Held >= minFilteredToWarn { // to want no events is nothing unusual
+		if !p.OfEvents() && p.Filter.Passed == 0 && p.Filter.Held >= minFilteredToWarn { // excluding all events is common
 			all = append(all, wording.AllFiltered.Fill(wording.Facts{Subject: p.Destination(), Count: p.Filter.Held, Time: clockTime(p.Filter.Since)}))
 		}
 	}
 	return all
 }
 
-// filteredLog writes now and then how many alerts the Filter holds back.
-type filteredLog struct {
-	at    time.Time
-	count int
+// filterLogger periodically logs how many alerts a Filter excludes.
+type filterLogger struct {
+	loggedAt    time.Time
+	loggedCount int
 }
 
-// filteredLogInterval is how often, if the number has changed.
+// filteredLogInterval is the minimum time between two lines of a filterLogger.
 const filteredLogInterval = time.Hour
 
-func (l *filteredLog) observe(now time.Time, log hclog.Logger, pipelines []v1.Pipeline) {
-	var most v1.Filtered
+func (l *filterLogger) observe(now time.Time, log hclog.Logger, pipelines []v1.Pipeline) {
+	var highest v1.Filtered
 	for _, p := range pipelines {
-		if p.Filter.Held > most.Held && !p.OfEvents() {
-			most = p.Filter
+		if p.Filter.Held > highest.Held && !p.OfEvents() {
+			highest = p.Filter
 		}
 	}
-	if most.Held == l.count || most.Held == 0 || now.Sub(most.Since) < time.Minute || now.Sub(l.at) < filteredLogInterval {
+
+	if highest.Held == l.loggedCount || highest.Held == 0 || now.Sub(highest.Since) < time.Minute || now.Sub(l.loggedAt) < filteredLogInterval {
 		return
 	}
-	l.at = now
-	l.count = most.Held
-	log.Info("alerts were filtered out", "held", most.Held, "passed", most.Passed, "since", most.Since.UTC().Format(time.RFC3339))
+	l.loggedAt = now
+	l.loggedCount = highest.Held
+	log.Info("alerts were filtered out", "held", highest.Held, "passed", highest.Passed, "since", highest.Since.UTC().Format(time.RFC3339))
 }

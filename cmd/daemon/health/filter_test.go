@@ -29,10 +29,10 @@ func TestOnlyAFilterThatLetsNoneOfManyAlertsThroughHasAWarning(t *testing.T) {
 }
 
 func TestTheGreenSentenceNamesTheFilter(t *testing.T) {
-	in := verdictInput{pipes: []poller.Status{{LastPoll: time.Now(), LastSent: time.Now()}}}
+	in := verdictInput{main: []poller.Status{{LastPoll: time.Now(), LastSent: time.Now()}}}
 	for filter, want := range map[string]bool{"": false, "true": true} {
-		in.filter = selectionsIn(&settings.Cluster{Filter: filter, MoogServers: []settings.MoogServer{{Address: "http://lam"}}})
-		if key, with := delivering(in); key != delivered || with.Filtered != want {
+		in.filters = filterTextsOf(&settings.Cluster{Filter: filter, MoogServers: []settings.MoogServer{{Address: "http://lam"}}})
+		if key, with := leaderState(in); key != deliveringKey || with.Filtered != want {
 			t.Errorf("Filter %q: got %v, %+v", filter, key, with)
 		}
 	}
@@ -40,16 +40,16 @@ func TestTheGreenSentenceNamesTheFilter(t *testing.T) {
 
 func TestTheGreenSentenceNamesAlertsThatAreOnHoldOrSkipped(t *testing.T) {
 	now := time.Now()
-	in := verdictInput{pipes: []poller.Status{{LastPoll: now, OnHold: 7, Skipped: 2}, {LastPoll: now, Skipped: 30}}}
+	in := verdictInput{main: []poller.Status{{LastPoll: now, OnHold: 7, Skipped: 2}, {LastPoll: now, Skipped: 30}}}
 	want := wording.ExceptOnHold.Fill(wording.Facts{Count: 7}) + ", and " + wording.ExceptSkipped.Fill(wording.Facts{Count: 30, More: true})
-	if key, with := delivering(in); key != delivered || with.Detail != want {
+	if key, with := leaderState(in); key != deliveringKey || with.Detail != want {
 		t.Errorf("got %v, %q, want %q", key, with.Detail, want)
 	}
 }
 
 // Pipelines begin again with each term, and see again what is held back: that counts once.
 func TestWhatAFilterHoldsBackIsCountedOverTerms(t *testing.T) {
-	var f filtered
+	var f filterTotals
 	begin := time.Now()
 	for i, c := range []struct {
 		text         string
@@ -63,7 +63,7 @@ func TestWhatAFilterHoldsBackIsCountedOverTerms(t *testing.T) {
 		{"a", time.Hour, 5, 13, v1.Filtered{Since: begin, Passed: 9, Held: 13}},
 		{"b", 2 * time.Hour, 0, 1, v1.Filtered{Since: begin.Add(2 * time.Hour), Held: 1}},
 	} {
-		if got := f.count(c.text, poller.FilterCounts{Since: begin.Add(c.run), Passed: c.passed, Filtered: c.held}); got != c.want {
+		if got := f.update(c.text, poller.FilterCounts{Since: begin.Add(c.run), Passed: c.passed, Filtered: c.held}); got != c.want {
 			t.Errorf("step %d: got %+v, want %+v", i, got, c.want)
 		}
 	}
@@ -77,15 +77,15 @@ func TestAnAccountThatSeesNothingIsTold(t *testing.T) {
 	for name, c := range map[string]scom.ConsoleStatus{
 		"it shows alerts": {InUse: true},
 		"a spare":         {NoAlertsSince: ago(time.Hour)},
-		"just begun":      {InUse: true, NoAlertsSince: ago(nothingYet / 2)},
+		"just begun":      {InUse: true, NoAlertsSince: ago(noAlertsDelay / 2)},
 	} {
-		if got := m.blind(cfg, []scom.ConsoleStatus{c}); got != nil {
+		if got := m.noAlertsFindings(cfg, []scom.ConsoleStatus{c}); got != nil {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}
 	begin := ago(time.Hour)
 	for _, since := range []time.Time{begin, begin.Add(50 * time.Minute)} { // the second is a new leader's, or that of new settings
-		got := m.blind(cfg, []scom.ConsoleStatus{{}, {InUse: true, NoAlertsSince: since}})
+		got := m.noAlertsFindings(cfg, []scom.ConsoleStatus{{}, {InUse: true, NoAlertsSince: since}})
 		want := explain(alert.CauseNoAlertsVisible, wording.Facts{Detail: `D\u`, Time: clockTime(begin)})
 		if len(got) != 1 || got[0].text != want || !got[0].since.Equal(begin) {
 			t.Errorf("got %+v, want %s", got, want)
@@ -97,7 +97,7 @@ func TestTheLogSaysHowManyAlertsAreHeldBack(t *testing.T) {
 	var out bytes.Buffer
 	log := hclog.New(&hclog.LoggerOptions{Output: &out, DisableTime: true})
 	begin := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
-	var l filteredLog
+	var l filterLogger
 	for minute := range 6 * 60 {
 		held := min(minute*3, 300)
 		l.observe(begin.Add(time.Duration(minute)*time.Minute), log, []v1.Pipeline{{}, {Filter: v1.Filtered{Since: begin, Held: held, Passed: 7}}})

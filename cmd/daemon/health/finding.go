@@ -12,14 +12,16 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// Key identifies a finding. Decisions use it and the finding's other typed fields; text is only shown.
+// Key identifies a finding. Decisions use the key and the finding's other typed fields, never its
+// text.
 type Key struct {
 	Area    Area
 	Cause   alert.Cause
 	Subject string // the pipeline, server, node or account; empty if there is only one
 }
 
-// Area is the part that a finding belongs to. During an outage of an area its smaller findings are not logged.
+// Area is the part of the system that a finding belongs to. During an outage of SCOM or a
+// destination, the lesser findings of that area are not logged.
 type Area string
 
 // The areas.
@@ -30,40 +32,45 @@ const (
 	AreaOther       Area = ""
 )
 
-// fault is the key that stays the same for as long as the fault lasts. The cause "scom: last poll" is a form of the fault "scom".
-func (k Key) fault() Key {
+// faultKey returns the key that stays the same for as long as the fault lasts. For example, the
+// cause "scom: last poll" is a variant of the fault "scom".
+func (k Key) faultKey() Key {
 	family, _, _ := strings.Cut(string(k.Cause), ": ")
 	k.Cause = alert.Cause(family)
 	return k
 }
 
-// matter is the key under which the log reports the fault: an outage of SCOM is logged once for all pipelines.
-func (k Key) matter() Key {
-	switch fault := k.fault(); {
+// logKey returns the key under which the fault is logged. An outage of SCOM is logged once for all
+// pipelines.
+func (k Key) logKey() Key {
+	switch fault := k.faultKey(); {
 	case fault.Cause == alert.CauseSCOMDown, k.Cause == alert.CauseSCOMDownAtStart:
 		return scomKey("")
 	case k.Cause == alert.CauseEventsUnread:
-		return eventsMatter
+		return eventsLogKey
 	default:
 		return fault
 	}
 }
 
-var eventsMatter = Key{Area: AreaSCOM, Cause: alert.CauseEventsUnread, Subject: ""}
+var eventsLogKey = Key{Area: AreaSCOM, Cause: alert.CauseEventsUnread, Subject: ""}
 
 func scomKey(pipeline string) Key {
 	return Key{Area: AreaSCOM, Cause: alert.CauseSCOMDown, Subject: pipeline}
 }
+
 func destinationKey(pipeline string) Key {
 	return Key{Area: AreaDestination, Cause: alert.CauseDestinationDown, Subject: pipeline}
 }
 
-// wire is the fault as Report.Cause. Nodes of every release read the strings that keyOf knows, and only compare the others.
-func (k Key) wire() string { return strings.TrimSpace(string(k.fault().Cause) + " " + k.Subject) }
+// encode returns the fault as a Report.Cause. Every release parses the strings that decodeKey
+// recognizes, and only compares the others.
+func (k Key) encode() string { return strings.TrimSpace(string(k.faultKey().Cause) + " " + k.Subject) }
 
-// keyOf decodes a Report.Cause, as far as the next leader continues the fault. Any other string becomes a cause of its own.
-func keyOf(wire string) Key {
-	switch cause, subject, _ := strings.Cut(wire, " "); alert.Cause(cause) {
+// decodeKey parses a Report.Cause. It recognizes the faults that the next leader continues to
+// track. Any other string becomes a cause of its own.
+func decodeKey(encoded string) Key {
+	switch cause, subject, _ := strings.Cut(encoded, " "); alert.Cause(cause) {
 	case alert.CauseSCOMDown:
 		return scomKey(subject)
 	case alert.CauseDestinationDown:
@@ -71,71 +78,76 @@ func keyOf(wire string) Key {
 	case alert.CauseNoAlertsVisible:
 		return Key{Area: AreaSCOM, Cause: alert.CauseNoAlertsVisible, Subject: ""}
 	}
-	return Key{Cause: alert.Cause(wire)}
+	return Key{Cause: alert.Cause(encoded)}
 }
 
-// relayed is the key of this node's finding about another node's.
-func relayed(cause alert.Cause, leader string, theirs Key) Key {
-	return Key{Area: AreaOther, Cause: cause, Subject: leader + " " + theirs.wire()}
+// relayedKey returns the key under which this node shows a finding of the leader.
+func relayedKey(cause alert.Cause, leader string, theirs Key) Key {
+	return Key{Area: AreaOther, Cause: cause, Subject: leader + " " + theirs.encode()}
 }
 
-// finding is one thing that is wrong; the worst becomes the verdict.
+// finding is one problem. The worst finding becomes the verdict.
 type finding struct {
 	Key
 	dedupKey
 	level           v1.Level
-	since           time.Time // zero: since it was first seen
-	stillDelivering bool      // alerts are delivered all the same
+	since           time.Time // zero means since it was first seen
+	stillDelivering bool      // alerts are delivered nevertheless
 	loggedElsewhere bool      // another line or another node's log reports it
-	warn            bool      // if another finding is the verdict, this one becomes a warning
-	tries           int       // that failed so far
-	logFields       []any     // keys and values for the log, such as a server's answer
+	alsoWarning     bool      // show it as a warning if another finding is the verdict
+	tries           int       // failed attempts so far
+	logFields       []any     // keys and values for the log, such as a server's response
 
 	destination string // named by the headline, in place of a server or a pipeline
 
-	// The texts are set by worded; see wording.Row.
-	headline, text, remedy, line, over string
-	topic                              string // the row of the most specific cause
+	// withWording sets these texts from the cause's wording.Row.
+	headline, text, remedy, logText, endedLogText string
+	topic                                         string // name of the most specific cause's row
 
-	unready string // why this node could not become leader, if the finding says so
+	notReadyReason string // why this node could not lead, if the finding implies that
 }
 
-// dedupKey are the details of a fault whose change is worth another line in the log. Counts and times are not among them.
+// dedupKey holds the details of a fault whose change deserves a new log line. It excludes the
+// number of attempts and times.
 type dedupKey struct {
-	reason  alert.Cause // the underlying cause, from a lower layer
-	server  string
-	only    string          // the destination that a red finding stops while others work; empty: it stops all
-	status  int             // of the server's HTTP answer
-	impasse cluster.Impasse // the kind of a state without a leader that delivers
-	absent  string          // the nodes that are out of contact or in maintenance
-	alarms  cluster.AlarmCounts
-	link    cluster.LinkCause
+	reason          alert.Cause // the underlying cause, from a lower layer
+	server          string
+	onlyDestination string // set if a Stopped finding affects just this destination
+	httpStatus      int
+	impasse         cluster.Impasse // why no leader delivers
+	absentNodes     string          // unreachable, or in maintenance
+	alarms          cluster.AlarmCounts
+	link            cluster.LinkCause
 }
 
-// worded fills in the texts from the table. The key and the circumstances supply the facts that are not given.
-func (f finding) worded(with wording.Facts) finding {
-	with.Subject = cmp.Or(with.Subject, f.Subject)
-	with.Server = cmp.Or(with.Server, f.server)
-	with.Reason, with.Advice = f.reason.Wording().Headline.Fill(with), cmp.Or(with.Advice, f.reason.RemedyAt(cmp.Or(with.Server, with.Subject)))
+// withWording returns f with its texts filled in from the wording table. Facts that are not given
+// default to the fields of f.
+func (f finding) withWording(facts wording.Facts) finding {
+	facts.Subject = cmp.Or(facts.Subject, f.Subject)
+	facts.Server = cmp.Or(facts.Server, f.server)
+	facts.Reason, facts.Advice = f.reason.Wording().Headline.Fill(facts), cmp.Or(facts.Advice, f.reason.RemedyAt(cmp.Or(facts.Server, facts.Subject)))
+
 	row := f.Cause.Wording()
-	f.headline, f.text, f.remedy, f.line = row.Headline.Fill(with), row.Explanation.Fill(with), row.Action.Fill(with), row.Log.Fill(with)
+	f.headline, f.text, f.remedy, f.logText = row.Headline.Fill(facts), row.Explanation.Fill(facts), row.Action.Fill(facts), row.Log.Fill(facts)
 	f.topic = cmp.Or(f.reason.Wording().Name, f.impasse.Cause().Wording().Name, row.Name)
-	f.over = cmp.Or(row.OverLog.Fill(with), f.fault().Cause.Wording().OverLog.Fill(with))
-	if about := cmp.Or(with.Alert, f.destination, with.Server, with.Node, with.Subject); about != "" {
+	f.endedLogText = cmp.Or(row.OverLog.Fill(facts), f.faultKey().Cause.Wording().OverLog.Fill(facts))
+
+	if about := cmp.Or(facts.Alert, f.destination, facts.Server, facts.Node, facts.Subject); about != "" {
 		f.headline += ": " + about
 	}
-	if f.status != 0 {
-		f.headline += fmt.Sprintf(" (HTTP %d)", f.status)
+	if f.httpStatus != 0 {
+		f.headline += fmt.Sprintf(" (HTTP %d)", f.httpStatus)
 	}
 	return f
 }
 
-// degraded is a finding that turns the page amber and needs no more than its key and facts.
-func degraded(key Key, with wording.Facts) finding {
-	return finding{Key: key, level: v1.Degraded}.worded(with)
+// degradedFinding returns a worded finding of level Degraded.
+func degradedFinding(key Key, facts wording.Facts) finding {
+	return finding{Key: key, level: v1.Degraded}.withWording(facts)
 }
 
-// explanation is the explanation, with a frame if nothing is wrong or alerts are delivered all the same.
+// explanation returns the finding's text. It adds the headline if the level is OK, or a note if
+// alerts are still delivered.
 func (f finding) explanation() string {
 	switch {
 	case f.level == v1.OK:
@@ -146,21 +158,22 @@ func (f finding) explanation() string {
 	return f.text
 }
 
-// explain is the explanation of a cause.
-func explain(c alert.Cause, with wording.Facts) string { return c.Wording().Explanation.Fill(with) }
+// explain returns the explanation of a cause.
+func explain(c alert.Cause, facts wording.Facts) string { return c.Wording().Explanation.Fill(facts) }
 
-// clause is a text without its full stop: other programs' texts may or may not have it.
-func clause(text string) string { return strings.TrimRight(text, ". ") }
+// trimPeriod removes the final period, which a text from another program may or may not have.
+func trimPeriod(text string) string { return strings.TrimRight(text, ". ") }
 
-// responseLogFields is a server's answer as a key and value for the log.
-func responseLogFields(answer string) []any {
-	if answer == "" {
+// responseLogFields returns a server's response as a key and value for the log.
+func responseLogFields(response string) []any {
+	if response == "" {
 		return nil
 	}
-	return []any{"said", answer}
+	return []any{"said", response}
 }
 
-// clockTime is a time for a sentence, with the date if it is long ago; empty for the zero time.
+// clockTime formats t for a sentence, with the date if t is over 12 hours ago. It returns "" for
+// the zero time.
 func clockTime(t time.Time) string {
 	switch {
 	case t.IsZero():
@@ -171,5 +184,5 @@ func clockTime(t time.Time) string {
 	return t.UTC().Format("15:04 UTC")
 }
 
-// alarmTime is the layout of times in alarms, which may be read days later.
-const alarmTime = "2006-01-02 15:04:05 UTC"
+// alarmTimeLayout includes the date, because an alarm may be read days later.
+const alarmTimeLayout = "2006-01-02 15:04:05 UTC"

@@ -11,28 +11,31 @@ import (
 )
 
 const (
-	// flapTimes unplanned changes of leader within flapWithin are more than a crash, a reboot or a repaired link causes.
-	flapTimes  = 5
-	flapWithin = 10 * time.Minute
-	// flapOver is how long without another one ends the finding, so that whoever has removed the cause soon sees that.
-	flapOver = 4 * time.Minute
+	// minFlapChanges unplanned changes of leader within flapWindow count as flapping. A crash, a
+	// reboot or a repaired link causes fewer.
+	minFlapChanges = 5
+	flapWindow     = 10 * time.Minute
+	// flapEndDelay is how long after the last change the finding ends. It is short, so that an
+	// operator soon sees the effect of a repair.
+	flapEndDelay = 4 * time.Minute
 )
 
-// flapFindings say that the leader keeps changing. Planned handovers and restarts do not count, nor does a single node. They are on
-// every node's page and in its log, since no leader may last long enough to report it.
+// flapFindings reports that the leader keeps changing. Planned handovers and a single node do not
+// count. Every node shows and logs the finding, because no leader may last long enough to do so.
 func flapFindings(v cluster.View, node *settings.Node) []finding {
-	times := 0
+	count := 0
 	newest := time.Time{}
 	for _, c := range v.State.LeaderChanges() {
 		cause := cluster.Cause(c.Cause)
-		if time.Since(c.At) < flapWithin && (cause == cluster.CauseLeaderLost || cause == cluster.CauseReelected || cause == cluster.CauseTakeover) {
-			times++
+		if time.Since(c.At) < flapWindow && (cause == cluster.CauseLeaderLost || cause == cluster.CauseReelected || cause == cluster.CauseTakeover) {
+			count++
 			newest = later(newest, c.At)
 		}
 	}
-	if times < flapTimes || time.Since(newest) >= flapOver || len(v.Members) < 2 {
+	if count < minFlapChanges || time.Since(newest) >= flapEndDelay || len(v.Members) < 2 {
 		return nil
 	}
+
 	cause := alert.CauseFlapping
 	switch {
 	case node.Coordination == "etcd":
@@ -40,6 +43,6 @@ func flapFindings(v cluster.View, node *settings.Node) []finding {
 	case node.Timing == "relaxed":
 		cause = alert.CauseFlappingRelaxed
 	}
-	with := wording.Facts{Count: times, Duration: fmt.Sprintf("%d minutes", flapWithin/time.Minute), Detail: node.Timing}
-	return []finding{degraded(Key{Area: AreaNode, Cause: cause, Subject: ""}, with)}
+	facts := wording.Facts{Count: count, Duration: fmt.Sprintf("%d minutes", flapWindow/time.Minute), Detail: node.Timing}
+	return []finding{degradedFinding(Key{Area: AreaNode, Cause: cause, Subject: ""}, facts)}
 }

@@ -8,15 +8,16 @@ import (
 	"scomconnector/poller"
 )
 
-// flowWindow is what the rates on the page are taken over: long enough to be steady with polls every few seconds, short enough to show
-// that something has stopped.
+// flowWindow is the period over which rates are computed. It is long enough to smooth out the
+// polls, and short enough to show a stop.
 const flowWindow = time.Minute
 
-// flows remembers what the running pipelines had counted during the last minute.
-type flows struct {
-	mu    sync.Mutex // guards what follows
-	past  map[string][]flowSample
-	began map[string]time.Time // when each pipeline did, with nothing counted
+// flowMeter keeps the last minute's samples of the pipelines' counters, to compute rates. It is
+// safe for concurrent use.
+type flowMeter struct {
+	mu        sync.Mutex              // guards the fields below
+	samples   map[string][]flowSample // by pipeline, oldest first
+	startedAt map[string]time.Time    // by pipeline
 }
 
 type flowSample struct {
@@ -24,60 +25,64 @@ type flowSample struct {
 	flow poller.FlowCounts
 }
 
-// begin forgets what was counted of a pipeline: another one of its name runs from now on.
-func (f *flows) begin(now time.Time, pipeline string) {
+// reset discards the samples of a pipeline that has restarted.
+func (f *flowMeter) reset(now time.Time, pipeline string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.began == nil {
-		f.began = map[string]time.Time{}
+	if f.startedAt == nil {
+		f.startedAt = map[string]time.Time{}
 	}
-	f.began[pipeline] = now
-	delete(f.past, pipeline)
+	f.startedAt[pipeline] = now
+	delete(f.samples, pipeline)
 }
 
 // observe takes a sample of all running pipelines and forgets the others.
-func (f *flows) observe(now time.Time, running []poller.Status) {
+func (f *flowMeter) observe(now time.Time, running []poller.Status) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	past := f.past
-	f.past = make(map[string][]flowSample, len(running))
+	previous := f.samples
+	f.samples = make(map[string][]flowSample, len(running))
 	for _, p := range running {
-		samples := past[p.Name]
-		if len(samples) == 0 { // a sample of a batch half delivered would give its steps rates that do not belong together
-			samples = []flowSample{{at: f.began[p.Name]}}
+		samples := previous[p.Name]
+		// Begin with zero counts. A first sample in the middle of a batch would give inconsistent
+		// rates.
+		if len(samples) == 0 {
+			samples = []flowSample{{at: f.startedAt[p.Name]}}
 		}
-		f.past[p.Name] = append(within(now, samples), flowSample{at: now, flow: p.Flow})
+		f.samples[p.Name] = append(trimToWindow(now, samples), flowSample{at: now, flow: p.Flow})
 	}
 }
 
-// within drops the samples that are older than the window, except the last of them: there the window begins.
-func within(now time.Time, samples []flowSample) []flowSample {
+// trimToWindow drops the samples that are older than the window, except the newest of them, which
+// marks its start.
+func trimToWindow(now time.Time, samples []flowSample) []flowSample {
 	for len(samples) > 1 && now.Sub(samples[1].at) >= flowWindow {
 		samples = samples[1:]
 	}
 	return samples
 }
 
-// of is the pipeline's flow with its rates. Pipelines that are younger than the window have none.
-func (f *flows) of(now time.Time, p poller.Status) v1.Flow {
+// flowOf returns the pipeline's counts and rates. A pipeline that is younger than the window has no
+// rates.
+func (f *flowMeter) flowOf(now time.Time, p poller.Status) v1.Flow {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	old := flowSample{at: f.began[p.Name]}
-	if samples := within(now, f.past[p.Name]); len(samples) > 0 {
+	old := flowSample{at: f.startedAt[p.Name]}
+	if samples := trimToWindow(now, f.samples[p.Name]); len(samples) > 0 {
 		old = samples[0]
 	}
-	passed := now.Sub(old.at)
-	known := passed >= flowWindow // a rate needs a whole minute
+	elapsed := now.Sub(old.at)
+	ratesKnown := elapsed >= flowWindow // a rate needs a whole minute
 	step := func(count, before uint64) v1.Step {
 		s := v1.Step{Count: count}
-		if known && count > before {
-			s.PerMinute = float64(count-before) / passed.Minutes()
+		if ratesKnown && count > before {
+			s.PerMinute = float64(count-before) / elapsed.Minutes()
 		}
 		return s
 	}
 	more := p.MoreWaiting || p.Starting && p.Undelivered == 0 // until a read up to the present is delivered, an empty queue proves nothing
 	return v1.Flow{
 		Polls: step(p.Flow.Polls, old.flow.Polls), Read: step(p.Flow.Read, old.flow.Read), Sent: step(p.Flow.Posted, old.flow.Posted),
-		Accepted: step(p.Flow.Accepted, old.flow.Accepted), Waiting: p.Undelivered, MoreWaiting: more, Since: f.began[p.Name].UTC(), RatesKnown: known,
+		Accepted: step(p.Flow.Accepted, old.flow.Accepted), Waiting: p.Undelivered, MoreWaiting: more, Since: f.startedAt[p.Name].UTC(), RatesKnown: ratesKnown,
 	}
 }

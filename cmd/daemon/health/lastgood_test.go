@@ -23,7 +23,7 @@ func TestWhoseGoodAnswersAreRemembered(t *testing.T) {
 		m := New(now)
 		m.lastSuccess = lastSuccessTimes{{"console", "scom", c.url}: c.at, {"console", "gone", url}: c.at}
 		s := v1.Status{Time: now, SCOM: []v1.Console{{Name: "scom", URL: url}}}
-		m.carry(&s)
+		m.mergeLastSuccess(&s)
 		if got := s.SCOM[0].LastOK; got.IsZero() == c.kept {
 			t.Errorf("%s: the last good answer was at %v", name, got)
 		}

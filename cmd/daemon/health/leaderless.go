@@ -13,8 +13,9 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// HasWorkingLeader reports whether a node leads that may and can: the cluster knows of a leader, and its term has begun. A witness or a node in
-// maintenance leads only until another node can. Where nothing can be committed, no node delivers.
+// HasWorkingLeader reports whether there is a leader whose term has begun and that can deliver. A
+// witness or a node in maintenance does not count, nor does any leader while the cluster cannot
+// commit.
 func HasWorkingLeader(v cluster.View) bool {
 	if v.Stall.Text != "" || v.Leader == "" || v.State.Leader() != v.Leader || v.State.InMaintenance(v.Leader) {
 		return false
@@ -23,183 +24,194 @@ func HasWorkingLeader(v cluster.View) bool {
 	return !ok || m.Role != cluster.Witness
 }
 
-// ExplainNoLeader says in a clause each why there is no leader, as this node sees it, and what to do.
-func ExplainNoLeader(v cluster.View) (what, do string) {
-	i := noLeaderReasonOf(v)
-	return i.what, i.remedy
+// ExplainNoLeader returns why this node sees no leader, and the remedy, each as a clause.
+func ExplainNoLeader(v cluster.View) (explanation, remedy string) {
+	reason := noLeaderReasonOf(v)
+	return reason.explanation, reason.remedy
 }
 
-// NoLeaderAlarmText is the text of the alarm that nobody has delivered since that time.
+// NoLeaderAlarmText returns the text of the alarm that no node has delivered since the given time.
 func NoLeaderAlarmText(v cluster.View, node *settings.Node, since time.Time) string {
-	what, do := ExplainNoLeader(v)
+	explanation, remedy := ExplainNoLeader(v)
 	for _, f := range flapFindings(v, node) {
-		what, do = what+". "+clause(f.text), f.remedy
+		explanation, remedy = explanation+". "+trimPeriod(f.text), f.remedy
 	}
 	return alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
-		Time: since.UTC().Format(alarmTime), Node: v.NodeID, Detail: what, Advice: do,
+		Time: since.UTC().Format(alarmTimeLayout), Node: v.NodeID, Detail: explanation, Advice: remedy,
 	})
 }
 
-// noLeaderReason is a state without a leader that delivers.
+// noLeaderReason explains why no leader delivers.
 type noLeaderReason struct {
 	dedupKey
-	what, remedy string
+	explanation, remedy string
 }
 
-// advise is the state that the advice is about. If what is empty, the table's explanation is used.
-func advise(what string, a cluster.Advice) noLeaderReason {
+// newNoLeaderReason pairs an explanation with advice. An empty explanation defaults to that of the
+// impasse.
+func newNoLeaderReason(explanation string, a cluster.Advice) noLeaderReason {
 	return noLeaderReason{
-		dedupKey: dedupKey{impasse: a.Impasse},
-		what:     cmp.Or(what, explain(a.Impasse.Cause(), wording.Facts{})),
-		remedy:   a.String(),
+		dedupKey:    dedupKey{impasse: a.Impasse},
+		explanation: cmp.Or(explanation, explain(a.Impasse.Cause(), wording.Facts{})),
+		remedy:      a.String(),
 	}
 }
 
-// noLeaderReasonOf finds the state. An alarm is added to it and never replaces it: a nearly full disk, say, is not why nobody leads.
+// noLeaderReasonOf determines why no leader delivers. A cluster alarm that is not the cause, such
+// as a nearly full disk, is appended to the explanation.
 func noLeaderReasonOf(v cluster.View) noLeaderReason {
-	r := rollCallOf(v)
-	var i noLeaderReason
+	roll := takeCensus(v)
+	var reason noLeaderReason
 	switch {
 	case v.Stall.Text != "":
-		return noLeaderReason{dedupKey: dedupKey{impasse: v.Stall.Impasse}, what: v.Stall.Text, remedy: v.Stall.Remedy}
+		return noLeaderReason{dedupKey: dedupKey{impasse: v.Stall.Impasse}, explanation: v.Stall.Text, remedy: v.Stall.Remedy}
 	case v.Leader != "":
-		i = r.elected(v.Leader)
+		reason = roll.reasonWithLeader(v.Leader)
 	case v.Remedy != "":
-		i = noLeaderReason{dedupKey: dedupKey{impasse: v.Impasse}, what: clause(v.WaitingFor), remedy: v.Remedy}
+		reason = noLeaderReason{dedupKey: dedupKey{impasse: v.Impasse}, explanation: trimPeriod(v.WaitingFor), remedy: v.Remedy}
 	default:
-		i = r.unelected(v.TakeoverPreview)
-		i.what = cmp.Or(clause(v.WaitingFor), i.what)
+		reason = roll.reasonWithoutLeader(v.TakeoverPreview)
+		reason.explanation = cmp.Or(trimPeriod(v.WaitingFor), reason.explanation)
 	}
+
 	switch {
-	case r.renewal != "" && slices.Contains(withoutContact, i.impasse):
-		i = advise(v.Alarm, cluster.Advice{Impasse: cluster.ImpasseCertificate, Detail: r.renewal})
+	case roll.certRemedy != "" && slices.Contains(noContactImpasses, reason.impasse):
+		reason = newNoLeaderReason(v.Alarm, cluster.Advice{Impasse: cluster.ImpasseCertificate, Detail: roll.certRemedy})
 	case v.Leader == "" && v.WaitingIsAlarm:
-		i.what = v.Alarm
+		reason.explanation = v.Alarm
 	case v.Alarm != "":
-		i.what = wording.AlsoAlarm.Fill(wording.Facts{Subject: i.what, Detail: v.Alarm})
+		reason.explanation = wording.AlsoAlarm.Fill(wording.Facts{Subject: reason.explanation, Detail: v.Alarm})
 	}
-	i.absent, i.alarms = fmt.Sprint(r.unreachable, r.barred), v.AlarmCounts
-	return i
+	reason.absentNodes, reason.alarms = fmt.Sprint(roll.unreachable, roll.inMaintenance), v.AlarmCounts
+	return reason
 }
 
-// withoutContact are the kinds whose remedy is wrong if a certificate is why the nodes have no contact.
-var withoutContact = []cluster.Impasse{
+// noContactImpasses lists the impasses whose remedy is wrong if a certificate keeps the nodes
+// apart.
+var noContactImpasses = []cluster.Impasse{
 	cluster.ImpasseNodesDown, cluster.ImpasseLeaderLost, cluster.ImpasseTakeoverDue, cluster.ImpasseNoElection,
 	cluster.ImpasseDataLost, cluster.ImpasseClaimLost, cluster.ImpasseClaimOutdated,
 }
 
-// rollCall is who is there, as one node sees it.
-type rollCall struct {
-	self          cluster.Member
-	unreachable   []string // out of contact, with their hosts
-	barred        []string // in contact, and in maintenance
-	worker        bool     // a node that may lead is in contact
-	voters, votes int      // all, and those in contact
-	unlisted      []string // voters that are not in Members
-	renewal       string   // the remedy for a certificate whose dates keep this node from connecting to a member
+// memberCensus summarizes which members are available, as one node sees it.
+type memberCensus struct {
+	self                    cluster.Member
+	unreachable             []string // labels, with hosts
+	inMaintenance           []string // reachable, but in maintenance
+	hasEligible             bool     // a node that may lead is reachable
+	voters, reachableVoters int
+	unlisted                []string // voters that are not in Members
+	certRemedy              string   // set if a certificate's dates prevent a connection to a member
 }
 
-// needsUnlisted reports that the listed members are no majority. No ordinary start passes through that state.
-func (r rollCall) needsUnlisted() bool { return len(r.unlisted) > 0 && 2*len(r.unlisted) >= r.voters }
+// needsUnlisted reports whether the listed members lack a majority. That does not happen during an
+// ordinary start.
+func (r memberCensus) needsUnlisted() bool {
+	return len(r.unlisted) > 0 && 2*len(r.unlisted) >= r.voters
+}
 
-func rollCallOf(v cluster.View) rollCall {
-	var r rollCall
+func takeCensus(v cluster.View) memberCensus {
+	var census memberCensus
 	for _, m := range v.Members {
 		if m.NodeID == v.NodeID {
-			r.self = m.Member
+			census.self = m.Member
 		}
 		if m.IsCandidate() {
-			r.voters++
+			census.voters++
 			if m.Role == "" {
-				r.unlisted = append(r.unlisted, m.Label())
+				census.unlisted = append(census.unlisted, m.Label())
 			}
 		}
 		if m.Unreachable.Cause == cluster.LinkCertificate {
-			r.renewal = m.Unreachable.Remedy
+			census.certRemedy = m.Unreachable.Remedy
 		}
+
 		if m.Retired != "" {
 			continue // starting it would not help
 		}
 		if m.NodeID != v.NodeID && !m.InContact() {
-			r.unreachable = append(r.unreachable, m.Label())
+			census.unreachable = append(census.unreachable, m.Label())
 			continue
 		}
+
 		if m.IsCandidate() {
-			r.votes++
+			census.reachableVoters++
 		}
 		switch {
 		case m.Role == cluster.Witness:
 		case v.State.InMaintenance(m.NodeID), m.NodeID == v.NodeID && v.TakeoverPreview.InMaintenance:
-			r.barred = append(r.barred, m.NodeID)
+			census.inMaintenance = append(census.inMaintenance, m.NodeID)
 		default:
-			r.worker = true
+			census.hasEligible = true
 		}
 	}
-	return r
+	return census
 }
 
-// elected is the state in which a node holds the leadership and does not deliver. Only then can the end of a maintenance be committed.
-func (r rollCall) elected(leader string) noLeaderReason {
+// reasonWithLeader explains why an elected leader does not deliver. With a leader, the end of a
+// maintenance can be committed.
+func (r memberCensus) reasonWithLeader(leader string) noLeaderReason {
 	switch {
-	case slices.Contains(r.barred, leader), !r.worker && len(r.barred) > 0:
-		return advise(nobodyMay(r.missing()), cluster.Advice{Impasse: cluster.ImpasseMaintenance, MaintenanceNode: r.barred[0], ActOn: r.self})
-	case !r.worker:
-		return advise(nobodyMay(wording.OnlyWitness.Fill(wording.Facts{})), cluster.Advice{Impasse: cluster.ImpasseNodesDown, DownNodes: r.unreachable})
+	case slices.Contains(r.inMaintenance, leader), !r.hasEligible && len(r.inMaintenance) > 0:
+		return newNoLeaderReason(noEligibleText(r.unavailableText()), cluster.Advice{Impasse: cluster.ImpasseMaintenance, MaintenanceNode: r.inMaintenance[0], ActOn: r.self})
+	case !r.hasEligible:
+		return newNoLeaderReason(noEligibleText(wording.OnlyWitness.Fill(wording.Facts{})), cluster.Advice{Impasse: cluster.ImpasseNodesDown, DownNodes: r.unreachable})
 	}
 	// A witness leads until another node has caught up.
-	return advise(explain(cluster.ImpasseTransient.Cause(), wording.Facts{Leader: leader}), cluster.Advice{Impasse: cluster.ImpasseTransient})
+	return newNoLeaderReason(explain(cluster.ImpasseTransient.Cause(), wording.Facts{Leader: leader}), cluster.Advice{Impasse: cluster.ImpasseTransient})
 }
 
-// nobodyMay explains a state in which none of the nodes in contact may lead.
-func nobodyMay(why string) string {
+// noEligibleText explains that none of the reachable nodes may lead.
+func noEligibleText(why string) string {
 	return explain(cluster.ImpasseMaintenance.Cause(), wording.Facts{Detail: why})
 }
 
-// electing is how long an election may take before something is wrong.
-const electing = 10 * time.Second
+// maxElectionTime is how long an election may take before it counts as a fault.
+const maxElectionTime = 10 * time.Second
 
-// unelected is the state without any leader, where the backend knows no remedy of its own. A takeover also ends a maintenance.
-func (r rollCall) unelected(o cluster.TakeoverPreview) noLeaderReason {
-	majority := 2*r.votes > r.voters
+// reasonWithoutLeader explains why there is no leader at all, if the backend offers no remedy. A
+// takeover also ends a maintenance.
+func (r memberCensus) reasonWithoutLeader(takeover cluster.TakeoverPreview) noLeaderReason {
+	majority := 2*r.reachableVoters > r.voters
 	switch {
-	case !o.AutomaticAt.IsZero() && time.Now().Before(o.AutomaticAt):
-		return advise(r.missing(), cluster.Advice{
+	case !takeover.AutomaticAt.IsZero() && time.Now().Before(takeover.AutomaticAt):
+		return newNoLeaderReason(r.unavailableText(), cluster.Advice{
 			Impasse:    cluster.ImpasseTakeoverDue,
 			ActOn:      r.self,
-			TakeoverAt: o.AutomaticAt,
+			TakeoverAt: takeover.AutomaticAt,
 			Detail:     ", if it reaches SCOM and a destination",
 		})
-	case majority && time.Since(o.LastLeaderContact) < electing:
-		return advise("", cluster.Advice{Impasse: cluster.ImpasseTransient, Detail: "this takes a second or two"})
+	case majority && time.Since(takeover.LastLeaderContact) < maxElectionTime:
+		return newNoLeaderReason("", cluster.Advice{Impasse: cluster.ImpasseTransient, Detail: "this takes a second or two"})
 	case majority, len(r.unreachable) == 0:
-		return advise("", cluster.Advice{Impasse: cluster.ImpasseNoElection})
-	case o.Possible && slices.Contains(r.barred, r.self.NodeID): // `maintenance leave` needs a majority
-		return advise(nobodyMay(r.missing()), cluster.Advice{
+		return newNoLeaderReason("", cluster.Advice{Impasse: cluster.ImpasseNoElection})
+	case takeover.Possible && slices.Contains(r.inMaintenance, r.self.NodeID): // `maintenance leave` needs a majority
+		return newNoLeaderReason(noEligibleText(r.unavailableText()), cluster.Advice{
 			Impasse:         cluster.ImpasseLeaderLost,
 			DownNodes:       r.unreachable,
 			ActOn:           r.self,
 			MaintenanceNode: r.self.NodeID,
 		})
-	case o.Possible:
-		return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseLeaderLost, DownNodes: r.unreachable, ActOn: r.self})
+	case takeover.Possible:
+		return newNoLeaderReason(r.unavailableText(), cluster.Advice{Impasse: cluster.ImpasseLeaderLost, DownNodes: r.unreachable, ActOn: r.self})
 	case r.needsUnlisted():
-		return advise("", cluster.Advice{Impasse: cluster.ImpasseVoteNeeded, DownNodes: r.unlisted})
+		return newNoLeaderReason("", cluster.Advice{Impasse: cluster.ImpasseVoteNeeded, DownNodes: r.unlisted})
 	}
-	return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseNodesDown, DownNodes: r.unreachable})
+	return newNoLeaderReason(r.unavailableText(), cluster.Advice{Impasse: cluster.ImpasseNodesDown, DownNodes: r.unreachable})
 }
 
-// missing says which nodes cannot lead, and why.
-func (r rollCall) missing() string {
+// unavailableText describes which nodes cannot lead, and why.
+func (r memberCensus) unavailableText() string {
 	var all []string
-	if len(r.barred) > 0 {
-		all = append(all, wording.NodesInMaintenance.Fill(nodes(r.barred)))
+	if len(r.inMaintenance) > 0 {
+		all = append(all, wording.NodesInMaintenance.Fill(nodeFacts(r.inMaintenance)))
 	}
 	if len(r.unreachable) > 0 {
-		all = append(all, wording.NodesDown.Fill(nodes(r.unreachable)))
+		all = append(all, wording.NodesDown.Fill(nodeFacts(r.unreachable)))
 	}
 	return cmp.Or(strings.Join(all, ", and "), wording.NoLeaderKnown.Fill(wording.Facts{}))
 }
 
-func nodes(ids []string) wording.Facts {
+func nodeFacts(ids []string) wording.Facts {
 	return wording.Facts{Node: strings.Join(ids, " and "), Count: len(ids)}
 }

@@ -14,420 +14,440 @@ import (
 )
 
 const (
-	// steady is how long a finding must last before it is logged. The page shows it at once.
-	steady = 3 * time.Second
-	// unsteady is how long a line may wait while the form of its finding still changes.
-	unsteady = 15 * time.Second
-	// maxLinesPerBurst is how many lines about one matter are written without a calm time between them. After that one line says that it
-	// comes and goes, which stays true, and is repeated every seldom.
+	// logDelay is how long a finding must last before it is logged. The status shows it at once.
+	logDelay = 3 * time.Second
+	// maxLogDelay is how long a line may be postponed while the fault's variant keeps changing.
+	maxLogDelay = 15 * time.Second
+	// maxLinesPerBurst is how many lines about one fault are logged without a quiet period. After
+	// that the fault is logged as flapping, once per repeatInterval.
 	maxLinesPerBurst = 4
-	seldom           = 30 * time.Minute
-	// minStableTime is how long one state must last at least to be logged again, and calmAfter how long for the changes before it to be
-	// forgotten. Both must be longer than the states before. Each time that a matter is said to come and go, calmAfter doubles for
-	// it, up to seldom: some come in bursts, with some minutes between them.
+	repeatInterval   = 30 * time.Minute
+	// minStableTime is how long a flapping fault must stay in one state to be logged normally
+	// again. The state must also last twice as long as it did before. After quietPeriod in one
+	// state, the count of lines resets. quietPeriod doubles with each burst of flapping, up to
+	// repeatInterval, because some faults come in bursts minutes apart.
 	minStableTime = time.Minute
-	calmAfter     = 5 * time.Minute
-	// maxLoggedForms bounds the forms that are remembered of one matter.
-	maxLoggedForms = 100
+	quietPeriod   = 5 * time.Minute
+	// maxLoggedVariants limits the variants that are remembered for one fault.
+	maxLoggedVariants = 100
 )
 
-// Assessment is what the last status has found.
+// Assessment holds the findings behind the latest status.
 type Assessment struct {
-	Key     Key    // of its verdict
+	Key     Key    // of the verdict
 	FaultID string // stays the same for as long as that fault lasts
-	// Headline is a few words with the subject. They have no tense, so they also describe a past fault.
-	Headline string
-	only     string // of its verdict
-	leading  bool
-	leader   string
-	calm     finding // what is so where nothing is wrong
-	findings []finding
-	over     map[Key]bool // of matters whose end must be shown: whether it was. Others are over when they are not found
-	before   []finding    // what stopped delivery under the leader before
+	// Headline is the verdict in a few words. It has no tense, so it can also describe a past
+	// fault.
+	Headline        string
+	onlyDestination string // of the verdict
+	leading         bool
+	leader          string
+	healthy         finding // the state to log if nothing is wrong
+	findings        []finding
+	// recovered has an entry for each fault whose end needs proof, and reports whether there is
+	// proof. Any other fault ends when it is not found.
+	recovered map[Key]bool
+	inherited []finding // outages that stopped delivery under the previous leader
 }
 
-// FindingLogger writes what an operator reads after a night: one line when a fault begins, which is the sentence of the page; one when its
-// cause changes; and one when it ends, with how long it lasted and how often it was tried. Another failure of the same kind is
-// not logged. The last line about a matter is never false for long. The leader logs what it finds; the other nodes log which
-// node they follow and what is wrong with themselves.
+// FindingLogger logs one line when a fault begins, one when its cause changes, and one when it
+// ends, with its duration and the number of attempts. Repeated failures of the same kind are not
+// logged. The leader logs all its findings. The other nodes log their own faults, and which node
+// they follow.
+//
+// It is not safe for concurrent use.
 type FindingLogger struct {
-	log      hclog.Logger
-	filtered filteredLog
-	matters  map[Key]*matter
-	leading  bool
-	calm     calmness
+	log          hclog.Logger
+	filterLogger filterLogger
+	faults       map[Key]*trackedFault // by Key.logKey
+	leading      bool
+	healthy      healthyState
 }
 
-// calmness is the state in which nothing is wrong.
-type calmness struct {
-	cause       Key // now
+// healthyState tracks the logging of the states in which nothing is wrong.
+type healthyState struct {
+	cause       Key // the current state
 	since       time.Time
-	loggedCause Key       // the cause that the last line had; zero: it is to be told again
-	at          time.Time // of that line
-	lines       int       // in a row, each soon after the one before
+	loggedCause Key // the state in the last line; zero to log it again
+	loggedAt    time.Time
+	lines       int // logged without a quiet period between them
 }
 
-// matter is one thing that is wrong, or was.
-type matter struct {
-	finding                            // as last seen
-	seen        bool                   // by this call of note
-	is          bool                   // now
-	claim       claim                  // what the last line says
-	began       time.Time              // when it began
-	changed     time.Time              // when is became what it is
-	maxDuration map[bool]time.Duration // by is, since the last calm, without the present time
-	begins      int                    // since the last line
-	lines       int                    // since the last calm
-	bursts      int                    // how often it was said to come and go, since a state that lasted for seldom
-	loggedAt    time.Time              // the last line
-	form        form                   // now
-	reformed    time.Time              // when it took that form
-	loggedForms map[form]time.Time     // when each was logged
-	last        form                   // of these
-	// inherited: the log of the leader before has the line that it began.
+// trackedFault is the logging state of one current or recent fault.
+type trackedFault struct {
+	finding                // as last seen
+	seen              bool // found by the current call of Observe
+	active            bool
+	lastLine          lineKind
+	beganAt           time.Time
+	changedAt         time.Time              // when active last changed
+	maxDuration       map[bool]time.Duration // longest completed period for each value of active, since the last quiet period
+	occurrences       int                    // since the last line
+	lines             int                    // since the last quiet period
+	bursts            int                    // times logged as flapping, since a state last held for repeatInterval
+	loggedAt          time.Time              // time of the last line
+	variant           faultVariant
+	variantSince      time.Time
+	loggedVariants    map[faultVariant]time.Time // when each was logged
+	lastLoggedVariant faultVariant
+	// inherited means that the previous leader logged the fault's beginning.
 	inherited bool
 }
 
-// form is what a line says about a matter. Another form is worth another line.
-type form struct {
+// faultVariant holds the details of a fault that a line reports. A new variant gets a new line.
+type faultVariant struct {
 	level v1.Level
 	cause alert.Cause
 	dedupKey
 }
 
-// claim is what the last line about a matter says.
-type claim uint8
+// lineKind is the state of a fault that a log line reports.
+type lineKind uint8
 
 const (
-	isOver claim = iota // or there was no line
-	isSo
-	varies // it comes and goes
+	lineEnded lineKind = iota // also used before the first line
+	lineActive
+	lineFlapping
 )
 
-// NewFindingLogger returns a Log that writes to log.
+// NewFindingLogger returns a FindingLogger that writes to log.
 func NewFindingLogger(log hclog.Logger) *FindingLogger { return &FindingLogger{log: log} }
 
-// Assessment returns what the last status has found.
+// Assessment returns the findings behind the latest status.
 func (m *Monitor) Assessment() Assessment {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.found
+	return m.assessment
 }
 
-// Observe takes what is found each second, and writes what is new.
-func (l *FindingLogger) Observe(now time.Time, p Assessment) {
-	if l.matters == nil {
-		l.matters = map[Key]*matter{}
+// Observe logs the changes since the previous assessment. Call it once a second.
+func (l *FindingLogger) Observe(now time.Time, assessment Assessment) {
+	if l.faults == nil {
+		l.faults = map[Key]*trackedFault{}
 	}
-	if l.leading && !p.leading {
-		l.calm.loggedCause = Key{}
+	if l.leading && !assessment.leading {
+		l.healthy.loggedCause = Key{}
 	}
-	if !p.leading && p.leader != "" {
-		l.forget()
+	if !assessment.leading && assessment.leader != "" {
+		l.dropLeaderFaults()
 	}
-	if p.leading && !l.leading {
-		l.inherit(now, p.before)
+	if assessment.leading && !l.leading {
+		l.inherit(now, assessment.inherited)
 	}
-	l.leading = p.leading
-	for _, m := range l.matters {
-		m.seen = false
+	l.leading = assessment.leading
+
+	for _, fault := range l.faults {
+		fault.seen = false
 	}
-	mine := findingsToLog(p)
-	for _, f := range mine {
-		l.see(now, f)
+	findings := findingsToLog(assessment)
+	for _, f := range findings {
+		l.track(now, f)
 	}
+
 	for _, key := range l.sortedKeys() {
-		m := l.matters[key]
-		if !m.seen && !p.leading && m.Area != AreaNode {
-			continue // nobody leads, and this node may do so again
+		fault := l.faults[key]
+		if !fault.seen && !assessment.leading && fault.Area != AreaNode {
+			continue // there is no leader, and this node may lead again
 		}
-		if !m.seen {
-			m.turn(now, false)
+		if !fault.seen {
+			fault.setActive(now, false)
 		}
-		shown, needed := p.over[key]
+		recovered, needsProof := assessment.recovered[key]
 		switch {
-		case m.is || shown || !needed:
-			l.logIfChanged(now, m, p)
-		case now.Sub(m.changed) >= outageGap: // nothing has come to show it by; what is so now says enough
-			if m.claim != isOver {
-				l.calm.loggedCause = Key{}
+		case fault.active || recovered || !needsProof:
+			l.logIfChanged(now, fault, assessment)
+		case now.Sub(fault.changedAt) >= maxOutageGap: // no proof has come; log the current state instead
+			if fault.lastLine != lineEnded {
+				l.healthy.loggedCause = Key{}
 			}
-			delete(l.matters, key)
+			delete(l.faults, key)
 		}
-		if !m.is && m.claim == isOver && m.begins == 0 && now.Sub(m.loggedAt) >= seldom {
-			delete(l.matters, key)
+		if !fault.active && fault.lastLine == lineEnded && fault.occurrences == 0 && now.Sub(fault.loggedAt) >= repeatInterval {
+			delete(l.faults, key)
 		}
 	}
-	l.observeHealthy(now, p, len(mine))
+	l.observeHealthy(now, assessment, len(findings))
 }
 
-// ObserveFiltered writes now and then how many alerts the Filter holds back.
+// ObserveFiltered periodically logs how many alerts a Filter excludes.
 func (l *FindingLogger) ObserveFiltered(now time.Time, pipelines []v1.Pipeline) {
-	l.filtered.observe(now, l.log, pipelines)
+	l.filterLogger.observe(now, l.log, pipelines)
 }
 
-// inherit takes over the outages of the leader before: its log has their beginning, and this one will have their end.
-func (l *FindingLogger) inherit(now time.Time, before []finding) {
-	for _, f := range before {
-		if l.matters[f.matter()] == nil {
-			l.matters[f.matter()] = &matter{
-				finding:     f,
-				is:          true,
-				claim:       isSo,
-				began:       f.since,
-				changed:     now,
-				loggedAt:    now,
-				loggedForms: map[form]time.Time{},
-				inherited:   true,
+// inherit adopts the previous leader's outages, so that this node logs their end.
+func (l *FindingLogger) inherit(now time.Time, outages []finding) {
+	for _, f := range outages {
+		if l.faults[f.logKey()] == nil {
+			l.faults[f.logKey()] = &trackedFault{
+				finding:        f,
+				active:         true,
+				lastLine:       lineActive,
+				beganAt:        f.since,
+				changedAt:      now,
+				loggedAt:       now,
+				loggedVariants: map[faultVariant]time.Time{},
+				inherited:      true,
 			}
 		}
 	}
 }
 
-// turn notes whether it is so now.
-func (m *matter) turn(now time.Time, is bool) {
-	if m.is != is {
-		if m.maxDuration == nil {
-			m.maxDuration = map[bool]time.Duration{}
+// setActive records whether the fault is present.
+func (t *trackedFault) setActive(now time.Time, active bool) {
+	if t.active != active {
+		if t.maxDuration == nil {
+			t.maxDuration = map[bool]time.Duration{}
 		}
-		if m.lines > 0 {
-			m.maxDuration[m.is] = max(m.maxDuration[m.is], now.Sub(m.changed))
+		if t.lines > 0 {
+			t.maxDuration[t.active] = max(t.maxDuration[t.active], now.Sub(t.changedAt))
 		}
-		m.is = is
-		m.changed = now
+		t.active = active
+		t.changedAt = now
 	}
 }
 
-// findingsToLog are the findings for this node's log, the worst first, one of each matter.
-func findingsToLog(p Assessment) []finding {
+// findingsToLog returns the findings that this node logs, worst first, with one for each log key.
+func findingsToLog(assessment Assessment) []finding {
 	var all []finding
 	stopped := map[Area]bool{}
-	for _, f := range p.findings {
-		if f.loggedElsewhere || !p.leading && f.Area != AreaNode {
+	for _, f := range assessment.findings {
+		if f.loggedElsewhere || !assessment.leading && f.Area != AreaNode {
 			continue
 		}
 		all = append(all, f)
 		stopped[f.Area] = stopped[f.Area] || f.stopsAll()
 	}
-	slices.SortStableFunc(all, func(a, b finding) int { return rank[b.level] - rank[a.level] })
+
+	slices.SortStableFunc(all, func(a, b finding) int { return levelRank[b.level] - levelRank[a.level] })
 	seen := map[Key]bool{}
 	return slices.DeleteFunc(all, func(f finding) bool {
-		same := seen[f.matter()] || f.level != v1.Stopped && f.Area != AreaOther && f.Area != AreaNode && stopped[f.Area]
-		seen[f.matter()] = true
+		same := seen[f.logKey()] || f.level != v1.Stopped && f.Area != AreaOther && f.Area != AreaNode && stopped[f.Area]
+		seen[f.logKey()] = true
 		return same
 	})
 }
 
-// forget drops what the next leader will log if it still lasts.
-func (l *FindingLogger) forget() {
-	maps.DeleteFunc(l.matters, func(_ Key, m *matter) bool { return m.Area != AreaNode })
+// dropLeaderFaults drops the faults that the next leader will log if they persist.
+func (l *FindingLogger) dropLeaderFaults() {
+	maps.DeleteFunc(l.faults, func(_ Key, m *trackedFault) bool { return m.Area != AreaNode })
 }
 
-// sortedKeys sorts the lines of one second: first what has ended, then the worst.
+// sortedKeys returns the faults in the order of logging: first the ended ones, then the worst.
 func (l *FindingLogger) sortedKeys() []Key {
-	return slices.SortedFunc(maps.Keys(l.matters), func(a, b Key) int {
-		x := l.matters[a]
-		y := l.matters[b]
+	return slices.SortedFunc(maps.Keys(l.faults), func(a, b Key) int {
+		x := l.faults[a]
+		y := l.faults[b]
 		if x.seen != y.seen {
 			if y.seen {
 				return -1
 			}
 			return 1
 		}
-		return cmp.Or(rank[y.level]-rank[x.level], cmp.Compare(a.wire(), b.wire()))
+		return cmp.Or(levelRank[y.level]-levelRank[x.level], cmp.Compare(a.encode(), b.encode()))
 	})
 }
 
-// see takes a finding of this second.
-func (l *FindingLogger) see(now time.Time, f finding) {
-	m := l.matters[f.matter()]
-	if m == nil {
-		m = &matter{loggedForms: map[form]time.Time{}}
-		l.matters[f.matter()] = m
+// track updates the fault that a current finding belongs to.
+func (l *FindingLogger) track(now time.Time, f finding) {
+	fault := l.faults[f.logKey()]
+	if fault == nil {
+		fault = &trackedFault{loggedVariants: map[faultVariant]time.Time{}}
+		l.faults[f.logKey()] = fault
 	}
-	if !m.is && m.claim != isSo {
-		m.began = now
+
+	if !fault.active && fault.lastLine != lineActive {
+		fault.beganAt = now
 	}
-	if !m.is {
-		m.begins++
+	if !fault.active {
+		fault.occurrences++
 	}
-	m.turn(now, true)
-	if !f.since.IsZero() && (f.since.Before(m.began) || m.claim != isSo) {
-		m.began = f.since
+	fault.setActive(now, true)
+	if !f.since.IsZero() && (f.since.Before(fault.beganAt) || fault.lastLine != lineActive) {
+		fault.beganAt = f.since
 	}
-	if form := (form{level: f.level, cause: f.Cause, dedupKey: f.dedupKey}); form != m.form {
-		m.form = form
-		m.reformed = now
+
+	if variant := (faultVariant{level: f.level, cause: f.Cause, dedupKey: f.dedupKey}); variant != fault.variant {
+		fault.variant = variant
+		fault.variantSince = now
 	}
-	m.finding = f
-	m.seen = true
+	fault.finding = f
+	fault.seen = true
 }
 
-// logIfChanged writes a line about a matter if the last one is no longer true.
-func (l *FindingLogger) logIfChanged(now time.Time, m *matter, p Assessment) {
-	lasts := now.Sub(m.changed)
-	if lasts < steady {
+// logIfChanged logs a line about the fault if the last line is outdated.
+func (l *FindingLogger) logIfChanged(now time.Time, fault *trackedFault, assessment Assessment) {
+	stateAge := now.Sub(fault.changedAt)
+	if stateAge < logDelay {
 		return
 	}
-	settled := lasts >= min(max(minStableTime, 2*m.maxDuration[m.is]), seldom)
-	if settled && lasts >= min(calmAfter<<min(m.bursts, 8), seldom) {
-		m.lines = 0
-		clear(m.maxDuration)
+
+	isStable := stateAge >= min(max(minStableTime, 2*fault.maxDuration[fault.active]), repeatInterval)
+	if isStable && stateAge >= min(quietPeriod<<min(fault.bursts, 8), repeatInterval) {
+		fault.lines = 0
+		clear(fault.maxDuration)
 	}
-	if lasts >= seldom {
-		m.bursts = 0
+	if stateAge >= repeatInterval {
+		fault.bursts = 0
 	}
 	switch {
-	case m.claim == varies && !settled:
-		if m.begins > 0 && now.Sub(m.loggedAt) >= seldom {
-			l.logMatter(now, m, varies, p)
+	case fault.lastLine == lineFlapping && !isStable:
+		if fault.occurrences > 0 && now.Sub(fault.loggedAt) >= repeatInterval {
+			l.logFault(now, fault, lineFlapping, assessment)
 		}
-	case m.is && now.Sub(m.reformed) < steady && lasts < unsteady: // a moment later it may have another form
-	case m.is && m.claim == isSo:
-		if !m.loggedRecently(now) {
-			l.logMatter(now, m, isSo, p)
+	case fault.active && now.Sub(fault.variantSince) < logDelay && stateAge < maxLogDelay: // the variant may change again in a moment
+	case fault.active && fault.lastLine == lineActive:
+		if !fault.loggedRecently(now) {
+			l.logFault(now, fault, lineActive, assessment)
 		}
-	case !m.is && m.claim == isOver && (m.begins == 0 || m.tries == 0): // nothing, or nobody has tried anything in vain
-		m.begins = 0
-	case m.lines >= maxLinesPerBurst && m.claim != varies:
-		l.logMatter(now, m, varies, p)
-	case m.is:
-		l.logMatter(now, m, isSo, p)
+	case !fault.active && fault.lastLine == lineEnded && (fault.occurrences == 0 || fault.tries == 0): // nothing, or nobody has tried anything in vain
+		fault.occurrences = 0
+	case fault.lines >= maxLinesPerBurst && fault.lastLine != lineFlapping:
+		l.logFault(now, fault, lineFlapping, assessment)
+	case fault.active:
+		l.logFault(now, fault, lineActive, assessment)
 	default:
-		l.logMatter(now, m, isOver, p)
+		l.logFault(now, fault, lineEnded, assessment)
 	}
 }
 
-// logMatter writes a line that says c.
-func (l *FindingLogger) logMatter(now time.Time, m *matter, c claim, p Assessment) {
+// logFault logs a line of the given kind.
+func (l *FindingLogger) logFault(now time.Time, fault *trackedFault, kind lineKind, assessment Assessment) {
 	switch {
-	case c == varies:
-		if m.claim != varies {
-			m.bursts++
+	case kind == lineFlapping:
+		if fault.lastLine != lineFlapping {
+			fault.bursts++
 		}
-		l.write(m.level, m.varying(p), append(m.logFields, again(m.begins)...))
-	case c == isSo:
-		if m.claim != isSo {
-			clear(m.loggedForms)
+		l.write(fault.level, fault.flappingLine(assessment), append(fault.logFields, occurrenceLogFields(fault.occurrences)...))
+	case kind == lineActive:
+		if fault.lastLine != lineActive {
+			clear(fault.loggedVariants)
 		}
-		m.last = m.form
-		m.loggedForms[m.form] = now
-		l.write(m.level, m.beginning(p), append(m.logFields, again(m.begins)...))
-	case m.claim == isOver: // it was not told that it began
-		l.write(v1.Degraded, wording.Brief.Fill(wording.Facts{Subject: clause(m.text), Detail: m.recoveryText()}), append(m.logFields, again(m.begins)...))
+		fault.lastLoggedVariant = fault.variant
+		fault.loggedVariants[fault.variant] = now
+		l.write(fault.level, fault.activeLine(assessment), append(fault.logFields, occurrenceLogFields(fault.occurrences)...))
+	case fault.lastLine == lineEnded: // its beginning was not logged
+		l.write(v1.Degraded, wording.Brief.Fill(wording.Facts{Subject: trimPeriod(fault.text), Detail: fault.recoveryText()}), append(fault.logFields, occurrenceLogFields(fault.occurrences)...))
 	default:
-		facts := again(m.begins)
-		if m.inherited {
-			facts = append(facts, "since", m.began.UTC().Format(time.RFC3339))
+		fields := occurrenceLogFields(fault.occurrences)
+		if fault.inherited {
+			fields = append(fields, "since", fault.beganAt.UTC().Format(time.RFC3339))
 		}
-		l.write(v1.OK, l.recoveryLine(m, p), facts)
+		l.write(v1.OK, l.recoveryLine(fault, assessment), fields)
 	}
-	m.inherited = false
-	m.claim = c
-	m.begins = 0
-	m.loggedAt = now
-	m.lines++
+
+	fault.inherited = false
+	fault.lastLine = kind
+	fault.occurrences = 0
+	fault.loggedAt = now
+	fault.lines++
 }
 
-// loggedRecently reports whether the present form of the matter was logged recently. Earlier forms are logged again once they have
-// lasted for a while, or are long past: some matters alternate between two.
-func (m *matter) loggedRecently(now time.Time) bool {
-	at, ok := m.loggedForms[m.form]
-	return m.last == m.form || ok && now.Sub(m.reformed) < calmAfter && now.Sub(at) < seldom || len(m.loggedForms) >= maxLoggedForms
+// loggedRecently reports whether the fault's current variant needs no new line. Some faults
+// alternate between variants, so an earlier variant is logged again only once it has lasted for
+// quietPeriod, or its line is older than repeatInterval.
+func (t *trackedFault) loggedRecently(now time.Time) bool {
+	at, ok := t.loggedVariants[t.variant]
+	return t.lastLoggedVariant == t.variant || ok && now.Sub(t.variantSince) < quietPeriod && now.Sub(at) < repeatInterval || len(t.loggedVariants) >= maxLoggedVariants
 }
 
-// beginning is the page's sentence, without "Delivering" where something else stops delivery.
-func (m *matter) beginning(p Assessment) string {
-	f := m.logged(p)
-	return v1.Verdict{Text: sentence(f, m.began), Do: f.remedy}.Sentence()
+// activeLine returns the log line for an active fault, worded like the verdict.
+func (t *trackedFault) activeLine(assessment Assessment) string {
+	f := t.forLog(assessment)
+	return v1.Verdict{Text: verdictText(f, t.beganAt), Do: f.remedy}.Sentence()
 }
 
-// varying is the same for a matter that comes and goes.
-func (m *matter) varying(p Assessment) string {
-	f := m.logged(p)
-	text := wording.Recurring.Fill(wording.Facts{Detail: clause(f.text)})
+// flappingLine returns the log line for a fault that keeps recurring.
+func (t *trackedFault) flappingLine(assessment Assessment) string {
+	f := t.forLog(assessment)
+	text := wording.Recurring.Fill(wording.Facts{Detail: trimPeriod(f.text)})
 	if f.level == v1.Stopped {
-		text = wording.NotDeliveringAtTimes.Fill(wording.Facts{Subject: f.only, Detail: text})
+		text = wording.NotDeliveringAtTimes.Fill(wording.Facts{Subject: f.onlyDestination, Detail: text})
 	}
 	return v1.Verdict{Text: text, Do: f.remedy}.Sentence()
 }
 
-// logged is the finding as the log says it.
-func (m *matter) logged(p Assessment) finding {
-	f := m.finding
-	if f.line != "" {
-		f.text = f.line
+// forLog returns the finding with its text for the log. The text does not claim that alerts are
+// delivered while another fault stops delivery.
+func (t *trackedFault) forLog(assessment Assessment) finding {
+	f := t.finding
+	if f.logText != "" {
+		f.text = f.logText
 		f.remedy = ""
 	}
-	if !stopped(p) {
+	if !isStopped(assessment) {
 		f.text = f.explanation()
 	}
 	f.stillDelivering = false
 	return f
 }
 
-func stopped(p Assessment) bool {
-	return slices.ContainsFunc(findingsToLog(p), func(f finding) bool { return f.level == v1.Stopped })
+func isStopped(assessment Assessment) bool {
+	return slices.ContainsFunc(findingsToLog(assessment), func(f finding) bool { return f.level == v1.Stopped })
 }
 
-// recoveryLine is the line at the end of a matter.
-func (l *FindingLogger) recoveryLine(m *matter, p Assessment) string {
-	lasted := m.changed.Sub(m.began).Round(time.Second).String()
-	if m.Key == noLeader {
-		if !p.leading {
-			l.calm.loggedCause = p.calm.fault() // the line says whom this node follows, too
+// recoveryLine returns the log line for the end of a fault. If that line also reports the healthy
+// state, it marks the state as logged.
+func (l *FindingLogger) recoveryLine(fault *trackedFault, assessment Assessment) string {
+	lasted := fault.changedAt.Sub(fault.beganAt).Round(time.Second).String()
+	if fault.Key == noLeaderKey {
+		if !assessment.leading {
+			l.healthy.loggedCause = assessment.healthy.faultKey() // the line also names the leader
 		}
-		return m.Cause.Wording().OverLog.Fill(wording.Facts{Leading: p.leading, Leader: p.leader, Duration: lasted})
+		return fault.Cause.Wording().OverLog.Fill(wording.Facts{Leading: assessment.leading, Leader: assessment.leader, Duration: lasted})
 	}
-	text := wording.Ended.Fill(wording.Facts{Detail: m.recoveryText(), Duration: lasted, Count: m.tries})
-	if m.level != v1.Stopped || !p.leading {
+
+	text := wording.Ended.Fill(wording.Facts{Detail: fault.recoveryText(), Duration: lasted, Count: fault.tries})
+	if fault.level != v1.Stopped || !assessment.leading {
 		return text + "."
 	}
-	if stopped(p) {
+	if isStopped(assessment) {
 		return wording.StillStopped.Fill(wording.Facts{Detail: text})
 	}
-	if p.calm.fault() == delivered {
-		l.calm.loggedCause = delivered
+	if assessment.healthy.faultKey() == deliveringKey {
+		l.healthy.loggedCause = deliveringKey
 	}
 	return wording.DeliveringAgain.Fill(wording.Facts{Detail: text})
 }
 
-func (m *matter) recoveryText() string {
-	return cmp.Or(m.over, wording.Over.Fill(wording.Facts{Detail: clause(m.text)}))
+func (t *trackedFault) recoveryText() string {
+	return cmp.Or(t.endedLogText, wording.Over.Fill(wording.Facts{Detail: trimPeriod(t.text)}))
 }
 
 // observeHealthy logs the state in which nothing is wrong, such as which node this one follows.
-func (l *FindingLogger) observeHealthy(now time.Time, p Assessment, wrong int) {
-	c := &l.calm
-	if p.calm.fault() == changing {
-		return // it takes a moment, and what comes next is logged
+func (l *FindingLogger) observeHealthy(now time.Time, assessment Assessment, numFindings int) {
+	state := &l.healthy
+	if assessment.healthy.faultKey() == leaderChangingKey {
+		return // a brief state; the next one is logged
 	}
-	if p.calm.fault() != c.cause {
-		if now.Sub(c.since) >= calmAfter {
-			c.lines = 0
+
+	if assessment.healthy.faultKey() != state.cause {
+		if now.Sub(state.since) >= quietPeriod {
+			state.lines = 0
 		}
-		c.cause = p.calm.fault()
-		c.since = now
+		state.cause = assessment.healthy.faultKey()
+		state.since = now
 	}
-	for _, other := range l.matters {
-		if other.claim != isOver && p.leading {
-			return // its end comes first
+
+	for _, other := range l.faults {
+		if other.lastLine != lineEnded && assessment.leading {
+			return // the fault's end must be logged first
 		}
 	}
-	if wrong > 0 && (p.leading || p.leader == "") || c.loggedCause == c.cause || now.Sub(c.since) < steady {
+	if numFindings > 0 && (assessment.leading || assessment.leader == "") || state.loggedCause == state.cause || now.Sub(state.since) < logDelay {
 		return
 	}
-	// That everything is delivered, or who leads, is logged at once. A backlog that comes and goes all the time is not.
-	if c.cause == catchingUp && c.lines > 1 && now.Sub(c.at) < seldom {
+	// A backlog that keeps recurring is logged only once per repeatInterval.
+	if state.cause == catchingUpKey && state.lines > 1 && now.Sub(state.loggedAt) < repeatInterval {
 		return
 	}
-	c.loggedCause = c.cause
-	c.at = now
-	c.lines++
-	l.write(v1.OK, p.calm.explanation(), p.calm.logFields)
+
+	state.loggedCause = state.cause
+	state.loggedAt = now
+	state.lines++
+	l.write(v1.OK, assessment.healthy.explanation(), assessment.healthy.logFields)
 }
 
-func (l *FindingLogger) write(level v1.Level, text string, facts []any) {
+func (l *FindingLogger) write(level v1.Level, text string, fields []any) {
 	write := l.log.Info
 	switch level {
 	case v1.Stopped:
@@ -435,14 +455,14 @@ func (l *FindingLogger) write(level v1.Level, text string, facts []any) {
 	case v1.Degraded:
 		write = l.log.Warn
 	}
-	if len(facts) > 0 {
-		text = clause(text)
+	if len(fields) > 0 {
+		text = trimPeriod(text)
 	}
-	write(text, facts...)
+	write(text, fields...)
 }
 
-// again is how often a matter has begun since its last line, if that was more than once.
-func again(times int) []any {
+// occurrenceLogFields returns how often a fault has begun since its last line, if more than once.
+func occurrenceLogFields(times int) []any {
 	if times < 2 {
 		return nil
 	}

@@ -29,7 +29,7 @@ type diary struct {
 func newDiary(leading bool) *diary {
 	d := &diary{
 		now:  time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC),
-		calm: finding{Key: delivered, text: "Delivering."},
+		calm: finding{Key: deliveringKey, text: "Delivering."},
 		role: Assessment{leading: leading, leader: "a"},
 	}
 	d.log = hclog.New(&hclog.LoggerOptions{Output: &d.out, DisableTime: true})
@@ -44,7 +44,7 @@ func (d *diary) pass(seconds int, found ...finding) string {
 	for range seconds {
 		d.now = d.now.Add(time.Second)
 		p := d.role
-		p.calm, p.findings, p.over = d.calm, found, map[Key]bool{destinationKey("x"): len(found) == 0, scomKey(""): len(found) == 0}
+		p.healthy, p.findings, p.recovered = d.calm, found, map[Key]bool{destinationKey("x"): len(found) == 0, scomKey(""): len(found) == 0}
 		d.Observe(d.now, p)
 	}
 	return d.out.String()
@@ -53,14 +53,14 @@ func (d *diary) pass(seconds int, found ...finding) string {
 // The findings here have texts of their own. The frames around them come from the table.
 
 func lamAway(status, tries int) finding {
-	f := finding{Key: destinationKey("x"), level: v1.Stopped, text: fmt.Sprint("LAM one answers ", status), remedy: "fix it", over: "LAM one takes events again"}
-	f.status, f.tries = status, tries
+	f := finding{Key: destinationKey("x"), level: v1.Stopped, text: fmt.Sprint("LAM one answers ", status), remedy: "fix it", endedLogText: "LAM one takes events again"}
+	f.httpStatus, f.tries = status, tries
 	return f
 }
 
 func spareFails() finding {
 	key := Key{AreaDestination, alert.CauseSpareEndpointDown, "two"}
-	return finding{Key: key, level: v1.Degraded, stillDelivering: true, text: "LAM two fails", remedy: "fix it", over: "LAM two can be used again"}
+	return finding{Key: key, level: v1.Degraded, stillDelivering: true, text: "LAM two fails", remedy: "fix it", endedLogText: "LAM two can be used again"}
 }
 
 func follows(leader string) finding {
@@ -221,13 +221,13 @@ func TestTwoFormsInTurnAreFewLines(t *testing.T) {
 func TestAnOutageThatEndsByAHandoverHasAnEnd(t *testing.T) {
 	d := newDiary(false)
 	began := d.now.Add(-27 * time.Minute)
-	d.role = Assessment{leading: true, leader: "a", before: []finding{{Key: scomKey("x"), level: v1.Stopped, since: began, over: "SCOM is back"}}}
+	d.role = Assessment{leading: true, leader: "a", inherited: []finding{{Key: scomKey("x"), level: v1.Stopped, since: began, endedLogText: "SCOM is back"}}}
 	checkSteps(t, step{d.pass(60), line("INFO", wording.DeliveringAgain, "SCOM is back", "27m1s", "since="+began.Format(time.RFC3339))})
 }
 
 // The next leader does not speak of itself as of another one, and says that it delivers.
 func TestWhoLeadsAfterATimeWithoutALeaderSaysSo(t *testing.T) {
-	none := finding{Key: noLeader, level: v1.Stopped, text: "etcd does not answer", remedy: "start it"}
+	none := finding{Key: noLeaderKey, level: v1.Stopped, text: "etcd does not answer", remedy: "start it"}
 	d := newDiary(true)
 	d.role.leading, d.role.leader = false, ""
 	d.pass(60, none)
@@ -242,7 +242,7 @@ func TestWhoLeadsAfterATimeWithoutALeaderSaysSo(t *testing.T) {
 // Of what is told once, several outages side by side are told one by one, and delivery goes on when the last is over.
 func TestDeliveryGoesOnWhenTheLastOutageIsOver(t *testing.T) {
 	d := newDiary(true)
-	scom := finding{Key: scomKey("x"), level: v1.Stopped, text: "SCOM console c answers 503", over: "SCOM is read again"}
+	scom := finding{Key: scomKey("x"), level: v1.Stopped, text: "SCOM console c answers 503", endedLogText: "SCOM is read again"}
 	other := scom
 	other.Subject = "y" // of another pipeline: the same story
 	member := finding{
@@ -250,18 +250,18 @@ func TestDeliveryGoesOnWhenTheLastOutageIsOver(t *testing.T) {
 		level:           v1.Degraded,
 		stillDelivering: true,
 		text:            "b is not in contact.",
-		over:            "b is there again",
+		endedLogText:    "b is there again",
 	}
 	got := d.pass(600, lamAway(503, 0), scom, other, member)
 	if strings.Count(got, "\n") != 3 || strings.Count(got, "SCOM console") != 1 || !strings.Contains(got, "[WARN]  b is not in contact.") {
 		t.Errorf("begin: got\n%s", got)
 	}
-	d.role.over = nil
+	d.role.recovered = nil
 	got = ""
 	for range 600 {
 		d.now = d.now.Add(time.Second)
 		p := d.role
-		p.calm, p.findings, p.over = d.calm, []finding{scom, member}, map[Key]bool{destinationKey("x"): true}
+		p.healthy, p.findings, p.recovered = d.calm, []finding{scom, member}, map[Key]bool{destinationKey("x"): true}
 		d.out.Reset()
 		d.Observe(d.now, p)
 		got += d.out.String()
@@ -279,7 +279,7 @@ func TestAnOutageOutlivesANewTerm(t *testing.T) {
 	d := newDiary(true)
 	d.pass(60, lamAway(503, 1))
 	p := d.role
-	p.calm, p.over = d.calm, map[Key]bool{destinationKey("x"): false}
+	p.healthy, p.recovered = d.calm, map[Key]bool{destinationKey("x"): false}
 	d.out.Reset()
 	for range 60 {
 		d.now = d.now.Add(time.Second)
@@ -303,7 +303,7 @@ func TestAnOutageIsTheSameAfterAnElection(t *testing.T) {
 		t.Errorf("while nobody leads: got\n%s", got)
 	}
 	d.role = Assessment{leading: true, leader: "a"}
-	d.calm = finding{Key: delivered, text: "Delivering."}
+	d.calm = finding{Key: deliveringKey, text: "Delivering."}
 	if got := d.pass(60, lamAway(503, 9)); got != "" {
 		t.Errorf("leading again: got\n%s", got)
 	}
@@ -317,8 +317,8 @@ func TestAFollowerTellsWhatItSees(t *testing.T) {
 	d := newDiary(false)
 	heard := lamAway(503, 1)
 	heard.loggedElsewhere = true
-	none := finding{Key: noLeader, level: v1.Stopped, text: "a is out of contact", remedy: "start a"}
-	full := finding{Key: Key{AreaNode, alert.CauseDiskLow, ""}, level: v1.Degraded, text: "disk full", remedy: "make room", over: "room again"}
+	none := finding{Key: noLeaderKey, level: v1.Stopped, text: "a is out of contact", remedy: "start a"}
+	full := finding{Key: Key{AreaNode, alert.CauseDiskLow, ""}, level: v1.Degraded, text: "disk full", remedy: "make room", endedLogText: "room again"}
 	under := func(leader string, found ...finding) string {
 		d.calm, d.role.leader = follows(leader), leader
 		return d.pass(600, found...)
@@ -344,7 +344,7 @@ func TestWhoLeadsNoMoreLeavesItToTheNextLeader(t *testing.T) {
 	if got, want := d.pass(3600), "[INFO]  follows b\n"; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	d.role, d.calm = Assessment{leading: true, leader: "a"}, finding{Key: delivered, text: "Delivering."}
+	d.role, d.calm = Assessment{leading: true, leader: "a"}, finding{Key: deliveringKey, text: "Delivering."}
 	if got := d.pass(60, lamAway(503, 1)); strings.Count(got, "\n") != 1 || !wordingtest.HasExplanation(got, wording.NotDelivering) {
 		t.Errorf("leading again: got\n%s", got)
 	}
@@ -361,7 +361,7 @@ func TestATimeIsSaidOnceWhereTheZoneIsUTC(t *testing.T) {
 		time.FixedZone("India", 19_800): fmt.Sprintf("%s India (%s UTC)", now.UTC().Add(330*time.Minute).Format("15:04"), now.UTC().Format("15:04")),
 	} {
 		time.Local = zone
-		if got := sentence(finding{level: v1.Stopped, text: "x"}, now); got != wording.NotDelivering.Fill(wording.Facts{Time: want, Detail: "x"}) {
+		if got := verdictText(finding{level: v1.Stopped, text: "x"}, now); got != wording.NotDelivering.Fill(wording.Facts{Time: want, Detail: "x"}) {
 			t.Errorf("%s: got %q, want %q", zone, got, want)
 		}
 	}

@@ -26,8 +26,9 @@ func clusterFindings(s *v1.Status, in verdictInput) []finding {
 	return append(out, spareFindings(s, in.Endpoints)...)
 }
 
-// spareFindings are about servers that have failed and are not in use. Only the leader knows own, with the details for its log.
-func spareFindings(s *v1.Status, own []Endpoint) []finding {
+// spareFindings reports the consoles and endpoints that have failed and are not in use. endpoints
+// adds details for the log, and is set only on the leader.
+func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 	var out []finding
 	for _, c := range s.SCOM {
 		if c.State == "failing" && !c.InUse {
@@ -41,7 +42,7 @@ func spareFindings(s *v1.Status, own []Endpoint) []finding {
 			if f.reason == alert.CauseOtherManagementGroup || f.reason == alert.CauseManagementGroupUnverified {
 				f.Cause = alert.CauseSpareConsoleForeign
 			}
-			out = append(out, f.worded(wording.Facts{Time: clockTime(later(c.LastTry, c.LastFailed)), Detail: c.Brief, Answer: c.LastError, Advice: c.Do}))
+			out = append(out, f.withWording(wording.Facts{Time: clockTime(later(c.LastTry, c.LastFailed)), Detail: c.Brief, Answer: c.LastError, Advice: c.Do}))
 		}
 	}
 	for _, l := range s.LAMs {
@@ -53,16 +54,17 @@ func spareFindings(s *v1.Status, own []Endpoint) []finding {
 			Cause:   alert.CauseSpareEndpointDown,
 			Subject: l.Name,
 		}, level: v1.Degraded, stillDelivering: true}
-		f.server, f.destination = l.Name, lamsLabel(l.Destination)
-		if i := slices.IndexFunc(own, func(o Endpoint) bool { return o.Destination == l.Destination && o.Name == l.Name }); i >= 0 {
-			f.reason, f.status, f.logFields = own[i].Cause, own[i].HTTPStatus, responseLogFields(own[i].ResponseText)
+		f.server, f.destination = l.Name, lamDestinationLabel(l.Destination)
+		if i := slices.IndexFunc(endpoints, func(o Endpoint) bool { return o.Destination == l.Destination && o.Name == l.Name }); i >= 0 {
+			f.reason, f.httpStatus, f.logFields = endpoints[i].Cause, endpoints[i].HTTPStatus, responseLogFields(endpoints[i].ResponseText)
 		}
-		out = append(out, f.worded(wording.Facts{Time: clockTime(l.LastFailed), Detail: l.Brief, Answer: l.LastError, Advice: l.Do}))
+		out = append(out, f.withWording(wording.Facts{Time: clockTime(l.LastFailed), Detail: l.Brief, Answer: l.LastError, Advice: l.Do}))
 	}
 	return out
 }
 
-// etcdFindings are about endpoints that fail while others work. Without any there is no leader, which is a finding of its own.
+// etcdFindings reports failing etcd endpoints while there is a leader. The lack of a leader is a
+// finding of its own.
 func etcdFindings(s *v1.Status, endpoints []cluster.EtcdEndpoint) []finding {
 	if s.Leader == "" {
 		return nil
@@ -74,15 +76,15 @@ func etcdFindings(s *v1.Status, endpoints []cluster.EtcdEndpoint) []finding {
 	var out []finding
 	for _, e := range endpoints {
 		switch {
-		case e.Fault != "" && e.Version == "" && e.Latency == 0: // not asked yet
+		case e.Fault != "" && e.Version == "" && e.Latency == 0: // not queried yet
 		case e.Fault != "":
-			out = append(out, degraded(Key{
+			out = append(out, degradedFinding(Key{
 				Area:    AreaOther,
 				Cause:   down,
 				Subject: e.URL,
 			}, wording.Facts{Detail: human.Sentence(e.Fault)}))
-		case e.Alarm != "" && !e.IsFull(): // which stops everything
-			out = append(out, degraded(Key{
+		case e.Alarm != "" && !e.IsFull(): // a full etcd stops everything, and has its own finding
+			out = append(out, degradedFinding(Key{
 				Area:    AreaOther,
 				Cause:   alert.CauseEtcdEndpointAlarm,
 				Subject: e.URL,
@@ -92,31 +94,33 @@ func etcdFindings(s *v1.Status, endpoints []cluster.EtcdEndpoint) []finding {
 	return out
 }
 
-// memberFinding is what a member that cannot help means for the leader. Of a pair, it says what a second loss would do.
-func memberFinding(m v1.Member, pair, etcd bool) []finding {
+// memberFinding returns the leader's finding about a member that is unavailable or has no vote. For
+// a pair, its text includes the effect of a second loss.
+func memberFinding(m v1.Member, isPair, usesEtcd bool) []finding {
 	f := finding{Key: Key{Subject: m.Node}, level: v1.Degraded, stillDelivering: true}
 	switch {
 	case m.Retired != "":
 		return nil // see membershipFindings
 	case m.Role == "":
 		f.Cause = alert.CauseMemberUnlisted
-	case time.Since(m.LastContact) >= inContact || pair && !etcd && !m.Voter && m.Fault != "":
+	case time.Since(m.LastContact) >= maxContactAge || isPair && !usesEtcd && !m.Voter && m.Fault != "":
 		f.Cause, f.since, f.logFields = alert.CauseMemberDown, m.LastContact, responseLogFields(m.Fault)
 		if m.Maintenance {
 			f.Cause = alert.CauseMemberInMaintenance
 		}
 	case m.Part == v1.PartWithout:
 		f.Cause = alert.CauseMemberWithoutEtcd
-	case pair && !etcd && !m.Voter:
+	case isPair && !usesEtcd && !m.Voter:
 		f.Cause = alert.CauseMemberWithoutVote
 	default:
 		return nil
 	}
-	return []finding{f.worded(wording.Facts{Node: titled(m), Alone: pair && !etcd || m.Part == v1.PartWithout || m.Part == v1.PartAway})}
+	return []finding{f.withWording(wording.Facts{Node: labelWithRole(m), Alone: isPair && !usesEtcd || m.Part == v1.PartWithout || m.Part == v1.PartAway})}
 }
 
-// slowWarnings are about this node's machine and, on the leader, those of the others. Delivery is normal between the stalls, and what a
-// stall breaks has a finding of its own.
+// slowWarnings warns if this node's machine stalls and, on the leader, if another member's does.
+// These are not findings, because delivery is normal between stalls, and any damage has its own
+// finding.
 func (in *Snapshot) slowWarnings() []string {
 	var out []string
 	warn := func(node string, slow cluster.Slowness) {
@@ -134,8 +138,8 @@ func (in *Snapshot) slowWarnings() []string {
 	return out
 }
 
-// linkFindings are for the log of a follower. The leader says what it means that two followers do not reach each other; why they do
-// not is known only here.
+// linkFindings reports, for a follower's log, that it cannot reach another follower. The leader
+// reports the consequence, but only the follower has the cause.
 func linkFindings(s *v1.Status, v cluster.View) []finding {
 	var out []finding
 	for _, m := range s.Members {
@@ -147,12 +151,13 @@ func linkFindings(s *v1.Status, v cluster.View) []finding {
 			Cause:   alert.CauseLinkDown,
 			Subject: m.Node,
 		}, level: v1.Degraded, logFields: responseLogFields(m.Fault)}
-		out = append(out, f.worded(wording.Facts{Node: titled(m)}))
+		out = append(out, f.withWording(wording.Facts{Node: labelWithRole(m)}))
 	}
 	return out
 }
 
-// unreachableLogFields says by name why members are away.
+// unreachableLogFields returns each unreachable member and its fault as a key and value for the
+// log.
 func unreachableLogFields(s *v1.Status) []any {
 	var out []any
 	for _, m := range s.Members {
@@ -163,31 +168,33 @@ func unreachableLogFields(s *v1.Status) []any {
 	return out
 }
 
-// titled is a member with its role, once where both are one word, and its host. One that is in no node.json any more has no role.
-func titled(m v1.Member) string {
+// labelWithRole returns a member's label, preceded by its role unless that equals its name. A
+// member that is not in node.json has no role.
+func labelWithRole(m v1.Member) string {
 	if strings.EqualFold(m.Role, m.Node) {
 		return m.Label()
 	}
 	return strings.TrimSpace(strings.ToLower(m.Role) + " " + m.Label())
 }
 
-// senderFindings are about the last sender of close requests that lacks the right token.
+// senderFindings reports the latest sender of close requests that lacks the right token.
 func (in *Snapshot) senderFindings(hasLAM bool) []finding {
 	i := slices.IndexFunc(in.RejectedSenders, func(s v1.RefusedSender) bool { return s.Blocked })
 	if i < 0 {
 		return nil
 	}
 	s := in.RejectedSenders[i]
-	f := finding{Key: Key{Cause: alert.CauseSenderBlocked}, level: v1.Degraded, stillDelivering: true, warn: true}
-	with := wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node}
-	f = f.worded(with)
+	f := finding{Key: Key{Cause: alert.CauseSenderBlocked}, level: v1.Degraded, stillDelivering: true, alsoWarning: true}
+	facts := wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node}
+	f = f.withWording(facts)
 	if !hasLAM {
-		f.remedy = f.Cause.Wording().NonLAMAction.Fill(with)
+		f.remedy = f.Cause.Wording().NonLAMAction.Fill(facts)
 	}
 	return []finding{f}
 }
 
-// lostCloseFindings outlast the repair of the sender.
+// lostCloseFindings reports rejected close requests whose alerts are still open. It persists after
+// the sender is repaired.
 func (in *Snapshot) lostCloseFindings() []finding {
 	if len(in.LostCloses) == 0 {
 		return nil
@@ -196,6 +203,6 @@ func (in *Snapshot) lostCloseFindings() []finding {
 	for _, id := range in.LostCloses[:min(3, len(in.LostCloses))] {
 		latest = append(latest, id.String())
 	}
-	f := finding{Key: Key{Cause: alert.CauseClosesLost}, level: v1.Degraded, stillDelivering: true, warn: true}
-	return []finding{f.worded(wording.Facts{Count: len(in.LostCloses), Detail: strings.Join(latest, ", ")})}
+	f := finding{Key: Key{Cause: alert.CauseClosesLost}, level: v1.Degraded, stillDelivering: true, alsoWarning: true}
+	return []finding{f.withWording(wording.Facts{Count: len(in.LostCloses), Detail: strings.Join(latest, ", ")})}
 }

@@ -7,27 +7,30 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// MembershipConflicts is how nodes disagree on who the cluster is. The zero value: they agree.
+// MembershipConflicts describes how nodes disagree about the cluster's identity or members. It is
+// zero if they agree.
 type MembershipConflicts struct {
 	OtherCluster []string // nodes, with their hosts, that have the data of another cluster
-	OtherMembers []string // those that were started with other Members
-	Removed      string   // the removed member that they still list; empty: they differ otherwise
+	OtherMembers []string // nodes that were started with other Members
+	Removed      string   // a removed member that OtherMembers still list, if that is the difference
 	FileEdited   bool     // this node's node.json has other Members than it was started with
 }
 
-// membershipFindings come before those of unreachable members, which they explain.
+// membershipFindings reports the conflicts, and retired members. They precede the findings about
+// unreachable members, which they explain.
 func (in *Snapshot) membershipFindings() []finding {
 	var out []finding
 	add := func(cause alert.Cause, subject string, others []string) {
 		self, _ := in.View.Member(in.View.NodeID)
-		listed := human.List(each(in.Node.Members, cluster.Member.Label), "and")
-		with := wording.Facts{Subject: subject, Node: self.Label(), Away: human.List(others, "and"), Count: len(others), Detail: listed}
-		f := degraded(Key{Area: AreaNode, Cause: cause, Subject: subject}, with)
-		// without this node's name: it may be the one that is right
-		f.headline = cause.Wording().Headline.Fill(with)
-		f.warn = true
+		listed := human.List(mapSlice(in.Node.Members, cluster.Member.Label), "and")
+		facts := wording.Facts{Subject: subject, Node: self.Label(), Away: human.List(others, "and"), Count: len(others), Detail: listed}
+		f := degradedFinding(Key{Area: AreaNode, Cause: cause, Subject: subject}, facts)
+		// The headline omits this node's name, because this node may be the correct one.
+		f.headline = cause.Wording().Headline.Fill(facts)
+		f.alsoWarning = true
 		out = append(out, f)
 	}
+
 	if others := in.MembershipConflicts.OtherCluster; len(others) > 0 {
 		add(alert.CauseTwoClusters, "", others)
 	}

@@ -29,7 +29,7 @@ func TestNoAdviceStartsARetiredMember(t *testing.T) {
 		if len(found) != 1 || found[0].Cause != want.cause || found[0].Subject != "b" {
 			t.Errorf("%s: got %+v, want only %q", how, found, want.cause)
 		}
-		if away := rollCallOf(in.View).unreachable; !slices.Equal(away, []string{"c"}) {
+		if away := takeCensus(in.View).unreachable; !slices.Equal(away, []string{"c"}) {
 			t.Errorf("%s: without a leader, the nodes to start are %q, want only c", how, away)
 		}
 		if do := safety.CheckStop(s, s.Member("a")).Remedy; !strings.Contains(do, want.command) {

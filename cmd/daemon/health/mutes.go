@@ -7,10 +7,11 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// mutes has no counts until a pipeline has read SCOM. A new leader would otherwise say that the end of a mute sends nothing.
+// mutes returns the mutes, without counts until a pipeline has read SCOM. A new leader would
+// otherwise report that ending a mute sends nothing.
 func (in *Snapshot) mutes() []v1.Mute {
 	all := append([]v1.Mute{}, in.Mutes...)
-	if slices.ContainsFunc(in.leading(), func(p Pipeline) bool { return !p.Starting || p.DestinationUntested }) {
+	if slices.ContainsFunc(in.mainPipelines(), func(p Pipeline) bool { return !p.Starting || p.DestinationUntested }) {
 		return all
 	}
 	for i := range all {
@@ -19,8 +20,9 @@ func (in *Snapshot) mutes() []v1.Mute {
 	return all
 }
 
-// exceptMuted is the exception that keeps the verdict true while alerts are muted. It does not depend on what the mutes hold back:
-// the alerts that came and went have not arrived either.
+// exceptMuted returns the exception to append to a healthy verdict while a mute of alerts is
+// active, or "". It ignores the counts, because alerts that opened and closed during the mute have
+// not arrived either.
 func exceptMuted(mutes []v1.Mute) string {
 	if !slices.ContainsFunc(mutes, func(m v1.Mute) bool { return m.Active && m.MutesAlerts() }) {
 		return ""
@@ -28,7 +30,7 @@ func exceptMuted(mutes []v1.Mute) string {
 	return wording.ExceptMuted.Fill(wording.Facts{})
 }
 
-// mutedCounts are the known counts of the mutes, by ID.
+// mutedCounts returns the number of muted alerts by mute ID, where it is known.
 func mutedCounts(mutes []v1.Mute) map[string]int {
 	counts := map[string]int{}
 	for _, m := range mutes {
@@ -42,7 +44,7 @@ func mutedCounts(mutes []v1.Mute) map[string]int {
 // applyMutedCounts adds the leader's counts to this node's mutes. A mute that is newer than the report has none.
 func (r Report) applyMutedCounts(mutes []v1.Mute) {
 	for i := range mutes {
-		if count, told := r.MutedCounts[mutes[i].ID]; told {
+		if count, ok := r.MutedCounts[mutes[i].ID]; ok {
 			mutes[i].HeldBack = &count
 		}
 	}

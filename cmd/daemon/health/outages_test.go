@@ -32,7 +32,7 @@ func TestAnOutageIsDatedOverTerms(t *testing.T) {
 		"the leader's before":            {before: Report{from: "a", Level: v1.Stopped, Cause: "scom " + name}, gap: time.Minute, kept: true},
 		"another one":                    {before: Report{from: "a", Level: v1.Stopped, Cause: "lam " + name}, gap: time.Minute},
 		"the leader before was well":     {before: Report{from: "a", Level: v1.OK, Cause: "delivering"}, gap: time.Minute},
-		"it is long ago":                 {before: Report{from: "a", Level: v1.Stopped, Cause: "scom " + name}, gap: outageGap},
+		"it is long ago":                 {before: Report{from: "a", Level: v1.Stopped, Cause: "scom " + name}, gap: maxOutageGap},
 	} {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -40,19 +40,19 @@ func TestAnOutageIsDatedOverTerms(t *testing.T) {
 				away := poller.Status{Name: name, ConsolesDownSince: began}
 				time.Sleep(time.Hour)
 				if c.own {
-					n.lasting(leading, Report{}, []poller.Status{away}, time.Time{})
+					n.trackPipelineFindings(leading, Report{}, []poller.Status{away}, time.Time{})
 				} else {
-					c.before.Since, c.before.at = began, time.Now()
-					n.lasting(following, c.before, nil, time.Time{})
+					c.before.Since, c.before.receivedAt = began, time.Now()
+					n.trackPipelineFindings(following, c.before, nil, time.Time{})
 				}
-				n.lasting(leading, Report{}, []poller.Status{{Name: name}}, time.Time{}) // begins, and knows nothing
+				n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name}}, time.Time{}) // begins, and knows nothing
 				if c.read {
-					n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}, time.Time{})
+					n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}, time.Time{})
 				}
 				time.Sleep(c.gap)
 				again := time.Now()
 				for range 3 { // minutes later still
-					found := n.lasting(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: again}}, time.Time{})
+					found := n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: again}}, time.Time{})
 					want := again
 					if c.kept {
 						want = began
@@ -73,7 +73,7 @@ func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 	leading := cluster.View{NodeID: "b", Leader: "b", Leading: true}
 	fresh := []poller.Status{{Name: name}}
 	levels := func(n *Monitor) (all []v1.Level) {
-		for _, f := range n.lasting(leading, Report{}, fresh, time.Time{}) {
+		for _, f := range n.trackPipelineFindings(leading, Report{}, fresh, time.Time{}) {
 			all = append(all, f.level)
 		}
 		return all
@@ -83,34 +83,34 @@ func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 		for _, want := range []struct {
 			after  time.Duration
 			levels []v1.Level
-		}{{0, nil}, {settling - time.Second, nil}, {time.Second, []v1.Level{v1.Degraded}}, {longUnread - settling, []v1.Level{v1.Stopped}}} {
+		}{{0, nil}, {gracePeriod - time.Second, nil}, {time.Second, []v1.Level{v1.Degraded}}, {maxFirstPollTime - gracePeriod, []v1.Level{v1.Stopped}}} {
 			time.Sleep(want.after)
 			if got := levels(n); !slices.Equal(got, want.levels) {
 				t.Errorf("after another %v: got %v, want %v", want.after, got, want.levels)
 			}
 		}
-		if got := n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}, time.Time{}); len(got) != 0 {
+		if got := n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}, time.Time{}); len(got) != 0 {
 			t.Errorf("with an answer: got %+v", got)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
 		n, began := &Monitor{}, time.Now()
 		time.Sleep(time.Hour)
-		n.lasting(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: began, SCOMErrorSummary: "SCOM console scom1 hangs"}}, time.Time{})
+		n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: began, SCOMErrorSummary: "SCOM console scom1 hangs"}}, time.Time{})
 		for range 5 {
 			time.Sleep(time.Second)
-			got := n.lasting(leading, Report{}, fresh, time.Time{})
+			got := n.trackPipelineFindings(leading, Report{}, fresh, time.Time{})
 			if len(got) != 1 || got[0].level != v1.Stopped || got[0].text != "SCOM console scom1 hangs" || !got[0].since.Equal(began) {
 				t.Fatalf("got %+v", got)
 			}
 		}
 		// The next leader has not spoken yet.
-		got := n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{}, nil, time.Time{})
+		got := n.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "c"}, Report{}, nil, time.Time{})
 		if len(got) != 1 || got[0].level != v1.Degraded || !got[0].loggedElsewhere || got[0].Cause != alert.CauseEarlierOutage ||
 			!strings.Contains(got[0].text, "SCOM console scom1 hangs") {
 			t.Errorf("under another leader: got %+v", got)
 		}
-		got = n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{from: "c", Level: v1.OK, Cause: "delivering", at: time.Now()}, nil, time.Time{})
+		got = n.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "c"}, Report{from: "c", Level: v1.OK, Cause: "delivering", receivedAt: time.Now()}, nil, time.Time{})
 		if len(got) != 0 {
 			t.Errorf("once it has spoken: got %+v", got)
 		}
@@ -125,9 +125,9 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, began := &Monitor{}, time.Now()
 		time.Sleep(time.Minute)
-		n.lasting(leading, Report{}, []poller.Status{{Name: name, DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 hangs"}}, time.Time{})
+		n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 hangs"}}, time.Time{})
 		time.Sleep(time.Second)
-		n.lasting(cluster.View{NodeID: "a", Leader: "b"}, Report{from: "b", Level: v1.OK, Cause: "starting", Since: time.Now(), at: time.Now()}, nil, time.Time{})
+		n.trackPipelineFindings(cluster.View{NodeID: "a", Leader: "b"}, Report{from: "b", Level: v1.OK, Cause: "starting", Since: time.Now(), receivedAt: time.Now()}, nil, time.Time{})
 		time.Sleep(time.Second)
 		for i, p := range []poller.Status{{}, {LastPoll: time.Now(), Undelivered: 3}, {
 			LastPoll:                time.Now(),
@@ -135,12 +135,12 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 			DestinationErrorSummary: "LAM lam1 hangs",
 		}} {
 			p.Name = name
-			found := n.lasting(leading, Report{}, []poller.Status{p}, time.Time{})
+			found := n.trackPipelineFindings(leading, Report{}, []poller.Status{p}, time.Time{})
 			if len(found) != 1 || found[0].level != v1.Stopped || found[0].text != "LAM lam1 hangs" || !found[0].since.Equal(began) {
 				t.Errorf("step %d: got %+v, want the outage since %v", i, found, began)
 			}
 		}
-		if found := n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now(), LastSent: time.Now()}}, time.Time{}); len(found) > 0 {
+		if found := n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now(), LastSent: time.Now()}}, time.Time{}); len(found) > 0 {
 			t.Errorf("once it has taken something: got %+v", found)
 		}
 	})
@@ -149,11 +149,11 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 // What a LAM has not answered for is not there yet, though nothing is known to be wrong.
 func TestAlertsOnTheirWayHaveNotArrived(t *testing.T) {
 	p := poller.Status{LastPoll: time.Now(), LastSent: time.Now(), Undelivered: 24, Lag: 25 * time.Second}
-	if got, with := delivering(verdictInput{pipes: []poller.Status{p}}); got != catchingUp || !wordingtest.HasExplanation(with.Detail, wording.InFlight) {
+	if got, with := leaderState(verdictInput{main: []poller.Status{p}}); got != catchingUpKey || !wordingtest.HasExplanation(with.Detail, wording.InFlight) {
 		t.Errorf("got %v: %s", got, with.Detail)
 	}
 	p.Lag = time.Second
-	if got, _ := delivering(verdictInput{pipes: []poller.Status{p}}); got != delivered {
+	if got, _ := leaderState(verdictInput{main: []poller.Status{p}}); got != deliveringKey {
 		t.Errorf("of a second ago: got %s", got)
 	}
 }
@@ -161,10 +161,10 @@ func TestAlertsOnTheirWayHaveNotArrived(t *testing.T) {
 func TestANewLeaderKeepsTheHeadlineOfAnOutage(t *testing.T) {
 	const name = "alerts/default"
 	row, m := alert.CauseLogonRejected.Wording(), &Monitor{}
-	r := Report{from: "a", at: time.Now(), Level: v1.Stopped, Since: time.Now(), Cause: "scom " + name}
+	r := Report{from: "a", receivedAt: time.Now(), Level: v1.Stopped, Since: time.Now(), Cause: "scom " + name}
 	r.Headline, r.Topic = row.Headline.Fill(wording.Facts{}), row.Name
-	m.lasting(cluster.View{NodeID: "b", Leader: "a"}, r, nil, time.Time{})
-	got := m.lasting(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, []poller.Status{{Name: name}}, time.Time{})
+	m.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "a"}, r, nil, time.Time{})
+	got := m.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, []poller.Status{{Name: name}}, time.Time{})
 	if len(got) != 1 || got[0].headline != r.Headline || got[0].topic != r.Topic {
 		t.Errorf("got %+v, want the headline %q and the topic %q", got, r.Headline, r.Topic)
 	}

@@ -51,13 +51,13 @@ func TestTheLeadersCountsAgreeWithTheTotals(t *testing.T) {
 }
 
 func TestRatesAreOfTheLastMinute(t *testing.T) {
-	var f flows
+	var f flowMeter
 	start := time.Now()
-	f.begin(start, "p")
+	f.reset(start, "p")
 	at := func(seconds int, polls, accepted uint64) v1.Flow {
 		now := start.Add(time.Duration(seconds) * time.Second)
 		p := poller.Status{Name: "p", Undelivered: 3, Flow: poller.FlowCounts{Polls: polls, Accepted: accepted}}
-		got := f.of(now, p)
+		got := f.flowOf(now, p)
 		f.observe(now, []poller.Status{p})
 		return got
 	}
@@ -74,7 +74,7 @@ func TestRatesAreOfTheLastMinute(t *testing.T) {
 		}
 	}
 	f.observe(start, nil)
-	if len(f.past) != 0 {
+	if len(f.samples) != 0 {
 		t.Error("pipelines that do not run are remembered")
 	}
 }
@@ -82,14 +82,14 @@ func TestRatesAreOfTheLastMinute(t *testing.T) {
 // What was read before the first sample and accepted after it has one rate, and pipelines younger than a minute have none; when others
 // begin, all counts again.
 func TestRatesOfARowBelongTogether(t *testing.T) {
-	var f flows
+	var f flowMeter
 	start := time.Now()
-	f.begin(start, "p")
+	f.reset(start, "p")
 	at := func(seconds int, flow poller.FlowCounts) v1.Flow {
 		now := start.Add(time.Duration(seconds) * time.Second)
 		p := poller.Status{Name: "p", Flow: flow}
 		f.observe(now, []poller.Status{p})
-		return f.of(now, p)
+		return f.flowOf(now, p)
 	}
 	at(1, poller.FlowCounts{Polls: 2, Read: 44})
 	if got := at(4, poller.FlowCounts{Polls: 4, Read: 58, Posted: 58, Accepted: 58}); got.RatesKnown || got.Polls != (v1.Step{Count: 4}) {
@@ -100,7 +100,7 @@ func TestRatesOfARowBelongTogether(t *testing.T) {
 		t.Errorf("after a minute: %+v, want %+v for each", got, want)
 	}
 	start = start.Add(70 * time.Second)
-	f.begin(start, "p")
+	f.reset(start, "p")
 	if got := at(60, poller.FlowCounts{Polls: 60}); got.Polls.PerMinute != 60 || !got.Since.Equal(start) {
 		t.Errorf("a minute after others began: %+v, want 60 polls a minute since then", got)
 	}
@@ -110,19 +110,19 @@ func TestRatesOfARowBelongTogether(t *testing.T) {
 func TestALeaderThatHandsOverEndsNoOutage(t *testing.T) {
 	began := time.Now().Add(-time.Minute)
 	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}},
-		pipes: []poller.Status{{Name: "alerts/default", DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 cannot be reached."}}}
+		main: []poller.Status{{Name: "alerts/default", DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 cannot be reached."}}}
 	old, next := New(began), New(began)
 	for range 2 {
 		s := v1.Status{Node: "a", Leader: "a", Store: v1.Store{FreeBytes: -1}}
 		s.Verdict = old.verdict(&s, in)
 		heard := old.Report(s)
-		heard.from, heard.at = "a", time.Now()
-		next.lasting(cluster.View{NodeID: "b", Leader: "a"}, heard, nil, time.Time{})
-		in.View.Leading, in.pipes = false, nil
+		heard.from, heard.receivedAt = "a", time.Now()
+		next.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "a"}, heard, nil, time.Time{})
+		in.View.Leading, in.main = false, nil
 	}
-	next.lasting(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, nil, time.Time{})
-	if len(next.before) != 1 || next.before[0].Key != destinationKey("alerts/default") {
-		t.Errorf("the next leader knows of %+v, want the outage", next.before)
+	next.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, nil, time.Time{})
+	if len(next.inheritedOutages) != 1 || next.inheritedOutages[0].Key != destinationKey("alerts/default") {
+		t.Errorf("the next leader knows of %+v, want the outage", next.inheritedOutages)
 	}
 }
 
@@ -134,14 +134,14 @@ func TestCausesOnTheWireAreThoseOfReleasedVersions(t *testing.T) {
 		"lam alerts/hook":     {AreaDestination, alert.CauseDestinationDown, "alerts/hook"},
 		"blind":               {AreaSCOM, alert.CauseNoAlertsVisible, ""},
 	} {
-		if got := key.wire(); got != wire {
+		if got := key.encode(); got != wire {
 			t.Errorf("%v is sent as %q, want %q", key, got, wire)
 		}
-		if got := keyOf(wire); got != key.fault() {
-			t.Errorf("%q is read as %v, want %v", wire, got, key.fault())
+		if got := decodeKey(wire); got != key.faultKey() {
+			t.Errorf("%q is read as %v, want %v", wire, got, key.faultKey())
 		}
 	}
-	if got := keyOf("events lam events/default"); got.Area != AreaOther {
+	if got := decodeKey("events lam events/default"); got.Area != AreaOther {
 		t.Errorf("a fault of events is read as the outage %v", got)
 	}
 }

@@ -16,10 +16,10 @@ import (
 	"scomconnector/poller/scom"
 )
 
-// ConsoleRemedy is what to do about a web console that failed for this cause.
+// ConsoleRemedy returns the remedy for a web console that failed with the given cause.
 func ConsoleRemedy(c alert.Cause) string { return cmp.Or(c.Remedy(), alert.CauseUnreachable.Remedy()) }
 
-// scomFault is a finding about a pipeline's failed query, without its texts.
+// scomFault returns a finding about a pipeline's failed query, without its texts.
 func scomFault(p poller.Status, cause alert.Cause, level v1.Level, since time.Time) finding {
 	f := finding{Key: Key{
 		Area:    AreaSCOM,
@@ -31,23 +31,24 @@ func scomFault(p poller.Status, cause alert.Cause, level v1.Level, since time.Ti
 	return f
 }
 
-// missingGroups is for a pipeline that reads only some of its Groups.
-func missingGroups(p poller.Status) []finding {
+// missingGroupFindings reports a pipeline that reads only some of its Groups.
+func missingGroupFindings(p poller.Status) []finding {
 	if p.MissingGroups == "" {
 		return nil
 	}
-	return []finding{degraded(Key{
+	return []finding{degradedFinding(Key{
 		Area:    AreaOther,
 		Cause:   alert.CauseGroupsMissing,
 		Subject: p.Name,
 	}, wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)})}
 }
 
-// unknownHosts is for a pipeline that cannot tell the server of some alerts, and selects by it.
-func unknownHosts(p poller.Status) (out []finding) {
+// unknownHostFindings reports a pipeline that selects alerts by server, and cannot determine the
+// server of some.
+func unknownHostFindings(p poller.Status) (out []finding) {
 	add := func(cause alert.Cause, fault string) {
 		if fault != "" {
-			out = append(out, degraded(Key{
+			out = append(out, degradedFinding(Key{
 				Area:    AreaOther,
 				Cause:   cause,
 				Subject: p.Name,
@@ -65,91 +66,94 @@ func unknownHosts(p poller.Status) (out []finding) {
 type PipelineBlocker struct {
 	Cause        alert.Cause
 	Subject      string // the destination or console
-	Err          error  // nil if the cause says it all
-	OnlyDegrades bool   // the status is Degraded, not Stopped: the settings want it so, or some delivery continues
+	Err          error  // nil if Cause needs no detail
+	OnlyDegrades bool   // the level is Degraded, because the stop is configured or some delivery continues
 }
 
 // PipelineBlockerOf classifies an error that keeps the pipelines from starting.
 func PipelineBlockerOf(err error) PipelineBlocker {
-	if faults, is := errors.AsType[settings.Faults](err); is {
+	if faults, ok := errors.AsType[settings.Faults](err); ok {
 		return PipelineBlocker{Cause: alert.CauseNewerSettings, Err: errors.New(faults[0].String())}
 	}
-	if f, is := alert.FaultOf(err); is {
+	if f, ok := alert.FaultOf(err); ok {
 		return PipelineBlocker{Cause: alert.CauseSCOMDownAtStart, Subject: f.Console, Err: f}
 	}
 	return PipelineBlocker{Cause: alert.CauseNotStarted, Err: err}
 }
 
-func (t PipelineBlocker) finding() finding {
-	f := finding{Key: Key{Area: AreaOther, Cause: t.Cause, Subject: ""}, level: v1.Stopped}
-	f.server = t.Subject
-	if t.OnlyDegrades {
+func (b PipelineBlocker) finding() finding {
+	f := finding{Key: Key{Area: AreaOther, Cause: b.Cause, Subject: ""}, level: v1.Stopped}
+	f.server = b.Subject
+	if b.OnlyDegrades {
 		f.level = v1.Degraded
 	}
-	with := wording.Facts{Subject: t.Subject}
-	if fault, is := alert.FaultOf(t.Err); is && t.Cause == alert.CauseSCOMDownAtStart {
+	facts := wording.Facts{Subject: b.Subject}
+	if fault, ok := alert.FaultOf(b.Err); ok && b.Cause == alert.CauseSCOMDownAtStart {
 		f.Area, f.reason, f.logFields = AreaSCOM, fault.Cause, responseLogFields(fault.Err.Error())
-		with.Detail, with.Answer = fault.Summary, fault.Err.Error()
-	} else if t.Err != nil {
-		with.Detail = t.Err.Error()
+		facts.Detail, facts.Answer = fault.Summary, fault.Err.Error()
+	} else if b.Err != nil {
+		facts.Detail = b.Err.Error()
 	}
-	return f.worded(with)
+	return f.withWording(facts)
 }
 
-// unable is for a node that could not do the work if it took over, as its own files and programs are.
-func unable(why error) finding {
+// localNotReadyFinding reports that this node lacks a file or program that it would need as leader.
+func localNotReadyFinding(err error) finding {
 	f := finding{Key: Key{
 		Area:    AreaNode,
 		Cause:   alert.CauseLocalNotReady,
 		Subject: "",
-	}, level: v1.Degraded, unready: why.Error()}
-	if _, is := errors.AsType[*settings.NoSDKError](why); is {
+	}, level: v1.Degraded, notReadyReason: err.Error()}
+	if _, ok := errors.AsType[*settings.NoSDKError](err); ok {
 		f.reason = alert.CauseNoSDK
 	}
-	return f.worded(wording.Facts{Detail: human.Sentence(why.Error())})
+	return f.withWording(wording.Facts{Detail: human.Sentence(err.Error())})
 }
 
-// LogonAlarm says that SCOM rejects log-ons. A pipeline raises it in place of the alarm about SCOM's outage. Only if no password is known
-// to have worked does it not wait for OutageAlertAfter: that is atOnce.
-func LogonAlarm(refused []scom.RejectedAccount, atOnce bool) alarms.Alarm {
+// LogonAlarm returns the alarm that SCOM rejects logons. A pipeline raises it instead of the alarm
+// about an outage of SCOM. atOnce raises it without waiting for OutageAlertAfter, for when no
+// password is known to have worked.
+func LogonAlarm(rejected []scom.RejectedAccount, atOnce bool) alarms.Alarm {
 	const cause = alert.CauseAccountRejected
 	a := alarms.Alarm{Kind: alarms.KindSCOMLogon, Raised: atOnce, ClearedText: cause.Wording().AlarmCleared.Fill(wording.Facts{})}
 	var all []string
-	for _, r := range refused {
+	for _, r := range rejected {
 		if r.Inconclusive {
 			continue
 		}
-		with := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Count, Time: r.Until.UTC().Format("15:04:05 UTC")}
-		all = append(all, cause.Wording().Alarm.Fill(with))
+		facts := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Count, Time: r.Until.UTC().Format("15:04:05 UTC")}
+		all = append(all, cause.Wording().Alarm.Fill(facts))
 		a.Headline = cause.Headline(r.RemedyCause(), r.Console)
 		a.Text = wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: r.RemedyCause().RemedyAt(r.Console)})
 	}
 	return a
 }
 
-// logonFindings are about refused log-ons. They need not stop delivery: another account or an open session may still work.
-func logonFindings(refused []scom.RejectedAccount) []finding {
+// logonFindings reports rejected logons. They need not stop delivery, because another account or an
+// open session may still work.
+func logonFindings(rejected []scom.RejectedAccount) []finding {
 	var out []finding
-	for _, r := range refused {
+	for _, r := range rejected {
 		cause := alert.CauseAccountRejected
 		if r.Inconclusive {
 			cause = alert.CauseAccountNoResponse
 		}
 		f := finding{Key: Key{Area: AreaSCOM, Cause: cause, Subject: r.Account}, level: v1.Degraded, tries: r.Count}
-		with := wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: r.RemedyCause().RemedyAt(r.Console)}
-		out = append(out, f.worded(with))
+		facts := wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: r.RemedyCause().RemedyAt(r.Console)}
+		out = append(out, f.withWording(facts))
 	}
 	return out
 }
 
-// nothingYet is how long SCOM may show nothing at all before that is a finding.
-const nothingYet = time.Minute
+// noAlertsDelay is how long SCOM may return no alerts at all before that is a finding.
+const noAlertsDelay = time.Minute
 
-// blind is for an account to which SCOM shows no alert at all. Then everything is delivered, and nobody is alarmed. m.mu is held.
-func (m *Monitor) blind(cfg *settings.Cluster, consoles []scom.ConsoleStatus) []finding {
+// noAlertsFindings reports an account to which SCOM shows no alerts at all, which would otherwise
+// look healthy. m.mu must be held.
+func (m *Monitor) noAlertsFindings(cfg *settings.Cluster, consoles []scom.ConsoleStatus) []finding {
 	now := time.Now()
 	for _, c := range consoles {
-		if !c.InUse || c.NoAlertsSince.IsZero() || now.Sub(c.NoAlertsSince) < nothingYet {
+		if !c.InUse || c.NoAlertsSince.IsZero() || now.Sub(c.NoAlertsSince) < noAlertsDelay {
 			continue
 		}
 		f := finding{Key: Key{
@@ -158,17 +162,17 @@ func (m *Monitor) blind(cfg *settings.Cluster, consoles []scom.ConsoleStatus) []
 			Subject: "",
 		}, level: v1.Degraded, since: c.NoAlertsSince.UTC()}
 		if m.outages == nil {
-			m.outages = outages{}
+			m.outages = outageHistory{}
 		}
-		m.outages.date(&f, now) // it may have begun in another term
-		f = f.worded(wording.Facts{Detail: accountOf(cfg), Time: clockTime(f.since)})
-		m.outages.date(&f, now) // with its texts, which are shown until the next leader reports
+		m.outages.recordAndBackdate(&f, now) // it may have begun in another term
+		f = f.withWording(wording.Facts{Detail: accountOf(cfg), Time: clockTime(f.since)})
+		m.outages.recordAndBackdate(&f, now) // again, to store the texts for the time until the next leader reports
 		return []finding{f}
 	}
 	return nil
 }
 
-// accountOf names the account that reads SCOM; empty: the one that runs this node.
+// accountOf returns the account that reads SCOM, or "" for the account that runs this process.
 func accountOf(cfg *settings.Cluster) string {
 	if cfg == nil || len(cfg.ScomServers) == 0 || cfg.WinAuthOverride {
 		return ""

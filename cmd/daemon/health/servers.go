@@ -11,7 +11,8 @@ import (
 	"scomconnector/poller/scom"
 )
 
-// servers lists consoles and LAMs: with their state where this node uses them, by name elsewhere.
+// servers lists the consoles and the destinations' endpoints. Their state is "unknown" unless this
+// node uses them.
 func (in *Snapshot) servers() ([]v1.Console, []v1.LAM) {
 	consoles := []v1.Console{}
 	lams := []v1.LAM{}
@@ -29,21 +30,22 @@ func (in *Snapshot) servers() ([]v1.Console, []v1.LAM) {
 		}
 		return consoles, lams
 	}
+
 	for _, c := range in.Consoles {
-		do := ""
+		remedy := ""
 		if c.LastError != "" {
-			do = cmp.Or(c.Cause.RemedyAt(c.Name), ConsoleRemedy(c.Cause))
+			remedy = cmp.Or(c.Cause.RemedyAt(c.Name), ConsoleRemedy(c.Cause))
 		}
 		consoles = append(consoles, v1.Console{
-			Name: c.Name, URL: c.URL, Priority: c.Priority, InUse: c.InUse, State: tried(string(c.State), c.LastOK), LastOK: c.LastOK,
-			LatencyMS: milliseconds(c.Latency), LastError: c.LastError, Brief: c.BriefError, Do: do, Cause: string(c.Cause),
+			Name: c.Name, URL: c.URL, Priority: c.Priority, InUse: c.InUse, State: provenState(string(c.State), c.LastOK), LastOK: c.LastOK,
+			LatencyMS: milliseconds(c.Latency), LastError: c.LastError, Brief: c.BriefError, Do: remedy, Cause: string(c.Cause),
 			LastFailed: c.LastFailed.UTC(), Warning: c.Warning,
-			LastTry: c.LastTry.UTC(), NextTry: c.NextTry.UTC(), Features: features(c),
+			LastTry: c.LastTry.UTC(), NextTry: c.NextTry.UTC(), Features: consoleFeatures(c),
 		})
 	}
 	for _, l := range in.Endpoints {
 		lams = append(lams, v1.LAM{
-			Name: l.Name, URL: l.URL, Destination: l.Destination, Type: l.Type, InUse: l.InUse, State: tried(l.State, l.LastOK),
+			Name: l.Name, URL: l.URL, Destination: l.Destination, Type: l.Type, InUse: l.InUse, State: provenState(l.State, l.LastOK),
 			LastOK: l.LastOK, LatencyMS: milliseconds(l.Latency), LastError: l.LastError, Brief: l.ShortError, Do: l.Cause.RemedyAt(l.Name),
 			LastFailed: l.LastFailed.UTC(), Warning: l.Warning,
 		})
@@ -51,15 +53,16 @@ func (in *Snapshot) servers() ([]v1.Console, []v1.LAM) {
 	return consoles, lams
 }
 
-// tried is a server's state. One that has only been connected to, and has done no work for this leader yet, may not be ok.
-func tried(state string, lastOK time.Time) string {
+// provenState returns a server's state, but "unknown" instead of "ok" until the server has handled
+// a request of this leader.
+func provenState(state string, lastOK time.Time) string {
 	if state == "ok" && lastOK.IsZero() {
 		return "unknown"
 	}
 	return state
 }
 
-func features(c scom.ConsoleStatus) *v1.ConsoleFeatures {
+func consoleFeatures(c scom.ConsoleStatus) *v1.ConsoleFeatures {
 	f := c.Features
 	if f.LoggedOnAt.IsZero() {
 		return nil
@@ -71,25 +74,26 @@ func features(c scom.ConsoleStatus) *v1.ConsoleFeatures {
 	}
 }
 
-// nextTries says when each server that stops delivery is tried again by itself.
-func nextTries(pipes []Pipeline, refused []scom.RejectedAccount) []v1.NextTry {
+// nextTries lists the next automatic retry of each server that stops delivery.
+func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 	out := []v1.NextTry{}
 	for _, p := range pipes {
 		if !p.DestinationDownSince.IsZero() {
-			// A LAM that answers and refuses has an open port.
+			// An endpoint that returns an HTTP status already has an open port.
 			watched := p.DestinationHTTPStatus == 0 && p.PortWatched
 			out = append(out, v1.NextTry{What: v1.TryLAM, Name: p.LastEndpoint, Pipeline: p.Name, At: p.DestinationNextTry,
 				Try: p.DestinationTries + 1, Watched: watched,
 				Since: p.DestinationDownSince.UTC(), Why: p.DestinationErrorSummary})
 		}
+
 		if p.ConsolesDownSince.IsZero() && p.PollsFailingSince.IsZero() {
 			continue
 		}
 		next := v1.NextTry{What: v1.TrySCOM, Name: p.SCOMConsole, Pipeline: p.Name, At: p.SCOMNextTry, Try: p.SCOMTries + 1, OnlyGroups: p.SCOMCause.IsAboutGroups()}
 		if p.SCOMFault == alert.FaultAuth {
-			next = withRejectedAccount(next, refused)
+			next = withRejectedAccount(next, rejected)
 		}
-		// Pipelines share the consoles: the first question counts for all.
+		// Pipelines share the consoles, so list each console once, with its earliest retry.
 		if i := slices.IndexFunc(out, func(o v1.NextTry) bool { return o.What == v1.TrySCOM && o.Name == next.Name }); i >= 0 {
 			out[i].At = earlier(out[i].At, next.At)
 			out[i].OnlyGroups = out[i].OnlyGroups && next.OnlyGroups
@@ -100,68 +104,72 @@ func nextTries(pipes []Pipeline, refused []scom.RejectedAccount) []v1.NextTry {
 	return out
 }
 
-// earlier of two times of tries; zero is now.
+// earlier returns the earlier of two retry times. The zero time, which means now, is the earliest.
 func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
 
-// withRejectedAccount names the account whose log-on is refused, which is left alone for a while. A password that has worked needs no
-// such care, and may be tried by hand at any time.
-func withRejectedAccount(next v1.NextTry, refused []scom.RejectedAccount) v1.NextTry {
-	refused = slices.DeleteFunc(slices.Clone(refused), func(r scom.RejectedAccount) bool { return r.HasWorked })
-	if len(refused) == 0 {
+// withRejectedAccount adds to next the account whose logons are paused after a rejection. It
+// ignores a password that has worked before, which an operator may retry at any time.
+func withRejectedAccount(next v1.NextTry, rejected []scom.RejectedAccount) v1.NextTry {
+	rejected = slices.DeleteFunc(slices.Clone(rejected), func(r scom.RejectedAccount) bool { return r.HasWorked })
+	if len(rejected) == 0 {
 		return next
 	}
-	// The next console to be asked need not be the one that has refused the account.
-	r := refused[max(0, slices.IndexFunc(refused, func(r scom.RejectedAccount) bool { return r.Console == next.Name }))]
+	// The next console to be queried need not be the one that rejected the account.
+	r := rejected[max(0, slices.IndexFunc(rejected, func(r scom.RejectedAccount) bool { return r.Console == next.Name }))]
 	next.Account, next.At, next.LogOn = r.Account, later(next.At, r.Until.UTC()), r.NextLogOnNumber()
 	return next
 }
 
-// lastSuccessTimes remembers when each pipeline, console and LAM last did its part, for any leader. Their own counts start again with
-// each term and each version of the settings, and a server that answered before that has not "never" answered.
+// lastSuccessTimes records the last success of each pipeline, console and endpoint, under any
+// leader. Their own times reset with each term and each version of the settings, and would then be
+// displayed as "never".
 type lastSuccessTimes map[successKey]time.Time
 
 type successKey struct {
-	kind, name, place string
+	kind, name, url string
 }
 
-// place is an address without what only a follower shows: the leader leaves out a LAM's query.
-func place(url string) string {
+// normalizeURL removes the query and trailing slashes, because a follower shows an endpoint's query
+// and the leader does not.
+func normalizeURL(url string) string {
 	url, _, _ = strings.Cut(url, "?")
 	return strings.TrimRight(url, "/")
 }
 
-// carry remembers the good answers in the status, and fills in earlier ones where it has none. Servers that are no longer in the
-// status are forgotten; without settings it names none.
-func (m *Monitor) carry(s *v1.Status) {
+// mergeLastSuccess stores the status's times of last success, and fills in stored times that are
+// later. It drops servers that are not in the status, unless the status lists none.
+func (m *Monitor) mergeLastSuccess(s *v1.Status) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(s.SCOM)+len(s.LAMs) == 0 {
 		return
 	}
+
 	known := lastSuccessTimes{}
-	latest := func(who successKey, at *time.Time) {
-		if before := m.lastSuccess[who]; before.After(*at) && !before.After(s.Time) { // else by a clock that is ahead of this one
+	merge := func(key successKey, at *time.Time) {
+		if before := m.lastSuccess[key]; before.After(*at) && !before.After(s.Time) { // a future time comes from a clock that is ahead
 			*at = before
 		}
 		*at = at.UTC()
 		if !at.IsZero() {
-			known[who] = *at
+			known[key] = *at
 		}
 	}
+
 	for i := range s.Pipelines {
 		p := &s.Pipelines[i]
-		latest(successKey{kind: "poll", name: p.Name}, &p.LastPoll)
-		latest(successKey{kind: "send", name: p.Name}, &p.LastSent)
-		latest(successKey{kind: "alert", name: p.Name}, &p.LastAlert)
+		merge(successKey{kind: "poll", name: p.Name}, &p.LastPoll)
+		merge(successKey{kind: "send", name: p.Name}, &p.LastSent)
+		merge(successKey{kind: "alert", name: p.Name}, &p.LastAlert)
 	}
 	for i := range s.SCOM {
-		latest(successKey{kind: "console", name: s.SCOM[i].Name, place: place(s.SCOM[i].URL)}, &s.SCOM[i].LastOK)
+		merge(successKey{kind: "console", name: s.SCOM[i].Name, url: normalizeURL(s.SCOM[i].URL)}, &s.SCOM[i].LastOK)
 	}
 	for i := range s.LAMs {
-		latest(successKey{
-			kind:  "lam " + s.LAMs[i].Destination,
-			name:  s.LAMs[i].Name,
-			place: place(s.LAMs[i].URL),
+		merge(successKey{
+			kind: "lam " + s.LAMs[i].Destination,
+			name: s.LAMs[i].Name,
+			url:  normalizeURL(s.LAMs[i].URL),
 		}, &s.LAMs[i].LastOK)
 	}
 	m.lastSuccess = known

@@ -7,17 +7,17 @@ import (
 	"scomconnector/poller/syncback"
 )
 
-// listedEnded is small, because the status is sent to each standby every two seconds.
-const listedEnded = 20
+// maxListedEnded is small, because the status is sent to each standby every two seconds.
+const maxListedEnded = 20
 
-func syncBack(s syncback.Status) v1.SyncBack {
+func apiSyncBack(s syncback.Status) v1.SyncBack {
 	undecided := slices.DeleteFunc(slices.Clone(s.Ended), func(d syncback.Difference) bool { return !d.Cause.NeedsDecision() })
 	others := slices.DeleteFunc(slices.Clone(s.Ended), func(d syncback.Difference) bool { return d.Cause.NeedsDecision() })
 	b := v1.SyncBack{
 		Destination: s.Destination, Fault: s.Fault, Compared: s.Compared, Uncompared: s.Uncompared, Unmatched: s.Unmatched,
 		Ended: len(s.Ended), Undecided: len(undecided), SampleKeys: s.SampleKeys,
 	}
-	for _, d := range append(undecided, others...)[:min(b.Ended, listedEnded)] {
+	for _, d := range append(undecided, others...)[:min(b.Ended, maxListedEnded)] {
 		e := v1.EndedAlert{Alert: d.Alert.String(), Cause: string(d.Cause), Why: d.Why, Undecided: d.Cause.NeedsDecision(), At: d.At.UTC()}
 		b.EndedAlerts = append(b.EndedAlerts, e)
 	}

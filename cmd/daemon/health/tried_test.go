@@ -17,7 +17,7 @@ func TestAServerThatHasDoneNothingIsNotOK(t *testing.T) {
 		{"failing", time.Time{}, "failing"},
 		{"unknown", time.Time{}, "unknown"},
 	} {
-		if got := tried(c.state, c.lastOK); got != c.want {
+		if got := provenState(c.state, c.lastOK); got != c.want {
 			t.Errorf("%s, %v: got %s, want %s", c.state, c.lastOK, got, c.want)
 		}
 	}

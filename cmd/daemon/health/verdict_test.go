@@ -33,7 +33,7 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 		return verdictInput{Snapshot: Snapshot{View: v, Cluster: h}}
 	}
 	running := func(p poller.Status) verdictInput {
-		return verdictInput{Snapshot: Snapshot{View: leading}, pipes: []poller.Status{p}}
+		return verdictInput{Snapshot: Snapshot{View: leading}, main: []poller.Status{p}}
 	}
 	for name, c := range map[string]struct {
 		in    verdictInput
@@ -71,7 +71,7 @@ func TestBothSidesAreNamedWhenBothAreAway(t *testing.T) {
 		ConsolesDownSince:       since,
 		SCOMErrorSummary:        "SCOM cannot be reached.",
 	}
-	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}, pipes: []poller.Status{away}}
+	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}, main: []poller.Status{away}}
 	got := New(since).verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}, in).Text
 	if !strings.Contains(got, away.DestinationErrorSummary) || !strings.Contains(got, away.SCOMErrorSummary) {
 		t.Errorf("got %q", got)
@@ -92,12 +92,12 @@ func TestWhatAMemberOfAnEtcdCouldDo(t *testing.T) {
 		if got.Part != part || got.Voter != (part == v1.PartReady) {
 			t.Errorf("got part %q, voter %v; want %q", got.Part, got.Voter, part)
 		}
-		got.LastContact = time.Now().Add(-inContact / 2)
+		got.LastContact = time.Now().Add(-maxContactAge / 2)
 		want := map[string]int{v1.PartReady: 0, v1.PartWithout: 1, v1.PartAway: 0}[part] // one just gone may be back at once
 		if list := memberFinding(got, true, true); len(list) != want {
 			t.Errorf("%s: got %+v", part, list)
 		}
-		got.LastContact = time.Now().Add(-2 * inContact)
+		got.LastContact = time.Now().Add(-2 * maxContactAge)
 		alone := explain(alert.CauseMemberDown, wording.Facts{Node: "secondary b", Alone: true})
 		if list := memberFinding(got, true, true); part == v1.PartAway && (len(list) != 1 || list[0].text != alone) {
 			t.Errorf("%s for long: got %+v", part, list)
@@ -107,7 +107,7 @@ func TestWhatAMemberOfAnEtcdCouldDo(t *testing.T) {
 
 func TestAMemberIsNamedWithItsRoleOnce(t *testing.T) {
 	for want, m := range map[string]v1.Member{"primary": {Node: "primary", Role: "Primary"}, "witness scomc3": {Node: "scomc3", Role: "Witness"}, "scomc4": {Node: "scomc4"}} {
-		if got := titled(m); got != want {
+		if got := labelWithRole(m); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -155,10 +155,10 @@ func TestAStandbyShowsTheLeadersHeadlineAndCause(t *testing.T) {
 	}
 	leader, s := New(time.Now()), v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}
 	view := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}
-	s.Verdict = leader.verdict(&s, verdictInput{Snapshot: Snapshot{View: view}, pipes: []poller.Status{down}})
+	s.Verdict = leader.verdict(&s, verdictInput{Snapshot: Snapshot{View: view}, main: []poller.Status{down}})
 	onStandby := func(r Report) v1.Verdict {
 		r.from, view.NodeID, view.Leading = "a", "b", false
-		return New(time.Now()).verdict(&v1.Status{Node: "b", Store: s.Store}, verdictInput{Snapshot: Snapshot{View: view}, leader: r})
+		return New(time.Now()).verdict(&v1.Status{Node: "b", Store: s.Store}, verdictInput{Snapshot: Snapshot{View: view}, leaderReport: r})
 	}
 	r := leader.Report(s)
 	got := onStandby(r)
@@ -179,7 +179,7 @@ func TestAParagraphBeginsWithACapitalUnlessItBeginsWithAName(t *testing.T) {
 		"no leader is known": "No leader is known.", "primary is down.": "primary is down.", "primary's disk is full": "primary's disk is full.",
 		"hook: down": "hook: down.", "etcd is down": "etcd is down.", "alerts/default is late": "alerts/default is late.",
 	} {
-		if got := paragraph(text, s); got != want {
+		if got := asSentence(text, s); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -56,9 +56,9 @@ func TestTheFirstLineNamesARefusedAlert(t *testing.T) {
 			st = stateOf(t, state.SetPipelines{Names: []string{"alerts/default"}, At: time.Now()}, state.Commit{Pipeline: "alerts/default", Parked: c.parked})
 		}
 		s := v1.Status{SetAside: v1.SetAside{Count: len(c.aside), Oldest: c.aside}}
-		s.Parked.Newest, s.Parked.Count = ParkedEntries(st, st.Pipelines(), newestParked, titleInEvent)
+		s.Parked.Newest, s.Parked.Count = ParkedEntries(st, st.Pipelines(), maxListedEntries, titleInEvent)
 		found := rejectionFindings(&s, st, true)
-		want := degraded(Key{Cause: c.cause}, c.want)
+		want := degradedFinding(Key{Cause: c.cause}, c.want)
 		if len(found) != 1 || found[0].level != v1.Degraded || !found[0].stillDelivering || found[0].Key != want.Key ||
 			found[0].text != want.text || found[0].remedy != want.remedy {
 			t.Errorf("%s: got %+v\nwant %+v", name, found, want)

@@ -12,14 +12,16 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// newestParked is how many parked entries of each kind a status has; lists of their own have the rest.
-const newestParked = 20
+// maxListedEntries limits each list of parked or retried entries in the status.
+const maxListedEntries = 20
 
-// TitleFunc finds the name, host and object of an alert that a pipeline retries or has parked. stored is its event, or else its row from SCOM.
+// TitleFunc returns the name, host and object of an alert that a pipeline retries or has parked.
+// stored holds its row from SCOM if isRow is set, and otherwise its event.
 type TitleFunc func(pipeline string, id alert.ID, stored io.Reader, isRow bool) (name, host, object string)
 
-// ParkedEntries lists the newest of what is parked in these pipelines, newest first, and counts all.
-func ParkedEntries(st *state.State, pipelines []state.PipelineInfo, most int, titles TitleFunc) (newest []v1.ParkedEntry, count int) {
+// ParkedEntries returns up to limit parked entries of the pipelines, newest first, and their total
+// count.
+func ParkedEntries(st *state.State, pipelines []state.PipelineInfo, limit int, titles TitleFunc) (newest []v1.ParkedEntry, count int) {
 	type entry struct {
 		pipeline string
 		state.Parked
@@ -32,13 +34,13 @@ func ParkedEntries(st *state.State, pipelines []state.PipelineInfo, most int, ti
 	}
 	slices.SortStableFunc(all, func(a, b entry) int { return b.At.Compare(a.At) })
 	newest = []v1.ParkedEntry{}
-	for _, e := range all[:min(len(all), most)] {
+	for _, e := range all[:min(len(all), limit)] {
 		newest = append(newest, ParkedEntry(e.pipeline, e.Parked, titles))
 	}
 	return newest, len(all)
 }
 
-// ParkedEntry is one entry of a pipeline, as the API shows it.
+// ParkedEntry converts a parked entry to its API form.
 func ParkedEntry(pipeline string, e state.Parked, titles TitleFunc) v1.ParkedEntry {
 	entry := v1.ParkedEntry{
 		Key: e.Key.String(), Pipeline: pipeline, At: e.At, Reason: e.Reason, LAM: e.Endpoint, Status: e.Status, Answer: e.ResponseText,
@@ -51,33 +53,33 @@ func ParkedEntry(pipeline string, e state.Parked, titles TitleFunc) v1.ParkedEnt
 	return entry
 }
 
-// retryingAlerts are the alerts that LAMs refuse and that are not parked yet.
+// retryingAlerts lists the alerts that a destination rejects and that are not parked yet.
 func retryingAlerts(pipes []Pipeline, titles TitleFunc) v1.SetAside {
-	s := v1.SetAside{Oldest: []v1.RefusedAlert{}}
+	retrying := v1.SetAside{Oldest: []v1.RefusedAlert{}}
 	for _, p := range pipes {
-		s.Count += p.Retrying
+		retrying.Count += p.Retrying
 		for _, r := range p.Rejected {
-			one := v1.RefusedAlert{
+			entry := v1.RefusedAlert{
 				Pipeline: p.Name, Alert: r.ID.String(), Since: r.Since, LAM: r.Endpoint, Status: r.HTTPStatus, Answer: r.ResponseText, Reason: r.Summary, Do: r.Remedy,
 			}
-			one.Name, one.Host, one.Object = titles(p.Name, r.ID, bytes.NewReader(r.Event), false)
-			s.Oldest = append(s.Oldest, one)
+			entry.Name, entry.Host, entry.Object = titles(p.Name, r.ID, bytes.NewReader(r.Event), false)
+			retrying.Oldest = append(retrying.Oldest, entry)
 		}
 	}
-	slices.SortStableFunc(s.Oldest, func(a, b v1.RefusedAlert) int { return a.Since.Compare(b.Since) })
-	s.Oldest = s.Oldest[:min(len(s.Oldest), newestParked)]
-	return s
+	slices.SortStableFunc(retrying.Oldest, func(a, b v1.RefusedAlert) int { return a.Since.Compare(b.Since) })
+	retrying.Oldest = retrying.Oldest[:min(len(retrying.Oldest), maxListedEntries)]
+	return retrying
 }
 
-// rejectionFindings name the alert that a LAM refuses, and what refuses it: first the alerts that are tried again by themselves, then
-// those that wait for a person.
+// rejectionFindings reports rejected alerts: first those that are being retried, then those that
+// are parked.
 func rejectionFindings(s *v1.Status, st *state.State, leading bool) []finding {
 	var out []finding
 	if leading && len(s.SetAside.Oldest) > 0 {
-		r, n := s.SetAside.Oldest[0], retriedAlerts(s.SetAside)
+		r, n := s.SetAside.Oldest[0], countRetriedAlerts(s.SetAside)
 		f := finding{Key: Key{Cause: alert.CauseRetrying}, level: v1.Degraded, stillDelivering: true}
 		f.logFields = []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said", r.Answer, "do", r.Do}
-		out = append(out, f.worded(wording.Facts{Count: n, Alert: r.Title(), Detail: r.Reason, Advice: r.Do}))
+		out = append(out, f.withWording(wording.Facts{Count: n, Alert: r.Title(), Detail: r.Reason, Advice: r.Do}))
 	}
 	if n := s.Parked.Count; n > 0 {
 		e := s.Parked.Newest[0]
@@ -85,14 +87,15 @@ func rejectionFindings(s *v1.Status, st *state.State, leading bool) []finding {
 		f.logFields = []any{
 			"count", n, "alert", e.Alert, "name", e.Name, "host", e.Host, "reason", e.Reason, "lam", e.LAM, "status", e.Status, "said", e.Answer, "key", e.Key,
 		}
-		out = append(out, f.worded(wording.Facts{Count: parkedAlerts(st), Alert: e.Title(), Detail: e.Reason}))
+		out = append(out, f.withWording(wording.Facts{Count: countParkedAlerts(st), Alert: e.Title(), Detail: e.Reason}))
 	}
 	return out
 }
 
-// retriedAlerts counts each alert once, however many versions and destinations it has. If the list is cut, only events can be counted.
-func retriedAlerts(s v1.SetAside) int {
-	if len(s.Oldest) == newestParked {
+// countRetriedAlerts counts each alert once, however many versions and destinations it has. If the
+// list is truncated, it counts events instead.
+func countRetriedAlerts(s v1.SetAside) int {
+	if len(s.Oldest) == maxListedEntries {
 		return s.Count
 	}
 	ids := map[string]bool{}
@@ -102,8 +105,8 @@ func retriedAlerts(s v1.SetAside) int {
 	return len(ids)
 }
 
-// parkedAlerts counts each alert once, too. A row without an id counts by its key.
-func parkedAlerts(st *state.State) int {
+// countParkedAlerts counts each parked alert once. A row without an ID counts by its key.
+func countParkedAlerts(st *state.State) int {
 	ids := map[alert.ID]bool{}
 	for _, p := range st.ActivePipelines() {
 		for _, e := range st.ParkedList(p.Name) {

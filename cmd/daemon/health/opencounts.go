@@ -12,12 +12,13 @@ import (
 	"scomconnector/poller/decide"
 )
 
-// keepPerEntry is how long a count is kept for each entry that it had to look at: 10 s for a full delivered map, and hardly at all at
-// most sites. A status is made every second, and for each open page.
-const keepPerEntry = 20 * time.Microsecond
+// cacheTimePerEntry is how long a count is cached for each entry that was scanned: 10 s for a full
+// delivered map, and almost no time at most sites. The status is computed every second, and for
+// each open page.
+const cacheTimePerEntry = 20 * time.Microsecond
 
-// openCounts are the numbers of open alerts at the destinations. The zero value is ready.
-// They include parked alerts.
+// openCounts caches the number of open alerts at each destination, including parked alerts. The
+// zero value is ready, and it is safe for concurrent use.
 type openCounts struct {
 	mu   sync.Mutex           // guards last
 	last map[string]openCount // by pipeline
@@ -28,7 +29,7 @@ type openCount struct {
 	expires time.Time
 }
 
-// fill sets the count of each pipeline of alerts. It is made from the replicated state, so it needs no leader.
+// fill sets Open in each pipeline of alerts. It uses the replicated state, so it needs no leader.
 func (c *openCounts) fill(pipelines []v1.Pipeline, st *state.State, cfg *settings.Cluster) {
 	if cfg == nil {
 		return
@@ -46,7 +47,7 @@ func (c *openCounts) fill(pipelines []v1.Pipeline, st *state.State, cfg *setting
 		if now := time.Now(); !now.Before(count.expires) {
 			lifeCycle := d.LifeCycle()
 			count.alerts = st.CountDelivered(name, func(v alert.Version) bool { return lifeCycle.IsOpen(decide.Known{Last: v, HasLast: true}) })
-			count.expires = now.Add(time.Duration(pipelines[i].Remembered) * keepPerEntry)
+			count.expires = now.Add(time.Duration(pipelines[i].Remembered) * cacheTimePerEntry)
 		}
 		next[name] = count
 		pipelines[i].Open = new(count.alerts)
