@@ -36,17 +36,19 @@ func (m *Monitor) backlogFindings(in verdictInput) []finding {
 		// The configured rate limit delays changes routinely, so it is a finding only once a change
 		// is overdue.
 		throttled := !p.Paced && now.Sub(p.RateLimitedSince) >= maxRoutineDelay
+		isOverdue := hasPassed(deadline) || hasPassed(p.OverdueAt)
 		switch {
-		case p.RateLimitedBy != "" && (throttled || hasPassed(deadline) || hasPassed(p.OverdueAt)):
+		case p.RateLimitedBy != "" && (throttled || isOverdue):
 			f := finding{Key: Key{
 				Area:    AreaOther,
 				Cause:   rateLimitCause(p),
 				Subject: p.Name,
 			}, level: v1.Degraded, stillDelivering: true}
-			f.server, f.destination = p.RateLimitedBy, destinationLabel(p)
+			f.server = p.RateLimitedBy
+			f.destination = destinationLabel(p)
 			out = append(out, f.withWording(wording.Facts{Detail: backlogText(p)}))
 		case p.Retrying > 0 || len(pipelineFindings(p)) > 0: // other findings name the cause
-		case p.Starting && !p.ReconcileFails && !now.Before(deadline) && (p.OverdueAt.IsZero() || now.Before(p.OverdueAt)):
+		case p.Starting && !p.ReconcileFails && !now.Before(deadline) && !isPastDeadline(p.OverdueAt, now):
 			out = append(out, firstReadFinding(p))
 		case hasPassed(deadline), p.Starting && deadline.IsZero():
 			f := finding{Key: Key{
@@ -72,7 +74,10 @@ func (a Assessment) IsStarting() bool {
 	return a.Key.faultKey() == startingKey || a.Key == relayedKey(alert.CauseLeaderReports, a.leader, startingKey)
 }
 
-func hasPassed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
+func hasPassed(deadline time.Time) bool { return isPastDeadline(deadline, time.Now()) }
+
+// isPastDeadline reports whether deadline is set and now has reached it.
+func isPastDeadline(deadline, now time.Time) bool { return !deadline.IsZero() && !now.Before(deadline) }
 
 // expectedPipelines returns the running pipelines or, while none runs, those that are about to
 // start.

@@ -97,7 +97,10 @@ func gradeOutages(cfg *settings.Cluster, findings []finding) {
 			if f.Area == AreaSCOM {
 				f.text = explain(alert.CauseDestinationUnusable, wording.Facts{Subject: all[index].Name, Detail: f.text})
 			}
-			f.level, f.onlyDestination, f.stillDelivering, f.text = v1.Degraded, "", true, human.Sentence(f.text)
+			f.level = v1.Degraded
+			f.onlyDestination = ""
+			f.stillDelivering = true
+			f.text = human.Sentence(f.text)
 		}
 	}
 }

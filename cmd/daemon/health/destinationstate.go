@@ -89,8 +89,11 @@ func destinationState(s *v1.Status, servers []v1.LAM, progress destinationProgre
 	if progress.onHold > 0 {
 		last = human.Number(progress.onHold) + " on hold · " + last
 	}
+	isDown := progress.phases[poller.PhaseDestinationDown] || progress.phases[phaseDestinationDown] ||
+		slices.ContainsFunc(failing, func(l v1.LAM) bool { return l.InUse })
+
 	switch {
-	case progress.phases[poller.PhaseDestinationDown] || progress.phases[phaseDestinationDown] || slices.ContainsFunc(failing, func(l v1.LAM) bool { return l.InUse }):
+	case isDown:
 		return v1.ConditionFailing, "Down", progress.backlogText()
 	case s.Leader == "":
 		return v1.ConditionCaution, "Waiting", s.WhyUnknown()
@@ -108,7 +111,7 @@ func destinationState(s *v1.Status, servers []v1.LAM, progress destinationProgre
 		return v1.ConditionCaution, "Retrying", progress.backlogText()
 	case progress.parked > 0:
 		return v1.ConditionCaution, "Rejected", human.Number(progress.parked) + " parked"
-	case progress.phases[poller.PhaseFirstRead] || progress.phases[poller.PhaseCatchingUp] || !progress.lagKnown || progress.moreWaiting || progress.waiting > 0 && progress.lag >= maxRoutineDelay:
+	case progress.isCatchingUp():
 		return v1.ConditionUnknown, "Catching up", progress.backlogText()
 	case progress.finding != "":
 		return v1.ConditionCaution, "Degraded", progress.finding
@@ -124,12 +127,20 @@ func destinationState(s *v1.Status, servers []v1.LAM, progress destinationProgre
 
 // destinationProgress sums up the pipelines of one destination.
 type destinationProgress struct {
-	running, lagKnown, moreWaiting, retrying, everSent bool
-	finding                                            string
-	waiting, queued, onHold, parked                    int
-	lag                                                time.Duration
-	lastSent                                           time.Time
-	phases                                             map[string]bool
+	running  bool            // some pipeline is running
+	retrying bool            // some pipeline retries rejected events
+	everSent bool            // the destination has accepted an event, under any leader
+	finding  string          // headline of the first finding that affects a pipeline
+	phases   map[string]bool // the pipelines' current phases
+	lastSent time.Time
+
+	lag         time.Duration
+	lagKnown    bool
+	waiting     int  // undelivered changes, without the queued ones
+	moreWaiting bool // SCOM may hold changes that were not read yet
+	queued      int  // changes that wait only for the configured rate limit
+	onHold      int  // alerts that HoldSeconds delays
+	parked      int
 }
 
 func sumProgress(s *v1.Status, pipelines []v1.Pipeline) destinationProgress {
@@ -157,7 +168,8 @@ func sumProgress(s *v1.Status, pipelines []v1.Pipeline) destinationProgress {
 		// Events are polled less often. If there is a pipeline of alerts too, their lag counts only
 		// outside the routine phases.
 		routine := p.Phase == poller.PhaseIdle || p.Phase == poller.PhasePolling
-		if p.Phase != "" && (!p.OfEvents() || !hasAlerts || !routine) {
+		ignoresLag := p.OfEvents() && hasAlerts && routine
+		if p.Phase != "" && !ignoresLag {
 			sum.lagKnown = sum.lagKnown && p.LagKnown
 			sum.moreWaiting = sum.moreWaiting || p.Flow.MoreWaiting
 			sum.lag = max(sum.lag, time.Duration(min(p.LagSeconds, 1e9)*float64(time.Second)))
@@ -169,6 +181,12 @@ func sumProgress(s *v1.Status, pipelines []v1.Pipeline) destinationProgress {
 		sum.retrying = sum.retrying || p.Retrying > 0 || listed
 	}
 	return sum
+}
+
+func (p destinationProgress) isCatchingUp() bool {
+	isReading := p.phases[poller.PhaseFirstRead] || p.phases[poller.PhaseCatchingUp]
+	isLate := p.waiting > 0 && p.lag >= maxRoutineDelay
+	return isReading || !p.lagKnown || p.moreWaiting || isLate
 }
 
 // backlogText describes how many changes wait, and for how long.

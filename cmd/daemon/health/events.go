@@ -124,7 +124,10 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 	case receiver.SCOMTries > 0, events.SCOMLastTry.Before(receiver.SCOMRecovered): // an outage of all of SCOM has its own alarm
 		return nil
 	}
-	alarm.Raised, alarm.Headline, alarm.LastTry = true, alert.CauseEventsUnread.Headline(events.SCOMCause, events.SCOMConsole), events.SCOMLastTry
+
+	alarm.Raised = true
+	alarm.Headline = alert.CauseEventsUnread.Headline(events.SCOMCause, events.SCOMConsole)
+	alarm.LastTry = events.SCOMLastTry
 	// Only a destination with events gets this alarm, so there may be no other recipient.
 	alarm.DestinationOnly = events.SCOMCause.IsAboutGroups() || !slices.ContainsFunc(cfg.EventPipelines(), settings.Destination.GetsAlarms)
 	alarm.Text = row.Alarm.Fill(wording.Facts{

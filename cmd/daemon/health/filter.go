@@ -49,7 +49,8 @@ func (f *filterTotals) update(text string, c poller.FilterCounts) v1.Filtered {
 		*f = filterTotals{text: text, current: v1.Filtered{Since: c.Since}}
 	}
 	if !f.runSince.Equal(c.Since) {
-		f.runSince, f.earlier = c.Since, f.current
+		f.runSince = c.Since
+		f.earlier = f.current
 	}
 	f.current.Passed = f.earlier.Passed + c.Passed
 	f.current.Held = max(f.earlier.Held, c.Filtered)

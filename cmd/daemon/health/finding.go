@@ -128,7 +128,10 @@ func (f finding) withWording(facts wording.Facts) finding {
 	facts.Reason, facts.Advice = f.reason.Wording().Headline.Fill(facts), cmp.Or(facts.Advice, f.reason.RemedyAt(cmp.Or(facts.Server, facts.Subject)))
 
 	row := f.Cause.Wording()
-	f.headline, f.text, f.remedy, f.logText = row.Headline.Fill(facts), row.Explanation.Fill(facts), row.Action.Fill(facts), row.Log.Fill(facts)
+	f.headline = row.Headline.Fill(facts)
+	f.text = row.Explanation.Fill(facts)
+	f.remedy = row.Action.Fill(facts)
+	f.logText = row.Log.Fill(facts)
 	f.topic = cmp.Or(f.reason.Wording().Name, f.impasse.Cause().Wording().Name, row.Name)
 	f.endedLogText = cmp.Or(row.OverLog.Fill(facts), f.faultKey().Cause.Wording().OverLog.Fill(facts))
 

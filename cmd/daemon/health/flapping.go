@@ -27,7 +27,8 @@ func flapFindings(v cluster.View, node *settings.Node) []finding {
 	newest := time.Time{}
 	for _, c := range v.State.LeaderChanges() {
 		cause := cluster.Cause(c.Cause)
-		if time.Since(c.At) < flapWindow && (cause == cluster.CauseLeaderLost || cause == cluster.CauseReelected || cause == cluster.CauseTakeover) {
+		isUnplanned := cause == cluster.CauseLeaderLost || cause == cluster.CauseReelected || cause == cluster.CauseTakeover
+		if time.Since(c.At) < flapWindow && isUnplanned {
 			count++
 			newest = later(newest, c.At)
 		}

@@ -34,7 +34,8 @@ func ExplainNoLeader(v cluster.View) (explanation, remedy string) {
 func NoLeaderAlarmText(v cluster.View, node *settings.Node, since time.Time) string {
 	explanation, remedy := ExplainNoLeader(v)
 	for _, f := range flapFindings(v, node) {
-		explanation, remedy = explanation+". "+trimPeriod(f.text), f.remedy
+		explanation += ". " + trimPeriod(f.text)
+		remedy = f.remedy
 	}
 	return alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
 		Time: since.UTC().Format(alarmTimeLayout), Node: v.NodeID, Detail: explanation, Advice: remedy,
@@ -82,7 +83,8 @@ func noLeaderReasonOf(v cluster.View) noLeaderReason {
 	case v.Alarm != "":
 		reason.explanation = wording.AlsoAlarm.Fill(wording.Facts{Subject: reason.explanation, Detail: v.Alarm})
 	}
-	reason.absentNodes, reason.alarms = fmt.Sprint(roll.unreachable, roll.inMaintenance), v.AlarmCounts
+	reason.absentNodes = fmt.Sprint(roll.unreachable, roll.inMaintenance)
+	reason.alarms = v.AlarmCounts
 	return reason
 }
 

@@ -56,8 +56,9 @@ var localImpasses = []cluster.Impasse{
 // notFollowingReason explains why this node does not follow the given leader.
 func notFollowingReason(v cluster.View, leader string) noLeaderReason {
 	member, _ := v.Member(leader)
+	remedyApplies := member.Fault == "" || slices.Contains(localImpasses, v.Impasse)
 	switch {
-	case v.Remedy != "" && (member.Fault == "" || slices.Contains(localImpasses, v.Impasse)):
+	case v.Remedy != "" && remedyApplies:
 		return noLeaderReason{dedupKey: dedupKey{impasse: v.Impasse}, explanation: v.WaitingFor, remedy: v.Remedy}
 	case member.Fault == "" && v.WaitingFor != "":
 		return newNoLeaderReason(v.WaitingFor, cluster.Advice{Impasse: cluster.ImpasseTransient})

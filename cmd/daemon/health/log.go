@@ -211,7 +211,8 @@ func findingsToLog(assessment Assessment) []finding {
 	var all []finding
 	stopped := map[Area]bool{}
 	for _, f := range assessment.findings {
-		if f.loggedElsewhere || !assessment.leading && f.Area != AreaNode {
+		isLeadersToLog := !assessment.leading && f.Area != AreaNode
+		if f.loggedElsewhere || isLeadersToLog {
 			continue
 		}
 		all = append(all, f)
@@ -221,9 +222,10 @@ func findingsToLog(assessment Assessment) []finding {
 	slices.SortStableFunc(all, func(a, b finding) int { return levelRank[b.level] - levelRank[a.level] })
 	seen := map[Key]bool{}
 	return slices.DeleteFunc(all, func(f finding) bool {
-		same := seen[f.logKey()] || f.level != v1.Stopped && f.Area != AreaOther && f.Area != AreaNode && stopped[f.Area]
+		isDuplicate := seen[f.logKey()]
+		isHiddenByOutage := f.level != v1.Stopped && f.Area != AreaOther && f.Area != AreaNode && stopped[f.Area]
 		seen[f.logKey()] = true
-		return same
+		return isDuplicate || isHiddenByOutage
 	})
 }
 
@@ -262,8 +264,10 @@ func (l *FindingLogger) track(now time.Time, f finding) {
 		fault.occurrences++
 	}
 	fault.setActive(now, true)
-	if !f.since.IsZero() && (f.since.Before(fault.beganAt) || fault.lastLine != lineActive) {
-		fault.beganAt = f.since
+	if !f.since.IsZero() {
+		if f.since.Before(fault.beganAt) || fault.lastLine != lineActive {
+			fault.beganAt = f.since
+		}
 	}
 
 	if variant := (faultVariant{level: f.level, cause: f.Cause, dedupKey: f.dedupKey}); variant != fault.variant {
@@ -289,6 +293,8 @@ func (l *FindingLogger) logIfChanged(now time.Time, fault *trackedFault, assessm
 	if stateAge >= repeatInterval {
 		fault.bursts = 0
 	}
+
+	nothingToReport := fault.occurrences == 0 || fault.tries == 0 // no recurrence, or no failed attempt
 	switch {
 	case fault.lastLine == lineFlapping && !isStable:
 		if fault.occurrences > 0 && now.Sub(fault.loggedAt) >= repeatInterval {
@@ -299,7 +305,7 @@ func (l *FindingLogger) logIfChanged(now time.Time, fault *trackedFault, assessm
 		if !fault.loggedRecently(now) {
 			l.logFault(now, fault, lineActive, assessment)
 		}
-	case !fault.active && fault.lastLine == lineEnded && (fault.occurrences == 0 || fault.tries == 0): // nothing, or nobody has tried anything in vain
+	case !fault.active && fault.lastLine == lineEnded && nothingToReport:
 		fault.occurrences = 0
 	case fault.lines >= maxLinesPerBurst && fault.lastLine != lineFlapping:
 		l.logFault(now, fault, lineFlapping, assessment)
@@ -347,7 +353,8 @@ func (l *FindingLogger) logFault(now time.Time, fault *trackedFault, kind lineKi
 // quietPeriod, or its line is older than repeatInterval.
 func (t *trackedFault) loggedRecently(now time.Time) bool {
 	at, ok := t.loggedVariants[t.variant]
-	return t.lastLoggedVariant == t.variant || ok && now.Sub(t.variantSince) < quietPeriod && now.Sub(at) < repeatInterval || len(t.loggedVariants) >= maxLoggedVariants
+	isAlternating := ok && now.Sub(t.variantSince) < quietPeriod && now.Sub(at) < repeatInterval
+	return t.lastLoggedVariant == t.variant || isAlternating || len(t.loggedVariants) >= maxLoggedVariants
 }
 
 // activeLine returns the log line for an active fault, worded like the verdict.
@@ -433,7 +440,8 @@ func (l *FindingLogger) observeHealthy(now time.Time, assessment Assessment, num
 			return // the fault's end must be logged first
 		}
 	}
-	if numFindings > 0 && (assessment.leading || assessment.leader == "") || state.loggedCause == state.cause || now.Sub(state.since) < logDelay {
+	hasOwnFault := numFindings > 0 && (assessment.leading || assessment.leader == "")
+	if hasOwnFault || state.loggedCause == state.cause || now.Sub(state.since) < logDelay {
 		return
 	}
 	// A backlog that keeps recurring is logged only once per repeatInterval.

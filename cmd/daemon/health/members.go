@@ -54,9 +54,12 @@ func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 			Cause:   alert.CauseSpareEndpointDown,
 			Subject: l.Name,
 		}, level: v1.Degraded, stillDelivering: true}
-		f.server, f.destination = l.Name, lamDestinationLabel(l.Destination)
+		f.server = l.Name
+		f.destination = lamDestinationLabel(l.Destination)
 		if i := slices.IndexFunc(endpoints, func(o Endpoint) bool { return o.Destination == l.Destination && o.Name == l.Name }); i >= 0 {
-			f.reason, f.httpStatus, f.logFields = endpoints[i].Cause, endpoints[i].HTTPStatus, responseLogFields(endpoints[i].ResponseText)
+			f.reason = endpoints[i].Cause
+			f.httpStatus = endpoints[i].HTTPStatus
+			f.logFields = responseLogFields(endpoints[i].ResponseText)
 		}
 		out = append(out, f.withWording(wording.Facts{Time: clockTime(l.LastFailed), Detail: l.Brief, Answer: l.LastError, Advice: l.Do}))
 	}
@@ -98,24 +101,30 @@ func etcdFindings(s *v1.Status, endpoints []cluster.EtcdEndpoint) []finding {
 // a pair, its text includes the effect of a second loss.
 func memberFinding(m v1.Member, isPair, usesEtcd bool) []finding {
 	f := finding{Key: Key{Subject: m.Node}, level: v1.Degraded, stillDelivering: true}
+	isRaftPair := isPair && !usesEtcd
+	wasDroppedFromPair := isRaftPair && !m.Voter && m.Fault != ""
 	switch {
 	case m.Retired != "":
 		return nil // see membershipFindings
 	case m.Role == "":
 		f.Cause = alert.CauseMemberUnlisted
-	case time.Since(m.LastContact) >= maxContactAge || isPair && !usesEtcd && !m.Voter && m.Fault != "":
-		f.Cause, f.since, f.logFields = alert.CauseMemberDown, m.LastContact, responseLogFields(m.Fault)
+	case time.Since(m.LastContact) >= maxContactAge || wasDroppedFromPair:
+		f.Cause = alert.CauseMemberDown
+		f.since = m.LastContact
+		f.logFields = responseLogFields(m.Fault)
 		if m.Maintenance {
 			f.Cause = alert.CauseMemberInMaintenance
 		}
 	case m.Part == v1.PartWithout:
 		f.Cause = alert.CauseMemberWithoutEtcd
-	case isPair && !usesEtcd && !m.Voter:
+	case isRaftPair && !m.Voter:
 		f.Cause = alert.CauseMemberWithoutVote
 	default:
 		return nil
 	}
-	return []finding{f.withWording(wording.Facts{Node: labelWithRole(m), Alone: isPair && !usesEtcd || m.Part == v1.PartWithout || m.Part == v1.PartAway})}
+
+	leaderIsAlone := isRaftPair || m.Part == v1.PartWithout || m.Part == v1.PartAway
+	return []finding{f.withWording(wording.Facts{Node: labelWithRole(m), Alone: leaderIsAlone})}
 }
 
 // slowWarnings warns if this node's machine stalls and, on the leader, if another member's does.

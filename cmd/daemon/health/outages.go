@@ -159,10 +159,16 @@ func (m *Monitor) firstPollFindings(p poller.Status, lastResponse, now time.Time
 // term may have something to post and has not posted yet. m.mu must be held.
 func (m *Monitor) inheritedDestinationOutage(p poller.Status, now time.Time) []finding {
 	old, known := m.outages[destinationKey(p.Name)]
-	if !known || now.Sub(old.lastSeen) >= maxOutageGap || !p.PollsFailingSince.IsZero() || !p.ConsolesDownSince.IsZero() ||
-		!p.DestinationDownSince.IsZero() || !p.LastSent.IsZero() || !p.LastPoll.IsZero() && p.Undelivered == 0 {
+	if !known || now.Sub(old.lastSeen) >= maxOutageGap {
 		return nil
 	}
+	scomFails := !p.PollsFailingSince.IsZero() || !p.ConsolesDownSince.IsZero()
+	hasPosted := !p.DestinationDownSince.IsZero() || !p.LastSent.IsZero()
+	hasNothingToPost := !p.LastPoll.IsZero() && p.Undelivered == 0
+	if scomFails || hasPosted || hasNothingToPost {
+		return nil
+	}
+
 	old.finding.since = old.since
 	return []finding{old.finding}
 }

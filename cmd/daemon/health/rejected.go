@@ -76,7 +76,8 @@ func retryingAlerts(pipes []Pipeline, titles TitleFunc) v1.SetAside {
 func rejectionFindings(s *v1.Status, st *state.State, leading bool) []finding {
 	var out []finding
 	if leading && len(s.SetAside.Oldest) > 0 {
-		r, n := s.SetAside.Oldest[0], countRetriedAlerts(s.SetAside)
+		r := s.SetAside.Oldest[0]
+		n := countRetriedAlerts(s.SetAside)
 		f := finding{Key: Key{Cause: alert.CauseRetrying}, level: v1.Degraded, stillDelivering: true}
 		f.logFields = []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said", r.Answer, "do", r.Do}
 		out = append(out, f.withWording(wording.Facts{Count: n, Alert: r.Title(), Detail: r.Reason, Advice: r.Do}))

@@ -89,8 +89,11 @@ func (b PipelineBlocker) finding() finding {
 	}
 	facts := wording.Facts{Subject: b.Subject}
 	if fault, ok := alert.FaultOf(b.Err); ok && b.Cause == alert.CauseSCOMDownAtStart {
-		f.Area, f.reason, f.logFields = AreaSCOM, fault.Cause, responseLogFields(fault.Err.Error())
-		facts.Detail, facts.Answer = fault.Summary, fault.Err.Error()
+		f.Area = AreaSCOM
+		f.reason = fault.Cause
+		f.logFields = responseLogFields(fault.Err.Error())
+		facts.Detail = fault.Summary
+		facts.Answer = fault.Err.Error()
 	} else if b.Err != nil {
 		facts.Detail = b.Err.Error()
 	}

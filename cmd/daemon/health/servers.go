@@ -116,7 +116,9 @@ func withRejectedAccount(next v1.NextTry, rejected []scom.RejectedAccount) v1.Ne
 	}
 	// The next console to be queried need not be the one that rejected the account.
 	r := rejected[max(0, slices.IndexFunc(rejected, func(r scom.RejectedAccount) bool { return r.Console == next.Name }))]
-	next.Account, next.At, next.LogOn = r.Account, later(next.At, r.Until.UTC()), r.NextLogOnNumber()
+	next.Account = r.Account
+	next.At = later(next.At, r.Until.UTC())
+	next.LogOn = r.NextLogOnNumber()
 	return next
 }
 
