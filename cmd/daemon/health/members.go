@@ -185,33 +185,3 @@ func labelWithRole(m v1.Member) string {
 	}
 	return strings.TrimSpace(strings.ToLower(m.Role) + " " + m.Label())
 }
-
-// senderFindings reports the latest sender of close requests that lacks the right token.
-func (in *Snapshot) senderFindings(hasLAM bool) []finding {
-	i := slices.IndexFunc(in.RejectedSenders, func(s v1.RefusedSender) bool { return s.Blocked })
-	if i < 0 {
-		return nil
-	}
-	s := in.RejectedSenders[i]
-	f := finding{Key: Key{Cause: alert.CauseSenderBlocked}, level: v1.Degraded, stillDelivering: true, alsoWarning: true}
-	facts := wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node}
-	f = f.withWording(facts)
-	if !hasLAM {
-		f.remedy = f.Cause.Wording().NonLAMAction.Fill(facts)
-	}
-	return []finding{f}
-}
-
-// lostCloseFindings reports rejected close requests whose alerts are still open. It persists after
-// the sender is repaired.
-func (in *Snapshot) lostCloseFindings() []finding {
-	if len(in.LostCloses) == 0 {
-		return nil
-	}
-	var latest []string
-	for _, id := range in.LostCloses[:min(3, len(in.LostCloses))] {
-		latest = append(latest, id.String())
-	}
-	f := finding{Key: Key{Cause: alert.CauseClosesLost}, level: v1.Degraded, stillDelivering: true, alsoWarning: true}
-	return []finding{f.withWording(wording.Facts{Count: len(in.LostCloses), Detail: strings.Join(latest, ", ")})}
-}
