@@ -39,11 +39,11 @@ func (m *Monitor) backlogFindings(in verdictInput) []finding {
 		isOverdue := hasPassed(deadline) || hasPassed(p.OverdueAt)
 		switch {
 		case p.RateLimitedBy != "" && (throttled || isOverdue):
-			f := finding{Key: Key{
-				Area:    AreaOther,
-				Cause:   rateLimitCause(p),
-				Subject: p.Name,
-			}, level: v1.Degraded, stillDelivering: true}
+			f := finding{
+				Key:             Key{Area: AreaOther, Cause: rateLimitCause(p), Subject: p.Name},
+				level:           v1.Degraded,
+				stillDelivering: true,
+			}
 			f.server = p.RateLimitedBy
 			f.destination = destinationLabel(p)
 			out = append(out, f.withWording(wording.Facts{Detail: backlogText(p)}))
@@ -51,11 +51,12 @@ func (m *Monitor) backlogFindings(in verdictInput) []finding {
 		case p.Starting && !p.ReconcileFails && !now.Before(deadline) && !isPastDeadline(p.OverdueAt, now):
 			out = append(out, firstReadFinding(p))
 		case hasPassed(deadline), p.Starting && deadline.IsZero():
-			f := finding{Key: Key{
-				Area:    AreaOther,
-				Cause:   alert.CauseOverdue,
-				Subject: p.Name,
-			}, level: v1.Degraded, stillDelivering: true, destination: destinationLabel(p)}
+			f := finding{
+				Key:             Key{Area: AreaOther, Cause: alert.CauseOverdue, Subject: p.Name},
+				level:           v1.Degraded,
+				stillDelivering: true,
+				destination:     destinationLabel(p),
+			}
 			out = append(out, f.withWording(wording.Facts{Detail: delayText(p)}))
 		}
 	}
@@ -65,7 +66,12 @@ func (m *Monitor) backlogFindings(in verdictInput) []finding {
 // firstReadFinding reports that a pipeline is in its first read. It is not logged, because every
 // start includes a first read.
 func firstReadFinding(p poller.Status) finding {
-	f := finding{Key: Key{Cause: alert.CauseFirstRead}, level: v1.Degraded, loggedElsewhere: true, destination: destinationLabel(p)}
+	f := finding{
+		Key:             Key{Cause: alert.CauseFirstRead},
+		level:           v1.Degraded,
+		loggedElsewhere: true,
+		destination:     destinationLabel(p),
+	}
 	return f.withWording(wording.Facts{Subject: p.Name, Detail: delayText(p)})
 }
 

@@ -69,7 +69,12 @@ func (in *Snapshot) httpsFindings() []finding {
 	for _, c := range in.Certificates {
 		if hasPassed(c.HTTPSExpiresAt) {
 			c.ExpiresAt = c.HTTPSExpiresAt
-			f := finding{Key: Key{Cause: alert.CauseHTTPSExpired}, level: v1.Degraded, since: c.ExpiresAt, stillDelivering: true}
+			f := finding{
+				Key:             Key{Cause: alert.CauseHTTPSExpired},
+				level:           v1.Degraded,
+				since:           c.ExpiresAt,
+				stillDelivering: true,
+			}
 			return []finding{f.withWording(wording.Facts{Node: in.Node.NodeID, Detail: c.expiryText(time.Now()), Advice: c.renewalAdvice()})}
 		}
 	}

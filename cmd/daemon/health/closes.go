@@ -16,21 +16,32 @@ func closeFindings(s *v1.Status, in verdictInput) []finding {
 		out = append(out, degradedFinding(Key{Cause: alert.CauseClosesBlocked}, wording.Facts{Detail: in.Writeback.Blocked}))
 	}
 	if in.Writeback.Error != "" && s.Outbox.Pending > 0 {
-		f := finding{Key: Key{
-			Area:    AreaSCOM,
-			Cause:   alert.CauseClosesWait,
-			Subject: "",
-		}, level: v1.Degraded, since: in.Writeback.Since}
+		f := finding{
+			Key:   Key{Area: AreaSCOM, Cause: alert.CauseClosesWait},
+			level: v1.Degraded,
+			since: in.Writeback.Since,
+		}
 		f.reason = in.Writeback.Cause
 		out = append(out, f.withWording(wording.Facts{Count: s.Outbox.Pending, Detail: in.Writeback.Error}))
 	}
 
 	for _, back := range in.SyncBacks {
 		if back.Cause == alert.CauseSyncBackFindsNothing {
-			f := finding{Key: Key{Cause: back.Cause, Subject: back.Destination}, level: v1.Degraded, stillDelivering: true, alsoWarning: true}
+			f := finding{
+				Key:             Key{Cause: back.Cause, Subject: back.Destination},
+				level:           v1.Degraded,
+				stillDelivering: true,
+				alsoWarning:     true,
+			}
 			out = append(out, f.withWording(wording.Facts{}))
 		} else if back.Fault != "" {
-			f := finding{Key: Key{Cause: alert.CauseSyncBack, Subject: back.Destination}, level: v1.Degraded, since: back.Since, stillDelivering: true, alsoWarning: true}
+			f := finding{
+				Key:             Key{Cause: alert.CauseSyncBack, Subject: back.Destination},
+				level:           v1.Degraded,
+				since:           back.Since,
+				stillDelivering: true,
+				alsoWarning:     true,
+			}
 			f.reason = back.Cause
 			out = append(out, f.withWording(wording.Facts{Detail: back.Fault}))
 		}
@@ -61,7 +72,12 @@ func (in *Snapshot) senderFindings(hasLAM bool) []finding {
 		return nil
 	}
 	s := in.RejectedSenders[i]
-	f := finding{Key: Key{Cause: alert.CauseSenderBlocked}, level: v1.Degraded, stillDelivering: true, alsoWarning: true}
+	f := finding{
+		Key:             Key{Cause: alert.CauseSenderBlocked},
+		level:           v1.Degraded,
+		stillDelivering: true,
+		alsoWarning:     true,
+	}
 	facts := wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node}
 	f = f.withWording(facts)
 	if !hasLAM {
@@ -80,6 +96,11 @@ func (in *Snapshot) lostCloseFindings() []finding {
 	for _, id := range in.LostCloses[:min(3, len(in.LostCloses))] {
 		latest = append(latest, id.String())
 	}
-	f := finding{Key: Key{Cause: alert.CauseClosesLost}, level: v1.Degraded, stillDelivering: true, alsoWarning: true}
+	f := finding{
+		Key:             Key{Cause: alert.CauseClosesLost},
+		level:           v1.Degraded,
+		stillDelivering: true,
+		alsoWarning:     true,
+	}
 	return []finding{f.withWording(wording.Facts{Count: len(in.LostCloses), Detail: strings.Join(latest, ", ")})}
 }

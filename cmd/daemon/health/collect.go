@@ -67,7 +67,7 @@ const minFreeBytes = 512 << 20
 // storeFindings reports a failed store, or a lack of space in DataDir.
 func storeFindings(s *v1.Status, in verdictInput) []finding {
 	if fault := in.Cluster.StoreFault; fault != "" {
-		f := finding{Key: Key{Area: AreaNode, Cause: alert.CauseStoreFailed, Subject: ""}, level: v1.Stopped}
+		f := finding{Key: Key{Area: AreaNode, Cause: alert.CauseStoreFailed}, level: v1.Stopped}
 		if in.View.Leader != "" && !in.View.Leading { // the cluster continues without this node
 			f.level = v1.Degraded
 			f.Cause = alert.CauseStandbyStoreFailed
@@ -75,11 +75,7 @@ func storeFindings(s *v1.Status, in verdictInput) []finding {
 		return []finding{f.withWording(wording.Facts{Leader: in.View.Leader, Detail: fault})}
 	}
 	if free := s.Store.FreeBytes; free >= 0 && free < minFreeBytes {
-		return []finding{degradedFinding(Key{
-			Area:    AreaNode,
-			Cause:   alert.CauseDiskLow,
-			Subject: "",
-		}, wording.Facts{Count: int(free >> 20)})}
+		return []finding{degradedFinding(Key{Area: AreaNode, Cause: alert.CauseDiskLow}, wording.Facts{Count: int(free >> 20)})}
 	}
 	return nil
 }
@@ -166,22 +162,14 @@ func pipelineFindings(p poller.Status) []finding {
 	}
 
 	if p.Vanished > 0 {
-		out = append(out, degradedFinding(Key{
-			Area:    AreaOther,
-			Cause:   alert.CauseVanished,
-			Subject: p.Name,
-		}, wording.Facts{Count: p.Vanished}))
+		out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseVanished, Subject: p.Name}, wording.Facts{Count: p.Vanished}))
 	}
 	if l := p.Lookups; l.LongestWait >= maxRoutineDelay {
 		facts := wording.Facts{Count: len(l.Waiting), Sent: l.SentWithout, Alert: l.Example.String(), Detail: l.Error}
 		out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseLookupsDelayed, Subject: p.Name}, facts))
 	}
 	if p.Unrepeated > 0 {
-		out = append(out, degradedFinding(Key{
-			Area:    AreaOther,
-			Cause:   alert.CauseUnrepeated,
-			Subject: p.Name,
-		}, wording.Facts{Count: p.Unrepeated, Receiver: p.Receiver}))
+		out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseUnrepeated, Subject: p.Name}, wording.Facts{Count: p.Unrepeated, Receiver: p.Receiver}))
 	}
 	out = append(out, missingGroupFindings(p)...)
 	return append(out, unknownHostFindings(p)...)

@@ -52,11 +52,12 @@ func (c *cutOffDetector) findings(in verdictInput) []finding {
 	if !isCutOff {
 		return nil
 	}
-	f := finding{Key: Key{
-		Area:    AreaNode,
-		Cause:   alert.CauseLeaderUnreachable,
-		Subject: "",
-	}, level: v1.Degraded, since: stall.Since, notReadyReason: stall.Text}
+	f := finding{
+		Key:            Key{Area: AreaNode, Cause: alert.CauseLeaderUnreachable},
+		level:          v1.Degraded,
+		since:          stall.Since,
+		notReadyReason: stall.Text,
+	}
 	leader, _ := in.View.Member(c.leader)
 	f.server = c.leader
 	f.link = leader.Unreachable.Cause

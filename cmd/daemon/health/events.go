@@ -73,11 +73,11 @@ func eventFindings(events, alerts []poller.Status) []finding {
 		}
 
 		if p.Blocked != "" {
-			f := finding{Key: Key{
-				Area:    AreaOther,
-				Cause:   alert.CauseEventsBlocked,
-				Subject: p.Name,
-			}, level: v1.Degraded, stillDelivering: true}
+			f := finding{
+				Key:             Key{Area: AreaOther, Cause: alert.CauseEventsBlocked, Subject: p.Name},
+				level:           v1.Degraded,
+				stillDelivering: true,
+			}
 			f.reason = p.BlockedCause
 			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.Blocked), Advice: p.BlockedRemedy}))
 		}

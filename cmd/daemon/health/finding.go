@@ -53,7 +53,7 @@ func (k Key) logKey() Key {
 	}
 }
 
-var eventsLogKey = Key{Area: AreaSCOM, Cause: alert.CauseEventsUnread, Subject: ""}
+var eventsLogKey = Key{Area: AreaSCOM, Cause: alert.CauseEventsUnread}
 
 func scomKey(pipeline string) Key {
 	return Key{Area: AreaSCOM, Cause: alert.CauseSCOMDown, Subject: pipeline}
@@ -76,7 +76,7 @@ func decodeKey(encoded string) Key {
 	case alert.CauseDestinationDown:
 		return destinationKey(subject)
 	case alert.CauseNoAlertsVisible:
-		return Key{Area: AreaSCOM, Cause: alert.CauseNoAlertsVisible, Subject: ""}
+		return Key{Area: AreaSCOM, Cause: alert.CauseNoAlertsVisible}
 	}
 	return Key{Cause: alert.Cause(encoded)}
 }

@@ -45,5 +45,5 @@ func flapFindings(v cluster.View, node *settings.Node) []finding {
 		cause = alert.CauseFlappingRelaxed
 	}
 	facts := wording.Facts{Count: count, Duration: fmt.Sprintf("%d minutes", flapWindow/time.Minute), Detail: node.Timing}
-	return []finding{degradedFinding(Key{Area: AreaNode, Cause: cause, Subject: ""}, facts)}
+	return []finding{degradedFinding(Key{Area: AreaNode, Cause: cause}, facts)}
 }

@@ -61,29 +61,29 @@ func newNoLeaderReason(explanation string, a cluster.Advice) noLeaderReason {
 // noLeaderReasonOf determines why no leader delivers. A cluster alarm that is not the cause, such
 // as a nearly full disk, is appended to the explanation.
 func noLeaderReasonOf(v cluster.View) noLeaderReason {
-	roll := takeCensus(v)
+	census := takeCensus(v)
 	var reason noLeaderReason
 	switch {
 	case v.Stall.Text != "":
 		return noLeaderReason{dedupKey: dedupKey{impasse: v.Stall.Impasse}, explanation: v.Stall.Text, remedy: v.Stall.Remedy}
 	case v.Leader != "":
-		reason = roll.reasonWithLeader(v.Leader)
+		reason = census.reasonWithLeader(v.Leader)
 	case v.Remedy != "":
 		reason = noLeaderReason{dedupKey: dedupKey{impasse: v.Impasse}, explanation: trimPeriod(v.WaitingFor), remedy: v.Remedy}
 	default:
-		reason = roll.reasonWithoutLeader(v.TakeoverPreview)
+		reason = census.reasonWithoutLeader(v.TakeoverPreview)
 		reason.explanation = cmp.Or(trimPeriod(v.WaitingFor), reason.explanation)
 	}
 
 	switch {
-	case roll.certRemedy != "" && slices.Contains(noContactImpasses, reason.impasse):
-		reason = newNoLeaderReason(v.Alarm, cluster.Advice{Impasse: cluster.ImpasseCertificate, Detail: roll.certRemedy})
+	case census.certRemedy != "" && slices.Contains(noContactImpasses, reason.impasse):
+		reason = newNoLeaderReason(v.Alarm, cluster.Advice{Impasse: cluster.ImpasseCertificate, Detail: census.certRemedy})
 	case v.Leader == "" && v.WaitingIsAlarm:
 		reason.explanation = v.Alarm
 	case v.Alarm != "":
 		reason.explanation = wording.AlsoAlarm.Fill(wording.Facts{Subject: reason.explanation, Detail: v.Alarm})
 	}
-	reason.absentNodes = fmt.Sprint(roll.unreachable, roll.inMaintenance)
+	reason.absentNodes = fmt.Sprint(census.unreachable, census.inMaintenance)
 	reason.alarms = v.AlarmCounts
 	return reason
 }

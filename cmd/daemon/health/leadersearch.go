@@ -24,11 +24,11 @@ func noLeaderFinding(s *v1.Status, in verdictInput) finding {
 	view := in.View
 	if id := in.LeaderSearch.Leader; id != "" {
 		reason := notFollowingReason(view, id)
-		f := finding{Key: Key{
-			Area:    AreaNode,
-			Cause:   alert.CauseLeaderElsewhere,
-			Subject: "",
-		}, dedupKey: reason.dedupKey, level: v1.Degraded}
+		f := finding{
+			Key:      Key{Area: AreaNode, Cause: alert.CauseLeaderElsewhere},
+			dedupKey: reason.dedupKey,
+			level:    v1.Degraded,
+		}
 		f.server = id
 		f.notReadyReason = "it has lost contact with the leader, " + id
 		return f.withWording(wording.Facts{Leader: id, Detail: human.Sentence(reason.explanation), Advice: reason.remedy})
@@ -36,11 +36,12 @@ func noLeaderFinding(s *v1.Status, in verdictInput) finding {
 
 	reason := noLeaderReasonOf(view)
 	if in.LeaderSearch.InProgress {
-		f := finding{Key: Key{
-			Area:    AreaNode,
-			Cause:   alert.CauseLeaderUnknown,
-			Subject: "",
-		}, dedupKey: reason.dedupKey, level: v1.Degraded, loggedElsewhere: true}
+		f := finding{
+			Key:             Key{Area: AreaNode, Cause: alert.CauseLeaderUnknown},
+			dedupKey:        reason.dedupKey,
+			level:           v1.Degraded,
+			loggedElsewhere: true,
+		}
 		return f.withWording(wording.Facts{Detail: human.Sentence(reason.explanation), Advice: reason.remedy})
 	}
 	f := finding{Key: noLeaderKey, dedupKey: reason.dedupKey, level: v1.Stopped, since: view.TakeoverPreview.LastLeaderContact, logFields: unreachableLogFields(s)}

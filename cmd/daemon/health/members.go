@@ -32,11 +32,12 @@ func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 	var out []finding
 	for _, c := range s.SCOM {
 		if c.State == "failing" && !c.InUse {
-			f := finding{Key: Key{
-				Area:    AreaSCOM,
-				Cause:   alert.CauseSpareConsoleDown,
-				Subject: c.Name,
-			}, level: v1.Degraded, stillDelivering: true, logFields: responseLogFields(c.LastError)}
+			f := finding{
+				Key:             Key{Area: AreaSCOM, Cause: alert.CauseSpareConsoleDown, Subject: c.Name},
+				level:           v1.Degraded,
+				stillDelivering: true,
+				logFields:       responseLogFields(c.LastError),
+			}
 			f.reason = alert.Cause(c.Cause)
 			f.server = c.Name
 			if f.reason == alert.CauseOtherManagementGroup || f.reason == alert.CauseManagementGroupUnverified {
@@ -49,11 +50,11 @@ func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 		if l.State != "failing" || l.InUse {
 			continue
 		}
-		f := finding{Key: Key{
-			Area:    AreaDestination,
-			Cause:   alert.CauseSpareEndpointDown,
-			Subject: l.Name,
-		}, level: v1.Degraded, stillDelivering: true}
+		f := finding{
+			Key:             Key{Area: AreaDestination, Cause: alert.CauseSpareEndpointDown, Subject: l.Name},
+			level:           v1.Degraded,
+			stillDelivering: true,
+		}
 		f.server = l.Name
 		f.destination = lamDestinationLabel(l.Destination)
 		if i := slices.IndexFunc(endpoints, func(o Endpoint) bool { return o.Destination == l.Destination && o.Name == l.Name }); i >= 0 {
@@ -81,17 +82,9 @@ func etcdFindings(s *v1.Status, endpoints []cluster.EtcdEndpoint) []finding {
 		switch {
 		case e.Fault != "" && e.Version == "" && e.Latency == 0: // not queried yet
 		case e.Fault != "":
-			out = append(out, degradedFinding(Key{
-				Area:    AreaOther,
-				Cause:   down,
-				Subject: e.URL,
-			}, wording.Facts{Detail: human.Sentence(e.Fault)}))
+			out = append(out, degradedFinding(Key{Area: AreaOther, Cause: down, Subject: e.URL}, wording.Facts{Detail: human.Sentence(e.Fault)}))
 		case e.Alarm != "" && !e.IsFull(): // a full etcd stops everything, and has its own finding
-			out = append(out, degradedFinding(Key{
-				Area:    AreaOther,
-				Cause:   alert.CauseEtcdEndpointAlarm,
-				Subject: e.URL,
-			}, wording.Facts{Detail: human.Sentence(e.Alarm)}))
+			out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseEtcdEndpointAlarm, Subject: e.URL}, wording.Facts{Detail: human.Sentence(e.Alarm)}))
 		}
 	}
 	return out
@@ -155,11 +148,11 @@ func linkFindings(s *v1.Status, v cluster.View) []finding {
 		if v.Leading || v.Leader == "" || m.Node == s.Node || m.Node == v.Leader || m.Fault == "" || m.Retired != "" {
 			continue
 		}
-		f := finding{Key: Key{
-			Area:    AreaNode,
-			Cause:   alert.CauseLinkDown,
-			Subject: m.Node,
-		}, level: v1.Degraded, logFields: responseLogFields(m.Fault)}
+		f := finding{
+			Key:       Key{Area: AreaNode, Cause: alert.CauseLinkDown, Subject: m.Node},
+			level:     v1.Degraded,
+			logFields: responseLogFields(m.Fault),
+		}
 		out = append(out, f.withWording(wording.Facts{Node: labelWithRole(m)}))
 	}
 	return out

@@ -140,11 +140,11 @@ func (m *Monitor) firstPollFindings(p poller.Status, lastResponse, now time.Time
 		return nil
 	}
 
-	f := finding{Key: Key{
-		Area:    AreaSCOM,
-		Cause:   alert.CauseFirstPollSlow,
-		Subject: p.Name,
-	}, level: v1.Degraded, since: began}
+	f := finding{
+		Key:   Key{Area: AreaSCOM, Cause: alert.CauseFirstPollSlow, Subject: p.Name},
+		level: v1.Degraded,
+		since: began,
+	}
 	switch waited := now.Sub(began); {
 	case waited < gracePeriod:
 		return nil

@@ -21,11 +21,13 @@ func ConsoleRemedy(c alert.Cause) string { return cmp.Or(c.Remedy(), alert.Cause
 
 // scomFault returns a finding about a pipeline's failed query, without its texts.
 func scomFault(p poller.Status, cause alert.Cause, level v1.Level, since time.Time) finding {
-	f := finding{Key: Key{
-		Area:    AreaSCOM,
-		Cause:   cause,
-		Subject: p.Name,
-	}, level: level, since: since, tries: p.SCOMTries, logFields: responseLogFields(p.SCOMResponseText)}
+	f := finding{
+		Key:       Key{Area: AreaSCOM, Cause: cause, Subject: p.Name},
+		level:     level,
+		since:     since,
+		tries:     p.SCOMTries,
+		logFields: responseLogFields(p.SCOMResponseText),
+	}
 	f.reason = p.SCOMCause
 	f.server = p.SCOMConsole
 	return f
@@ -36,11 +38,7 @@ func missingGroupFindings(p poller.Status) []finding {
 	if p.MissingGroups == "" {
 		return nil
 	}
-	return []finding{degradedFinding(Key{
-		Area:    AreaOther,
-		Cause:   alert.CauseGroupsMissing,
-		Subject: p.Name,
-	}, wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)})}
+	return []finding{degradedFinding(Key{Area: AreaOther, Cause: alert.CauseGroupsMissing, Subject: p.Name}, wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)})}
 }
 
 // unknownHostFindings reports a pipeline that selects alerts by server, and cannot determine the
@@ -48,11 +46,7 @@ func missingGroupFindings(p poller.Status) []finding {
 func unknownHostFindings(p poller.Status) (out []finding) {
 	add := func(cause alert.Cause, fault string) {
 		if fault != "" {
-			out = append(out, degradedFinding(Key{
-				Area:    AreaOther,
-				Cause:   cause,
-				Subject: p.Name,
-			}, wording.Facts{Detail: fault, Receiver: destinationOf(p.Name)}))
+			out = append(out, degradedFinding(Key{Area: AreaOther, Cause: cause, Subject: p.Name}, wording.Facts{Detail: fault, Receiver: destinationOf(p.Name)}))
 		}
 	}
 	add(alert.CauseNoWatchers, p.HostStatus.WatchersFault)
@@ -82,7 +76,7 @@ func PipelineBlockerOf(err error) PipelineBlocker {
 }
 
 func (b PipelineBlocker) finding() finding {
-	f := finding{Key: Key{Area: AreaOther, Cause: b.Cause, Subject: ""}, level: v1.Stopped}
+	f := finding{Key: Key{Area: AreaOther, Cause: b.Cause}, level: v1.Stopped}
 	f.server = b.Subject
 	if b.OnlyDegrades {
 		f.level = v1.Degraded
@@ -102,11 +96,11 @@ func (b PipelineBlocker) finding() finding {
 
 // localNotReadyFinding reports that this node lacks a file or program that it would need as leader.
 func localNotReadyFinding(err error) finding {
-	f := finding{Key: Key{
-		Area:    AreaNode,
-		Cause:   alert.CauseLocalNotReady,
-		Subject: "",
-	}, level: v1.Degraded, notReadyReason: err.Error()}
+	f := finding{
+		Key:            Key{Area: AreaNode, Cause: alert.CauseLocalNotReady},
+		level:          v1.Degraded,
+		notReadyReason: err.Error(),
+	}
 	if _, ok := errors.AsType[*settings.NoSDKError](err); ok {
 		f.reason = alert.CauseNoSDK
 	}
@@ -141,7 +135,11 @@ func logonFindings(rejected []scom.RejectedAccount) []finding {
 		if r.Inconclusive {
 			cause = alert.CauseAccountNoResponse
 		}
-		f := finding{Key: Key{Area: AreaSCOM, Cause: cause, Subject: r.Account}, level: v1.Degraded, tries: r.Count}
+		f := finding{
+			Key:   Key{Area: AreaSCOM, Cause: cause, Subject: r.Account},
+			level: v1.Degraded,
+			tries: r.Count,
+		}
 		facts := wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: r.RemedyCause().RemedyAt(r.Console)}
 		out = append(out, f.withWording(facts))
 	}
@@ -159,11 +157,11 @@ func (m *Monitor) noAlertsFindings(cfg *settings.Cluster, consoles []scom.Consol
 		if !c.InUse || c.NoAlertsSince.IsZero() || now.Sub(c.NoAlertsSince) < noAlertsDelay {
 			continue
 		}
-		f := finding{Key: Key{
-			Area:    AreaSCOM,
-			Cause:   alert.CauseNoAlertsVisible,
-			Subject: "",
-		}, level: v1.Degraded, since: c.NoAlertsSince.UTC()}
+		f := finding{
+			Key:   Key{Area: AreaSCOM, Cause: alert.CauseNoAlertsVisible},
+			level: v1.Degraded,
+			since: c.NoAlertsSince.UTC(),
+		}
 		if m.outages == nil {
 			m.outages = outageHistory{}
 		}
