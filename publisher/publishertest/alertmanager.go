@@ -13,17 +13,18 @@ import (
 	"time"
 )
 
-// Alertmanager simulates one instance of Prometheus' Alertmanager 0.25, API v2. The zero value is ready; it is safe for concurrent use.
+// Alertmanager simulates one instance of Prometheus' Alertmanager 0.25, API v2. The zero value is
+// ready to use. It is safe for concurrent use.
 type Alertmanager struct {
-	ClockAhead time.Duration // of its clock
+	ClockAhead time.Duration // how far its clock is ahead of the test's
 
-	mu       sync.Mutex // guards what follows
-	alerts   map[string]PromAlert
-	seen     map[string]bool // also before a restart
-	phantoms int
+	mu       sync.Mutex           // guards the fields below
+	alerts   map[string]PromAlert // by labels
+	seen     map[string]bool      // the labels of all alerts ever stored; survives Restart
+	phantoms int                  // see PhantomCount
 }
 
-// PromAlert is an alert of Alertmanager. Its labels are its identity.
+// PromAlert is an alert in Alertmanager. Its labels identify it.
 type PromAlert struct {
 	Labels       map[string]string `json:"labels"`
 	Annotations  map[string]string `json:"annotations"`
@@ -31,7 +32,7 @@ type PromAlert struct {
 	EndsAt       time.Time         `json:"endsAt"`
 	GeneratorURL string            `json:"generatorURL,omitempty"`
 
-	timeout bool // it came without an end
+	hasDefaultEnd bool // it was posted without EndsAt, so resolveTimeout applies
 }
 
 // resolveTimeout is how long an alert without an end fires.
@@ -44,7 +45,7 @@ var (
 
 func (m *Alertmanager) now() time.Time { return time.Now().Add(m.ClockAhead) }
 
-// Restart loses all alerts.
+// Restart drops all alerts, as a real restart does.
 func (m *Alertmanager) Restart() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -64,7 +65,8 @@ func (m *Alertmanager) Firing() []PromAlert {
 	return all
 }
 
-// ResolvedCount counts the resolved alerts that it holds, of which it has yet to notify receivers.
+// ResolvedCount counts the stored alerts that have ended. A real Alertmanager would still notify
+// its receivers of them.
 func (m *Alertmanager) ResolvedCount() int {
 	firing := len(m.Firing())
 	m.mu.Lock()
@@ -72,7 +74,8 @@ func (m *Alertmanager) ResolvedCount() int {
 	return len(m.alerts) - firing
 }
 
-// PhantomCount counts the alerts that arrived resolved and had never fired. Receivers are notified of them.
+// PhantomCount counts the alerts that arrived already resolved, without ever having fired. A real
+// Alertmanager notifies its receivers of them.
 func (m *Alertmanager) PhantomCount() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -82,30 +85,30 @@ func (m *Alertmanager) PhantomCount() int {
 func (m *Alertmanager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Date", m.now().UTC().Format(http.TimeFormat))
 	var status int
-	var answer any
+	var response any
 	switch {
 	case r.URL.Path != "/api/v2/alerts":
 		http.NotFound(w, r)
 		return
 	case r.Method == http.MethodGet:
-		status, answer = m.list(r.URL.Query()["filter"])
+		status, response = m.list(r.URL.Query()["filter"])
 	case r.Method != http.MethodPost:
 		status = http.StatusMethodNotAllowed
-		answer = "method not allowed"
+		response = "method not allowed"
 	case !strings.HasPrefix(r.Header.Get("Content-Type"), "application/json"):
 		status = http.StatusUnsupportedMediaType
-		answer = "unsupported media type"
+		response = "unsupported media type"
 	default:
-		status, answer = m.post(json.NewDecoder(r.Body))
+		status, response = m.post(json.NewDecoder(r.Body))
 	}
-	if answer != nil {
+	if response != nil {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
-		json.NewEncoder(w).Encode(answer)
+		json.NewEncoder(w).Encode(response)
 	}
 }
 
-func (m *Alertmanager) list(filters []string) (status int, answer any) {
+func (m *Alertmanager) list(filters []string) (status int, response any) {
 	all := m.Firing()
 	for _, filter := range filters {
 		parts := promMatcher.FindStringSubmatch(filter)
@@ -121,34 +124,36 @@ func (m *Alertmanager) list(filters []string) (status int, answer any) {
 	return http.StatusOK, all
 }
 
-// post stores the valid alerts of a request even if it refuses others.
-func (m *Alertmanager) post(body *json.Decoder) (status int, answer any) {
-	var all []PromAlert
-	if err := body.Decode(&all); err != nil {
+// post stores the valid alerts of a request, even if it rejects others.
+func (m *Alertmanager) post(body *json.Decoder) (status int, response any) {
+	var posted []PromAlert
+	if err := body.Decode(&posted); err != nil {
 		return http.StatusBadRequest, err.Error()
 	}
-	if slices.ContainsFunc(all, func(a PromAlert) bool { return a.Labels == nil }) {
+	if slices.ContainsFunc(posted, func(a PromAlert) bool { return a.Labels == nil }) {
 		return http.StatusUnprocessableEntity, "labels in body is required"
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, a := range all {
+	for _, a := range posted {
 		maps.DeleteFunc(a.Labels, func(_, value string) bool { return value == "" })
 		a.StartsAt = cmp.Or(a.StartsAt, a.EndsAt, m.now())
-		a.timeout, a.EndsAt = a.EndsAt.IsZero(), cmp.Or(a.EndsAt, m.now().Add(resolveTimeout))
-		if why := a.invalid(); why != "" {
-			answer = why
+		a.hasDefaultEnd, a.EndsAt = a.EndsAt.IsZero(), cmp.Or(a.EndsAt, m.now().Add(resolveTimeout))
+		if reason := a.validationError(); reason != "" {
+			response = reason
 			continue
 		}
 		m.put(a)
 	}
-	if answer != nil {
-		return http.StatusBadRequest, answer
+	if response != nil {
+		return http.StatusBadRequest, response
 	}
 	return http.StatusOK, nil
 }
 
-func (a PromAlert) invalid() string {
+// validationError returns why Alertmanager would reject the alert, or "" if it is valid.
+func (a PromAlert) validationError() string {
 	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(a.Labels)), maps.Keys(a.Annotations)) {
 		if !promName.MatchString(name) {
 			return fmt.Sprintf("invalid name %q", name)
@@ -163,13 +168,16 @@ func (a PromAlert) invalid() string {
 	return ""
 }
 
-// put merges an alert with the stored one if their times overlap: an end that is not past yet never shortens it.
+// put stores an alert. If its time range overlaps that of the stored alert, the two are merged: the
+// earlier start wins. The later end wins if both alerts have ended, or if the new alert is firing
+// and the stored end was explicit.
 func (m *Alertmanager) put(a PromAlert) {
 	key := fmt.Sprintf("%q", a.Labels)
 	now := m.now()
 	old, known := m.alerts[key]
-	within := func(t time.Time) bool { return t.After(old.StartsAt) && t.Before(old.EndsAt) }
+	isInOldRange := func(t time.Time) bool { return t.After(old.StartsAt) && t.Before(old.EndsAt) }
 	resolved := !a.EndsAt.After(now)
+
 	if !m.seen[key] && resolved {
 		m.phantoms++
 	}
@@ -177,14 +185,16 @@ func (m *Alertmanager) put(a PromAlert) {
 		m.seen = map[string]bool{}
 	}
 	m.seen[key] = true
-	if known && (within(a.StartsAt) || within(a.EndsAt)) {
+
+	if known && (isInOldRange(a.StartsAt) || isInOldRange(a.EndsAt)) {
 		if old.StartsAt.Before(a.StartsAt) {
 			a.StartsAt = old.StartsAt
 		}
-		if old.EndsAt.After(a.EndsAt) && (resolved && !old.EndsAt.After(now) || !resolved && !old.timeout) {
+		if old.EndsAt.After(a.EndsAt) && (resolved && !old.EndsAt.After(now) || !resolved && !old.hasDefaultEnd) {
 			a.EndsAt = old.EndsAt
 		}
 	}
+
 	if m.alerts == nil {
 		m.alerts = map[string]PromAlert{}
 	}

@@ -16,45 +16,45 @@ import (
 	"time"
 )
 
-// AzureOptions says what a simulated Azure Monitor has: one data collection rule for one table, and one
-// application that may log on.
+// AzureOptions configures a simulated Azure Monitor. It has one data collection rule for one table,
+// and one application that may log on.
 type AzureOptions struct {
-	TLS       *tls.Config // required: neither the log-on nor the rule takes anything else
+	TLS       *tls.Config // required, since Azure accepts only HTTPS
 	RuleID    string      // default dcr- and 32 zeros
 	Streams   []string    // default Custom-ScomAlerts
-	Columns   []string    // that the streams declare; others are dropped without a word. None: all are kept
+	Columns   []string    // the streams' columns; others are silently dropped. If nil, all are kept
 	TenantID  string
 	ClientID  string
 	Secret    string
-	Key       *rsa.PublicKey // of the application's certificate; nil: it has none
+	Key       *rsa.PublicKey // of the application's certificate; nil if it has none
 	TokenLife time.Duration  // default an hour
 }
 
-// AzureFaults are what is wrong with it besides Faults.
+// AzureFaults are the faults that only Azure has, in addition to Faults.
 type AzureFaults struct {
-	NoRole      bool          // nobody has a role on the rule, or it is not in force yet
-	StoresNone  bool          // 204 and nothing in the table: a wrong table, a failing transformation, the daily cap
-	LogOnStatus int           // the log-on server answers all with this status
-	ClockAhead  time.Duration // of the log-on server's clock, as seen from here
+	NoRole      bool          // nobody has a role on the rule, or the role is not in effect yet
+	StoresNone  bool          // returns 204 but stores nothing, as with a wrong table, a failing transformation or the daily cap
+	LogOnStatus int           // if set, the logon server responds to every request with this status
+	ClockAhead  time.Duration // how far the logon server's clock is ahead of the test's
 	NoIdentity  bool          // the machine has no managed identity
 }
 
-// AzureWorkspace is a simulated Azure Monitor with its log-on server. Its Received are the rows of the
-// table as they would be found there.
+// AzureWorkspace is a simulated Azure Monitor with its logon server. Received returns the rows as
+// they would appear in the table.
 type AzureWorkspace struct {
 	*Receiver
 	opts AzureOptions
 
-	mu     sync.Mutex // guards all below
+	mu     sync.Mutex // guards the fields below
 	faults AzureFaults
-	tokens map[string]time.Time // until when they are good
+	tokens map[string]time.Time // the expiry of each token
 	logOns int
 }
 
-// maxCall is what one call may have, in bytes.
-const maxCall = 1 << 20
+// maxAzureBodyBytes is Azure's limit for one request.
+const maxAzureBodyBytes = 1 << 20
 
-// ListenAzure makes a simulated Azure Monitor.
+// ListenAzure starts a simulated Azure Monitor on a TCP address.
 func ListenAzure(addr string, o AzureOptions) (*AzureWorkspace, error) {
 	if o.TLS == nil {
 		return nil, errors.New("it needs a certificate")
@@ -68,7 +68,7 @@ func ListenAzure(addr string, o AzureOptions) (*AzureWorkspace, error) {
 	return a, nil
 }
 
-// NewAzure makes one that serves nowhere yet.
+// NewAzure returns a simulated Azure Monitor. Call Serve to start it.
 func NewAzure(o AzureOptions) *AzureWorkspace {
 	if o.RuleID == "" {
 		o.RuleID = "dcr-" + strings.Repeat("0", 32)
@@ -80,7 +80,7 @@ func NewAzure(o AzureOptions) *AzureWorkspace {
 		o.TokenLife = time.Hour
 	}
 	a := &AzureWorkspace{opts: o, tokens: map[string]time.Time{}}
-	a.Receiver = New(Options{TLS: o.TLS, dialect: a, path: "/", maxBodyBytes: maxCall})
+	a.Receiver = New(Options{TLS: o.TLS, dialect: a, path: "/", maxBodyBytes: maxAzureBodyBytes})
 	return a
 }
 
@@ -91,21 +91,21 @@ func (a *AzureWorkspace) SetAzureFaults(f AzureFaults) {
 	a.faults = f
 }
 
-// RevokeTokens ends all tokens.
+// RevokeTokens invalidates all tokens issued so far.
 func (a *AzureWorkspace) RevokeTokens() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	clear(a.tokens)
 }
 
-// LogOns is how many tokens were given out.
+// LogOns returns how many tokens have been issued.
 func (a *AzureWorkspace) LogOns() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.logOns
 }
 
-func (a *AzureWorkspace) issue() string {
+func (a *AzureWorkspace) issueToken() string {
 	token := "eyJ0eXAiOiJKV1QifQ." + rand.Text() + "." + rand.Text()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -114,22 +114,23 @@ func (a *AzureWorkspace) issue() string {
 	return token
 }
 
-func (a *AzureWorkspace) fault() AzureFaults {
+func (a *AzureWorkspace) currentFaults() AzureFaults {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.faults
 }
 
-func (a *AzureWorkspace) admit(r *http.Request) (int, string) {
+func (a *AzureWorkspace) checkAccess(r *http.Request) (int, string) {
 	token, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	a.mu.Lock()
-	end, known := a.tokens[token]
+	expiry, isValid := a.tokens[token]
 	noRole := a.faults.NoRole
 	a.mu.Unlock()
-	known = known && time.Now().Before(end)
+
+	isValid = isValid && time.Now().Before(expiry)
 	path := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	switch {
-	case !known:
+	case !isValid:
 		return http.StatusUnauthorized, "The access token is invalid or has expired."
 	case len(path) != 4 || path[0] != "dataCollectionRules" || path[2] != "streams" || path[1] != a.opts.RuleID:
 		return http.StatusNotFound, "Data collection rule with immutable Id was not found."
@@ -144,37 +145,39 @@ func (a *AzureWorkspace) admit(r *http.Request) (int, string) {
 }
 
 const (
-	maxFieldBytes = 64 << 10           // bytes; what is longer is cut
-	oldest        = 2 * 24 * time.Hour // of TimeGenerated
+	maxAzureFieldBytes  = 64 << 10           // longer texts are truncated
+	maxTimeGeneratedAge = 2 * 24 * time.Hour // an older TimeGenerated is replaced with the time of receipt
 )
 
-// scan makes rows as they are found in the table.
-func (a *AzureWorkspace) scan(body []byte) ([]scanned, error) {
+// scan converts a request to the rows that would appear in the table.
+func (a *AzureWorkspace) scan(body []byte) ([]scannedEvent, error) {
 	if !json.Valid(body) {
 		return nil, errors.New("the body is not JSON")
 	}
-	if bytes.TrimSpace(body)[0] != '[' || a.fault().StoresNone {
+	if bytes.TrimSpace(body)[0] != '[' || a.currentFaults().StoresNone {
 		return nil, nil
 	}
+
 	var rows []json.RawMessage
 	if err := json.Unmarshal(body, &rows); err != nil {
 		return nil, err
 	}
-	return each(rows, func(raw []byte, e *scanned) error {
+	return scanRows(rows, func(raw []byte, e *scannedEvent) error {
 		var row map[string]any
 		if err := json.Unmarshal(raw, &row); err != nil {
 			return err
 		}
 		for name, v := range row {
-			if text, ok := v.(string); ok && len(text) > maxFieldBytes {
-				row[name] = text[:maxFieldBytes]
+			if text, ok := v.(string); ok && len(text) > maxAzureFieldBytes {
+				row[name] = text[:maxAzureFieldBytes]
 			}
 			if a.opts.Columns != nil && !slices.Contains(a.opts.Columns, name) {
 				delete(row, name)
 			}
 		}
+
 		modified, _ := row["LastModified"].(string)
-		row["TimeGenerated"] = generated(modified, time.Now()).Format(time.RFC3339Nano)
+		row["TimeGenerated"] = timeGenerated(modified, time.Now()).Format(time.RFC3339Nano)
 		id, _ := row["AlertId"].(string)
 		e.externalID = []byte(id)
 		e.lastModified = []byte(modified)
@@ -187,10 +190,11 @@ func (a *AzureWorkspace) scan(body []byte) ([]scanned, error) {
 	})
 }
 
-// generated is the row's time, which its rule copies from LastModified, or that of its receipt.
-func generated(modified string, now time.Time) time.Time {
+// timeGenerated returns a row's TimeGenerated. The rule copies it from LastModified, but Azure uses
+// the time of receipt if that is invalid or too far from now.
+func timeGenerated(modified string, now time.Time) time.Time {
 	at, err := time.Parse(time.RFC3339Nano, modified)
-	if err != nil || now.Sub(at) > oldest || at.Sub(now) > 24*time.Hour {
+	if err != nil || now.Sub(at) > maxTimeGeneratedAge || at.Sub(now) > 24*time.Hour {
 		return now.UTC()
 	}
 	return at.UTC()
@@ -207,7 +211,7 @@ func (a *AzureWorkspace) writeResponse(w http.ResponseWriter, status int, messag
 		return http.StatusNoContent
 	}
 	if status == http.StatusRequestEntityTooLarge {
-		message = fmt.Sprintf("Maximum allowed content length: %d bytes.", maxCall)
+		message = fmt.Sprintf("Maximum allowed content length: %d bytes.", maxAzureBodyBytes)
 	}
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.Header().Set("x-ms-error-code", azureCodes[status])

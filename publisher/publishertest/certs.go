@@ -20,12 +20,12 @@ type CA struct {
 	key  *ecdsa.PrivateKey
 }
 
-// LeafOptions says what a certificate is for. The zero value is a server's at 127.0.0.1 and localhost,
-// from an hour ago until tomorrow.
+// LeafOptions describes a certificate to issue. The zero value is a server certificate for
+// 127.0.0.1 and localhost, valid from an hour ago until tomorrow.
 type LeafOptions struct {
 	Hosts               []string // names or addresses
 	NotBefore, NotAfter time.Time
-	Client              bool
+	Client              bool // for client instead of server authentication
 }
 
 // Cert is a certificate with its key.
@@ -36,21 +36,21 @@ type Cert struct {
 	DER     []byte
 }
 
-// NewCA makes a CA of its own, for one day.
+// NewCA returns a new CA that is valid for one day.
 func NewCA(name string) (*CA, error) { return NewCAUntil(name, time.Now().Add(24*time.Hour)) }
 
-// NewCAUntil makes one that expires at end.
+// NewCAUntil returns a new CA that expires at end.
 func NewCAUntil(name string, end time.Time) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	t := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: name},
+	template := &x509.Certificate{
+		SerialNumber: randomSerial(), Subject: pkix.Name{CommonName: name},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: end,
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
-	der, err := x509.CreateCertificate(rand.Reader, t, t, &key.PublicKey, key)
+	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
 		return nil, fmt.Errorf("make CA %s: %w", name, err)
 	}
@@ -61,15 +61,15 @@ func NewCAUntil(name string, end time.Time) (*CA, error) {
 	return &CA{cert: cert, key: key}, nil
 }
 
-// PEM is the CA's own certificate.
+// PEM returns the CA's own certificate.
 func (ca *CA) PEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.cert.Raw})
 }
 
-// Issue makes a certificate signed by the CA.
+// Issue returns a certificate signed by the CA.
 func (ca *CA) Issue(leaf LeafOptions) (*Cert, error) { return issue(leaf, ca) }
 
-// SelfSigned makes a certificate signed by itself.
+// SelfSigned returns a self-signed certificate.
 func SelfSigned(leaf LeafOptions) (*Cert, error) { return issue(leaf, nil) }
 
 func issue(leaf LeafOptions, ca *CA) (*Cert, error) {
@@ -77,17 +77,19 @@ func issue(leaf LeafOptions, ca *CA) (*Cert, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := leaf.template()
-	parent := t
+
+	template := leaf.template()
+	parent := template
 	signer := key
 	if ca != nil {
 		parent = ca.cert
 		signer = ca.key
 	}
-	der, err := x509.CreateCertificate(rand.Reader, t, parent, &key.PublicKey, signer)
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer)
 	if err != nil {
 		return nil, fmt.Errorf("make certificate for %v: %w", leaf.Hosts, err)
 	}
+
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return nil, err
@@ -110,28 +112,29 @@ func (leaf LeafOptions) template() *x509.Certificate {
 	if leaf.NotAfter.IsZero() {
 		leaf.NotAfter = time.Now().Add(24 * time.Hour)
 	}
-	t := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: leaf.Hosts[0]},
+
+	cert := &x509.Certificate{
+		SerialNumber: randomSerial(), Subject: pkix.Name{CommonName: leaf.Hosts[0]},
 		NotBefore: leaf.NotBefore, NotAfter: leaf.NotAfter,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	if leaf.Client {
-		t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+		cert.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	}
 	for _, h := range leaf.Hosts {
 		if ip := net.ParseIP(h); ip != nil {
-			t.IPAddresses = append(t.IPAddresses, ip)
+			cert.IPAddresses = append(cert.IPAddresses, ip)
 		} else {
-			t.DNSNames = append(t.DNSNames, h)
+			cert.DNSNames = append(cert.DNSNames, h)
 		}
 	}
-	return t
+	return cert
 }
 
-func serial() *big.Int {
+func randomSerial() *big.Int {
 	n, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 100))
 	if err != nil {
-		panic(err) // no random numbers: nothing works
+		panic(err) // nothing works without random numbers
 	}
 	return n
 }

@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// Message is what the members of a channel see.
+// Message is a chat message as the members of the channel see it.
 type Message struct {
-	Text  string // of a named link, it has only the name
+	Text  string // a named link appears as its name
 	Links []string
-	// Markup: a part of the text was taken for formatting or a mention.
+	// Markup means that part of the text was interpreted as formatting or as a mention.
 	Markup bool
-	// Mentions lists who was notified, at Google Chat and Mattermost.
+	// Mentions lists who was notified. Only Google Chat and Mattermost set it.
 	Mentions []string
-	Thread   int // at Google Chat, the number of the message's thread, from 1
+	Thread   int // Google Chat only: the number of the message's thread, from 1
 	At       time.Time
 }
 
@@ -27,8 +27,8 @@ func (m *Message) addLine(text string) {
 	m.Text += text
 }
 
-// decodeKnown refuses a member that into lacks, as the chats' schemas do.
-func decodeKnown(text []byte, into any) error {
+// decodeStrict decodes JSON, and rejects unknown members, as the chats' schemas do.
+func decodeStrict(text []byte, into any) error {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.DisallowUnknownFields()
 	return dec.Decode(into)
@@ -36,8 +36,9 @@ func decodeKnown(text []byte, into any) error {
 
 var bareLink = regexp.MustCompile(`https?://\S+`)
 
-// extractLinks adds the addresses in text to Links, and returns text with each named link as its name.
-// The two numbers are groups of pattern. A match without them is a bare address.
+// extractLinks adds the URLs in text to Links, and returns text with each named link replaced by
+// its name. addressGroup and nameGroup are the numbers of those groups in pattern. A match without
+// them is a bare URL.
 func (m *Message) extractLinks(text string, pattern *regexp.Regexp, addressGroup, nameGroup int) string {
 	return pattern.ReplaceAllStringFunc(text, func(link string) string {
 		groups := pattern.FindStringSubmatch(link)

@@ -10,48 +10,48 @@ import (
 	"time"
 )
 
-// Faults are what the LAM does wrong. The zero value is a LAM in good health; several at once work
-// in the order of the fields.
+// Faults makes a Receiver misbehave. The zero value is a healthy receiver. If several faults are
+// set, they apply roughly in the order of the fields.
 type Faults struct {
-	Down  bool // connections are closed as soon as they are there
-	Hang  bool // requests are taken in, and nothing more, until this changes; then they are cut
-	Delay time.Duration
+	Down  bool          // close connections as soon as they are accepted
+	Hang  bool          // read requests but do not respond; cut them when the faults change
+	Delay time.Duration // wait before handling each request
 	// FailEvery makes every nth request fail with FailEveryStatus, or 502 if that is 0.
 	FailEvery, FailEveryStatus int
-	Status                     int    // answers all with this status
-	Body, ContentType          string // with Status and Every; default is what says nothing: nginx's page from 500 on, else JSON
-	RetryAfter                 string // with Status and Every
-	HTMLLogin                  bool   // the login page with 200, as for a wrong path behind nginx
-	MaxBodyBytes               int64  // 413, or TooLargeStatus, for a body of more bytes than this
-	TooLargeStatus             int
-	SuccessFalse               bool
-	// RejectIf makes the LAM answer 400 for a whole request with such an event in it.
+	Status                     int    // respond to every request with this status
+	Body, ContentType          string // for Status and FailEvery; the default is nginx's page for 500 and above, otherwise JSON
+	RetryAfter                 string // the Retry-After header, for Status and FailEvery
+	HTMLLogin                  bool   // respond with 200 and a login page, as nginx does for a wrong path
+	MaxBodyBytes               int64  // reject a larger body with TooLargeStatus
+	TooLargeStatus             int    // default 413
+	SuccessFalse               bool   // respond with 200 and "success":false, and record nothing
+	// RejectIf makes a whole request fail with 400 if it returns true for one of its events.
 	RejectIf func(event []byte) bool
-	// RejectRules are other ways in which a whole request fails because of one event. The first that
-	// applies counts.
+	// RejectRules are other ways in which one event makes a whole request fail. The first matching
+	// rule applies.
 	RejectRules    []RejectRule
-	ResetOverBytes int64 // resets the connection for a body of more bytes than this: what some front ends do instead of 413
-	Starting       bool  // is half started: by turns nothing listens behind nginx, the path is not known yet, and nothing is processed
-	Version6       bool  // answers as the LAMs of version 6 do: nothing where all is well, and errors without "success"
-	AcceptThenCut  bool  // records the events and cuts the connection instead of answering
+	ResetOverBytes int64 // reset the connection for a larger body, as some proxies do instead of 413
+	Starting       bool  // respond with 502, 404 and 503 in turn, like a LAM that is starting behind nginx
+	Version6       bool  // respond like a version 6 LAM: no body on success, and errors without "success"
+	AcceptThenCut  bool  // record the events, and cut the connection instead of responding
 }
 
-// RejectRule is how a request with a certain event in it fails.
+// RejectRule describes how a request fails if it contains a certain event.
 type RejectRule struct {
 	If                func(event []byte) bool
-	Status            int  // 0: the connection is reset
-	Hang              bool // there is never an answer
+	Status            int  // 0 resets the connection
+	Hang              bool // never respond
 	Body, ContentType string
 }
 
-// FirewallBlocks rejects texts as web firewalls do: with a page, and with 403 or, as some are set up,
-// with 200.
+// FirewallBlocks rejects events that contain text, as a web firewall does: with an HTML page and
+// the given status. Real firewalls use 403 or, in some setups, 200.
 func FirewallBlocks(text string, status int) RejectRule {
 	return RejectRule{If: contains(text), Status: status, ContentType: "text/html; charset=utf-8",
 		Body: "<html><head><title>Request Rejected</title></head><body>The requested URL was rejected. Please consult with your administrator.<br><br>Your support ID is: 4711</body></html>"}
 }
 
-// MappingFailsOn is a LAMbot that fails on a text.
+// MappingFailsOn simulates a LAMbot that fails on events that contain text.
 func MappingFailsOn(text string, status int) RejectRule {
 	return RejectRule{
 		If:          contains(text),
@@ -61,28 +61,29 @@ func MappingFailsOn(text string, status int) RejectRule {
 	}
 }
 
-// ResetsOn is a device on the way that resets the connection when it sees a text.
+// ResetsOn simulates a network device that resets the connection if an event contains text.
 func ResetsOn(text string) RejectRule { return RejectRule{If: contains(text)} }
 
-// HangsOn is a LAMbot that never ends when it sees a text.
+// HangsOn simulates a LAMbot that never returns if an event contains text.
 func HangsOn(text string) RejectRule { return RejectRule{If: contains(text), Hang: true} }
 
 func contains(text string) func([]byte) bool {
 	return func(event []byte) bool { return bytes.Contains(event, []byte(text)) }
 }
 
-// SetFaults replaces the faults; it ends what hangs.
+// SetFaults replaces the faults, and releases requests that hang or are delayed.
 func (l *Receiver) SetFaults(f Faults) {
 	l.mu.Lock()
 	l.faults = f
-	close(l.changed)
-	l.changed = make(chan struct{})
-	var cut map[net.Conn]struct{}
+	close(l.faultsChanged)
+	l.faultsChanged = make(chan struct{})
+	var toClose map[net.Conn]struct{}
 	if f.Down {
-		cut = maps.Clone(l.conns)
+		toClose = maps.Clone(l.conns)
 	}
 	l.mu.Unlock()
-	for c := range cut {
+
+	for c := range toClose {
 		c.Close()
 	}
 }
@@ -94,32 +95,33 @@ func (l *Receiver) Faults() Faults {
 	return l.faults
 }
 
-// CloseIdleConns closes the connections on which no request is, as a LAM does after its keep-alive time.
-// The caller makes sure that none is.
+// CloseIdleConns closes all connections, as a LAM does after its keep-alive time. The caller must
+// ensure that no request is in progress.
 func (l *Receiver) CloseIdleConns() {
 	l.mu.Lock()
-	cut := maps.Clone(l.conns)
+	toClose := maps.Clone(l.conns)
 	l.mu.Unlock()
-	for c := range cut {
+	for c := range toClose {
 		c.Close()
 	}
 }
 
-// status is what the turn-th request gets regardless of what it holds; 0: no such fault.
-func (f Faults) status(turn int) int {
-	if f.FailEvery > 0 && turn%f.FailEvery == 0 {
+// forcedStatus returns the status that the request with this number gets regardless of its content,
+// or 0 if there is none.
+func (f Faults) forcedStatus(requestNumber int) int {
+	if f.FailEvery > 0 && requestNumber%f.FailEvery == 0 {
 		if f.FailEveryStatus != 0 {
 			return f.FailEveryStatus
 		}
 		return http.StatusBadGateway
 	}
 	if f.Starting {
-		return []int{http.StatusBadGateway, http.StatusNotFound, http.StatusServiceUnavailable}[turn%3]
+		return []int{http.StatusBadGateway, http.StatusNotFound, http.StatusServiceUnavailable}[requestNumber%3]
 	}
 	return f.Status
 }
 
-func (l *Receiver) fail(w http.ResponseWriter, f Faults, status int) {
+func (l *Receiver) writeForcedStatus(w http.ResponseWriter, f Faults, status int) {
 	if f.RetryAfter != "" {
 		w.Header().Set("Retry-After", f.RetryAfter)
 	}
@@ -128,44 +130,46 @@ func (l *Receiver) fail(w http.ResponseWriter, f Faults, status int) {
 	}
 	switch {
 	case f.Body != "" || f.ContentType != "":
-		l.finishRequest(status)
+		l.countResponse(status)
 		w.Header().Set("Content-Type", f.ContentType)
 		w.WriteHeader(status)
 		w.Write([]byte(f.Body))
 	case status >= 500:
-		l.page(w, status)
+		l.writeHTMLPage(w, status)
 	default:
 		l.writeResponse(w, status, status < 300, http.StatusText(status))
 	}
 }
 
-// reject fails a request because of one event in it; it reports whether there is such an event.
-func (l *Receiver) reject(w http.ResponseWriter, r *http.Request, f Faults, events []scanned) bool {
-	for _, how := range f.RejectRules {
-		if !slices.ContainsFunc(events, func(e scanned) bool { return how.If(e.raw) }) {
+// applyRejectRules fails the request if one of its events matches a RejectRule, and reports whether
+// it did.
+func (l *Receiver) applyRejectRules(w http.ResponseWriter, r *http.Request, f Faults, events []scannedEvent) bool {
+	for _, rule := range f.RejectRules {
+		if !slices.ContainsFunc(events, func(e scannedEvent) bool { return rule.If(e.raw) }) {
 			continue
 		}
 		switch {
-		case how.Hang:
+		case rule.Hang:
 			l.hang(r)
-		case how.Status == 0:
-			l.reset(w)
+		case rule.Status == 0:
+			l.resetConn(w)
 		}
-		l.finishRequest(how.Status)
-		w.Header().Set("Content-Type", how.ContentType)
-		w.WriteHeader(how.Status)
-		io.WriteString(w, how.Body)
+		l.countResponse(rule.Status)
+		w.Header().Set("Content-Type", rule.ContentType)
+		w.WriteHeader(rule.Status)
+		io.WriteString(w, rule.Body)
 		return true
 	}
 	return false
 }
 
-// reset ends the connection without an orderly end, where the network knows the difference.
-func (l *Receiver) reset(w http.ResponseWriter) {
-	l.finishRequest(0)
+// resetConn aborts the request, with a TCP reset if the connection is plain TCP. It does not
+// return.
+func (l *Receiver) resetConn(w http.ResponseWriter) {
+	l.countResponse(0)
 	if c, _, err := http.NewResponseController(w).Hijack(); err == nil {
-		if k, ok := c.(*conn); ok {
-			if tcp, ok := k.Conn.(*net.TCPConn); ok {
+		if tracked, ok := c.(*trackedConn); ok {
+			if tcp, ok := tracked.Conn.(*net.TCPConn); ok {
 				tcp.SetLinger(0)
 			}
 		}
@@ -174,27 +178,30 @@ func (l *Receiver) reset(w http.ResponseWriter) {
 	panic(http.ErrAbortHandler)
 }
 
-// hang holds a request until the client leaves or the faults change.
+// hang blocks until the client disconnects or the faults change, and then aborts the request. It
+// does not return.
 func (l *Receiver) hang(r *http.Request) {
 	l.mu.Lock()
-	changed := l.changed
+	changed := l.faultsChanged
 	closed := l.closed
 	l.mu.Unlock()
 	if !closed {
-		// A hanging server's kernel takes the body in; and only then the client is seen leaving.
+		// Read the body, as a hanging server's kernel would. net/http notices a disconnect only
+		// after that.
 		io.Copy(io.Discard, r.Body)
 		select {
 		case <-changed:
 		case <-r.Context().Done():
 		}
 	}
-	l.finishRequest(0)
+	l.countResponse(0)
 	panic(http.ErrAbortHandler)
 }
 
-func (l *Receiver) wait(r *http.Request, d time.Duration) {
+// sleep waits for d, or until the client disconnects or the faults change.
+func (l *Receiver) sleep(r *http.Request, d time.Duration) {
 	l.mu.Lock()
-	changed := l.changed
+	changed := l.faultsChanged
 	l.mu.Unlock()
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -205,47 +212,49 @@ func (l *Receiver) wait(r *http.Request, d time.Duration) {
 	}
 }
 
-// listener keeps the list of open connections, and drops new ones while the LAM is down.
-type listener struct {
+// trackingListener records open connections in its Receiver, and closes new ones while Faults.Down
+// is set.
+type trackingListener struct {
 	net.Listener
 	receiver *Receiver
 }
 
-func (n *listener) Accept() (net.Conn, error) {
+func (ln *trackingListener) Accept() (net.Conn, error) {
 	for {
-		c, err := n.Listener.Accept()
+		c, err := ln.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		l := n.receiver
-		l.mu.Lock()
-		if l.faults.Down {
-			l.mu.Unlock()
+		recv := ln.receiver
+		recv.mu.Lock()
+		if recv.faults.Down {
+			recv.mu.Unlock()
 			c.Close()
 			continue
 		}
-		l.counts.Connections++
-		k := &conn{Conn: c, receiver: l}
-		l.conns[k] = struct{}{}
-		l.mu.Unlock()
-		return k, nil
+		recv.counts.Connections++
+		tracked := &trackedConn{Conn: c, receiver: recv}
+		recv.conns[tracked] = struct{}{}
+		recv.mu.Unlock()
+		return tracked, nil
 	}
 }
 
-type conn struct {
+// trackedConn removes itself from its Receiver's connections when it is closed.
+type trackedConn struct {
 	net.Conn
 	receiver *Receiver
 }
 
-func (c *conn) Close() error {
+func (c *trackedConn) Close() error {
 	c.receiver.mu.Lock()
 	delete(c.receiver.conns, c)
 	c.receiver.mu.Unlock()
 	return c.Conn.Close()
 }
 
-// CloseWrite lets the HTTP server end an answer properly when it has not read the whole request.
-func (c *conn) CloseWrite() error {
+// CloseWrite lets the HTTP server finish a response cleanly when it has not read the whole request.
+func (c *trackedConn) CloseWrite() error {
 	if w, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return w.CloseWrite()
 	}

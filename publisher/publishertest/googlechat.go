@@ -20,33 +20,35 @@ const (
 
 	// GoogleChatPath is the secret part of the simulated webhook's address, with its query.
 	GoogleChatPath = "/v1/" + googleChatSpace + "/messages?key=" + googleChatKey + "&token=simulatedGoogleToken%3D"
-	// GoogleChatReplies is the addition to the query without which a thread's key is ignored.
+	// GoogleChatReplies must be appended to the query, or a thread's key is ignored.
 	GoogleChatReplies = "&messageReplyOption=REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD"
 )
 
-// Google Chat's limits. That of the text is not in today's reference, but was reported by users.
+// Google Chat's limits. The limit on the text is not in the current reference, but users have
+// reported it.
 const (
 	googleChatMessageBytes   = 32_000
 	googleChatTextChars      = 4096
 	googleChatThreadKeyChars = 4000
 )
 
-// GoogleChat is an incoming webhook of a space, which takes one text message a second and no cards.
-// It is safe for concurrent use.
+// GoogleChat simulates the incoming webhook of a space. It accepts one text message per second, and
+// no cards. It is safe for concurrent use.
 type GoogleChat struct {
 	*Receiver
-	noFront
+	eventsOnly
 	quota quota
 }
 
-// NewGoogleChat makes a webhook.
+// NewGoogleChat returns a simulated webhook. Call Serve to start it.
 func NewGoogleChat() *GoogleChat {
-	g := &GoogleChat{quota: quota{requests: 1, period: time.Second}}
+	g := &GoogleChat{quota: quota{maxRequests: 1, period: time.Second}}
 	g.Receiver = New(Options{dialect: g, path: GoogleChatPath})
 	return g
 }
 
-// Messages lists the space, oldest first. Code is shown as it is, and does not count as Markup.
+// Messages lists the space's messages, oldest first. Code appears verbatim, and does not count as
+// Markup.
 func (g *GoogleChat) Messages() []Message {
 	var all []Message
 	threadCount := 0
@@ -69,7 +71,7 @@ func (g *GoogleChat) Messages() []Message {
 	return all
 }
 
-func (g *GoogleChat) admit(r *http.Request) (int, string) {
+func (g *GoogleChat) checkAccess(r *http.Request) (int, string) {
 	query := r.URL.Query()
 	switch {
 	case r.URL.Path != "/v1/"+googleChatSpace+"/messages":
@@ -88,14 +90,14 @@ func (g *GoogleChat) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-func (g *GoogleChat) scan(body []byte) ([]scanned, error) { return g.scanAt(&url.URL{}, body) }
+func (g *GoogleChat) scan(body []byte) ([]scannedEvent, error) { return g.scanAt(&url.URL{}, body) }
 
-func (g *GoogleChat) scanAt(target *url.URL, body []byte) ([]scanned, error) {
+func (g *GoogleChat) scanAt(target *url.URL, body []byte) ([]scannedEvent, error) {
 	post, err := parseGoogleChatPost(target.Query(), body)
 	if err != nil {
 		return nil, err
 	}
-	return single(body, post.Thread.Key), nil
+	return singleEvent(body, post.Thread.Key), nil
 }
 
 type googleChatPost struct {
@@ -106,7 +108,8 @@ type googleChatPost struct {
 	} `json:"thread"`
 }
 
-// parseGoogleChatPost refuses unknown fields. The result has a thread's key only if the key takes effect.
+// parseGoogleChatPost parses and validates a request, and rejects unknown fields. The result has a
+// thread key only if the key takes effect.
 func parseGoogleChatPost(query url.Values, body []byte) (googleChatPost, error) {
 	var post googleChatPost
 	if err := jsonv2.Unmarshal(body, &post, jsonv2.RejectUnknownMembers(true)); err != nil {
@@ -128,8 +131,8 @@ func parseGoogleChatPost(query url.Values, body []byte) (googleChatPost, error) 
 		post.Thread.Key = ""
 	}
 	return post, cmp.Or(
-		within("text", post.Text, googleChatTextChars),
-		within("threadKey", post.Thread.Key, googleChatThreadKeyChars),
+		checkLength("text", post.Text, googleChatTextChars),
+		checkLength("threadKey", post.Thread.Key, googleChatThreadKeyChars),
 	)
 }
 
@@ -140,8 +143,8 @@ var (
 	googleChatStyle   = regexp.MustCompile(`(?m)\B\*[^*\n]+\*\B|\b_[^_\n]+_\b|\B~[^~\n]+~\B|^ *[*-] `)
 )
 
-// renderGoogleChatText knows no escapes, as the reference names none. It assumes that mentions and
-// links also work inside code.
+// renderGoogleChatText converts a text to the message that users see. It handles no escapes,
+// because the reference names none. It assumes that mentions and links also work inside code.
 func renderGoogleChatText(text string) Message {
 	var message Message
 	for _, mention := range googleChatMention.FindAllStringSubmatch(text, -1) {
@@ -165,7 +168,7 @@ var googleStatusNames = map[int]string{
 	http.StatusTooManyRequests: "RESOURCE_EXHAUSTED",
 }
 
-// writeResponse sends no Retry-After: the reference recommends a backoff.
+// writeResponse sends no Retry-After, because the reference only recommends a backoff.
 func (g *GoogleChat) writeResponse(w http.ResponseWriter, status int, message string) int {
 	if status == http.StatusOK {
 		return respondJSON(w, status, object{"name": fmt.Sprintf("%s/messages/%d", googleChatSpace, g.Counts().Events)})

@@ -20,41 +20,42 @@ const (
 	JiraPath = "/jsm/ops/integration/v2/alerts"
 	// JiraKey is the API key of the simulated integration. The header is "Authorization: GenieKey KEY".
 	JiraKey = "5107a7ed-0000-4000-8000-00000000c0de"
-	// JiraDelay is the default time between the answer to a request and its effect.
+	// JiraDelay is the default time between the response to a request and its effect.
 	JiraDelay = time.Second
 )
 
 // jiraRequestsPerMinute is an assumption, because the real limit depends on the customer's plan.
 const jiraRequestsPerMinute = 120
 
-// Jira is an API integration of Jira Service Management, which creates and closes alerts. It answers
-// 202 and processes the request later, so a client never sees that processing failed. In Received,
-// ExternalID is the alias and Target tells a close from a create. Jira is safe for concurrent use.
+// Jira simulates an API integration of Jira Service Management, which creates and closes alerts. It
+// responds with 202 and processes the request later, so a client never learns that processing
+// failed. In Received, ExternalID is the alias, and Target distinguishes a close from a create.
+// Jira is safe for concurrent use.
 type Jira struct {
 	*Receiver
-	noFront
+	eventsOnly
 	quota quota
 
-	state    sync.Mutex // guards the fields below
+	stateMu  sync.Mutex // guards the fields below
 	setup    JiraSetup
-	queued   int       // events of the LAM that have entered the queue
+	queued   int       // how many of the Receiver's events have entered the queue
 	queue    []jiraJob // the earliest first
 	alerts   []*JiraAlert
 	open     map[string]*JiraAlert // by alias
 	failures []JiraFailure
 }
 
-// NewJira makes an integration that accepts JiraKey.
+// NewJira returns a simulated integration that accepts JiraKey. Call Serve to start it.
 func NewJira() *Jira {
 	j := &Jira{
-		quota: quota{requests: jiraRequestsPerMinute, period: time.Minute},
+		quota: quota{maxRequests: jiraRequestsPerMinute, period: time.Minute},
 		open:  map[string]*JiraAlert{},
 	}
 	j.Receiver = New(Options{dialect: j, path: JiraPath})
 	return j
 }
 
-// CloseURL is the address that closes an alert, with the placeholder {alias}.
+// CloseURL returns the URL that closes an alert, with the placeholder {alias}.
 func (j *Jira) CloseURL() string { return j.URL() + "/{alias}/close?identifierType=alias" }
 
 // Take adds a request that a test's own server has accepted, regardless of faults, key and quota.
@@ -69,7 +70,7 @@ func (j *Jira) Take(target *url.URL, body []byte) error {
 
 var jiraKeyFormat = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-func (j *Jira) admit(r *http.Request) (int, string) {
+func (j *Jira) checkAccess(r *http.Request) (int, string) {
 	key, hasScheme := strings.CutPrefix(r.Header.Get("Authorization"), "GenieKey ")
 	switch {
 	case hasScheme && !jiraKeyFormat.MatchString(key):
@@ -84,38 +85,40 @@ func (j *Jira) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-func (j *Jira) scan(body []byte) ([]scanned, error) { return j.scanAt(&url.URL{Path: JiraPath}, body) }
+func (j *Jira) scan(body []byte) ([]scannedEvent, error) {
+	return j.scanAt(&url.URL{Path: JiraPath}, body)
+}
 
-func (j *Jira) scanAt(target *url.URL, body []byte) ([]scanned, error) {
+func (j *Jira) scanAt(target *url.URL, body []byte) ([]scannedEvent, error) {
 	request, err := parseJiraRequest(target, body)
 	if err != nil {
 		return nil, err
 	}
-	return single(body, cmp.Or(request.identifier, request.fields.Alias)), nil
+	return singleEvent(body, cmp.Or(request.identifier, request.fields.Alias)), nil
 }
 
-// jiraFieldFault starts the message of a refusal that names a field: "field NAME: REASON".
-const jiraFieldFault = "field "
+// jiraFieldErrorPrefix begins the message of a rejection that names a field: "field NAME: REASON".
+const jiraFieldErrorPrefix = "field "
 
 func (j *Jira) writeResponse(w http.ResponseWriter, status int, message string) int {
-	answer := object{"took": 0.004, "requestId": fmt.Sprintf("00000000-0000-4000-8000-%012d", j.Counts().Requests)}
+	response := object{"took": 0.004, "requestId": fmt.Sprintf("00000000-0000-4000-8000-%012d", j.Counts().Requests)}
 	if status == http.StatusOK {
-		answer["result"] = "Request will be processed"
-		return respondJSON(w, http.StatusAccepted, answer)
+		response["result"] = "Request will be processed"
+		return respondJSON(w, http.StatusAccepted, response)
 	}
 
-	answer["message"] = message
-	if fault, ok := strings.CutPrefix(message, jiraFieldFault); ok {
-		field, reason, _ := strings.Cut(fault, ": ")
-		answer["message"] = "The body cannot be processed"
-		answer["errors"] = object{field: reason}
+	response["message"] = message
+	if detail, ok := strings.CutPrefix(message, jiraFieldErrorPrefix); ok {
+		field, reason, _ := strings.Cut(detail, ": ")
+		response["message"] = "The body cannot be processed"
+		response["errors"] = object{field: reason}
 	}
 	if status == http.StatusTooManyRequests {
 		// The reference recommends a backoff, and names no Retry-After.
 		w.Header().Set("X-RateLimit-State", "THROTTLED")
 		w.Header().Set("X-RateLimit-Period-In-Sec", "60")
 	}
-	return respondJSON(w, status, answer)
+	return respondJSON(w, status, response)
 }
 
 // JiraFields are the fields of a request that creates an alert.
@@ -135,14 +138,14 @@ type JiraFields struct {
 
 // jiraRequest is a valid create or close.
 type jiraRequest struct {
-	closes     bool
+	isClose    bool
 	identifier string // of the alert to close
 	byAlias    bool   // the identifier is an alias, and not one of Jira's ids
 	fields     JiraFields
 }
 
-// parseJiraRequest returns a refusal for a request that Jira rejects at once. Names are case-sensitive,
-// and unknown fields are ignored.
+// parseJiraRequest returns an error for a request that Jira rejects at once. Names are
+// case-sensitive, and unknown fields are ignored.
 func parseJiraRequest(target *url.URL, body []byte) (jiraRequest, error) {
 	if target.EscapedPath() == JiraPath {
 		return parseJiraCreate(body)
@@ -197,7 +200,7 @@ func parseJiraClose(target *url.URL, body []byte) (jiraRequest, error) {
 		return jiraRequest{}, rejectJiraField("body", err.Error())
 	}
 	request := jiraRequest{
-		closes:     true,
+		isClose:    true,
 		identifier: identifier,
 		byAlias:    identifierType == "alias",
 		fields:     JiraFields{Source: known.Source, User: known.User, Note: known.Note},
@@ -205,7 +208,8 @@ func parseJiraClose(target *url.URL, body []byte) (jiraRequest, error) {
 	return request, request.fields.checkLimits()
 }
 
-// checkLimits refuses a field that is too long. Whether the real service cuts it instead is unconfirmed.
+// checkLimits rejects a field that is too long. It is unconfirmed whether the real service
+// truncates such a field instead.
 func (f JiraFields) checkLimits() error {
 	details := slices.AppendSeq(slices.Collect(maps.Keys(f.Details)), maps.Values(f.Details))
 	for _, limit := range []struct {
@@ -228,7 +232,7 @@ func (f JiraFields) checkLimits() error {
 			return rejectJiraField(limit.field, fmt.Sprintf("may have %d items", limit.maxTexts))
 		}
 		for _, text := range limit.texts {
-			if err := within("the text", text, limit.maxChars); err != nil {
+			if err := checkLength("the text", text, limit.maxChars); err != nil {
 				return rejectJiraField(limit.field, err.Error())
 			}
 		}
@@ -237,5 +241,5 @@ func (f JiraFields) checkLimits() error {
 }
 
 func rejectJiraField(field, reason string) error {
-	return &rejection{status: http.StatusUnprocessableEntity, message: jiraFieldFault + field + ": " + reason}
+	return &rejection{status: http.StatusUnprocessableEntity, message: jiraFieldErrorPrefix + field + ": " + reason}
 }

@@ -17,21 +17,23 @@ const MattermostPath = "/hooks/simulatedmattermostsecret0"
 // mattermostPostChars is the length at which Mattermost splits a text into several posts.
 const mattermostPostChars = 16_383
 
-// Mattermost is an incoming webhook that takes a text, and no attachments. It ignores unknown fields,
-// including Slack's blocks and mrkdwn. As by default, it has no rate limit. It is safe for concurrent use.
+// Mattermost simulates an incoming webhook that accepts a text, and no attachments. It ignores
+// unknown fields, including Slack's blocks and mrkdwn. Like a default installation, it has no rate
+// limit. It is safe for concurrent use.
 type Mattermost struct {
 	*Receiver
-	noFront
+	eventsOnly
 }
 
-// NewMattermost makes a webhook.
+// NewMattermost returns a simulated webhook. Call Serve to start it.
 func NewMattermost() *Mattermost {
 	m := &Mattermost{}
 	m.Receiver = New(Options{dialect: m, path: MattermostPath})
 	return m
 }
 
-// Messages lists the channel, oldest first. Code is shown as it is, and does not count as Markup.
+// Messages lists the channel's messages, oldest first. Code appears verbatim, and does not count as
+// Markup.
 func (m *Mattermost) Messages() []Message {
 	var all []Message
 	for _, event := range m.Received() {
@@ -41,8 +43,8 @@ func (m *Mattermost) Messages() []Message {
 	return all
 }
 
-// admit answers a wrong secret with 400, as it answers a faulty body.
-func (m *Mattermost) admit(r *http.Request) (int, string) {
+// checkAccess rejects a wrong secret with 400, the same status as for an invalid body.
+func (m *Mattermost) checkAccess(r *http.Request) (int, string) {
 	switch {
 	case !strings.HasPrefix(r.URL.Path, "/hooks/"):
 		return http.StatusNotFound, "No such page"
@@ -52,11 +54,11 @@ func (m *Mattermost) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-func (m *Mattermost) scan(body []byte) ([]scanned, error) {
+func (m *Mattermost) scan(body []byte) ([]scannedEvent, error) {
 	if _, err := parseMattermostPost(body); err != nil {
 		return nil, err
 	}
-	return single(body, ""), nil
+	return singleEvent(body, ""), nil
 }
 
 func parseMattermostPost(body []byte) (text string, err error) {
@@ -113,7 +115,8 @@ var (
 	atMention      = regexp.MustCompile(`(?:^|[^\pL\pN@])@([\pL\pN]+(?:[._-][\pL\pN]+)*)`)
 )
 
-// renderMarkdown knows the common part of Markdown, and errs towards finding markup.
+// renderMarkdown converts Markdown to the message that users see. It handles only the common
+// syntax, and in doubt reports markup.
 func renderMarkdown(text string) Message {
 	var message Message
 	proseStart := 0
@@ -131,7 +134,8 @@ func renderMarkdown(text string) Message {
 	return message
 }
 
-// addMarkdownProse looks for mentions after it has resolved escapes and entities, so neither prevents one.
+// addMarkdownProse appends text that is not code. It searches for mentions after resolving escapes
+// and entities, so neither can prevent a mention.
 func (m *Message) addMarkdownProse(prose string) {
 	syntax := markdownEscape.ReplaceAllString(prose, "x")
 	syntax = bareLink.ReplaceAllString(syntax, "link")

@@ -21,31 +21,33 @@ const (
 	GrazePassword = "Xk7-qv42-Zp"
 )
 
-// Fields are those of an event, or of an alert.
+// Fields holds the fields of a Moogsoft event or alert.
 type Fields = map[string]any
 
-// Mapping is a LAM's rules and its LAMbot: it makes Moogsoft's event of what was posted. A nil result drops the event.
+// Mapping stands for a LAM's rules and its LAMbot. It converts a posted event to Moogsoft's event.
+// A nil result drops the event.
 type Mapping func(posted Fields) Fields
 
-// DropAll is a LAM that answers 200 and discards all events.
+// DropAll is a Mapping that discards all events. The LAM still responds with 200.
 func DropAll(Fields) Fields { return nil }
 
 var (
-	mappingRule = regexp.MustCompile(`\{ *name: *"(\w+)", *rule: *"([^"]*)"`)
-	variable    = regexp.MustCompile(`\$\w+`)
+	mappingRule     = regexp.MustCompile(`\{ *name: *"(\w+)", *rule: *"([^"]*)"`)
+	mappingVariable = regexp.MustCompile(`\$\w+`)
 )
 
-// MappingFromRules is the Mapping that the rules of a LAM's .conf file describe. A key that the event lacks is empty.
+// MappingFromRules returns the Mapping that the rules in a LAM's .conf file describe. A variable
+// that the event lacks is empty.
 func MappingFromRules(conf string) Mapping {
 	rules := mappingRule.FindAllStringSubmatch(conf, -1)
 	return func(posted Fields) Fields {
 		event := Fields{}
 		for _, rule := range rules {
-			if value, whole := posted[strings.TrimPrefix(rule[2], "$")]; whole && strings.HasPrefix(rule[2], "$") {
+			if value, isWholeField := posted[strings.TrimPrefix(rule[2], "$")]; isWholeField && strings.HasPrefix(rule[2], "$") {
 				event[rule[1]] = value
 				continue
 			}
-			event[rule[1]] = variable.ReplaceAllStringFunc(rule[2], func(name string) string { return asText(posted[name[1:]]) })
+			event[rule[1]] = mappingVariable.ReplaceAllStringFunc(rule[2], func(name string) string { return asText(posted[name[1:]]) })
 		}
 		return event
 	}
@@ -58,50 +60,55 @@ func asText(value any) string {
 	return fmt.Sprint(value)
 }
 
-// The states of an alert that matter here.
+// The states of a Moogsoft alert that are simulated.
 const (
 	stateOpened = 2
 	stateClosed = 9
 )
 
-// Moogsoft keeps alerts made of a LAM's events, and serves getAlertIds and getAlertDetails of the Graze API.
+// Moogsoft turns a LAM's events into alerts, and serves getAlertIds and getAlertDetails of the
+// Graze API.
 //
-// From the reference: both endpoints' required arguments and answers, Basic authentication, a total_alerts that counts only the ids of the
-// answer, and merging by signature, which keeps the first custom_info. Assumed: the column state in filters, and the errors' status and JSON.
+// These details follow the reference: the required arguments and the responses of both endpoints,
+// Basic authentication, a total_alerts that counts only the returned ids, and merging by signature,
+// which keeps the first custom_info. The column "state" in filters, and the status and JSON of
+// errors, are assumptions.
 type Moogsoft struct {
 	lam *Receiver
 
-	mu        sync.Mutex // guards all below
+	mu        sync.Mutex // guards the fields below
 	mapping   Mapping
-	delay     time.Duration
-	processed int      // of the LAM's events
-	alerts    []Fields // alert_id is the index plus 1
-	open      map[string]Fields
+	delay     time.Duration     // until an event becomes an alert
+	processed int               // how many of the LAM's events have been processed
+	alerts    []Fields          // alert_id is the index plus 1
+	open      map[string]Fields // by signature
 }
 
-// NewMoogsoft is fed by the LAM. A nil mapping keeps all fields.
+// NewMoogsoft returns a Moogsoft that is fed by lam. A nil mapping keeps all fields.
 func NewMoogsoft(lam *Receiver, mapping Mapping) *Moogsoft {
 	return &Moogsoft{lam: lam, mapping: mapping, open: map[string]Fields{}}
 }
 
-// SetMapping changes the mapping for later events, and how long an event takes to become an alert.
+// SetMapping sets the mapping for later events, and how long an event takes to become an alert.
 func (m *Moogsoft) SetMapping(mapping Mapping, delay time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.catchUp()
+	m.processDueEvents()
 	m.mapping = mapping
 	m.delay = delay
 }
 
-// Store adds an event that is already mapped, such as one of another connector, and returns its alert's id.
+// Store adds an event that is already mapped, such as one from another connector, and returns its
+// alert's id.
 func (m *Moogsoft) Store(event Fields) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.catchUp()
+	m.processDueEvents()
 	return m.merge(event)
 }
 
-// CloseAlert closes an alert as an operator does. A later event with its signature makes a new one.
+// CloseAlert closes an alert as an operator does. A later event with its signature creates a new
+// alert.
 func (m *Moogsoft) CloseAlert(id int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -113,7 +120,7 @@ func (m *Moogsoft) CloseAlert(id int) {
 func (m *Moogsoft) Alerts() []Fields {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.catchUp()
+	m.processDueEvents()
 	all := make([]Fields, len(m.alerts))
 	for i, a := range m.alerts {
 		all[i] = maps.Clone(a)
@@ -121,7 +128,7 @@ func (m *Moogsoft) Alerts() []Fields {
 	return all
 }
 
-func (m *Moogsoft) catchUp() {
+func (m *Moogsoft) processDueEvents() {
 	for _, e := range m.lam.Received()[m.processed:] {
 		if time.Since(e.At) < m.delay {
 			return
@@ -137,32 +144,35 @@ func (m *Moogsoft) catchUp() {
 	}
 }
 
+// merge adds an event to the open alert with its signature, or to a new alert, and returns the
+// alert's id.
 func (m *Moogsoft) merge(event Fields) int {
-	a := m.open[asText(event["signature"])]
-	if a == nil {
-		a = Fields{"alert_id": len(m.alerts) + 1, "state": stateOpened, "count": 0, "custom_info": event["custom_info"], "active_sitn_list": []int{}}
+	alert := m.open[asText(event["signature"])]
+	if alert == nil {
+		alert = Fields{"alert_id": len(m.alerts) + 1, "state": stateOpened, "count": 0, "custom_info": event["custom_info"], "active_sitn_list": []int{}}
 		for _, field := range []string{"signature", "external_id", "source", "source_id", "class", "type", "agent", "agent_location", "manager"} {
-			a[field] = asText(event[field])
+			alert[field] = asText(event[field])
 		}
-		m.alerts, m.open[asText(event["signature"])] = append(m.alerts, a), a
+		m.alerts, m.open[asText(event["signature"])] = append(m.alerts, alert), alert
 	}
-	a["severity"], _ = strconv.Atoi(asText(event["severity"]))
-	a["description"], a["count"] = asText(event["description"]), a["count"].(int)+1
-	return a["alert_id"].(int)
+
+	alert["severity"], _ = strconv.Atoi(asText(event["severity"]))
+	alert["description"], alert["count"] = asText(event["description"]), alert["count"].(int)+1
+	return alert["alert_id"].(int)
 }
 
 // ServeHTTP serves the paths below /graze/v1/.
 func (m *Moogsoft) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	status, answer := m.graze(r)
-	if err, failed := answer.(error); failed {
-		answer = Fields{"message": err.Error(), "statusCode": status}
+	status, response := m.handleGraze(r)
+	if err, failed := response.(error); failed {
+		response = Fields{"message": err.Error(), "statusCode": status}
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	json.NewEncoder(w).Encode(answer)
+	json.NewEncoder(w).Encode(response)
 }
 
-func (m *Moogsoft) graze(r *http.Request) (status int, answer any) {
+func (m *Moogsoft) handleGraze(r *http.Request) (status int, response any) {
 	user, password, _ := r.BasicAuth()
 	switch {
 	case r.URL.Path != "/graze/v1/getAlertIds" && r.URL.Path != "/graze/v1/getAlertDetails":
@@ -174,6 +184,7 @@ func (m *Moogsoft) graze(r *http.Request) (status int, answer any) {
 	case r.Method != http.MethodGet:
 		return http.StatusMethodNotAllowed, errors.New("GET expected")
 	}
+
 	alerts := m.Alerts()
 	if r.URL.Path == "/graze/v1/getAlertDetails" {
 		id, err := strconv.Atoi(r.FormValue("alert_id"))
@@ -182,11 +193,12 @@ func (m *Moogsoft) graze(r *http.Request) (status int, answer any) {
 		}
 		return http.StatusOK, alerts[id-1]
 	}
+
 	limit, err := strconv.Atoi(r.FormValue("limit"))
 	if err != nil {
 		return http.StatusBadRequest, errors.New("limit is required")
 	}
-	matches, err := parseFilter(r.FormValue("query"))
+	matches, err := parseGrazeFilter(r.FormValue("query"))
 	if err != nil {
 		return http.StatusBadRequest, err
 	}
@@ -199,17 +211,18 @@ func (m *Moogsoft) graze(r *http.Request) (status int, answer any) {
 	return http.StatusOK, Fields{"total_alerts": len(ids), "alert_ids": ids}
 }
 
-var comparison = regexp.MustCompile(
+var grazeComparison = regexp.MustCompile(
 	`^\s*(agent|agent_location|class|description|external_id|manager|severity|signature|source|source_id|state|type)\s*(=|!=|matches)\s*` +
 		`("[^"]*"|'[^']*'|\w+)\s*$`)
 
-// parseFilter understands comparisons joined by "and" and "or", without parentheses.
-func parseFilter(query string) (func(Fields) bool, error) {
-	var either [][]func(Fields) bool
+// parseGrazeFilter compiles a filter of comparisons joined by "and" and "or". Parentheses are not
+// supported.
+func parseGrazeFilter(query string) (func(Fields) bool, error) {
+	var alternatives [][]func(Fields) bool
 	for alternative := range strings.SplitSeq(query, " or ") {
-		var all []func(Fields) bool
+		var conditions []func(Fields) bool
 		for term := range strings.SplitSeq(alternative, " and ") {
-			parts := comparison.FindStringSubmatch(term)
+			parts := grazeComparison.FindStringSubmatch(term)
 			if parts == nil {
 				return nil, fmt.Errorf("cannot parse the filter at %q", term)
 			}
@@ -221,13 +234,13 @@ func parseFilter(query string) (func(Fields) bool, error) {
 			if err != nil {
 				return nil, err
 			}
-			all = append(all, func(a Fields) bool { return value.MatchString(asText(a[parts[1]])) != (parts[2] == "!=") })
+			conditions = append(conditions, func(a Fields) bool { return value.MatchString(asText(a[parts[1]])) != (parts[2] == "!=") })
 		}
-		either = append(either, all)
+		alternatives = append(alternatives, conditions)
 	}
 	return func(a Fields) bool {
-		return slices.ContainsFunc(either, func(all []func(Fields) bool) bool {
-			return !slices.ContainsFunc(all, func(holds func(Fields) bool) bool { return !holds(a) })
+		return slices.ContainsFunc(alternatives, func(conditions []func(Fields) bool) bool {
+			return !slices.ContainsFunc(conditions, func(holds func(Fields) bool) bool { return !holds(a) })
 		})
 	}, nil
 }

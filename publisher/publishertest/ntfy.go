@@ -21,26 +21,26 @@ const (
 	ntfyRefillInterval = 5 * time.Second
 )
 
-// NtfySetup says what an ntfy server demands. The zero value is a server with the default settings.
+// NtfySetup configures a simulated ntfy server. The zero value has ntfy's default settings.
 type NtfySetup struct {
-	Token      string // demanded as "Authorization: Bearer TOKEN"; empty lets everybody publish
+	Token      string // required as "Authorization: Bearer TOKEN"; if empty, anybody may publish
 	DailyLimit int    // messages in a UTC day, 250 at ntfy.sh without a paid plan; 0 means no limit
 }
 
-// Ntfy is an ntfy server without attachments, which takes JSON at its root. It allows a burst of 60
-// requests, and then one every 5 seconds. It is safe for concurrent use.
+// Ntfy simulates an ntfy server without attachments, which accepts JSON at its root. It allows a
+// burst of 60 requests, and then one every 5 seconds. It is safe for concurrent use.
 type Ntfy struct {
 	*Receiver
-	noFront
+	eventsOnly
 	setup NtfySetup
 
-	limits    sync.Mutex // guards the fields below
-	fullAt    time.Time  // when the bucket of requests is full again
+	limitsMu  sync.Mutex // guards the fields below
+	fullAt    time.Time  // when the token bucket for requests will be full again
 	day       time.Time  // the day that sentToday counts
 	sentToday int
 }
 
-// Notification is what the subscribers of an ntfy topic get.
+// Notification is a message as the subscribers of an ntfy topic receive it.
 type Notification struct {
 	Topic    string    `json:"topic"`
 	Title    string    `json:"title"`
@@ -52,7 +52,7 @@ type Notification struct {
 	At       time.Time `json:"-"`
 }
 
-// NewNtfy makes a server.
+// NewNtfy returns a simulated server. Call Serve to start it.
 func NewNtfy(setup NtfySetup) *Ntfy {
 	n := &Ntfy{setup: setup}
 	n.Receiver = New(Options{dialect: n, path: "/", maxBodyBytes: ntfyBodyBytes})
@@ -71,13 +71,13 @@ func (n *Ntfy) Notifications() []Notification {
 	return all
 }
 
-func (n *Ntfy) admit(r *http.Request) (int, string) {
+func (n *Ntfy) checkAccess(r *http.Request) (int, string) {
 	authorization := r.Header.Get("Authorization")
 	scheme, _, _ := strings.Cut(authorization, " ")
-	logsOn := scheme == "Bearer" || scheme == "Basic"
+	hasCredentials := scheme == "Bearer" || scheme == "Basic"
 	authorized := n.setup.Token == "" || authorization == "Bearer "+n.setup.Token
 	switch {
-	case logsOn && !authorized:
+	case hasCredentials && !authorized:
 		return http.StatusUnauthorized, "40101 wrong credentials"
 	case !n.allowRequest():
 		return http.StatusTooManyRequests, "42901 too many requests"
@@ -87,10 +87,10 @@ func (n *Ntfy) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-// allowRequest reports whether the bucket has a request left, and takes it if so.
+// allowRequest takes a token from the bucket, and reports whether there was one.
 func (n *Ntfy) allowRequest() bool {
-	n.limits.Lock()
-	defer n.limits.Unlock()
+	n.limitsMu.Lock()
+	defer n.limitsMu.Unlock()
 	timeToFill := max(time.Until(n.fullAt), 0) + ntfyRefillInterval
 	if timeToFill > ntfyBurst*ntfyRefillInterval {
 		return false
@@ -101,8 +101,8 @@ func (n *Ntfy) allowRequest() bool {
 
 // allowMessage reports whether the daily limit allows a message, and counts it if so.
 func (n *Ntfy) allowMessage() bool {
-	n.limits.Lock()
-	defer n.limits.Unlock()
+	n.limitsMu.Lock()
+	defer n.limitsMu.Unlock()
 	if today := time.Now().Truncate(24 * time.Hour); !today.Equal(n.day) {
 		n.day = today
 		n.sentToday = 0
@@ -111,21 +111,22 @@ func (n *Ntfy) allowMessage() bool {
 	return n.setup.DailyLimit == 0 || n.sentToday <= n.setup.DailyLimit
 }
 
-func (n *Ntfy) scan(body []byte) ([]scanned, error) { return n.scanAt(&url.URL{Path: "/"}, body) }
+func (n *Ntfy) scan(body []byte) ([]scannedEvent, error) { return n.scanAt(&url.URL{Path: "/"}, body) }
 
-func (n *Ntfy) scanAt(target *url.URL, body []byte) ([]scanned, error) {
+func (n *Ntfy) scanAt(target *url.URL, body []byte) ([]scannedEvent, error) {
 	if _, err := readNotification(target.EscapedPath(), body); err != nil {
 		return nil, err
 	}
 	if !n.allowMessage() {
 		return nil, &rejection{status: http.StatusTooManyRequests, message: "42908 the daily limit is reached"}
 	}
-	return single(body, ""), nil
+	return singleEvent(body, ""), nil
 }
 
 var ntfyTopic = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
-// readNotification ignores unknown fields. At a topic's own address, even a body of JSON is only the message's text.
+// readNotification parses and validates a request, ignoring unknown fields. At a topic's own path,
+// the whole body is the message's text, even if it is JSON.
 func readNotification(path string, body []byte) (Notification, error) {
 	var n Notification
 	switch topic := strings.TrimPrefix(path, "/"); {
@@ -150,7 +151,7 @@ func readNotification(path string, body []byte) (Notification, error) {
 	return n, nil
 }
 
-// writeResponse takes ntfy's own code from the start of an error's message. No answer has a Retry-After.
+// writeResponse takes ntfy's error code from the first word of message. It never sends Retry-After.
 func (n *Ntfy) writeResponse(w http.ResponseWriter, status int, message string) int {
 	if status == http.StatusOK {
 		id := fmt.Sprintf("%012d", n.Counts().Events)
@@ -160,7 +161,7 @@ func (n *Ntfy) writeResponse(w http.ResponseWriter, status int, message string) 
 	firstWord, text, _ := strings.Cut(message, " ")
 	code, err := strconv.Atoi(firstWord)
 	if err != nil {
-		// The message is of a shared fault.
+		// The message comes from the Receiver, and has no ntfy code.
 		code = status * 100
 		text = message
 	}

@@ -10,42 +10,44 @@ import (
 	"time"
 )
 
-// PagerDutyPath is where the Events API v2 takes events.
+// PagerDutyPath is the path of the Events API v2.
 const PagerDutyPath = "/v2/enqueue"
 
-// maxPagerEvent is the largest event that it takes, in bytes.
-const maxPagerEvent = 512 << 10
+// maxPagerEventBytes is the size of the largest event that PagerDuty accepts.
+const maxPagerEventBytes = 512 << 10
 
-// PagerDuty is an account with the Events API v2, which takes 120 events a minute for each integration.
-// The same address serves the part of the REST API that reads log entries, incidents and alerts.
+// PagerDuty simulates an account with the Events API v2, which accepts 120 events per minute for
+// each integration. The same address serves the part of the REST API that reads log entries,
+// incidents and alerts.
 type PagerDuty struct {
 	*Receiver
-	*PagerService // the first
+	*PagerService // the account's first service
 	account
-	number int // keeps the ids of several accounts apart
+	accountNumber int // part of each id, so that the ids of several accounts differ
 
-	// Guarded by account.state.
-	setup            PagerSetup
-	services         map[string]*PagerService // by routing key
-	otherAccounts    map[string]*PagerDuty    // by API key
-	incidents        []*pagerIncident
-	byID             map[string]*pagerIncident
-	byService        map[string][]*pagerIncident
-	byKey            map[string][]*pagerAlert
-	entries          []*pagerEntry
-	timers           []pagerTimer // the earliest first
-	alertCount       int
-	incidentCount    int
-	entryCount       int
-	uses             map[string]keyUse // by API key
-	limited, busiest int
+	// Guarded by account.stateMu.
+	setup                              PagerSetup
+	services                           map[string]*PagerService // by routing key
+	otherAccounts                      map[string]*PagerDuty    // by API key
+	incidents                          []*pagerIncident
+	byID                               map[string]*pagerIncident
+	byService                          map[string][]*pagerIncident
+	byKey                              map[string][]*pagerAlert // by dedup_key
+	entries                            []*pagerLogEntry         // the log entries of all incidents
+	timers                             []pagerTimer             // the earliest first
+	alertCount                         int
+	incidentCount                      int
+	entryCount                         int
+	usage                              map[string]apiKeyUsage // by API key
+	rateLimitedReads, maxReadsInMinute int
 }
 
-// Incident is what a responder sees. Each was a page. Key, payload and links are those of its first alert.
+// Incident is an incident as a responder sees it. Each incident stands for one page. Its key,
+// payload and links are those of its first alert.
 type Incident struct {
 	Number      int
-	Key, Status string // triggered, acknowledged or resolved
-	Service     string // its id
+	Key, Status string // Status is triggered, acknowledged or resolved
+	Service     string // the service's id
 	PagerPayload
 	Links []string
 }
@@ -65,30 +67,32 @@ type pagerEvent struct {
 	Links      []struct{ Href string }
 }
 
-// NewPagerDuty makes one with a service whose integration has this key.
+// NewPagerDuty returns an account with one service, whose integration has this routing key. Call
+// Serve to start it.
 func NewPagerDuty(routingKey string) *PagerDuty { return newPagerAccount(0, routingKey) }
 
 func newPagerAccount(number int, routingKey string) *PagerDuty {
 	p := &PagerDuty{
-		number: number, services: map[string]*PagerService{}, otherAccounts: map[string]*PagerDuty{}, uses: map[string]keyUse{},
+		accountNumber: number, services: map[string]*PagerService{}, otherAccounts: map[string]*PagerDuty{}, usage: map[string]apiKeyUsage{},
 		byID: map[string]*pagerIncident{}, byService: map[string][]*pagerIncident{}, byKey: map[string][]*pagerAlert{},
 	}
-	p.Receiver = New(Options{dialect: p, path: PagerDutyPath, maxBodyBytes: maxPagerEvent})
+	p.Receiver = New(Options{dialect: p, path: PagerDutyPath, maxBodyBytes: maxPagerEventBytes})
 	p.account = account{inbox: p.Receiver, process: p.processEvent, runJobs: p.runTimers}
 	p.PagerService = p.AddService(routingKey)
 	return p
 }
 
-// AddOtherAccount adds an empty account of another customer at the same address. Reads with this API key go there, and no events do.
+// AddOtherAccount adds another customer's empty account at the same address. Reads with this API
+// key go to that account, but no events do.
 func (p *PagerDuty) AddOtherAccount(apiKey string) *PagerDuty {
-	defer p.enter()()
+	defer p.lockAndUpdate()()
 	other := newPagerAccount(len(p.otherAccounts)+1, "")
 	other.Configure(PagerSetup{APIKey: apiKey})
 	p.otherAccounts[apiKey] = other
 	return other
 }
 
-func (p *PagerDuty) admit(r *http.Request) (int, string) {
+func (p *PagerDuty) checkAccess(r *http.Request) (int, string) {
 	if r.URL.Path != PagerDutyPath {
 		return http.StatusNotFound, "Not Found"
 	}
@@ -98,9 +102,10 @@ func (p *PagerDuty) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-// peekRoutingKey leaves the body to be read again. Whatever is wrong with it is reported then.
+// peekRoutingKey returns the routing key in the request's body, and leaves the body readable. It
+// ignores errors, which scan reports later.
 func peekRoutingKey(r *http.Request) string {
-	body, _ := io.ReadAll(io.LimitReader(r.Body, maxPagerEvent))
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxPagerEventBytes))
 	r.Body = struct {
 		io.Reader
 		io.Closer
@@ -108,22 +113,22 @@ func peekRoutingKey(r *http.Request) string {
 	var e struct {
 		RoutingKey string `json:"routing_key"`
 	}
-	_ = decode(body, &e)
+	_ = decodeUTF8(body, &e)
 	return e.RoutingKey
 }
 
 func (p *PagerDuty) serviceOf(routingKey string) *PagerService {
-	p.state.Lock()
-	defer p.state.Unlock()
+	p.stateMu.Lock()
+	defer p.stateMu.Unlock()
 	return p.services[routingKey]
 }
 
-// unknownRoutingKey marks the fault that is answered as plain text.
+// unknownRoutingKey is the error message for which writeResponse responds in plain text.
 const unknownRoutingKey = "routing key"
 
-func (p *PagerDuty) scan(body []byte) ([]scanned, error) {
+func (p *PagerDuty) scan(body []byte) ([]scannedEvent, error) {
 	var e pagerEvent
-	err := decode(body, &e)
+	err := decodeUTF8(body, &e)
 	switch {
 	case err != nil:
 	case len(e.RoutingKey) != 32:
@@ -137,22 +142,22 @@ func (p *PagerDuty) scan(body []byte) ([]scanned, error) {
 	case e.Key == "":
 		err = errors.New("'dedup_key' is missing")
 	}
-	return single(body, e.Key), errors.Join(err, within("dedup_key", e.Key, 255))
+	return singleEvent(body, e.Key), errors.Join(err, checkLength("dedup_key", e.Key, 255))
 }
 
 func (e pagerEvent) checkTrigger() error {
-	_, badTime := time.Parse(time.RFC3339Nano, e.Payload.Timestamp)
+	_, timeErr := time.Parse(time.RFC3339Nano, e.Payload.Timestamp)
 	switch {
 	case e.Payload.Summary == "", e.Payload.Source == "":
 		return errors.New("'payload.summary' or 'payload.source' is missing or blank")
 	case !slices.Contains([]string{"critical", "error", "warning", "info"}, e.Payload.Severity):
 		return errors.New("'payload.severity' is invalid")
-	case e.Payload.Timestamp != "" && badTime != nil:
+	case e.Payload.Timestamp != "" && timeErr != nil:
 		return errors.New("'payload.timestamp' is invalid")
 	case slices.ContainsFunc(e.Links, func(l struct{ Href string }) bool { return !strings.HasPrefix(l.Href, "http") }):
 		return errors.New("a link has no 'href'")
 	}
-	return within("payload.summary", e.Payload.Summary, 1024)
+	return checkLength("payload.summary", e.Payload.Summary, 1024)
 }
 
 func (p *PagerDuty) writeResponse(w http.ResponseWriter, status int, message string) int {

@@ -11,18 +11,18 @@ import (
 	"time"
 )
 
-// Proxy is a forward proxy that may demand credentials: CONNECT for https, absolute addresses for
-// http.
+// Proxy is a forward proxy that can require credentials. It handles CONNECT for https, and absolute
+// URLs for http.
 type Proxy struct {
-	User, Password string // "" demands none
-	WindowsOnly    bool   // it offers Negotiate and NTLM in place of Basic, and admits nobody
-	Blocks         bool   // its policy forbids every server
+	User, Password string // not required if User is empty
+	WindowsOnly    bool   // offer Negotiate and NTLM instead of Basic, and admit nobody
+	Blocks         bool   // forbid every server, with 403
 	server         *http.Server
-	onward         http.Transport // direct; the environment is ignored
+	upstream       http.Transport // connects directly, ignoring proxies in the environment
 	addr           string
 	wg             sync.WaitGroup
 
-	mu       sync.Mutex // guards all below
+	mu       sync.Mutex // guards the fields below
 	requests []string   // "METHOD target"
 	rejected int
 }
@@ -41,22 +41,22 @@ func ListenProxy(addr, user, password string) (*Proxy, error) {
 // Serve starts the proxy, which reaches servers through dial.
 func (p *Proxy) Serve(ln net.Listener, dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
 	p.addr = ln.Addr().String()
-	p.onward.DialContext = dial
+	p.upstream.DialContext = dial
 	p.server = &http.Server{Handler: p, ReadHeaderTimeout: time.Minute}
 	p.wg.Go(func() { p.server.Serve(ln) })
 }
 
-// Addr is its host:port.
+// Addr returns the proxy's host:port.
 func (p *Proxy) Addr() string { return p.addr }
 
-// Close ends it; tunnels end with the first of their two connections.
+// Close stops the proxy. An open tunnel lasts until one of its two connections closes.
 func (p *Proxy) Close() {
 	p.server.Close()
 	p.wg.Wait()
-	p.onward.CloseIdleConnections()
+	p.upstream.CloseIdleConnections()
 }
 
-// Requests lists what was let through, as "METHOD target".
+// Requests lists the admitted requests, as "METHOD target".
 func (p *Proxy) Requests() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -79,18 +79,20 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Proxy-Authenticate"] = []string{"Negotiate", "NTLM"}
 		w.WriteHeader(http.StatusProxyAuthRequired)
 		return
-	case !p.admits(r):
+	case !p.authenticate(r):
 		w.Header().Set("Proxy-Authenticate", `Basic realm="proxy"`)
 		w.WriteHeader(http.StatusProxyAuthRequired)
 		return
 	}
+
 	r.Header.Del("Proxy-Authorization")
 	if r.Method == http.MethodConnect {
 		p.tunnel(w, r)
 		return
 	}
+
 	r.RequestURI = ""
-	res, err := p.onward.RoundTrip(r)
+	res, err := p.upstream.RoundTrip(r)
 	if err != nil {
 		w.WriteHeader(http.StatusBadGateway)
 		return
@@ -103,7 +105,9 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	io.Copy(w, res.Body)
 }
 
-func (p *Proxy) admits(r *http.Request) bool {
+// authenticate reports whether the request has the right credentials, and records it as admitted or
+// rejected.
+func (p *Proxy) authenticate(r *http.Request) bool {
 	ok := p.User == ""
 	if !ok {
 		probe := http.Request{Header: http.Header{"Authorization": r.Header["Proxy-Authorization"]}}
@@ -123,25 +127,26 @@ func (p *Proxy) admits(r *http.Request) bool {
 func (p *Proxy) tunnel(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 	defer cancel()
-	far, err := p.onward.DialContext(ctx, "tcp", r.Host)
+	server, err := p.upstream.DialContext(ctx, "tcp", r.Host)
 	if err != nil {
 		w.WriteHeader(http.StatusBadGateway)
 		return
 	}
-	near, rw, err := http.NewResponseController(w).Hijack()
+	client, rw, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		far.Close()
+		server.Close()
 		return
 	}
-	io.WriteString(near, "HTTP/1.1 200 Connection established\r\n\r\n")
-	var both sync.WaitGroup
+
+	io.WriteString(client, "HTTP/1.1 200 Connection established\r\n\r\n")
+	var wg sync.WaitGroup
 	pipe := func(dst net.Conn, src io.Reader) {
 		io.Copy(dst, src)
 		dst.Close()
 	}
-	both.Go(func() { pipe(far, rw) })
-	both.Go(func() { pipe(near, far) })
-	both.Wait()
-	near.Close()
-	far.Close()
+	wg.Go(func() { pipe(server, rw) })
+	wg.Go(func() { pipe(client, server) })
+	wg.Wait()
+	client.Close()
+	server.Close()
 }

@@ -8,181 +8,185 @@ import (
 	"strconv"
 )
 
-// envelope is a request body, taken apart without decoding it: at 100 MB a second that would cost
-// more than everything it measures.
+// envelope is a request body, split into events without decoding them. At 100 MB per second,
+// decoding would cost more than the client that a benchmark measures.
 type envelope struct {
 	token  string
-	events []scanned
+	events []scannedEvent
 }
 
-// scanned is one event; everything points into the body.
-type scanned struct {
+// scannedEvent is one event of a request. Its slices may point into the request's body.
+type scannedEvent struct {
 	raw                                 []byte
 	signature, externalID, lastModified []byte
-	resolutionState, severity           int
+	resolutionState, severity           int    // -1 if absent
 	target                              string // see Event.Target
 }
 
-// maxSignature is the size of Moogsoft's signature column.
-const maxSignature = 767
+// maxSignatureBytes is the size of Moogsoft's signature column.
+const maxSignatureBytes = 767
 
-var errBody = errors.New("not an object with an events list")
+var errNoEventsList = errors.New("not an object with an events list")
 
-// scan takes a body apart, into the memory of room. Light trusts that the JSON is well formed.
-func scan(body []byte, room []scanned, light bool) (envelope, error) {
-	env := envelope{events: room}
-	if !light && !json.Valid(body) {
+// scanLAMBody splits the body of a request to a LAM, and appends its events to dst. If trustsSyntax
+// is set, it skips the full validation of the JSON.
+func scanLAMBody(body []byte, dst []scannedEvent, trustsSyntax bool) (envelope, error) {
+	env := envelope{events: dst}
+	if !trustsSyntax && !json.Valid(body) {
 		return env, errors.New("not JSON")
 	}
-	s := scanner{b: body}
-	found := false
-	err := s.object(func(key []byte) error {
+
+	s := scanner{data: body}
+	hasEvents := false
+	err := s.readObject(func(key []byte) error {
 		switch string(key) {
 		case "auth_token":
-			raw, err := s.text()
+			raw, err := s.readString()
 			env.token = unquote(raw)
 			return err
 		case "events":
-			found = true
-			return s.list(func() error {
-				e, err := s.event()
+			hasEvents = true
+			return s.readList(func() error {
+				e, err := s.readEvent()
 				env.events = append(env.events, e)
 				return err
 			})
 		}
-		return s.skip()
+		return s.skipValue()
 	})
-	if err == nil && !found {
-		err = errBody
+
+	if err == nil && !hasEvents {
+		err = errNoEventsList
 	}
-	if err == nil && len(bytes.TrimSpace(body[s.i:])) > 0 {
+	if err == nil && len(bytes.TrimSpace(body[s.pos:])) > 0 {
 		err = errors.New("more than one value")
 	}
 	return env, err
 }
 
-// event takes one event apart and checks what Moogsoft demands of it.
-func (s *scanner) event() (scanned, error) {
-	e := scanned{resolutionState: -1, severity: -1}
-	s.space()
-	start := s.i
-	err := s.object(func(key []byte) (err error) {
+// readEvent scans one event, and checks the fields that Moogsoft requires.
+func (s *scanner) readEvent() (scannedEvent, error) {
+	event := scannedEvent{resolutionState: -1, severity: -1}
+	s.skipSpace()
+	start := s.pos
+	err := s.readObject(func(key []byte) (err error) {
 		switch string(key) {
 		case "signature":
-			e.signature, err = s.text()
+			event.signature, err = s.readString()
 		case "external_id":
-			e.externalID, err = s.text()
+			event.externalID, err = s.readString()
 		case "severity":
-			e.severity, err = s.number()
+			event.severity, err = s.readInt()
 		case "custom_info":
-			err = s.customInfo(&e)
+			err = s.readCustomInfo(&event)
 		default:
-			err = s.skip()
+			err = s.skipValue()
 		}
 		return err
 	})
 	if err != nil {
-		return e, err
+		return event, err
 	}
-	e.raw = s.b[start:s.i]
-	if len(e.signature) == 0 || len(e.signature) > maxSignature {
-		return e, fmt.Errorf("a signature of %d bytes", len(e.signature))
+
+	event.raw = s.data[start:s.pos]
+	if len(event.signature) == 0 || len(event.signature) > maxSignatureBytes {
+		return event, fmt.Errorf("a signature of %d bytes", len(event.signature))
 	}
-	if e.severity < 0 || e.severity > 5 {
-		return e, fmt.Errorf("severity %d", e.severity)
+	if event.severity < 0 || event.severity > 5 {
+		return event, fmt.Errorf("severity %d", event.severity)
 	}
-	return e, nil
+	return event, nil
 }
 
-func (s *scanner) customInfo(e *scanned) error {
+func (s *scanner) readCustomInfo(e *scannedEvent) error {
 	if s.peek() != '{' {
-		return s.skip()
+		return s.skipValue()
 	}
-	return s.object(func(key []byte) error {
+	return s.readObject(func(key []byte) error {
 		if string(key) != "scom" || s.peek() != '{' {
-			return s.skip()
+			return s.skipValue()
 		}
-		return s.object(func(key []byte) (err error) {
+		return s.readObject(func(key []byte) (err error) {
 			switch string(key) {
 			case "lastModified":
-				e.lastModified, err = s.text()
+				e.lastModified, err = s.readString()
 			case "resolutionState":
-				e.resolutionState, err = s.number()
+				e.resolutionState, err = s.readInt()
 			default:
-				err = s.skip()
+				err = s.skipValue()
 			}
 			return err
 		})
 	})
 }
 
-// scanner walks JSON once, from left to right.
+// scanner reads JSON in a single pass.
 type scanner struct {
-	b []byte
-	i int
+	data []byte
+	pos  int
 }
 
-var errCut = errors.New("JSON ends too early")
+var errTruncated = errors.New("JSON ends too early")
 
-func (s *scanner) space() {
-	for s.i < len(s.b) && (s.b[s.i] == ' ' || s.b[s.i] == '\n' || s.b[s.i] == '\r' || s.b[s.i] == '\t') {
-		s.i++
+func (s *scanner) skipSpace() {
+	for s.pos < len(s.data) && (s.data[s.pos] == ' ' || s.data[s.pos] == '\n' || s.data[s.pos] == '\r' || s.data[s.pos] == '\t') {
+		s.pos++
 	}
 }
 
-// peek is the next byte that is not space; 0 at the end.
+// peek skips white space, and returns the next byte without consuming it. It returns 0 at the end.
 func (s *scanner) peek() byte {
-	s.space()
-	if s.i >= len(s.b) {
+	s.skipSpace()
+	if s.pos >= len(s.data) {
 		return 0
 	}
-	return s.b[s.i]
+	return s.data[s.pos]
 }
 
 func (s *scanner) expect(c byte) error {
 	switch got := s.peek(); got {
 	case c:
-		s.i++
+		s.pos++
 		return nil
 	case 0:
-		return errCut
+		return errTruncated
 	default:
-		return fmt.Errorf("%q at byte %d, want %q", got, s.i, c)
+		return fmt.Errorf("%q at byte %d, want %q", got, s.pos, c)
 	}
 }
 
-// object calls each with every key; each consumes the value.
-func (s *scanner) object(each func(key []byte) error) error {
-	return s.sequence('{', '}', func() error {
-		key, err := s.text()
+// readObject calls readValue with each key of an object. readValue must consume the value.
+func (s *scanner) readObject(readValue func(key []byte) error) error {
+	return s.readSequence('{', '}', func() error {
+		key, err := s.readString()
 		if err != nil {
 			return err
 		}
 		if err := s.expect(':'); err != nil {
 			return err
 		}
-		return each(key)
+		return readValue(key)
 	})
 }
 
-// list calls each before every value, which it consumes.
-func (s *scanner) list(each func() error) error { return s.sequence('[', ']', each) }
+// readList calls readValue for each element of a list. readValue must consume the element.
+func (s *scanner) readList(readValue func() error) error { return s.readSequence('[', ']', readValue) }
 
-// sequence has each read the items between two brackets.
-func (s *scanner) sequence(opening, closing byte, each func() error) error {
+// readSequence calls readItem for each comma-separated item between two brackets.
+func (s *scanner) readSequence(opening, closing byte, readItem func() error) error {
 	if err := s.expect(opening); err != nil {
 		return err
 	}
 	if s.peek() == closing {
-		s.i++
+		s.pos++
 		return nil
 	}
 	for {
-		if err := each(); err != nil {
+		if err := readItem(); err != nil {
 			return err
 		}
 		if s.peek() == closing {
-			s.i++
+			s.pos++
 			return nil
 		}
 		if err := s.expect(','); err != nil {
@@ -191,86 +195,86 @@ func (s *scanner) sequence(opening, closing byte, each func() error) error {
 	}
 }
 
-// text is a string as it is between its quotes; null is nil.
-func (s *scanner) text() ([]byte, error) {
+// readString returns the bytes between a string's quotes, still escaped. It returns nil for null.
+func (s *scanner) readString() ([]byte, error) {
 	if s.peek() == 'n' {
-		return nil, s.skip()
+		return nil, s.skipValue()
 	}
 	if err := s.expect('"'); err != nil {
 		return nil, err
 	}
-	start := s.i
-	if err := s.close(); err != nil {
+	start := s.pos
+	if err := s.skipRestOfString(); err != nil {
 		return nil, err
 	}
-	return s.b[start : s.i-1], nil
+	return s.data[start : s.pos-1], nil
 }
 
-// close moves behind the quote that ends the string.
-func (s *scanner) close() error {
+// skipRestOfString advances past the quote that ends the current string.
+func (s *scanner) skipRestOfString() error {
 	for {
-		n := bytes.IndexByte(s.b[s.i:], '"')
+		n := bytes.IndexByte(s.data[s.pos:], '"')
 		if n < 0 {
-			return errCut
+			return errTruncated
 		}
-		end := s.i + n
-		back := end
-		for back > s.i && s.b[back-1] == '\\' {
-			back--
+		quote := s.pos + n
+		firstBackslash := quote
+		for firstBackslash > s.pos && s.data[firstBackslash-1] == '\\' {
+			firstBackslash--
 		}
-		s.i = end + 1
-		if (end-back)%2 == 0 {
+		s.pos = quote + 1
+		if (quote-firstBackslash)%2 == 0 {
 			return nil
 		}
 	}
 }
 
-func (s *scanner) number() (int, error) {
-	s.space()
-	start := s.i
-	if err := s.skip(); err != nil {
+func (s *scanner) readInt() (int, error) {
+	s.skipSpace()
+	start := s.pos
+	if err := s.skipValue(); err != nil {
 		return 0, err
 	}
-	n, err := strconv.Atoi(string(s.b[start:s.i]))
+	n, err := strconv.Atoi(string(s.data[start:s.pos]))
 	if err != nil {
-		return 0, fmt.Errorf("%.20q is not a whole number", s.b[start:s.i])
+		return 0, fmt.Errorf("%.20q is not a whole number", s.data[start:s.pos])
 	}
 	return n, nil
 }
 
-// skip moves behind one value of any kind.
-func (s *scanner) skip() error {
+// skipValue advances past one value of any kind.
+func (s *scanner) skipValue() error {
 	switch s.peek() {
 	case 0:
-		return errCut
+		return errTruncated
 	case '"':
-		s.i++
-		return s.close()
+		s.pos++
+		return s.skipRestOfString()
 	case '{', '[':
 		return s.skipNested()
 	}
-	start := s.i
-	for s.i < len(s.b) {
-		switch s.b[s.i] {
+	start := s.pos
+	for s.pos < len(s.data) {
+		switch s.data[s.pos] {
 		case ',', '}', ']', ' ', '\n', '\r', '\t':
-			if s.i == start {
-				return fmt.Errorf("%q at byte %d, want a value", s.b[s.i], s.i)
+			if s.pos == start {
+				return fmt.Errorf("%q at byte %d, want a value", s.data[s.pos], s.pos)
 			}
 			return nil
 		}
-		s.i++
+		s.pos++
 	}
 	return nil
 }
 
 func (s *scanner) skipNested() error {
 	depth := 0
-	for s.i < len(s.b) {
-		c := s.b[s.i]
-		s.i++
+	for s.pos < len(s.data) {
+		c := s.data[s.pos]
+		s.pos++
 		switch c {
 		case '"':
-			if err := s.close(); err != nil {
+			if err := s.skipRestOfString(); err != nil {
 				return err
 			}
 		case '{', '[':
@@ -282,10 +286,10 @@ func (s *scanner) skipNested() error {
 			}
 		}
 	}
-	return errCut
+	return errTruncated
 }
 
-// unquote decodes the escapes of a string, for the few that may have any.
+// unquote decodes the escapes in the result of readString. Most strings have none.
 func unquote(raw []byte) string {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return string(raw)

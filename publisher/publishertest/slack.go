@@ -15,22 +15,22 @@ import (
 // SlackPath is the secret part of the simulated webhook's address.
 const SlackPath = "/services/T0SIMULATED/B0SIMULATED/simulatedSlackSecret0000"
 
-// Slack is an incoming webhook that takes a message a second, and bursts of three.
+// Slack simulates an incoming webhook that accepts one message per second, with bursts of three.
 type Slack struct {
 	*Receiver
-	noFront
-	Archived atomic.Bool // its channel is
+	eventsOnly
+	Archived atomic.Bool // the channel is archived
 	quota    quota
 }
 
-// NewSlack makes a webhook.
+// NewSlack returns a simulated webhook. Call Serve to start it.
 func NewSlack() *Slack {
-	s := &Slack{quota: quota{requests: 3, period: 3 * time.Second}}
+	s := &Slack{quota: quota{maxRequests: 3, period: 3 * time.Second}}
 	s.Receiver = New(Options{dialect: s, path: SlackPath})
 	return s
 }
 
-// Messages lists the channel, oldest first.
+// Messages lists the channel's messages, oldest first.
 func (s *Slack) Messages() []Message {
 	var all []Message
 	for _, e := range s.Received() {
@@ -41,7 +41,7 @@ func (s *Slack) Messages() []Message {
 	return all
 }
 
-// Slack's limits, in characters. That of all blocks together is not documented, but reported by users.
+// Slack's limits. The limit on all blocks together is not documented, but users have reported it.
 const (
 	slackTextChars     = 40_000
 	slackObjectChars   = 3000
@@ -50,27 +50,30 @@ const (
 	slackContextItems  = 10
 )
 
-// ReadSlackPost is what a channel shows of a request. Blocks replace the text. The error is Slack's word for the fault.
+// ReadSlackPost returns the message that a channel displays for a request. Blocks replace the text.
+// The text of an error is Slack's error code.
 func ReadSlackPost(body []byte) (m Message, err error) {
 	var post struct {
 		Text   string
 		Mrkdwn any
 		Blocks json.RawMessage
 	}
-	if decode(body, &post) != nil {
+	if decodeUTF8(body, &post) != nil {
 		return m, errors.New("invalid_payload")
 	}
 	if post.Text == "" && post.Blocks == nil {
 		return m, errors.New("no_text")
 	}
+
 	text := []rune(post.Text)
 	m.addSlackText(string(text[:min(len(text), slackTextChars)]), post.Mrkdwn != false)
 	if post.Blocks == nil {
 		return m, nil
 	}
+
 	m = Message{Markup: m.Markup} // a mention in the text still notifies
 	var blocks []slackBlock
-	if decodeKnown(post.Blocks, &blocks) != nil || len(blocks) > slackBlocks || within("blocks", string(post.Blocks), slackAllBlockChars) != nil {
+	if decodeStrict(post.Blocks, &blocks) != nil || len(blocks) > slackBlocks || checkLength("blocks", string(post.Blocks), slackAllBlockChars) != nil {
 		return m, errors.New("invalid_blocks")
 	}
 	for _, b := range blocks {
@@ -92,14 +95,14 @@ type slackObject struct {
 	Emoji, Verbatim *bool
 }
 
-func (o slackObject) faulty() bool {
+func (o slackObject) isInvalid() bool {
 	plain := o.Type == "plain_text" && o.Verbatim == nil
 	styled := o.Type == "mrkdwn" && o.Emoji == nil
 	known := plain || styled
-	return !known || o.Text == "" || within("text", o.Text, slackObjectChars) != nil
+	return !known || o.Text == "" || checkLength("text", o.Text, slackObjectChars) != nil
 }
 
-// addSlackBlock reports whether the block is valid.
+// addSlackBlock appends the block's texts, and reports whether the block is valid.
 func (m *Message) addSlackBlock(b slackBlock) bool {
 	texts := b.Elements
 	switch {
@@ -117,7 +120,7 @@ func (m *Message) addSlackBlock(b slackBlock) bool {
 			m.addSlackText(o.Text, true)
 		}
 	}
-	return !slices.ContainsFunc(texts, slackObject.faulty)
+	return !slices.ContainsFunc(texts, slackObject.isInvalid)
 }
 
 var (
@@ -127,13 +130,13 @@ var (
 	slackEntities = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
 )
 
-// addSlackPlainText shows a plain_text object, in which Slack makes no link of an address.
+// addSlackPlainText appends a plain_text object, in which Slack does not turn URLs into links.
 func (m *Message) addSlackPlainText(text string) {
 	m.Markup = m.Markup || slackControl.MatchString(text)
 	m.addLine(slackEntities.Replace(text))
 }
 
-// addSlackText shows a named link as its name.
+// addSlackText appends a text, with each named link replaced by its name.
 func (m *Message) addSlackText(text string, styled bool) {
 	text = slackLink.ReplaceAllStringFunc(text, func(link string) string {
 		address := link
@@ -150,7 +153,7 @@ func (m *Message) addSlackText(text string, styled bool) {
 	m.addLine(slackEntities.Replace(text))
 }
 
-func (s *Slack) admit(r *http.Request) (int, string) {
+func (s *Slack) checkAccess(r *http.Request) (int, string) {
 	switch team := SlackPath[:strings.LastIndex(SlackPath, "/")+1]; {
 	case !strings.HasPrefix(r.URL.Path, team):
 		return http.StatusNotFound, "no_service"
@@ -164,14 +167,14 @@ func (s *Slack) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-func (s *Slack) scan(body []byte) ([]scanned, error) {
+func (s *Slack) scan(body []byte) ([]scannedEvent, error) {
 	if _, err := ReadSlackPost(body); err != nil {
 		return nil, err
 	}
-	return single(body, ""), nil
+	return singleEvent(body, ""), nil
 }
 
-// writeResponse answers one word, labelled as a web page.
+// writeResponse responds with a single word, which Slack labels as HTML.
 func (s *Slack) writeResponse(w http.ResponseWriter, status int, message string) int {
 	w.Header().Set("Content-Type", "text/html")
 	switch status {

@@ -11,86 +11,88 @@ import (
 // Event is one recorded event.
 type Event struct {
 	ExternalID      string
-	LastModified    string // custom_info.scom.lastModified as it was written; in light mode to the millisecond
-	ResolutionState int    // custom_info.scom.resolutionState; -1 without one
+	LastModified    string // custom_info.scom.lastModified as posted; with Lightweight, to the millisecond
+	ResolutionState int    // custom_info.scom.resolutionState, or -1
 	Severity        int
-	Request         int // the number of the request it came with, from 1
+	Request         int // the number of the request that carried it, from 1
 	At              time.Time
-	Body            []byte // nil in light mode
-	Target          string // path and query, only at receivers where they are part of the event
+	Body            []byte // nil with Lightweight
+	Target          string // the request's path and query, for receivers where they are part of the event
 }
 
-// id is a GUID's bytes, or a hash of any other external_id.
-type id [16]byte
+// eventID is the compact form of an external_id: the bytes of a GUID, or a hash of any other text.
+type eventID [16]byte
 
-// version is what makes two events the same.
+// version identifies one version of an alert. Two events with the same version are duplicates.
 type version struct {
-	id       id
-	modified int64 // milliseconds, or a hash of what is no time
+	id       eventID
+	modified int64 // see millisOrHash
 	state    int16
 }
 
-// row is one recorded event, small: a benchmark records millions.
-type row struct {
+// compactEvent is one recorded event. It is small, because a benchmark records millions.
+type compactEvent struct {
 	version
-	severity int8
-	again    bool
-	request  int32
-	before   int32 // the event of this id that arrived before, counted from 1; 0: none
-	at       int64
+	severity    int8
+	isDuplicate bool
+	request     int32
+	previous    int32 // the previous event with this id, as its index in rows plus 1; 0 if there is none
+	at          int64 // Unix nanoseconds
 }
 
+// store holds a Receiver's recorded events. The Receiver's mu guards it.
 type store struct {
-	light  bool
-	expect int // events
-	rows   []row
-	full   []Event // the same in full; empty in light mode
-	latest map[id]int32
-	names  map[id]string // of ids that are no GUIDs
+	lightweight    bool
+	expectedEvents int
+	rows           []compactEvent
+	full           []Event            // the same events in full; empty if lightweight
+	latest         map[eventID]int32  // index in rows of the last event with each id
+	names          map[eventID]string // the external_ids that are not GUIDs
 }
 
-func (s *store) init() {
-	s.rows = make([]row, 0, s.expect)
+func (s *store) reset() {
+	s.rows = make([]compactEvent, 0, s.expectedEvents)
 	s.full = nil
-	s.latest = make(map[id]int32, s.expect)
-	s.names = map[id]string{}
+	s.latest = make(map[eventID]int32, s.expectedEvents)
+	s.names = map[eventID]string{}
 }
 
-// add records one event; it reports whether the same had been recorded before. Events without a
-// time of SCOM's, such as heartbeats, repeat by design.
-func (s *store) add(e *scanned, request int, now time.Time) (again bool) {
-	v := version{id: s.identify(e.externalID), modified: millis(e.lastModified), state: int16(e.resolutionState)}
-	before := int32(0)
+// add records one event, and reports whether it is a duplicate. An event without SCOM's
+// lastModified, such as a heartbeat, repeats by design and is never a duplicate.
+func (s *store) add(e *scannedEvent, request int, now time.Time) (isDuplicate bool) {
+	v := version{id: s.registerID(e.externalID), modified: millisOrHash(e.lastModified), state: int16(e.resolutionState)}
+	previous := int32(0)
 	if i, known := s.latest[v.id]; known {
-		before = i + 1
+		previous = i + 1
 	}
-	for i := before; i > 0 && !again && len(e.lastModified) > 0; i = s.rows[i-1].before {
-		again = s.rows[i-1].version == v
+	for i := previous; i > 0 && !isDuplicate && len(e.lastModified) > 0; i = s.rows[i-1].previous {
+		isDuplicate = s.rows[i-1].version == v
 	}
+
 	s.latest[v.id] = int32(len(s.rows))
-	s.rows = append(s.rows, row{version: v, severity: int8(e.severity), again: again, request: int32(request), before: before, at: now.UnixNano()})
-	if !s.light {
+	s.rows = append(s.rows, compactEvent{version: v, severity: int8(e.severity), isDuplicate: isDuplicate, request: int32(request), previous: previous, at: now.UnixNano()})
+	if !s.lightweight {
 		s.full = append(s.full, Event{
 			ExternalID: unquote(e.externalID), LastModified: unquote(e.lastModified), ResolutionState: e.resolutionState,
 			Severity: e.severity, Request: request, At: now, Body: bytes.Clone(e.raw), Target: e.target,
 		})
 	}
-	return again
+	return isDuplicate
 }
 
 func (s *store) event(i int) Event {
-	if !s.light {
+	if !s.lightweight {
 		return s.full[i]
 	}
 	r := s.rows[i]
 	name, ok := s.names[r.id]
 	if !ok {
-		x := hex.EncodeToString(r.id[:])
-		name = x[:8] + "-" + x[8:12] + "-" + x[12:16] + "-" + x[16:20] + "-" + x[20:]
+		digits := hex.EncodeToString(r.id[:])
+		name = digits[:8] + "-" + digits[8:12] + "-" + digits[12:16] + "-" + digits[16:20] + "-" + digits[20:]
 	}
 	modified := ""
 	if r.modified > noTime {
-		modified = time.UnixMilli(r.modified).UTC().Format(layout)
+		modified = time.UnixMilli(r.modified).UTC().Format(millisLayout)
 	}
 	return Event{
 		ExternalID: name, LastModified: modified, ResolutionState: int(r.state),
@@ -98,52 +100,54 @@ func (s *store) event(i int) Event {
 	}
 }
 
-// identify is key, and remembers what cannot be computed back.
-func (s *store) identify(external []byte) id {
-	k, ok := guid(external)
+// registerID is like idOf, but also stores an external_id that is not a GUID, because its hash
+// cannot be reversed.
+func (s *store) registerID(external []byte) eventID {
+	k, ok := parseGUID(external)
 	if ok {
 		return k
 	}
-	k = hashed(external)
+	k = hashID(external)
 	if _, known := s.names[k]; !known {
 		s.names[k] = unquote(external)
 	}
 	return k
 }
 
-func (s *store) key(external string) id {
-	if k, ok := guid([]byte(external)); ok {
+func (s *store) idOf(external string) eventID {
+	if k, ok := parseGUID([]byte(external)); ok {
 		return k
 	}
-	return hashed([]byte(external))
+	return hashID([]byte(external))
 }
 
-func hashed(b []byte) id {
+func hashID(b []byte) eventID {
 	sum := sha256.Sum256(b)
-	return id(sum[:16])
+	return eventID(sum[:16])
 }
 
-// guid reads the one form in which SCOM prints a GUID.
-func guid(b []byte) (k id, ok bool) {
-	if len(b) != 36 || b[8] != '-' || b[13] != '-' || b[18] != '-' || b[23] != '-' {
-		return k, false
+// parseGUID parses a GUID in the form that SCOM prints: in lower case, with hyphens and without
+// braces.
+func parseGUID(text []byte) (parsed eventID, ok bool) {
+	if len(text) != 36 || text[8] != '-' || text[13] != '-' || text[18] != '-' || text[23] != '-' {
+		return parsed, false
 	}
 	n := 0
 	for i := 0; i < 36; {
-		if b[i] == '-' {
+		if text[i] == '-' {
 			i++
 			continue
 		}
-		hi := nibble(b[i])
-		lo := nibble(b[i+1])
+		hi := nibble(text[i])
+		lo := nibble(text[i+1])
 		if hi > 15 || lo > 15 {
-			return k, false
+			return parsed, false
 		}
-		k[n] = hi<<4 | lo
+		parsed[n] = hi<<4 | lo
 		n++
 		i += 2
 	}
-	return k, true
+	return parsed, true
 }
 
 func nibble(c byte) byte {
@@ -156,16 +160,17 @@ func nibble(c byte) byte {
 	return 255
 }
 
-const layout = "2006-01-02T15:04:05.000Z"
+const millisLayout = "2006-01-02T15:04:05.000Z"
 
-// noTime is far before any time of SCOM's.
+// noTime is a value in milliseconds that lies far before any time from SCOM.
 const noTime = -1 << 44
 
-// millis is a time in milliseconds; what is no time becomes a number of its own, below noTime.
-func millis(b []byte) int64 {
+// millisOrHash returns a time as Unix milliseconds. Any other text becomes a hash at or below
+// noTime.
+func millisOrHash(b []byte) int64 {
 	if t, err := time.Parse(time.RFC3339Nano, string(b)); err == nil {
 		return t.UnixMilli()
 	}
-	h := hashed(b)
+	h := hashID(b)
 	return noTime - int64(binary.BigEndian.Uint64(h[:])>>2)
 }

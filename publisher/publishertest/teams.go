@@ -17,21 +17,22 @@ const (
 	TeamsQuery     = "?api-version=1&sp=%2Ftriggers%2Fmanual%2Frun&sv=1.0&sig=" + TeamsSignature
 )
 
-// Teams is a workflow that posts cards. It answers 202 to any JSON. A card that is faulty, larger than 28 KB, or beyond the 25 that the
-// bot may post in five minutes is lost afterwards.
+// Teams simulates a workflow that posts cards. It responds with 202 to any JSON. A card is lost
+// afterwards if it is invalid, is larger than 28 KB, or exceeds the 25 that the bot may post in
+// five minutes.
 type Teams struct {
 	*Receiver
-	noFront
+	eventsOnly
 }
 
-// NewTeams makes a workflow.
+// NewTeams returns a simulated workflow. Call Serve to start it.
 func NewTeams() *Teams {
 	t := &Teams{}
 	t.Receiver = New(Options{dialect: t, path: TeamsPath + TeamsQuery})
 	return t
 }
 
-// Messages lists the channel, oldest first.
+// Messages lists the channel's messages, oldest first.
 func (t *Teams) Messages() []Message {
 	var all []Message
 	for _, e := range t.Received() {
@@ -44,15 +45,17 @@ func (t *Teams) Messages() []Message {
 	return all
 }
 
-var markdown = regexp.MustCompile(`\*[^*\n]+\*|_[^_\n]+_|\[[^\]]*\]\([^)]*\)`)
+var teamsMarkdown = regexp.MustCompile(`\*[^*\n]+\*|_[^_\n]+_|\[[^\]]*\]\([^)]*\)`)
 
-// fitsTeams applies the limit of 28 KB to both forms that Teams is reported to measure: the card quoted in another message, and UTF-16.
+// fitsTeams reports whether a card is within 28 KB in both forms that Teams is reported to measure:
+// quoted inside another message, and as UTF-16.
 func fitsTeams(body []byte) bool {
 	const limit = 28 << 10
-	return len(strconv.Quote(string(body))) <= limit && within("the card", string(body), limit/2) == nil
+	return len(strconv.Quote(string(body))) <= limit && checkLength("the card", string(body), limit/2) == nil
 }
 
-// ReadTeamsCard is what a workflow of Teams shows of a request, and whether it shows anything.
+// ReadTeamsCard returns the message that Teams displays for a request, and whether it displays
+// anything.
 func ReadTeamsCard(body []byte) (m Message, ok bool) {
 	var post struct {
 		Type        string
@@ -64,17 +67,19 @@ func ReadTeamsCard(body []byte) (m Message, ok bool) {
 			}
 		}
 	}
-	if decode(body, &post) != nil || !fitsTeams(body) || post.Type != "message" || len(post.Attachments) != 1 {
+	if decodeUTF8(body, &post) != nil || !fitsTeams(body) || post.Type != "message" || len(post.Attachments) != 1 {
 		return m, false
 	}
+
 	card := post.Attachments[0]
 	var elements []cardElement
 	isCard := card.ContentType == "application/vnd.microsoft.card.adaptive" && card.Content.Type == "AdaptiveCard" && card.Content.Version != ""
-	ok = isCard && decodeKnown(card.Content.Body, &elements) == nil && m.addElements(elements)
+	ok = isCard && decodeStrict(card.Content.Body, &elements) == nil && m.addElements(elements)
 	return m, ok && m.Text != ""
 }
 
-// cardElement has those members of Adaptive Cards 1.4 that the stand-in knows. A card with any other is faulty.
+// cardElement has the members of Adaptive Cards 1.4 that the simulator supports. A card with any
+// other member is invalid.
 type cardElement struct {
 	Type, Text, Style string
 	Wrap              bool
@@ -95,16 +100,16 @@ var (
 	fontWeights     = []string{"", "default", "lighter", "bolder"}
 )
 
-// addElements reports whether all are valid.
-func (m *Message) addElements(all []cardElement) bool {
-	for _, e := range all {
+// addElements appends the texts and links of the elements, and reports whether all are valid.
+func (m *Message) addElements(elements []cardElement) bool {
+	for _, e := range elements {
 		valid := false
 		switch e.Type {
 		case "Container":
 			valid = e.Items != nil && slices.Contains(containerStyles, strings.ToLower(e.Style)) && m.addElements(e.Items)
 		case "TextBlock":
 			valid = e.Text != ""
-			m.Markup = m.Markup || markdown.MatchString(e.Text)
+			m.Markup = m.Markup || teamsMarkdown.MatchString(e.Text)
 			m.addLine(e.Text)
 		case "RichTextBlock":
 			valid = e.Inlines != nil && m.addRuns(e.Inlines)
@@ -140,7 +145,7 @@ func (m *Message) addLink(a cardAction) bool {
 	return a.Type == "Action.OpenUrl" && a.URL != ""
 }
 
-func (t *Teams) admit(r *http.Request) (int, string) {
+func (t *Teams) checkAccess(r *http.Request) (int, string) {
 	switch {
 	case r.URL.Path != TeamsPath:
 		return http.StatusNotFound, "WorkflowNotFound"
@@ -154,8 +159,8 @@ func (t *Teams) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-func (t *Teams) scan(body []byte) ([]scanned, error) {
-	return single(body, ""), decode(body, new(any))
+func (t *Teams) scan(body []byte) ([]scannedEvent, error) {
+	return singleEvent(body, ""), decodeUTF8(body, new(any))
 }
 
 func (t *Teams) writeResponse(w http.ResponseWriter, status int, message string) int {

@@ -14,15 +14,16 @@ import (
 	"unicode/utf8"
 )
 
-// What the simulated vendors have in common. Each is made without an address: give it one with Serve.
+// This file has the helpers that the simulated vendors share.
 
-// quota allows so many requests in any period. It is safe for concurrent use.
+// quota is a rate limit that allows a number of requests in any period. It is safe for concurrent
+// use.
 type quota struct {
-	requests int
-	period   time.Duration
+	maxRequests int
+	period      time.Duration
 
-	mu    sync.Mutex // guards times
-	times []time.Time
+	mu    sync.Mutex  // guards times
+	times []time.Time // of the allowed requests in the last period
 }
 
 // allow reports whether a request is within the quota, and counts it if so.
@@ -30,23 +31,24 @@ func (q *quota) allow() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.times = slices.DeleteFunc(q.times, func(t time.Time) bool { return time.Since(t) >= q.period })
-	if len(q.times) >= q.requests {
+	if len(q.times) >= q.maxRequests {
 		return false
 	}
 	q.times = append(q.times, time.Now())
 	return true
 }
 
-// decode refuses bytes that are no UTF-8, which encoding/json would replace.
-func decode(body []byte, into any) error {
+// decodeUTF8 decodes JSON, but rejects invalid UTF-8, which encoding/json would silently replace.
+func decodeUTF8(body []byte, into any) error {
 	if !utf8.Valid(body) {
 		return errors.New("the body is not UTF-8")
 	}
 	return json.Unmarshal(body, into)
 }
 
-// within checks the length of a text as Java and JavaScript count it.
-func within(name, text string, limit int) error {
+// checkLength returns an error if text is longer than limit. It counts UTF-16 code units, as Java
+// and JavaScript do.
+func checkLength(name, text string, limit int) error {
 	if n := len(utf16.Encode([]rune(text))); n > limit {
 		return fmt.Errorf("%s has %d characters, and may have %d", name, n, limit)
 	}
@@ -58,30 +60,30 @@ func postsOtherThanJSON(r *http.Request) bool {
 	return r.Method == http.MethodPost && kind != "application/json"
 }
 
-func respondJSON(w http.ResponseWriter, status int, answer any) int {
+func respondJSON(w http.ResponseWriter, status int, body any) int {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	json.NewEncoder(w).Encode(answer)
+	json.NewEncoder(w).Encode(body)
 	return status
 }
 
-// noFront is for a receiver that takes nothing but events.
-type noFront struct{}
+// eventsOnly is embedded in dialects that serve nothing but events.
+type eventsOnly struct{}
 
-func (noFront) front(http.ResponseWriter, *http.Request) bool { return false }
+func (eventsOnly) serveOther(http.ResponseWriter, *http.Request) bool { return false }
 
-// single is a body that is one event.
-func single(body []byte, key string) []scanned {
-	return []scanned{{raw: body, externalID: []byte(key), resolutionState: -1, severity: -1}}
+// singleEvent returns the whole body as one event, with key as its external id.
+func singleEvent(body []byte, key string) []scannedEvent {
+	return []scannedEvent{{raw: body, externalID: []byte(key), resolutionState: -1, severity: -1}}
 }
 
 // targetScanner is a dialect in which a request's path or query is part of the event.
 type targetScanner interface {
-	scanAt(target *url.URL, body []byte) ([]scanned, error)
+	scanAt(target *url.URL, body []byte) ([]scannedEvent, error)
 }
 
 // scanRequest splits a request into events. Only a targetScanner sees the target.
-func scanRequest(d dialect, target *url.URL, body []byte) ([]scanned, error) {
+func scanRequest(d dialect, target *url.URL, body []byte) ([]scannedEvent, error) {
 	scanner, ok := d.(targetScanner)
 	if !ok {
 		return d.scan(body)
@@ -93,7 +95,7 @@ func scanRequest(d dialect, target *url.URL, body []byte) ([]scanned, error) {
 	return events, err
 }
 
-// rejection is an error of a scan that the dialect answers with its own status and message.
+// rejection is an error from scan that sets the status and message of the response.
 type rejection struct {
 	status  int
 	message string

@@ -10,18 +10,19 @@ import (
 	"time"
 )
 
-// accountZone is not UTC, so that a client must read the offsets.
+// accountZone is deliberately not UTC, so that a client must parse the offsets.
 var accountZone = time.FixedZone("", -6*60*60)
 
-func (p *PagerDuty) front(w http.ResponseWriter, r *http.Request) bool {
+func (p *PagerDuty) serveOther(w http.ResponseWriter, r *http.Request) bool {
 	p.setDate(w)
 	if r.URL.Path != "/log_entries" && !strings.HasPrefix(r.URL.Path, "/incidents") {
 		return false
 	}
-	p.state.Lock()
-	asked := cmp.Or(p.otherAccounts[apiKeyOf(r)], p)
-	p.state.Unlock()
-	asked.serveRead(w, r, asked.read)
+
+	p.stateMu.Lock()
+	target := cmp.Or(p.otherAccounts[apiKeyOf(r)], p)
+	p.stateMu.Unlock()
+	target.serveRead(w, r, target.handleRead)
 	return true
 }
 
@@ -32,20 +33,21 @@ func apiKeyOf(r *http.Request) string {
 	return ""
 }
 
-func (p *PagerDuty) read(h http.Header, r *http.Request) (int, object) {
-	kind, parameters, _ := mime.ParseMediaType(r.Header.Get("Accept"))
+func (p *PagerDuty) handleRead(header http.Header, r *http.Request) (int, object) {
+	mediaType, parameters, _ := mime.ParseMediaType(r.Header.Get("Accept"))
 	switch key := apiKeyOf(r); {
 	case p.conditions.ReadStatus != 0:
 		return pagerError(p.conditions.ReadStatus, 2000, "a simulated fault")
 	case key == "" || key != p.setup.APIKey && !slices.Contains(p.setup.MoreAPIKeys, key):
 		return pagerError(http.StatusUnauthorized, 2006, "the key is not known")
-	case !p.withinLimit(h, key):
+	case !p.countRead(header, key):
 		return pagerError(http.StatusTooManyRequests, 2020, "the key has used its quota")
 	case r.Method != http.MethodGet:
 		return pagerError(http.StatusForbidden, 2010, "the key is read-only")
-	case kind != "application/vnd.pagerduty+json" || parameters["version"] != "2": // the real one would choose a version by the key
+	case mediaType != "application/vnd.pagerduty+json" || parameters["version"] != "2": // the real API would choose a version by the key
 		return pagerError(http.StatusBadRequest, 2001, "Accept does not name version 2")
 	}
+
 	choices, list := p.resource(r.URL.Path)
 	if list == nil {
 		return pagerError(http.StatusNotFound, 2100, "there is no such incident")
@@ -60,7 +62,8 @@ func (p *PagerDuty) read(h http.Header, r *http.Request) (int, object) {
 	return http.StatusOK, list(q)
 }
 
-// resource returns nil for a path that does not exist.
+// resource returns the allowed parameters and the handler for a path. The handler is nil if the
+// path does not exist.
 func (p *PagerDuty) resource(path string) (pagerChoices, func(pagerQuery) object) {
 	id, part, _ := strings.Cut(strings.TrimPrefix(path, "/incidents/"), "/")
 	switch i := p.byID[id]; {
@@ -82,11 +85,11 @@ func pagerError(status, code int, detail string) (int, object) {
 	return status, object{"error": object{"message": http.StatusText(status), "code": code, "errors": []string{detail}}}
 }
 
-func (p *PagerDuty) listEntries(q pagerQuery, all []*pagerEntry) object {
-	var found []*pagerEntry
+func (p *PagerDuty) listEntries(q pagerQuery, all []*pagerLogEntry) object {
+	var found []*pagerLogEntry
 	overview := q.Get("is_overview") == "true"
 	for _, e := range all {
-		if q.covers(e.created) && !e.listed.After(p.reached) && (!overview || e.action != "notify") {
+		if q.covers(e.created) && !e.visibleAt.After(p.simulatedTime) && (!overview || e.action != "notify") {
 			found = append(found, e)
 		}
 	}
@@ -114,7 +117,8 @@ func (p *PagerDuty) listIncidents(q pagerQuery) object {
 	return pagerPage(q, "incidents", found, (*pagerIncident).render)
 }
 
-// candidates are the incidents that have the query's key or else its services, oldest first, in a new slice.
+// candidates returns a new slice of the incidents with the query's key or, without a key, of its
+// services, oldest first.
 func (p *PagerDuty) candidates(q pagerQuery) (all []*pagerIncident) {
 	switch key := q.Get("incident_key"); {
 	case key != "":
@@ -148,28 +152,28 @@ func (i *pagerIncident) listAlerts(q pagerQuery) object {
 	return pagerPage(q, "alerts", found, (*pagerAlert).render)
 }
 
-func (q pagerQuery) renderEntry(e *pagerEntry) object {
-	o := object{
+func (q pagerQuery) renderEntry(e *pagerLogEntry) object {
+	entry := object{
 		"id": fmt.Sprintf("R%025d", e.number), "type": e.action + "_log_entry", "created_at": e.created.In(accountZone),
 		"agent": e.agent(), "channel": object{"type": e.channel}, "service": serviceReference(e.incident.Service), "incident": e.incident.reference(),
 	}
 	if q.Get("time_zone") == "UTC" {
-		o["created_at"] = e.created
+		entry["created_at"] = e.created
 	}
 	if slices.Contains(q.Values["include[]"], "incidents") {
-		o["incident"] = e.incident.render()
+		entry["incident"] = e.incident.render()
 	}
-	return o
+	return entry
 }
 
-func (e *pagerEntry) agent() object {
-	if e.integration {
+func (e *pagerLogEntry) agent() object {
+	if e.isIntegration {
 		return object{"id": "PINTEG1", "type": "integration_reference", "summary": "Events API v2"}
 	}
 	if e.person == "" {
 		return serviceReference(e.incident.Service)
 	}
-	return object{"id": fmt.Sprintf("P%.3X", hashed([]byte(e.person))), "type": "user_reference", "summary": e.person}
+	return object{"id": fmt.Sprintf("P%.3X", hashID([]byte(e.person))), "type": "user_reference", "summary": e.person}
 }
 
 func serviceReference(id string) object {
@@ -189,24 +193,24 @@ func (i *pagerIncident) render() object {
 		counts[a.status()]++
 	}
 	reference, last := i.reference(), i.lastChange
-	o := object{
+	rendered := object{
 		"id": i.id, "type": "incident", "summary": reference["summary"], "html_url": reference["html_url"], "service": serviceReference(i.Service),
 		"incident_number": i.Number, "title": i.Summary, "status": i.Status, "created_at": i.created, "alert_counts": counts,
 		"last_status_change_at": last.created, "last_status_change_by": last.agent(), "updated_at": i.updated, "urgency": "high",
 		"incident_key": nil, "resolved_at": nil, "resolve_reason": nil, "acknowledgements": []object{},
 	}
 	switch i.Status {
-	case pagerTriggered: // so the reference says
-		o["last_status_change_at"] = i.updated
+	case pagerTriggered: // as the reference specifies
+		rendered["last_status_change_at"] = i.updated
 	case pagerAcknowledged:
-		o["acknowledgements"] = []object{{"at": last.created, "acknowledger": last.agent()}}
+		rendered["acknowledgements"] = []object{{"at": last.created, "acknowledger": last.agent()}}
 	case pagerResolved:
-		o["resolved_at"] = last.created
+		rendered["resolved_at"] = last.created
 	}
 	if i.mergedInto != nil {
-		o["resolve_reason"] = object{"type": "merge_resolve_reason", "incident": i.mergedInto.reference()}
+		rendered["resolve_reason"] = object{"type": "merge_resolve_reason", "incident": i.mergedInto.reference()}
 	}
-	return o
+	return rendered
 }
 
 func (a *pagerAlert) status() string {
@@ -217,17 +221,17 @@ func (a *pagerAlert) status() string {
 }
 
 func (a *pagerAlert) render() object {
-	o := object{
+	rendered := object{
 		"id": fmt.Sprintf("QA%012d", a.number), "type": "alert", "summary": a.Payload.Summary, "severity": a.Payload.Severity,
 		"alert_key": a.Key, "status": a.status(), "created_at": a.created.In(accountZone), "resolved_at": nil,
 		"service": serviceReference(a.service), "incident": a.incident.reference(), "integration": nil, "suppressed": false,
 		"body": object{"type": "alert_body", "details": a.Payload.Details},
 	}
 	if a.ofOtherTool {
-		o["body"] = object{"type": "alert_body", "details": "Other tools may send a text instead of an object."}
+		rendered["body"] = object{"type": "alert_body", "details": "Other tools may send a text instead of an object."}
 	}
 	if !a.open() {
-		o["resolved_at"] = a.resolved.In(accountZone)
+		rendered["resolved_at"] = a.resolved.In(accountZone)
 	}
-	return o
+	return rendered
 }

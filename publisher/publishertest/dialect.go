@@ -11,31 +11,35 @@ import (
 	"strings"
 )
 
-// dialect is how a receiver speaks that is no LAM. Faults work for all of them.
+// dialect is the protocol of a receiver that is not a LAM. The Receiver applies Faults to every
+// dialect.
 type dialect interface {
-	// front answers requests that are not for events; it reports whether this was one.
-	front(w http.ResponseWriter, r *http.Request) bool
-	// admit is 0, or the status for a request that may not send events.
-	admit(r *http.Request) (status int, message string)
-	// scan takes a body apart. An error is answered with 400.
-	scan(body []byte) ([]scanned, error)
-	// writeResponse writes an answer; message is for errors. The status of success is its own.
+	// serveOther handles a request that does not post events, such as a logon or a read, and
+	// reports whether r was such a request.
+	serveOther(w http.ResponseWriter, r *http.Request) bool
+	// checkAccess returns the status and message with which to reject the request, or 0 if it may
+	// post events.
+	checkAccess(r *http.Request) (status int, message string)
+	// scan splits a body into events. An error results in status 400, unless it is a *rejection.
+	scan(body []byte) ([]scannedEvent, error)
+	// writeResponse writes a response, and returns the status that it sent. For 200, the dialect
+	// substitutes its own status of success. message is used for errors.
 	writeResponse(w http.ResponseWriter, status int, message string) int
 }
 
-// Webhook says what a simulated webhook demands.
+// Webhook configures a simulated webhook.
 type Webhook struct {
 	TLS            *tls.Config
-	Headers        map[string]string
-	User, Password string // Basic
-	Body           string // "list" (default), "object", or the name of the list in an object
-	SuccessStatus  int    // for events that it takes; default 200
+	Headers        map[string]string // required in each request
+	User, Password string            // for Basic authentication
+	Body           string            // "list" (default), "object", or the name of the list in an object
+	SuccessStatus  int               // status for accepted events; default 200
 }
 
-// ListenWebhook makes a receiver of JSON that knows no LAM's answers.
+// ListenWebhook starts a simulated webhook, which is a generic receiver of JSON, on a TCP address.
 func ListenWebhook(addr string, h Webhook) (*Receiver, error) { return Listen(addr, h.options()) }
 
-// NewWebhook makes one that serves nowhere yet.
+// NewWebhook returns a simulated webhook. Call Serve to start it.
 func NewWebhook(h Webhook) *Receiver { return New(h.options()) }
 
 func (h Webhook) options() Options {
@@ -45,9 +49,9 @@ func (h Webhook) options() Options {
 	return Options{TLS: h.TLS, User: h.User, Password: h.Password, dialect: h}
 }
 
-func (h Webhook) front(http.ResponseWriter, *http.Request) bool { return false }
+func (h Webhook) serveOther(http.ResponseWriter, *http.Request) bool { return false }
 
-func (h Webhook) admit(r *http.Request) (int, string) {
+func (h Webhook) checkAccess(r *http.Request) (int, string) {
 	for name, value := range h.Headers {
 		if r.Header.Get(name) != value {
 			return http.StatusForbidden, fmt.Sprintf("wrong %s: %q", name, r.Header.Get(name))
@@ -56,7 +60,7 @@ func (h Webhook) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-func (h Webhook) scan(body []byte) ([]scanned, error) {
+func (h Webhook) scan(body []byte) ([]scannedEvent, error) {
 	var rows []json.RawMessage
 	var err error
 	switch h.Body {
@@ -75,8 +79,9 @@ func (h Webhook) scan(body []byte) ([]scanned, error) {
 	if err != nil {
 		return nil, err
 	}
-	return each(rows, func(raw []byte, e *scanned) error {
-		var v struct {
+
+	return scanRows(rows, func(raw []byte, e *scannedEvent) error {
+		var event struct {
 			ID   string `json:"external_id"`
 			Info struct {
 				SCOM struct {
@@ -85,10 +90,10 @@ func (h Webhook) scan(body []byte) ([]scanned, error) {
 				} `json:"scom"`
 			} `json:"custom_info"`
 		}
-		err := json.Unmarshal(raw, &v)
-		e.externalID = []byte(v.ID)
-		e.lastModified = []byte(v.Info.SCOM.LastModified)
-		if s := v.Info.SCOM.ResolutionState; s != nil {
+		err := json.Unmarshal(raw, &event)
+		e.externalID = []byte(event.ID)
+		e.lastModified = []byte(event.Info.SCOM.LastModified)
+		if s := event.Info.SCOM.ResolutionState; s != nil {
 			e.resolutionState = *s
 		}
 		return err
@@ -107,11 +112,11 @@ func (h Webhook) writeResponse(w http.ResponseWriter, status int, message string
 	return status
 }
 
-// each makes events of rows.
-func each(rows []json.RawMessage, read func(raw []byte, e *scanned) error) ([]scanned, error) {
-	all := make([]scanned, len(rows))
+// scanRows converts each JSON object to an event, and calls read to fill in its fields.
+func scanRows(rows []json.RawMessage, read func(raw []byte, e *scannedEvent) error) ([]scannedEvent, error) {
+	all := make([]scannedEvent, len(rows))
 	for i, raw := range rows {
-		all[i] = scanned{raw: raw, resolutionState: -1, severity: -1}
+		all[i] = scannedEvent{raw: raw, resolutionState: -1, severity: -1}
 		if !bytes.HasPrefix(bytes.TrimSpace(raw), []byte("{")) {
 			return nil, errors.New("an event is an object")
 		}
@@ -122,27 +127,27 @@ func each(rows []json.RawMessage, read func(raw []byte, e *scanned) error) ([]sc
 	return all, nil
 }
 
-// Apex is APEX AIOps Incident Management with one API key.
+// Apex configures a simulated APEX AIOps Incident Management with one API key.
 type Apex struct {
 	TLS      *tls.Config
 	Key      string
-	MayWrite func() bool // whether the key may send events; nil: it may
+	MayWrite func() bool // reports whether the key may send events; nil means that it may
 }
 
-// ListenApex makes a simulated APEX AIOps.
+// ListenApex starts a simulated APEX AIOps on a TCP address.
 func ListenApex(addr string, a Apex) (*Receiver, error) { return Listen(addr, a.options()) }
 
-// NewApex makes one that serves nowhere yet.
+// NewApex returns a simulated APEX AIOps. Call Serve to start it.
 func NewApex(a Apex) *Receiver { return New(a.options()) }
 
 func (a Apex) options() Options { return Options{TLS: a.TLS, dialect: a, path: ApexPath} }
 
-// ApexPath is where events go.
+// ApexPath is the path to which events are posted.
 const ApexPath = "/v1/integrations/events"
 
-func (a Apex) front(http.ResponseWriter, *http.Request) bool { return false }
+func (a Apex) serveOther(http.ResponseWriter, *http.Request) bool { return false }
 
-func (a Apex) admit(r *http.Request) (int, string) {
+func (a Apex) checkAccess(r *http.Request) (int, string) {
 	switch {
 	case r.Header.Get("apiKey") != a.Key:
 		return http.StatusUnauthorized, "API Key required"
@@ -152,52 +157,55 @@ func (a Apex) admit(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-// maxApexTextChars is what source and description may have, in characters.
+// maxApexTextChars limits source and description.
 const maxApexTextChars = 32_500
 
-func (a Apex) scan(body []byte) ([]scanned, error) {
+func (a Apex) scan(body []byte) ([]scannedEvent, error) {
 	var rows []json.RawMessage
 	if json.Unmarshal(body, &rows) != nil {
 		rows = []json.RawMessage{body}
 	}
-	return each(rows, func(raw []byte, e *scanned) error {
-		var v struct {
+	return scanRows(rows, func(raw []byte, e *scannedEvent) error {
+		var event struct {
 			Source, Check, Description string
 			Severity                   any
 			Key                        string `json:"deduplication_key"`
 			Tags                       map[string]any
 		}
-		if err := json.Unmarshal(raw, &v); err != nil {
+		if err := json.Unmarshal(raw, &event); err != nil {
 			return err
 		}
-		if v.Source == "" || v.Check == "" || v.Description == "" {
+		if event.Source == "" || event.Check == "" || event.Description == "" {
 			return errors.New("source, check, severity and description are required")
 		}
-		if len([]rune(v.Source)) > maxApexTextChars || len([]rune(v.Description)) > maxApexTextChars {
+		if len([]rune(event.Source)) > maxApexTextChars || len([]rune(event.Description)) > maxApexTextChars {
 			return fmt.Errorf("a text has more than %d characters", maxApexTextChars)
 		}
-		severity := strings.ToLower(fmt.Sprint(v.Severity))
+
+		severity := strings.ToLower(fmt.Sprint(event.Severity))
 		for n, name := range []string{"clear", "unknown", "warning", "minor", "major", "critical"} {
 			if severity == name || severity == fmt.Sprint(n) {
 				e.severity = n
 			}
 		}
 		if e.severity < 0 {
-			return fmt.Errorf("severity %v is not known", v.Severity)
+			return fmt.Errorf("severity %v is not known", event.Severity)
 		}
-		for name, tag := range v.Tags {
+
+		for name, tag := range event.Tags {
 			if _, isText := tag.(string); !isText && name != "labels" {
 				return fmt.Errorf("tag %s is no text", name)
 			}
 		}
-		e.externalID = []byte(v.Key)
-		if id, ok := v.Tags["scomAlertId"].(string); ok {
+
+		e.externalID = []byte(event.Key)
+		if id, ok := event.Tags["scomAlertId"].(string); ok {
 			e.externalID = []byte(id)
 		}
-		if at, ok := v.Tags["lastModified"].(string); ok {
+		if at, ok := event.Tags["lastModified"].(string); ok {
 			e.lastModified = []byte(at)
 		}
-		if state, ok := v.Tags["resolutionState"].(string); ok {
+		if state, ok := event.Tags["resolutionState"].(string); ok {
 			fmt.Sscan(state, &e.resolutionState)
 		}
 		return nil

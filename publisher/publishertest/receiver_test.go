@@ -195,8 +195,8 @@ func FuzzScan(f *testing.F) {
 	f.Add([]byte(`{"events":[{"signature":"\\\"","severity":1,"external_id":null}],"x":[1,{"y":"}"}]}`))
 	f.Add([]byte(`{"events":`))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		light, lightErr := scan(body, nil, true)
-		full, err := scan(body, nil, false)
+		light, lightErr := scanLAMBody(body, nil, true)
+		full, err := scanLAMBody(body, nil, false)
 		if err != nil {
 			return
 		}
@@ -220,9 +220,9 @@ func BenchmarkScan(b *testing.B) {
 	body := []byte(`{"events":[` + strings.Repeat(one+",", 499) + one + `]}`)
 	b.SetBytes(int64(len(body)))
 	b.ReportAllocs()
-	room := make([]scanned, 0, 500)
+	room := make([]scannedEvent, 0, 500)
 	for b.Loop() {
-		if _, err := scan(body, room, true); err != nil {
+		if _, err := scanLAMBody(body, room, true); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// JiraAlert is what a responder sees. Each alert was a page. Its fields are those of the first
-// create: a repeated create changes neither the message nor the priority, and pages nobody.
+// JiraAlert is an alert as a responder sees it. Each alert stands for one page. Its fields are
+// those of the first create: a repeated create changes neither the message nor the priority, and
+// pages nobody.
 type JiraAlert struct {
 	JiraFields
-	Count          int  // creates while the alert was open
-	Markup         bool // a part of the message or description was taken for HTML
+	Count          int  // number of creates while the alert was open
+	Markup         bool // part of the message or description was interpreted as HTML
 	CreatedAt      time.Time
 	AcknowledgedBy string
 	Closed         bool
@@ -34,9 +35,9 @@ const (
 	JiraDisabled    = "the integration is turned off"
 )
 
-// JiraSetup says how requests are processed.
+// JiraSetup configures how requests are processed.
 type JiraSetup struct {
-	Delay time.Duration // between the answer and the effect; 0 means JiraDelay
+	Delay time.Duration // between the response and the effect; 0 means JiraDelay
 	// CreateLag delays creates further, so that a close can overtake its create. The reference promises no order.
 	CreateLag time.Duration
 	Disabled  bool // the integration is turned off: requests still get 202, and then fail
@@ -50,13 +51,13 @@ type jiraJob struct {
 
 // Configure replaces the setup. Requests that already wait keep their delay.
 func (j *Jira) Configure(setup JiraSetup) {
-	defer j.enter()()
+	defer j.lockAndUpdate()()
 	j.setup = setup
 }
 
 // Alerts lists the open and closed alerts, oldest first.
 func (j *Jira) Alerts() []JiraAlert {
-	defer j.enter()()
+	defer j.lockAndUpdate()()
 	all := make([]JiraAlert, len(j.alerts))
 	for i, alert := range j.alerts {
 		all[i] = *alert
@@ -71,19 +72,20 @@ func (j *Jira) OpenAlerts() []JiraAlert {
 
 // Failures lists the requests that failed in processing, oldest first.
 func (j *Jira) Failures() []JiraFailure {
-	defer j.enter()()
+	defer j.lockAndUpdate()()
 	return slices.Clone(j.failures)
 }
 
 // Pending counts the requests that got 202 and are not processed yet.
 func (j *Jira) Pending() int {
-	defer j.enter()()
+	defer j.lockAndUpdate()()
 	return len(j.queue)
 }
 
-// Acknowledge acknowledges an open alert as a person. It reports whether the alias has one.
+// Acknowledge has a person acknowledge the open alert with this alias, and reports whether there is
+// one.
 func (j *Jira) Acknowledge(alias, person string) bool {
-	defer j.enter()()
+	defer j.lockAndUpdate()()
 	alert, ok := j.open[alias]
 	if ok {
 		alert.AcknowledgedBy = person
@@ -91,21 +93,22 @@ func (j *Jira) Acknowledge(alias, person string) bool {
 	return ok
 }
 
-// CloseAlert closes an open alert as a person. It reports whether the alias had one.
+// CloseAlert has a person close the open alert with this alias, and reports whether there was one.
 func (j *Jira) CloseAlert(alias, person string) bool {
-	defer j.enter()()
+	defer j.lockAndUpdate()()
 	return j.closeAlert(alias, person)
 }
 
-// enter locks the alerts and processes the requests that are due, so that Jira needs no goroutine.
-func (j *Jira) enter() (leave func()) {
-	j.state.Lock()
+// lockAndUpdate locks the alerts, and processes the requests that are due, so that Jira needs no
+// goroutine.
+func (j *Jira) lockAndUpdate() (unlock func()) {
+	j.stateMu.Lock()
 	j.enqueueReceived()
 	for len(j.queue) > 0 && !j.queue[0].due.After(time.Now()) {
 		j.process(j.queue[0])
 		j.queue = j.queue[1:]
 	}
-	return j.state.Unlock
+	return j.stateMu.Unlock
 }
 
 func (j *Jira) enqueueReceived() {
@@ -113,14 +116,14 @@ func (j *Jira) enqueueReceived() {
 	received := j.store.full
 	j.mu.Unlock()
 
-	j.queued = min(j.queued, len(received)) // Forget empties the store.
+	j.queued = min(j.queued, len(received)) // Reset empties the store
 	for _, event := range received[j.queued:] {
 		// Neither call can fail, because scanAt has accepted the request.
 		target, _ := url.ParseRequestURI(event.Target)
 		request, _ := parseJiraRequest(target, event.Body)
 
 		delay := cmp.Or(j.setup.Delay, JiraDelay)
-		if !request.closes {
+		if !request.isClose {
 			delay += j.setup.CreateLag
 		}
 		j.queue = append(j.queue, jiraJob{jiraRequest: request, due: event.At.Add(delay)})
@@ -133,7 +136,7 @@ func (j *Jira) process(job jiraJob) {
 	switch {
 	case j.setup.Disabled:
 		j.recordFailure(job, JiraDisabled)
-	case !job.closes:
+	case !job.isClose:
 		j.createAlert(job)
 	case !job.byAlias:
 		// A client of this simulator never learns Jira's own ids, so no alert has the identifier.
@@ -147,7 +150,7 @@ func (j *Jira) process(job jiraJob) {
 
 func (j *Jira) recordFailure(job jiraJob, reason string) {
 	alias := cmp.Or(job.identifier, job.fields.Alias)
-	j.failures = append(j.failures, JiraFailure{Alias: alias, Close: job.closes, Reason: reason})
+	j.failures = append(j.failures, JiraFailure{Alias: alias, Close: job.isClose, Reason: reason})
 }
 
 var htmlTag = regexp.MustCompile(`</?[A-Za-z][^>]*>`)

@@ -11,13 +11,14 @@ import (
 	"time"
 )
 
+// pagerQuery holds the parsed parameters of a request to the REST API.
 type pagerQuery struct {
 	url.Values
 	offset, limit int
-	since, until  time.Time // zero: no bound
+	since, until  time.Time // zero means no bound
 }
 
-// pagerChoices are the values that a resource takes in its parameters.
+// pagerChoices lists the allowed values of a resource's parameters, by parameter.
 type pagerChoices map[string][]string
 
 var (
@@ -29,57 +30,59 @@ var (
 	entryChoices = pagerChoices{"is_overview": {"true", "false"}, "include[]": {"incidents", "services", "channels", "teams"}}
 )
 
-func parsePagerQuery(v url.Values, choices pagerChoices) (pagerQuery, error) {
-	offset, badOffset := strconv.Atoi(cmp.Or(v.Get("offset"), "0"))
-	limit, badLimit := strconv.Atoi(cmp.Or(v.Get("limit"), "25"))
+func parsePagerQuery(params url.Values, choices pagerChoices) (pagerQuery, error) {
+	offset, offsetErr := strconv.Atoi(cmp.Or(params.Get("offset"), "0"))
+	limit, limitErr := strconv.Atoi(cmp.Or(params.Get("limit"), "25"))
 	unbounded := time.Time{}.Format(time.RFC3339)
-	since, badSince := time.Parse(time.RFC3339, cmp.Or(v.Get("since"), unbounded))
-	until, badUntil := time.Parse(time.RFC3339, cmp.Or(v.Get("until"), unbounded))
-	q := pagerQuery{Values: v, offset: offset, limit: min(limit, 100), since: since, until: until}
+	since, sinceErr := time.Parse(time.RFC3339, cmp.Or(params.Get("since"), unbounded))
+	until, untilErr := time.Parse(time.RFC3339, cmp.Or(params.Get("until"), unbounded))
+	q := pagerQuery{Values: params, offset: offset, limit: min(limit, 100), since: since, until: until}
 	if q.offset < 0 || q.limit < 1 || q.offset+q.limit > 10_000 {
 		return q, errors.New("offset and limit are out of range")
 	}
-	for name, known := range choices {
-		values := v[name]
+
+	for name, allowed := range choices {
+		values := params[name]
 		if name == "sort_by" {
 			values = nil
-			if len(q.orders()) > 2 {
+			if len(q.sortKeys()) > 2 {
 				return q, errors.New("sort_by has more than two fields")
 			}
-			for _, o := range q.orders() {
+			for _, o := range q.sortKeys() {
 				values = append(values, o.field)
 			}
 		}
 		for _, value := range values {
-			if !slices.Contains(known, value) {
+			if !slices.Contains(allowed, value) {
 				return q, fmt.Errorf("%s does not take %q", name, value)
 			}
 		}
 	}
-	return q, errors.Join(badOffset, badLimit, badSince, badUntil)
+	return q, errors.Join(offsetErr, limitErr, sinceErr, untilErr)
 }
 
-type pagerOrder struct {
-	field      string // keeps a direction that is not known, and is then not known either
+type pagerSortKey struct {
+	field      string // an unknown direction stays in the name, which makes the field invalid
 	descending bool
 }
 
-func (q pagerQuery) orders() (all []pagerOrder) {
+func (q pagerQuery) sortKeys() (keys []pagerSortKey) {
 	for _, list := range q.Values["sort_by"] {
 		for order := range strings.SplitSeq(list, ",") {
 			field, descending := strings.CutSuffix(order, ":desc")
 			if !descending {
 				field = strings.TrimSuffix(order, ":asc")
 			}
-			all = append(all, pagerOrder{field: field, descending: descending})
+			keys = append(keys, pagerSortKey{field: field, descending: descending})
 		}
 	}
-	return all
+	return keys
 }
 
-// sortBy keeps the order of equal items in both directions: the reference promises none.
+// sortBy sorts by the query's sort keys. Equal items keep their order in both directions, because
+// the reference promises no particular order for them.
 func sortBy[T any](q pagerQuery, all []T, value func(item T, field string) int64) {
-	for _, o := range slices.Backward(q.orders()) {
+	for _, o := range slices.Backward(q.sortKeys()) {
 		slices.SortStableFunc(all, func(a, b T) int {
 			if o.descending {
 				a, b = b, a
@@ -89,7 +92,8 @@ func sortBy[T any](q pagerQuery, all []T, value func(item T, field string) int64
 	}
 }
 
-// limitRange applies the rules for a list of incidents: a month by default, and at most six.
+// limitRange applies the time range rules for listing incidents: one month by default, and at most
+// six.
 func (q *pagerQuery) limitRange(now time.Time) error {
 	switch {
 	case q.Has("date_range"):
@@ -118,9 +122,9 @@ func pagerPage[T any](q pagerQuery, name string, all []T, render func(T) object)
 	for _, item := range pageOf(all, q.offset, q.limit) {
 		items = append(items, render(item))
 	}
-	answer := object{name: items, "limit": q.limit, "offset": q.offset, "more": q.offset+q.limit < len(all), "total": nil}
+	response := object{name: items, "limit": q.limit, "offset": q.offset, "more": q.offset+q.limit < len(all), "total": nil}
 	if q.Get("total") == "true" {
-		answer["total"] = len(all)
+		response["total"] = len(all)
 	}
-	return answer
+	return response
 }
