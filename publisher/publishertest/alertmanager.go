@@ -139,7 +139,8 @@ func (m *Alertmanager) post(body *json.Decoder) (status int, response any) {
 	for _, a := range posted {
 		maps.DeleteFunc(a.Labels, func(_, value string) bool { return value == "" })
 		a.StartsAt = cmp.Or(a.StartsAt, a.EndsAt, m.now())
-		a.hasDefaultEnd, a.EndsAt = a.EndsAt.IsZero(), cmp.Or(a.EndsAt, m.now().Add(resolveTimeout))
+		a.hasDefaultEnd = a.EndsAt.IsZero()
+		a.EndsAt = cmp.Or(a.EndsAt, m.now().Add(resolveTimeout))
 		if reason := a.validationError(); reason != "" {
 			response = reason
 			continue
@@ -190,7 +191,9 @@ func (m *Alertmanager) put(a PromAlert) {
 		if old.StartsAt.Before(a.StartsAt) {
 			a.StartsAt = old.StartsAt
 		}
-		if old.EndsAt.After(a.EndsAt) && (resolved && !old.EndsAt.After(now) || !resolved && !old.hasDefaultEnd) {
+		bothEnded := resolved && !old.EndsAt.After(now)
+		keepsExplicitEnd := !resolved && !old.hasDefaultEnd
+		if old.EndsAt.After(a.EndsAt) && (bothEnded || keepsExplicitEnd) {
 			a.EndsAt = old.EndsAt
 		}
 	}

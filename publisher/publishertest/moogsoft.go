@@ -153,11 +153,13 @@ func (m *Moogsoft) merge(event Fields) int {
 		for _, field := range []string{"signature", "external_id", "source", "source_id", "class", "type", "agent", "agent_location", "manager"} {
 			alert[field] = asText(event[field])
 		}
-		m.alerts, m.open[asText(event["signature"])] = append(m.alerts, alert), alert
+		m.alerts = append(m.alerts, alert)
+		m.open[asText(event["signature"])] = alert
 	}
 
 	alert["severity"], _ = strconv.Atoi(asText(event["severity"]))
-	alert["description"], alert["count"] = asText(event["description"]), alert["count"].(int)+1
+	alert["description"] = asText(event["description"])
+	alert["count"] = alert["count"].(int) + 1
 	return alert["alert_id"].(int)
 }
 
@@ -174,10 +176,11 @@ func (m *Moogsoft) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (m *Moogsoft) handleGraze(r *http.Request) (status int, response any) {
 	user, password, _ := r.BasicAuth()
+	isKnownUser := user == GrazeUser || user == OperatorUser
 	switch {
 	case r.URL.Path != "/graze/v1/getAlertIds" && r.URL.Path != "/graze/v1/getAlertDetails":
 		return http.StatusNotFound, errors.New("no such endpoint")
-	case password != GrazePassword || user != GrazeUser && user != OperatorUser:
+	case password != GrazePassword || !isKnownUser:
 		return http.StatusUnauthorized, errors.New("wrong user or password")
 	case user != GrazeUser:
 		return http.StatusForbidden, errors.New("permission denied")

@@ -81,7 +81,8 @@ func (o *OAuth) hasValidToken(r *http.Request) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	issued, known := o.tokens[token]
-	return isBearer && known && (o.TokenLife == 0 || time.Since(issued) < o.TokenLife)
+	isUnexpired := o.TokenLife == 0 || time.Since(issued) < o.TokenLife
+	return isBearer && known && isUnexpired
 }
 
 func (o *OAuth) grantToken(r *http.Request) (status int, response map[string]any) {

@@ -138,9 +138,13 @@ func (p *PagerDuty) processEvent(body []byte) {
 	s := p.services[e.RoutingKey]
 	switch a := s.openAlert(e.Key); {
 	case a == nil && e.Action == "trigger":
-		if !p.setup.NobodyOnCall && (p.setup.Suppress == nil || !p.setup.Suppress(e.Key, e.Payload)) {
-			s.newest[e.Key] = p.addAlert(p.joinOrOpenIncident(s, e), e)
+		if p.setup.NobodyOnCall {
+			return
 		}
+		if p.setup.Suppress != nil && p.setup.Suppress(e.Key, e.Payload) {
+			return
+		}
+		s.newest[e.Key] = p.addAlert(p.joinOrOpenIncident(s, e), e)
 	case a != nil && e.Action == "acknowledge" && a.incident.Status == pagerTriggered:
 		p.setStatus(a.incident, pagerAcknowledged, p.byEvent())
 	case a != nil && e.Action == "resolve":
@@ -187,12 +191,15 @@ func (p *PagerDuty) addIncident(service string, e pagerEvent) *pagerIncident {
 func (p *PagerDuty) addAlert(i *pagerIncident, e pagerEvent) *pagerAlert {
 	p.alertCount++
 	a := &pagerAlert{pagerEvent: e, number: p.alertCount, service: i.Service, created: p.now(), incident: i}
-	i.alerts, i.updated, p.byKey[e.Key] = append(i.alerts, a), p.now(), append(p.byKey[e.Key], a)
+	i.alerts = append(i.alerts, a)
+	i.updated = p.now()
+	p.byKey[e.Key] = append(p.byKey[e.Key], a)
 	return a
 }
 
 func (p *PagerDuty) resolveAlert(a *pagerAlert, by pagerAgent) {
-	a.resolved, a.incident.updated = p.now(), p.now()
+	a.resolved = p.now()
+	a.incident.updated = p.now()
 	if !slices.ContainsFunc(a.incident.alerts, (*pagerAlert).open) {
 		p.setStatus(a.incident, pagerResolved, by)
 	}
@@ -205,7 +212,8 @@ func (p *PagerDuty) merge(source, target *pagerIncident, person string) bool {
 	for _, a := range source.alerts {
 		a.incident = target
 	}
-	target.alerts, target.updated = append(target.alerts, source.alerts...), p.now()
+	target.alerts = append(target.alerts, source.alerts...)
+	target.updated = p.now()
 	source.alerts = nil
 	source.mergedInto = target
 	p.setStatus(source, pagerResolved, byPerson(person))
@@ -236,7 +244,8 @@ func (p *PagerDuty) setStatus(incident *pagerIncident, status string, by pagerAg
 
 // triggerAgain ends an acknowledgement, if there is one, and pages somebody.
 func (p *PagerDuty) triggerAgain(i *pagerIncident, action string, by pagerAgent) {
-	if entry := p.addLogEntry(i, action, by); i.Status == pagerAcknowledged {
+	entry := p.addLogEntry(i, action, by)
+	if i.Status == pagerAcknowledged {
 		i.Status = pagerTriggered
 		i.lastChange = entry
 	}
@@ -254,13 +263,12 @@ func (p *PagerDuty) addLogEntry(i *pagerIncident, action string, by pagerAgent) 
 
 // startTimer schedules run after d. It does nothing unless d is positive.
 func (p *PagerDuty) startTimer(d time.Duration, run func()) {
-	if d > 0 {
-		due := p.simulatedTime.Add(d)
-		p.timers = slices.Insert(p.timers, sort.Search(len(p.timers), func(n int) bool { return p.timers[n].due.After(due) }), pagerTimer{
-			due: due,
-			run: run,
-		})
+	if d <= 0 {
+		return
 	}
+	due := p.simulatedTime.Add(d)
+	index := sort.Search(len(p.timers), func(n int) bool { return p.timers[n].due.After(due) })
+	p.timers = slices.Insert(p.timers, index, pagerTimer{due: due, run: run})
 }
 
 // runTimers runs the timers that are due. Each change is dated at its timer's due time, however

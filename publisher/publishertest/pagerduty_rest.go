@@ -35,10 +35,12 @@ func apiKeyOf(r *http.Request) string {
 
 func (p *PagerDuty) handleRead(header http.Header, r *http.Request) (int, object) {
 	mediaType, parameters, _ := mime.ParseMediaType(r.Header.Get("Accept"))
-	switch key := apiKeyOf(r); {
+	key := apiKeyOf(r)
+	isAccountKey := key == p.setup.APIKey || slices.Contains(p.setup.MoreAPIKeys, key)
+	switch {
 	case p.conditions.ReadStatus != 0:
 		return pagerError(p.conditions.ReadStatus, 2000, "a simulated fault")
-	case key == "" || key != p.setup.APIKey && !slices.Contains(p.setup.MoreAPIKeys, key):
+	case key == "" || !isAccountKey:
 		return pagerError(http.StatusUnauthorized, 2006, "the key is not known")
 	case !p.countRead(header, key):
 		return pagerError(http.StatusTooManyRequests, 2020, "the key has used its quota")
@@ -89,7 +91,8 @@ func (p *PagerDuty) listEntries(q pagerQuery, all []*pagerLogEntry) object {
 	var found []*pagerLogEntry
 	overview := q.Get("is_overview") == "true"
 	for _, e := range all {
-		if q.covers(e.created) && !e.visibleAt.After(p.simulatedTime) && (!overview || e.action != "notify") {
+		isOmitted := overview && e.action == "notify"
+		if q.covers(e.created) && !e.visibleAt.After(p.simulatedTime) && !isOmitted {
 			found = append(found, e)
 		}
 	}
@@ -192,7 +195,8 @@ func (i *pagerIncident) render() object {
 	for _, a := range i.alerts {
 		counts[a.status()]++
 	}
-	reference, last := i.reference(), i.lastChange
+	reference := i.reference()
+	last := i.lastChange
 	rendered := object{
 		"id": i.id, "type": "incident", "summary": reference["summary"], "html_url": reference["html_url"], "service": serviceReference(i.Service),
 		"incident_number": i.Number, "title": i.Summary, "status": i.Status, "created_at": i.created, "alert_counts": counts,

@@ -129,14 +129,17 @@ func (s *PagerService) MergeIntoOtherTeam(key, person string) bool {
 // reference does not specify what else changes. Here the status stays, and the first integration's
 // events still reach the alerts.
 func (s *PagerService) Move(key string, to *PagerService) bool {
-	p, service := s.owner, s.owner.otherTeamServiceID(0)
+	p := s.owner
+	service := p.otherTeamServiceID(0)
 	if to != nil {
 		service = to.id
 	}
 	return s.changeOpenAlert(key, func(a *pagerAlert) bool {
 		i := a.incident
 		p.byService[i.Service] = slices.DeleteFunc(p.byService[i.Service], func(other *pagerIncident) bool { return other == i })
-		i.Service, i.updated, p.byService[service] = service, p.now(), append(p.byService[service], i)
+		i.Service = service
+		i.updated = p.now()
+		p.byService[service] = append(p.byService[service], i)
 		return true
 	})
 }

@@ -198,7 +198,9 @@ func (l *Receiver) WaitFor(ctx context.Context, n int) error {
 func (l *Receiver) WaitUntil(ctx context.Context, done func(c Counts, ids int) bool) error {
 	for {
 		l.mu.Lock()
-		isDone, eventCount, changed := done(l.counts, len(l.store.latest)), l.counts.Events, l.countsChanged
+		isDone := done(l.counts, len(l.store.latest))
+		eventCount := l.counts.Events
+		changed := l.countsChanged
 		l.mu.Unlock()
 		if isDone {
 			return nil

@@ -99,7 +99,9 @@ func (s *ServiceNow) AlertOf(key string) (alert ServiceNowAlert, found bool) {
 
 func (r *snowAlertRow) alert() ServiceNowAlert {
 	a := r.lastEvent
-	a.Closed, a.Acknowledged, a.UpdatedBy = r.closed(), r.acknowledged, r.updated.by
+	a.Closed = r.closed()
+	a.Acknowledged = r.acknowledged
+	a.UpdatedBy = r.updated.by
 	if r.incident != nil {
 		a.Incident = r.incident.number
 	}
@@ -118,7 +120,10 @@ func (s *ServiceNow) CloseAlert(key, person string) bool {
 // Acknowledge has a person acknowledge an open alert, and reports whether there is one. If person
 // is empty, a rule does it.
 func (s *ServiceNow) Acknowledge(key, person string) bool {
-	return s.changeOpenAlert(key, func(r *snowAlertRow) { r.acknowledged, r.updated = true, s.updateBy(person) })
+	return s.changeOpenAlert(key, func(r *snowAlertRow) {
+		r.acknowledged = true
+		r.updated = s.updateBy(person)
+	})
 }
 
 // OpenIncident gives an open alert an incident unless it has one, and returns the incident's
@@ -157,7 +162,8 @@ func (s *ServiceNow) EditIncident(key, person string) bool {
 func (s *ServiceNow) ReopenIncident(key, person string) {
 	defer s.lockAndUpdate()()
 	if r := s.newest[key]; r != nil && r.incident != nil {
-		r.incident.resolution, r.incident.updated = snowUpdate{}, s.updateBy(person)
+		r.incident.resolution = snowUpdate{}
+		r.incident.updated = s.updateBy(person)
 	}
 }
 
@@ -256,7 +262,7 @@ func (s *ServiceNow) applyEvent(event ServiceNowAlert) {
 		return
 	case event.Closed:
 		s.closeRow(row, s.updateBy(""))
-	case row == nil, row.closed() && (s.setup.AlwaysNewRow || s.now().Sub(row.updated.at) > activeInterval):
+	case row == nil, row.closed() && !s.mayReopen(row):
 		number := fmt.Sprintf("Alert%07d", 10_001+len(s.rows))
 		row = &snowAlertRow{id: sysID(number), number: number, state: "Open", columns: map[string]string{"sys_created_on": s.now().Format(time.DateTime)}}
 		row.columns["sys_created_by"] = s.updateBy("").by
@@ -267,8 +273,15 @@ func (s *ServiceNow) applyEvent(event ServiceNowAlert) {
 	case maps.Equal(event.Fields, row.lastEvent.Fields) && s.now().Sub(row.updated.at) < 24*time.Hour:
 		return
 	}
-	row.lastEvent, row.updated = event, s.updateBy("")
+
+	row.lastEvent = event
+	row.updated = s.updateBy("")
 	s.fillColumns(row.columns, event)
+}
+
+// mayReopen reports whether an event reopens this closed row, instead of creating a new one.
+func (s *ServiceNow) mayReopen(row *snowAlertRow) bool {
+	return !s.setup.AlwaysNewRow && s.now().Sub(row.updated.at) <= activeInterval
 }
 
 func (s *ServiceNow) fillColumns(columns map[string]string, event ServiceNowAlert) {
@@ -300,7 +313,8 @@ func (s *ServiceNow) closeRow(r *snowAlertRow, update snowUpdate) {
 	}
 	r.state = "Closed"
 	r.updated = update
-	if !r.resolveIncident(update) && r.incident != nil && s.setup.NoteOnClose {
+	resolvedNow := r.resolveIncident(update)
+	if !resolvedNow && r.incident != nil && s.setup.NoteOnClose {
 		r.incident.updated = update
 	}
 
@@ -323,7 +337,9 @@ func (r *snowAlertRow) resolveIncident(u snowUpdate) bool {
 }
 
 func (s *ServiceNow) reopen(r *snowAlertRow, person string) {
-	r.state, r.acknowledged, r.updated = "Reopen", false, s.updateBy(person)
+	r.state = "Reopen"
+	r.acknowledged = false
+	r.updated = s.updateBy(person)
 	switch {
 	case r.incident == nil:
 	case s.setup.OnReopen == NewIncident:

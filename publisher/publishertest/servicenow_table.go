@@ -160,7 +160,9 @@ func (s *ServiceNow) parseCondition(text string) func(*snowAlertRow) bool {
 	if parts == nil || s.setup.NoConditions {
 		return nil
 	}
-	read, operator, want := s.fieldReader(parts[1]), parts[2], text[len(parts[0]):]
+	read := s.fieldReader(parts[1])
+	operator := parts[2]
+	want := text[len(parts[0]):]
 	switch {
 	case read == nil:
 		return nil
@@ -268,7 +270,8 @@ func (s *ServiceNow) fieldReader(name string) func(*snowAlertRow) string {
 func (s *ServiceNow) hides(name string) bool {
 	return slices.ContainsFunc(s.setup.HiddenFields, func(hidden string) bool {
 		prefix, isWildcard := strings.CutSuffix(hidden, "*")
-		return name == hidden || isWildcard && strings.HasPrefix(name, prefix)
+		matchesWildcard := isWildcard && strings.HasPrefix(name, prefix)
+		return name == hidden || matchesWildcard
 	})
 }
 

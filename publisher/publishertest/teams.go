@@ -38,7 +38,8 @@ func (t *Teams) Messages() []Message {
 	for _, e := range t.Received() {
 		m, ok := ReadTeamsCard(e.Body)
 		m.At = e.At
-		if ok && (len(all) < 25 || e.At.Sub(all[len(all)-25].At) >= 5*time.Minute) {
+		withinQuota := len(all) < 25 || e.At.Sub(all[len(all)-25].At) >= 5*time.Minute
+		if ok && withinQuota {
 			all = append(all, m)
 		}
 	}
