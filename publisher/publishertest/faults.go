@@ -72,16 +72,16 @@ func contains(text string) func([]byte) bool {
 }
 
 // SetFaults replaces the faults, and releases requests that hang or are delayed.
-func (l *Receiver) SetFaults(f Faults) {
-	l.mu.Lock()
-	l.faults = f
-	close(l.faultsChanged)
-	l.faultsChanged = make(chan struct{})
+func (recv *Receiver) SetFaults(f Faults) {
+	recv.mu.Lock()
+	recv.faults = f
+	close(recv.faultsChanged)
+	recv.faultsChanged = make(chan struct{})
 	var toClose map[net.Conn]struct{}
 	if f.Down {
-		toClose = maps.Clone(l.conns)
+		toClose = maps.Clone(recv.conns)
 	}
-	l.mu.Unlock()
+	recv.mu.Unlock()
 
 	for c := range toClose {
 		c.Close()
@@ -89,18 +89,18 @@ func (l *Receiver) SetFaults(f Faults) {
 }
 
 // Faults returns the current faults.
-func (l *Receiver) Faults() Faults {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.faults
+func (recv *Receiver) Faults() Faults {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	return recv.faults
 }
 
 // CloseIdleConns closes all connections, as a LAM does after its keep-alive time. The caller must
 // ensure that no request is in progress.
-func (l *Receiver) CloseIdleConns() {
-	l.mu.Lock()
-	toClose := maps.Clone(l.conns)
-	l.mu.Unlock()
+func (recv *Receiver) CloseIdleConns() {
+	recv.mu.Lock()
+	toClose := maps.Clone(recv.conns)
+	recv.mu.Unlock()
 	for c := range toClose {
 		c.Close()
 	}
@@ -121,7 +121,7 @@ func (f Faults) forcedStatus(requestNumber int) int {
 	return f.Status
 }
 
-func (l *Receiver) writeForcedStatus(w http.ResponseWriter, f Faults, status int) {
+func (recv *Receiver) writeForcedStatus(w http.ResponseWriter, f Faults, status int) {
 	if f.RetryAfter != "" {
 		w.Header().Set("Retry-After", f.RetryAfter)
 	}
@@ -130,31 +130,31 @@ func (l *Receiver) writeForcedStatus(w http.ResponseWriter, f Faults, status int
 	}
 	switch {
 	case f.Body != "" || f.ContentType != "":
-		l.countResponse(status)
+		recv.countResponse(status)
 		w.Header().Set("Content-Type", f.ContentType)
 		w.WriteHeader(status)
 		w.Write([]byte(f.Body))
 	case status >= 500:
-		l.writeHTMLPage(w, status)
+		recv.writeHTMLPage(w, status)
 	default:
-		l.writeResponse(w, status, status < 300, http.StatusText(status))
+		recv.writeResponse(w, status, status < 300, http.StatusText(status))
 	}
 }
 
 // applyRejectRules fails the request if one of its events matches a RejectRule, and reports whether
 // it did.
-func (l *Receiver) applyRejectRules(w http.ResponseWriter, r *http.Request, f Faults, events []scannedEvent) bool {
+func (recv *Receiver) applyRejectRules(w http.ResponseWriter, r *http.Request, f Faults, events []scannedEvent) bool {
 	for _, rule := range f.RejectRules {
 		if !slices.ContainsFunc(events, func(e scannedEvent) bool { return rule.If(e.raw) }) {
 			continue
 		}
 		switch {
 		case rule.Hang:
-			l.hang(r)
+			recv.hang(r)
 		case rule.Status == 0:
-			l.resetConn(w)
+			recv.resetConn(w)
 		}
-		l.countResponse(rule.Status)
+		recv.countResponse(rule.Status)
 		w.Header().Set("Content-Type", rule.ContentType)
 		w.WriteHeader(rule.Status)
 		io.WriteString(w, rule.Body)
@@ -165,8 +165,8 @@ func (l *Receiver) applyRejectRules(w http.ResponseWriter, r *http.Request, f Fa
 
 // resetConn aborts the request, with a TCP reset if the connection is plain TCP. It does not
 // return.
-func (l *Receiver) resetConn(w http.ResponseWriter) {
-	l.countResponse(0)
+func (recv *Receiver) resetConn(w http.ResponseWriter) {
+	recv.countResponse(0)
 	if c, _, err := http.NewResponseController(w).Hijack(); err == nil {
 		if tracked, ok := c.(*trackedConn); ok {
 			if tcp, ok := tracked.Conn.(*net.TCPConn); ok {
@@ -180,11 +180,11 @@ func (l *Receiver) resetConn(w http.ResponseWriter) {
 
 // hang blocks until the client disconnects or the faults change, and then aborts the request. It
 // does not return.
-func (l *Receiver) hang(r *http.Request) {
-	l.mu.Lock()
-	changed := l.faultsChanged
-	closed := l.closed
-	l.mu.Unlock()
+func (recv *Receiver) hang(r *http.Request) {
+	recv.mu.Lock()
+	changed := recv.faultsChanged
+	closed := recv.closed
+	recv.mu.Unlock()
 	if !closed {
 		// Read the body, as a hanging server's kernel would. net/http notices a disconnect only
 		// after that.
@@ -194,15 +194,15 @@ func (l *Receiver) hang(r *http.Request) {
 		case <-r.Context().Done():
 		}
 	}
-	l.countResponse(0)
+	recv.countResponse(0)
 	panic(http.ErrAbortHandler)
 }
 
 // sleep waits for d, or until the client disconnects or the faults change.
-func (l *Receiver) sleep(r *http.Request, d time.Duration) {
-	l.mu.Lock()
-	changed := l.faultsChanged
-	l.mu.Unlock()
+func (recv *Receiver) sleep(r *http.Request, d time.Duration) {
+	recv.mu.Lock()
+	changed := recv.faultsChanged
+	recv.mu.Unlock()
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

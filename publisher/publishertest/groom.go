@@ -10,17 +10,17 @@ import (
 
 // Watch passes each later event to onEvent, in the order of arrival. onEvent must not call the
 // Receiver.
-func (l *Receiver) Watch(onEvent func(Event)) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.onEvent = onEvent
+func (recv *Receiver) Watch(onEvent func(Event)) {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	recv.onEvent = onEvent
 }
 
 // Groom drops all recorded events, whatever their age. Unlike Reset, it keeps the totals.
-func (l *Receiver) Groom(time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.store.reset()
+func (recv *Receiver) Groom(time.Time) {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	recv.store.reset()
 }
 
 // Groom drops the recorded events, and the incidents that were resolved before the given time.

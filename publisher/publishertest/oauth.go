@@ -51,7 +51,7 @@ func (o *OAuth) IssuedCount() int {
 }
 
 // RequireOAuth makes the receiver require tokens from o. Call it before Serve.
-func (l *Receiver) RequireOAuth(o *OAuth) { l.server.Handler = o.Guard(l) }
+func (recv *Receiver) RequireOAuth(o *OAuth) { recv.server.Handler = o.Guard(recv) }
 
 // Guard serves the token endpoint, and passes other requests on if they have a valid token.
 func (o *OAuth) Guard(receiver http.Handler) http.Handler {

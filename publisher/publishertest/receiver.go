@@ -94,114 +94,114 @@ func Listen(addr string, o Options) (*Receiver, error) {
 }
 
 // Serve serves ln in the background until Close.
-func (l *Receiver) Serve(ln net.Listener) {
-	l.mu.Lock()
-	l.addr = ln.Addr()
-	l.mu.Unlock()
-	ln = &trackingListener{Listener: ln, receiver: l}
-	if l.opts.TLS != nil {
-		ln = tls.NewListener(ln, l.opts.TLS)
+func (recv *Receiver) Serve(ln net.Listener) {
+	recv.mu.Lock()
+	recv.addr = ln.Addr()
+	recv.mu.Unlock()
+	ln = &trackingListener{Listener: ln, receiver: recv}
+	if recv.opts.TLS != nil {
+		ln = tls.NewListener(ln, recv.opts.TLS)
 	}
-	l.served.Go(func() { l.server.Serve(ln) }) // ends with ErrServerClosed
+	recv.served.Go(func() { recv.server.Serve(ln) }) // ends with ErrServerClosed
 }
 
 // URL returns the address to which events are posted. Call it only after Serve.
-func (l *Receiver) URL() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (recv *Receiver) URL() string {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
 	scheme := "http"
-	if l.opts.TLS != nil {
+	if recv.opts.TLS != nil {
 		scheme = "https"
 	}
-	return scheme + "://" + l.addr.String() + cmp.Or(l.opts.path, "/events/scom_lam_contoso")
+	return scheme + "://" + recv.addr.String() + cmp.Or(recv.opts.path, "/events/scom_lam_contoso")
 }
 
 // Close stops the receiver at once, and closes all its connections.
-func (l *Receiver) Close() {
-	l.mu.Lock()
-	l.closed = true
-	close(l.faultsChanged)
-	l.faultsChanged = make(chan struct{})
-	l.mu.Unlock()
-	l.server.Close()
-	l.served.Wait()
+func (recv *Receiver) Close() {
+	recv.mu.Lock()
+	recv.closed = true
+	close(recv.faultsChanged)
+	recv.faultsChanged = make(chan struct{})
+	recv.mu.Unlock()
+	recv.server.Close()
+	recv.served.Wait()
 }
 
 // Counts returns the totals.
-func (l *Receiver) Counts() Counts {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := l.counts
+func (recv *Receiver) Counts() Counts {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	c := recv.counts
 	c.ByStatus = maps.Clone(c.ByStatus)
 	return c
 }
 
 // Received lists the recorded events in the order of their arrival.
-func (l *Receiver) Received() []Event {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	all := make([]Event, len(l.store.rows))
+func (recv *Receiver) Received() []Event {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	all := make([]Event, len(recv.store.rows))
 	for i := range all {
-		all[i] = l.store.event(i)
+		all[i] = recv.store.event(i)
 	}
 	return all
 }
 
 // Latest returns the last event that arrived with this external_id.
-func (l *Receiver) Latest(externalID string) (Event, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	i, ok := l.store.latest[l.store.idOf(externalID)]
+func (recv *Receiver) Latest(externalID string) (Event, bool) {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	i, ok := recv.store.latest[recv.store.idOf(externalID)]
 	if !ok {
 		return Event{}, false
 	}
-	return l.store.event(int(i)), true
+	return recv.store.event(int(i)), true
 }
 
 // IDCount returns how many different external_ids have arrived.
-func (l *Receiver) IDCount() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.store.latest)
+func (recv *Receiver) IDCount() int {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	return len(recv.store.latest)
 }
 
 // Duplicates lists the events that repeat an earlier one, with the same id, lastModified and
 // resolutionState.
-func (l *Receiver) Duplicates() []Event {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (recv *Receiver) Duplicates() []Event {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
 	var duplicates []Event
-	for i := range l.store.rows {
-		if l.store.rows[i].isDuplicate {
-			duplicates = append(duplicates, l.store.event(i))
+	for i := range recv.store.rows {
+		if recv.store.rows[i].isDuplicate {
+			duplicates = append(duplicates, recv.store.event(i))
 		}
 	}
 	return duplicates
 }
 
 // Reset drops all recorded events and totals.
-func (l *Receiver) Reset() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.store.reset()
-	l.counts = Counts{ByStatus: map[int]int{}}
+func (recv *Receiver) Reset() {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	recv.store.reset()
+	recv.counts = Counts{ByStatus: map[int]int{}}
 }
 
 // WaitFor waits until n events are recorded.
-func (l *Receiver) WaitFor(ctx context.Context, n int) error {
-	return l.WaitUntil(ctx, func(c Counts, _ int) bool { return c.Events >= n })
+func (recv *Receiver) WaitFor(ctx context.Context, n int) error {
+	return recv.WaitUntil(ctx, func(c Counts, _ int) bool { return c.Events >= n })
 }
 
 // WaitUntil waits until done returns true. done is called with the totals and the number of
 // different ids, at first and after the totals change. It must not keep ByStatus, nor call the
 // Receiver.
-func (l *Receiver) WaitUntil(ctx context.Context, done func(c Counts, ids int) bool) error {
+func (recv *Receiver) WaitUntil(ctx context.Context, done func(c Counts, ids int) bool) error {
 	for {
-		l.mu.Lock()
-		isDone := done(l.counts, len(l.store.latest))
-		eventCount := l.counts.Events
-		changed := l.countsChanged
-		l.mu.Unlock()
+		recv.mu.Lock()
+		isDone := done(recv.counts, len(recv.store.latest))
+		eventCount := recv.counts.Events
+		changed := recv.countsChanged
+		recv.mu.Unlock()
 		if isDone {
 			return nil
 		}
@@ -214,64 +214,64 @@ func (l *Receiver) WaitUntil(ctx context.Context, done func(c Counts, ids int) b
 }
 
 // ServeHTTP applies the faults, checks the credentials, and records the request's events.
-func (l *Receiver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if l.opts.dialect != nil && l.opts.dialect.serveOther(w, r) {
+func (recv *Receiver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if recv.opts.dialect != nil && recv.opts.dialect.serveOther(w, r) {
 		return
 	}
 
-	faults, requestNumber := l.beginRequest()
+	faults, requestNumber := recv.beginRequest()
 	if faults.Down {
-		l.countResponse(0)
+		recv.countResponse(0)
 		panic(http.ErrAbortHandler)
 	}
 	if faults.Hang {
-		l.hang(r)
+		recv.hang(r)
 	}
 	if faults.Delay > 0 {
-		l.sleep(r, faults.Delay)
+		recv.sleep(r, faults.Delay)
 	}
 	if status := faults.forcedStatus(requestNumber); status != 0 {
-		l.writeForcedStatus(w, faults, status)
+		recv.writeForcedStatus(w, faults, status)
 		return
 	}
 	if faults.HTMLLogin {
-		l.writeHTMLPage(w, http.StatusOK)
+		recv.writeHTMLPage(w, http.StatusOK)
 		return
 	}
 
-	if !l.hasValidBasicAuth(r) {
+	if !recv.hasValidBasicAuth(r) {
 		w.Header().Set("WWW-Authenticate", `Basic realm="LAM"`)
-		l.writeResponse(w, http.StatusUnauthorized, false, "Authentication failed")
+		recv.writeResponse(w, http.StatusUnauthorized, false, "Authentication failed")
 		return
 	}
-	if l.opts.dialect != nil {
-		if status, message := l.opts.dialect.checkAccess(r); status != 0 {
-			l.writeResponse(w, status, false, message)
+	if recv.opts.dialect != nil {
+		if status, message := recv.opts.dialect.checkAccess(r); status != 0 {
+			recv.writeResponse(w, status, false, message)
 			return
 		}
 	}
 	if r.Method != http.MethodPost {
-		l.writeResponse(w, http.StatusMethodNotAllowed, false, "POST expected")
+		recv.writeResponse(w, http.StatusMethodNotAllowed, false, "POST expected")
 		return
 	}
 
 	if faults.MaxBodyBytes > 0 && r.ContentLength > faults.MaxBodyBytes {
-		l.writeTooLarge(w, faults)
+		recv.writeTooLarge(w, faults)
 		return
 	}
 	if faults.ResetOverBytes > 0 && r.ContentLength > faults.ResetOverBytes {
-		l.resetConn(w)
+		recv.resetConn(w)
 	}
 
-	buffers := l.buffers.Get().(*requestBuffers)
-	defer l.buffers.Put(buffers)
+	buffers := recv.buffers.Get().(*requestBuffers)
+	defer recv.buffers.Put(buffers)
 	var err error
 	buffers.body, err = readBody(r, buffers.body[:0])
 	if err != nil {
-		l.countResponse(0)
+		recv.countResponse(0)
 		panic(http.ErrAbortHandler)
 	}
-	l.handleBody(w, r, faults, buffers)
+	recv.handleBody(w, r, faults, buffers)
 }
 
 // requestBuffers is pooled memory for handling one request.
@@ -281,130 +281,130 @@ type requestBuffers struct {
 }
 
 // handleBody parses a complete body, records its events unless it rejects them, and responds.
-func (l *Receiver) handleBody(w http.ResponseWriter, r *http.Request, faults Faults, buffers *requestBuffers) {
+func (recv *Receiver) handleBody(w http.ResponseWriter, r *http.Request, faults Faults, buffers *requestBuffers) {
 	body := buffers.body
 	if faults.MaxBodyBytes > 0 && int64(len(body)) > faults.MaxBodyBytes {
-		l.writeTooLarge(w, faults)
+		recv.writeTooLarge(w, faults)
 		return
 	}
 
 	var env envelope
 	var err error
-	if l.opts.dialect != nil {
-		env.events, err = scanRequest(l.opts.dialect, r.URL, body)
+	if recv.opts.dialect != nil {
+		env.events, err = scanRequest(recv.opts.dialect, r.URL, body)
 	} else {
-		env, err = scanLAMBody(body, buffers.events[:0], l.opts.Lightweight)
+		env, err = scanLAMBody(body, buffers.events[:0], recv.opts.Lightweight)
 		buffers.events = env.events
 	}
 
 	var rejected *rejection
 	switch {
 	case errors.As(err, &rejected):
-		l.writeResponse(w, rejected.status, false, rejected.message)
+		recv.writeResponse(w, rejected.status, false, rejected.message)
 		return
 	case err != nil:
-		l.writeResponse(w, http.StatusBadRequest, false, "Cannot parse the request: "+err.Error())
+		recv.writeResponse(w, http.StatusBadRequest, false, "Cannot parse the request: "+err.Error())
 		return
-	case l.opts.Token != "" && env.token != l.opts.Token:
-		l.writeResponse(w, http.StatusUnauthorized, false, "Invalid auth_token")
+	case recv.opts.Token != "" && env.token != recv.opts.Token:
+		recv.writeResponse(w, http.StatusUnauthorized, false, "Invalid auth_token")
 		return
 	case faults.SuccessFalse:
-		l.writeResponse(w, http.StatusOK, false, "Events were not processed")
+		recv.writeResponse(w, http.StatusOK, false, "Events were not processed")
 		return
 	}
 
 	if faults.RejectIf != nil {
 		for _, e := range env.events {
 			if faults.RejectIf(e.raw) {
-				l.writeResponse(w, http.StatusBadRequest, false, "Event cannot be mapped")
+				recv.writeResponse(w, http.StatusBadRequest, false, "Event cannot be mapped")
 				return
 			}
 		}
 	}
-	if l.applyRejectRules(w, r, faults, env.events) {
+	if recv.applyRejectRules(w, r, faults, env.events) {
 		return
 	}
 
-	l.record(env, len(body))
+	recv.record(env, len(body))
 	if faults.AcceptThenCut {
-		l.countResponse(0)
+		recv.countResponse(0)
 		panic(http.ErrAbortHandler)
 	}
 	if faults.Version6 {
-		l.countResponse(http.StatusOK)
+		recv.countResponse(http.StatusOK)
 		w.WriteHeader(http.StatusOK)
 		return
 	}
-	l.writeResponse(w, http.StatusOK, true, "Processed "+strconv.Itoa(len(env.events))+" events")
+	recv.writeResponse(w, http.StatusOK, true, "Processed "+strconv.Itoa(len(env.events))+" events")
 }
 
 // maxEventBytes is the size of the largest event that Moogsoft keeps.
 const maxEventBytes = 64_000
 
-func (l *Receiver) record(env envelope, size int) {
+func (recv *Receiver) record(env envelope, size int) {
 	now := time.Now()
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
 	for i := range env.events {
-		if l.opts.dialect == nil && len(env.events[i].raw) > maxEventBytes {
-			l.counts.Dropped++
+		if recv.opts.dialect == nil && len(env.events[i].raw) > maxEventBytes {
+			recv.counts.Dropped++
 			continue
 		}
-		l.counts.Events++
-		if l.store.add(&env.events[i], l.counts.Requests, now) {
-			l.counts.Duplicates++
+		recv.counts.Events++
+		if recv.store.add(&env.events[i], recv.counts.Requests, now) {
+			recv.counts.Duplicates++
 		}
-		if l.onEvent != nil {
-			l.onEvent(l.store.event(len(l.store.rows) - 1))
+		if recv.onEvent != nil {
+			recv.onEvent(recv.store.event(len(recv.store.rows) - 1))
 		}
 	}
-	l.counts.Bytes += int64(size)
-	l.notifyWaiters()
+	recv.counts.Bytes += int64(size)
+	recv.notifyWaiters()
 }
 
 // notifyWaiters wakes the callers of WaitUntil. The caller must hold mu.
-func (l *Receiver) notifyWaiters() {
-	close(l.countsChanged)
-	l.countsChanged = make(chan struct{})
+func (recv *Receiver) notifyWaiters() {
+	close(recv.countsChanged)
+	recv.countsChanged = make(chan struct{})
 }
 
 // beginRequest counts a request, and returns the current faults and the request's number.
-func (l *Receiver) beginRequest() (Faults, int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.counts.Requests++
-	l.requestNumber++
-	l.notifyWaiters()
-	f := l.faults
-	f.MaxBodyBytes = cmp.Or(f.MaxBodyBytes, l.opts.maxBodyBytes)
-	return f, l.requestNumber
+func (recv *Receiver) beginRequest() (Faults, int) {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	recv.counts.Requests++
+	recv.requestNumber++
+	recv.notifyWaiters()
+	f := recv.faults
+	f.MaxBodyBytes = cmp.Or(f.MaxBodyBytes, recv.opts.maxBodyBytes)
+	return f, recv.requestNumber
 }
 
 // countResponse counts the status of a response. 0 means that the request got none.
-func (l *Receiver) countResponse(status int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.counts.ByStatus[status]++
-	l.notifyWaiters()
+func (recv *Receiver) countResponse(status int) {
+	recv.mu.Lock()
+	defer recv.mu.Unlock()
+	recv.counts.ByStatus[status]++
+	recv.notifyWaiters()
 }
 
-func (l *Receiver) hasValidBasicAuth(r *http.Request) bool {
-	if l.opts.User == "" {
+func (recv *Receiver) hasValidBasicAuth(r *http.Request) bool {
+	if recv.opts.User == "" {
 		return true
 	}
 	user, password, ok := r.BasicAuth()
-	return ok && user == l.opts.User && password == l.opts.Password
+	return ok && user == recv.opts.User && password == recv.opts.Password
 }
 
-func (l *Receiver) writeResponse(w http.ResponseWriter, status int, success bool, message string) {
-	if l.opts.dialect != nil {
-		l.countResponse(l.opts.dialect.writeResponse(w, status, message))
+func (recv *Receiver) writeResponse(w http.ResponseWriter, status int, success bool, message string) {
+	if recv.opts.dialect != nil {
+		recv.countResponse(recv.opts.dialect.writeResponse(w, status, message))
 		return
 	}
-	l.countResponse(status)
+	recv.countResponse(status)
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	if l.Faults().Version6 {
+	if recv.Faults().Version6 {
 		fmt.Fprintf(w, `{"message":%q}`, message)
 		return
 	}
@@ -412,18 +412,18 @@ func (l *Receiver) writeResponse(w http.ResponseWriter, status int, success bool
 }
 
 // writeTooLarge rejects a body that is too large. For a LAM the response is nginx's HTML page.
-func (l *Receiver) writeTooLarge(w http.ResponseWriter, f Faults) {
-	if l.opts.dialect != nil {
-		l.writeResponse(w, cmp.Or(f.TooLargeStatus, http.StatusRequestEntityTooLarge), false, "Request Entity Too Large")
+func (recv *Receiver) writeTooLarge(w http.ResponseWriter, f Faults) {
+	if recv.opts.dialect != nil {
+		recv.writeResponse(w, cmp.Or(f.TooLargeStatus, http.StatusRequestEntityTooLarge), false, "Request Entity Too Large")
 		return
 	}
-	l.writeHTMLPage(w, cmp.Or(f.TooLargeStatus, http.StatusRequestEntityTooLarge))
+	recv.writeHTMLPage(w, cmp.Or(f.TooLargeStatus, http.StatusRequestEntityTooLarge))
 }
 
 // writeHTMLPage responds with Moogsoft's login page for status 200, and otherwise with nginx's
 // error page.
-func (l *Receiver) writeHTMLPage(w http.ResponseWriter, status int) {
-	l.countResponse(status)
+func (recv *Receiver) writeHTMLPage(w http.ResponseWriter, status int) {
+	recv.countResponse(status)
 	w.Header().Set("Content-Type", "text/html;charset=UTF-8")
 	w.WriteHeader(status)
 	if status == http.StatusOK {
