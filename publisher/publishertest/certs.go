@@ -138,3 +138,13 @@ func randomSerial() *big.Int {
 	}
 	return n
 }
+
+// ClientCAs returns a pool of the CAs, for the TLS configuration of a receiver that requires client
+// certificates.
+func ClientCAs(cas ...*CA) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, ca := range cas {
+		pool.AddCert(ca.cert)
+	}
+	return pool
+}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"mime"
 	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -66,39 +65,3 @@ func respondJSON(w http.ResponseWriter, status int, body any) int {
 	json.NewEncoder(w).Encode(body)
 	return status
 }
-
-// eventsOnly is embedded in dialects that serve nothing but events.
-type eventsOnly struct{}
-
-func (eventsOnly) serveOther(http.ResponseWriter, *http.Request) bool { return false }
-
-// singleEvent returns the whole body as one event, with key as its external id.
-func singleEvent(body []byte, key string) []scannedEvent {
-	return []scannedEvent{{raw: body, externalID: []byte(key), resolutionState: -1, severity: -1}}
-}
-
-// targetScanner is a dialect in which a request's path or query is part of the event.
-type targetScanner interface {
-	scanAt(target *url.URL, body []byte) ([]scannedEvent, error)
-}
-
-// scanRequest splits a request into events. Only a targetScanner sees the target.
-func scanRequest(d dialect, target *url.URL, body []byte) ([]scannedEvent, error) {
-	scanner, ok := d.(targetScanner)
-	if !ok {
-		return d.scan(body)
-	}
-	events, err := scanner.scanAt(target, body)
-	for i := range events {
-		events[i].target = target.RequestURI()
-	}
-	return events, err
-}
-
-// rejection is an error from scan that sets the status and message of the response.
-type rejection struct {
-	status  int
-	message string
-}
-
-func (r *rejection) Error() string { return fmt.Sprintf("status %d: %s", r.status, r.message) }
