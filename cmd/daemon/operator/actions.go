@@ -16,40 +16,42 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// AlertLookup asks SCOM, through the leader, for an alert.
+// AlertLookup queries SCOM for an alert, through the leader.
 type AlertLookup interface {
 	Lookup(ctx context.Context, id alert.ID) trace.LookupResult
 }
 
-// Actions are the orders that need the leader's pipelines. It is an api.Actions on the node that an operator asks, and serves that
-// node's calls on the leader.
+// Actions implements api.Actions, the requests that need the leader's pipelines. The node that
+// receives a request forwards it, and the leader's Actions handles the call. It is safe for
+// concurrent use.
 type Actions struct {
 	Cluster
 	delivery Delivery
 	alerts   AlertLookup
 	status   func() v1.Status
 
-	resends      jobs[resendResponse]
-	simulations  jobs[simulateResponse]
-	isSimulating atomic.Bool // a trial is under way
-	tries        jobs[tryResponse]
-	tests        jobs[testResponse]
+	resends       jobs[resendResponse]
+	simulations   jobs[simulateResponse]
+	isSimulating  atomic.Bool // only one simulation runs at a time
+	manualRetries jobs[tryResponse]
+	settingsTests jobs[testResponse]
 
 	mutes       *mute.Store
-	muteLock    chan struct{} // holds a value while a mute is checked and stored, so that each order sees the mutes before it
+	muteLock    chan struct{} // held while a mute is checked and stored
 	previews    jobs[muteResponse]
-	previewLock chan struct{} // holds a value while a preview reads SCOM
+	previewLock chan struct{} // held while a preview reads SCOM
 
-	mu      sync.Mutex // guards triedAt
-	triedAt time.Time  // when something was last tried by hand
+	mu          sync.Mutex // guards lastRetryAt
+	lastRetryAt time.Time  // time of the last manual retry
 }
 
-// NewActions returns this node's Actions, and serves all calls of this package. status returns the node's status.
+// NewActions returns this node's Actions, and registers all RPC handlers of this package.
 func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() v1.Status) *Actions {
 	a := &Actions{
 		Cluster: c, delivery: delivery, alerts: alerts, status: status,
 		mutes: c.Mutes, muteLock: make(chan struct{}, 1), previewLock: make(chan struct{}, 1),
 	}
+
 	muteCall.Serve(c.Peers, a.serveMute)
 	extendedCalls[muteCall].Serve(c.Peers, a.serveMute)
 	endMuteCall.Serve(c.Peers, a.serveEndMute)
@@ -70,23 +72,24 @@ func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() 
 	return a
 }
 
-// ConfirmVanished implements api.Actions. Only the running pipelines know of the confirmation for vanished alerts: after a change of leadership
-// the new leader asks again about those that are not closed yet.
+// ConfirmVanished implements api.Actions. The confirmation is not replicated, so a new leader needs
+// a new one for the alerts that are not closed yet.
 func (a *Actions) ConfirmVanished(ctx context.Context) (v1.Vanished, error) {
 	running, done := a.delivery.AcquirePipelines()
 	defer done()
 	if len(running) == 0 {
 		return v1.Vanished{}, fmt.Errorf("%w; %s is the leader", api.ErrNotLeader, cmp.Or(a.View().Leader, "nobody"))
 	}
+
 	skipped, err := a.delivery.AcceptSkipped(ctx)
 	if err != nil {
-		return v1.Vanished{}, proposed(state.Result{}, err)
+		return v1.Vanished{}, proposalError(state.Result{}, err)
 	}
 	a.delivery.ConfirmGroup()
-	held := 0
+	vanished := 0
 	for _, p := range running {
-		held += p.Status().Vanished
+		vanished += p.Status().Vanished
 		p.ConfirmVanished()
 	}
-	return v1.Vanished{Vanished: held, Skipped: skipped}, nil
+	return v1.Vanished{Vanished: vanished, Skipped: skipped}, nil
 }

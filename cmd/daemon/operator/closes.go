@@ -22,21 +22,23 @@ import (
 )
 
 const (
-	// maxListedPending bounds what is shown of the outbox, and maxListedSettled of what has left it.
+	// maxListedPending and maxListedSettled limit the pending and completed requests that Outbox
+	// lists.
 	maxListedPending = 1000
 	maxListedSettled = 100
 )
 
-// Closes takes close requests on any node, including a witness and a node in maintenance. It is an api.CloseSubmitter.
+// Closes implements api.CloseSubmitter. It accepts close requests on any node, including a witness
+// and a node in maintenance.
 type Closes struct {
 	Cluster
 	Delivery Delivery
 }
 
-// Submit implements api.CloseSubmitter. The outcome of a proposal may be unknown. A request has an id, so proposing it again
-// adds nothing.
-func (c Closes) Submit(ctx context.Context, r api.CloseRequest) (string, error) {
-	id, err := alert.ParseID(r.Alert)
+// Submit implements api.CloseSubmitter. It repeats a proposal whose outcome is unknown, which is
+// safe because the request has an ID.
+func (c Closes) Submit(ctx context.Context, req api.CloseRequest) (string, error) {
+	id, err := alert.ParseID(req.Alert)
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
@@ -44,16 +46,19 @@ func (c Closes) Submit(ctx context.Context, r api.CloseRequest) (string, error) 
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", api.ErrNoLeader, err)
 	}
-	// An alert that was sent is ours whatever the request says: it keeps its old signature when ManagementGroup changes.
+
+	// An alert that was sent belongs to this connector, whatever group the request names. It keeps
+	// its old signature when ManagementGroup changes.
 	if !c.everSent(id) {
-		if err := c.checkUnsent(r, cfg); err != nil {
+		if err := c.checkUnsent(req, cfg); err != nil {
 			return "", err
 		}
 	}
+
 	op := state.Accept{
 		Request: state.CloseRequest{
-			ID: newID(), IdempotencyKey: r.IdempotencyKey, Alert: id, State: r.State, KeepState: r.KeepState, Comment: r.Comment, Fields: fieldsOf(r.Fields),
-			From: r.From, Node: c.Node.NodeID, At: time.Now().UTC(),
+			ID: newID(), IdempotencyKey: req.IdempotencyKey, Alert: id, State: req.State, KeepState: req.KeepState, Comment: req.Comment, Fields: sortedFields(req.Fields),
+			From: req.From, Node: c.Node.NodeID, At: time.Now().UTC(),
 		},
 		MaxEntries: cfg.OutboxMaxEntries, MaxBytes: cfg.OutboxMaxMB << 20,
 	}
@@ -65,22 +70,23 @@ func (c Closes) Submit(ctx context.Context, r api.CloseRequest) (string, error) 
 		if errors.Is(res.Err, state.ErrOutboxFull) {
 			return "", api.ErrOutboxFull
 		}
-		if err := proposed(res, err); err != nil {
-			return "", c.unaccepted(err, op.Request.At)
+		if err := proposalError(res, err); err != nil {
+			return "", c.explainSubmitError(err, op.Request.At)
 		}
 		return res.ID, nil
 	}
 }
 
-// checkUnsent decides about a request for an alert that no pipeline remembers. If it belongs to another management group, our SCOM does not
-// know it, and the request would end as already closed.
+// checkUnsent validates a request for an alert that no pipeline has a record of. An alert of
+// another management group is unknown to this SCOM, so the request would wrongly end as already
+// closed.
 func (c Closes) checkUnsent(r api.CloseRequest, cfg *settings.Cluster) error {
 	ours := c.State.ManagementGroup()
-	other := func(group string) bool { return group != "" && ours != "" && !strings.EqualFold(group, ours) }
+	isOtherGroup := func(group string) bool { return group != "" && ours != "" && !strings.EqualFold(group, ours) }
 	switch {
-	case other(r.Group):
+	case isOtherGroup(r.Group):
 		return fmt.Errorf("%w: %q, and this connector reads %q", api.ErrOtherGroup, human.Clip(r.Group, 64), ours)
-	case other(r.OnlyForGroup):
+	case isOtherGroup(r.OnlyForGroup):
 		reason := fmt.Sprintf("its management group is %q, and this connector reads %q", human.Clip(r.OnlyForGroup, 64), ours)
 		return &api.MisdirectedError{Reason: reason, Addresses: c.Node.Addresses(cfg)}
 	case r.OnlyIfSent:
@@ -91,8 +97,9 @@ func (c Closes) checkUnsent(r api.CloseRequest, cfg *settings.Cluster) error {
 	return nil
 }
 
-// unaccepted is err in words that a moobot may log: why there is no leader, or how long there was no answer.
-func (c Closes) unaccepted(err error, since time.Time) error {
+// explainSubmitError rewords err for the sender's log, with the reason for the lack of a leader or
+// the time waited.
+func (c Closes) explainSubmitError(err error, since time.Time) error {
 	waited := time.Since(since).Round(time.Second)
 	switch v := c.View(); {
 	case errors.Is(err, api.ErrNoLeader) && v.Leader == "":
@@ -104,7 +111,7 @@ func (c Closes) unaccepted(err error, since time.Time) error {
 	return err
 }
 
-func fieldsOf(m map[string]string) []state.Field {
+func sortedFields(m map[string]string) []state.Field {
 	var out []state.Field
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		out = append(out, state.Field{Name: name, Value: m[name]})
@@ -112,7 +119,7 @@ func fieldsOf(m map[string]string) []state.Field {
 	return out
 }
 
-// everSent reports whether a pipeline remembers the alert.
+// everSent reports whether any pipeline's delivered map has the alert.
 func (c Closes) everSent(id alert.ID) bool {
 	return slices.ContainsFunc(c.State.Pipelines(), func(p state.PipelineInfo) bool {
 		_, known := c.State.Sent(p.Name, id)
@@ -132,8 +139,8 @@ func (c Closes) IsOpen(id alert.ID) bool {
 func (c Closes) AwaitResult(ctx context.Context, id string) (v1.CloseVerdict, bool) {
 	for {
 		changed := c.State.OutboxChanged()
-		if _, waits := c.State.PendingRequest(id); !waits {
-			if e, ended := c.State.CompletedRequest(id); ended {
+		if _, isPending := c.State.PendingRequest(id); !isPending {
+			if e, isCompleted := c.State.CompletedRequest(id); isCompleted {
 				return v1.CloseVerdict{Status: statusOf(e.Outcome), Reason: e.Reason, At: e.At}, true
 			}
 		}
@@ -155,9 +162,10 @@ func statusOf(o state.RequestOutcome) string {
 	return "refused"
 }
 
-// resultStatusOf is how a request ended, in terms of what it asked for.
-func resultStatusOf(asked int, o state.RequestOutcome) string {
-	if asked != int(alert.StateClosed) {
+// resultStatusOf returns the status of a completed request. Only a request to close uses the word
+// "closed".
+func resultStatusOf(requestedState int, o state.RequestOutcome) string {
+	if requestedState != int(alert.StateClosed) {
 		switch o {
 		case state.RequestDone:
 			return "done"
@@ -180,27 +188,29 @@ func (c Closes) Rules() (api.CloseRules, bool) {
 // Outbox implements api.CloseSubmitter.
 func (c Closes) Outbox() v1.OutboxList { return c.LimitedOutbox(maxListedPending, maxListedSettled) }
 
-// LimitedOutbox is Outbox with at most that many entries of each kind.
-func (c Closes) LimitedOutbox(waiting, settled int) v1.OutboxList {
+// LimitedOutbox is like Outbox, with the given limits.
+func (c Closes) LimitedOutbox(maxPending, maxSettled int) v1.OutboxList {
 	list := v1.OutboxList{Entries: []v1.OutboxEntry{}, Settled: []v1.SettledEntry{}}
 	list.Pending, _, list.Oldest = c.State.OutboxInfo()
-	requests := c.State.Outbox(waiting)
+
+	requests := c.State.Outbox(maxPending)
 	progress, fault, known := c.Delivery.CloseProgress(requests)
 	list.Error = fault
-	waits := ""
+	defaultProgress := ""
 	if !known && len(requests) > 0 {
-		waits = "waiting for " + c.closer()
+		defaultProgress = "waiting for " + c.executorName()
 	}
 	for i, r := range requests {
 		e := outboxEntry(r)
 		if known {
 			e.Stands = progress[i]
 		} else {
-			e.Stands = waits
+			e.Stands = defaultProgress
 		}
 		list.Entries = append(list.Entries, e)
 	}
-	for _, s := range c.State.CompletedRequests(settled) {
+
+	for _, s := range c.State.CompletedRequests(maxSettled) {
 		e := outboxEntry(s.Request)
 		status := resultStatusOf(e.State, s.Outcome)
 		if syncback.IsRequestID(e.ID) && s.Outcome == state.RequestAlreadyDone && s.Reason != "" {
@@ -213,8 +223,8 @@ func (c Closes) LimitedOutbox(waiting, settled int) v1.OutboxList {
 	return list
 }
 
-// closer is who will carry out the requests.
-func (c Closes) closer() string {
+// executorName describes the node or part that will carry out the requests.
+func (c Closes) executorName() string {
 	if leader := c.View().Leader; leader != c.Node.NodeID {
 		return cmp.Or(leader, "a leader")
 	}
@@ -262,17 +272,19 @@ func (c Closes) Discard(ctx context.Context, id string) error {
 	return c.unpark(ctx, id, state.Discard{IDs: []string{id}})
 }
 
-// unpark takes a request out of the parked ones, and returns once this node knows of it.
+// unpark commits op, which retries or discards a parked request, and waits briefly for this node to
+// apply it.
 func (c Closes) unpark(ctx context.Context, id string, op state.Op) error {
 	changed := c.State.OutboxChanged()
 	res, err := c.Propose(ctx, op)
 	if errors.Is(res.Err, state.ErrOutboxFull) {
 		return api.ErrOutboxFull
 	}
-	if err := proposed(res, err); err != nil {
+	if err := proposalError(res, err); err != nil {
 		return fmt.Errorf("parked request %s: %w", id, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, catchUp)
+
+	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
 	select {
 	case <-changed:

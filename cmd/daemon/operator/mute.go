@@ -17,19 +17,20 @@ import (
 )
 
 const (
-	// muteIDLength is short enough to type. Two of 500 mutes get the same ID too rarely to matter, and the second is then refused.
-	muteIDLength = 8
-	maxMuteBy    = 200 // bytes
+	// muteIDLength is short enough to type. A collision among 500 mutes is rare, and the second
+	// mute is then rejected.
+	muteIDLength       = 8
+	maxMuteAuthorBytes = 200
 )
 
 // Mute implements api.Actions. The leader does the work, since its clock ends the mute.
 func (a *Actions) Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute, error) {
-	if err := checkMuteTexts(o); err != nil { // JSON would replace what is not UTF-8
+	if err := checkMuteTexts(o); err != nil { // check here, because JSON would replace invalid UTF-8
 		return v1.Mute{}, err
 	}
-	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1) // it is read on others
-	q := muteRequest{ID: newID()[:muteIDLength], Request: o, By: human.Clip(v1.OneLine(by), maxMuteBy)}
-	return a.changeMute(ctx, muteCall, q)
+	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1) // the author is displayed on other nodes too
+	req := muteRequest{ID: newID()[:muteIDLength], Request: o, By: human.Clip(v1.OneLine(by), maxMuteAuthorBytes)}
+	return a.changeMute(ctx, muteCall, req)
 }
 
 // EndMute implements api.Actions.
@@ -37,60 +38,63 @@ func (a *Actions) EndMute(ctx context.Context, id, _ string) (v1.Mute, error) {
 	return a.changeMute(ctx, endMuteCall, muteRequest{ID: id})
 }
 
-func (a *Actions) serveMute(ctx context.Context, q muteRequest) (muteResponse, error) {
-	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) { return a.addMute(ctx, q, now) }), nil
+func (a *Actions) serveMute(ctx context.Context, req muteRequest) (muteResponse, error) {
+	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) { return a.addMute(ctx, req, now) }), nil
 }
 
-func (a *Actions) serveEndMute(ctx context.Context, q muteRequest) (muteResponse, error) {
-	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) { return a.endMute(ctx, q.ID, now) }), nil
+func (a *Actions) serveEndMute(ctx context.Context, req muteRequest) (muteResponse, error) {
+	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) { return a.endMute(ctx, req.ID, now) }), nil
 }
 
-func (a *Actions) addMute(ctx context.Context, q muteRequest, now time.Time) (v1.Mute, error) {
-	if known, found := a.State.Mute(q.ID); found {
-		if !sameAuthor(known, q.By, q.Request.Comment) {
+func (a *Actions) addMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
+	if known, found := a.State.Mute(req.ID); found {
+		if !sameAuthor(known, req.By, req.Request.Comment) {
 			return v1.Mute{}, fmt.Errorf("%w: its random ID is taken: try again", api.ErrInvalidMute)
 		}
-		return a.listedMute(known, now), nil // the answer was lost
+		return a.listedMute(known, now), nil // a repeated call whose response was lost
 	}
-	m, err := a.plannedMute(q.Request, now)
+
+	m, err := a.plannedMute(req.Request, now)
 	if err != nil {
 		return v1.Mute{}, err
 	}
-	m.ID = q.ID
-	m.By = q.By
+	m.ID = req.ID
+	m.By = req.By
+
 	stored := a.State.Mutes()
-	if i := slices.IndexFunc(stored, func(earlier state.Mute) bool { return repeats(m, earlier, q.Request, now) }); i >= 0 {
+	if i := slices.IndexFunc(stored, func(earlier state.Mute) bool { return isRepeat(m, earlier, req.Request, now) }); i >= 0 {
 		return a.listedMute(stored[i], now), nil
 	}
 	if err := checkMuteCapacity(stored, now); err != nil {
 		return v1.Mute{}, err
 	}
+
 	if err := a.storeMute(ctx, m, now); err != nil {
 		return v1.Mute{}, err
 	}
 	return a.listedMute(m, now), nil
 }
 
-// plannedMute is the mute that the order asks for, without its ID and author.
+// plannedMute validates the order and returns its mute, without ID and author.
 func (a *Actions) plannedMute(o v1.MuteOrder, now time.Time) (state.Mute, error) {
 	version := a.State.ConfigVersionNumber()
 	cfg, err := a.CurrentSettings.AtVersion(version)
 	if err != nil {
 		return state.Mute{}, fmt.Errorf("%w: %w", api.ErrStalled, err)
 	}
-	m, err := muteOf(o, cfg, now)
+	m, err := newMute(o, cfg, now)
 	if err != nil {
 		return state.Mute{}, err
 	}
 	if m.Destination != "" {
 		m.SettingsVersion = version
 	}
-	return m, a.checkMembersKnowExtension(m)
+	return m, a.checkMembersSupport(m)
 }
 
-// checkMembersKnowExtension rejects an extended mute in its preview already. It goes by the members'
-// versions, so the cluster's check of the proposal remains the guarantee.
-func (a *Actions) checkMembersKnowExtension(m state.Mute) error {
+// checkMembersSupport rejects an extended mute that a member's release cannot store, so that the
+// preview already fails. It relies on the members' versions; the cluster checks the proposal again.
+func (a *Actions) checkMembersSupport(m state.Mute) error {
 	if !m.IsExtended() {
 		return nil
 	}
@@ -99,7 +103,7 @@ func (a *Actions) checkMembersKnowExtension(m state.Mute) error {
 		if isEarlier && member.Retired == "" && !release.CanStoreMute(m) {
 			return &api.HintedError{
 				Err:  fmt.Errorf("%w: %s runs %s, %s", api.ErrStalled, member.NodeID, member.Version, missingExtensionText),
-				Hint: upgradeFirst,
+				Hint: upgradeFirstHint,
 			}
 		}
 	}
@@ -109,45 +113,48 @@ func (a *Actions) checkMembersKnowExtension(m state.Mute) error {
 func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mute, error) {
 	m, found := a.State.Mute(id)
 	if !found {
-		return v1.Mute{}, a.notStored(id, now)
+		return v1.Mute{}, a.unknownMuteError(id, now)
 	}
 	shown := a.listedMute(m, now) // while it still has its count
 	if !now.Before(m.Until) {
 		return shown, nil
 	}
+
 	m.Until = now
 	shown.Until = now
 	shown.Active = false
 	return shown, a.storeMute(ctx, m, now)
 }
 
-// notStored says why no command can end the mute of this ID.
-func (a *Actions) notStored(id string, now time.Time) error {
+// unknownMuteError explains that id is a weekly window, which no command can end, or does not
+// exist.
+func (a *Actions) unknownMuteError(id string, now time.Time) error {
 	for _, w := range a.mutes.List().Summaries(now, nil) {
-		place, err := strconv.Atoi(strings.TrimPrefix(w.ID, mute.WindowPrefix))
+		position, err := strconv.Atoi(strings.TrimPrefix(w.ID, mute.WindowPrefix))
 		if w.ID == id && err == nil {
-			return fmt.Errorf("%w: %s is entry %d of MuteWindows (%s)", api.ErrMuteWindow, id, place, w.Schedule)
+			return fmt.Errorf("%w: %s is entry %d of MuteWindows (%s)", api.ErrMuteWindow, id, position, w.Schedule)
 		}
 	}
 	return fmt.Errorf("%w: %q", api.ErrMuteNotFound, human.Clip(id, 40))
 }
 
 func (a *Actions) storeMute(ctx context.Context, m state.Mute, now time.Time) error {
-	return proposed(a.Propose(ctx, state.SetMute{Mute: m, ForgetBefore: now.Add(-mute.Retention)}))
+	return proposalError(a.Propose(ctx, state.SetMute{Mute: m, ForgetBefore: now.Add(-mute.Retention)}))
 }
 
-// listedMute is the mute as the list has it, with its count and its destination's present name. One that is not listed has neither.
+// listedMute returns the mute with its count and its destination's current name. If the mute is not
+// in the list, it has neither.
 func (a *Actions) listedMute(m state.Mute, now time.Time) v1.Mute {
 	for _, listed := range a.mutes.List().Summaries(now, a.delivery.MutedCounts()) {
 		if listed.ID == m.ID {
 			return listed
 		}
 	}
-	return wireMute(m, now)
+	return apiMute(m, now)
 }
 
-func wireMute(m state.Mute, now time.Time) v1.Mute {
-	wire := v1.Mute{
+func apiMute(m state.Mute, now time.Time) v1.Mute {
+	result := v1.Mute{
 		ID:            m.ID,
 		MuteSelection: selectionOf(m),
 		From:          m.From.UTC(),
@@ -157,9 +164,9 @@ func wireMute(m state.Mute, now time.Time) v1.Mute {
 		Comment:       m.Comment,
 	}
 	if m.AtEndMonitors {
-		wire.AtEnd = v1.AtEndMonitors
+		result.AtEnd = v1.AtEndMonitors
 	}
-	return wire
+	return result
 }
 
 func selectionOf(m state.Mute) v1.MuteSelection {

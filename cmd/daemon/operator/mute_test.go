@@ -182,7 +182,7 @@ func TestAMemberWithAnEarlierReleaseIsNamed(t *testing.T) {
 			t.Helper()
 			_, err := p.mute(muteOfHost("web01", time.Hour))
 			unfit, is := errors.AsType[*api.HintedError](err)
-			if !is || !errors.Is(err, api.ErrStalled) || !strings.Contains(err.Error(), want) || unfit.Hint != upgradeFirst {
+			if !is || !errors.Is(err, api.ErrStalled) || !strings.Contains(err.Error(), want) || unfit.Hint != upgradeFirstHint {
 				t.Errorf("got %v, want %q and the advice to upgrade", err, want)
 			}
 		}
@@ -226,7 +226,7 @@ func (p *mutePair) refusesExtendedOrders(want string) {
 		_, previewErr := p.standby.PreviewMute(p.t.Context(), order)
 		for _, err := range []error{muteErr, previewErr} {
 			unfit, is := errors.AsType[*api.HintedError](err)
-			if !is || !strings.Contains(err.Error(), want) || unfit.Hint != upgradeFirst {
+			if !is || !strings.Contains(err.Error(), want) || unfit.Hint != upgradeFirstHint {
 				p.t.Errorf("%+v: got %v, want %q and the advice to upgrade", order, err, want)
 			}
 		}

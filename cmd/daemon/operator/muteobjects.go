@@ -18,7 +18,7 @@ const maxSuggestedObjects = 5
 type objectSuggestions struct {
 	typed         string            // the mute's object, in lower case
 	withoutObject mute.Rule         // selects the alerts whose objects are candidates
-	nearest       []suggestedObject // the best first
+	nearest       []suggestedObject // best first
 }
 
 type suggestedObject struct {
@@ -46,12 +46,12 @@ func (s *objectSuggestions) add(a *alert.Alert) {
 		return
 	}
 
-	place, isKnown := slices.BinarySearchFunc(s.nearest, candidate, nearestFirst)
-	if isKnown || place == maxSuggestedObjects {
+	index, isKnown := slices.BinarySearchFunc(s.nearest, candidate, nearestFirst)
+	if isKnown || index == maxSuggestedObjects {
 		return
 	}
-	candidate.name = strings.Clone(name) // the row's memory is used again
-	s.nearest = slices.Insert(s.nearest, place, candidate)
+	candidate.name = strings.Clone(name) // the row's memory is reused
+	s.nearest = slices.Insert(s.nearest, index, candidate)
 	s.nearest = s.nearest[:min(len(s.nearest), maxSuggestedObjects)]
 }
 

@@ -21,60 +21,61 @@ import (
 
 // Limits of a preview.
 const (
-	// previewReadTimeout is short, because a mute is most wanted while SCOM is being patched.
+	// previewReadTimeout is short, because mutes are often needed while SCOM is being patched.
 	previewReadTimeout = 8 * time.Second
 	// previewTimeout allows for an election, after which the next leader reads again.
-	previewTimeout = 20 * time.Second
-	previewRecent  = 24 * time.Hour
-	previewListed  = 10
-	// previewCounted bounds the IDs that are kept, because SCOM may send an alert twice.
-	previewCounted = 100_000
+	previewTimeout   = 20 * time.Second
+	previewLookback  = 24 * time.Hour
+	maxPreviewListed = 10
+	// maxPreviewCounted limits the IDs that are kept to detect alerts that SCOM returns twice.
+	maxPreviewCounted = 100_000
 )
 
 // PreviewMute implements api.Actions.
 func (a *Actions) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
-	if err := checkMuteTexts(o); err != nil { // JSON would replace what is not UTF-8
+	if err := checkMuteTexts(o); err != nil { // check here, because JSON would replace invalid UTF-8
 		return v1.MutePreview{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, previewTimeout)
 	defer cancel()
-	answer, err := a.callLeaderForMute(ctx, previewMuteCall, muteRequest{ID: newID(), Request: o})
+	resp, err := a.callLeaderForMute(ctx, previewMuteCall, muteRequest{ID: newID(), Request: o})
 	if err != nil {
 		return v1.MutePreview{}, err
 	}
-	return *answer.Preview, nil
+	return *resp.Preview, nil
 }
 
-// servePreviewMute begins a preview, or says how far it is.
-func (a *Actions) servePreviewMute(ctx context.Context, q muteRequest) (muteResponse, error) {
+// servePreviewMute starts or polls a preview.
+func (a *Actions) servePreviewMute(ctx context.Context, req muteRequest) (muteResponse, error) {
 	if a.calledByWitness(ctx) {
 		return muteRejectionResponse(api.ErrWitnessMute), nil
 	}
 	if !a.View().Leading {
 		return muteResponse{}, nil
 	}
-	answer, _ := a.previews.startOrPoll(q.ID, func() (func() muteResponse, muteResponse) {
+	resp, _ := a.previews.startOrPoll(req.ID, func() (func() muteResponse, muteResponse) {
 		now := muteClock()
-		m, err := a.plannedMute(q.Request, now)
+		m, err := a.plannedMute(req.Request, now)
 		if err == nil {
 			err = checkMuteCapacity(a.State.Mutes(), now)
 		}
 		if err != nil {
 			return nil, muteRejectionResponse(err)
 		}
-		return func() muteResponse { return a.previewOf(wireMute(m, now), now) }, muteResponse{}
+		return func() muteResponse { return a.runPreview(apiMute(m, now), now) }, muteResponse{}
 	})
-	return answer, nil
+	return resp, nil
 }
 
-func (a *Actions) previewOf(m v1.Mute, now time.Time) muteResponse {
+func (a *Actions) runPreview(m v1.Mute, now time.Time) muteResponse {
 	matches, err := newMuteMatches(m)
 	if err != nil {
-		return muteRejectionResponse(notMuted("%w", err))
+		return muteRejectionResponse(invalidMuteError("%w", err))
 	}
 	if !m.MutesAlerts() {
 		return muteResponse{Preview: &matches.preview}
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), previewReadTimeout)
 	defer cancel()
 	switch err := a.readRecent(ctx, now, matches.add); {
@@ -95,45 +96,48 @@ func (a *Actions) previewOf(m v1.Mute, now time.Time) muteResponse {
 	return muteResponse{Preview: preview}
 }
 
-// isHostListed is false for a mute without a host, and if SCOM's list of computers cannot be read.
+// isHostListed reports whether the host is in SCOM's list of computers. It is false for an empty
+// host, and if the list cannot be read.
 func (a *Actions) isHostListed(ctx context.Context, host string) bool {
 	computer, err := normalise.ParseMuteHost(host)
 	return err == nil && a.delivery.HasComputer(ctx, computer.MatchesName)
 }
 
-// readRecent shows the open alerts, and those that changed lately. One preview reads at a time, to spare SCOM.
-func (a *Actions) readRecent(ctx context.Context, now time.Time, row func(alert.Row) error) error {
+// readRecent calls onRow for each open or recently changed alert. Only one preview reads at a time,
+// to spare SCOM.
+func (a *Actions) readRecent(ctx context.Context, now time.Time, onRow func(alert.Row) error) error {
 	select {
 	case a.previewLock <- struct{}{}:
 		defer func() { <-a.previewLock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
 	source, err := a.delivery.AlertSource()
 	if err != nil {
 		return err
 	}
-	answer, err := source.Poll(ctx, alert.Query{From: alert.MillisOf(now.Add(-previewRecent)), Open: true, OpenOrChanged: true}, row)
+	result, err := source.Poll(ctx, alert.Query{From: alert.MillisOf(now.Add(-previewLookback)), Open: true, OpenOrChanged: true}, onRow)
 	switch {
 	case errors.Is(err, errTooManyMatches):
 		return errTooManyMatches
 	case err != nil:
 		return fmt.Errorf("SCOM cannot be read: %w", err)
-	case answer.Incomplete:
+	case result.Incomplete:
 		return errors.New("SCOM's list of computers is still being read")
 	}
 	return nil
 }
 
-var errTooManyMatches = fmt.Errorf("the count stopped at %s", human.Number(previewCounted))
+var errTooManyMatches = fmt.Errorf("the count stopped at %s", human.Number(maxPreviewCounted))
 
-// muteMatches makes a preview of SCOM's rows.
+// muteMatches builds a preview from SCOM's rows.
 type muteMatches struct {
-	preview v1.MutePreview
-	rule    mute.Rule
-	short   *mute.Rule         // the same with the host's name alone; nil if the host has no domain
-	objects *objectSuggestions // nil if the mute has no object
-	seen    map[alert.ID]bool
+	preview       v1.MutePreview
+	rule          mute.Rule
+	shortHostRule *mute.Rule         // rule without the host's domain; nil if it has none
+	objects       *objectSuggestions // nil if the mute has no object
+	seen          map[alert.ID]bool
 }
 
 func newMuteMatches(m v1.Mute) (*muteMatches, error) {
@@ -151,13 +155,13 @@ func newMuteMatches(m v1.Mute) (*muteMatches, error) {
 	}
 
 	name, _, hasDomain := strings.Cut(s.Host, ".")
-	_, notAddress := netip.ParseAddr(strings.TrimSuffix(s.Host, "."))
-	if !hasDomain || notAddress == nil || strings.Trim(name, "*") == "" {
+	_, addrErr := netip.ParseAddr(strings.TrimSuffix(s.Host, "."))
+	if !hasDomain || addrErr == nil || strings.Trim(name, "*") == "" {
 		return matches, nil
 	}
 	s.Host = name
 	short, err := mute.NewRule(s)
-	matches.short = &short
+	matches.shortHostRule = &short
 	return matches, err
 }
 
@@ -171,7 +175,7 @@ func (m *muteMatches) add(row alert.Row) error {
 		m.count(a)
 	case m.isMissingDomain(a):
 		m.preview.Missed++
-		m.preview.ShortHost = m.short.Host
+		m.preview.ShortHost = m.shortHostRule.Host
 	default:
 		if m.objects != nil {
 			m.objects.add(a)
@@ -179,15 +183,16 @@ func (m *muteMatches) add(row alert.Row) error {
 		return nil
 	}
 	m.seen[a.ID] = true
-	if len(m.seen) == previewCounted {
+	if len(m.seen) == maxPreviewCounted {
 		return errTooManyMatches
 	}
 	return nil
 }
 
-// isMissingDomain leaves out the alerts of a host with the same name in another domain, which the mute is meant to miss.
+// isMissingDomain reports whether the mute misses the alert only because the alert's host has no
+// domain. A host with the same name in another domain does not count.
 func (m *muteMatches) isMissingDomain(a *alert.Alert) bool {
-	return m.short != nil && m.short.Matches(a) && !strings.Contains(normalise.HostOf(a), ".")
+	return m.shortHostRule != nil && m.shortHostRule.Matches(a) && !strings.Contains(normalise.HostOf(a), ".")
 }
 
 func (m *muteMatches) count(a *alert.Alert) {
@@ -198,16 +203,17 @@ func (m *muteMatches) count(a *alert.Alert) {
 	} else {
 		p.Closed++
 	}
-	place, _ := slices.BinarySearchFunc(p.Alerts, match, openAndNewestFirst)
-	if place == previewListed {
+
+	index, _ := slices.BinarySearchFunc(p.Alerts, match, openAndNewestFirst)
+	if index == maxPreviewListed {
 		return
 	}
-	kept := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitleLength)) } // the row's memory is used again
-	match.Name = kept(a.Name)
-	match.Host = kept(normalise.HostOf(a))
-	match.Object = kept(normalise.ObjectOf(a))
-	p.Alerts = slices.Insert(p.Alerts, place, match)
-	p.Alerts = p.Alerts[:min(len(p.Alerts), previewListed)]
+	clone := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitleLength)) } // the row's memory is reused
+	match.Name = clone(a.Name)
+	match.Host = clone(normalise.HostOf(a))
+	match.Object = clone(normalise.ObjectOf(a))
+	p.Alerts = slices.Insert(p.Alerts, index, match)
+	p.Alerts = p.Alerts[:min(len(p.Alerts), maxPreviewListed)]
 }
 
 func openAndNewestFirst(a, b v1.MuteMatch) int {

@@ -15,7 +15,8 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// Parked is the parked entries of all pipelines, including removed pipelines that are still kept. It is an api.Parked.
+// Parked implements api.Parked. It covers all pipelines, including removed ones that are still
+// stored.
 type Parked struct {
 	Cluster
 	Titles health.TitleFunc
@@ -35,14 +36,14 @@ func (p Parked) Entry(pipeline, key string) (v1.ParkedPayload, error) {
 	}
 	e, ok := p.State.ParkedEntry(pipeline, id)
 	if !ok {
-		return v1.ParkedPayload{}, notParked(pipeline, key)
+		return v1.ParkedPayload{}, notParkedError(pipeline, key)
 	}
 	payload, err := state.Inflate(e.Payload)
 	if err != nil {
 		return v1.ParkedPayload{}, fmt.Errorf("unpack what was parked: %w", err)
 	}
-	shown := redact.URLPasswords(strings.ToValidUTF8(string(payload), "\uFFFD")) // a Mapping may hold a password
-	return v1.ParkedPayload{Entry: health.ParkedEntry(pipeline, e, p.Titles), Payload: shown}, nil
+	redacted := redact.URLPasswords(strings.ToValidUTF8(string(payload), "\uFFFD")) // a Mapping may hold a password
+	return v1.ParkedPayload{Entry: health.ParkedEntry(pipeline, e, p.Titles), Payload: redacted}, nil
 }
 
 // Remove implements api.Parked.
@@ -52,11 +53,11 @@ func (p Parked) Remove(ctx context.Context, pipeline, key string) error {
 		return err
 	}
 	if len(pipeline) > state.MaxNameBytes {
-		return notParked(pipeline[:state.MaxNameBytes], key)
+		return notParkedError(pipeline[:state.MaxNameBytes], key)
 	}
 	res, err := p.Propose(ctx, state.Unpark{Pipeline: pipeline, Keys: []alert.ID{id}})
-	if err = proposed(res, err); errors.Is(err, api.ErrNotFound) {
-		return notParked(pipeline, key)
+	if err = proposalError(res, err); errors.Is(err, api.ErrNotFound) {
+		return notParkedError(pipeline, key)
 	} else if err != nil {
 		return err
 	}
@@ -64,9 +65,10 @@ func (p Parked) Remove(ctx context.Context, pipeline, key string) error {
 	return nil
 }
 
-// awaitRemoved lets this node learn that the entry is gone, so that the next list does not show it.
+// awaitRemoved waits briefly for this node to apply the removal, so that the next list omits the
+// entry.
 func (p Parked) awaitRemoved(ctx context.Context, pipeline string, id alert.ID) {
-	awaitHere(ctx, func() bool { return !p.State.HasParked(pipeline, id) })
+	awaitBriefly(ctx, func() bool { return !p.State.HasParked(pipeline, id) })
 }
 
 func parkedKey(key string) (alert.ID, error) {
@@ -77,6 +79,6 @@ func parkedKey(key string) (alert.ID, error) {
 	return id, nil
 }
 
-func notParked(pipeline, key string) error {
+func notParkedError(pipeline, key string) error {
 	return fmt.Errorf("parked entry %s of pipeline %q: %w", key, pipeline, api.ErrNotFound)
 }

@@ -16,34 +16,35 @@ const publicKeyCall rpc.Call[rpc.None, publicKeyResponse] = "public key"
 
 type publicKeyResponse struct {
 	v1.MemberKey
-	Earlier []string `json:"earlier,omitempty"` // the public keys of the rest of its key file
+	Earlier []string `json:"earlier,omitempty"` // the public keys of the older keys in its key file
 }
 
 // PublicKeys implements api.Settings.
 func (c Cluster) PublicKeys(ctx context.Context) []v1.MemberKey {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	v := c.View()
-	members := slices.DeleteFunc(slices.Clone(v.Members), func(m cluster.MemberView) bool { return m.Role == cluster.Witness })
-	answers := make([]publicKeyResponse, len(members))
+	view := c.View()
+	members := slices.DeleteFunc(slices.Clone(view.Members), func(m cluster.MemberView) bool { return m.Role == cluster.Witness })
+	responses := make([]publicKeyResponse, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
-		if m.NodeID != v.NodeID && !m.InContact() {
-			answers[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: m.NodeID + " is unreachable"}
+		if m.NodeID != view.NodeID && !m.InContact() {
+			responses[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: m.NodeID + " is unreachable"}
 			continue
 		}
 		wg.Go(func() {
 			var err error
-			answers[i], err = publicKeyCall.Request(ctx, c.Peers, m.NodeID, rpc.None{})
+			responses[i], err = publicKeyCall.Request(ctx, c.Peers, m.NodeID, rpc.None{})
 			if err != nil {
-				answers[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: err.Error()}
+				responses[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: err.Error()}
 			}
 		})
 	}
 	wg.Wait()
+
 	var keys []v1.MemberKey
-	for _, a := range answers {
-		a.Replaced = slices.ContainsFunc(answers, func(other publicKeyResponse) bool { return slices.Contains(other.Earlier, a.PublicKey) })
+	for _, a := range responses {
+		a.Replaced = slices.ContainsFunc(responses, func(other publicKeyResponse) bool { return slices.Contains(other.Earlier, a.PublicKey) })
 		keys = append(keys, a.MemberKey)
 	}
 	return keys
@@ -55,18 +56,20 @@ func (c Cluster) servePublicKey(context.Context, rpc.None) (publicKeyResponse, e
 	if err != nil {
 		return publicKeyResponse{MemberKey: v1.MemberKey{Node: c.Node.NodeID, Fault: err.Error()}}, nil //nolint:nilerr // it is the answer
 	}
-	own := publicKeyResponse{MemberKey: v1.MemberKey{Node: c.Node.NodeID, PublicKey: keys[0].Recipient().String()}}
+	resp := publicKeyResponse{MemberKey: v1.MemberKey{Node: c.Node.NodeID, PublicKey: keys[0].Recipient().String()}}
 	for _, key := range keys[1:] {
-		own.Earlier = append(own.Earlier, key.Recipient().String())
+		resp.Earlier = append(resp.Earlier, key.Recipient().String())
 	}
-	return own, nil
+	return resp, nil
 }
 
-// withoutMissedSecrets leaves out a member's faults about sealed secrets that it cannot decrypt, if they would keep the cluster from being
-// repaired. The status shows them. These are:
-//   - secrets of secret set that are in use already: the member was away;
-//   - all that are in use already, if the change has a newly sealed one: after a key was lost, they are set one by one;
-//   - new ones of secret set, for a standby of a release that does not tell its public key.
+// withoutMissedSecrets drops a member's faults about sealed secrets that it cannot decrypt, where
+// they would block a repair of the cluster. The status still shows them. It excuses:
+//
+//   - secrets from `secret set` that are already in use, because the member was down then;
+//   - all secrets already in use, if the change seals a new one, because after the loss of a key
+//     they are set one by one;
+//   - new secrets from `secret set`, for a standby whose release does not report its public key.
 func (s Settings) withoutMissedSecrets(ctx context.Context, member string, cfg *settings.Cluster, faults []reportedFault) []reportedFault {
 	if len(faults) == 0 {
 		return nil
@@ -75,6 +78,7 @@ func (s Settings) withoutMissedSecrets(ctx context.Context, member string, cfg *
 	isNew := func(r settings.SecretRef) bool {
 		return !slices.ContainsFunc(inUse, func(old settings.SecretRef) bool { return old.Secret.String() == r.Secret.String() })
 	}
+
 	missed := cfg.SecretsFromSecretSet()
 	if _, err := publicKeyCall.Request(ctx, s.Peers, member, rpc.None{}); err == nil || member == s.View().Leader {
 		missed = slices.DeleteFunc(missed, isNew)
@@ -87,17 +91,17 @@ func (s Settings) withoutMissedSecrets(ctx context.Context, member string, cfg *
 	})
 }
 
-// UndecryptableSecrets are the keys of the sealed secrets in use that this node can decrypt and the member cannot. It has the member check the
-// settings, which every release can do.
+// UndecryptableSecrets returns the keys of the sealed secrets in use that this node can decrypt and
+// the member cannot. It uses the check of the settings, which every release supports.
 func (c Cluster) UndecryptableSecrets(ctx context.Context, member string) ([]string, error) {
 	cfg, err := c.CurrentSettings.Get()
 	if err != nil || len(cfg.SealedSecrets()) == 0 {
 		return nil, nil //nolint:nilerr // settings that cannot be read have a finding of their own
 	}
-	opinion, err := checkSettingsCall.Request(ctx, c.Peers, member, settingsRequest{cfg.Text})
+	check, err := checkSettingsCall.Request(ctx, c.Peers, member, settingsRequest{cfg.Text})
 	var keys []string
 	for _, r := range cfg.SealedSecrets() {
-		if !slices.ContainsFunc(opinion.faults(), func(f reportedFault) bool { return r.IsDecryptionFault(f.text, f.code) }) {
+		if !slices.ContainsFunc(check.faults(), func(f reportedFault) bool { return r.IsDecryptionFault(f.text, f.code) }) {
 			continue
 		}
 		if _, err := r.Secret.Resolve(); err == nil {

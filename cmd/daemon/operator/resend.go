@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// resendTimeout bounds a job: a LAM's answer deadline, and the batch in flight before it.
+	// resendTimeout bounds a job. It covers a destination's response timeout, and the batch in
+	// flight before it.
 	resendTimeout = 40 * time.Second
 	// resendStartTimeout is how long a new leader may take to start its pipelines.
 	resendStartTimeout = 5 * time.Second
@@ -25,7 +26,7 @@ const (
 
 const resendCall rpc.Call[jobRequest, resendResponse] = "resend"
 
-// resendResponse is how far a job is, between nodes. Fault is one of the faults below.
+// resendResponse is the state of a resend job. Fault is one of the codes below.
 type resendResponse struct {
 	Pending bool   `json:"pending,omitempty"`
 	Status  string `json:"status,omitempty"` // of v1.ParkedRetried
@@ -33,7 +34,7 @@ type resendResponse struct {
 	Text    string `json:"text,omitempty"`
 }
 
-// The faults of errands, by their names between nodes.
+// These codes identify the failures of jobs between nodes. They must not change.
 const (
 	faultNotParked       = "not parked"
 	faultNoEvent         = "no event"
@@ -41,26 +42,26 @@ const (
 	faultRejected        = "refused"
 	faultNoPipeline      = "no pipeline"
 	faultUnknown         = "unknown"
-	faultTermOver        = "term over" // the next leader is asked
+	faultTermOver        = "term over" // the caller retries with the next leader
 	faultTooSoon         = "too soon"
-	faultLogOn           = "log-on" // it needs the operator's word
+	faultLogOn           = "log-on" // the operator must confirm another logon
 )
 
-// resendFaults are what keeps an event from being sent.
-var resendFaults = map[string]error{
+// resendErrorsByCode maps the failures of a resend to API errors.
+var resendErrorsByCode = map[string]error{
 	faultNotParked: api.ErrNotFound, faultNoEvent: api.ErrNoEvent, faultDestinationDown: api.ErrDestinationDown, faultRejected: api.ErrRejectedAgain,
 	faultNoPipeline: api.ErrDestinationDown, faultUnknown: api.ErrUnknownOutcome,
 }
 
-// serveResend begins to send a parked event again, or says how far that is.
-func (a *Actions) serveResend(_ context.Context, q jobRequest) (resendResponse, error) {
-	key, err := alert.ParseID(q.Key)
+// serveResend starts or polls the resending of a parked event.
+func (a *Actions) serveResend(_ context.Context, req jobRequest) (resendResponse, error) {
+	key, err := alert.ParseID(req.Key)
 	if err != nil {
 		return resendResponse{Fault: faultNotParked, Text: err.Error()}, nil //nolint:nilerr // the fault is the answer
 	}
-	answer, pending := a.resends.startOrPoll(q.ID, func() (func() resendResponse, resendResponse) {
+	resp, pending := a.resends.startOrPoll(req.ID, func() (func() resendResponse, resendResponse) {
 		running, done := a.delivery.AcquirePipelines()
-		i := slices.IndexFunc(running, func(p *poller.Pipeline) bool { return p.Status().Name == q.Pipeline })
+		i := slices.IndexFunc(running, func(p *poller.Pipeline) bool { return p.Status().Name == req.Pipeline })
 		if i < 0 {
 			done()
 			return nil, resendResponse{Fault: faultNoPipeline, Text: a.Node.NodeID + " is the leader, and runs no pipeline of this name"}
@@ -72,8 +73,8 @@ func (a *Actions) serveResend(_ context.Context, q jobRequest) (resendResponse, 
 			return resendResponseOf(running[i].Resend(ctx, key))
 		}, resendResponse{}
 	})
-	answer.Pending = pending
-	return answer, nil
+	resp.Pending = pending
+	return resp, nil
 }
 
 func resendResponseOf(r poller.ResendResult, err error) resendResponse {
@@ -97,35 +98,37 @@ func resendResponseOf(r poller.ResendResult, err error) resendResponse {
 	return resendResponse{Status: v1.RetryDelivered}
 }
 
-// Resend implements api.Parked: the leader's pipeline sends the event. A leader that is lost before it has answered may have
-// sent it. The next leader sends it again if it is still parked, as any other event of a batch in flight.
+// Resend implements api.Parked. The leader's pipeline sends the event. If the leader is lost before
+// it responds, the next leader sends the event again if it is still parked, which may duplicate it.
 func (p Parked) Resend(ctx context.Context, pipeline, key string) (v1.ParkedRetried, error) {
 	entry, err := p.Entry(pipeline, key)
 	if err != nil {
 		return v1.ParkedRetried{}, err
 	}
-	q := jobRequest{ID: newID(), Pipeline: pipeline, Key: entry.Entry.Key}
+
+	req := jobRequest{ID: newID(), Pipeline: pipeline, Key: entry.Entry.Key}
 	failed := func(cause error, text string) (v1.ParkedRetried, error) {
 		return v1.ParkedRetried{}, fmt.Errorf("parked entry %s of pipeline %q: %w: %s", key, pipeline, cause, text)
 	}
 	start := time.Now()
 	begun := false
 	for {
-		a, err := resendCall.RequestFromLeader(ctx, p.Peers, q)
+		resp, err := resendCall.RequestFromLeader(ctx, p.Peers, req)
 		switch {
-		case a.Fault == faultNotParked && begun: // the leader before had finished
-			a.Status = v1.RetryDelivered
-		case a.Fault == faultTermOver, a.Fault == faultNoPipeline && time.Since(start) < resendStartTimeout:
-		case a.Fault != "":
-			return failed(cmp.Or(resendFaults[a.Fault], api.ErrUnknownOutcome), a.Text)
+		case resp.Fault == faultNotParked && begun: // the previous leader had finished
+			resp.Status = v1.RetryDelivered
+		case resp.Fault == faultTermOver, resp.Fault == faultNoPipeline && time.Since(start) < resendStartTimeout:
+		case resp.Fault != "":
+			return failed(cmp.Or(resendErrorsByCode[resp.Fault], api.ErrUnknownOutcome), resp.Text)
 		}
-		if a.Status != "" {
-			if id, err := alert.ParseID(q.Key); err == nil {
+		if resp.Status != "" {
+			if id, err := alert.ParseID(req.Key); err == nil {
 				p.awaitRemoved(ctx, pipeline, id)
 			}
-			return v1.ParkedRetried{Status: a.Status, Entry: entry.Entry}, nil
+			return v1.ParkedRetried{Status: resp.Status, Entry: entry.Entry}, nil
 		}
-		begun = begun || a.Pending
+
+		begun = begun || resp.Pending
 		if retry.Sleep(ctx, jobPollInterval) {
 			continue
 		}

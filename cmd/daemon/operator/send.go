@@ -17,86 +17,92 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// sendTimeout is how long an answer waits for an alert to be sent. The order lasts longer than that.
+// sendTimeout is how long Send waits for the alert to be sent. The request stays in effect
+// afterwards.
 const sendTimeout = 20 * time.Second
 
-// Send implements api.Actions. The order is part of the replicated state, so the next leader carries it out if this one is lost.
-func (a *Actions) Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
-	id, err := alert.ParseID(o.Alert)
+// Send implements api.Actions. The request is replicated, so the next leader carries it out if this
+// one is lost.
+func (a *Actions) Send(ctx context.Context, order v1.SendOrder, by string) (v1.Sent, error) {
+	id, err := alert.ParseID(order.Alert)
 	if err != nil {
 		return v1.Sent{}, fmt.Errorf("%w: %w", api.ErrAlertNotFound, err)
 	}
-	d, err := a.destination(o.Destination)
+	dest, err := a.findDestination(order.Destination)
 	if err != nil {
 		return v1.Sent{}, err
 	}
-	o.Destination = d.Name
-	if shown := a.alerts.Lookup(ctx, id); shown.Responded && !shown.Found {
+	order.Destination = dest.Name
+	if lookup := a.alerts.Lookup(ctx, id); lookup.Responded && !lookup.Found {
 		return v1.Sent{}, fmt.Errorf("%w: %s", api.ErrAlertNotFound, id)
 	}
-	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1) // it is read on others
-	pipeline := d.Pipeline()
-	before := a.parked(pipeline, id)
-	news := a.State.SendRequestsChanged()
+
+	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1) // the author is displayed on other nodes too
+	pipeline := dest.Pipeline()
+	before := a.newestParked(pipeline, id)
+	changed := a.State.SendRequestsChanged()
 	res, err := a.Propose(ctx, state.Send{Pipeline: pipeline, Request: state.SendRequest{Alert: id, From: by, At: time.Now().UTC()}})
-	switch err := proposed(res, err); {
+	switch err := proposalError(res, err); {
 	case errors.Is(err, api.ErrNotFound):
-		return v1.Sent{}, fmt.Errorf("%w: destination %s is still being renamed, or nothing was read for it yet", api.ErrStalled, d.Name)
+		return v1.Sent{}, fmt.Errorf("%w: destination %s is still being renamed, or nothing was read for it yet", api.ErrStalled, dest.Name)
 	case errors.Is(err, state.ErrFull):
-		return v1.Sent{}, fmt.Errorf("%w: too many alerts wait to be sent to %s already", api.ErrDestinationDown, d.Name)
+		return v1.Sent{}, fmt.Errorf("%w: too many alerts wait to be sent to %s already", api.ErrDestinationDown, dest.Name)
 	case err != nil:
 		return v1.Sent{}, err
 	}
-	awaitHere(ctx, func() bool { return retry.IsClosed(news) || a.State.HasSendRequest(pipeline, id) })
-	waiting, cancel := context.WithTimeout(ctx, sendTimeout)
+
+	awaitBriefly(ctx, func() bool { return retry.IsClosed(changed) || a.State.HasSendRequest(pipeline, id) })
+	sendCtx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	await(waiting, func() bool { return !a.State.HasSendRequest(pipeline, id) })
-	out, err := a.outcome(ctx, o, d, id, before)
-	if out.Status == v1.SentDelivered && d.IsMoogsoft() && a.withdrawCloses(ctx, id) {
+	await(sendCtx, func() bool { return !a.State.HasSendRequest(pipeline, id) })
+
+	out, err := a.sendOutcome(ctx, order, dest, id, before)
+	if out.Status == v1.SentDelivered && dest.IsMoogsoft() && a.discardParkedCloses(ctx, id) {
 		out.Text += " Its parked close request was removed."
 	}
 	return out, err
 }
 
-// withdrawCloses reports whether it has removed parked closes of an alert that an operator has opened again in Moogsoft.
-// An ordinary update removes none: the request may be a script's, and nobody would see that it had failed.
-func (a *Actions) withdrawCloses(ctx context.Context, id alert.ID) bool {
+// discardParkedCloses removes the parked close requests of an alert that an operator has reopened
+// in Moogsoft, and reports whether it removed any. An ordinary update does not do this: the request
+// may come from a script, and its failure would go unnoticed.
+func (a *Actions) discardParkedCloses(ctx context.Context, id alert.ID) bool {
 	var op state.Discard
 	for _, p := range a.State.ParkedRequests() {
 		if p.Request.Alert == id && p.Request.State == alert.StateClosed {
 			op.IDs = append(op.IDs, p.Request.ID)
 		}
 	}
-	return len(op.IDs) > 0 && proposed(a.Propose(ctx, op)) == nil // after an error, the status still shows them
+	return len(op.IDs) > 0 && proposalError(a.Propose(ctx, op)) == nil // after an error, the status still shows them
 }
 
-// outcome says how an order has ended, as this node's copy of the state shows it.
-func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, d settings.Destination, id alert.ID, before state.Parked) (v1.Sent, error) {
-	out := v1.Sent{SendOrder: o}
-	pipeline := d.Pipeline()
+// sendOutcome derives the outcome of a send request from this node's copy of the state.
+func (a *Actions) sendOutcome(ctx context.Context, order v1.SendOrder, dest settings.Destination, id alert.ID, parkedBefore state.Parked) (v1.Sent, error) {
+	out := v1.Sent{SendOrder: order}
+	pipeline := dest.Pipeline()
 	var sent, closed, waiting bool
 	var entry state.Parked
-	awaitHere(ctx, func() bool {
+	awaitBriefly(ctx, func() bool {
 		v, known := a.State.Sent(pipeline, id)
-		sent, closed = known && !v.IsAttempt(), d.LifeCycle().IsEndState(v.State)
-		waiting = a.State.HasSendRequest(pipeline, id) // the rollback of a rename brings the order back
-		entry = a.parked(pipeline, id)
+		sent, closed = known && !v.IsAttempt(), dest.LifeCycle().IsEndState(v.State)
+		waiting = a.State.HasSendRequest(pipeline, id) // rolling back a rename restores the request
+		entry = a.newestParked(pipeline, id)
 		return waiting || sent || !entry.At.IsZero()
 	})
 	switch _, known := a.State.Pipeline(pipeline); {
 	case waiting:
 		out.Status = v1.SentWaiting
-		out.Text = "It is not sent yet. The request is saved: the alert is sent as soon as SCOM is reachable and " + o.Destination + " accepts " +
+		out.Text = "It is not sent yet. The request is saved: the alert is sent as soon as SCOM is reachable and " + order.Destination + " accepts " +
 			"events. The status page shows what is down."
-	case !entry.At.IsZero() && (!entry.At.Equal(before.At) || entry.Endpoint == ""):
+	case !entry.At.IsZero() && (!entry.At.Equal(parkedBefore.At) || entry.Endpoint == ""):
 		out.Status, out.Text = v1.SentParked, "It was rejected, and is parked: "+human.Sentence(v1.OneLine(entry.Reason))+
 			" See: scomconnector parked show "+entry.Key.String()
 	case sent && closed:
 		out.Status = v1.SentDelivered
-		out.Text = "It is resolved or closed in SCOM, so only its close was delivered to " + o.Destination + "."
+		out.Text = "It is resolved or closed in SCOM, so only its close was delivered to " + order.Destination + "."
 	case sent:
 		out.Status = v1.SentDelivered
-		out.Text = "It was delivered to " + o.Destination + "."
+		out.Text = "It was delivered to " + order.Destination + "."
 	case !known:
 		out.Status = v1.SentWaiting
 		out.Text = "The destination has just been renamed. The request is saved under its new name."
@@ -106,8 +112,8 @@ func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, d settings.Destin
 	return out, nil
 }
 
-// parked is the newest parked entry of an alert; zero: it has none.
-func (a *Actions) parked(pipeline string, id alert.ID) state.Parked {
+// newestParked returns the alert's newest parked entry, or the zero value.
+func (a *Actions) newestParked(pipeline string, id alert.ID) state.Parked {
 	all := a.State.ParkedList(pipeline)
 	i := slices.IndexFunc(all, func(p state.Parked) bool { return p.Version.ID == id })
 	if i < 0 {
@@ -116,8 +122,9 @@ func (a *Actions) parked(pipeline string, id alert.ID) state.Parked {
 	return all[i]
 }
 
-// destination finds the one of that name. Only where there is one need it not be named: another one may wake somebody.
-func (a *Actions) destination(name string) (settings.Destination, error) {
+// findDestination returns the destination of alerts with the given name. The name may be empty only
+// if there is just one, because a wrong guess could page somebody.
+func (a *Actions) findDestination(name string) (settings.Destination, error) {
 	cfg, err := a.CurrentSettings.Get()
 	if err != nil {
 		return settings.Destination{}, err
@@ -129,6 +136,7 @@ func (a *Actions) destination(name string) (settings.Destination, error) {
 	if name == "" && len(all) == 1 {
 		return all[0], nil
 	}
+
 	var names []string
 	for _, d := range all {
 		if d.Name == name {

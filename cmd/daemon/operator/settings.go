@@ -22,10 +22,12 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// Settings lets an operator see the settings on any node, and change them on the Primary and the Secondary. It is an api.Settings.
+// Settings implements api.Settings. An operator can read the settings on any node, and change them
+// on the Primary and the Secondary.
 //
-// Every node in contact checks a new text before it is used. Primary and Secondary also check what it points to on their
-// machines: secrets and certificates. A node that was away and cannot read a secret's file says so on its page.
+// Every reachable node checks a new text before it is used. The Primary and the Secondary also
+// check the secrets and certificates that it refers to. A node that was down and cannot read a
+// secret reports that in its status.
 type Settings struct {
 	Cluster
 	Log hclog.Logger
@@ -33,7 +35,7 @@ type Settings struct {
 
 // Version implements api.Settings.
 func (s Settings) Version(n uint64) (v1.Settings, error) {
-	c, err := s.version(n)
+	c, err := s.findVersion(n)
 	if err != nil {
 		return v1.Settings{}, err
 	}
@@ -48,13 +50,14 @@ func (Settings) Redact(whole v1.Settings) v1.Settings {
 }
 
 // Preview implements api.Settings.
-func (s Settings) Preview(ctx context.Context, c api.SettingsChange) (v1.SettingsPreview, error) {
-	text, err := s.unmasked(c)
+func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.SettingsPreview, error) {
+	text, err := s.unmaskedText(change)
 	if err != nil {
 		return v1.SettingsPreview{}, err
 	}
+
 	var warnings []string
-	if settings.IsShortened(c.Text) {
+	if settings.IsShortened(change.Text) {
 		warnings = append(warnings, settings.ShortenedWarning)
 	}
 	next, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: s.Node.Dir})
@@ -65,6 +68,7 @@ func (s Settings) Preview(ctx context.Context, c api.SettingsChange) (v1.Setting
 	for _, f := range forbidden {
 		warnings = append(warnings, "this change will be refused: "+f.WithoutLocation())
 	}
+
 	var kept []*settings.Cluster
 	for _, v := range s.CurrentSettings.History() {
 		kept = append(kept, v.Settings())
@@ -72,6 +76,7 @@ func (s Settings) Preview(ctx context.Context, c api.SettingsChange) (v1.Setting
 	for _, r := range next.NewReceivers(kept...) {
 		warnings = append(warnings, r.String())
 	}
+
 	preview := v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, text), Moves: s.moves(ctx, text)}
 	for _, f := range slices.Concat(faults, forbidden) {
 		preview.Faults = append(preview.Faults, f.WithoutLocation())
@@ -79,23 +84,24 @@ func (s Settings) Preview(ctx context.Context, c api.SettingsChange) (v1.Setting
 	return preview, nil
 }
 
-// parse reads as much of a text as it can: faults hide neither addresses nor secrets.
+// parse parses as much of a text as it can. The result has the addresses and secrets even if the
+// text has faults.
 func (c Cluster) parse(text []byte) *settings.Cluster {
 	cfg, _ := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: c.Node.Dir})
 	return cfg
 }
 
-// unmasked is the text of a change with its hidden secrets.
-func (s Settings) unmasked(c api.SettingsChange) ([]byte, error) {
-	from, err := s.version(c.SecretsVersion)
-	if err != nil && c.SecretsVersion != 0 { // the first settings have no version before them
+// unmaskedText returns the text of a change with its masked secrets restored.
+func (s Settings) unmaskedText(change api.SettingsChange) ([]byte, error) {
+	from, err := s.findVersion(change.SecretsVersion)
+	if err != nil && change.SecretsVersion != 0 { // the first settings have no version before them
 		return nil, err
 	}
-	return settings.Unmasked(c.Text, from.Text), nil
+	return settings.Unmasked(change.Text, from.Text), nil
 }
 
-// version is one that is kept; 0 is the one in use.
-func (s Settings) version(n uint64) (state.ConfigVersion, error) {
+// findVersion returns a stored version of the settings. 0 selects the version in use.
+func (s Settings) findVersion(n uint64) (state.ConfigVersion, error) {
 	all := s.State.ConfigHistory()
 	if len(all) == 0 {
 		return state.ConfigVersion{}, fmt.Errorf("the cluster has no settings yet: %w", api.ErrNotFound)
@@ -108,6 +114,7 @@ func (s Settings) version(n uint64) (state.ConfigVersion, error) {
 			return c, nil
 		}
 	}
+
 	kept := fmt.Sprintf("only version %d is kept", all[0].Version)
 	if len(all) > 1 {
 		kept = fmt.Sprintf("versions %d to %d are kept", all[len(all)-1].Version, all[0].Version)
@@ -131,39 +138,43 @@ func (Settings) Values(text string) []page.Setting {
 }
 
 // Apply implements api.Settings.
-func (s Settings) Apply(ctx context.Context, c api.SettingsChange) (api.ApplyResult, error) {
-	s.awaitVersion(ctx, c.ExpectedVersion)
+func (s Settings) Apply(ctx context.Context, change api.SettingsChange) (api.ApplyResult, error) {
+	s.awaitVersion(ctx, change.ExpectedVersion)
 	current := s.State.Config()
-	text, err := s.unmasked(c)
+	text, err := s.unmaskedText(change)
 	if err != nil {
 		return api.ApplyResult{}, err
 	}
 	if current.Version > 0 && bytes.Equal(text, current.Text) {
 		return api.ApplyResult{Version: current.Version}, nil
 	}
-	if current.Version != c.ExpectedVersion {
-		return api.ApplyResult{}, stale(current.Version, c.ExpectedVersion)
+	if current.Version != change.ExpectedVersion {
+		return api.ApplyResult{}, staleVersionError(current.Version, change.ExpectedVersion)
 	}
-	if blocked := s.parse(current.Text).BlockedRenames(s.parse(text)); len(blocked) > 0 && c.SecretsVersion == 0 { // a rollback's PreviousName is an old one
+	// A rollback is exempt, because its PreviousName refers to an old rename.
+	if blocked := s.parse(current.Text).BlockedRenames(s.parse(text)); len(blocked) > 0 && change.SecretsVersion == 0 {
 		return api.ApplyResult{}, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(blocked, "\n"))
 	}
-	unchecked, err := s.check(ctx, text)
+
+	unchecked, err := s.checkOnAllMembers(ctx, text)
 	if err != nil {
 		return api.ApplyResult{}, err
 	}
-	preview, err := s.Preview(ctx, c)
+	preview, err := s.Preview(ctx, change)
 	if err != nil {
 		return api.ApplyResult{}, err
 	}
-	res, err := s.Propose(ctx, state.SetConfig{ExpectedVersion: c.ExpectedVersion, Text: text, Author: c.Author, At: time.Now().UTC()})
-	if errors.Is(res.Err, state.ErrStale) { // this node did not know yet
+
+	res, err := s.Propose(ctx, state.SetConfig{ExpectedVersion: change.ExpectedVersion, Text: text, Author: change.Author, At: time.Now().UTC()})
+	if errors.Is(res.Err, state.ErrStale) { // this node's state was outdated
 		s.awaitVersion(ctx, res.Version) // so that the client can start again at once
-		return api.ApplyResult{}, stale(res.Version, c.ExpectedVersion)
+		return api.ApplyResult{}, staleVersionError(res.Version, change.ExpectedVersion)
 	}
-	if err = proposed(res, err); err != nil {
+	if err = proposalError(res, err); err != nil {
 		return api.ApplyResult{}, err
 	}
 	s.awaitVersion(ctx, res.Version)
+
 	return api.ApplyResult{
 		Version:          res.Version,
 		ChangedKeys:      changedKeys(current.Text, text),
@@ -173,14 +184,14 @@ func (s Settings) Apply(ctx context.Context, c api.SettingsChange) (api.ApplyRes
 	}, nil
 }
 
-func stale(current, expected uint64) error {
+func staleVersionError(current, expected uint64) error {
 	return fmt.Errorf("%w: version %d is in use, not %d", api.ErrStaleVersion, current, expected)
 }
 
-// awaitVersion gives this node time to learn of a version that the client knows already, from another node or from the
-// answer to a proposal: a follower applies it a little later than the leader.
+// awaitVersion waits briefly for this node to apply a version that the client may have seen
+// elsewhere. A follower applies it a little later than the leader.
 func (s Settings) awaitVersion(ctx context.Context, version uint64) {
-	awaitHere(ctx, func() bool { return s.State.ConfigVersionNumber() >= version })
+	awaitBriefly(ctx, func() bool { return s.State.ConfigVersionNumber() >= version })
 }
 
 func changedKeys(old, text []byte) []string {
@@ -197,51 +208,52 @@ type settingsRequest struct {
 	Settings []byte `json:"settings,omitempty"`
 }
 
-func (c Cluster) serveCheckSettings(_ context.Context, q settingsRequest) (SettingsCheck, error) {
-	return CheckSettings(c.Node, q.Settings, c.State.ConfigHistory), nil
+func (c Cluster) serveCheckSettings(_ context.Context, req settingsRequest) (SettingsCheck, error) {
+	return CheckSettings(c.Node, req.Settings, c.State.ConfigHistory), nil
 }
 
-// SettingsCheck is what a node finds wrong with a text of the settings, one fault a line. Nodes send it to each other as JSON.
+// SettingsCheck lists the faults that a node finds in a settings text, one line each. Nodes
+// exchange it as JSON.
 type SettingsCheck struct {
 	Faults []string `json:"faults"`
 	Codes  []string `json:"codes,omitempty"` // the settings.Fault.Code of each; none from releases up to 854f264
 }
 
-// reportedFault is one line of an Opinion.
+// reportedFault is one line of a SettingsCheck.
 type reportedFault struct{ text, code string }
 
-func (o SettingsCheck) faults() []reportedFault {
-	all := make([]reportedFault, len(o.Faults))
-	for i, text := range o.Faults {
+func (c SettingsCheck) faults() []reportedFault {
+	all := make([]reportedFault, len(c.Faults))
+	for i, text := range c.Faults {
 		all[i].text = text
-		if i < len(o.Codes) {
-			all[i].code = o.Codes[i]
+		if i < len(c.Codes) {
+			all[i].code = c.Codes[i]
 		}
 	}
 	return all
 }
 
-// CheckSettings reads the text as the node would as leader. Primary and Secondary also read the secrets and certificates that it
-// points to; a witness has none of these.
+// CheckSettings parses the text as the node would as leader. The Primary and the Secondary also
+// read the secrets and certificates that it refers to; a witness has none.
 func CheckSettings(node *settings.Node, text []byte, stored func() []state.ConfigVersion) SettingsCheck {
 	cfg, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: node.Dir})
 	if len(faults) == 0 && node.Role != cluster.Witness {
 		faults = append(node.CheckLeaksNodeSecrets(cfg, settings.ClusterFileName, stored), cfg.CheckLocalFiles(settings.ClusterFileName)...)
 	}
-	var o SettingsCheck
+	var check SettingsCheck
 	for _, f := range faults {
 		for line := range strings.SplitSeq(f.String(), "\n") {
-			o.Faults, o.Codes = append(o.Faults, line), append(o.Codes, f.Code())
+			check.Faults, check.Codes = append(check.Faults, line), append(check.Codes, f.Code())
 		}
 	}
-	return o
+	return check
 }
 
-// blockingFaults are the faults of a member that keep cfg from being used. The node that asks leaves out the unchanged values, since
-// members of older releases excuse none.
-func (s Settings) blockingFaults(ctx context.Context, member string, o SettingsCheck, cfg *settings.Cluster, unchanged settings.Faults) []string {
-	faults := slices.DeleteFunc(o.faults(), func(r reportedFault) bool {
-		// This node's own texts are exact, also where one key has two faults.
+// blockingFaults returns the member's faults that keep cfg from being used. It drops the faults of
+// unchanged values here, because members of older releases do not.
+func (s Settings) blockingFaults(ctx context.Context, member string, check SettingsCheck, cfg *settings.Cluster, unchanged settings.Faults) []string {
+	faults := slices.DeleteFunc(check.faults(), func(r reportedFault) bool {
+		// Match this node's faults by text alone, which is exact even if one key has two faults.
 		return slices.ContainsFunc(unchanged, func(f settings.Fault) bool {
 			return f.String() == r.text || member != s.Node.NodeID && f.Code() == r.code
 		})
@@ -253,49 +265,53 @@ func (s Settings) blockingFaults(ctx context.Context, member string, o SettingsC
 	return lines
 }
 
-// checkTimeout bounds the other members' check of the settings: an operator waits.
+// checkTimeout bounds the calls to other members while an operator waits.
 const checkTimeout = 3 * time.Second
 
-// check has every member in contact check the text, and refuses it with all faults that any of them finds. It returns the
-// members that could not be asked. The text is used anyway: a machine that is away must not keep the others from being repaired.
-func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, err error) {
-	if s.Node.Role == cluster.Witness { // the leader refuses it too, unless it is of an earlier release
+// checkOnAllMembers makes every reachable member check the text, and returns their faults as an
+// error. It also returns the members that did not respond. They block nothing, because a machine
+// that is down must not prevent a repair of the others.
+func (s Settings) checkOnAllMembers(ctx context.Context, text []byte) (unchecked []string, err error) {
+	if s.Node.Role == cluster.Witness { // the leader rejects it too, unless it runs an older release
 		return nil, api.ErrWitnessSettings
 	}
+
 	cfg := s.parse(text)
 	unchanged := cfg.UnchangedInvalidValues(s.State.ConfigHistory)
-	own := s.blockingFaults(ctx, s.Node.NodeID, CheckSettings(s.Node, text, s.State.ConfigHistory), cfg, unchanged)
-	if len(own) > 0 { // mostly the same on all nodes: once is enough
-		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(own, "\n"))
+	localFaults := s.blockingFaults(ctx, s.Node.NodeID, CheckSettings(s.Node, text, s.State.ConfigHistory), cfg, unchanged)
+	if len(localFaults) > 0 { // the other nodes would mostly repeat these
+		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(localFaults, "\n"))
 	}
 	if faults := cfg.CheckKeepsDestination(settings.ClusterFileName, s.State.Config().Text); len(faults) > 0 {
 		return nil, fmt.Errorf("%w:\n%w", api.ErrInvalid, faults)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	v := s.View()
-	opinions := make([]SettingsCheck, len(v.Members))
-	faults := make([]error, len(v.Members))
+	view := s.View()
+	checks := make([]SettingsCheck, len(view.Members))
+	callErrs := make([]error, len(view.Members))
 	var wg sync.WaitGroup
-	for i, m := range v.Members {
+	for i, m := range view.Members {
 		switch {
-		case m.NodeID == v.NodeID:
+		case m.NodeID == view.NodeID:
 		case !m.InContact():
-			faults[i] = errors.New("unreachable")
+			callErrs[i] = errors.New("unreachable")
 		default:
 			wg.Go(func() {
-				opinions[i], faults[i] = checkSettingsCall.Request(ctx, s.Peers, m.NodeID, settingsRequest{text})
+				checks[i], callErrs[i] = checkSettingsCall.Request(ctx, s.Peers, m.NodeID, settingsRequest{text})
 			})
 		}
 	}
 	wg.Wait()
+
 	var lines []string
-	for i, m := range v.Members {
-		if faults[i] != nil {
+	for i, m := range view.Members {
+		if callErrs[i] != nil {
 			unchecked = append(unchecked, m.NodeID)
-			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", faults[i])
+			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", callErrs[i])
 		}
-		for _, f := range s.blockingFaults(ctx, m.NodeID, opinions[i], cfg, unchanged) {
+		for _, f := range s.blockingFaults(ctx, m.NodeID, checks[i], cfg, unchanged) {
 			lines = append(lines, "on "+m.NodeID+": "+f)
 		}
 	}

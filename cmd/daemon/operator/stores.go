@@ -14,7 +14,8 @@ import (
 	"scomconnector/cmd/settings/compat"
 )
 
-// Stores says what the members have stored, and makes it readable for earlier releases. It is an api.Stores.
+// Stores implements api.Stores. It reports the formats that the members have stored, and makes
+// their data readable for older releases.
 type Stores struct{ Cluster }
 
 const storeCall rpc.Call[storeRequest, v1.MemberStore] = "store"
@@ -23,15 +24,16 @@ type storeRequest struct {
 	Store storeOptions `json:"store,omitzero"`
 }
 
-// goingBackTime is how long an operator has after a compact to start the first node of an earlier release.
-const goingBackTime = time.Hour
+// downgradeWindow is how long after Compact an operator has to start the first node of an older
+// release.
+const downgradeWindow = time.Hour
 
-// storeOptions asks a member about its own files.
+// storeOptions selects what a member does before it reports on its files.
 type storeOptions struct {
 	Release string `json:"release,omitempty"`
-	// Pause: the member does not use the third and fourth formats for goingBackTime.
+	// Pause makes the member avoid the third and fourth formats for downgradeWindow.
 	Pause bool `json:"pause,omitempty"`
-	// Compact: the member compacts its log first, once it has applied as much as the node that asks.
+	// Compact makes the member compact its log, once it has applied the index Applied.
 	Compact bool   `json:"compact,omitempty"`
 	Applied uint64 `json:"applied,omitempty"`
 }
@@ -39,23 +41,26 @@ type storeOptions struct {
 // Compatibility implements api.Stores.
 func (s Stores) Compatibility(ctx context.Context, release string) v1.Compatibility {
 	if r, known := compat.Find(release); known {
-		release = r.Commit // for members of an earlier release
+		release = r.Commit // older releases identify a release by its commit
 	}
-	return s.survey(ctx, storeOptions{Release: release})
+	return s.queryMembers(ctx, storeOptions{Release: release})
 }
 
-// Compact implements api.Stores. Orders for a destination that was removed would otherwise stay for as long as its position does.
+// Compact implements api.Stores. It also cancels the send requests of removed destinations, which
+// would otherwise stay as long as their cursors.
 func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
-	s.survey(ctx, storeOptions{Pause: true}) // first, or the next delivery would undo the downgrade
+	s.queryMembers(ctx, storeOptions{Pause: true}) // first, or the next delivery would undo the downgrade
 	if s.State.NeedsDowngrade() {
-		if err := proposed(s.Propose(ctx, state.Downgrade{})); err != nil {
+		if err := proposalError(s.Propose(ctx, state.Downgrade{})); err != nil {
 			return v1.Compatibility{}, err
 		}
-		awaitHere(ctx, func() bool { return !s.State.NeedsDowngrade() })
+		awaitBriefly(ctx, func() bool { return !s.State.NeedsDowngrade() })
 	}
-	if err := s.forgetEndedMutes(ctx); err != nil {
+
+	if err := s.dropEndedMutes(ctx); err != nil {
 		return v1.Compatibility{}, err
 	}
+
 	for _, p := range s.State.Pipelines() {
 		cancel := state.CancelSend{Pipeline: p.Name}
 		for _, o := range s.State.SendRequests(p.Name) {
@@ -64,81 +69,84 @@ func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
 		if p.RemovedAt.IsZero() || len(cancel.Alerts) == 0 {
 			continue
 		}
-		if err := proposed(s.Propose(ctx, cancel)); err != nil {
+		if err := proposalError(s.Propose(ctx, cancel)); err != nil {
 			return v1.Compatibility{}, err
 		}
-		awaitHere(ctx, func() bool { return len(s.State.SendRequests(p.Name)) == 0 })
+		awaitBriefly(ctx, func() bool { return len(s.State.SendRequests(p.Name)) == 0 })
 	}
-	return s.survey(ctx, storeOptions{Compact: true, Applied: s.Health().Applied}), nil
+	return s.queryMembers(ctx, storeOptions{Compact: true, Applied: s.Health().Applied}), nil
 }
 
-func (s Stores) forgetEndedMutes(ctx context.Context) error {
+func (s Stores) dropEndedMutes(ctx context.Context) error {
 	now := time.Now()
-	forgotten := func() bool {
+	noneEnded := func() bool {
 		return !slices.ContainsFunc(s.State.Mutes(), func(m state.Mute) bool { return m.Until.Before(now) })
 	}
-	if forgotten() { // a member of an earlier release would make the op fail
+	if noneEnded() { // avoid the op, which fails if a member runs an older release
 		return nil
 	}
-	if err := proposed(s.Propose(ctx, state.SetMute{ForgetBefore: now})); err != nil {
+	if err := proposalError(s.Propose(ctx, state.SetMute{ForgetBefore: now})); err != nil {
 		return err
 	}
-	awaitHere(ctx, forgotten)
+	awaitBriefly(ctx, noneEnded)
 	return nil
 }
 
-func (s Stores) survey(ctx context.Context, q storeOptions) v1.Compatibility {
-	v := s.View()
-	c := v1.Compatibility{Members: make([]v1.MemberStore, len(v.Members))}
+func (s Stores) queryMembers(ctx context.Context, opts storeOptions) v1.Compatibility {
+	view := s.View()
+	result := v1.Compatibility{Members: make([]v1.MemberStore, len(view.Members))}
 	var wg sync.WaitGroup
-	for i, m := range v.Members {
+	for i, m := range view.Members {
 		wg.Go(func() {
 			var err error
-			c.Members[i], err = storeCall.Request(ctx, s.Peers, m.NodeID, storeRequest{q})
-			c.Members[i].Node = m.NodeID
+			result.Members[i], err = storeCall.Request(ctx, s.Peers, m.NodeID, storeRequest{opts})
+			result.Members[i].Node = m.NodeID
 			if err != nil {
-				c.Members[i].Fault = err.Error()
+				result.Members[i].Fault = err.Error()
 			}
 		})
 	}
 	wg.Wait()
-	c.Snapshot = s.State.Format()
+
+	result.Snapshot = s.State.Format()
 	for _, p := range s.State.Pipelines() {
-		c.Orders += len(s.State.SendRequests(p.Name))
+		result.Orders += len(s.State.SendRequests(p.Name))
 	}
-	if r, known := compat.Find(q.Release); known {
-		c.Refused = r.RejectedInSettings(s.State.Config().Text)
+	if r, known := compat.Find(opts.Release); known {
+		result.Refused = r.RejectedInSettings(s.State.Config().Text)
 	}
-	return c
+	return result
 }
 
-// serveStore says what this node's own files hold.
+// serveStore reports the formats in this node's files.
 func (c Cluster) serveStore(ctx context.Context, request storeRequest) (v1.MemberStore, error) {
-	q := request.Store
-	var own v1.MemberStore
-	if q.Pause {
-		c.KeepOldFormat(goingBackTime)
-		return own, nil
+	opts := request.Store
+	var store v1.MemberStore
+	if opts.Pause {
+		c.KeepOldFormat(downgradeWindow)
+		return store, nil
 	}
-	if r, known := compat.Find(q.Release); known {
+
+	if r, known := compat.Find(opts.Release); known {
 		text, err := settings.ReadBounded(c.Node.Path, settings.MaxFileBytes) // as the next start will find it
 		if err != nil {
-			return own, err
+			return store, err
 		}
-		own.Refused = append(r.RejectedInNodeFile(text), r.RejectedTokens(c.Node.Auth)...)
+		store.Refused = append(r.RejectedInNodeFile(text), r.RejectedTokens(c.Node.Auth)...)
 	}
-	log, has := c.Coordinator.(cluster.Log)
-	if !has {
-		return own, nil
+
+	log, isRaft := c.Coordinator.(cluster.Log)
+	if !isRaft {
+		return store, nil
 	}
-	if q.Compact {
-		awaitHere(ctx, func() bool { return c.Health().Applied >= q.Applied })
+	if opts.Compact {
+		awaitBriefly(ctx, func() bool { return c.Health().Applied >= opts.Applied })
 		if err := log.Compact(ctx, compat.Releases()[0].Command); err != nil {
-			return own, err
+			return store, err
 		}
 	}
 	f, err := log.Formats(ctx)
-	own.Command = f.Command
-	own.Snapshot = f.Snapshot
-	return own, err
+	store.Command = f.Command
+	store.Snapshot = f.Snapshot
+	return store, err
 }

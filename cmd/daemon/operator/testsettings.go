@@ -15,7 +15,7 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// testTimeout bounds a test of new addresses and secrets: an operator waits.
+// testTimeout bounds a test of new addresses and secrets.
 const testTimeout = 30 * time.Second
 
 const testCall rpc.Call[dryRunRequest, testResponse] = "test settings"
@@ -26,46 +26,49 @@ type testResponse struct {
 	Servers []v1.ServerTest `json:"servers,omitempty"`
 }
 
-// TestSettings implements api.Actions. It stays with one leader, since the next would log on again.
+// TestSettings implements api.Actions. It does not retry with another leader, which would log on
+// again.
 func (a *Actions) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error) {
-	// Settings that Apply would refuse must cost no logon. Apply logs the members that cannot be asked.
+	// Settings that Apply would reject must not cost a logon. Apply logs the unreachable members.
 	checker := Settings{Cluster: a.Cluster, Log: hclog.NewNullLogger()}
-	if _, err := checker.check(ctx, settings.Unmasked(text, a.State.Config().Text)); err != nil {
+	if _, err := checker.checkOnAllMembers(ctx, settings.Unmasked(text, a.State.Config().Text)); err != nil {
 		return nil, err
 	}
-	awaitHere(ctx, func() bool { return a.View().Leader != "" })
-	leader, q := a.View().Leader, dryRunRequest{jobRequest: jobRequest{ID: newID()}, Settings: text}
+
+	awaitBriefly(ctx, func() bool { return a.View().Leader != "" })
+	leader, req := a.View().Leader, dryRunRequest{jobRequest: jobRequest{ID: newID()}, Settings: text}
 	if leader == "" {
 		return nil, fmt.Errorf("%w: no leader is known", api.ErrTestNotRun)
 	}
 	for {
-		switch answer, err := testCall.Request(ctx, a.Peers, leader, q); {
+		switch resp, err := testCall.Request(ctx, a.Peers, leader, req); {
 		case err != nil:
 			return nil, fmt.Errorf("%w: %w", api.ErrTestNotRun, err)
-		case answer.Fault != "":
-			return nil, fmt.Errorf("%w: %s", api.ErrTestNotRun, answer.Fault)
-		case !answer.Pending:
-			return answer.Servers, nil
+		case resp.Fault != "":
+			return nil, fmt.Errorf("%w: %s", api.ErrTestNotRun, resp.Fault)
+		case !resp.Pending:
+			return resp.Servers, nil
 		case !retry.Sleep(ctx, jobPollInterval):
 			return nil, fmt.Errorf("%w: %s did not finish in time", api.ErrTestNotRun, leader)
 		}
 	}
 }
 
-func (a *Actions) serveTest(ctx context.Context, q dryRunRequest) (testResponse, error) {
+func (a *Actions) serveTest(ctx context.Context, req dryRunRequest) (testResponse, error) {
 	if !cluster.MayChangeSettings(a.Node.Members, rpc.Caller(ctx)) { // a test sends secrets, as a change does
 		return testResponse{Fault: cluster.ErrWitnessSettings.Error()}, nil
 	}
+
 	run := func() testResponse {
 		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
-		servers, err := a.delivery.TestSettings(ctx, q.Settings)
+		servers, err := a.delivery.TestSettings(ctx, req.Settings)
 		if err != nil {
 			return testResponse{Fault: err.Error()}
 		}
 		return testResponse{Servers: servers}
 	}
-	answer, pending := a.tests.startOrPoll(q.ID, func() (func() testResponse, testResponse) { return run, testResponse{} })
-	answer.Pending = pending
-	return answer, nil
+	resp, pending := a.settingsTests.startOrPoll(req.ID, func() (func() testResponse, testResponse) { return run, testResponse{} })
+	resp.Pending = pending
+	return resp, nil
 }

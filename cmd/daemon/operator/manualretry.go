@@ -19,19 +19,20 @@ import (
 )
 
 const (
-	// tryTimeout is how long a try by hand waits for its outcome.
+	// tryTimeout is how long a manual retry waits for its outcome.
 	tryTimeout = 30 * time.Second
-	// minTryInterval is how soon the next try by hand is accepted.
+	// minTryInterval is the minimum time between two manual retries.
 	minTryInterval = 5 * time.Second
-	// tryPollInterval is how often the leader checks whether a try has ended.
+	// tryPollInterval is how often the leader checks whether a retry has finished.
 	tryPollInterval = 50 * time.Millisecond
-	// tryStartTimeout is how long the leader may take to begin: an election may be under way.
+	// tryStartTimeout is how long the leader may take to start the retry. It allows for an
+	// election.
 	tryStartTimeout = 5 * time.Second
 )
 
 const tryCall rpc.Call[jobRequest, tryResponse] = "try"
 
-// tryResponse is how far a try by hand is, between nodes. Fault is one of the faults of errands.
+// tryResponse is the state of a manual retry. Fault is one of the codes in resend.go.
 type tryResponse struct {
 	Pending bool   `json:"pending,omitempty"`
 	Works   bool   `json:"works,omitempty"`
@@ -39,110 +40,116 @@ type tryResponse struct {
 	Fault   string `json:"fault,omitempty"`
 }
 
-// Try implements api.Actions: the leader ends its pause before the next try.
+// Try implements api.Actions. The leader ends its backoff, and retries SCOM or the destinations at
+// once.
 func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
 	named := func(d v1.Destination) bool { return d.Name == o.Destination }
 	if o.Destination != "" && !slices.ContainsFunc(a.status().Destinations, named) {
 		return v1.Tried{}, fmt.Errorf("%w: there is no destination %q", api.ErrUnknownDestination, human.Clip(o.Destination, 80))
 	}
-	q := jobRequest{ID: newID(), What: o.What, Unlocked: o.Unlocked, Destination: o.Destination}
+
+	req := jobRequest{ID: newID(), What: o.What, Unlocked: o.Unlocked, Destination: o.Destination}
 	start := time.Now()
 	begun := false
 	for {
-		answer, err := tryCall.RequestFromLeader(ctx, a.Peers, q)
+		resp, err := tryCall.RequestFromLeader(ctx, a.Peers, req)
 		switch {
-		case err != nil || answer.Fault == faultNoPipeline || answer.Fault == faultTermOver:
-			why := cmp.Or(answer.Text, "the leader does not respond")
+		case err != nil || resp.Fault == faultNoPipeline || resp.Fault == faultTermOver:
+			reason := cmp.Or(resp.Text, "the leader does not respond")
 			if err != nil {
-				why = err.Error()
+				reason = err.Error()
 			}
 			if time.Since(start) >= tryStartTimeout && !begun || time.Since(start) >= tryTimeout {
-				return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrRetryNotRun, why)
+				return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrRetryNotRun, reason)
 			}
-		case answer.Fault == faultTooSoon:
+		case resp.Fault == faultTooSoon:
 			return v1.Tried{}, api.ErrRetryTooSoon
-		case answer.Fault == faultLogOn:
-			return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrLogonRejected, answer.Text)
-		case !answer.Pending:
-			return v1.Tried{Works: answer.Works, Text: answer.Text}, nil
+		case resp.Fault == faultLogOn:
+			return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrLogonRejected, resp.Text)
+		case !resp.Pending:
+			return v1.Tried{Works: resp.Works, Text: resp.Text}, nil
 		}
-		begun = begun || answer.Pending
+		begun = begun || resp.Pending
 		if !retry.Sleep(ctx, jobPollInterval) {
 			return v1.Tried{}, fmt.Errorf("%w: %w", api.ErrRetryNotRun, ctx.Err())
 		}
 	}
 }
 
-// serveTry begins a try by hand, or says how far it is.
-func (a *Actions) serveTry(_ context.Context, q jobRequest) (tryResponse, error) {
-	answer, pending := a.tries.startOrPoll(q.ID, func() (func() tryResponse, tryResponse) { return a.beginTry(q) })
-	answer.Pending = pending
-	return answer, nil
+// serveTry starts or polls a manual retry.
+func (a *Actions) serveTry(_ context.Context, req jobRequest) (tryResponse, error) {
+	resp, pending := a.manualRetries.startOrPoll(req.ID, func() (func() tryResponse, tryResponse) { return a.beginTry(req) })
+	resp.Pending = pending
+	return resp, nil
 }
 
-// beginTry ends the pauses. refused says why it may not do that now.
-func (a *Actions) beginTry(q jobRequest) (run func() tryResponse, refused tryResponse) {
-	if q.What == v1.TrySCOM && !q.Unlocked {
+// beginTry returns the function that runs the retry, or nil and the reason for rejecting it.
+func (a *Actions) beginTry(req jobRequest) (run func() tryResponse, rejection tryResponse) {
+	if req.What == v1.TrySCOM && !req.Unlocked {
 		for _, next := range a.status().NextTries {
 			if next.Account != "" {
 				return nil, tryResponse{Fault: faultLogOn, Text: "SCOM authentication failed for " + next.Account + ". " + v1.LogOnWarning(next.LogOn)}
 			}
 		}
 	}
+
 	running, done := a.delivery.AcquirePipelines()
 	if len(running) == 0 {
 		done()
 		return nil, tryResponse{Fault: faultNoPipeline, Text: a.Node.NodeID + " is the leader, but is not delivering yet"}
 	}
-	if !a.mayTry() {
+	if !a.reserveRetry() {
 		done()
 		return nil, tryResponse{Fault: faultTooSoon}
 	}
+
 	return func() tryResponse {
 		defer done()
 		ctx, cancel := context.WithTimeout(context.Background(), tryTimeout)
 		defer cancel()
-		if q.What == v1.TrySCOM {
-			a.delivery.TrySCOM(q.Unlocked)
+		if req.What == v1.TrySCOM {
+			a.delivery.TrySCOM(req.Unlocked)
 		}
 		for _, d := range a.status().Destinations {
-			if q.What == v1.TryLAM && (q.Destination == "" || q.Destination == d.Name) {
+			if req.What == v1.TryLAM && (req.Destination == "" || req.Destination == d.Name) {
 				a.delivery.TryDestination(d.Name)
 			}
 		}
-		return tryAll(ctx, q, running)
+		return tryAll(ctx, req, running)
 	}, tryResponse{}
 }
 
-// mayTry reports whether the last try by hand is long enough ago, and notes this one.
-func (a *Actions) mayTry() bool {
+// reserveRetry records a manual retry, or returns false if the last one was within minTryInterval.
+func (a *Actions) reserveRetry() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.triedAt.IsZero() && time.Since(a.triedAt) < minTryInterval {
+	if !a.lastRetryAt.IsZero() && time.Since(a.lastRetryAt) < minTryInterval {
 		return false
 	}
-	a.triedAt = time.Now()
+	a.lastRetryAt = time.Now()
 	return true
 }
 
-// tryAll tries what is away, and says of each server how that ended.
-func tryAll(ctx context.Context, q jobRequest, running []*poller.Pipeline) tryResponse {
-	one := tryDestination
-	idle := "All destinations accept events: there is nothing to retry."
-	if q.Destination != "" {
-		idle = "No delivery to " + q.Destination + " is failing. If its logons were paused, the next one is allowed."
-		running = slices.DeleteFunc(running, func(p *poller.Pipeline) bool { return !strings.HasSuffix(p.Status().Name, "/"+q.Destination) })
+// tryAll retries the failing servers of the pipelines concurrently, and combines the outcomes.
+func tryAll(ctx context.Context, req jobRequest, running []*poller.Pipeline) tryResponse {
+	tryOne := tryDestination
+	idleText := "All destinations accept events: there is nothing to retry."
+	if req.Destination != "" {
+		idleText = "No delivery to " + req.Destination + " is failing. If its logons were paused, the next one is allowed."
+		running = slices.DeleteFunc(running, func(p *poller.Pipeline) bool { return !strings.HasSuffix(p.Status().Name, "/"+req.Destination) })
 	}
-	if q.What == v1.TrySCOM {
-		one = trySCOM
-		idle = "SCOM is reachable: there is nothing to retry."
+	if req.What == v1.TrySCOM {
+		tryOne = trySCOM
+		idleText = "SCOM is reachable: there is nothing to retry."
 	}
+
 	all := make([]tryResponse, len(running))
 	var wg sync.WaitGroup
 	for i, p := range running {
-		wg.Go(func() { all[i] = one(ctx, p) })
+		wg.Go(func() { all[i] = tryOne(ctx, p) })
 	}
 	wg.Wait()
+
 	out := tryResponse{Works: true}
 	var texts []string
 	for _, a := range all {
@@ -154,11 +161,12 @@ func tryAll(ctx context.Context, q jobRequest, running []*poller.Pipeline) tryRe
 			out.Works = out.Works && a.Works
 		}
 	}
-	out.Text = cmp.Or(strings.Join(texts, " "), idle)
+	out.Text = cmp.Or(strings.Join(texts, " "), idleText)
 	return out
 }
 
-// tryDestination has the pipeline post again to a destination that is away; the answer is empty if it is not.
+// tryDestination makes the pipeline post again to a destination that is down. It returns the zero
+// value if the destination is up.
 func tryDestination(ctx context.Context, p *poller.Pipeline) tryResponse {
 	before := p.Status()
 	if before.DestinationDownSince.IsZero() {
@@ -180,7 +188,8 @@ func tryDestination(ctx context.Context, p *poller.Pipeline) tryResponse {
 	})
 }
 
-// trySCOM is the same for the consoles.
+// trySCOM makes the pipeline poll again after a failure. It returns the zero value if no poll has
+// failed.
 func trySCOM(ctx context.Context, p *poller.Pipeline) tryResponse {
 	before := p.Status()
 	if before.SCOMTries == 0 {
@@ -193,7 +202,7 @@ func trySCOM(ctx context.Context, p *poller.Pipeline) tryResponse {
 			return tryResponse{Works: true, Text: before.SCOMConsole + " is reachable again and is being polled."}, true
 		case failedAgain(before.SCOMTries, s.SCOMTries, before.SCOMNextTry, s.SCOMNextTry):
 			next := s.SCOMNextTry
-			if s.SCOMFault == alert.FaultAuth { // which says itself when the next log-on is
+			if s.SCOMFault == alert.FaultAuth { // its summary already has the time of the next logon
 				next = time.Time{}
 			}
 			return tryResponse{Text: retryFailedText(s.SCOMErrorSummary, " The next poll is", next)}, true
@@ -202,29 +211,30 @@ func trySCOM(ctx context.Context, p *poller.Pipeline) tryResponse {
 	})
 }
 
-// awaitTry waits until a try has ended, and at the end of ctx says how it is then.
-func awaitTry(ctx context.Context, p *poller.Pipeline, judge func(poller.Status) (tryResponse, bool)) tryResponse {
+// awaitTry polls the pipeline's status until evaluate reports that the retry has finished, or ctx
+// ends. It returns the latest evaluation.
+func awaitTry(ctx context.Context, p *poller.Pipeline, evaluate func(poller.Status) (tryResponse, bool)) tryResponse {
 	for {
 		s := p.Status()
 		if s.Phase == poller.PhaseStopped {
 			return tryResponse{Fault: faultTermOver, Text: "the leader has changed"}
 		}
-		if a, ended := judge(s); ended || !retry.Sleep(ctx, tryPollInterval) {
+		if a, ended := evaluate(s); ended || !retry.Sleep(ctx, tryPollInterval) {
 			return a
 		}
 	}
 }
 
-// failedAgain reports whether there was another try, and another pause has begun.
-func failedAgain(tries, now int, pause, next time.Time) bool {
-	return now > tries || !next.IsZero() && !next.Equal(pause)
+// failedAgain reports whether there was another failed attempt, or another backoff has begun.
+func failedAgain(triesBefore, triesNow int, nextBefore, nextNow time.Time) bool {
+	return triesNow > triesBefore || !nextNow.IsZero() && !nextNow.Equal(nextBefore)
 }
 
-// retryFailedText is the answer of a server that failed again.
-func retryFailedText(brief, next string, at time.Time) string {
-	text := "It failed again: " + human.Sentence(brief)
-	if !at.IsZero() {
-		text += next + " at " + at.UTC().Format("15:04:05 UTC") + "."
+// retryFailedText describes a failed retry, and the time of the next one if that is known.
+func retryFailedText(summary, nextPrefix string, nextAt time.Time) string {
+	text := "It failed again: " + human.Sentence(summary)
+	if !nextAt.IsZero() {
+		text += nextPrefix + " at " + nextAt.UTC().Format("15:04:05 UTC") + "."
 	}
 	return text
 }

@@ -12,7 +12,7 @@ import (
 
 // RemoveMember implements api.Leadership.
 func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
-	_, seen := l.Machines.LastSeen(id) // also if it was taken out of Members by hand
+	_, seen := l.Machines.LastSeen(id) // true even if it was removed from Members by hand
 	m, listed := l.View().Member(id)
 	switch {
 	case !listed && !seen:
@@ -25,6 +25,7 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 	case m.Retired == cluster.Removed && !m.IsCandidate():
 		return nil // needs no leader: another node may be restarting
 	}
+
 	if err := l.moveLeadershipFrom(ctx, id, by); err != nil {
 		return err
 	}
@@ -36,15 +37,16 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 	case err != nil:
 		return rejectRemoval(id, "correct that, and run this again; if the leader runs an older version, upgrade it first", err.Error())
 	}
+
 	if !l.State.InMaintenance(id) {
 		return nil
 	}
-	_, err := l.leave(ctx, id, by) // nobody could end it later, and the next node of that name would inherit it
+	_, err := l.leaveMaintenance(ctx, id, by) // it could not be ended later, and the next node of that name would inherit it
 	return err
 }
 
-func rejectRemoval(id, do, why string) error {
-	return &api.HintedError{Err: failover.WithSentinel(api.ErrNodeUnfit, fmt.Errorf("%s was not removed: %s", id, why)), Hint: do}
+func rejectRemoval(id, hint, reason string) error {
+	return &api.HintedError{Err: failover.WithSentinel(api.ErrNodeUnfit, fmt.Errorf("%s was not removed: %s", id, reason)), Hint: hint}
 }
 
 // moveLeadershipFrom makes this node the leader if the member leads, and refuses if this node could not deliver.
@@ -58,6 +60,6 @@ func (l Leadership) moveLeadershipFrom(ctx context.Context, id, by string) error
 	if _, err := l.Failover.CheckSuccessor(ctx, l.Node.NodeID, false); err != nil {
 		return rejectRemoval(id, "correct that, or first run scomconnector transfer --force", "it is the leader, and there is "+err.Error())
 	}
-	why := cluster.Reason{Cause: cluster.CauseTransfer, Text: fmt.Sprintf("removal of %s, requested by %s", id, by)}
-	return l.Failover.HandOver(ctx, l.Node.NodeID, why)
+	reason := cluster.Reason{Cause: cluster.CauseTransfer, Text: fmt.Sprintf("removal of %s, requested by %s", id, by)}
+	return l.Failover.HandOver(ctx, l.Node.NodeID, reason)
 }

@@ -75,7 +75,7 @@ func TestAMuteSelectsSomethingAndNotEverythingByAccident(t *testing.T) {
 		{Alert: strings.Repeat("\u76e3", 256)}: "",
 	} {
 		o := v1.MuteOrder{MuteSelection: selection, Seconds: 60}
-		_, err := muteOf(o, cfg, orderTime)
+		_, err := newMute(o, cfg, orderTime)
 		checkRefusal(t, o, err, want)
 	}
 }
@@ -90,7 +90,7 @@ func TestMutingTheOnlyDestinationNeedsAll(t *testing.T) {
 		{Destination: "default", Host: "web01"}: "",
 	} {
 		o := v1.MuteOrder{MuteSelection: selection, Seconds: 60}
-		_, err := muteOf(o, cfg, orderTime)
+		_, err := newMute(o, cfg, orderTime)
 		checkRefusal(t, o, err, want)
 	}
 }
@@ -110,7 +110,7 @@ func TestTheChoiceForTheEndIsKnownAndHasAnEffect(t *testing.T) {
 		{alarms, v1.AtEndMonitors, "only alarms"},
 	} {
 		o := v1.MuteOrder{MuteSelection: c.selection, AtEnd: c.atEnd, Seconds: 60}
-		_, err := muteOf(o, cfg, orderTime)
+		_, err := newMute(o, cfg, orderTime)
 		checkRefusal(t, o, err, c.refusal)
 	}
 }

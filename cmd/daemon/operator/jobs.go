@@ -1,0 +1,77 @@
+package operator
+
+import (
+	"maps"
+	"sync"
+	"time"
+)
+
+// jobRequest describes a job that only the leader can do, and that may outlast rpc.Timeout. The
+// requesting node sends it repeatedly: the first call starts the job, and later calls poll its
+// result.
+type jobRequest struct {
+	ID       string `json:"id,omitempty"`
+	Pipeline string `json:"pipeline,omitempty"` // resend: the parked event's pipeline
+	Key      string `json:"key,omitempty"`      // resend: the parked entry; simulation: the only alert to list
+	What     string `json:"what,omitempty"`     // retry: v1.TrySCOM or v1.TryLAM
+	Unlocked bool   `json:"unlocked,omitempty"` // retry: also end the pause after a rejected logon
+	List     bool   `json:"list,omitempty"`     // simulation: list each alert
+
+	Destination string `json:"destination,omitempty"` // retry: only this destination
+}
+
+const (
+	// jobPollInterval is how often the leader is polled.
+	jobPollInterval = 100 * time.Millisecond
+	// maxJobAge is how long after its start the leader keeps a finished job whose result was not
+	// fetched.
+	maxJobAge = 2 * time.Minute
+)
+
+// jobs holds the leader's jobs of one kind. A is their response type. The zero value is ready, and
+// it is safe for concurrent use.
+type jobs[A any] struct {
+	mu   sync.Mutex // guards byID and its jobs
+	byID map[string]*job[A]
+}
+
+type job[A any] struct {
+	done      bool
+	response  A
+	startedAt time.Time
+}
+
+// startOrPoll returns the result of the job with the given ID, or reports that it is pending. For
+// an unknown ID it calls begin, which returns either a function to run in the background, or nil
+// and the final response. A result is returned only once.
+func (j *jobs[A]) startOrPoll(id string, begin func() (run func() A, response A)) (answer A, pending bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	maps.DeleteFunc(j.byID, func(_ string, old *job[A]) bool { return old.done && time.Since(old.startedAt) > maxJobAge })
+	if old := j.byID[id]; old != nil {
+		if !old.done {
+			return answer, true
+		}
+		delete(j.byID, id)
+		return old.response, false
+	}
+
+	run, answer := begin()
+	if run == nil {
+		return answer, false
+	}
+
+	started := &job[A]{startedAt: time.Now()}
+	if j.byID == nil {
+		j.byID = map[string]*job[A]{}
+	}
+	j.byID[id] = started
+	go func() { // run ends with the term at the latest
+		result := run()
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		started.done = true
+		started.response = result
+	}()
+	return answer, true
+}
