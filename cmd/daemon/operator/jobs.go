@@ -44,21 +44,21 @@ type job[A any] struct {
 // startOrPoll returns the result of the job with the given ID, or reports that it is pending. For
 // an unknown ID it calls begin, which returns either a function to run in the background, or nil
 // and the final response. A result is returned only once.
-func (j *jobs[A]) startOrPoll(id string, begin func() (run func() A, response A)) (answer A, pending bool) {
+func (j *jobs[A]) startOrPoll(id string, begin func() (run func() A, response A)) (response A, pending bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	maps.DeleteFunc(j.byID, func(_ string, old *job[A]) bool { return old.done && time.Since(old.startedAt) > maxJobAge })
 	if old := j.byID[id]; old != nil {
 		if !old.done {
-			return answer, true
+			return response, true
 		}
 		delete(j.byID, id)
 		return old.response, false
 	}
 
-	run, answer := begin()
+	run, response := begin()
 	if run == nil {
-		return answer, false
+		return response, false
 	}
 
 	started := &job[A]{startedAt: time.Now()}
@@ -73,5 +73,5 @@ func (j *jobs[A]) startOrPoll(id string, begin func() (run func() A, response A)
 		started.done = true
 		started.response = result
 	}()
-	return answer, true
+	return response, true
 }

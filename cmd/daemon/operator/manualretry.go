@@ -59,7 +59,8 @@ func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
 			if err != nil {
 				reason = err.Error()
 			}
-			if time.Since(start) >= tryStartTimeout && !begun || time.Since(start) >= tryTimeout {
+			failedToStart := time.Since(start) >= tryStartTimeout && !begun
+			if failedToStart || time.Since(start) >= tryTimeout {
 				return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrRetryNotRun, reason)
 			}
 		case resp.Fault == faultTooSoon:
@@ -111,7 +112,8 @@ func (a *Actions) beginTry(req jobRequest) (run func() tryResponse, rejection tr
 			a.delivery.TrySCOM(req.Unlocked)
 		}
 		for _, d := range a.status().Destinations {
-			if req.What == v1.TryLAM && (req.Destination == "" || req.Destination == d.Name) {
+			isSelected := req.Destination == "" || req.Destination == d.Name
+			if req.What == v1.TryLAM && isSelected {
 				a.delivery.TryDestination(d.Name)
 			}
 		}
@@ -227,7 +229,8 @@ func awaitTry(ctx context.Context, p *poller.Pipeline, evaluate func(poller.Stat
 
 // failedAgain reports whether there was another failed attempt, or another backoff has begun.
 func failedAgain(triesBefore, triesNow int, nextBefore, nextNow time.Time) bool {
-	return triesNow > triesBefore || !nextNow.IsZero() && !nextNow.Equal(nextBefore)
+	wasRescheduled := !nextNow.IsZero() && !nextNow.Equal(nextBefore)
+	return triesNow > triesBefore || wasRescheduled
 }
 
 // retryFailedText describes a failed retry, and the time of the next one if that is known.

@@ -54,7 +54,7 @@ func (c Cluster) PublicKeys(ctx context.Context) []v1.MemberKey {
 func (c Cluster) servePublicKey(context.Context, rpc.None) (publicKeyResponse, error) {
 	keys, err := settings.ReadSecretKey(filepath.Join(c.Node.Dir, settings.SecretKeyFileName))
 	if err != nil {
-		return publicKeyResponse{MemberKey: v1.MemberKey{Node: c.Node.NodeID, Fault: err.Error()}}, nil //nolint:nilerr // it is the answer
+		return publicKeyResponse{MemberKey: v1.MemberKey{Node: c.Node.NodeID, Fault: err.Error()}}, nil //nolint:nilerr // the response carries the error
 	}
 	resp := publicKeyResponse{MemberKey: v1.MemberKey{Node: c.Node.NodeID, PublicKey: keys[0].Recipient().String()}}
 	for _, key := range keys[1:] {

@@ -57,7 +57,7 @@ var resendErrorsByCode = map[string]error{
 func (a *Actions) serveResend(_ context.Context, req jobRequest) (resendResponse, error) {
 	key, err := alert.ParseID(req.Key)
 	if err != nil {
-		return resendResponse{Fault: faultNotParked, Text: err.Error()}, nil //nolint:nilerr // the fault is the answer
+		return resendResponse{Fault: faultNotParked, Text: err.Error()}, nil //nolint:nilerr // the response carries the error
 	}
 	resp, pending := a.resends.startOrPoll(req.ID, func() (func() resendResponse, resendResponse) {
 		running, done := a.delivery.AcquirePipelines()

@@ -84,19 +84,25 @@ func (a *Actions) sendOutcome(ctx context.Context, order v1.SendOrder, dest sett
 	var entry state.Parked
 	awaitBriefly(ctx, func() bool {
 		v, known := a.State.Sent(pipeline, id)
-		sent, closed = known && !v.IsAttempt(), dest.LifeCycle().IsEndState(v.State)
+		sent = known && !v.IsAttempt()
+		closed = dest.LifeCycle().IsEndState(v.State)
 		waiting = a.State.HasSendRequest(pipeline, id) // rolling back a rename restores the request
 		entry = a.newestParked(pipeline, id)
 		return waiting || sent || !entry.At.IsZero()
 	})
+
+	isUndecodableRow := entry.Endpoint == ""
+	isNewEntry := !entry.At.Equal(parkedBefore.At)
+	wasParked := !entry.At.IsZero() && (isNewEntry || isUndecodableRow)
 	switch _, known := a.State.Pipeline(pipeline); {
 	case waiting:
 		out.Status = v1.SentWaiting
 		out.Text = "It is not sent yet. The request is saved: the alert is sent as soon as SCOM is reachable and " + order.Destination + " accepts " +
 			"events. The status page shows what is down."
-	case !entry.At.IsZero() && (!entry.At.Equal(parkedBefore.At) || entry.Endpoint == ""):
-		out.Status, out.Text = v1.SentParked, "It was rejected, and is parked: "+human.Sentence(v1.OneLine(entry.Reason))+
-			" See: scomconnector parked show "+entry.Key.String()
+	case wasParked:
+		out.Status = v1.SentParked
+		out.Text = "It was rejected, and is parked: " + human.Sentence(v1.OneLine(entry.Reason)) +
+			" See: scomconnector parked show " + entry.Key.String()
 	case sent && closed:
 		out.Status = v1.SentDelivered
 		out.Text = "It is resolved or closed in SCOM, so only its close was delivered to " + order.Destination + "."

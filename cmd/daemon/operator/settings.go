@@ -45,7 +45,8 @@ func (s Settings) Version(n uint64) (v1.Settings, error) {
 // Redact implements api.Settings.
 func (Settings) Redact(whole v1.Settings) v1.Settings {
 	text := settings.Shortened([]byte(whole.Text))
-	whole.Text, whole.Shortened = string(text), settings.IsShortened(text)
+	whole.Text = string(text)
+	whole.Shortened = settings.IsShortened(text)
 	return whole
 }
 
@@ -243,7 +244,8 @@ func CheckSettings(node *settings.Node, text []byte, stored func() []state.Confi
 	var check SettingsCheck
 	for _, f := range faults {
 		for line := range strings.SplitSeq(f.String(), "\n") {
-			check.Faults, check.Codes = append(check.Faults, line), append(check.Codes, f.Code())
+			check.Faults = append(check.Faults, line)
+			check.Codes = append(check.Codes, f.Code())
 		}
 	}
 	return check
@@ -255,7 +257,8 @@ func (s Settings) blockingFaults(ctx context.Context, member string, check Setti
 	faults := slices.DeleteFunc(check.faults(), func(r reportedFault) bool {
 		// Match this node's faults by text alone, which is exact even if one key has two faults.
 		return slices.ContainsFunc(unchanged, func(f settings.Fault) bool {
-			return f.String() == r.text || member != s.Node.NodeID && f.Code() == r.code
+			matchesByCode := member != s.Node.NodeID && f.Code() == r.code
+			return f.String() == r.text || matchesByCode
 		})
 	})
 	var lines []string

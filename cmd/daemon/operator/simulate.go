@@ -79,14 +79,24 @@ func (a *Actions) serveSimulate(_ context.Context, req dryRunRequest) (simulateR
 			if err != nil {
 				return simulateResponse{Fault: cmp.Or(err.Error(), "it failed")}
 			}
-			for i := range result.Destinations {
-				if d, most := &result.Destinations[i], trial.MaxListedRemote/len(result.Destinations); !req.Local && len(d.Alerts) > most {
-					d.Alerts, d.More = d.Alerts[:most], d.More+len(d.Alerts)-most
-				}
+			if !req.Local {
+				truncateForRemote(result.Destinations)
 			}
 			return simulateResponse{Result: &result}
 		}, simulateResponse{}
 	})
 	resp.Pending = pending
 	return resp, nil
+}
+
+// truncateForRemote shortens the lists of alerts so that they fit in a response to another node.
+func truncateForRemote(destinations []v1.SimulatedDestination) {
+	for i := range destinations {
+		dest := &destinations[i]
+		limit := trial.MaxListedRemote / len(destinations)
+		if len(dest.Alerts) > limit {
+			dest.More += len(dest.Alerts) - limit
+			dest.Alerts = dest.Alerts[:limit]
+		}
+	}
 }

@@ -36,7 +36,8 @@ func (a *Actions) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTes
 	}
 
 	awaitBriefly(ctx, func() bool { return a.View().Leader != "" })
-	leader, req := a.View().Leader, dryRunRequest{jobRequest: jobRequest{ID: newID()}, Settings: text}
+	leader := a.View().Leader
+	req := dryRunRequest{jobRequest: jobRequest{ID: newID()}, Settings: text}
 	if leader == "" {
 		return nil, fmt.Errorf("%w: no leader is known", api.ErrTestNotRun)
 	}
