@@ -28,6 +28,19 @@ const (
 	maxJobAge = 2 * time.Minute
 )
 
+// These codes identify the failures of jobs between nodes. They must not change.
+const (
+	faultNotParked       = "not parked"
+	faultNoEvent         = "no event"
+	faultDestinationDown = "away"
+	faultRejected        = "refused"
+	faultNoPipeline      = "no pipeline"
+	faultUnknown         = "unknown"
+	faultTermOver        = "term over" // the caller retries with the next leader
+	faultTooSoon         = "too soon"
+	faultLogOn           = "log-on" // the operator must confirm another logon
+)
+
 // jobs holds the leader's jobs of one kind. A is their response type. The zero value is ready, and
 // it is safe for concurrent use.
 type jobs[A any] struct {

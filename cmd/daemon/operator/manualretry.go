@@ -32,7 +32,7 @@ const (
 
 const tryCall rpc.Call[jobRequest, tryResponse] = "try"
 
-// tryResponse is the state of a manual retry. Fault is one of the codes in resend.go.
+// tryResponse is the state of a manual retry. Fault is one of the codes in jobs.go.
 type tryResponse struct {
 	Pending bool   `json:"pending,omitempty"`
 	Works   bool   `json:"works,omitempty"`

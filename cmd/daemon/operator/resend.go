@@ -26,26 +26,13 @@ const (
 
 const resendCall rpc.Call[jobRequest, resendResponse] = "resend"
 
-// resendResponse is the state of a resend job. Fault is one of the codes below.
+// resendResponse is the state of a resend job. Fault is one of the codes in jobs.go.
 type resendResponse struct {
 	Pending bool   `json:"pending,omitempty"`
 	Status  string `json:"status,omitempty"` // of v1.ParkedRetried
 	Fault   string `json:"fault,omitempty"`
 	Text    string `json:"text,omitempty"`
 }
-
-// These codes identify the failures of jobs between nodes. They must not change.
-const (
-	faultNotParked       = "not parked"
-	faultNoEvent         = "no event"
-	faultDestinationDown = "away"
-	faultRejected        = "refused"
-	faultNoPipeline      = "no pipeline"
-	faultUnknown         = "unknown"
-	faultTermOver        = "term over" // the caller retries with the next leader
-	faultTooSoon         = "too soon"
-	faultLogOn           = "log-on" // the operator must confirm another logon
-)
 
 // resendErrorsByCode maps the failures of a resend to API errors.
 var resendErrorsByCode = map[string]error{

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,7 +17,6 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 )
 
@@ -201,125 +199,4 @@ func changedKeys(old, text []byte) []string {
 		return []string{"comments and layout"} // both texts were parsed before
 	}
 	return d.Keys()
-}
-
-const checkSettingsCall rpc.Call[settingsRequest, SettingsCheck] = "settings"
-
-type settingsRequest struct {
-	Settings []byte `json:"settings,omitempty"`
-}
-
-func (c Cluster) serveCheckSettings(_ context.Context, req settingsRequest) (SettingsCheck, error) {
-	return CheckSettings(c.Node, req.Settings, c.State.ConfigHistory), nil
-}
-
-// SettingsCheck lists the faults that a node finds in a settings text, one line each. Nodes
-// exchange it as JSON.
-type SettingsCheck struct {
-	Faults []string `json:"faults"`
-	Codes  []string `json:"codes,omitempty"` // the settings.Fault.Code of each; none from releases up to 854f264
-}
-
-// reportedFault is one line of a SettingsCheck.
-type reportedFault struct{ text, code string }
-
-func (c SettingsCheck) faults() []reportedFault {
-	all := make([]reportedFault, len(c.Faults))
-	for i, text := range c.Faults {
-		all[i].text = text
-		if i < len(c.Codes) {
-			all[i].code = c.Codes[i]
-		}
-	}
-	return all
-}
-
-// CheckSettings parses the text as the node would as leader. The Primary and the Secondary also
-// read the secrets and certificates that it refers to; a witness has none.
-func CheckSettings(node *settings.Node, text []byte, stored func() []state.ConfigVersion) SettingsCheck {
-	cfg, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: node.Dir})
-	if len(faults) == 0 && node.Role != cluster.Witness {
-		faults = append(node.CheckLeaksNodeSecrets(cfg, settings.ClusterFileName, stored), cfg.CheckLocalFiles(settings.ClusterFileName)...)
-	}
-	var check SettingsCheck
-	for _, f := range faults {
-		for line := range strings.SplitSeq(f.String(), "\n") {
-			check.Faults = append(check.Faults, line)
-			check.Codes = append(check.Codes, f.Code())
-		}
-	}
-	return check
-}
-
-// blockingFaults returns the member's faults that keep cfg from being used. It drops the faults of
-// unchanged values here, because members of older releases do not.
-func (s Settings) blockingFaults(ctx context.Context, member string, check SettingsCheck, cfg *settings.Cluster, unchanged settings.Faults) []string {
-	faults := slices.DeleteFunc(check.faults(), func(r reportedFault) bool {
-		// Match this node's faults by text alone, which is exact even if one key has two faults.
-		return slices.ContainsFunc(unchanged, func(f settings.Fault) bool {
-			matchesByCode := member != s.Node.NodeID && f.Code() == r.code
-			return f.String() == r.text || matchesByCode
-		})
-	})
-	var lines []string
-	for _, f := range s.withoutMissedSecrets(ctx, member, cfg, faults) {
-		lines = append(lines, f.text)
-	}
-	return lines
-}
-
-// checkTimeout bounds the calls to other members while an operator waits.
-const checkTimeout = 3 * time.Second
-
-// checkOnAllMembers makes every reachable member check the text, and returns their faults as an
-// error. It also returns the members that did not respond. They block nothing, because a machine
-// that is down must not prevent a repair of the others.
-func (s Settings) checkOnAllMembers(ctx context.Context, text []byte) (unchecked []string, err error) {
-	if s.Node.Role == cluster.Witness { // the leader rejects it too, unless it runs an older release
-		return nil, api.ErrWitnessSettings
-	}
-
-	cfg := s.parse(text)
-	unchanged := cfg.UnchangedInvalidValues(s.State.ConfigHistory)
-	localFaults := s.blockingFaults(ctx, s.Node.NodeID, CheckSettings(s.Node, text, s.State.ConfigHistory), cfg, unchanged)
-	if len(localFaults) > 0 { // the other nodes would mostly repeat these
-		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(localFaults, "\n"))
-	}
-	if faults := cfg.CheckKeepsDestination(settings.ClusterFileName, s.State.Config().Text); len(faults) > 0 {
-		return nil, fmt.Errorf("%w:\n%w", api.ErrInvalid, faults)
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	view := s.View()
-	checks := make([]SettingsCheck, len(view.Members))
-	callErrs := make([]error, len(view.Members))
-	var wg sync.WaitGroup
-	for i, m := range view.Members {
-		switch {
-		case m.NodeID == view.NodeID:
-		case !m.InContact():
-			callErrs[i] = errors.New("unreachable")
-		default:
-			wg.Go(func() {
-				checks[i], callErrs[i] = checkSettingsCall.Request(ctx, s.Peers, m.NodeID, settingsRequest{text})
-			})
-		}
-	}
-	wg.Wait()
-
-	var lines []string
-	for i, m := range view.Members {
-		if callErrs[i] != nil {
-			unchecked = append(unchecked, m.NodeID)
-			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", callErrs[i])
-		}
-		for _, f := range s.blockingFaults(ctx, m.NodeID, checks[i], cfg, unchanged) {
-			lines = append(lines, "on "+m.NodeID+": "+f)
-		}
-	}
-	if len(lines) > 0 {
-		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(lines, "\n"))
-	}
-	return unchecked, nil
 }
