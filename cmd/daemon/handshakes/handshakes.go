@@ -77,7 +77,8 @@ func (c *FailureCounter) ConnState(conn net.Conn, state http.ConnState) {
 func causeOf(err error, afterHello bool) v1.HandshakeFault {
 	op, isOp := errors.AsType[*net.OpError](err)
 	header, isHeader := errors.AsType[tls.RecordHeaderError](err)
-	disconnected := errors.Is(err, io.EOF) || isOp && (op.Op == "read" || op.Op == "write")
+	isIOError := isOp && (op.Op == "read" || op.Op == "write")
+	disconnected := errors.Is(err, io.EOF) || isIOError
 	switch {
 	case err == nil, disconnected && !afterHello:
 		return ""
