@@ -16,7 +16,7 @@ type candidate struct {
 	cachedObject string
 }
 
-// name is the alert's name as the pages show it, with blanks in place of line breaks and tabs.
+// name returns the alert's name as the pages show it, with spaces in place of line breaks and tabs.
 func (c *candidate) name() string {
 	if c.cachedName == "" {
 		c.cachedName = v1.OneLine(strings.TrimSpace(c.alert.Name))

@@ -1,9 +1,14 @@
-// Package mute says which alerts and alarms are muted at a given time.
+// Package mute determines which alerts and alarms are muted at a given time. Package delivery
+// passes a Set to each pipeline, and the packages operator and recorder use the List. Read rule.go
+// first, then list.go.
 //
-// A mute comes from an operator's command, and is then in the replicated state, or from a weekly window in the settings. Both become a Rule.
-// Nothing is written when a mute ends, and no pipeline restarts: the pipelines ask a Set, and reconcile when its answers change.
+// A mute is either an operator's command, stored in the replicated state, or a weekly window in the
+// settings. Both become a Rule. When a mute ends, nothing is written and no pipeline restarts. The
+// pipelines query their Set, and reconcile when its results change.
 //
-// An operator's mute is no setting. As one, it would fill the history of the settings, conflict with edits in a split pair, and end
-// with the next config apply. It is no Filter either: after its end, a chat would get the closes of the alerts that came and went.
-// So the close of an unsent alert is judged by when it closed, and an ended mute is kept for a while.
+// An operator's mute is not a setting, because it would fill the settings' history, conflict with
+// edits in a split pair, and end with the next `config apply`. Nor is it a Filter, because after
+// its end a chat would get the closes of alerts that opened and closed meanwhile. Instead, the
+// close of an unsent alert is muted by its time of closing, and an ended mute is kept for
+// Retention.
 package mute

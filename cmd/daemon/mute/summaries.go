@@ -9,8 +9,8 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// Summaries are the mutes that have not ended, the first to end first, and the active ones before the others. The result is not nil.
-// heldBack has the counts by ID; nil: they are not known.
+// Summaries returns the mutes that have not ended: active ones first, then by their end. The result
+// is never nil. heldBack has the number of muted alerts by mute ID, or is nil if that is unknown.
 func (l *List) Summaries(now time.Time, heldBack map[string]int) []v1.Mute {
 	all := []v1.Mute{}
 	for i := range l.Rules {
@@ -31,6 +31,7 @@ func (l *List) Summaries(now time.Time, heldBack map[string]int) []v1.Mute {
 		}
 		all = append(all, m)
 	}
+
 	slices.SortFunc(all, func(a, b v1.Mute) int {
 		switch {
 		case a.Active && !b.Active:
