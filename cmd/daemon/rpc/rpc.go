@@ -21,83 +21,86 @@ import (
 	"scomconnector/cluster"
 )
 
-// Timeout bounds a call to another node. What serves a call must answer in less.
+// Timeout bounds a call to another node. A handler must respond in less time.
 const Timeout = 5 * time.Second
 
-// Call is the name of a call. Its question Q is a struct, and A is its answer. A broken connection may deliver a question twice.
+// Call is the name of a call, with the types of its request, which must be a struct, and its
+// response. A broken connection may deliver a request twice.
 type Call[Q, A any] string
 
-// None is the question of a call that needs none.
+// None is the request of a call without arguments.
 type None struct{}
 
-// Cluster is the way to the other members.
+// Cluster is the transport to the other members.
 type Cluster interface {
 	cluster.Peers
 	View() cluster.View
 }
 
-// Peers carries one node's calls, in both directions.
+// Peers sends one node's calls, and dispatches the calls that it receives.
 type Peers struct {
 	cluster       Cluster
 	self, version string
-	handlers      map[string]func(ctx context.Context, request []byte) ([]byte, error) // complete before the first Answer
+	handlers      map[string]func(ctx context.Context, request []byte) ([]byte, error) // by name; read-only once Handle is in use
 }
 
-// New returns the Peers of the node self, which runs this version of the program. It serves no call yet.
+// New returns the Peers of the node self, which runs the given release. It has no handlers yet.
 func New(c Cluster, self, version string) *Peers {
 	return &Peers{cluster: c, self: self, version: version, handlers: map[string]func(context.Context, []byte) ([]byte, error){}}
 }
 
-// Serve has serve answer the call. It must be called before the node answers anybody. Calls of serve may overlap.
-func (c Call[Q, A]) Serve(p *Peers, serve func(context.Context, Q) (A, error)) {
+// Serve registers the call's handler, which must be safe for concurrent use. Call Serve before the
+// node handles any request. It panics if the call already has a handler.
+func (c Call[Q, A]) Serve(p *Peers, handler func(context.Context, Q) (A, error)) {
 	if p.handlers[string(c)] != nil {
 		panic("rpc: two functions serve " + string(c))
 	}
 	p.handlers[string(c)] = func(ctx context.Context, request []byte) ([]byte, error) {
-		var q Q
-		if err := json.Unmarshal(request, &q); err != nil {
+		var req Q
+		if err := json.Unmarshal(request, &req); err != nil {
 			return nil, p.malformed(err)
 		}
-		answer, err := serve(ctx, q)
+		resp, err := handler(ctx, req)
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(answer)
+		return json.Marshal(resp)
 	}
 }
 
-// Request has a member answer, which may be this node.
-func (c Call[Q, A]) Request(ctx context.Context, p *Peers, member string, q Q) (answer A, err error) {
-	request, err := c.encode(q)
+// Request calls the member, which may be this node, and returns its response.
+func (c Call[Q, A]) Request(ctx context.Context, p *Peers, member string, req Q) (resp A, err error) {
+	encoded, err := c.encode(req)
 	if err != nil {
-		return answer, err
+		return resp, err
 	}
-	body, err := p.send(ctx, member, request)
+	body, err := p.send(ctx, member, encoded)
 	if err != nil {
-		return answer, err
+		return resp, err
 	}
-	if err := json.Unmarshal(body, &answer); err != nil {
-		return answer, fmt.Errorf("%s sent a response that this node does not understand: %w; run the same version on all nodes", member, err)
+	if err := json.Unmarshal(body, &resp); err != nil {
+		return resp, fmt.Errorf("%s sent a response that this node does not understand: %w; run the same version on all nodes", member, err)
 	}
-	return answer, nil
+	return resp, nil
 }
 
-// RequestFromLeader has the leader answer. After an error another try may help: there may be no leader for a moment.
-func (c Call[Q, A]) RequestFromLeader(ctx context.Context, p *Peers, q Q) (answer A, err error) {
+// RequestFromLeader calls the leader. A retry may help after an error, because there may briefly be
+// no leader.
+func (c Call[Q, A]) RequestFromLeader(ctx context.Context, p *Peers, req Q) (resp A, err error) {
 	leader := p.cluster.View().Leader
 	if leader == "" {
-		return answer, errors.New("no leader is known")
+		return resp, errors.New("no leader is known")
 	}
-	return c.Request(ctx, p, leader, q)
+	return c.Request(ctx, p, leader, req)
 }
 
-func (c Call[Q, A]) encode(q Q) ([]byte, error) {
-	question, err := json.Marshal(q)
+func (c Call[Q, A]) encode(req Q) ([]byte, error) {
+	encoded, err := json.Marshal(req)
 	if err != nil {
 		return nil, err
 	}
 	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(question, &fields); err != nil {
+	if err := json.Unmarshal(encoded, &fields); err != nil {
 		return nil, err
 	}
 	fields["ask"], err = json.Marshal(c)
@@ -116,7 +119,7 @@ func (p *Peers) send(ctx context.Context, member string, request []byte) ([]byte
 	return p.cluster.Request(ctx, member, request)
 }
 
-// Handle serves one request of the member from.
+// Handle dispatches a request from the given member to its handler.
 func (p *Peers) Handle(ctx context.Context, from string, request []byte) ([]byte, error) {
 	var head struct {
 		Ask string `json:"ask"`
@@ -124,11 +127,11 @@ func (p *Peers) Handle(ctx context.Context, from string, request []byte) ([]byte
 	if err := json.Unmarshal(request, &head); err != nil {
 		return nil, p.malformed(err)
 	}
-	serve := p.handlers[head.Ask]
-	if serve == nil {
+	handler := p.handlers[head.Ask]
+	if handler == nil {
 		return nil, fmt.Errorf("%s runs version %s, which does not know the request %q: run the same version on all nodes", p.self, p.version, head.Ask)
 	}
-	return serve(context.WithValue(ctx, callerKey{}, from), request)
+	return handler(context.WithValue(ctx, callerKey{}, from), request)
 }
 
 func (p *Peers) malformed(err error) error {
@@ -137,7 +140,7 @@ func (p *Peers) malformed(err error) error {
 
 type callerKey struct{}
 
-// Caller is the member whose call is served with ctx.
+// Caller returns the node ID of the member whose call is being handled with ctx.
 func Caller(ctx context.Context) string {
 	from, _ := ctx.Value(callerKey{}).(string)
 	return from
