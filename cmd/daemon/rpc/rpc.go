@@ -1,14 +1,16 @@
-// Package rpc lets one node call a function of another, over the nodes' own port.
+// Package rpc lets one node call a function of another, over the cluster port. Package daemon
+// creates one Peers for each node, which the packages failover, operator and recorder share.
 //
-// A feature declares its call next to its code, serves it when it is made, and asks where it needs the answer:
+// A feature declares its call next to its code, and registers the handler in its constructor:
 //
-//	const tryCall rpc.Call[errand, tryAnswer] = "try"
+//	const tryCall rpc.Call[jobRequest, tryResponse] = "try"
 //
 //	tryCall.Serve(peers, a.serveTry)
-//	answer, err := tryCall.RequestFromLeader(ctx, peers, q)
+//	resp, err := tryCall.RequestFromLeader(ctx, peers, req)
 //
-// A cluster may run two versions, so the names of calls and the JSON of requests and answers never change. A request is one JSON
-// object: the call's name as "ask", next to the fields of the question. A node that does not know a call answers with an error.
+// A cluster may run two releases, so the names of calls and the JSON of requests and responses
+// must not change. A request is one JSON object, with the call's name in the field "ask" beside
+// the request's own fields. A node returns an error for an unknown call.
 package rpc
 
 import (
@@ -26,7 +28,7 @@ const Timeout = 5 * time.Second
 
 // Call is the name of a call, with the types of its request, which must be a struct, and its
 // response. A broken connection may deliver a request twice.
-type Call[Q, A any] string
+type Call[Req, Resp any] string
 
 // None is the request of a call without arguments.
 type None struct{}
@@ -51,12 +53,12 @@ func New(c Cluster, self, version string) *Peers {
 
 // Serve registers the call's handler, which must be safe for concurrent use. Call Serve before the
 // node handles any request. It panics if the call already has a handler.
-func (c Call[Q, A]) Serve(p *Peers, handler func(context.Context, Q) (A, error)) {
+func (c Call[Req, Resp]) Serve(p *Peers, handler func(context.Context, Req) (Resp, error)) {
 	if p.handlers[string(c)] != nil {
 		panic("rpc: two functions serve " + string(c))
 	}
 	p.handlers[string(c)] = func(ctx context.Context, request []byte) ([]byte, error) {
-		var req Q
+		var req Req
 		if err := json.Unmarshal(request, &req); err != nil {
 			return nil, p.malformed(err)
 		}
@@ -69,7 +71,7 @@ func (c Call[Q, A]) Serve(p *Peers, handler func(context.Context, Q) (A, error))
 }
 
 // Request calls the member, which may be this node, and returns its response.
-func (c Call[Q, A]) Request(ctx context.Context, p *Peers, member string, req Q) (resp A, err error) {
+func (c Call[Req, Resp]) Request(ctx context.Context, p *Peers, member string, req Req) (resp Resp, err error) {
 	encoded, err := c.encode(req)
 	if err != nil {
 		return resp, err
@@ -86,7 +88,7 @@ func (c Call[Q, A]) Request(ctx context.Context, p *Peers, member string, req Q)
 
 // RequestFromLeader calls the leader. A retry may help after an error, because there may briefly be
 // no leader.
-func (c Call[Q, A]) RequestFromLeader(ctx context.Context, p *Peers, req Q) (resp A, err error) {
+func (c Call[Req, Resp]) RequestFromLeader(ctx context.Context, p *Peers, req Req) (resp Resp, err error) {
 	leader := p.cluster.View().Leader
 	if leader == "" {
 		return resp, errors.New("no leader is known")
@@ -94,7 +96,7 @@ func (c Call[Q, A]) RequestFromLeader(ctx context.Context, p *Peers, req Q) (res
 	return c.Request(ctx, p, leader, req)
 }
 
-func (c Call[Q, A]) encode(req Q) ([]byte, error) {
+func (c Call[Req, Resp]) encode(req Req) ([]byte, error) {
 	encoded, err := json.Marshal(req)
 	if err != nil {
 		return nil, err
