@@ -1,7 +1,10 @@
-// Package senders remembers whose close requests were refused, so that a broken way back shows in the status.
+// Package senders tracks the clients whose close requests were rejected, so that the status shows a
+// misconfigured sender. Package daemon creates the Tracker, and package api records each request in
+// it. Read senders.go first.
 //
-// The nodes copy the entries from each other, and so they outlive the restart of one node. They are not in the replicated state: anybody
-// can cause refusals, and must not cause a commit with each one.
+// The nodes copy the entries from each other, so they survive the restart of one node. They are not
+// in the replicated state, because any client can cause rejections, and must not cause a commit
+// with each.
 package senders
 
 import (
@@ -18,49 +21,52 @@ import (
 )
 
 const (
-	// blockedFor is how long a sender counts as blocked after its last refusal.
-	blockedFor = time.Hour
-	// challengeTime is how long a sender may take to repeat a request with its token: with Basic, the first attempt has none.
-	challengeTime = 2 * time.Second
-	// maxSenders bounds the refusals, and the acceptances, by sender.
+	// maxBlockedAge is how long a sender counts as blocked after its last rejection.
+	maxBlockedAge = time.Hour
+	// authChallengeDelay is how long a sender may take to repeat a request with its token. With
+	// Basic authentication, the first attempt has none.
+	authChallengeDelay = 2 * time.Second
+	// maxSenders limits the entries for rejected senders, and those for accepted senders.
 	maxSenders = 100
-	// maxListedSenders is how many senders the status has.
+	// maxListedSenders limits the senders in the status.
 	maxListedSenders = 10
 )
 
-// Tracker is one node's knowledge. Calls may overlap.
+// Tracker holds one node's record of rejected and accepted close requests. It is safe for
+// concurrent use.
 type Tracker struct {
 	node    string
 	isOpen  func(alert.ID) bool
 	counter *prometheus.CounterVec
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	rejected map[route]entry
 	accepted map[string]time.Time // by address: when this node last accepted a request
 	requests map[alert.ID]Request
 }
 
-// route is a sender's way to one node. Only that node counts its refusals.
+// route pairs a sender's address with a node. Only that node counts the route's rejections.
 type route struct{ address, node string }
 
-// entry has its times by this machine's monotonic clock.
+// entry records the rejections on one route. lastAt and visibleAt use this machine's monotonic
+// clock.
 type entry struct {
 	v1.RefusedSender
-	last      time.Time
-	visibleAt time.Time // when the challengeTime is over
-	// atNode is Blocked, except that only an acceptance by the refusing node ends it.
-	atNode bool
+	lastAt    time.Time
+	visibleAt time.Time // end of authChallengeDelay
+	// blockedAtNode is like Blocked, but only an acceptance by the rejecting node clears it.
+	blockedAtNode bool
 }
 
-func (e entry) blocked() bool { return e.Blocked && time.Since(e.last) < blockedFor }
+func (e entry) isBlocked() bool { return e.Blocked && time.Since(e.lastAt) < maxBlockedAge }
 
-// strict is the entry without regard to what other nodes have accepted.
-func (e entry) strict() entry {
-	e.Blocked = e.atNode
+// ignoringOtherNodes returns the entry as if no other node had accepted a request.
+func (e entry) ignoringOtherNodes() entry {
+	e.Blocked = e.blockedAtNode
 	return e
 }
 
-// New returns the List of a node. isOpen reports whether a destination has the alert open.
+// New returns a Tracker for the node. isOpen reports whether an alert is open at a destination.
 func New(node string, isOpen func(alert.ID) bool, reg prometheus.Registerer) *Tracker {
 	counter := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "scomconnector_close_refused_total", Help: "Close requests that this node has refused, by cause."}, []string{"cause"})
@@ -72,96 +78,102 @@ func New(node string, isOpen func(alert.ID) bool, reg prometheus.Registerer) *Tr
 }
 
 // RecordRejected implements api.Senders.
-func (l *Tracker) RecordRejected(address string, cause v1.CloseRefusal, named []alert.ID) {
-	l.counter.WithLabelValues(string(cause)).Inc()
-	namesOpen := cause != v1.RefusedMalformed && slices.ContainsFunc(named, l.isOpen) // a malformed request has the token
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if i := slices.IndexFunc(named, l.isOpen); i >= 0 { // a request is for one alert
-		l.recordRequest(named[i], true)
+func (t *Tracker) RecordRejected(address string, cause v1.CloseRefusal, alertIDs []alert.ID) {
+	t.counter.WithLabelValues(string(cause)).Inc()
+	losesClose := cause != v1.RefusedMalformed && slices.ContainsFunc(alertIDs, t.isOpen) // a malformed request had a valid token
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if i := slices.IndexFunc(alertIDs, t.isOpen); i >= 0 { // a request is for one alert
+		t.recordRequest(alertIDs[i], true)
 	}
-	e := l.rejected[route{address: address, node: l.node}]
+
+	e := t.rejected[route{address: address, node: t.node}]
 	now := time.Now()
-	if namesOpen && !e.strict().blocked() && cause == v1.RefusedMissingToken {
-		e.visibleAt = now.Add(challengeTime)
+	if losesClose && !e.ignoringOtherNodes().isBlocked() && cause == v1.RefusedMissingToken {
+		e.visibleAt = now.Add(authChallengeDelay)
 	}
-	if !namesOpen && e.strict().blocked() {
-		cause = e.Cause // the one to fix
+	if !losesClose && e.ignoringOtherNodes().isBlocked() {
+		cause = e.Cause // keep the cause that must be fixed
 	}
-	e.RefusedSender = v1.RefusedSender{Address: address, Node: l.node, Cause: cause, Count: e.Count + 1, Last: now.UTC(), Blocked: namesOpen || e.blocked()}
-	e.atNode = namesOpen || e.strict().blocked()
-	e.last = now
-	l.put(e)
+
+	e.RefusedSender = v1.RefusedSender{Address: address, Node: t.node, Cause: cause, Count: e.Count + 1, Last: now.UTC(), Blocked: losesClose || e.isBlocked()}
+	e.blockedAtNode = losesClose || e.ignoringOtherNodes().isBlocked()
+	e.lastAt = now
+	t.put(e)
 }
 
 // RecordAccepted implements api.Senders.
-func (l *Tracker) RecordAccepted(address string, id alert.ID) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.recordRequest(id, false)
-	l.accepted[address] = time.Now()
-	l.unblock(address, time.Now(), true)
-	if len(l.accepted) > maxSenders {
-		delete(l.accepted, slices.MinFunc(slices.Collect(maps.Keys(l.accepted)), func(a, b string) int { return l.accepted[a].Compare(l.accepted[b]) }))
+func (t *Tracker) RecordAccepted(address string, id alert.ID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.recordRequest(id, false)
+	t.accepted[address] = time.Now()
+	t.unblock(address, time.Now(), true)
+	if len(t.accepted) > maxSenders {
+		delete(t.accepted, slices.MinFunc(slices.Collect(maps.Keys(t.accepted)), func(a, b string) int { return t.accepted[a].Compare(t.accepted[b]) }))
 	}
 }
 
-// RejectedSenders lists the last senders, the blocked ones first. Each has the refusals of all nodes.
-// If the nodes' tokens differ, a request that one accepts does not show that the others would.
-func (l *Tracker) RejectedSenders(tokensDiffer bool) []v1.RefusedSender {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	entries := slices.Collect(maps.Values(l.rejected))
+// RejectedSenders lists the latest rejected senders, blocked ones first, each with the rejections
+// of all nodes. If tokensDiffer, an acceptance by one node does not unblock the sender at another.
+func (t *Tracker) RejectedSenders(tokensDiffer bool) []v1.RefusedSender {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	entries := slices.Collect(maps.Values(t.rejected))
 	if tokensDiffer {
 		for i, e := range entries {
-			entries[i] = e.strict()
+			entries[i] = e.ignoringOtherNodes()
 		}
 	}
 	slices.SortFunc(entries, byImportance)
+
 	var all []v1.RefusedSender
 	for _, e := range entries {
 		if i := slices.IndexFunc(all, func(s v1.RefusedSender) bool { return s.Address == e.Address }); i >= 0 {
 			all[i].Count += e.Count
-			if e.last.After(all[i].Last) {
-				all[i].Last = e.last.UTC()
+			if e.lastAt.After(all[i].Last) {
+				all[i].Last = e.lastAt.UTC()
 			}
 		} else if len(all) < maxListedSenders {
-			e.Blocked, e.Last = e.blocked() && !time.Now().Before(e.visibleAt), e.last.UTC()
+			e.Blocked, e.Last = e.isBlocked() && !time.Now().Before(e.visibleAt), e.lastAt.UTC()
 			all = append(all, e.RefusedSender)
 		}
 	}
 	return all
 }
 
-// byImportance keeps a scan from many addresses from displacing a blocked sender.
+// byImportance orders blocked senders first, then the newest, so that a scan from many addresses
+// cannot displace a blocked sender.
 func byImportance(a, b entry) int {
 	switch {
-	case a.blocked() == b.blocked():
-		return cmp.Or(b.last.Compare(a.last), cmp.Compare(a.Address, b.Address), cmp.Compare(a.Node, b.Node))
-	case a.blocked():
+	case a.isBlocked() == b.isBlocked():
+		return cmp.Or(b.lastAt.Compare(a.lastAt), cmp.Compare(a.Address, b.Address), cmp.Compare(a.Node, b.Node))
+	case a.isBlocked():
 		return -1
 	}
 	return 1
 }
 
-// put stores an entry. l.mu is held.
-func (l *Tracker) put(e entry) {
-	l.rejected[route{address: e.Address, node: e.Node}] = e
-	if len(l.rejected) > maxSenders {
-		least := slices.MaxFunc(slices.Collect(maps.Values(l.rejected)), func(a, b entry) int { return byImportance(a.strict(), b.strict()) })
-		delete(l.rejected, route{address: least.Address, node: least.Node})
+// put stores an entry, and evicts the least important one beyond maxSenders. t.mu must be held.
+func (t *Tracker) put(e entry) {
+	t.rejected[route{address: e.Address, node: e.Node}] = e
+	if len(t.rejected) > maxSenders {
+		evicted := slices.MaxFunc(slices.Collect(maps.Values(t.rejected)), func(a, b entry) int { return byImportance(a.ignoringOtherNodes(), b.ignoringOtherNodes()) })
+		delete(t.rejected, route{address: evicted.Address, node: evicted.Node})
 	}
 }
 
-// unblock notes that a request was accepted at that time, here or by another node. l.mu is held.
-func (l *Tracker) unblock(address string, accepted time.Time, here bool) {
-	for r, e := range l.rejected {
-		if r.address == address && !accepted.Before(e.last) {
+// unblock clears the sender's rejections up to an accepted request. here means that this node
+// accepted it. t.mu must be held.
+func (t *Tracker) unblock(address string, acceptedAt time.Time, here bool) {
+	for r, e := range t.rejected {
+		if r.address == address && !acceptedAt.Before(e.lastAt) {
 			e.Blocked = false
-			if here && r.node == l.node {
-				e.atNode = false
+			if here && r.node == t.node {
+				e.blockedAtNode = false
 			}
-			l.rejected[r] = e
+			t.rejected[r] = e
 		}
 	}
 }

@@ -44,11 +44,11 @@ func TestCopyingDoesNotRenewARefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := listOf("a"), listOf("b")
 		a.RecordRejected("moogsoft", v1.RefusedWrongToken, open)
-		for start := time.Now(); time.Since(start) < blockedFor; {
+		for start := time.Now(); time.Since(start) < maxBlockedAge; {
 			hear(b, a)
 			a = listOf("a") // it restarts
 			hear(a, b)
-			if got := a.RejectedSenders(false)[0]; got.Count != 1 || time.Since(start) < blockedFor-time.Second && !got.Blocked {
+			if got := a.RejectedSenders(false)[0]; got.Count != 1 || time.Since(start) < maxBlockedAge-time.Second && !got.Blocked {
 				t.Fatalf("after %v: got %+v", time.Since(start), got)
 			}
 		}
@@ -101,7 +101,7 @@ func TestAcceptedRequestsDisplaceNoRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, refused := New("a", func(alert.ID) bool { return true }, prometheus.NewRegistry()), alert.ID{1}
 		l.RecordRejected("sender", v1.RefusedWrongToken, []alert.ID{refused})
-		time.Sleep(challengeTime)
+		time.Sleep(authChallengeDelay)
 		for i := range 2 * maxAlerts {
 			l.RecordAccepted("sender", alert.ID{2, byte(i), byte(i >> 8)})
 		}
