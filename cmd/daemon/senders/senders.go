@@ -136,7 +136,8 @@ func (t *Tracker) RejectedSenders(tokensDiffer bool) []v1.RefusedSender {
 				all[i].Last = e.lastAt.UTC()
 			}
 		} else if len(all) < maxListedSenders {
-			e.Blocked, e.Last = e.isBlocked() && !time.Now().Before(e.visibleAt), e.lastAt.UTC()
+			e.Blocked = e.isBlocked() && !time.Now().Before(e.visibleAt)
+			e.Last = e.lastAt.UTC()
 			all = append(all, e.RefusedSender)
 		}
 	}
