@@ -1,6 +1,8 @@
-// Package tokens keeps a node's tokens, with what an operator should know about them.
+// Package tokens reads a node's API tokens from their files, and warns of problems with them.
+// Package daemon passes the tokens to the API, and the warnings to the status. Read file.go first.
 //
-// Each node reads its own files, so a token stays valid until it is replaced on all nodes. The nodes compare fingerprints to notice one that was left out.
+// Each node reads its own files, so a token stays valid until it is replaced on all nodes. The
+// nodes compare fingerprints to find a node that was missed.
 package tokens
 
 import (
@@ -24,23 +26,24 @@ const (
 
 var keys = []string{OperatorKey, CallbackKey, ReadKey}
 
-// Files are one node's token files, by key. Calls may overlap.
+// Files holds one node's token files, by key. It is safe for concurrent use.
 type Files map[string]*file
 
-// New returns the files that are set, and reads none yet.
+// New returns the files that auth names, without reading them.
 func New(auth settings.Auth, log hclog.Logger) Files {
-	all := Files{}
+	files := Files{}
 	for key, path := range map[string]string{OperatorKey: auth.OperatorTokenFile, CallbackKey: auth.CallbackTokenFile, ReadKey: auth.ReadTokenFile} {
 		if path != "" {
-			all[key] = &file{path: path, log: log.With("key", key)}
+			files[key] = &file{path: path, log: log.With("key", key)}
 		}
 	}
-	return all
+	return files
 }
 
-// Open returns the tokens of a key, whose file must be usable at the start; nil if the key is not set.
-func (all Files) Open(key string) (api.TokenFunc, error) {
-	f := all[key]
+// Open returns a function that reads the key's tokens, or nil if the key is not set. It fails if
+// the file is unusable.
+func (files Files) Open(key string) (api.TokenFunc, error) {
+	f := files[key]
 	if f == nil {
 		return nil, nil
 	}
@@ -53,16 +56,17 @@ func (all Files) Open(key string) (api.TokenFunc, error) {
 	}, nil
 }
 
-// Warnings name the files that are unusable, have more than the token, or give the operator token to senders of close requests.
-func (all Files) Warnings(node string) (out []string) {
-	validOf := map[string][]string{}
+// Warnings reports the files that are unusable, contain more than the token, or give the operator
+// token to senders of close requests.
+func (files Files) Warnings(node string) (out []string) {
+	validByKey := map[string][]string{}
 	for _, key := range keys {
-		f := all[key]
+		f := files[key]
 		if f == nil {
 			continue
 		}
-		valid, stray, err := f.read()
-		validOf[key] = valid
+		valid, strayReason, err := f.read()
+		validByKey[key] = valid
 		if len(valid) > 0 && settings.StrayTextWarning(valid[0]) != "" {
 			out = append(out, fmt.Sprintf("%s of %s uses its whole first line as the token, although %s: leave only the token in that line of %s",
 				key, node, settings.StrayTextWarning(valid[0]), f.path))
@@ -74,55 +78,59 @@ func (all Files) Warnings(node string) (out []string) {
 				applies = "Both tokens that it last held still apply"
 			}
 			out = append(out, fmt.Sprintf("%s of %s is unusable: %v. %s; repair the file, or the node will not start again", key, node, err, applies))
-		case stray != "":
+		case strayReason != "":
 			out = append(out, fmt.Sprintf("%s of %s has a second line that is ignored, because %s: remove that line of %s, "+
-				"and send only the first as the token", key, node, stray, f.path))
+				"and send only the first as the token", key, node, strayReason, f.path))
 		case len(valid) > 1:
 			out = append(out, fmt.Sprintf("%s of %s holds an old token, which is still accepted: remove the second line of %s "+
 				`once no node's audit log has new "old token used" lines`, key, node, f.path))
 		}
 	}
-	shared := slices.ContainsFunc(validOf[CallbackKey], func(token string) bool { return slices.Contains(validOf[OperatorKey], token) })
-	if shared && all[CallbackKey].path != all[OperatorKey].path { // the check of node.json warns of one file for both
+
+	shared := slices.ContainsFunc(validByKey[CallbackKey], func(token string) bool { return slices.Contains(validByKey[OperatorKey], token) })
+	if shared && files[CallbackKey].path != files[OperatorKey].path { // the check of node.json warns of one file for both
 		out = append(out,
 			fmt.Sprintf("%s of %s holds the callback token, so senders of close requests can change the settings: give it a new token", OperatorKey, node))
 	}
 	return out
 }
 
-// file is read with each request, so that a new token needs no restart. Size and time of the file are not enough to see a change:
-// two writes within one tick of the clock look the same.
+// file is one token file. It is read for each request, so that a new token needs no restart. Its
+// size and time cannot reveal a change, because two writes within one clock tick look the same.
 type file struct {
 	path string
 	log  hclog.Logger
 
-	mu    sync.Mutex // guards what follows
-	good  []string
-	fault string // of what was read last; empty: none
+	mu        sync.Mutex // guards the fields below
+	lastValid []string
+	lastError string // the error that was last logged; empty after a success
 }
 
-// read returns the valid tokens, even with an error: while the file is unusable, its last good content applies.
-// stray says why the second line is ignored, if it is.
-func (f *file) read() (valid []string, stray string, err error) {
+// read returns the valid tokens, even with an error: while the file is unusable, its last valid
+// content applies. strayReason is set if the second line is ignored.
+func (f *file) read() (valid []string, strayReason string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now, err := settings.ReadTokens(f.path)
+
+	tokens, err := settings.ReadTokens(f.path)
 	if err != nil {
-		if f.good != nil && f.fault != err.Error() {
-			f.fault = err.Error()
+		if f.lastValid != nil && f.lastError != err.Error() {
+			f.lastError = err.Error()
 			f.log.Warn("the token file cannot be used; the previous token stays in use", "error", err)
 		}
-		return f.good, "", err
+		return f.lastValid, "", err
 	}
-	// A token that was valid until now is being replaced, whatever it looks like.
-	if why := settings.StrayLineWarning(now); why != "" && !slices.Contains(f.good, now[1]) {
-		now = now[:1]
-		stray = why
+
+	// Keep a second line that was a valid token until now, whatever it looks like. It is being
+	// replaced.
+	if reason := settings.StrayLineWarning(tokens); reason != "" && !slices.Contains(f.lastValid, tokens[1]) {
+		tokens = tokens[:1]
+		strayReason = reason
 	}
-	if f.good != nil && !slices.Equal(now, f.good) {
+	if f.lastValid != nil && !slices.Equal(tokens, f.lastValid) {
 		f.log.Info("the token file has changed and was reloaded")
 	}
-	f.good = now
-	f.fault = ""
-	return now, stray, nil
+	f.lastValid = tokens
+	f.lastError = ""
+	return tokens, strayReason, nil
 }
