@@ -251,7 +251,7 @@ func (s *stopAlarms) clear(ctx context.Context) {
 			n.log.Warn("the alarm that a node has stopped is not cleared everywhere; retrying", "node", alarm.Node, "error", err)
 		}
 
-		progress.clearedDestinations = append(progress.clearedAt, accepted...)
+		progress.clearedDestinations = append(progress.clearedDestinations, accepted...)
 		progress.lastAttemptAt = time.Now()
 		s.mu.Lock()
 		if err == nil && s.open[alarm] == progress { // otherwise it was raised again meanwhile
