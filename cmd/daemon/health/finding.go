@@ -125,7 +125,8 @@ type dedupKey struct {
 func (f finding) withWording(facts wording.Facts) finding {
 	facts.Subject = cmp.Or(facts.Subject, f.Subject)
 	facts.Server = cmp.Or(facts.Server, f.server)
-	facts.Reason, facts.Advice = f.reason.Wording().Headline.Fill(facts), cmp.Or(facts.Advice, f.reason.RemedyAt(cmp.Or(facts.Server, facts.Subject)))
+	facts.Reason = f.reason.Wording().Headline.Fill(facts)
+	facts.Advice = cmp.Or(facts.Advice, f.reason.RemedyAt(cmp.Or(facts.Server, facts.Subject)))
 
 	row := f.Cause.Wording()
 	f.headline = row.Headline.Fill(facts)

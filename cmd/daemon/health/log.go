@@ -168,8 +168,8 @@ func findingsToLog(assessment Assessment) []finding {
 	var all []finding
 	stopped := map[Area]bool{}
 	for _, f := range assessment.findings {
-		isLeadersToLog := !assessment.leading && f.Area != AreaNode
-		if f.loggedElsewhere || isLeadersToLog {
+		isLoggedByLeader := !assessment.leading && f.Area != AreaNode
+		if f.loggedElsewhere || isLoggedByLeader {
 			continue
 		}
 		all = append(all, f)

@@ -28,7 +28,7 @@ type storeRequest struct {
 // release.
 const downgradeWindow = time.Hour
 
-// storeOptions selects what a member does before it reports on its files.
+// storeOptions holds the options of a query about a member's files.
 type storeOptions struct {
 	Release string `json:"release,omitempty"`
 	// Pause makes the member avoid the third and fourth formats for downgradeWindow.
