@@ -7,16 +7,18 @@ import (
 	"strings"
 )
 
-// Addresses that are well formed and cannot work. A node starts with them, as it always has.
+// This file detects addresses that are well formed but cannot work. They do not stop a node from
+// starting.
 
-// notConsole says why the address cannot be that of a SCOM web console; empty: it can.
-func notConsole(address string) string {
-	u, why := reachable(address)
-	if u == nil || why != "" {
-		return why
+// consoleAddressProblem returns why the address cannot be a SCOM web console's, or "" if it can.
+func consoleAddressProblem(address string) string {
+	u, problem := parseAndCheckHost(address)
+	if u == nil || problem != "" {
+		return problem
 	}
-	path := steps(u.Path)
+	path := pathSegments(u.Path)
 	root := slices.Index(path, "operationsmanager")
+
 	switch {
 	case u.Port() == "5723" || u.Port() == "5724":
 		return "port " + u.Port() + " is for SCOM's agents and consoles; the web console has IIS's port, usually 443 or 80"
@@ -28,13 +30,14 @@ func notConsole(address string) string {
 	return ""
 }
 
-// notLAM says why the address cannot be that of a LAM; empty: it can.
-func notLAM(address string) string {
-	u, why := reachable(address)
-	if u == nil || why != "" {
-		return why
+// lamAddressProblem returns why the address cannot be a LAM's, or "" if it can.
+func lamAddressProblem(address string) string {
+	u, problem := parseAndCheckHost(address)
+	if u == nil || problem != "" {
+		return problem
 	}
-	path := steps(u.Path)
+	path := pathSegments(u.Path)
+
 	switch {
 	case slices.Contains(path, "operationsmanager"):
 		return "is a SCOM web console's address, which belongs in ScomServers"
@@ -48,24 +51,26 @@ func notLAM(address string) string {
 	return ""
 }
 
-// notOurs says why Moogsoft cannot reach a node at the address; empty: it can.
-func notOurs(address string) string {
+// nodeAddressProblem returns why Moogsoft cannot reach a node at the address, or "" if it can.
+func nodeAddressProblem(address string) string {
 	if address == "" {
 		return ""
 	}
-	u, why := reachable(address)
-	if u != nil && why == "" && slices.Contains(steps(u.Path), "event_post") {
+	u, problem := parseAndCheckHost(address)
+	if u != nil && problem == "" && slices.Contains(pathSegments(u.Path), "event_post") {
 		return "ends in /event_post, which Moogsoft adds itself: leave it out"
 	}
-	return why
+	return problem
 }
 
-// reachable parses the address, and says why no machine can have it; why is empty if one can.
-func reachable(address string) (u *url.URL, why string) {
+// parseAndCheckHost parses the address and returns why no machine can have its host, or "" if the
+// host is possible. The URL is nil if the address is malformed.
+func parseAndCheckHost(address string) (u *url.URL, problem string) {
 	u, err := url.Parse(address)
 	if err != nil || u.Hostname() == "" {
 		return nil, "" // reported already
 	}
+
 	host := u.Hostname()
 	ip, err := netip.ParseAddr(host)
 	switch {
@@ -81,13 +86,14 @@ func reachable(address string) (u *url.URL, why string) {
 	return u, ""
 }
 
-// steps are the parts of a path, in lower case.
-func steps(path string) []string {
+// pathSegments splits a URL path into its segments, in lower case.
+func pathSegments(path string) []string {
 	return strings.FieldsFunc(strings.ToLower(path), func(r rune) bool { return r == '/' })
 }
 
-// parseProxy reads the address of a proxy, perhaps with user and password; nil: it is none. The host follows the last @, so that
-// DOMAIN\user and a password with # or / need no percent-encoding.
+// parseProxy parses a proxy's address, which may include a user and password, or returns nil if the
+// address is invalid. The host follows the last @, so that DOMAIN\user and a password with # or /
+// need no percent-encoding.
 func parseProxy(text string) *url.URL {
 	scheme, rest, _ := strings.Cut(strings.TrimSpace(text), "://")
 	at := strings.LastIndexByte(rest, '@')
@@ -102,7 +108,8 @@ func parseProxy(text string) *url.URL {
 	return u
 }
 
-// percentDecoded leaves a text such as 100%sure as it is.
+// percentDecoded decodes percent escapes. A text with an invalid escape, such as 100%sure, is
+// returned unchanged.
 func percentDecoded(text string) string {
 	if decoded, err := url.PathUnescape(text); err == nil {
 		return decoded
@@ -110,7 +117,7 @@ func percentDecoded(text string) string {
 	return text
 }
 
-// proxyHasPath is only a warning, since a proxy may serve its own PAC file on the same port.
-const proxyHasPath = "has a path, which is ignored. PAC files and WPAD are not supported: write the proxy's own http://HOST:PORT"
+// proxyPathWarning is only a warning, because a proxy may serve its own PAC file on the same port.
+const proxyPathWarning = "has a path, which is ignored. PAC files and WPAD are not supported: write the proxy's own http://HOST:PORT"
 
-func hasPath(proxy *url.URL) bool { return proxy != nil && len(steps(proxy.Path)) > 0 }
+func hasPath(proxy *url.URL) bool { return proxy != nil && len(pathSegments(proxy.Path)) > 0 }

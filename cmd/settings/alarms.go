@@ -2,20 +2,23 @@ package settings
 
 import "slices"
 
-// AlarmsKey false withholds the connector's alarms that are not about the destination itself.
+// AlarmsKey is the key that, when false, withholds the connector's alarms that are not about the
+// destination itself.
 const AlarmsKey = "Alarms"
 
-// GetsAlarms reports whether the destination is told of faults outside its own pipeline. Clears go wherever AcceptsSelfEvents holds,
-// since an alarm may be older than the key.
+// GetsAlarms reports whether the destination receives alarms about faults outside its own pipeline.
+// Clears depend only on AcceptsSelfEvents, because an alarm may have been sent before the key was
+// set.
 func (d Destination) GetsAlarms() bool { return d.AcceptsSelfEvents() && !d.alarmsOff }
 
-// EarlierPagerWithAlarms names an earlier destination of the entry's type that already pages for the connector's alarms. It is empty
-// if there is none, or if the entry has its own value.
+// EarlierPagerWithAlarms returns the name of an earlier destination of the entry's type that
+// already pages for the connector's alarms. It returns "" if there is none, or if the entry sets
+// Alarms itself.
 func (n *EntryBuilder) EarlierPagerWithAlarms() string {
 	if n.typ.paging != PagesForEveryEvent || n.Has(AlarmsKey) {
 		return ""
 	}
-	c, _ := n.Parse("") // the plan reports the faults
+	c, _ := n.Parse("") // faults are reported when the change is previewed
 	for _, e := range c.Destinations[:max(len(c.Destinations)-1, 0)] {
 		if e.Type == n.typ.name && e.Alarms {
 			return e.Name
@@ -24,7 +27,9 @@ func (n *EntryBuilder) EarlierPagerWithAlarms() string {
 	return ""
 }
 
-// warnOfNoAlarms is no warning of the settings themselves, since the status would show that for as long as a site wants it so.
+// warnOfNoAlarms warns if no destination, or no paging destination, gets the connector's alarms.
+// The parser does not raise this warning, because the status would then show it permanently at a
+// site that wants no alarms.
 func (c *checker) warnOfNoAlarms(s *Cluster) {
 	if s.HasDestination() && !slices.ContainsFunc(s.AllDestinations(), Destination.GetsAlarms) {
 		c.warn("Destinations", `no destination gets the connector's own alarms, so nobody is told of an outage: `+
@@ -44,7 +49,8 @@ const lastPagerRemoved = "this change removes the last destination that is known
 
 func (c *Cluster) hasPager() bool { return slices.ContainsFunc(c.AllDestinations(), Destination.Pages) }
 
-// losesLastPager is false if no destination is left at all, since that has a message of its own.
+// losesLastPager reports whether before has a paging destination and c has none. It is false if c
+// has no destination at all, because that case has its own message.
 func (c *Cluster) losesLastPager(before *Cluster) bool {
 	return before.hasPager() && c.HasDestination() && !c.hasPager()
 }

@@ -7,16 +7,16 @@ import (
 	"scomconnector/publisher/apex"
 )
 
-// TypeApex is Moogsoft's cloud, APEX AIOps Incident Management.
+// TypeApex is the destination type for Moogsoft's cloud service, APEX AIOps Incident Management.
 const TypeApex = "apex-aiops"
 
 func apexType() destinationType {
 	return destinationType{
-		name: TypeApex, product: "APEX AIOps", paging: PagesByRules, shape: apex.Shape, moogsoft: true, remindMinutes: 1440,
+		name: TypeApex, product: "APEX AIOps", paging: PagesByRules, shape: apex.Shape, isMoogsoft: true, remindMinutes: 1440,
 		labels: map[string]string{"Url": "endpoint URL", "ApiKey": "API key"},
-		keys:   func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey(), e.remindKey()) },
+		keys:   func(e *DestinationEntry) []keySpec { return e.addressKeys(e.apiKeyKey(), e.remindKey()) },
 		check: func(e *DestinationEntry, r *reader, path string) {
-			e.required(r, path, "ApiKey", AcceptedSecretForms, !e.ApiKey.IsZero())
+			e.requireKey(r, path, "ApiKey", AcceptedSecretForms, !e.ApiKey.IsZero())
 		},
 		kind: func(e *DestinationEntry, _ string) (publisher.Kind, error) {
 			key, err := e.ApiKey.Resolve()

@@ -9,13 +9,13 @@ import (
 	"scomconnector/publisher/azure"
 )
 
-// TypeAzure is a table in Azure Monitor Logs.
+// TypeAzure is the destination type for a table in Azure Monitor Logs.
 const TypeAzure = "azure-logs"
 
 func azureType() destinationType {
 	return destinationType{
 		name: TypeAzure, product: "Azure Monitor Logs", paging: NeverPages, shape: azure.Shape, certIsForLogon: true, usualSecret: "ClientSecret",
-		keys: (*DestinationEntry).azureKeys, check: (*DestinationEntry).checkAzure, kind: (*DestinationEntry).azure,
+		keys: (*DestinationEntry).azureKeys, check: (*DestinationEntry).checkAzure, kind: (*DestinationEntry).azureKind,
 		labels: map[string]string{
 			"Url": "ingestion endpoint", "RuleId": "immutable ID of the data collection rule", "Stream": "stream name",
 			"TenantId": "Directory (tenant) ID", "ClientId": "Application (client) ID", "ClientSecret": "client secret value",
@@ -23,58 +23,61 @@ func azureType() destinationType {
 	}
 }
 
-func (e *DestinationEntry) azureKeys() []key {
+func (e *DestinationEntry) azureKeys() []keySpec {
 	return e.addressKeys(
-		text("RuleId", &e.RuleId, 100),
-		text("Stream", &e.Stream, 200),
-		text("EventStream", &e.EventStream, 200),
-		text("TenantId", &e.TenantId, 256),
+		textKey("RuleId", &e.RuleId, 100),
+		textKey("Stream", &e.Stream, 200),
+		textKey("EventStream", &e.EventStream, 200),
+		textKey("TenantId", &e.TenantId, 256),
 		e.clientIDKey(), e.clientSecretKey(),
 		e.clientCertKey(),
-		yesNo("ManagedIdentity", &e.ManagedIdentity),
-		link("Authority", &e.Authority),
+		boolKey("ManagedIdentity", &e.ManagedIdentity),
+		linkKey("Authority", &e.Authority),
 	)
 }
 
 var (
-	ruleID     = regexp.MustCompile(`^dcr-[0-9a-fA-F]{32}$`)
-	streamName = regexp.MustCompile(`^Custom-\w+$`)
+	ruleIDPattern     = regexp.MustCompile(`^dcr-[0-9a-fA-F]{32}$`)
+	streamNamePattern = regexp.MustCompile(`^Custom-\w+$`)
 )
 
-// checkAzure checks the rule that takes the rows, and how to log on: in one of three ways.
+// checkAzure checks the data collection rule and its streams, and that exactly one of the three
+// logon methods is configured.
 func (e *DestinationEntry) checkAzure(r *reader, path string) {
-	e.required(r, path, "RuleId", "dcr- and 32 digits", e.RuleId != "")
-	e.required(r, path, "Stream", "a name such as Custom-ScomAlerts", e.Stream != "")
-	if e.RuleId != "" && !ruleID.MatchString(e.RuleId) {
-		r.fault(path+".RuleId", "dcr- and 32 digits", "%q is not the immutableId of a data collection rule, which is not its name", ClipRedacted(e.RuleId))
+	e.requireKey(r, path, "RuleId", "dcr- and 32 digits", e.RuleId != "")
+	e.requireKey(r, path, "Stream", "a name such as Custom-ScomAlerts", e.Stream != "")
+	if e.RuleId != "" && !ruleIDPattern.MatchString(e.RuleId) {
+		r.addFault(path+".RuleId", "dcr- and 32 digits", "%q is not the immutableId of a data collection rule, which is not its name", ClipRedacted(e.RuleId))
 	}
 	for key, name := range map[string]string{"Stream": e.Stream, "EventStream": e.EventStream} {
-		if name != "" && !streamName.MatchString(name) {
-			r.fault(path+"."+key, "a name such as Custom-ScomAlerts", "%q is not the name of a stream in a data collection rule", ClipRedacted(name))
+		if name != "" && !streamNamePattern.MatchString(name) {
+			r.addFault(path+"."+key, "a name such as Custom-ScomAlerts", "%q is not the name of a stream in a data collection rule", ClipRedacted(name))
 		}
 	}
+
 	for key, link := range map[string]string{"Url": e.Url, "Authority": e.Authority} {
 		if strings.HasPrefix(link, "http://") {
-			r.fault(path+"."+key, "an address that begins with https://", "begins with http://, which Azure does not accept")
+			r.addFault(path+"."+key, "an address that begins with https://", "begins with http://, which Azure does not accept")
 		}
 	}
-	ways := 0
-	for _, is := range []bool{!e.ClientSecret.IsZero(), e.ClientCertFile != "", e.ManagedIdentity} {
-		if is {
-			ways++
+
+	logonMethods := 0
+	for _, configured := range []bool{!e.ClientSecret.IsZero(), e.ClientCertFile != "", e.ManagedIdentity} {
+		if configured {
+			logonMethods++
 		}
 	}
 	switch {
-	case r.faulted(path + ".ClientSecret"):
-	case ways != 1:
-		r.fault(path, "", "needs exactly one of ClientSecret, ClientCertFile and ManagedIdentity")
+	case r.hasFault(path + ".ClientSecret"):
+	case logonMethods != 1:
+		r.addFault(path, "", "needs exactly one of ClientSecret, ClientCertFile and ManagedIdentity")
 	case !e.ManagedIdentity:
-		e.required(r, path, "TenantId", "the tenant's id or one of its domains", e.TenantId != "")
-		e.required(r, path, "ClientId", "the application's id", e.ClientId != "")
+		e.requireKey(r, path, "TenantId", "the tenant's id or one of its domains", e.TenantId != "")
+		e.requireKey(r, path, "ClientId", "the application's id", e.ClientId != "")
 	}
 }
 
-func (e *DestinationEntry) azure(stream string) (publisher.Kind, error) {
+func (e *DestinationEntry) azureKind(stream string) (publisher.Kind, error) {
 	table := e.Stream
 	if stream == StreamEvents {
 		table = e.EventStream

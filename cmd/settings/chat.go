@@ -10,7 +10,7 @@ import (
 	"scomconnector/publisher/chat"
 )
 
-// The types of chats. The address of each is its key.
+// The destination types for chats. A chat's address is also its secret.
 const (
 	TypeSlack = "slack" // an incoming webhook
 	TypeTeams = "teams" // a workflow
@@ -18,7 +18,7 @@ const (
 
 func slackType() destinationType {
 	t := chatType(TypeSlack, "Slack", "webhook URL", chat.Slack, 60)
-	t.url = "https://hooks.slack.com"
+	t.defaultURL = "https://hooks.slack.com"
 	t.kind = func(e *DestinationEntry, _ string) (publisher.Kind, error) {
 		if e.postsTo(slackWorkflow) {
 			return chat.SlackWorkflow, nil
@@ -28,7 +28,8 @@ func slackType() destinationType {
 	return t
 }
 
-// teamsType keeps to the 25 cards in five minutes of the bot that posts them. The workflow itself would take more, and lose them.
+// teamsType limits the rate to 25 cards in five minutes, which is the limit of the bot that posts
+// them. The workflow itself would accept more cards, and lose them.
 func teamsType() destinationType { return chatType(TypeTeams, "Teams", "workflow URL", chat.Teams, 5) }
 
 func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute int) destinationType {
@@ -38,7 +39,7 @@ func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute
 		sending:       SendPolicy{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
 		lifeCycle:     chat.LifeCycle,
 		remindMinutes: 60,
-		keys:          func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey(), e.remindKey()) },
+		keys:          func(e *DestinationEntry) []keySpec { return e.addressKeys(e.urlSecretKey(), e.remindKey()) },
 		check:         (*DestinationEntry).checkChat,
 		checkSecrets:  (*DestinationEntry).checkChatAddress,
 		kind:          func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },
@@ -46,34 +47,38 @@ func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute
 	}
 }
 
-// checkChat lets a site's own relay do without a secret.
+// checkChat checks that the secret part of the address is in UrlSecret. A site's own relay may have
+// no secret.
 func (e *DestinationEntry) checkChat(r *reader, path string) {
 	u, err := url.Parse(e.Url)
 	switch {
 	case err != nil:
-	case slices.Contains(keyedByPath, u.Hostname()) && len(steps(u.Path)) > 2:
-		r.fault(path+".Url", "", "has the key in its path, and would be shown on the pages and in the log: give the whole address in UrlSecret instead")
-	case slices.Contains(keyedByPath, u.Hostname()), len(steps(u.Path)) == 0:
-		e.required(r, path, "UrlSecret", AcceptedSecretForms, !e.UrlSecret.IsZero())
+	case slices.Contains(secretPathHosts, u.Hostname()) && len(pathSegments(u.Path)) > 2:
+		r.addFault(path+".Url", "", "has the key in its path, and would be shown on the pages and in the log: give the whole address in UrlSecret instead")
+	case slices.Contains(secretPathHosts, u.Hostname()), len(pathSegments(u.Path)) == 0:
+		e.requireKey(r, path, "UrlSecret", AcceptedSecretForms, !e.UrlSecret.IsZero())
 	case e.UrlSecret.IsZero():
 		r.warn(path+".Url", "is shown on the pages and in the log: if it holds a key, give that part in UrlSecret")
 	}
 }
 
-// Addresses that people take for the right kind, as host and path.
+// These patterns match the host and path of addresses that are easily mistaken for the supported
+// kind.
 var (
 	slackWorkflow  = regexp.MustCompile(`(?i)^hooks\.slack(-gov)?\.com/(triggers|workflows)/`)
 	teamsConnector = regexp.MustCompile(`(?i)^([^/]+\.webhook|outlook)\.office(365)?\.com/`)
 )
 
-// postsTo is false for an address that cannot be read, which is reported elsewhere.
-func (e *DestinationEntry) postsTo(address *regexp.Regexp) bool {
+// postsTo reports whether the entry's full address matches the pattern. It is false for an address
+// that cannot be read, which is reported elsewhere.
+func (e *DestinationEntry) postsTo(pattern *regexp.Regexp) bool {
 	secret, _ := e.UrlSecret.Resolve()
 	u, err := publisher.EndpointConfig{URL: e.Url, URLSecret: secret}.Target()
-	return err == nil && address.MatchString(u.Hostname()+u.Path)
+	return err == nil && pattern.MatchString(u.Hostname()+u.Path)
 }
 
-// checkChatAddress only warns, since these addresses can work.
+// checkChatAddress warns of a Slack workflow or an Office 365 connector. These are not faults,
+// because such addresses can work.
 func (e *DestinationEntry) checkChatAddress(c *checker, path string) {
 	switch {
 	case e.postsTo(slackWorkflow):

@@ -183,9 +183,9 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 		},
 			"warning: SCOMConnectorConfig.json:6: MoogServers[0].Password: pw2 holds a character that is not UTF-8, such as ß or é saved as ANSI: save it as UTF-8; until then its bytes are sent unchanged, and only a server with the same code page accepts them", ""},
 		{"a PAC file", func(b *bench) { b.clusterKeys(`"reader"`, `"reader", "ProxyUrl": "http://wpad/proxy.pac"`) },
-			"warning: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: " + proxyHasPath, ""},
+			"warning: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: " + proxyPathWarning, ""},
 		{"a PAC file in a secret", func(b *bench) { b.clusterKeys(`"reader"`, `"reader", "ProxyUrl": "plain:http://u:p@wpad/wpad.dat"`) },
-			"warning: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: " + proxyHasPath, ""},
+			"warning: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: " + proxyPathWarning, ""},
 		{"a proxy without a scheme", func(b *bench) { b.clusterKeys(`"reader"`, `"reader", "ProxyUrl": "plain:proxy:3128"`) },
 			"error: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: is not a reference to a proxy's address: http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT", ""},
 		{"a certificate that is cut off", func(b *bench) {
@@ -441,7 +441,7 @@ func TestFoldersThatAreNotWhatTheySeem(t *testing.T) {
 		{"windows", "ClaimDir", `Z:\claims`, "is on drive Z:"},
 		{"windows", "ClaimDir", "", ""},
 	} {
-		if got := misplaced(c.system, c.key, c.path); !strings.Contains(got, c.want) || got != "" && c.want == "" {
+		if got := pathProblem(c.system, c.key, c.path); !strings.Contains(got, c.want) || got != "" && c.want == "" {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}
@@ -457,8 +457,8 @@ func TestAClaimDirOnAnOwnDisk(t *testing.T) {
 	n := &Node{ClusterAddress: "scomc1:8086", ClaimDir: b.dir, Members: []cluster.Member{{ClusterAddress: "scomc1:8086"}, {ClusterAddress: "scomc2:8086"}}}
 	for _, want := range []int{1, 0} {
 		var r Report
-		c := &checker{report: &r, line: func(string) int { return 0 }}
-		c.claimDir(n)
+		c := &checker{report: &r, lineOfKey: func(string) int { return 0 }}
+		c.checkClaimDir(n)
 		if len(r.Faults) != want {
 			t.Errorf("got %v, want %d faults", r.Faults, want)
 		}

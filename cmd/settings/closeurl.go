@@ -11,18 +11,19 @@ import (
 )
 
 const (
-	// closeURLNone is the CloseUrl of a receiver that can only create.
+	// closeURLNone is the value of CloseUrl for a receiver that can create alerts but not close
+	// them.
 	closeURLNone     = "none"
 	maxCloseURLBytes = 2048
 )
 
-func (e *DestinationEntry) closeURLKey() key {
+func (e *DestinationEntry) closeURLKey() keySpec {
 	const accepted = "none, or an address in which {FIELD} stands for a field of Mapping"
-	return worded("CloseUrl", accepted, &e.CloseUrl, parseCloseURLValue).matching(`|[Nn][Oo][Nn][Ee]|[hH][tT][tT][pP][sS]?://[^?#@/{}][^#]*`)
+	return parsedKey("CloseUrl", accepted, &e.CloseUrl, parseCloseURLValue).matching(`|[Nn][Oo][Nn][Ee]|[hH][tT][tT][pP][sS]?://[^?#@/{}][^#]*`)
 }
 
-// parseCloseURLValue returns the value to store, and what is wrong with the text.
-func parseCloseURLValue(text string) (value, fault string) {
+// parseCloseURLValue returns the value to store, or the problem with the text.
+func parseCloseURLValue(text string) (value, problem string) {
 	switch {
 	case text == "":
 		return "", ""
@@ -54,48 +55,48 @@ func (e *DestinationEntry) checkCloseURL(r *reader, path string) {
 	}
 	key := path + ".CloseUrl"
 	if !e.UrlSecret.IsZero() {
-		r.fault(key, "", "cannot be used with UrlSecret, since it would lack the secret part of the address: give the key in Headers or BodySecrets")
+		r.addFault(key, "", "cannot be used with UrlSecret, since it would lack the secret part of the address: give the key in Headers or BodySecrets")
 	}
 	if e.Url != "" && !closeURL.HasSameServer(e.Url) {
-		r.fault(key, "", "must have the scheme, host and port of Url, since it gets the same credentials")
+		r.addFault(key, "", "must have the scheme, host and port of Url, since it gets the same credentials")
 	}
-	if e.Body != publisher.BodyObject && !r.faulted(path+".Body") {
-		r.fault(key, "", `needs one event in each request: set "Body": "object"`)
+	if e.Body != publisher.BodyObject && !r.hasFault(path+".Body") {
+		r.addFault(key, "", `needs one event in each request: set "Body": "object"`)
 	}
-	if !slices.Contains(e.Streams, StreamAlerts) && !r.faulted(path+".Streams") {
-		r.fault(key, "", "needs alerts in Streams, since SCOM's events have no closes")
+	if !slices.Contains(e.Streams, StreamAlerts) && !r.hasFault(path+".Streams") {
+		r.addFault(key, "", "needs alerts in Streams, since SCOM's events have no closes")
 	}
 
-	if r.faulted(path + ".Mapping") {
+	if r.hasFault(path + ".Mapping") {
 		return
 	}
 	if len(e.Mapping) == 0 {
-		r.fault(key, "", "needs a Mapping in this entry, which lists the fields of the body")
+		r.addFault(key, "", "needs a Mapping in this entry, which lists the fields of the body")
 		return
 	}
 	for _, field := range closeURL.Fields() {
 		if _, isMapped := e.Mapping[field]; !isMapped {
 			mapped := strings.Join(slices.Sorted(maps.Keys(e.Mapping)), ", ")
-			r.fault(key, ClipRedacted(mapped), "has the field {%s}, which is not in this entry's Mapping", ClipRedacted(field))
+			r.addFault(key, ClipRedacted(mapped), "has the field {%s}, which is not in this entry's Mapping", ClipRedacted(field))
 			return
 		}
 	}
 }
 
-// closing says how the entry's alerts are closed.
-func (e *DestinationEntry) closing() normalise.CloseConfig {
+// closeConfig returns how the entry's alerts are closed.
+func (e *DestinationEntry) closeConfig() normalise.CloseConfig {
 	if closeURL := e.closeURL(); closeURL != nil {
 		return normalise.CloseConfig{KeyFields: closeURL.Fields()}
 	}
 	return normalise.CloseConfig{NoCloses: e.CloseUrl == closeURLNone}
 }
 
-// Closing says how the destination's alerts are closed. SCOM's events have no closes.
+// Closing returns how the destination's alerts are closed. SCOM's events have no closes.
 func (d Destination) Closing() normalise.CloseConfig {
 	if d.entry == nil || d.Stream == StreamEvents {
 		return normalise.CloseConfig{}
 	}
-	return d.entry.closing()
+	return d.entry.closeConfig()
 }
 
 // HasCloseURL reports whether closes and test events go to an address of their own.

@@ -10,12 +10,14 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// Cluster is SCOMConnectorConfig.json: what all nodes share. Its fields have the names of the keys,
-// which include those of Moogsoft's connector.
+// Cluster holds the content of SCOMConnectorConfig.json, the settings that all nodes share. Its
+// fields are named after the keys, which include the keys of Moogsoft's own connector.
+// docs/settings.md describes each key.
 type Cluster struct {
 	ScomServers []ScomServer // by priority, 1 first
 	MoogServers []MoogServer // in the file's order, including those without an address
-	// Destinations are those of other kinds, and what single ones are sent; AllDestinations has all.
+	// Destinations holds the destinations that are not LAMs, and the per-destination settings of
+	// LAMs. AllDestinations returns the complete list.
 	Destinations []DestinationEntry
 	MuteWindows  []MuteWindow
 
@@ -24,25 +26,26 @@ type Cluster struct {
 	MinPollCycleTime     time.Duration
 	IsActiveEventPolling bool
 	EventPollCycleTime   time.Duration
-	EventStart           string            // where a new position of events begins, in place of FirstStart; see EventLookback
-	EventFilter          string            // as Filter, about events
-	EventMapping         map[string]string // as Mapping, about events
+	EventStart           string            // time from which events are first read, overriding FirstStart; see EventLookback
+	EventFilter          string            // like Filter, for SCOM's events
+	EventMapping         map[string]string // like Mapping, for SCOM's events
 	LowerTimeoutBound    time.Duration
 	UpperTimeoutBound    time.Duration
 	AmountOfTimeouts     int // -1: no limit
 	OutageAlertAfter     time.Duration
 	MaxPollRetryAttempt  int
-	QuickLogonRetry      bool // false: no password gets the mark "has worked"
+	QuickLogonRetry      bool // if false, no password is remembered as known to work
 	WinAuthOverride      bool
 	AuthTokenRequired    bool
 	AuthTokenCode        Secret
 	MaxPayloadSizeInMB   float64 // see MaxPayloadBytes
 
-	PollCriteriaDateFormat string // shown, never used
+	PollCriteriaDateFormat string // displayed, but has no effect
 	CriteriaDateForm       string // "iso", "space"
-	SdkLanguage            string // of names that come through SCOM's SDK
+	SdkLanguage            string // language of the names that SCOM's SDK returns
 
-	// Only shown, apart from ConnectorName, which also names the cluster in our own events.
+	// These keys are only displayed, except ConnectorName, which also names the cluster in the
+	// connector's own events.
 	ConnectorName        string
 	ConnectorDescription string
 	ConnectorDisplayName string
@@ -54,7 +57,7 @@ type Cluster struct {
 
 	ConnectorUrl          string        // no trailing slash; empty: the leader's AdvertiseUrl
 	WebConsoleUrl         string        // no trailing slash; empty: see WebConsoleLink
-	ManagementGroup       string        // empty: asked of SCOM
+	ManagementGroup       string        // if empty, it is queried from SCOM
 	OverlapSeconds        time.Duration //nolint:staticcheck // named as the key
 	SettleSeconds         time.Duration //nolint:staticcheck // named as the key
 	FirstStart            string        // "open", "now"
@@ -64,7 +67,7 @@ type Cluster struct {
 	Filter                string
 	GlobalFilter          string // applies to every destination's alerts, in addition to its Filter
 	Mapping               map[string]string
-	SeverityMap           map[string]int // only what the file sets; the rest is normalise's default
+	SeverityMap           map[string]int // only the file's entries; package normalise has the defaults
 	SendRepeatCounts      bool
 	SendOwnChanges        bool
 	CallbackActions       map[string]int // defaults included
@@ -84,32 +87,36 @@ type Cluster struct {
 	dependencies []Dependency
 }
 
-// ScomServer is one SCOM web console, or a management server that is asked through SCOM's SDK.
+// ScomServer is a SCOM web console, or a management server that is queried through SCOM's SDK.
 type ScomServer struct {
-	ScomAddressHost      string // as written: HOST, HOST:PORT, or with http:// before it
-	Api                  string // "rest", "sdk"
-	Domain               string
-	UserId               string
-	Password             Secret
-	Guid                 string
-	Priority             int    // 1 is first; servers without one come last
-	Url                  string // the web console's base URL without trailing slash; derived if the file has none; sdk://HOST with Api sdk
+	ScomAddressHost string // as written: HOST, HOST:PORT, or with http:// before it
+	Api             string // "rest", "sdk"
+	Domain          string
+	UserId          string
+	Password        Secret
+	Guid            string
+	Priority        int // 1 is first; servers without one come last
+	// Url is the web console's base URL, without a trailing slash. If the file has none, it is
+	// derived from ScomAddressHost. With Api sdk it is sdk://HOST.
+	Url                  string
 	Auth                 string // "network", "windows", "kerberos"
 	KeytabFile           string
 	Krb5ConfFile         string
 	ServicePrincipalName string
-	LoginForm            string // replaces "(Network)" before the first colon; with Auth windows, it has the password sent
-	CaFile               string
-	InsecureSkipVerify   bool
-	ProxyUrl             Secret // an address, or a reference to one that contains a password
+	// LoginForm replaces "(Network)" before the first colon of the logon text. With Auth windows,
+	// setting it causes the password to be sent.
+	LoginForm          string
+	CaFile             string
+	InsecureSkipVerify bool
+	ProxyUrl           Secret // an address, or a reference to one that contains a password
 
-	// Name is the name that people see: the ScomAddressHost without scheme, or Url's host.
+	// Name is the display name: ScomAddressHost without its scheme, or else the host of Url.
 	Name string
 
-	index int // in the file
+	index int // position in the file, before sorting by priority
 }
 
-// MoogServer is one LAM.
+// MoogServer is one LAM, Moogsoft's receiver of events.
 type MoogServer struct {
 	MoogUrl            string
 	MoogIp             string
@@ -122,8 +129,8 @@ type MoogServer struct {
 	ProxyPassword      Secret
 	MoogProxyIP        string
 	MoogProxyPort      int
-	Url                string // shown, never used
-	IsConnected        bool   // shown, never used
+	Url                string // displayed, but has no effect
+	IsConnected        bool   // displayed, but has no effect
 	Destination        string
 	PreviousName       string
 	Username           string
@@ -131,25 +138,25 @@ type MoogServer struct {
 	ClientCertFile     string
 	ClientKeyFile      string
 
-	// Address is where events are posted; empty: this LAM is ignored.
+	// Address is the URL to which events are posted. A LAM without an address is ignored.
 	Address string
-	// Proxy is HOST:PORT of the proxy, empty without one.
+	// Proxy is the proxy's HOST:PORT, or empty if there is no proxy.
 	Proxy string
-	// Name is the name that people see: MoogAddressDisplay, or the Address.
+	// Name is the display name: MoogAddressDisplay, or else Address.
 	Name string
 }
 
-// Options is what the meaning of the cluster's file depends on, apart from its text.
+// Options holds the context that is needed to interpret the cluster's file.
 type Options struct {
-	Dir  string // where relative paths start: node.json's folder
-	GOOS string // empty: this machine's
+	Dir  string // node.json's folder, the base of relative paths
+	GOOS string // if empty, this machine's operating system
 }
 
-// MaxLookback is the limit of InitialLookback: by
-// default SCOM deletes resolved alerts after this time.
+// MaxLookback is the upper limit of InitialLookback. By default, SCOM deletes resolved alerts after
+// this time.
 const MaxLookback = 168 * time.Hour
 
-// ClusterDefaults is the one place for SCOMConnectorConfig.json's defaults.
+// ClusterDefaults returns the default values of SCOMConnectorConfig.json.
 func ClusterDefaults() Cluster {
 	return Cluster{
 		IsActiveAlertPolling:  true,
@@ -183,121 +190,122 @@ func ClusterDefaults() Cluster {
 	}
 }
 
-// table has one row for each key of SCOMConnectorConfig.json.
-func (c *Cluster) table() []key {
+// table returns the specification of each key of SCOMConnectorConfig.json, bound to the fields of
+// c.
+func (c *Cluster) table() []keySpec {
 	const day = 24 * time.Hour
-	return []key{
-		list("ScomServers", &c.ScomServers, 1, 16, scomTable).must(),
-		list("MoogServers", &c.MoogServers, 0, 32, moogTable),
-		list("Destinations", &c.Destinations, 0, 32, destinationTable),
-		list("MuteWindows", &c.MuteWindows, 0, maxMuteWindows, muteWindowTable),
-		yesNo("IsActiveAlertPolling", &c.IsActiveAlertPolling),
-		span("AlertPollCycleTime", &c.AlertPollCycleTime, time.Second, time.Second, time.Hour),
-		span("MinPollCycleTime", &c.MinPollCycleTime, time.Second, time.Second/2, time.Hour),
-		yesNo("IsActiveEventPolling", &c.IsActiveEventPolling),
-		span("EventPollCycleTime", &c.EventPollCycleTime, time.Second, time.Second, time.Hour),
-		worded("EventStart", "a time such as 2026-01-02T03:04:05Z", &c.EventStart, eventStart),
-		lines("EventFilter", &c.EventFilter, normalise.MaxExpressionBytes),
-		texts("EventMapping", &c.EventMapping),
-		span("LowerTimeoutBound", &c.LowerTimeoutBound, time.Second, time.Second/10, day),
-		span("UpperTimeoutBound", &c.UpperTimeoutBound, time.Second, time.Second/10, day),
-		whole("AmountOfTimeouts", &c.AmountOfTimeouts, 1, 1_000_000).or(-1, "-1 for no limit"),
-		span("OutageAlertAfter", &c.OutageAlertAfter, time.Second, 10*time.Second, day),
-		whole("MaxPollRetryAttempt", &c.MaxPollRetryAttempt, 1, 100),
-		yesNo("QuickLogonRetry", &c.QuickLogonRetry),
-		yesNo("WinAuthOverride", &c.WinAuthOverride),
-		yesNo("AuthTokenRequired", &c.AuthTokenRequired),
-		secret("AuthTokenCode", &c.AuthTokenCode),
-		decimal("MaxPayloadSizeInMB", &c.MaxPayloadSizeInMB, 0.01, 100),
-		text("PollCriteriaDateFormat", &c.PollCriteriaDateFormat, 200),
-		choice("CriteriaDateForm", &c.CriteriaDateForm, "iso", "space"),
-		language("SdkLanguage", &c.SdkLanguage),
-		identity("ConnectorName", &c.ConnectorName, 200),
-		lines("ConnectorDescription", &c.ConnectorDescription, 1000),
-		text("ConnectorDisplayName", &c.ConnectorDisplayName, 200),
-		text("HAServiceName", &c.HAServiceName, 200),
-		text("Version", &c.Version, 200),
-		yesNo("IsPrimary", &c.IsPrimary),
-		text("SCOMConnectorRestUrl", &c.SCOMConnectorRestUrl, 1000),
-		text("SiblingConnectorUrl", &c.SiblingConnectorUrl, 1000),
-		link("ConnectorUrl", &c.ConnectorUrl),
-		link("WebConsoleUrl", &c.WebConsoleUrl),
-		identity("ManagementGroup", &c.ManagementGroup, 256),
-		span("OverlapSeconds", &c.OverlapSeconds, time.Second, time.Second, time.Hour),
-		span("SettleSeconds", &c.SettleSeconds, time.Second, 0, time.Hour),
-		choice("FirstStart", &c.FirstStart, "open", "now"),
-		span("InitialLookback", &c.InitialLookback, time.Second, 0, MaxLookback),
-		whole("MaxBatchEvents", &c.MaxBatchEvents, 1, 10_000),
-		span("ReconcileMinutes", &c.ReconcileMinutes, time.Minute, 0, day),
-		lines("Filter", &c.Filter, normalise.MaxExpressionBytes),
-		lines(normalise.GlobalFilterKey, &c.GlobalFilter, normalise.MaxExpressionBytes),
-		texts("Mapping", &c.Mapping),
-		numbers("SeverityMap", &c.SeverityMap, 0, 5, normalise.SeverityKeys()...),
-		numbers("CallbackActions", &c.CallbackActions, 0, 255),
-		yesNo("SendRepeatCounts", &c.SendRepeatCounts),
-		yesNo("SendOwnChanges", &c.SendOwnChanges),
-		choice("CloseUnhealthyMonitor", &c.CloseUnhealthyMonitor, "report", "reset"),
-		span("CloseWaitSeconds", &c.CloseWaitSeconds, time.Second, 0, 30*time.Second),
-		choice("CloseUnknownIds", &c.CloseUnknownIds, "accept", "refuse"),
-		whole("OutboxMaxEntries", &c.OutboxMaxEntries, 1, 1_000_000),
-		whole("OutboxMaxMB", &c.OutboxMaxMB, 1, 1024),
-		span("HeartbeatSeconds", &c.HeartbeatSeconds, time.Second, 10*time.Second, time.Hour).or(0, "0 for off"),
-		choice("Failback", &c.Failback, "auto", "manual"),
-		span("FailbackDelay", &c.FailbackDelay, time.Second, 0, day),
+	return []keySpec{
+		objectListKey("ScomServers", &c.ScomServers, 1, 16, scomTable).asRequired(),
+		objectListKey("MoogServers", &c.MoogServers, 0, 32, moogTable),
+		objectListKey("Destinations", &c.Destinations, 0, 32, destinationTable),
+		objectListKey("MuteWindows", &c.MuteWindows, 0, maxMuteWindows, muteWindowTable),
+		boolKey("IsActiveAlertPolling", &c.IsActiveAlertPolling),
+		durationKey("AlertPollCycleTime", &c.AlertPollCycleTime, time.Second, time.Second, time.Hour),
+		durationKey("MinPollCycleTime", &c.MinPollCycleTime, time.Second, time.Second/2, time.Hour),
+		boolKey("IsActiveEventPolling", &c.IsActiveEventPolling),
+		durationKey("EventPollCycleTime", &c.EventPollCycleTime, time.Second, time.Second, time.Hour),
+		parsedKey("EventStart", "a time such as 2026-01-02T03:04:05Z", &c.EventStart, parseEventStart),
+		multilineKey("EventFilter", &c.EventFilter, normalise.MaxExpressionBytes),
+		expressionMapKey("EventMapping", &c.EventMapping),
+		durationKey("LowerTimeoutBound", &c.LowerTimeoutBound, time.Second, time.Second/10, day),
+		durationKey("UpperTimeoutBound", &c.UpperTimeoutBound, time.Second, time.Second/10, day),
+		intKey("AmountOfTimeouts", &c.AmountOfTimeouts, 1, 1_000_000).orValue(-1, "-1 for no limit"),
+		durationKey("OutageAlertAfter", &c.OutageAlertAfter, time.Second, 10*time.Second, day),
+		intKey("MaxPollRetryAttempt", &c.MaxPollRetryAttempt, 1, 100),
+		boolKey("QuickLogonRetry", &c.QuickLogonRetry),
+		boolKey("WinAuthOverride", &c.WinAuthOverride),
+		boolKey("AuthTokenRequired", &c.AuthTokenRequired),
+		secretKey("AuthTokenCode", &c.AuthTokenCode),
+		floatKey("MaxPayloadSizeInMB", &c.MaxPayloadSizeInMB, 0.01, 100),
+		textKey("PollCriteriaDateFormat", &c.PollCriteriaDateFormat, 200),
+		choiceKey("CriteriaDateForm", &c.CriteriaDateForm, "iso", "space"),
+		languageKey("SdkLanguage", &c.SdkLanguage),
+		identityKey("ConnectorName", &c.ConnectorName, 200),
+		multilineKey("ConnectorDescription", &c.ConnectorDescription, 1000),
+		textKey("ConnectorDisplayName", &c.ConnectorDisplayName, 200),
+		textKey("HAServiceName", &c.HAServiceName, 200),
+		textKey("Version", &c.Version, 200),
+		boolKey("IsPrimary", &c.IsPrimary),
+		textKey("SCOMConnectorRestUrl", &c.SCOMConnectorRestUrl, 1000),
+		textKey("SiblingConnectorUrl", &c.SiblingConnectorUrl, 1000),
+		linkKey("ConnectorUrl", &c.ConnectorUrl),
+		linkKey("WebConsoleUrl", &c.WebConsoleUrl),
+		identityKey("ManagementGroup", &c.ManagementGroup, 256),
+		durationKey("OverlapSeconds", &c.OverlapSeconds, time.Second, time.Second, time.Hour),
+		durationKey("SettleSeconds", &c.SettleSeconds, time.Second, 0, time.Hour),
+		choiceKey("FirstStart", &c.FirstStart, "open", "now"),
+		durationKey("InitialLookback", &c.InitialLookback, time.Second, 0, MaxLookback),
+		intKey("MaxBatchEvents", &c.MaxBatchEvents, 1, 10_000),
+		durationKey("ReconcileMinutes", &c.ReconcileMinutes, time.Minute, 0, day),
+		multilineKey("Filter", &c.Filter, normalise.MaxExpressionBytes),
+		multilineKey(normalise.GlobalFilterKey, &c.GlobalFilter, normalise.MaxExpressionBytes),
+		expressionMapKey("Mapping", &c.Mapping),
+		intMapKey("SeverityMap", &c.SeverityMap, 0, 5, normalise.SeverityKeys()...),
+		intMapKey("CallbackActions", &c.CallbackActions, 0, 255),
+		boolKey("SendRepeatCounts", &c.SendRepeatCounts),
+		boolKey("SendOwnChanges", &c.SendOwnChanges),
+		choiceKey("CloseUnhealthyMonitor", &c.CloseUnhealthyMonitor, "report", "reset"),
+		durationKey("CloseWaitSeconds", &c.CloseWaitSeconds, time.Second, 0, 30*time.Second),
+		choiceKey("CloseUnknownIds", &c.CloseUnknownIds, "accept", "refuse"),
+		intKey("OutboxMaxEntries", &c.OutboxMaxEntries, 1, 1_000_000),
+		intKey("OutboxMaxMB", &c.OutboxMaxMB, 1, 1024),
+		durationKey("HeartbeatSeconds", &c.HeartbeatSeconds, time.Second, 10*time.Second, time.Hour).orValue(0, "0 for off"),
+		choiceKey("Failback", &c.Failback, "auto", "manual"),
+		durationKey("FailbackDelay", &c.FailbackDelay, time.Second, 0, day),
 	}
 }
 
-func scomTable(s *ScomServer) []key {
+func scomTable(s *ScomServer) []keySpec {
 	s.Auth = "network"
 	s.Api = apiREST
-	return []key{
-		text("ScomAddressHost", &s.ScomAddressHost, 300),
-		choice("Api", &s.Api, apiREST, apiSDK),
-		text("Domain", &s.Domain, 256),
-		text("UserId", &s.UserId, 256),
-		secret("Password", &s.Password),
-		text("Guid", &s.Guid, 64),
-		whole("Priority", &s.Priority, 1, 1000).or(0, "0 for last"),
-		link("Url", &s.Url),
-		choice("Auth", &s.Auth, "network", "windows", "kerberos"),
-		file("KeytabFile", &s.KeytabFile),
-		file("Krb5ConfFile", &s.Krb5ConfFile),
-		text("ServicePrincipalName", &s.ServicePrincipalName, 300),
-		text("LoginForm", &s.LoginForm, 64),
-		file("CaFile", &s.CaFile),
-		yesNo("InsecureSkipVerify", &s.InsecureSkipVerify),
-		secretLink("ProxyUrl", &s.ProxyUrl),
+	return []keySpec{
+		textKey("ScomAddressHost", &s.ScomAddressHost, 300),
+		choiceKey("Api", &s.Api, apiREST, apiSDK),
+		textKey("Domain", &s.Domain, 256),
+		textKey("UserId", &s.UserId, 256),
+		secretKey("Password", &s.Password),
+		textKey("Guid", &s.Guid, 64),
+		intKey("Priority", &s.Priority, 1, 1000).orValue(0, "0 for last"),
+		linkKey("Url", &s.Url),
+		choiceKey("Auth", &s.Auth, "network", "windows", "kerberos"),
+		pathKey("KeytabFile", &s.KeytabFile),
+		pathKey("Krb5ConfFile", &s.Krb5ConfFile),
+		textKey("ServicePrincipalName", &s.ServicePrincipalName, 300),
+		textKey("LoginForm", &s.LoginForm, 64),
+		pathKey("CaFile", &s.CaFile),
+		boolKey("InsecureSkipVerify", &s.InsecureSkipVerify),
+		secretLinkKey("ProxyUrl", &s.ProxyUrl),
 	}
 }
 
-func moogTable(m *MoogServer) []key {
+func moogTable(m *MoogServer) []keySpec {
 	m.IsSslEnabled = true
 	m.Destination = defaultDestination
-	return []key{
-		link("MoogUrl", &m.MoogUrl),
-		text("MoogIp", &m.MoogIp, 300),
-		port("MoogPort", &m.MoogPort),
-		text("MoogAddressDisplay", &m.MoogAddressDisplay, 1000),
-		file("MoogPublicKey", &m.MoogPublicKey),
-		yesNo("IsSslEnabled", &m.IsSslEnabled),
-		yesNo("IsProxyRequired", &m.IsProxyRequired),
-		text("ProxyUsername", &m.ProxyUsername, 256),
-		secret("ProxyPassword", &m.ProxyPassword),
-		text("MoogProxyIP", &m.MoogProxyIP, 300),
-		port("MoogProxyPort", &m.MoogProxyPort),
-		text("Url", &m.Url, 1000),
-		yesNo("IsConnected", &m.IsConnected),
-		name("Destination", &m.Destination),
-		name("PreviousName", &m.PreviousName),
-		text("Username", &m.Username, 256),
-		secret("Password", &m.Password),
-		file("ClientCertFile", &m.ClientCertFile),
-		file("ClientKeyFile", &m.ClientKeyFile),
+	return []keySpec{
+		linkKey("MoogUrl", &m.MoogUrl),
+		textKey("MoogIp", &m.MoogIp, 300),
+		portKey("MoogPort", &m.MoogPort),
+		textKey("MoogAddressDisplay", &m.MoogAddressDisplay, 1000),
+		pathKey("MoogPublicKey", &m.MoogPublicKey),
+		boolKey("IsSslEnabled", &m.IsSslEnabled),
+		boolKey("IsProxyRequired", &m.IsProxyRequired),
+		textKey("ProxyUsername", &m.ProxyUsername, 256),
+		secretKey("ProxyPassword", &m.ProxyPassword),
+		textKey("MoogProxyIP", &m.MoogProxyIP, 300),
+		portKey("MoogProxyPort", &m.MoogProxyPort),
+		textKey("Url", &m.Url, 1000),
+		boolKey("IsConnected", &m.IsConnected),
+		nameKey("Destination", &m.Destination),
+		nameKey("PreviousName", &m.PreviousName),
+		textKey("Username", &m.Username, 256),
+		secretKey("Password", &m.Password),
+		pathKey("ClientCertFile", &m.ClientCertFile),
+		pathKey("ClientKeyFile", &m.ClientKeyFile),
 	}
 }
 
-// ParseCluster reads the text of a SCOMConnectorConfig.json, from a file or from the replicated
-// state. The name is for messages. It reads no other files, but compiles the expressions.
+// ParseCluster parses the text of a SCOMConnectorConfig.json, from a file or from the replicated
+// state. name is used in messages. It compiles the expressions, but reads no other files.
 func ParseCluster(name string, text []byte, opts Options) (*Cluster, Faults) {
 	opts.GOOS = cmp.Or(opts.GOOS, runtime.GOOS)
 	c := ClusterDefaults()
@@ -311,20 +319,20 @@ func ParseCluster(name string, text []byte, opts Options) (*Cluster, Faults) {
 	return &c, r.sortedFaults()
 }
 
-// SecretRefs are the secrets that the file refers to, with their keys.
+// SecretRefs returns the secrets that the file refers to, with their keys.
 func (c *Cluster) SecretRefs() []SecretRef { return c.secrets }
 
-// MaxPayloadBytes is the hard cap on a request's body; 1 MB is 1,048,576 bytes.
+// MaxPayloadBytes returns the limit for a request's body. 1 MB is 1,048,576 bytes.
 func (c *Cluster) MaxPayloadBytes() int { return int(c.MaxPayloadSizeInMB * (1 << 20)) }
 
-// ClusterName is the cluster's name in our own events: ConnectorName,
-// else the management group, else the Primary's NodeID.
+// ClusterName returns the cluster's name in the connector's own events: ConnectorName, else the
+// management group, else the Primary's NodeID.
 func (c *Cluster) ClusterName(managementGroup, primary string) string {
 	return cmp.Or(c.ConnectorName, c.ManagementGroup, managementGroup, primary)
 }
 
-// merged is defaults with the given values in their place.
-func merged(defaults, given map[string]int) map[string]int {
+// withOverrides returns a copy of defaults in which the given values take precedence.
+func withOverrides(defaults, given map[string]int) map[string]int {
 	m := map[string]int{}
 	maps.Copy(m, defaults)
 	maps.Copy(m, given)

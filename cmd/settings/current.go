@@ -8,36 +8,41 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Current reads the settings that the cluster has agreed on, each version once.
+// Current provides the parsed form of the settings in the replicated state, and caches it by
+// version. It is safe for concurrent use.
 type Current struct {
 	state *state.State
-	dir   string // of node.json, to which paths in the settings are relative
-	onNew func(*Cluster)
+	dir   string         // node.json's folder, the base of relative paths
+	onNew func(*Cluster) // called with each newly parsed version, while mu is held
 
-	mu      sync.Mutex // guards what follows
-	cfg     *Cluster   // of the version that was read last
+	mu      sync.Mutex // guards the fields below
+	cfg     *Cluster   // the most recently parsed version
 	version uint64
 	text    []byte
-	parsed  map[uint64]func() *Cluster // the kept versions, by the sum of their text
+	parsed  map[uint64]func() *Cluster // lazy parsers of the stored versions, by the checksum of their text
 }
 
-// NewCurrent reads the settings in st. dir is the folder of node.json; onNew is called with each version that is read.
+// NewCurrent returns a Current for the settings in st. dir is the folder of node.json. onNew is
+// called with each version that is parsed.
 func NewCurrent(st *state.State, dir string, onNew func(*Cluster)) *Current {
 	return &Current{state: st, dir: dir, onNew: onNew}
 }
 
-// AtVersion returns the settings in use, which must have this version.
+// AtVersion returns the settings in use, or an error if their version is not the given one.
 func (s *Current) AtVersion(version uint64) (*Cluster, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	c := s.state.Config()
 	if c.Version != version {
 		return nil, errors.New("the settings have just changed")
 	}
-	// A node that has joined another epoch may find another text under the same number.
+	// Compare the text too: after joining another epoch, a node may find a different text under the
+	// same version number.
 	if s.cfg != nil && s.version == version && bytes.Equal(s.text, c.Text) {
 		return s.cfg, nil
 	}
+
 	cfg, faults := ParseCluster(InUseName, c.Text, Options{Dir: s.dir})
 	if err := faults.Err(); err != nil {
 		return nil, err
@@ -63,7 +68,7 @@ func (s *Current) Get() (*Cluster, error) {
 	}
 }
 
-// History is the versions that are kept.
+// History returns the stored versions of the settings, newest first.
 func (s *Current) History() History {
 	stored := s.state.ConfigHistory()
 	h := HistoryOf(stored, s.dir)
@@ -81,7 +86,7 @@ func (s *Current) History() History {
 	return h
 }
 
-// OriginsOf says which pipelines the leader would continue if next came into use.
+// OriginsOf returns which stored pipelines the leader would continue if next came into use.
 func (s *Current) OriginsOf(next *Cluster) Origins {
 	return s.History().With(next).Origins(s.state.Pipelines())
 }

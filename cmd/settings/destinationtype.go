@@ -10,52 +10,63 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// TypeLAM is the type of Moogsoft's LAMs. MoogServers has their addresses, so its entry only selects alerts.
+// TypeLAM is the destination type for Moogsoft's LAMs. Their addresses are in MoogServers, so an
+// entry of this type only selects what is sent.
 const TypeLAM = "lam"
 
-// destinationType is all that the settings know about one Type of destination. Each has a file of its own.
+// destinationType describes one Type of destination: its keys, checks, defaults and sender. The
+// types other than TypeLAM are defined in their vendors' files.
 type destinationType struct {
-	name    string
-	product string // its name for people
-	url     string // the default of Url; empty: it has none
-	paging  Paging // required
-	// usualSecret is the key that destination add asks for if the type has several ways to log on.
+	name       string
+	product    string // display name
+	defaultURL string // default for Url; empty if there is none
+	paging     Paging // required
+	// usualSecret is the key that "destination add" prompts for if the type has several logon
+	// methods.
 	usualSecret string
-	// labels are the vendor's words for the keys that destination add asks for.
+	// labels holds the vendor's names for the keys that "destination add" prompts for.
 	labels map[string]string
-	// keys are the keys besides commonKeys. It may set their defaults. Types that share a key take it from one function below.
-	keys func(e *DestinationEntry) []key
-	// check applies the rules between the type's keys. Those of Url are applied before.
+	// keys returns the type's keys besides commonKeys, and may set their defaults. A key that
+	// several types share is defined by one method of DestinationEntry.
+	keys func(e *DestinationEntry) []keySpec
+	// check applies the rules between the type's keys. Url has been checked before it is called.
 	check func(e *DestinationEntry, r *reader, path string)
-	// checkSecrets, which may be nil, looks at the values of secrets, for the command check.
+	// checkSecrets examines the resolved values of secrets, for the check command. It may be nil.
 	checkSecrets func(e *DestinationEntry, c *checker, path string)
-	// kind makes the sender, with all secrets read.
+	// kind creates the type's sender, with all secrets resolved.
 	kind func(e *DestinationEntry, stream string) (publisher.Kind, error)
-	// message is for Destination.MessageOf; nil: the destination gets the event as it is.
+	// message renders an event for Destination.MessageOf. If it is nil, the event's body is shown
+	// unchanged.
 	message func(e alert.Event) Message
 	// syncBack is nil if the type has no SyncBack.
 	syncBack *syncBackType
-	// remindMinutes is what destination add writes; 0: the type has no reminders.
+	// remindMinutes is the RemindMinutes that "destination add" proposes, or 0 if it proposes none.
 	remindMinutes int
 
-	sending            SendPolicy       // its defaults
-	lifeCycle          decide.LifeCycle // see Destination.LifeCycle
-	shape              *normalise.Shape
-	mappingListsFields bool // with a Mapping of its own, its events have the listed fields instead of shape
-	moogsoft           bool // it asks for closes, and an echo would open a resolved alert again
-	certIsForLogon     bool // ClientCertFile logs on at a log-on server, and is not used in TLS
+	sending   SendPolicy       // the type's defaults
+	lifeCycle decide.LifeCycle // see Destination.LifeCycle
+	shape     *normalise.Shape
+	// mappingListsFields means that an entry's own Mapping lists all fields of its events,
+	// replacing shape.
+	mappingListsFields bool
+	// isMoogsoft means that the destination sends close requests, and that an echo would reopen a
+	// resolved alert there.
+	isMoogsoft bool
+	// certIsForLogon means that ClientCertFile authenticates at a logon server, and is not used in
+	// TLS.
+	certIsForLogon bool
 }
 
-// destinationTypes are in the order in which messages list them.
+// destinationTypes returns all types, in the order in which messages list them.
 func destinationTypes() []destinationType {
 	return []destinationType{
 		{
-			name:     TypeLAM,
-			product:  "Moogsoft",
-			paging:   PagesByRules,
-			shape:    normalise.MoogsoftShape,
-			keys:     func(*DestinationEntry) []key { return nil },
-			moogsoft: true,
+			name:       TypeLAM,
+			product:    "Moogsoft",
+			paging:     PagesByRules,
+			shape:      normalise.MoogsoftShape,
+			keys:       func(*DestinationEntry) []keySpec { return nil },
+			isMoogsoft: true,
 		},
 		webhookType(),
 		apexType(),
@@ -68,7 +79,7 @@ func destinationTypes() []destinationType {
 	}
 }
 
-// TypeNames are the values of Type.
+// TypeNames returns the valid values of Type.
 func TypeNames() []string {
 	var names []string
 	for _, t := range destinationTypes() {
@@ -77,13 +88,15 @@ func TypeNames() []string {
 	return names
 }
 
-// typeNamed returns the type lam for a name that is refused elsewhere.
+// typeNamed returns the type with the given name. An unknown name, which is rejected elsewhere,
+// yields TypeLAM.
 func typeNamed(name string) destinationType {
 	all := destinationTypes()
 	return all[max(slices.IndexFunc(all, func(t destinationType) bool { return t.name == name }), 0)]
 }
 
-// ProductName is the name of a type for people. An older leader names no type, and has only LAMs; a newer one may name a type that is unknown here.
+// ProductName returns a type's display name. An empty type means a LAM, because an older leader
+// reports no type and has only LAMs. An unknown type, from a newer leader, is returned unchanged.
 func ProductName(typ string) string {
 	if t := typeNamed(typ); t.name == cmp.Or(typ, TypeLAM) {
 		return t.product
@@ -91,27 +104,29 @@ func ProductName(typ string) string {
 	return typ
 }
 
-// addressKeys are the keys of every type that has an address of its own, followed by more.
-func (e *DestinationEntry) addressKeys(more ...key) []key {
-	return append([]key{
-		name("PreviousName", &e.PreviousName),
-		openLink("Url", &e.Url),
-		file("CaFile", &e.CaFile),
-		secretLink("ProxyUrl", &e.ProxyUrl),
+// addressKeys returns the keys of every type that has its own address, followed by more.
+func (e *DestinationEntry) addressKeys(more ...keySpec) []keySpec {
+	return append([]keySpec{
+		nameKey("PreviousName", &e.PreviousName),
+		publicLinkKey("Url", &e.Url),
+		pathKey("CaFile", &e.CaFile),
+		secretLinkKey("ProxyUrl", &e.ProxyUrl),
 	}, more...)
 }
 
 // The keys that several types share.
 
-func (e *DestinationEntry) urlSecretKey() key  { return secret("UrlSecret", &e.UrlSecret) }
-func (e *DestinationEntry) apiKeyKey() key     { return secret("ApiKey", &e.ApiKey) }
-func (e *DestinationEntry) clientCertKey() key { return file("ClientCertFile", &e.ClientCertFile) }
-func (e *DestinationEntry) usernameKey() key   { return text("Username", &e.Username, 256) }
-func (e *DestinationEntry) passwordKey() key   { return secret("Password", &e.Password) }
+func (e *DestinationEntry) urlSecretKey() keySpec { return secretKey("UrlSecret", &e.UrlSecret) }
+func (e *DestinationEntry) apiKeyKey() keySpec    { return secretKey("ApiKey", &e.ApiKey) }
+func (e *DestinationEntry) clientCertKey() keySpec {
+	return pathKey("ClientCertFile", &e.ClientCertFile)
+}
+func (e *DestinationEntry) usernameKey() keySpec { return textKey("Username", &e.Username, 256) }
+func (e *DestinationEntry) passwordKey() keySpec { return secretKey("Password", &e.Password) }
 
-// checkBasic checks the keys of Basic authentication.
-func (e *DestinationEntry) checkBasic(r *reader, path string) {
-	if e.Username != "" && e.Password.IsZero() && !r.faulted(path+".Password") {
-		r.fault(path+".Password", AcceptedSecretForms, "is empty although there is a Username")
+// checkBasicAuth checks the keys for HTTP Basic authentication.
+func (e *DestinationEntry) checkBasicAuth(r *reader, path string) {
+	if e.Username != "" && e.Password.IsZero() && !r.hasFault(path+".Password") {
+		r.addFault(path+".Password", AcceptedSecretForms, "is empty although there is a Username")
 	}
 }

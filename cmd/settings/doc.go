@@ -1,17 +1,21 @@
-// Package settings reads, checks and shows the two files an operator writes: node.json, which is local to one node, and
-// SCOMConnectorConfig.json, which the whole cluster shares.
+// Package settings parses, checks and displays the two files that an operator writes: node.json,
+// which is local to one node, and SCOMConnectorConfig.json, which the whole cluster shares. The
+// commands, the daemon, the setup packages and the tools use it. Read cluster.go first, then
+// reader.go.
 //
-// Both are JSON with comments and trailing commas. Each file has a table with a row
-// for each key (node.go, cluster.go): its name, what it accepts, and where it is
-// stored. A small reader (schema.go) reads the syntax tree by the table, so that every
-// fault has its line, and all faults are reported at once: nobody wants to restart for
-// each typing error. Unknown keys are refused, since people would believe that they
-// have an effect. Rules between keys are in nodecheck.go and clustercheck.go.
-// The JSON Schemas for editors (jsonschema.go) are generated from the same tables.
+// Both files are JSON with comments and trailing commas. Each has a table (node.go, cluster.go)
+// that gives every key's name, its accepted values and the field that stores it. The reader walks
+// the syntax tree with that table, so that every fault has a line number and all faults are
+// reported at once. Unknown keys are rejected, because people would assume that they have an
+// effect. The rules between keys are in the *_validate.go files. The check*.go files test the
+// secrets, certificates, ports and folders that the settings name on this machine. The JSON Schemas
+// for editors (jsonschema.go) are generated from the same tables.
 //
-// Durations are time.Duration in Go. In the file a number has the key's unit (seconds, unless the
-// key's name says minutes), and text such as "24h" is accepted for all of them.
+// Durations are time.Duration in Go. In the file, a number has the key's unit (seconds, unless the
+// key's name says minutes), and text such as "24h" is also accepted.
 //
-// Passwords and tokens are references, of type Secret (env:, file:, sealed:, plain:), which are
-// resolved when they are used and never print a secret.
+// Passwords and tokens are references of type Secret (env:, file:, sealed:, plain:). They are
+// resolved when they are used, and never print the secret. A sealed secret is encrypted for the
+// nodes' secret.key. A masked text is a settings text whose plain secrets are replaced by
+// "(hidden)".
 package settings

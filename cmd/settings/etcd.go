@@ -10,28 +10,30 @@ import (
 	clusterport "scomconnector/cluster/peer"
 )
 
-// checkEtcd checks what the etcd needs, and what is not allowed with it.
+// checkEtcd checks the keys of Etcd, and the settings that are incompatible with etcd. It adds a
+// trailing slash to the prefix.
 func (n *Node) checkEtcd(r *reader) {
-	e := &n.Etcd
-	if e.User == "" && !e.Password.IsZero() {
-		r.fault("Etcd.User", "", "is needed with a Password")
+	etcd := &n.Etcd
+	if etcd.User == "" && !etcd.Password.IsZero() {
+		r.addFault("Etcd.User", "", "is needed with a Password")
 	}
-	if e.User != "" && e.Password.IsZero() {
-		r.fault("Etcd.Password", "", "is needed with a User")
+	if etcd.User != "" && etcd.Password.IsZero() {
+		r.addFault("Etcd.Password", "", "is needed with a User")
 	}
 	if n.Coordination != "etcd" {
 		return
 	}
-	if len(e.Endpoints) == 0 {
-		r.faultAt(r.offset("Coordination"), "Etcd.Endpoints", "", "Coordination etcd needs the addresses of your etcd, such as https://etcd1.contoso.com:2379")
+
+	if len(etcd.Endpoints) == 0 {
+		r.addFaultAt(r.offset("Coordination"), "Etcd.Endpoints", "", "Coordination etcd needs the addresses of your etcd, such as https://etcd1.contoso.com:2379")
 	}
-	if n.count(cluster.Witness) > 0 {
-		r.fault("Members", "", "with Coordination etcd there is no Witness, since etcd elects the leader: remove it")
+	if n.countRole(cluster.Witness) > 0 {
+		r.addFault("Members", "", "with Coordination etcd there is no Witness, since etcd elects the leader: remove it")
 	}
-	if !strings.HasSuffix(e.Prefix, "/") {
-		e.Prefix += "/"
+	if !strings.HasSuffix(etcd.Prefix, "/") {
+		etcd.Prefix += "/"
 	}
-	for _, u := range e.Endpoints {
+	for _, u := range etcd.Endpoints {
 		host := strings.TrimPrefix(u, "http://")
 		if host != u && !isLoopback(host) {
 			r.warn("Etcd.Endpoints", "%s is not encrypted: anyone on that network can read and change the keys; use https://", u)
@@ -39,7 +41,7 @@ func (n *Node) checkEtcd(r *reader) {
 	}
 }
 
-// EtcdConfig is the etcd's part of the settings.
+// EtcdConfig returns the configuration of the etcd backend.
 func (n *Node) EtcdConfig(version string) etcdnode.Config {
 	e := n.Etcd
 	cfg := etcdnode.Config{
@@ -53,12 +55,12 @@ func (n *Node) EtcdConfig(version string) etcdnode.Config {
 	return cfg
 }
 
-// etcdTime bounds asking all endpoints.
-const etcdTime = 20 * time.Second
+// etcdTimeout limits the time for querying all etcd endpoints.
+const etcdTimeout = 20 * time.Second
 
-// etcd tests everything that the node will need from the etcd.
-func (c *checker) etcd(n *Node) {
-	ctx, cancel := context.WithTimeout(context.Background(), etcdTime)
+// checkEtcdAccess tests everything that the node will need from etcd.
+func (c *checker) checkEtcdAccess(n *Node) {
+	ctx, cancel := context.WithTimeout(context.Background(), etcdTimeout)
 	defer cancel()
 	findings, working := etcdnode.Inspect(ctx, n.EtcdConfig("")).Findings()
 	for _, f := range findings {
@@ -67,12 +69,12 @@ func (c *checker) etcd(n *Node) {
 			text = f.Endpoint + ": " + text
 		}
 		if f.Fatal {
-			c.fault("Etcd.Endpoints", "%s", text)
+			c.addFault("Etcd.Endpoints", "%s", text)
 		} else {
 			c.warn("Etcd.Endpoints", "%s", text)
 		}
 	}
 	for _, w := range working {
-		c.note("etcd is reachable: %s", w)
+		c.addNote("etcd is reachable: %s", w)
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"net/url"
 )
 
-// ExposureWarnings says what others on the network can read, because node.json lacks Tls or a read token.
+// ExposureWarnings warns of the data that others on the network can read because node.json lacks
+// Tls or a read token.
 func (n *Node) ExposureWarnings() Warnings {
 	if isLoopback(n.ListenAddress) {
 		return nil
@@ -22,7 +23,7 @@ func (n *Node) ExposureWarnings() Warnings {
 	return all
 }
 
-func (c *checker) exposure(n *Node) {
+func (c *checker) warnOfExposure(n *Node) {
 	for _, w := range n.ExposureWarnings() {
 		c.warn(w.Key, "%s", w.Message)
 	}
@@ -32,7 +33,7 @@ func (c *checker) exposure(n *Node) {
 	}
 }
 
-// IsUnencrypted reports whether a request to the URL may cross a network in clear.
+// IsUnencrypted reports whether a request to the URL may cross a network unencrypted.
 func IsUnencrypted(link string) bool {
 	u, err := url.Parse(link)
 	return err == nil && u.Scheme == "http" && !isLoopback(u.Hostname())

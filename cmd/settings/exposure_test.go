@@ -26,7 +26,7 @@ func TestCheckWarnsOfWhatTheNetworkCanRead(t *testing.T) {
 		{Node{ListenAddress: ":8085", Tls: Tls{CertFile: "page.crt", RequireClientCert: true}}, ""},
 	} {
 		var report Report
-		(&checker{report: &report, line: func(string) int { return 0 }}).exposure(&c.node)
+		(&checker{report: &report, lineOfKey: func(string) int { return 0 }}).warnOfExposure(&c.node)
 		var keys []string
 		for _, w := range report.Warnings {
 			keys = append(keys, w.Key)

@@ -9,22 +9,22 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Fault is something wrong or unusual in a file.
+// Fault is an error or a warning about a settings file.
 type Fault struct {
-	File     string
-	Line     int    // from 1; 0 if the fault is about the whole file
-	Key      string // as a path, "MoogServers[1].MoogUrl", counted from 0; empty if it is about the whole file
-	Message  string // says what to do; never contains a secret
-	Accepted string // what would be valid; may be empty
-	invalid  bool   // of a warning: it can never work
-	guess    bool   // of a warning: the value is right at some sites
-	noKey    bool   // the secret is sealed, and this node cannot decrypt it
+	File           string
+	Line           int    // counted from 1; 0 if the fault is about the whole file
+	Key            string // a path such as "MoogServers[1].MoogUrl"; empty if the fault is about the whole file
+	Message        string // says what to do; never contains a secret
+	Accepted       string // the valid values; may be empty
+	invalid        bool   // the warning is about a value that can never work
+	mayBeIntended  bool   // the warning is about a value that is correct at some sites
+	lacksSecretKey bool   // the secret is sealed, and this node cannot decrypt it
 }
 
 // InUseName is the File of a fault in the cluster's copy of the settings, which is not a file.
 const InUseName = "settings in use"
 
-// String is one line: `file:line: key: message (accepted: range)`.
+// String formats the fault as `file:line: key: message (accepted: range)`.
 func (f Fault) String() string {
 	var line string
 	if strings.HasSuffix(f.File, InUseName) && f.Line > 0 {
@@ -35,10 +35,11 @@ func (f Fault) String() string {
 	return f.File + line + ": " + f.WithoutLocation()
 }
 
-// Code identifies a fault that other nodes act upon, whatever its message; it is empty for the others. Codes never change.
+// Code returns a stable identifier, independent of the message, for the faults that other nodes act
+// on. It is empty for all other faults. Codes must never change.
 func (f Fault) Code() string {
 	switch {
-	case f.noKey:
+	case f.lacksSecretKey:
 		return "no key: " + f.Key
 	case f.invalid:
 		return "useless: " + f.Key
@@ -46,10 +47,10 @@ func (f Fault) Code() string {
 	return ""
 }
 
-// WithoutLocation is the fault without its file and line.
+// WithoutLocation formats the fault without its file and line.
 func (f Fault) WithoutLocation() string { return human.Join(": ", f.Key, f.Explanation()) }
 
-// Explanation is the message with the accepted range.
+// Explanation returns the message, followed by the accepted values.
 func (f Fault) Explanation() string {
 	if f.Accepted == "" {
 		return f.Message
@@ -57,15 +58,14 @@ func (f Fault) Explanation() string {
 	return f.Message + " (accepted: " + f.Accepted + ")"
 }
 
-// Faults are all faults of one file, in the order of
-// its lines. An empty list means that the file is good.
+// Faults lists the faults of one file, in the order of its lines. It is empty if the file is valid.
 type Faults []Fault
 
-// Error lists the faults, one a line.
+// Error lists the faults, one per line.
 func (f Faults) Error() string { return strings.Join(Warnings(f).Strings(), "\n") }
 
-// Err is f as an error, nil if there is no fault. Returning f itself as an error would make a
-// non-nil error of no faults.
+// Err returns f as an error, or nil if f is empty. Converting an empty f directly would yield a
+// non-nil error.
 func (f Faults) Err() error {
 	if len(f) == 0 {
 		return nil
@@ -73,10 +73,10 @@ func (f Faults) Err() error {
 	return f
 }
 
-// Warnings are worth a look, but do not keep a node from starting.
+// Warnings lists findings that deserve attention, but do not stop a node from starting.
 type Warnings []Fault
 
-// Strings lists the warnings, one a line, for the log and the status page.
+// Strings formats each warning as one line, for the log and the status page.
 func (w Warnings) Strings() []string {
 	lines := make([]string, len(w))
 	for i := range w {
@@ -85,19 +85,21 @@ func (w Warnings) Strings() []string {
 	return lines
 }
 
-// invalidValues are the warnings about values that can never work. In new settings they are faults.
+// invalidValues returns the warnings about values that can never work. In new settings they count
+// as faults.
 func (w Warnings) invalidValues() Faults {
 	return slices.DeleteFunc(slices.Clone(Faults(w)), func(f Fault) bool { return !f.invalid })
 }
 
-// others are the other warnings.
-func (w Warnings) others() Warnings {
+// withoutInvalidValues returns the warnings that invalidValues leaves out.
+func (w Warnings) withoutInvalidValues() Warnings {
 	return slices.DeleteFunc(slices.Clone(w), func(f Fault) bool { return f.invalid })
 }
 
-// Definite are those for the status, where a warning about a correct value would stay for good.
+// Definite returns the warnings to show in the status. It leaves out those about values that may be
+// intended, which would stay in the status permanently.
 func (w Warnings) Definite() Warnings {
-	return slices.DeleteFunc(slices.Clone(w), func(f Fault) bool { return f.guess })
+	return slices.DeleteFunc(slices.Clone(w), func(f Fault) bool { return f.mayBeIntended })
 }
 
 func sortByLine(f []Fault) {

@@ -11,13 +11,15 @@ import (
 	"scomconnector/publisher/graze"
 )
 
-// NewGrazeClient makes a client for Moogsoft's Graze API, and finds the destination whose LAMs feed that Moogsoft: the one with this name, else
-// the only one with LAMs, else the only one with a LAM on Graze's host.
+// NewGrazeClient creates a client for Moogsoft's Graze API, and finds the destination whose LAMs
+// feed that Moogsoft. That is the named destination or, if name is empty, the only destination with
+// LAMs, or else the only one with a LAM on Graze's host.
 func (c *Cluster) NewGrazeClient(cfg graze.Config, name string) (Destination, *graze.Client, error) {
 	all := slices.DeleteFunc(c.AllDestinations(), func(d Destination) bool { return d.Type != TypeLAM })
 	if len(all) == 0 {
 		return Destination{}, nil, errors.New("--moogsoft needs a LAM, and MoogServers has none")
 	}
+
 	var names []string
 	var found []Destination
 	for _, d := range all {
@@ -34,6 +36,7 @@ func (c *Cluster) NewGrazeClient(cfg graze.Config, name string) (Destination, *g
 		return Destination{}, nil, fmt.Errorf("--moogsoft-destination must name the destination that feeds this Moogsoft: %s", human.List(names, "or"))
 	}
 	lams, err := c.PublisherConfig(found[0])
+
 	if err != nil {
 		return Destination{}, nil, err
 	}

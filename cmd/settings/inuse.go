@@ -23,68 +23,74 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// ErrNoneInUse means that the node has never had settings in use, so the file is all there is.
+// ErrNoneInUse means that the node has never had settings in use, so that only its file exists.
 var ErrNoneInUse = errors.New("this node has no settings in use yet")
 
-// Active are the settings in use, and what a node knows about its own files. The node keeps a copy in DataDir, since no HTTP route
-// reveals plain: secrets and a running node locks its store.
+// Active holds the settings in use, and a node's record of its own files. The node keeps a copy in
+// DataDir, because no HTTP route reveals plain: secrets and a running node locks its store.
 type Active struct {
 	Version uint64    `json:"version"`
 	Author  string    `json:"author"`
 	At      time.Time `json:"at"`
-	Text    []byte    `json:"text"` // with plain: secrets; never show it without Masked
+	Text    []byte    `json:"text"` // includes plain: secrets; pass it through Masked before showing it
 
 	ManagementGroup string `json:"managementGroup,omitempty"` // as fixed in the cluster state
 
-	ConfigFlag  string      `json:"configFlag,omitempty"` // the node's file, if run --config names another than the usual one
+	ConfigFlag  string      `json:"configFlag,omitempty"` // the path given to run --config, if it is not the usual file
 	FileDigests FileDigests `json:"loaded"`
-	NodeDigest  string      `json:"nodeDigest,omitempty"` // of node.json when the node started
+	NodeDigest  string      `json:"nodeDigest,omitempty"` // Digest of node.json when the node started
 
-	// Running: the node has answered.
+	// Running is set if the node responded.
 	Running bool `json:"-"`
 	// History returns the stored versions, newest first. Those of a running node are masked.
-	History func() []state.ConfigVersion `json:"-"`
-	guessed bool                         // plain: secrets are taken from a file that may have others
+	History        func() []state.ConfigVersion `json:"-"`
+	secretsGuessed bool                         // the plain: secrets were taken from a file that may differ from the settings in use
 }
 
-const activeName = "settings.json"
+// activeCopyName is the file in DataDir that holds the node's copy of Active.
+const activeCopyName = "settings.json"
 
-// ReadInUse returns the settings in use as this machine knows them, whether the node runs or not. A stopped Raft node does not
-// know what the others have changed since. The error is ErrNoneInUse for a node that has not run yet.
+// ReadInUse returns the settings in use according to this machine, whether or not the node is
+// running. A stopped Raft node lacks the changes that the other nodes have made since it stopped.
+// The error is ErrNoneInUse for a node that has not run yet.
 func ReadInUse(n *Node) (Active, error) {
 	a, err := n.ReadInUseVia(nil)
-	if err == nil && a.guessed {
-		return Active{}, n.errHidden()
+	if err == nil && a.secretsGuessed {
+		return Active{}, n.hiddenSecretsError()
 	}
 	return a, err
 }
 
-// ReadInUseVia is ReadInUse, but without a current copy in DataDir it takes the plain: secrets of the node's file. c asks the node;
-// nil: at its own address, where a node of another cluster may answer under the same name.
+// ReadInUseVia is like ReadInUse, but if DataDir has no current copy, it takes the plain: secrets
+// from the node's file. c is the client for querying the node. If c is nil, the local address is
+// used, where a node of another cluster may respond under the same name.
 func (n *Node) ReadInUseVia(c *client.Client) (Active, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), localResponseTimeout)
 	defer cancel()
-	asked := cmp.Or(c, n.localClient())
-	s, err := asked.Status(ctx)
+	nodeClient := cmp.Or(c, n.localClient())
+	status, err := nodeClient.Status(ctx)
 	switch {
-	case err != nil, s.Node != n.NodeID, c == nil && !n.mayBelongTo(s.ClusterID):
-		return n.whileStopped()
-	case s.Config.Version == 0:
-		return n.whileStarting()
+	case err != nil, status.Node != n.NodeID, c == nil && !n.mayBelongTo(status.ClusterID):
+		return n.readFromStoppedNode()
+	case status.Config.Version == 0:
+		return n.readFromStartingNode()
 	}
-	return n.whileRunning(asked, s.Config)
+	return n.readFromRunningNode(nodeClient, status.Config)
 }
 
-// whileStarting is for a node that has locked its store, and waits for a leader before it reads the settings from it.
-func (n *Node) whileStarting() (Active, error) {
+// readFromStartingNode handles a node that has locked its store, but waits for a leader before it
+// reads the settings from there.
+func (n *Node) readFromStartingNode() (Active, error) {
 	a, err := n.ReadActiveCopy()
 	if err != nil {
 		return Active{}, ErrNoneInUse
 	}
-	a.Running, a.History = true, a.onlyItself
+	a.Running, a.History = true, a.singleVersionHistory
 	return a, nil
 }
 
+// mayBelongTo reports whether DataDir belongs to the given cluster, or whether that cannot be
+// determined.
 func (n *Node) mayBelongTo(clusterID string) bool {
 	owner, err := n.dataOwner()
 	return err != nil || clusterID == "" || clusterID == owner.ClusterID
@@ -97,91 +103,98 @@ func (n *Node) dataOwner() (datadir.Owner, error) {
 	return folder.Owner(n.DataDir)
 }
 
-// copyTime is how long a running node may take to save its copy after a change.
-const copyTime = 2 * time.Second
+// copySaveTimeout is how long a running node may take to save its copy after a change.
+const copySaveTimeout = 2 * time.Second
 
-// whileRunning trusts the copy only if it agrees with the node: an earlier release leaves it stale, and so does a full disk.
-func (n *Node) whileRunning(c *client.Client, config v1.ConfigState) (Active, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), etcdTime)
+// readFromRunningNode queries the node, and trusts the copy in DataDir only if the two agree. An
+// earlier release leaves the copy stale, and so does a full disk.
+func (n *Node) readFromRunningNode(c *client.Client, config v1.ConfigState) (Active, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), etcdTimeout)
 	defer cancel()
-	shown, err := c.Settings(ctx, 0)
+	reported, err := c.Settings(ctx, 0)
 	if err != nil {
 		return Active{}, fmt.Errorf("ask for the settings in use: %w", err)
 	}
-	wait, stop := context.WithTimeout(ctx, copyTime)
+
+	waitCtx, stop := context.WithTimeout(ctx, copySaveTimeout)
 	defer stop()
-	a, _ := n.ReadActiveCopy() // without a copy the node's answer has to do
+	active, _ := n.ReadActiveCopy() // without a copy, the node's response is used
 	history := sync.OnceValue(func() []state.ConfigVersion { return FetchHistory(context.Background(), c) })
 	keepsCopy := config.FileEdited != nil
-	current := func() bool {
-		ahead := keepsCopy && a.Version > shown.Version && a.At.After(shown.At) // a restarted node shows its last snapshot until there is a leader
-		return ahead || a.Version == shown.Version && a.At.Equal(shown.At)
+	copyIsCurrent := func() bool {
+		ahead := keepsCopy && active.Version > reported.Version && active.At.After(reported.At) // a restarted node shows its last snapshot until there is a leader
+		return ahead || active.Version == reported.Version && active.At.Equal(reported.At)
 	}
 	ready := func() bool {
-		a.History = history
-		return current() && a.noticed(n)
+		active.History = history
+		return copyIsCurrent() && active.digestsAreCurrent(n)
 	}
-	for keepsCopy && !ready() && retry.Sleep(wait, 20*time.Millisecond) {
-		if a, err = n.ReadActiveCopy(); errors.Is(err, fs.ErrPermission) {
+	for keepsCopy && !ready() && retry.Sleep(waitCtx, 20*time.Millisecond) {
+		if active, err = n.ReadActiveCopy(); errors.Is(err, fs.ErrPermission) {
 			break
 		}
 	}
-	if !current() {
-		file, _ := ReadBounded(a.FilePath(n), MaxFileBytes) // without it the plain: secrets stay hidden
-		a.Version, a.Author, a.At, a.Text = shown.Version, shown.Author, shown.At, Unmasked([]byte(shown.Text), AsUTF8(file))
-		if hasMasks(a.Text) {
-			return Active{}, n.errHidden()
+
+	if !copyIsCurrent() {
+		file, _ := ReadBounded(active.FilePath(n), MaxFileBytes) // without it the plain: secrets stay hidden
+		active.Version, active.Author, active.At, active.Text = reported.Version, reported.Author, reported.At, Unmasked([]byte(reported.Text), AsUTF8(file))
+		if hasMasks(active.Text) {
+			return Active{}, n.hiddenSecretsError()
 		}
-		a.guessed = config.DiffersFromFile && hasMasks([]byte(shown.Text))
+		active.secretsGuessed = config.DiffersFromFile && hasMasks([]byte(reported.Text))
 	}
-	a.Running = true
-	a.History = history
-	return a, nil
+
+	active.Running = true
+	active.History = history
+	return active, nil
 }
 
-func (n *Node) errHidden() error {
+func (n *Node) hiddenSecretsError() error {
 	return fmt.Errorf("the settings in use have hidden secrets, and this account finds no current copy in %s: use sudo, or restart the node",
-		filepath.Join(n.DataDir, activeName))
+		filepath.Join(n.DataDir, activeCopyName))
 }
 
-// peekTime bounds reading an etcd, for which the copy can stand in.
-const peekTime = 5 * time.Second
+// peekTimeout limits reading the state from etcd. If the read fails, the copy in DataDir is used.
+const peekTimeout = 5 * time.Second
 
-// whileStopped prefers the store to the copy, which releases up to 8674215 neither write nor update.
-func (n *Node) whileStopped() (Active, error) {
+// readFromStoppedNode prefers the store to the copy in DataDir, which releases up to 8674215
+// neither write nor update.
+func (n *Node) readFromStoppedNode() (Active, error) {
 	if _, err := n.dataOwner(); errors.Is(err, fs.ErrPermission) {
 		return Active{}, fmt.Errorf("read the settings in use: %w", err)
 	}
 	if !n.hasState() {
 		return Active{}, ErrNoneInUse
 	}
-	a, copyErr := n.ReadActiveCopy()
-	s, err := n.peek()
+
+	active, copyErr := n.ReadActiveCopy()
+	stored, err := n.peekState()
 	switch {
-	case err != nil && copyErr != nil && n.Coordination != "etcd": // the store of a running node looks damaged, so err would mislead
+	case err != nil && copyErr != nil && n.Coordination != "etcd":
+		// The store of a running node looks damaged, so err would be misleading.
 		return Active{}, fmt.Errorf("the node is unreachable at %s, and the settings in use cannot be read from %s", n.LocalURL(), n.DataDir)
 	case err != nil && copyErr != nil:
 		return Active{}, fmt.Errorf("read the settings in use: %w", err)
 	case err != nil:
-		a.History = a.onlyItself
-	case s.ConfigVersionNumber() == 0:
+		active.History = active.singleVersionHistory
+	case stored.ConfigVersionNumber() == 0:
 		return Active{}, ErrNoneInUse
 	default:
-		a.LoadFromState(s)
+		active.LoadFromState(stored)
 	}
-	return a, nil
+	return active, nil
 }
 
-func (n *Node) peek() (*state.State, error) {
+func (n *Node) peekState() (*state.State, error) {
 	if n.Coordination != "etcd" {
 		return folder.Peek(n.DataDir)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), peekTime)
+	ctx, cancel := context.WithTimeout(context.Background(), peekTimeout)
 	defer cancel()
 	return etcdnode.Peek(ctx, n.EtcdConfig(""), hclog.NewNullLogger())
 }
 
-// LoadFromState takes the settings in use from a state.
+// LoadFromState copies the settings in use from the replicated state.
 func (a *Active) LoadFromState(s *state.State) {
 	c := s.Config()
 	a.Version, a.Author, a.At, a.Text, a.History = c.Version, c.Author, c.At, c.Text, s.ConfigHistory
@@ -195,10 +208,13 @@ func (a *Active) version() state.ConfigVersion {
 	return state.ConfigVersion{Version: a.Version, Author: a.Author, At: a.At, Text: a.Text}
 }
 
-// onlyItself is the History of the copy.
-func (a *Active) onlyItself() []state.ConfigVersion { return []state.ConfigVersion{a.version()} }
+// singleVersionHistory serves as History when only this version is available.
+func (a *Active) singleVersionHistory() []state.ConfigVersion {
+	return []state.ConfigVersion{a.version()}
+}
 
-// FetchHistory are the versions of the settings that a running node keeps and shows; none if it does not answer.
+// FetchHistory returns the versions of the settings that a running node keeps, or none if the node
+// does not respond.
 func FetchHistory(ctx context.Context, c *client.Client) (all []state.ConfigVersion) {
 	versions, _ := c.SettingsVersions(ctx)
 	for _, v := range versions {
@@ -212,7 +228,7 @@ func FetchHistory(ctx context.Context, c *client.Client) (all []state.ConfigVers
 // ReadActiveCopy reads the copy in DataDir, which may be stale. Commands use ReadInUse.
 func (n *Node) ReadActiveCopy() (Active, error) {
 	var a Active
-	text, err := os.ReadFile(filepath.Join(n.DataDir, activeName))
+	text, err := os.ReadFile(filepath.Join(n.DataDir, activeCopyName))
 	if err == nil {
 		err = json.Unmarshal(text, &a)
 	}
@@ -222,11 +238,11 @@ func (n *Node) ReadActiveCopy() (Active, error) {
 	return a, nil
 }
 
-// SaveActiveCopy replaces the copy. Only the node itself calls it.
+// SaveActiveCopy replaces the copy in DataDir. Only the node itself should call it.
 func (n *Node) SaveActiveCopy(a *Active) error {
 	text, err := json.Marshal(a)
 	if err != nil {
 		return err
 	}
-	return datadir.Replace(filepath.Join(n.DataDir, activeName), text)
+	return datadir.Replace(filepath.Join(n.DataDir, activeCopyName), text)
 }

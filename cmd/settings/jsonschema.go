@@ -8,8 +8,9 @@ import (
 	"unicode"
 )
 
-// jsonSchema is a JSON Schema of draft 7, which all editors know. It accepts whatever the program does. It is less strict: it knows no
-// rules between keys, no expressions, and no ranges of numbers in quotes.
+// jsonSchema is a JSON Schema of draft 7, which editors widely support. It accepts everything that
+// the program accepts, and more: it does not check rules between keys, expressions, or the range of
+// a number in quotes.
 type jsonSchema struct {
 	Schema      string   `json:"$schema,omitempty"`
 	Title       string   `json:"title,omitempty"`
@@ -44,27 +45,27 @@ type jsonSchema struct {
 	AllowTrailingCommas bool `json:"allowTrailingCommas,omitempty"`
 }
 
-// NodeSchema is the JSON Schema of node.json.
+// NodeSchema returns the JSON Schema of node.json.
 func NodeSchema() []byte {
 	defaults := NodeDefaults()
-	return objectSchema(defaults.table()).document("node.json")
+	return objectSchema(defaults.table()).encodeDocument("node.json")
 }
 
-// ClusterSchema is the JSON Schema of SCOMConnectorConfig.json.
+// ClusterSchema returns the JSON Schema of SCOMConnectorConfig.json.
 func ClusterSchema() []byte {
 	defaults := ClusterDefaults()
 	s := objectSchema(defaults.table())
 	entry := s.Properties["Destinations"].Items
 	for _, inherited := range []string{"SendOwnChanges", "SendRepeatCounts", "MaxRequestsPerMinute"} {
-		entry.Properties[inherited].Default = nil // the type's, or the shared key's
+		entry.Properties[inherited].Default = nil // the default comes from the type or the shared key
 	}
 	for _, t := range destinationTypes() {
 		entry.AllOf = append(entry.AllOf, t.schema())
 	}
-	return s.document(ClusterFileName)
+	return s.encodeDocument(ClusterFileName)
 }
 
-func (s *jsonSchema) document(file string) []byte {
+func (s *jsonSchema) encodeDocument(file string) []byte {
 	s.Schema = "http://json-schema.org/draft-07/schema#"
 	s.Title = file + " of scomconnector"
 	s.AllowComments = true
@@ -79,27 +80,28 @@ func (s *jsonSchema) document(file string) []byte {
 	return text.Bytes()
 }
 
-// schema refuses the keys of other types in an entry of this type.
+// schema returns a rule that rejects the keys of other types in an entry of this type.
 func (t destinationType) schema() *jsonSchema {
 	var e DestinationEntry
-	own := append(e.commonKeys(), t.keys(&e)...)
-	var foreign []string
+	ownKeys := append(e.commonKeys(), t.keys(&e)...)
+	var foreignKeys []string
 	for _, k := range destinationTable(&e) {
-		if _, is := find(own, k.name); !is {
-			foreign = append(foreign, k.name)
+		if _, isOwn := findKey(ownKeys, k.name); !isOwn {
+			foreignKeys = append(foreignKeys, k.name)
 		}
 	}
+
 	isType := &jsonSchema{Properties: map[string]*jsonSchema{"Type": {Pattern: inAnyCase(t.name)}}}
-	if t.name != TypeLAM { // which is the default
+	if t.name != TypeLAM { // TypeLAM is the default, so Type may be omitted
 		isType.Required = []string{"Type"}
 		isType.Properties["Type"].Type = []string{"string"}
 	}
 	absent := &jsonSchema{Type: []string{"null"}, Description: "does not belong to the Type " + t.name}
-	return &jsonSchema{If: isType, Then: &jsonSchema{PatternProperties: map[string]*jsonSchema{"^(" + strings.Join(foreign, "|") + ")$": absent}}}
+	return &jsonSchema{If: isType, Then: &jsonSchema{PatternProperties: map[string]*jsonSchema{"^(" + strings.Join(foreignKeys, "|") + ")$": absent}}}
 }
 
-// asMember is the schema of the key's value in an object, where null means "not given".
-func (k key) asMember() *jsonSchema {
+// memberSchema returns the schema of the key's value in an object, where null means "not set".
+func (k keySpec) memberSchema() *jsonSchema {
 	s := k.schema()
 	s.Description = k.accepted
 	if !k.required {
@@ -110,10 +112,10 @@ func (k key) asMember() *jsonSchema {
 	return s
 }
 
-func objectSchema(table []key) *jsonSchema {
+func objectSchema(table []keySpec) *jsonSchema {
 	s := &jsonSchema{Type: []string{"object"}, Properties: map[string]*jsonSchema{}, AdditionalProperties: false}
 	for _, k := range table {
-		s.Properties[k.name] = k.asMember()
+		s.Properties[k.name] = k.memberSchema()
 		if k.required {
 			s.Required = append(s.Required, k.name)
 		}
@@ -121,9 +123,9 @@ func objectSchema(table []key) *jsonSchema {
 	return s
 }
 
-// mapSchema is an object of at most limit members with any names, each like row.
-func mapSchema(row key, limit int) *jsonSchema {
-	member := row.asMember()
+// mapSchema describes an object of at most limit members, with any names, whose values follow row.
+func mapSchema(row keySpec, limit int) *jsonSchema {
+	member := row.memberSchema()
 	member.Default = nil
 	return &jsonSchema{Type: []string{"object"}, AdditionalProperties: member, MaxProperties: limit}
 }
@@ -133,7 +135,7 @@ func listSchema(element *jsonSchema, lo, hi int) *jsonSchema {
 	return &jsonSchema{Type: []string{"array"}, Items: element, MinItems: lo, MaxItems: hi}
 }
 
-// textSchema is text whose default is value, unless that is empty.
+// textSchema describes a text. A non-empty value becomes its default.
 func textSchema(value string) *jsonSchema {
 	s := &jsonSchema{Type: []string{"string"}}
 	if value != "" {
@@ -142,7 +144,8 @@ func textSchema(value string) *jsonSchema {
 	return s
 }
 
-// wordSchema is one of the words. Editors offer them as they are written, and accept any letter case.
+// wordSchema describes a choice among words. Editors suggest the words as written, but accept any
+// letter case.
 func wordSchema(value string, words []string) *jsonSchema {
 	s := textSchema(value)
 	offered := &jsonSchema{}
@@ -153,21 +156,22 @@ func wordSchema(value string, words []string) *jsonSchema {
 	return s
 }
 
-// numberSchema is an "integer" or a "number" from lo to hi, or text of the form inQuotes.
+// numberSchema describes a number from lo to hi, which may also be written as a text that matches
+// inQuotes. kind is "integer" or "number".
 func numberSchema(kind, inQuotes string, value, lo, hi float64) *jsonSchema {
 	return &jsonSchema{Type: []string{kind, "string"}, Default: value, Minimum: &lo, Maximum: &hi, Pattern: padded(inQuotes)}
 }
 
-// or admits one number outside the range.
-func (s *jsonSchema) or(n float64) *jsonSchema {
+// orValue makes the schema also accept one number outside its range.
+func (s *jsonSchema) orValue(n float64) *jsonSchema {
 	s.AnyOf = []*jsonSchema{{Minimum: s.Minimum, Maximum: s.Maximum}, {Enum: []any{n}}}
 	s.Minimum = nil
 	s.Maximum = nil
 	return s
 }
 
-// matching restricts the key's text to a form.
-func (k key) matching(form string) key {
+// matching restricts the key's text to a pattern, in the JSON Schema only.
+func (k keySpec) matching(form string) keySpec {
 	inner := k.schema
 	k.schema = func() *jsonSchema {
 		s := inner()
@@ -177,7 +181,7 @@ func (k key) matching(form string) key {
 	return k
 }
 
-// Forms of text, in the syntax that Go and JavaScript share.
+// These patterns use only the regular expression syntax that Go and JavaScript share.
 const (
 	numberForm    = `[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?`
 	durationForm  = numberForm + `|[-+]?((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))+`
@@ -185,10 +189,12 @@ const (
 	referenceForm = `|(env|file|sealed|plain):.+`
 )
 
-// padded is a whole text of that form, with any spaces around it.
+// padded returns a pattern that matches a whole text of the given form, with optional spaces around
+// it.
 func padded(form string) string { return `^\s*(` + form + `)\s*$` }
 
-// inAnyCase is a pattern for one of the words. JSON Schema has no flag for that.
+// inAnyCase returns a pattern that matches any of the words in any letter case. JSON Schema has no
+// flag for that.
 func inAnyCase(words ...string) string {
 	var forms []string
 	for _, w := range words {

@@ -12,18 +12,18 @@ import (
 )
 
 // rows flattens a table to "key: range".
-func rows(prefix string, table []key) []string {
+func rows(prefix string, table []keySpec) []string {
 	var all []string
 	for _, k := range table {
-		if len(k.sub) == 0 {
+		if len(k.children) == 0 {
 			all = append(all, prefix+k.name+": "+k.accepted)
 			continue
 		}
 		mark := "."
-		if k.list {
+		if k.isObjectList {
 			mark = "[]."
 		}
-		all = append(all, rows(prefix+k.name+mark, k.sub)...)
+		all = append(all, rows(prefix+k.name+mark, k.children)...)
 	}
 	return all
 }
@@ -142,12 +142,12 @@ func compareRows(t *testing.T, got, want []string) {
 
 // TestFieldsAreNamedAsTheKeys holds the Go structs to the files' words.
 func TestFieldsAreNamedAsTheKeys(t *testing.T) {
-	check := func(table []key, v any, derived ...string) {
+	check := func(table []keySpec, v any, derived ...string) {
 		t.Helper()
 		typ := reflect.TypeOf(v)
 		for i := range typ.NumField() {
 			f := typ.Field(i)
-			_, known := find(table, f.Name)
+			_, known := findKey(table, f.Name)
 			if f.IsExported() && !known && !slices.Contains(derived, f.Name) {
 				t.Errorf("%s.%s is no key", typ, f.Name)
 			}
@@ -404,7 +404,7 @@ func TestNearestKeyForgivesTyping(t *testing.T) {
 		"AlertPolCycleTime": "AlertPollCycleTime", "moogurl": "MoogUrl", "UesrId": "UserId", "FailbackDealy": "FailbackDelay", "MoogIP": "MoogIp",
 		"MoogU": "MoogUrl", strings.Repeat("x", 10000): "", "Bogus": "", "Critical": "",
 	} {
-		if got := nearest(word, names); got != want {
+		if got := nearestName(word, names); got != want {
 			t.Errorf("nearest to %s: got %s, want %s", ClipRedacted(word), got, want)
 		}
 	}

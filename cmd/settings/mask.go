@@ -12,8 +12,9 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// Masked is the text of either file with its plain secrets hidden; comments and references stay. If
-// the text does not parse, nothing of it is shown, since its passwords cannot be found.
+// Masked returns the text of either settings file with its plain secrets hidden. Comments and
+// references stay. If the text does not parse, none of it is returned, because its passwords cannot
+// be found.
 func Masked(text []byte) []byte {
 	v, fault := ParseJSON("", text)
 	if fault != nil {
@@ -23,9 +24,10 @@ func Masked(text []byte) []byte {
 	return v.Pack()
 }
 
-// maskAll keeps the number of values, and of lines in each comment.
+// maskAll hides the secrets in values and comments. It preserves the number of values, and the
+// number of lines in each comment.
 func maskAll(root *hujson.Value) {
-	mask(root, secretKeys(), "")
+	maskValues(root, secretKeys(), "")
 	changeExtras(root, maskComment)
 }
 
@@ -42,23 +44,23 @@ func changeExtras(v *hujson.Value, change func(hujson.Extra) hujson.Extra) {
 	}
 }
 
-// mask hides each value of a secret's key, at any depth: a key in the wrong place is a fault, but
-// its password is still a password. path is the key of v.
-func mask(v *hujson.Value, secrets map[string]bool, path string) {
+// maskValues hides the value of every secret key in v, at any depth: a misplaced key is a fault,
+// but its password must still be hidden. path is the key of v.
+func maskValues(v *hujson.Value, secrets map[string]bool, path string) {
 	switch c := v.Value.(type) {
 	case *hujson.Object:
 		for i := range c.Members {
 			m := &c.Members[i]
 			name := m.Name.Value.(hujson.Literal).String()
 			if secrets[name] {
-				hide(name, &m.Value)
+				hideSecret(name, &m.Value)
 				continue
 			}
-			mask(&m.Value, secrets, join(path, name))
+			maskValues(&m.Value, secrets, joinPath(path, name))
 		}
 	case *hujson.Array:
 		for i := range c.Elements {
-			mask(&c.Elements[i], secrets, path)
+			maskValues(&c.Elements[i], secrets, path)
 		}
 	case hujson.Literal:
 		if strings.Contains(path, "Filter") || strings.Contains(path, "Mapping") {
@@ -70,30 +72,31 @@ func mask(v *hujson.Value, secrets map[string]bool, path string) {
 }
 
 func maskText(v *hujson.Value, hideAccounts func(string) string) {
-	if text, is := v.Value.(hujson.Literal); is {
+	if text, isLiteral := v.Value.(hujson.Literal); isLiteral {
 		if shown := withoutSecrets(text.String(), hideAccounts); shown != text.String() {
 			v.Value = hujson.String(shown)
 		}
 	}
 }
 
-// HideAccounts hides the accounts that Masked leaves in expressions, for everybody but the operator.
+// HideAccounts hides the user names in URLs that Masked leaves in expressions. It is for readers
+// other than the operator.
 func HideAccounts(root *hujson.Value) {
 	for v := range root.All() {
 		maskText(v, redact.URLAccounts)
 	}
 }
 
-// hide hides the secret that v is, and each one in it.
-func hide(key string, v *hujson.Value) {
+// hideSecret hides the secret in v or, if v is an object or a list, each secret in it.
+func hideSecret(key string, v *hujson.Value) {
 	switch c := v.Value.(type) {
 	case *hujson.Object:
 		for i := range c.Members {
-			hide(key, &c.Members[i].Value)
+			hideSecret(key, &c.Members[i].Value)
 		}
 	case *hujson.Array:
 		for i := range c.Elements {
-			hide(key, &c.Elements[i])
+			hideSecret(key, &c.Elements[i])
 		}
 	case hujson.Literal:
 		if shown := maskedReference(key, c.String()); shown != c.String() && c.Kind() != 'n' {
@@ -102,18 +105,19 @@ func hide(key string, v *hujson.Value) {
 	}
 }
 
-// withoutSecrets hides secrets in a value that should have none.
+// withoutSecrets hides secrets in a value that is not meant to hold any.
 func withoutSecrets(s string, hideAccounts func(string) string) string {
 	if strings.HasPrefix(s, "plain:") {
-		return "plain:" + hidden
+		return "plain:" + hiddenMarker
 	}
 	return hideAccounts(s)
 }
 
+// maskedReference returns the text to display for the value s of a secret key.
 func maskedReference(key, s string) string {
-	reference := strings.TrimLeftFunc(s, unseen) // as ParseSecret reads it
+	reference := strings.TrimLeftFunc(s, isInvisible) // as ParseSecret reads it
 	if sealed, ok := strings.CutPrefix(reference, "sealed:"); ok && checkSealed(trimmed(sealed)) != nil {
-		return hidden // somebody may have written the password itself after sealed:
+		return hiddenMarker // somebody may have written the password itself after sealed:
 	}
 	for _, scheme := range []string{"env:", "file:", "sealed:"} {
 		if strings.HasPrefix(reference, scheme) {
@@ -124,19 +128,22 @@ func maskedReference(key, s string) string {
 	case s == "":
 		return s
 	case strings.HasPrefix(reference, "plain:"):
-		return "plain:" + hidden
-	case key != "ProxyUrl" || badLink(s) != "":
-		return hidden
-	case strings.Contains(s, "@"): // badLink takes user:123/password@host for a port and a path, but parseProxy does not
-		return "plain:" + hidden
+		return "plain:" + hiddenMarker
+	case key != "ProxyUrl" || linkProblem(s) != "":
+		return hiddenMarker
+	case strings.Contains(s, "@"): // linkProblem reads user:123/password@host as a port and a path, but parseProxy does not
+		return "plain:" + hiddenMarker
 	}
 	return s // a proxy without a password
 }
 
-// plainInComment is not part of a word such as "explain:". It ends at a quotation mark, at the end of the line, or at the end of the comment.
+// plainInComment matches a plain: secret in a comment, but not the end of a word such as
+// "explain:". The secret ends at a quotation mark, at the end of the line, or at the end of the
+// comment.
 var plainInComment = regexp.MustCompile(`(\PL)plain:(?:[^"\r\n*]|\*+[^/*"\r\n])*`)
 
-// secretInComment is a secret's key with its value, and textInComment a text in it, or the name of a key.
+// secretInComment matches a secret key with its value. textInComment matches a quoted text within
+// such a match, including the colon after a key's name.
 var (
 	secretInComment = sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(`"(?:` + strings.Join(SecretKeys(), "|") + `)"\s*:\s*(?:"(?:[^"\\\r\n]|\\.)*"|\{[^{}]*\}|\[[^\[\]]*\])`)
@@ -145,11 +152,11 @@ var (
 )
 
 // maskComment hides secrets that were commented out instead of deleted.
-func maskComment(e hujson.Extra) hujson.Extra {
-	if len(e) == 0 {
-		return e
+func maskComment(extra hujson.Extra) hujson.Extra {
+	if len(extra) == 0 {
+		return extra
 	}
-	e = secretInComment().ReplaceAllFunc(e, func(member []byte) []byte {
+	extra = secretInComment().ReplaceAllFunc(extra, func(member []byte) []byte {
 		key, _, _ := strings.Cut(string(member[1:]), `"`)
 		return textInComment.ReplaceAllFunc(member, func(text []byte) []byte {
 			if text[len(text)-1] == ':' {
@@ -158,20 +165,20 @@ func maskComment(e hujson.Extra) hujson.Extra {
 			return []byte(`"` + maskedReference(key, string(text[1:len(text)-1])) + `"`)
 		})
 	})
-	e = []byte(redact.URLPasswords(string(e)))
-	return plainInComment.ReplaceAll(e, []byte("${1}plain:"+hidden))
+	extra = []byte(redact.URLPasswords(string(extra)))
+	return plainInComment.ReplaceAll(extra, []byte("${1}plain:"+hiddenMarker))
 }
 
-// secretKeys are the keys of both files that hold secrets.
+// secretKeys returns the names of the keys, in both files, that hold secrets.
 func secretKeys() map[string]bool {
 	names := map[string]bool{}
-	var walk func([]key)
-	walk = func(table []key) {
+	var walk func([]keySpec)
+	walk = func(table []keySpec) {
 		for _, k := range table {
-			if k.secret {
+			if k.isSecret {
 				names[k.name] = true
 			}
-			walk(k.sub)
+			walk(k.children)
 		}
 	}
 	walk(new(Node).table())
@@ -179,16 +186,17 @@ func secretKeys() map[string]bool {
 	return names
 }
 
-// SecretKeys are the same, sorted.
+// SecretKeys returns the sorted names of the keys, in both files, that hold secrets.
 func SecretKeys() []string { return slices.Sorted(maps.Keys(secretKeys())) }
 
-// nodeKeys and clusterKeys say which file a key belongs to, for keys in the wrong one.
-func nodeKeys() map[string]string { return namesOf(new(Node).table(), "node.json") }
+// nodeKeys and clusterKeys map each top-level key of a file to that file's name, for messages about
+// a key in the wrong file.
+func nodeKeys() map[string]string { return fileByKey(new(Node).table(), "node.json") }
 func clusterKeys() map[string]string {
-	return namesOf(new(Cluster).table(), "SCOMConnectorConfig.json")
+	return fileByKey(new(Cluster).table(), "SCOMConnectorConfig.json")
 }
 
-func namesOf(table []key, file string) map[string]string {
+func fileByKey(table []keySpec, file string) map[string]string {
 	m := map[string]string{}
 	for _, k := range table {
 		m[k.name] = file

@@ -6,13 +6,15 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Message is what a destination gets for one event, for a preview. Exactly one of its fields is set.
+// Message is a preview of the message that a destination gets for one event. Exactly one of its
+// fields is set.
 type Message struct {
 	JSON []byte // without the list or envelope around it
-	Chat string // what people read
+	Chat string // the text that people read in a chat
 }
 
-// MessageOf reads no secret of the destination, so none can be in the result.
+// MessageOf returns a preview of the message for an event. It reads none of the destination's
+// secrets, so the result cannot contain any.
 func (d Destination) MessageOf(e alert.Event) Message {
 	if message := typeNamed(d.Type).message; message != nil {
 		return message(e)

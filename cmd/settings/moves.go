@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// Move is a destination that keeps its cursor and its list of sent alerts, although it may have become another receiver.
+// Move is a destination that keeps its cursor and its list of sent alerts, although it may now
+// point to another receiver.
 type Move struct {
 	From Origin
 	To   Destination
 }
 
-// Moves are the destinations of alerts that have another receiver in next. One that forgets alerts is left out, because it is sent all
-// open alerts again and again anyway.
+// Moves returns the destinations of alerts that have another receiver in next. It leaves out
+// receivers whose alerts expire, because these are sent all open alerts repeatedly anyway.
 func (o Origins) Moves(next *Cluster) (all []Move) {
 	for _, to := range next.AlertPipelines() {
 		if from, known := o.ByPipeline[to.Pipeline()]; known && !to.LifeCycle().NeedsRefresh && !to.SameReceiver(from.Destination) {
@@ -22,20 +23,22 @@ func (o Origins) Moves(next *Cluster) (all []Move) {
 	return all
 }
 
-// SameReceiver reports whether the alerts that were sent to one destination are open at the other: both have the same type, address and
-// account there. A LAM that stays shows that it is still the same Moogsoft.
-func (d Destination) SameReceiver(o Destination) bool {
-	if d.Type != o.Type || !overlap(d.receivers(), o.receivers()) {
+// SameReceiver reports whether the alerts that were sent to one destination are open at the other,
+// because both have the same type, address and account. Two Moogsoft destinations are the same if
+// they share a LAM.
+func (d Destination) SameReceiver(other Destination) bool {
+	if d.Type != other.Type || !overlap(d.receivers(), other.receivers()) {
 		return false
 	}
 	a := d.entry
-	b := o.entry
+	b := other.entry
 	return d.Type == TypeLAM || a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey) && strings.EqualFold(a.RuleId, b.RuleId) &&
 		(d.Type != TypeApex || a.ApiKey.sameAs(b.ApiKey))
 }
 
-// receivers are the hosts, with a port other than the usual two: one machine may run a test instance next to the real one. The path of a webhook
-// or LAM counts too, since one host mostly serves many.
+// receivers returns a text for each endpoint that identifies its receiver. The text includes a port
+// other than 80 or 443, because one machine may run a test instance next to the real one. For a
+// webhook or LAM it includes the path, because one host usually serves many of them.
 func (d Destination) receivers() (all []string) {
 	for _, m := range d.Endpoints {
 		if u, err := url.Parse(m.Address); err == nil {
@@ -49,8 +52,9 @@ func (d Destination) receivers() (all []string) {
 	return all
 }
 
-// sameAs compares the secrets themselves if this process can read both, and else their references.
-// So a key that was replaced inside its file is the same.
+// sameAs reports whether two secrets are equal. It compares their values if this process can read
+// both, and otherwise their references. A key that was replaced inside its file therefore counts as
+// unchanged.
 func (s Secret) sameAs(other Secret) bool {
 	a, errA := s.Resolve()
 	b, errB := other.Resolve()

@@ -12,7 +12,8 @@ import (
 	"scomconnector/cluster"
 )
 
-// Node is node.json: what is local to one node. Its fields have the names of the keys.
+// Node holds the content of node.json, the settings that are local to one node. Its fields are
+// named after the keys, which docs/settings.md describes.
 type Node struct {
 	NodeID         string
 	Role           cluster.Role
@@ -20,7 +21,7 @@ type Node struct {
 	AdvertiseUrl   string // no trailing slash; derived when the file has none
 	ClusterAddress string // HOST:PORT
 	DataDir        string // absolute if the file's folder is known
-	Coordination   string // "raft"
+	Coordination   string // "raft", "etcd"
 	Members        []cluster.Member
 	Timing         string // "lan", "fast", "relaxed"
 	PairTakeover   string // "availability", "claim", "operator"
@@ -31,17 +32,17 @@ type Node struct {
 	ClusterTls     ClusterTls
 	Auth           Auth
 	Log            Log
-	RecordDays     int // how long it is kept what became of alerts; 0: not at all
+	RecordDays     int // days to keep the record of what became of alerts; 0 keeps none
 	RecordMB       int
 	Sdk            Sdk
 
-	// Path and Dir are the file and its folder, where relative paths start; they are not keys.
+	// Path is the file's path. Dir is its folder, the base of relative paths. Neither is a key.
 	Path, Dir    string
 	Warnings     Warnings
 	dependencies []Dependency
 }
 
-// Etcd is the user's own etcd, for Coordination "etcd".
+// Etcd configures the connection to the site's etcd, for Coordination "etcd".
 type Etcd struct {
 	Endpoints  []string
 	Prefix     string
@@ -53,7 +54,7 @@ type Etcd struct {
 	Password   Secret
 }
 
-// Tls is for the API. It is off if CertFile is empty.
+// Tls configures HTTPS for the API. HTTPS is off if CertFile is empty.
 type Tls struct {
 	CertFile          string
 	KeyFile           string
@@ -61,7 +62,7 @@ type Tls struct {
 	RequireClientCert bool
 }
 
-// ClusterTls is for connections between nodes. It is always mutual.
+// ClusterTls configures mutual TLS for connections between nodes.
 type ClusterTls struct {
 	CertFile string
 	KeyFile  string
@@ -73,7 +74,7 @@ func (n *Node) ServesClusterCert() bool {
 	return n.Tls.CertFile != "" && n.Tls.CertFile == n.ClusterTls.CertFile && n.Tls.KeyFile == n.ClusterTls.KeyFile
 }
 
-// Auth names files with one token each. Without a file, that token is not needed.
+// Auth names the files that hold the API's tokens. A token whose file is not set is not required.
 type Auth struct {
 	OperatorTokenFile string
 	CallbackTokenFile string
@@ -84,18 +85,18 @@ type Auth struct {
 type Log struct {
 	Level      string // OFF, FATAL, ERROR, WARN, INFO, DEBUG, ALL
 	Format     string // text, json
-	File       string // empty: standard error; as a service: a file in DataDir/logs
+	File       string // if empty, standard error, or for a service a file in DataDir/logs
 	MaxSizeMB  int
 	MaxBackups int
-	EventLog   bool // Windows
+	EventLog   bool // also write to the Windows event log
 }
 
-// Text is the Log as node.json has it.
+// Text formats the level, the size limits and EventLog as a section of node.json.
 func (l *Log) Text() string {
 	return fmt.Sprintf(`"Log": {"Level": %q, "MaxSizeMB": %d, "MaxBackups": %d, "EventLog": %v}`, l.Level, l.MaxSizeMB, l.MaxBackups, l.EventLog)
 }
 
-// NodeDefaults is the one place for node.json's defaults.
+// NodeDefaults returns the default values of node.json.
 func NodeDefaults() Node {
 	return Node{
 		Coordination:  "raft",
@@ -108,79 +109,80 @@ func NodeDefaults() Node {
 	}
 }
 
-// table has one row for each key of node.json.
-func (n *Node) table() []key {
-	return []key{
-		name("NodeID", &n.NodeID).must(),
-		choice("Role", &n.Role, cluster.Primary, cluster.Secondary, cluster.Witness).must(),
-		address("ListenAddress", "0.0.0.0:8085", &n.ListenAddress).must(),
-		link("AdvertiseUrl", &n.AdvertiseUrl),
-		address("ClusterAddress", "scomc1.contoso.com:8086", &n.ClusterAddress).must(),
-		file("DataDir", &n.DataDir).must(),
-		choice("Coordination", &n.Coordination, "raft", "etcd"),
-		list("Members", &n.Members, 1, 3, memberTable).must(),
-		choice("Timing", &n.Timing, "lan", "fast", "relaxed"),
-		choice("PairTakeover", &n.PairTakeover, "availability", "claim", "operator"),
-		span("TakeoverAfter", &n.TakeoverAfter, time.Second, 5*time.Second, time.Hour),
-		file("ClaimDir", &n.ClaimDir),
-		object("Etcd", []key{
-			links("Endpoints", &n.Etcd.Endpoints, 9),
-			text("Prefix", &n.Etcd.Prefix, 200),
-			span("TTLSeconds", &n.Etcd.TTLSeconds, time.Second, 3*time.Second, time.Minute),
-			file("CaFile", &n.Etcd.CaFile),
-			file("CertFile", &n.Etcd.CertFile),
-			file("KeyFile", &n.Etcd.KeyFile),
-			text("User", &n.Etcd.User, 256),
-			secret("Password", &n.Etcd.Password),
+// table returns the specification of each key of node.json, bound to the fields of n.
+func (n *Node) table() []keySpec {
+	return []keySpec{
+		nameKey("NodeID", &n.NodeID).asRequired(),
+		choiceKey("Role", &n.Role, cluster.Primary, cluster.Secondary, cluster.Witness).asRequired(),
+		hostPortKey("ListenAddress", "0.0.0.0:8085", &n.ListenAddress).asRequired(),
+		linkKey("AdvertiseUrl", &n.AdvertiseUrl),
+		hostPortKey("ClusterAddress", "scomc1.contoso.com:8086", &n.ClusterAddress).asRequired(),
+		pathKey("DataDir", &n.DataDir).asRequired(),
+		choiceKey("Coordination", &n.Coordination, "raft", "etcd"),
+		objectListKey("Members", &n.Members, 1, 3, memberTable).asRequired(),
+		choiceKey("Timing", &n.Timing, "lan", "fast", "relaxed"),
+		choiceKey("PairTakeover", &n.PairTakeover, "availability", "claim", "operator"),
+		durationKey("TakeoverAfter", &n.TakeoverAfter, time.Second, 5*time.Second, time.Hour),
+		pathKey("ClaimDir", &n.ClaimDir),
+		objectKey("Etcd", []keySpec{
+			linkListKey("Endpoints", &n.Etcd.Endpoints, 9),
+			textKey("Prefix", &n.Etcd.Prefix, 200),
+			durationKey("TTLSeconds", &n.Etcd.TTLSeconds, time.Second, 3*time.Second, time.Minute),
+			pathKey("CaFile", &n.Etcd.CaFile),
+			pathKey("CertFile", &n.Etcd.CertFile),
+			pathKey("KeyFile", &n.Etcd.KeyFile),
+			textKey("User", &n.Etcd.User, 256),
+			secretKey("Password", &n.Etcd.Password),
 		}),
-		object("Tls", []key{
-			file("CertFile", &n.Tls.CertFile),
-			file("KeyFile", &n.Tls.KeyFile),
-			file("CaFile", &n.Tls.CaFile),
-			yesNo("RequireClientCert", &n.Tls.RequireClientCert),
+		objectKey("Tls", []keySpec{
+			pathKey("CertFile", &n.Tls.CertFile),
+			pathKey("KeyFile", &n.Tls.KeyFile),
+			pathKey("CaFile", &n.Tls.CaFile),
+			boolKey("RequireClientCert", &n.Tls.RequireClientCert),
 		}),
-		object("ClusterTls", []key{
-			file("CertFile", &n.ClusterTls.CertFile),
-			file("KeyFile", &n.ClusterTls.KeyFile),
-			file("CaFile", &n.ClusterTls.CaFile),
+		objectKey("ClusterTls", []keySpec{
+			pathKey("CertFile", &n.ClusterTls.CertFile),
+			pathKey("KeyFile", &n.ClusterTls.KeyFile),
+			pathKey("CaFile", &n.ClusterTls.CaFile),
 		}),
-		object("Auth", []key{
-			file("OperatorTokenFile", &n.Auth.OperatorTokenFile),
-			file("CallbackTokenFile", &n.Auth.CallbackTokenFile),
-			file("ReadTokenFile", &n.Auth.ReadTokenFile),
+		objectKey("Auth", []keySpec{
+			pathKey("OperatorTokenFile", &n.Auth.OperatorTokenFile),
+			pathKey("CallbackTokenFile", &n.Auth.CallbackTokenFile),
+			pathKey("ReadTokenFile", &n.Auth.ReadTokenFile),
 		}),
-		whole("RecordDays", &n.RecordDays, 0, 365),
-		whole("RecordMB", &n.RecordMB, 16, 100_000),
-		object("Log", []key{
-			choice("Level", &n.Log.Level, "OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "ALL"),
-			choice("Format", &n.Log.Format, "text", "json"),
-			file("File", &n.Log.File),
-			whole("MaxSizeMB", &n.Log.MaxSizeMB, 1, 1000),
-			// Zero is refused: for the rotating writer it means "keep all", which fills the disk.
-			whole("MaxBackups", &n.Log.MaxBackups, 1, 100),
-			yesNo("EventLog", &n.Log.EventLog),
+		intKey("RecordDays", &n.RecordDays, 0, 365),
+		intKey("RecordMB", &n.RecordMB, 16, 100_000),
+		objectKey("Log", []keySpec{
+			choiceKey("Level", &n.Log.Level, "OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "ALL"),
+			choiceKey("Format", &n.Log.Format, "text", "json"),
+			pathKey("File", &n.Log.File),
+			intKey("MaxSizeMB", &n.Log.MaxSizeMB, 1, 1000),
+			// Zero is rejected, because the rotating writer reads it as "keep all", which fills the
+			// disk.
+			intKey("MaxBackups", &n.Log.MaxBackups, 1, 100),
+			boolKey("EventLog", &n.Log.EventLog),
 		}),
-		object("Sdk", []key{
-			file("Folder", &n.Sdk.Folder),
-			program("Bridge", &n.Sdk.Bridge),
+		objectKey("Sdk", []keySpec{
+			pathKey("Folder", &n.Sdk.Folder),
+			commandKey("Bridge", &n.Sdk.Bridge),
 		}),
 	}
 }
 
-func memberTable(m *cluster.Member) []key {
-	return []key{
-		name("NodeID", &m.NodeID).must(),
-		choice("Role", &m.Role, cluster.Primary, cluster.Secondary, cluster.Witness).must(),
-		address("ClusterAddress", "scomc1.contoso.com:8086", &m.ClusterAddress).must(),
-		link("Url", &m.Url),
+func memberTable(m *cluster.Member) []keySpec {
+	return []keySpec{
+		nameKey("NodeID", &m.NodeID).asRequired(),
+		choiceKey("Role", &m.Role, cluster.Primary, cluster.Secondary, cluster.Witness).asRequired(),
+		hostPortKey("ClusterAddress", "scomc1.contoso.com:8086", &m.ClusterAddress).asRequired(),
+		linkKey("Url", &m.Url),
 	}
 }
 
-// CertificateFile is a file of certificates, by the key that names it.
+// CertificateFile is the path of a certificate file, with the key that names it.
 type CertificateFile struct{ Key, Path string }
 
-// CertificateFiles are those that node.json names,
-// beginning with those for connections between nodes.
+// CertificateFiles returns the certificate files that node.json names, beginning with the files of
+// ClusterTls.
 func (n *Node) CertificateFiles() []CertificateFile {
 	return slices.DeleteFunc([]CertificateFile{
 		{"ClusterTls.CertFile", n.ClusterTls.CertFile}, {"ClusterTls.CaFile", n.ClusterTls.CaFile},
@@ -207,7 +209,8 @@ func LoadNode(path string) (*Node, Faults) {
 	return ParseNode(path, text, filepath.Dir(path))
 }
 
-// ParseNode reads the text of a node.json. The name is for messages; relative paths start at dir.
+// ParseNode parses the text of a node.json. name is used in messages, and dir is the base of
+// relative paths.
 func ParseNode(name string, text []byte, dir string) (*Node, Faults) {
 	n := NodeDefaults()
 	n.Path = name

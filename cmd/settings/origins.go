@@ -10,83 +10,92 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Origin is the stored pipeline that a destination continues.
+// Origin is the stored pipeline whose cursor and sent alerts a destination continues with.
 type Origin struct {
 	Pipeline     string
-	Destination  Destination // as it last was; only Name and Stream if Settings is nil
-	LastSettings *Cluster    // the last ones that had it; nil: they are no longer kept
-	RemovedAt    time.Time   // zero unless an earlier change has removed it
-	removedIn    uint64      // the version that did; 0: none, or unknown
+	Destination  Destination // as last configured; has only Name and Stream if LastSettings is nil
+	LastSettings *Cluster    // the last settings with the destination; nil if they are no longer kept
+	RemovedAt    time.Time   // zero unless an earlier change removed the destination
+	removedIn    uint64      // the version that removed it; 0 if none or unknown
 }
 
-// Origins says which pipeline each destination continues. Both maps are by the name of the destination's own pipeline.
+// Origins says which stored pipeline each destination continues. Both maps are keyed by the name of
+// the destination's own pipeline.
 type Origins struct {
-	// ByPipeline lacks the new destinations.
+	// ByPipeline has no entry for a new destination.
 	ByPipeline map[string]Origin
-	// Displaced are the new names of removed pipelines whose own name now belongs to another destination.
+	// Displaced holds new names for the removed pipelines whose name now belongs to another
+	// destination.
 	Displaced map[string]string
 }
 
-// displacedMark is in no destination's name. It is followed by the version that has removed the pipeline.
-const displacedMark = "~"
+// displacedSeparator separates a displaced pipeline's name from the version that removed it. It
+// cannot occur in a destination's name.
+const displacedSeparator = "~"
 
 func displacedName(pipeline string, version uint64) string {
-	return fmt.Sprint(pipeline, displacedMark, version)
+	return fmt.Sprint(pipeline, displacedSeparator, version)
 }
 
-// Origins is the only judge of which destination of the newest version is which stored pipeline. Once the pipelines have been
-// renamed accordingly, it changes nothing more, so a new leader can finish what another has begun.
+// Origins decides which stored pipeline each destination of the newest version continues. After the
+// pipelines have been renamed accordingly, a second call requires no further changes, so a new
+// leader can finish what another leader began.
 func (h History) Origins(stored []state.PipelineInfo) Origins {
-	o := Origins{ByPipeline: map[string]Origin{}, Displaced: map[string]string{}}
+	origins := Origins{ByPipeline: map[string]Origin{}, Displaced: map[string]string{}}
 	if len(h) == 0 {
-		return o
+		return origins
 	}
-	var unsettled []Destination
+
+	var unmatched []Destination
 	for _, d := range h[0].Settings().Pipelines() {
-		p := storedAs(stored, d.Pipeline())
-		// One without a position may hold only what a rejoined node has handed over, and still continue another.
-		settled := !h.isRemoved(p) && (p.Started || p.Remembered > 0)
-		if before, had := h.at(1).pipeline(p.Name); had && !h.isRemoved(p) {
-			o.ByPipeline[p.Name] = Origin{Pipeline: p.Name, Destination: before, LastSettings: h.at(1)}
-		} else if settled {
-			o.ByPipeline[p.Name] = Origin{Pipeline: p.Name, Destination: d, LastSettings: h.at(0)}
+		p := findStored(stored, d.Pipeline())
+		// A pipeline without a cursor may hold only the data that a rejoined node has handed over,
+		// and may still continue another pipeline.
+		isEstablished := !h.isRemoved(p) && (p.Started || p.Remembered > 0)
+		if before, had := h.settingsAt(1).pipeline(p.Name); had && !h.isRemoved(p) {
+			origins.ByPipeline[p.Name] = Origin{Pipeline: p.Name, Destination: before, LastSettings: h.settingsAt(1)}
+		} else if isEstablished {
+			origins.ByPipeline[p.Name] = Origin{Pipeline: p.Name, Destination: d, LastSettings: h.settingsAt(0)}
 		}
-		if !settled {
-			unsettled = append(unsettled, d)
+		if !isEstablished {
+			unmatched = append(unmatched, d)
 		}
 	}
-	if len(unsettled) == 0 {
-		return o
+	if len(unmatched) == 0 {
+		return origins
 	}
-	removed := h.removed(stored)
-	candidates := slices.DeleteFunc(slices.Clone(removed), func(r Origin) bool { return h.isRecreated(storedAs(stored, r.Pipeline), r.removedIn) })
-	h.match(unsettled, candidates, o.ByPipeline)
+
+	removed := h.removedPipelines(stored)
+	candidates := slices.DeleteFunc(slices.Clone(removed), func(r Origin) bool { return h.isRecreated(findStored(stored, r.Pipeline), r.removedIn) })
+	h.matchRemoved(unmatched, candidates, origins.ByPipeline)
+
 	for _, r := range removed {
-		if _, reused := h.at(0).pipeline(r.Pipeline); !reused || o.ByPipeline[r.Pipeline].Pipeline == r.Pipeline {
+		if _, reused := h.settingsAt(0).pipeline(r.Pipeline); !reused || origins.ByPipeline[r.Pipeline].Pipeline == r.Pipeline {
 			continue
 		}
 		name := displacedName(r.Pipeline, r.removedIn)
 		if r.removedIn == 0 || slices.ContainsFunc(removed, func(other Origin) bool { return other.Pipeline == name }) {
-			name = displacedName(r.Pipeline, h[0].Number) // this version has removed no such pipeline, so nothing will continue it
+			name = displacedName(r.Pipeline, h[0].Number) // this version removed no such pipeline, so nothing will continue it
 		}
-		o.Displaced[r.Pipeline] = name
+		origins.Displaced[r.Pipeline] = name
 	}
-	return o
+	return origins
 }
 
-// isRecreated reports whether a removed pipeline exists only because a command for its name arrived after a rename.
-// It has no position, and must not compete with the renamed pipeline.
+// isRecreated reports whether a removed pipeline exists only because a command for its name arrived
+// after a rename. Such a pipeline has no cursor, and must not compete with the renamed pipeline.
 func (h History) isRecreated(p state.PipelineInfo, removedIn uint64) bool {
 	if p.Started || p.Accepted > 0 {
 		return false
 	}
-	name, _, _ := strings.Cut(p.Name, displacedMark)
+	name, _, _ := strings.Cut(p.Name, displacedSeparator)
 	renames, _ := h[1:].Lineage()
 	return slices.ContainsFunc(renames, func(r Rename) bool { return r.From == name && r.SettingsVersion == removedIn })
 }
 
-// match pairs destinations with removed pipelines, which are given newest first. Each rule is tried on all before the next.
-func (h History) match(appeared []Destination, removed []Origin, into map[string]Origin) {
+// matchRemoved pairs new destinations with removed pipelines, which are given newest first, and
+// stores the pairs in into. Each rule is tried on all destinations before the next rule.
+func (h History) matchRemoved(appeared []Destination, removed []Origin, into map[string]Origin) {
 	sameReceiver := func(d Destination, r Origin) bool {
 		return d.Stream == r.Destination.Stream && d.SameReceiver(r.Destination)
 	}
@@ -96,13 +105,15 @@ func (h History) match(appeared []Destination, removed []Origin, into map[string
 	byName := func(d Destination, r Origin) bool {
 		return (d.Name == r.Destination.Name || renamed(d, r)) && sameReceiver(d, r)
 	}
-	byPreviousName := func(d Destination, r Origin) bool { // or by its rollback; the address may change with the name
-		return (d.PreviousName != "" || r.removedIn == h[0].Number) && !strings.Contains(r.Pipeline, displacedMark) && renamed(d, r)
+	// This rule also matches the rollback of a rename. The address may change with the name.
+	byPreviousName := func(d Destination, r Origin) bool {
+		return (d.PreviousName != "" || r.removedIn == h[0].Number) && !strings.Contains(r.Pipeline, displacedSeparator) && renamed(d, r)
 	}
-	// A destination that stays is among those that appeared until its first read. It does not compete with an added one.
+	// A destination that the previous version also has is listed in appeared until its first poll.
+	// It does not compete with an added destination.
 	competes := func(other, d Destination) bool {
-		_, otherStays := h.at(1).pipeline(other.Pipeline())
-		_, stays := h.at(1).pipeline(d.Pipeline())
+		_, otherStays := h.settingsAt(1).pipeline(other.Pipeline())
+		_, stays := h.settingsAt(1).pipeline(d.Pipeline())
 		return other.Name != d.Name && (stays || !otherStays)
 	}
 	byReceiver := func(d Destination, r Origin) bool {
@@ -110,65 +121,71 @@ func (h History) match(appeared []Destination, removed []Origin, into map[string
 			!slices.ContainsFunc(removed, func(other Origin) bool { return other.Pipeline != r.Pipeline && sameReceiver(d, other) }) &&
 			!slices.ContainsFunc(appeared, func(other Destination) bool { return competes(other, d) && sameReceiver(other, r) })
 	}
+
 	for _, rule := range []func(Destination, Origin) bool{byName, byPreviousName, byReceiver} {
-		var left []Destination
+		var unmatched []Destination
 		for _, d := range appeared {
 			if i := slices.IndexFunc(removed, func(r Origin) bool { return rule(d, r) }); i >= 0 {
 				into[d.Pipeline()] = removed[i]
 				removed = slices.Delete(removed, i, i+1)
 			} else {
-				left = append(left, d)
+				unmatched = append(unmatched, d)
 			}
 		}
-		appeared = left
+		appeared = unmatched
 	}
 }
 
-func storedAs(stored []state.PipelineInfo, name string) state.PipelineInfo {
+func findStored(stored []state.PipelineInfo, name string) state.PipelineInfo {
 	if i := slices.IndexFunc(stored, func(p state.PipelineInfo) bool { return p.Name == name }); i >= 0 {
 		return stored[i]
 	}
 	return state.PipelineInfo{Name: name}
 }
 
-// isRemoved is false for a pipeline that a rejoining node has handed over before the settings that name it.
+// isRemoved reports whether a change of the settings has removed the pipeline. It is false for a
+// pipeline that a rejoining node handed over before the settings that name it arrived.
 func (h History) isRemoved(p state.PipelineInfo) bool {
-	return !p.RemovedAt.IsZero() && (!p.RemovedAt.After(h[0].At) || h.removal(p).LastSettings != nil)
+	return !p.RemovedAt.IsZero() && (!p.RemovedAt.After(h[0].At) || h.originOfRemoved(p).LastSettings != nil)
 }
 
-// removed are the stored pipelines that some version has removed, the latest first.
-func (h History) removed(stored []state.PipelineInfo) (all []Origin) {
+// removedPipelines returns the stored pipelines that some version has removed, most recently
+// removed first.
+func (h History) removedPipelines(stored []state.PipelineInfo) (all []Origin) {
 	for _, p := range stored {
-		if _, named := h.at(0).pipeline(p.Name); !named || h.isRemoved(p) {
-			all = append(all, h.removal(p))
+		if _, inSettings := h.settingsAt(0).pipeline(p.Name); !inSettings || h.isRemoved(p) {
+			all = append(all, h.originOfRemoved(p))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Origin) int { return cmp.Compare(b.removedIn, a.removedIn) })
 	return all
 }
 
-// removal finds the destination of a removed pipeline.
-// If no kept version has it, its receiver is unknown, so an entry that is added again is a new destination.
-func (h History) removal(p state.PipelineInfo) Origin {
-	name, _, displaced := strings.Cut(p.Name, displacedMark)
+// originOfRemoved finds the destination that a removed pipeline belonged to. If no kept version has
+// that destination, its receiver is unknown, so an entry that is added again counts as a new
+// destination.
+func (h History) originOfRemoved(p state.PipelineInfo) Origin {
+	name, _, displaced := strings.Cut(p.Name, displacedSeparator)
 	for i, v := range h {
-		d, had := h.at(i + 1).pipeline(name)
-		if _, has := h.at(i).pipeline(name); had && !has && (!displaced || p.Name == displacedName(name, v.Number)) {
-			o := Origin{Pipeline: p.Name, Destination: d, LastSettings: h.at(i + 1), removedIn: v.Number}
+		d, had := h.settingsAt(i + 1).pipeline(name)
+		if _, has := h.settingsAt(i).pipeline(name); had && !has && (!displaced || p.Name == displacedName(name, v.Number)) {
+			o := Origin{Pipeline: p.Name, Destination: d, LastSettings: h.settingsAt(i + 1), removedIn: v.Number}
 			if i > 0 {
 				o.RemovedAt = v.At
 			}
 			return o
 		}
 	}
+
 	d := Destination{Name: strings.TrimPrefix(name, StreamAlerts+"/")}
-	if destination, is := strings.CutPrefix(name, StreamEvents+"/"); is {
+	if destination, isEvents := strings.CutPrefix(name, StreamEvents+"/"); isEvents {
 		d = Destination{Name: destination, Stream: StreamEvents}
 	}
 	return Origin{Pipeline: p.Name, Destination: d, RemovedAt: p.RemovedAt}
 }
 
-// OriginsOf is Origins for a change from these settings to the next, without regard to what was removed earlier.
+// OriginsOf returns the Origins for a change from c to next, ignoring pipelines that were removed
+// earlier.
 func (c *Cluster) OriginsOf(next *Cluster) Origins {
 	var stored []state.PipelineInfo
 	for _, d := range c.Pipelines() {
@@ -177,29 +194,31 @@ func (c *Cluster) OriginsOf(next *Cluster) Origins {
 	return History{}.With(c).With(next).Origins(stored)
 }
 
-// Notes say which destinations of next are new or continue another, and which of those in use are removed.
+// Notes describes which destinations of next are new or continue another pipeline, and which
+// destinations of inUse are removed.
 func (o Origins) Notes(inUse, next *Cluster) (notes []string) {
-	note := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	addNote := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	continued := map[string]bool{}
 	for _, d := range next.AlertPipelines() {
 		from, known := o.ByPipeline[d.Pipeline()]
 		_, stays := inUse.pipeline(d.Pipeline())
 		continued[from.Pipeline], continued[d.Pipeline()] = true, true
 		switch {
-		case stays: // its origin differs only while the request from before an earlier change is finishing
+		case stays: // its origin differs only while a request from before an earlier change is still finishing
 		case !known:
-			note("destination %s is new and starts with %s", d.Name, next.firstStart(d))
+			addNote("destination %s is new and starts with %s", d.Name, next.describeFirstStart(d))
 		case !from.RemovedAt.IsZero():
-			note("destination %s continues from the cursor of %s, which was removed at %s, and gets the changes and closes since then; "+
+			addNote("destination %s continues from the cursor of %s, which was removed at %s, and gets the changes and closes since then; "+
 				"if the receiver lacks the earlier open alerts, run scomconnector send --open --destination %[1]s",
 				d.Name, from.Destination.Name, from.RemovedAt.UTC().Format("2006-01-02 15:04 UTC"))
 		case from.Pipeline != d.Pipeline():
-			note("destination %s continues from the cursor of %s", d.Name, from.Destination.Name)
+			addNote("destination %s continues from the cursor of %s", d.Name, from.Destination.Name)
 		}
 	}
+
 	for _, d := range inUse.AlertPipelines() {
 		if !continued[d.Pipeline()] {
-			note("destination %s no longer receives alerts, and its open alerts stay open there; its cursor is kept for 7 days. "+
+			addNote("destination %s no longer receives alerts, and its open alerts stay open there; its cursor is kept for 7 days. "+
 				"If you are renaming it, give this name in PreviousName", d.Name)
 		}
 	}

@@ -57,7 +57,7 @@ func TestWhichDestinationContinuesWhich(t *testing.T) {
 		h := pagerHistory(c.versions)
 		_, added := h.Lineage()
 		var got []string
-		for _, d := range h.at(0).Pipelines() {
+		for _, d := range h.settingsAt(0).Pipelines() {
 			got = append(got, fmt.Sprint(d.Name, "=", added[d.Pipeline()].Number))
 		}
 		if strings.Join(got, " ") != c.want {
@@ -110,7 +110,7 @@ func TestAnUnusedPipelineCountsUnlessItWasRenamed(t *testing.T) {
 	} {
 		h := pagerHistory(c.versions)
 		stored := []state.PipelineInfo{{Name: "alerts/a", RemovedAt: h[0].At}, {Name: "alerts/b", Started: true}}
-		if got := h.Origins(stored).ByPipeline[h.at(0).Pipelines()[0].Pipeline()].Pipeline; got != c.want {
+		if got := h.Origins(stored).ByPipeline[h.settingsAt(0).Pipelines()[0].Pipeline()].Pipeline; got != c.want {
 			t.Errorf("%s: it continues %q, want %q", what, got, c.want)
 		}
 	}
@@ -144,7 +144,7 @@ func TestNotesOnDestinations(t *testing.T) {
 		"destination gone no longer receives alerts, and its open alerts stay open there; its cursor is kept for 7 days. " +
 			"If you are renaming it, give this name in PreviousName",
 	}
-	if got := h.Origins(stored).Notes(h.at(1), h.at(0)); !slices.Equal(got, want) {
+	if got := h.Origins(stored).Notes(h.settingsAt(1), h.settingsAt(0)); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

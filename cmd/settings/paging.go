@@ -1,25 +1,29 @@
 package settings
 
-// Paging says whether a type of destination pages people. That decides how serious its outage is. The zero value is no choice.
+// Paging says whether a type of destination pages people, which decides how serious its outage is.
+// The zero value is invalid.
 type Paging int
 
 // The values of Paging.
 const (
-	// NeverPages is a chat or a table.
+	// NeverPages is for a chat or a log table.
 	NeverPages Paging = iota + 1
-	// MayPage is a receiver of which nothing is known.
+	// MayPage is for a receiver about which nothing is known.
 	MayPage
-	// PagesWithoutPager only keeps the tickets if another destination is a pager.
+	// PagesWithoutPager is for a ticket system, which is assumed to page unless another destination
+	// is a pager.
 	PagesWithoutPager
-	// PagesByRules has rules of its own for which events page.
+	// PagesByRules is for a receiver whose own rules decide which events page.
 	PagesByRules
-	// PagesAsCluster is PagesByRules where each instance of a cluster is a destination, and one instance is enough.
+	// PagesAsCluster is like PagesByRules, but each instance of a cluster is a separate
+	// destination, and one working instance is enough.
 	PagesAsCluster
-	// PagesForEveryEvent may wake somebody even for a warning.
+	// PagesForEveryEvent is for a receiver that may wake somebody even for a warning.
 	PagesForEveryEvent
 )
 
-// Paging is that of the destination's type, unless its entry has "Pages": true.
+// Paging returns the Paging of the destination's type, or PagesForEveryEvent if its entry has
+// "Pages": true.
 func (d Destination) Paging() Paging {
 	if d.entry != nil && d.entry.Pages {
 		return PagesForEveryEvent

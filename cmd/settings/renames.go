@@ -5,13 +5,15 @@ import (
 	"slices"
 )
 
-// linkedNames are the names that d has in other versions of the settings, the nearest first. It follows PreviousName in both directions,
-// so that a rollback undoes a rename. A name that is used again for another receiver is a new destination, and has none.
+// linkedNames returns the names that d has in other versions of the settings, nearest first. It
+// follows PreviousName in both directions, so that a rollback undoes a rename. A destination that
+// reuses a name for another receiver is new, and does not inherit that name's links.
 func linkedNames(d Destination, versions History) []string {
 	var all []Destination
 	for _, v := range versions {
 		all = append(all, v.Settings().AllDestinations()...)
 	}
+
 	names := []string{d.Name}
 	add := func(name string) {
 		if name != "" && !slices.Contains(names, name) {
@@ -19,11 +21,12 @@ func linkedNames(d Destination, versions History) []string {
 		}
 	}
 	add(d.PreviousName)
-	returns := slices.ContainsFunc(all, func(o Destination) bool {
+
+	existedBefore := slices.ContainsFunc(all, func(o Destination) bool {
 		return (o.Name == d.Name || o.PreviousName == d.Name) && d.SameReceiver(o)
 	})
 	next := 1
-	if returns {
+	if existedBefore {
 		next = 0
 	}
 	for ; next < len(names); next++ {

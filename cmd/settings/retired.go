@@ -9,15 +9,17 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// RetirementNotice says in a clause each what has happened to a retired machine, and what to do with it.
+// RetirementNotice explains that a machine has been retired, and what to do with it. Text and
+// Remedy are clauses, not whole sentences.
 type RetirementNotice struct{ Text, Remedy string }
 
-// String is the notice in sentences.
+// String formats the notice as sentences.
 func (r RetirementNotice) String() string {
 	return human.Sentence(strings.ToUpper(r.Text[:1])+r.Text[1:]) + " Action: " + human.Sentence(r.Remedy)
 }
 
-// RetirementNotice is for this node, whose machine is retired. The advice leaves the program, which other connectors may share.
+// RetirementNotice returns the notice for this node, whose machine is retired. The remedy does not
+// remove the program, which other connectors may share.
 func (n *Node) RetirementNotice(self peer.Machine) RetirementNotice {
 	connector := service.ConnectorIn(n.Dir)
 	uninstall := "run `scomconnector service uninstall" + service.NameFlag(service.NameOf(connector)) + "`"
@@ -32,11 +34,11 @@ func (n *Node) RetirementNotice(self peer.Machine) RetirementNotice {
 	}
 }
 
-// Retired reports whether DataDir says that this machine is retired.
+// Retired reports whether DataDir records this machine as retired, and returns the notice to show.
 func (n *Node) Retired() (RetirementNotice, bool) {
 	machines, err := peer.LoadMachines(n.DataDir, n.NodeID)
 	if err != nil {
-		return RetirementNotice{}, false // check reports that
+		return RetirementNotice{}, false // the check command reports this error
 	}
 	self, retired := machines.FindRetired(machines.ID())
 	return n.RetirementNotice(self), retired

@@ -15,43 +15,44 @@ import (
 	"scomconnector/poller/scom/sdk"
 )
 
-// How a SCOM server is asked: through its web console, or with SCOM's SDK from the node itself.
+// The values of Api. A SCOM server is queried through its web console, or through SCOM's SDK on the
+// node itself.
 const (
 	apiREST = "rest"
 	apiSDK  = "sdk"
 )
 
-// Sdk is what this machine has of SCOM's SDK.
+// Sdk locates SCOM's SDK on this machine.
 type Sdk struct {
-	Folder string   // of the SDK's assemblies; empty: the one that the registry names
-	Bridge []string // the command that speaks with the SDK; empty: scomsdk.exe next to this program
+	Folder string   // holds the SDK's assemblies; if empty, the registry names the folder
+	Bridge []string // the command that calls the SDK; if empty, scomsdk.exe next to this program
 }
 
-// program is a command with its arguments.
-func program(name string, p *[]string) key {
-	k := key{name: name, accepted: "a program, or a command with its arguments; a path with spaces in double quotes"}
+// commandKey specifies a command with its arguments.
+func commandKey(name string, target *[]string) keySpec {
+	k := keySpec{name: name, accepted: "a program, or a command with its arguments; a path with spaces in double quotes"}
 	k.schema = func() *jsonSchema { return textSchema("") }
 	k.read = func(r *reader, at string, v *hujson.Value) {
-		s, ok := quoted(r, at, k.accepted, v)
+		s, ok := readTrimmed(r, at, k.accepted, v)
 		if !ok {
 			return
 		}
 		words, err := SplitCommand(s)
 		if err != nil {
-			r.fault(at, k.accepted, "%v", err)
+			r.addFault(at, k.accepted, "%v", err)
 			return
 		}
 		if len(words) > 0 && strings.ContainsAny(words[0], `/\`) {
 			words[0] = resolvePath(words[0], r.dir)
 		}
-		*p = words
+		*target = words
 	}
 	return k
 }
 
-// language is one of Windows' names of languages.
-func language(name string, p *string) key {
-	return worded(name, "three letters, such as ENU, DEU or FRA", p, func(s string) (string, string) {
+// languageKey specifies a Windows three-letter language name.
+func languageKey(name string, target *string) keySpec {
+	return parsedKey(name, "three letters, such as ENU, DEU or FRA", target, func(s string) (string, string) {
 		if upper := strings.ToUpper(s); rest.IsLanguage(upper) {
 			return upper, ""
 		}
@@ -59,8 +60,9 @@ func language(name string, p *string) key {
 	}).matching("[A-Za-z]{3}")
 }
 
-// SplitCommand takes a command apart. Blanks separate its words, except within double quotes; and a Windows path to one program needs
-// none, since nobody would write them around C:\Program Files\scomconnector\scomsdk.exe.
+// SplitCommand splits a command into words at blanks, except within double quotes. A Windows path
+// to a single program needs no quotes, because nobody would write them around C:\Program
+// Files\scomconnector\scomsdk.exe.
 func SplitCommand(command string) ([]string, error) {
 	lower := strings.ToLower(command)
 	if command != "" && isWindowsPath(command) && strings.HasSuffix(lower, ".exe") && strings.Count(lower, ".exe") == 1 {
@@ -80,32 +82,34 @@ func SplitCommand(command string) ([]string, error) {
 	return words, nil
 }
 
-// checkSDK is check for a management server that the node asks through the SDK.
-func (s *ScomServer) checkSDK(r *reader, path string, own bool) {
-	host := strings.TrimSuffix(s.ScomAddressHost, ":5724") // where the SDK always connects to
+// checkSDK is the variant of check for a management server that is queried through the SDK.
+func (s *ScomServer) checkSDK(r *reader, path string, useCurrentUser bool) {
+	host := strings.TrimSuffix(s.ScomAddressHost, ":5724") // the SDK always connects to this port
 	s.Name = strings.Trim(host, "[]")
 	s.Url = ""
 	switch {
 	case host == "":
-		r.fault(path+".ScomAddressHost", "", "is empty: with Api sdk it is the management server")
-	case badLink("https://"+host) != "", strings.Contains(host, "/"), isHostPort(host):
-		r.fault(path+".ScomAddressHost", "HOST", "%q is not a management server's name: the SDK has one port, 5724", ClipRedacted(s.ScomAddressHost))
+		r.addFault(path+".ScomAddressHost", "", "is empty: with Api sdk it is the management server")
+	case linkProblem("https://"+host) != "", strings.Contains(host, "/"), isHostPort(host):
+		r.addFault(path+".ScomAddressHost", "HOST", "%q is not a management server's name: the SDK has one port, 5724", ClipRedacted(s.ScomAddressHost))
 	default:
 		s.Url = "sdk://" + host
 	}
-	if r.given(path + ".Url") {
-		r.fault(path+".Url", "", "is only used with Api rest, also for an SDK gateway: remove it, or remove Api")
+
+	if r.isSet(path + ".Url") {
+		r.addFault(path+".Url", "", "is only used with Api rest, also for an SDK gateway: remove it, or remove Api")
 	}
 	for _, key := range []string{"KeytabFile", "Krb5ConfFile", "ServicePrincipalName", "LoginForm", "CaFile", "InsecureSkipVerify", "ProxyUrl"} {
-		if r.given(path + "." + key) {
-			r.fault(path+"."+key, "", "is only used with Api rest: remove it")
+		if r.isSet(path + "." + key) {
+			r.addFault(path+"."+key, "", "is only used with Api rest: remove it")
 		}
 	}
 	if s.Auth != scom.AuthNetwork {
-		r.fault(path+".Auth", scom.AuthNetwork, "is only used with Api rest: the SDK takes UserId and Password, or with WinAuthOverride the service's own account")
+		r.addFault(path+".Auth", scom.AuthNetwork, "is only used with Api rest: the SDK takes UserId and Password, or with WinAuthOverride the service's own account")
 	}
+
 	s.Auth = scom.AuthNetwork
-	if own {
+	if useCurrentUser {
 		s.Auth = scom.AuthWindows
 		return
 	}
@@ -117,27 +121,29 @@ func isHostPort(host string) bool {
 	return err == nil
 }
 
-// SDKConfig is what speaks with a management server from this machine.
+// SDKConfig returns the configuration for querying a management server through this machine's SDK.
 func (n *Node) SDKConfig(server string, log hclog.Logger) sdk.Config {
 	return sdk.Config{Server: server, Folder: n.Sdk.Folder, BridgeCommand: n.Sdk.Bridge, Log: log}
 }
 
-// SDKServers are the servers that a node asks through the SDK, and whether there are others.
-func (c *Cluster) SDKServers() (servers []ScomServer, others bool) {
+// SDKServers returns the servers that are queried through the SDK, and whether there are other
+// servers too.
+func (c *Cluster) SDKServers() (servers []ScomServer, hasOthers bool) {
 	servers = slices.DeleteFunc(slices.Clone(c.ScomServers), func(s ScomServer) bool { return s.Api != apiSDK })
 	return servers, len(servers) < len(c.ScomServers)
 }
 
-// NoSDKError is why a node cannot ask the servers with Api sdk.
+// NoSDKError explains why a node cannot query the servers with Api sdk.
 type NoSDKError struct{ error }
 
 // Unwrap returns sdk.Find's error.
 func (e *NoSDKError) Unwrap() error { return e.error }
 
-// CheckSDK is a *NoSDKError if this node has no SDK and there is no server that it could ask without one, else nil.
+// CheckSDK returns a *NoSDKError if alerts are polled, every server needs the SDK, and this node
+// has no SDK.
 func (c *Cluster) CheckSDK(n *Node) error {
-	servers, others := c.SDKServers()
-	if len(servers) == 0 || others || !c.IsActiveAlertPolling {
+	servers, hasOthers := c.SDKServers()
+	if len(servers) == 0 || hasOthers || !c.IsActiveAlertPolling {
 		return nil
 	}
 	if _, err := sdk.Find(n.SDKConfig(servers[0].Name, hclog.NewNullLogger())); err != nil {
@@ -146,9 +152,9 @@ func (c *Cluster) CheckSDK(n *Node) error {
 	return nil
 }
 
-// sdk checks whether this machine can ask the servers with Api sdk.
-func (c *checker) sdk(n *Node, s *Cluster) {
-	servers, others := s.SDKServers()
+// checkSDKInstalled checks whether this machine can query the servers with Api sdk.
+func (c *checker) checkSDKInstalled(n *Node, s *Cluster) {
+	servers, hasOthers := s.SDKServers()
 	if len(servers) == 0 {
 		return
 	}
@@ -156,10 +162,10 @@ func (c *checker) sdk(n *Node, s *Cluster) {
 	found, err := sdk.Find(n.SDKConfig(servers[0].Name, hclog.NewNullLogger()))
 	switch {
 	case err == nil:
-		c.note("SCOM's SDK %s in %s is called through %s", found.Version, found.Folder, strings.Join(found.BridgeCommand, " "))
-	case others:
+		c.addNote("SCOM's SDK %s in %s is called through %s", found.Version, found.Folder, strings.Join(found.BridgeCommand, " "))
+	case hasOthers:
 		c.warn(key, "this node cannot query %s: %v", servers[0].Name, err)
 	default:
-		c.fault(key, "this node cannot read alerts: %v", err)
+		c.addFault(key, "this node cannot read alerts: %v", err)
 	}
 }

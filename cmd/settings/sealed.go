@@ -16,24 +16,26 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-// SecretKeyFileName is the file whose key opens the sealed secrets of both
-// files. It is next to node.json, and never in DataDir: the settings
-// are copied to every node and into backups, and the key must not be.
+// SecretKeyFileName is the name of the file whose key decrypts the sealed secrets of both settings
+// files. It is next to node.json, and never in DataDir: the settings are copied to every node and
+// into backups, and the key must not be.
 const SecretKeyFileName = "secret.key"
 
-// A sealed secret is encrypted by age and written in the base64 alphabet that needs no quoting.
-var sealedText = base64.RawURLEncoding
+// sealedEncoding encodes a sealed secret, which age has encrypted, in the base64 alphabet that
+// needs no quoting.
+var sealedEncoding = base64.RawURLEncoding
 
 // ageHeader begins everything that age encrypts.
 const ageHeader = "age-encryption.org/v1\n"
 
-// errNoKey is the error of a node that lacks the key of a sealed secret. Releases up to 854f264 search for its text, so that never changes.
+// errNoKey means that this node lacks the key for a sealed secret. Its text must not change,
+// because releases up to 854f264 search for it.
 var errNoKey = errors.New("open the sealed secret")
 
 var errBrokenSeal = errors.New("is not a complete sealed secret: copy the whole line that scomconnector secret seal printed")
 
-// Seal returns the reference, sealed:..., to write instead
-// of a secret. Each of the recipients' keys opens it.
+// Seal encrypts a secret, and returns the sealed:... reference to write in its place. Each
+// recipient's key can decrypt it.
 func Seal(secret string, to ...age.Recipient) (string, error) {
 	var out bytes.Buffer
 	w, err := age.Encrypt(&out, to...)
@@ -44,42 +46,43 @@ func Seal(secret string, to ...age.Recipient) (string, error) {
 	if err = errors.Join(err, w.Close()); err != nil {
 		return "", fmt.Errorf("seal the secret: %w", err)
 	}
-	return "sealed:" + sealedText.EncodeToString(out.Bytes()), nil
+	return "sealed:" + sealedEncoding.EncodeToString(out.Bytes()), nil
 }
 
-// checkSealed checks a sealed secret without the key. It
-// finds the usual mistake, a line that was copied in part.
-func checkSealed(rest string) error {
-	sealed, err := sealedText.DecodeString(rest)
+// checkSealed checks the form of a sealed secret without the key. It catches the usual mistake, a
+// partly copied line.
+func checkSealed(encoded string) error {
+	sealed, err := sealedEncoding.DecodeString(encoded)
 	if err != nil || len(sealed) > 2*maxSecretBytes || !bytes.HasPrefix(sealed, []byte(ageHeader)) {
 		return errBrokenSeal
 	}
 	return nil
 }
 
-// unseal opens a sealed secret with the key in the file.
-// Errors name the key file and never show the secret.
-func unseal(rest, keyFile string) (string, error) {
+// unseal decrypts a sealed secret with the keys in keyFile. Its errors never contain the secret.
+func unseal(encoded, keyFile string) (string, error) {
 	keys, err := ReadSecretKey(keyFile)
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", errNoKey, err)
 	}
-	all := make([]age.Identity, len(keys))
+	identities := make([]age.Identity, len(keys))
 	for i, k := range keys {
-		all[i] = k
+		identities[i] = k
 	}
-	sealed, err := sealedText.DecodeString(rest)
+
+	sealed, err := sealedEncoding.DecodeString(encoded)
 	if err != nil {
 		return "", errBrokenSeal
 	}
-	r, err := age.Decrypt(bytes.NewReader(sealed), all...)
-	if _, other := errors.AsType[*age.NoIdentityMatchError](err); other {
+	r, err := age.Decrypt(bytes.NewReader(sealed), identities...)
+	if _, isWrongKey := errors.AsType[*age.NoIdentityMatchError](err); isWrongKey {
 		return "", fmt.Errorf("%w: it was not sealed for the key in %s: run scomconnector secret set again, or secret seal with --for %s",
 			errNoKey, keyFile, keys[0].Recipient())
 	}
 	if err != nil {
 		return "", errBrokenSeal
 	}
+
 	secret, err := io.ReadAll(io.LimitReader(r, maxSecretBytes+1))
 	if err != nil || len(secret) > maxSecretBytes {
 		return "", errBrokenSeal
@@ -87,10 +90,10 @@ func unseal(rest, keyFile string) (string, error) {
 	return string(secret), nil
 }
 
-// ErrDamagedKey is for a key file that can be read, but not used.
+// ErrDamagedKey means that a key file can be read, but its content is unusable.
 var ErrDamagedKey = errors.New("damaged key file")
 
-// ReadSecretKey reads the keys of a key file; the first is the one to seal for.
+// ReadSecretKey reads the keys in a key file. New secrets are sealed for the first key.
 func ReadSecretKey(path string) ([]*age.X25519Identity, error) {
 	text, err := ReadBounded(path, maxSecretBytes)
 	switch {
@@ -99,6 +102,7 @@ func ReadSecretKey(path string) ([]*age.X25519Identity, error) {
 	case err != nil:
 		return nil, fmt.Errorf("key file %s: %s", path, fileErrorText(err))
 	}
+
 	var keys []*age.X25519Identity
 	for line := range strings.Lines(string(certfile.Decode(text))) {
 		line = strings.TrimSpace(line)
@@ -117,8 +121,8 @@ func ReadSecretKey(path string) ([]*age.X25519Identity, error) {
 	return keys, nil
 }
 
-// NewSecretKey makes the text of a new key file, and
-// its public key, which is enough to seal secrets.
+// NewSecretKey generates a key. It returns the text of a key file, and the public key, which is
+// enough to seal secrets.
 func NewSecretKey(now time.Time) (file []byte, public string, err error) {
 	k, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -141,7 +145,7 @@ func ParseRecipient(text string) (age.Recipient, error) {
 	return r, nil
 }
 
-// sealed is the key file of a sealed: secret.
+// sealed reports whether s is a sealed: secret, and returns its key file.
 func (s Secret) sealed() (keyFile string, ok bool) {
 	if s.ref == nil || s.ref.scheme != "sealed" {
 		return "", false
@@ -149,8 +153,8 @@ func (s Secret) sealed() (keyFile string, ok bool) {
 	return s.ref.keyFile, true
 }
 
-// within reports whether path lies in the folder, or is it.
-func within(path, folder string) bool {
+// isWithin reports whether path is the folder or lies below it.
+func isWithin(path, folder string) bool {
 	rel, err := filepath.Rel(folder, path)
 	return err == nil && rel != ".." && !strings.HasPrefix(rel, ".."+string(filepath.Separator))
 }

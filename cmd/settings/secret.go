@@ -12,23 +12,24 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-// Secret is a reference to a password or token. It never prints what it refers to: not with %v, not with %#v, not as JSON.
-// The zero Secret is "none given".
+// Secret is a reference to a password or token. It never prints the secret itself, whether with %v,
+// with %#v or as JSON. The zero Secret means that none is set.
 type Secret struct {
-	// ref is a pointer so that not even a formatter that ignores our methods (a Secret in
-	// somebody's unexported field) reaches the text.
+	// ref is a pointer, so that a formatter that bypasses Secret's methods, as fmt does for an
+	// unexported field, cannot reach the text.
 	ref *reference
 }
 
+// reference is the parsed form of a Secret.
 type reference struct {
-	scheme   string // "env", "file", "sealed", "plain", schemeAddress
-	rest     string // what follows the colon; for file an absolute path, or one relative to the working folder
-	keyFile  string // of "sealed"
-	anyBytes bool   // need not be UTF-8: see takesAnyBytes
+	scheme        string // "env", "file", "sealed", "plain", schemeAddress
+	value         string // the text after the colon; for "file", the resolved path
+	keyFile       string // set only for "sealed"
+	allowsNonUTF8 bool   // the secret need not be UTF-8; see allowNonUTF8
 }
 
-// schemeAddress marks a proxy's address without a
-// password, which may be given in place of a reference.
+// schemeAddress marks a proxy's address without a password, which may be given in place of a
+// reference.
 const schemeAddress = "address"
 
 // AcceptedSecretForms lists the forms of a reference, for messages.
@@ -38,22 +39,23 @@ const AcceptedSecretForms = "env:NAME, file:PATH, sealed:..., plain:TEXT"
 // become a request header.
 const maxSecretBytes = 16 << 10
 
-const bareSecret = "must say where the secret is kept, and not be the secret itself"
+const bareSecretMessage = "must say where the secret is kept, and not be the secret itself"
 
 var (
-	errBareSecret  = errors.New(bareSecret + ". Text that another program encrypted cannot be read: enter the password again")
+	errBareSecret  = errors.New(bareSecretMessage + ". Text that another program encrypted cannot be read: enter the password again")
 	errEmptySecret = errors.New("has nothing after the colon")
 )
 
-// ParseSecret reads a reference. A relative file path starts at dir, which also has the key of
-// sealed secrets. An empty text is the zero Secret.
+// ParseSecret parses a reference. dir is the base of a relative file path, and holds the key for
+// sealed secrets. An empty text yields the zero Secret.
 func ParseSecret(text, dir string) (Secret, error) {
-	text = strings.TrimLeftFunc(text, unseen)
+	text = strings.TrimLeftFunc(text, isInvisible)
 	if text == "" {
 		return Secret{}, nil
 	}
+
 	scheme, rest, _ := strings.Cut(text, ":")
-	if scheme != "plain" { // which may end with a space
+	if scheme != "plain" { // a plain secret may end with a space
 		rest = trimmed(rest)
 	}
 	switch scheme {
@@ -64,13 +66,14 @@ func ParseSecret(text, dir string) (Secret, error) {
 	if rest == "" {
 		return Secret{}, errEmptySecret
 	}
-	if scheme == "plain" && rest == hidden {
+	if scheme == "plain" && rest == hiddenMarker {
 		return Secret{}, errMaskedSecret
 	}
-	ref := &reference{scheme: scheme, rest: rest}
+
+	ref := &reference{scheme: scheme, value: rest}
 	switch scheme {
 	case "file":
-		ref.rest = resolvePath(rest, dir)
+		ref.value = resolvePath(rest, dir)
 	case "sealed":
 		ref.keyFile = resolvePath(SecretKeyFileName, dir)
 		if err := checkSealed(rest); err != nil {
@@ -80,13 +83,14 @@ func ParseSecret(text, dir string) (Secret, error) {
 	return Secret{ref}, nil
 }
 
-// bareAt is errBareSecret for the key at a path. Only the keys that Moogsoft's connector has, too, can hold what it has encrypted.
-func bareAt(at string) error {
+// bareSecretError returns the variant of errBareSecret that fits the key at path. Only keys that
+// Moogsoft's connector also has can hold a text that it has encrypted.
+func bareSecretError(path string) error {
 	switch {
-	case strings.Contains(at, "].Headers."), strings.Contains(at, "].BodySecrets."):
+	case strings.Contains(path, "].Headers."), strings.Contains(path, "].BodySecrets."):
 		return errors.New("must say where the value is kept: write plain: before a value that is not a secret")
-	case strings.HasPrefix(at, "Destinations["), strings.HasPrefix(at, "Etcd."):
-		return errors.New(bareSecret)
+	case strings.HasPrefix(path, "Destinations["), strings.HasPrefix(path, "Etcd."):
+		return errors.New(bareSecretMessage)
 	}
 	return errBareSecret
 }
@@ -94,15 +98,15 @@ func bareAt(at string) error {
 // IsZero reports whether no secret was given.
 func (s Secret) IsZero() bool { return s.ref == nil }
 
-// Resolve reads the secret, without the line end of its file. The error names the
-// variable or the file, never the content. The zero Secret resolves to nothing.
+// Resolve returns the secret's value, without the line end of its file. The error names the
+// variable or the file, never the content. The zero Secret resolves to "".
 func (s Secret) Resolve() (string, error) {
 	if s.ref == nil {
 		return "", nil
 	}
-	text, where, err := s.ref.read()
-	if err == nil && !s.ref.anyBytes && !utf8.ValidString(text) {
-		err = notUTF8(where)
+	text, source, err := s.ref.read()
+	if err == nil && !s.ref.allowsNonUTF8 && !utf8.ValidString(text) {
+		err = notUTF8Error(source)
 	}
 	if err != nil {
 		return "", err
@@ -110,42 +114,43 @@ func (s Secret) Resolve() (string, error) {
 	return text, nil
 }
 
-func (r *reference) read() (text, where string, err error) {
+// read returns the secret's value, and a description of its source for messages.
+func (r *reference) read() (text, source string, err error) {
 	switch r.scheme {
 	case "env":
-		where = "the environment variable " + r.rest
-		text = os.Getenv(r.rest)
+		source = "the environment variable " + r.value
+		text = os.Getenv(r.value)
 		if text == "" {
-			err = fmt.Errorf("%s is not set for this process", where)
+			err = fmt.Errorf("%s is not set for this process", source)
 		}
 	case "file":
-		where = r.rest
-		text, err = readSecretFile(where)
+		source = r.value
+		text, err = readSecretFile(source)
 	case "sealed":
-		where = "the sealed secret"
-		text, err = unseal(r.rest, r.keyFile)
+		source = "the sealed secret"
+		text, err = unseal(r.value, r.keyFile)
 	default:
-		text = r.rest
+		text = r.value
 	}
-	return text, where, err
+	return text, source, err
 }
 
-// notUTF8 is about a password that would be sent with
-// other characters, until the account is locked.
-func notUTF8(where string) error {
-	return fmt.Errorf("%s holds a character that is not UTF-8, such as ß or é saved as ANSI: save it as UTF-8", where)
+// notUTF8Error rejects a password that would be sent with the wrong characters until the account is
+// locked.
+func notUTF8Error(source string) error {
+	return fmt.Errorf("%s holds a character that is not UTF-8, such as ß or é saved as ANSI: save it as UTF-8", source)
 }
 
-// takesAnyBytes is for passwords whose bytes are sent
-// unchanged: a server with the same code page accepts them.
-func (s Secret) takesAnyBytes() {
+// allowNonUTF8 lets the secret contain any bytes. It is for passwords that are sent unchanged,
+// which a server with the same code page accepts.
+func (s Secret) allowNonUTF8() {
 	if s.ref != nil {
-		s.ref.anyBytes = true
+		s.ref.allowsNonUTF8 = true
 	}
 }
 
 func readSecretFile(path string) (string, error) {
-	text, err := readLine(path)
+	text, err := readSecretText(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("read the secret: %w: write it into that file, as its only line", err)
@@ -160,8 +165,9 @@ func readSecretFile(path string) (string, error) {
 	return text, nil
 }
 
-// readLine is the file's text without the line ends and marks that editors add.
-func readLine(path string) (string, error) {
+// readSecretText returns a file's text without the surrounding line ends and byte order mark that
+// editors add. An empty file is an error.
+func readSecretText(path string) (string, error) {
 	b, err := ReadBounded(path, maxSecretBytes)
 	if err != nil {
 		return "", err
@@ -173,8 +179,8 @@ func readLine(path string) (string, error) {
 	return text, nil
 }
 
-// DecodeSecret is the secret in a file or from a pipe: in UTF-8, without a line end or empty lines
-// around it. Spaces in the line stay, since they may be part of a password.
+// DecodeSecret converts a secret from a file or a pipe to UTF-8, and removes the line ends and
+// empty lines around it. Spaces within a line stay, because they may be part of a password.
 func DecodeSecret(b []byte) string {
 	lines := strings.Split(lineEnds.Replace(string(certfile.Decode(b))), "\n")
 	blank := func(line string) bool { return trimmed(line) == "" }
@@ -189,44 +195,44 @@ func DecodeSecret(b []byte) string {
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-// String is the reference, with the text of a plain secret hidden.
+// String returns the reference, with the text of a plain secret hidden.
 func (s Secret) String() string {
 	if s.ref == nil {
 		return ""
 	}
 	if s.ref.scheme == "plain" {
-		return "plain:" + hidden
+		return "plain:" + hiddenMarker
 	}
 	if s.ref.scheme == schemeAddress {
-		return s.ref.rest
+		return s.ref.value
 	}
-	return s.ref.scheme + ":" + s.ref.rest
+	return s.ref.scheme + ":" + s.ref.value
 }
 
-// hidden is shown instead of a secret.
-const hidden = "(hidden)"
+// hiddenMarker is displayed in place of a secret.
+const hiddenMarker = "(hidden)"
 
-// GoString is String: %#v must not show more than %v.
+// GoString returns the same as String, so that %#v reveals no more than %v.
 func (s Secret) GoString() string { return s.String() }
 
 // Format prints String for every verb.
 func (s Secret) Format(f fmt.State, _ rune) { fmt.Fprint(f, s.String()) }
 
-// MarshalText is String; it covers JSON.
+// MarshalText returns the same as String, so that JSON reveals no secret.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// file is the path of a file: secret.
+// file reports whether s is a file: secret, and returns its path.
 func (s Secret) file() (string, bool) {
 	if s.ref == nil || s.ref.scheme != "file" {
 		return "", false
 	}
-	return s.ref.rest, true
+	return s.ref.value, true
 }
 
-// plain reports whether the settings contain the secret itself.
-func (s Secret) plain() bool { return s.ref != nil && s.ref.scheme == "plain" }
+// isPlain reports whether the settings contain the secret itself.
+func (s Secret) isPlain() bool { return s.ref != nil && s.ref.scheme == "plain" }
 
-// SecretRef is one secret of a file with the key that holds it.
+// SecretRef is a secret in a settings file, with its key and line.
 type SecretRef struct {
 	Key    string
 	Line   int

@@ -8,56 +8,60 @@ import (
 	"strings"
 )
 
-// secretOwner says whose a secret is, and who receives it. Hidden secrets, rollbacks and the warning of a new receiver all go by it.
+// secretOwner describes the account that a secret belongs to, and the servers that receive it.
+// Unmasking, rollbacks and the warning about a new receiver all rely on it.
 type secretOwner struct {
-	addresses []string // it was given for: whole, since a path may select another account
-	servers   []string // it is sent to; some may be empty
-	proxies   []Secret // it passes; some may be zero
-	unused    bool     // it is sent nowhere at present
-	user      string   // empty: the secret is a key, which names no account
-	// A Windows account is the same everywhere in its domain. Any other one is known only in its realms: a host, a Moogsoft instance, a tenant.
+	addresses []string // the full addresses that the secret was given for, since a path may select another account
+	servers   []string // the servers that receive the secret; some may be empty
+	proxies   []Secret // the proxies that it passes through; some may be zero
+	unused    bool     // the secret is currently sent nowhere
+	user      string   // empty if the secret is an API key, which names no account
+	// A Windows account is the same throughout its domain. Any other account is known only within
+	// its realms, such as a host, a Moogsoft instance or a tenant.
 	domain string
 	realms []string
-	// names tell apart the keys of destinations with one address, such as two channels of Slack.
+	// names holds the destination's current and previous names. They distinguish the keys of
+	// destinations that share an address, such as two Slack channels.
 	names []string
 }
 
-// ownerOf takes a whole key, such as ScomServers[0].Password.
+// ownerOf returns the owner of the secret at a full key path, such as ScomServers[0].Password.
 func (c *Cluster) ownerOf(key string) secretOwner {
 	for _, s := range c.ScomServers {
-		if name, is := strings.CutPrefix(key, fmt.Sprintf("ScomServers[%d].", s.index)); is {
+		if name, ok := strings.CutPrefix(key, fmt.Sprintf("ScomServers[%d].", s.index)); ok {
 			return s.ownerOf(name)
 		}
 	}
 	for i, e := range c.Destinations {
-		if name, is := strings.CutPrefix(key, fmt.Sprintf("Destinations[%d].", i)); is {
+		if name, ok := strings.CutPrefix(key, fmt.Sprintf("Destinations[%d].", i)); ok {
 			return e.ownerOf(name)
 		}
 	}
+
 	allLAMs := secretOwner{unused: !c.AuthTokenRequired} // they share AuthTokenCode
 	for i, m := range c.MoogServers {
-		if name, is := strings.CutPrefix(key, fmt.Sprintf("MoogServers[%d].", i)); is {
+		if name, ok := strings.CutPrefix(key, fmt.Sprintf("MoogServers[%d].", i)); ok {
 			return m.ownerOf(name)
 		}
-		allLAMs.servers, allLAMs.proxies = append(allLAMs.servers, m.Address), append(allLAMs.proxies, proxyAt(m.Proxy))
+		allLAMs.servers, allLAMs.proxies = append(allLAMs.servers, m.Address), append(allLAMs.proxies, proxySecretFor(m.Proxy))
 	}
 	return allLAMs
 }
 
 func (s *ScomServer) ownerOf(key string) secretOwner {
 	if key == "ProxyUrl" {
-		return ofProxy(s.ProxyUrl, s.Url)
+		return proxySecretOwner(s.ProxyUrl, s.Url)
 	}
-	o := sentTo(s.ProxyUrl, s.Url)
+	o := serverSecretOwner(s.ProxyUrl, s.Url)
 	if strings.HasPrefix(s.Account(), `.\`) {
-		return o.as(s.Account(), hostOf(s.Url))
+		return o.withAccount(s.Account(), hostOf(s.Url))
 	}
-	return o.as(domainFirst(s.Account()), "the management group")
+	return o.withAccount(domainFirst(s.Account()), "the management group")
 }
 
 // domainFirst turns user@domain into domain\user.
 func domainFirst(user string) string {
-	if name, domain, is := strings.Cut(user, "@"); is {
+	if name, domain, ok := strings.Cut(user, "@"); ok {
 		return domain + `\` + name
 	}
 	return user
@@ -66,54 +70,54 @@ func domainFirst(user string) string {
 func (m *MoogServer) ownerOf(key string) secretOwner {
 	if key == "ProxyPassword" {
 		proxy := hostPort(m.MoogProxyIP, m.MoogProxyPort)
-		return ofProxy(proxyAt(proxy), proxy).as(m.ProxyUsername, proxy)
+		return proxySecretOwner(proxySecretFor(proxy), proxy).withAccount(m.ProxyUsername, proxy)
 	}
-	return sentTo(proxyAt(m.Proxy), m.Address).as(m.Username, hostOf(m.Address), "destination "+m.Destination)
+	return serverSecretOwner(proxySecretFor(m.Proxy), m.Address).withAccount(m.Username, hostOf(m.Address), "destination "+m.Destination)
 }
 
 func (e *DestinationEntry) ownerOf(key string) secretOwner {
-	o := sentTo(e.ProxyUrl, e.Url)
-	o.servers = []string{e.Url, e.apiURL()}
+	owner := serverSecretOwner(e.ProxyUrl, e.Url)
+	owner.servers = []string{e.Url, e.apiURL()}
 	switch key {
 	case "ProxyUrl":
-		o = ofProxy(e.ProxyUrl, e.Url)
+		owner = proxySecretOwner(e.ProxyUrl, e.Url)
 	case "RoutingKey":
-		o = sentTo(e.ProxyUrl, e.Url)
+		owner = serverSecretOwner(e.ProxyUrl, e.Url)
 	case "Password":
-		o = o.as(e.Username, hostOf(e.Url))
-	case "ClientSecret": // the log-on server gets the secret, and the others get its token
-		o.addresses = append(o.addresses, e.TokenUrl, e.Authority, e.TenantId)
-		o.servers = append(o.servers, e.TokenUrl, e.Authority)
-		o = o.as(e.ClientId, e.Authority+" "+cmp.Or(e.TenantId, e.TokenUrl, hostOf(e.Url)))
+		owner = owner.withAccount(e.Username, hostOf(e.Url))
+	case "ClientSecret": // the logon server gets the secret, and the other servers get its token
+		owner.addresses = append(owner.addresses, e.TokenUrl, e.Authority, e.TenantId)
+		owner.servers = append(owner.servers, e.TokenUrl, e.Authority)
+		owner = owner.withAccount(e.ClientId, e.Authority+" "+cmp.Or(e.TenantId, e.TokenUrl, hostOf(e.Url)))
 	}
-	o.names = []string{e.Name, e.PreviousName}
-	return o
+	owner.names = []string{e.Name, e.PreviousName}
+	return owner
 }
 
-func sentTo(proxy Secret, addresses ...string) secretOwner {
+func serverSecretOwner(proxy Secret, addresses ...string) secretOwner {
 	return secretOwner{addresses: addresses, servers: addresses, proxies: []Secret{proxy}}
 }
 
-// ofProxy is a secret that only the proxy receives.
-func ofProxy(proxy Secret, address string) secretOwner {
+// proxySecretOwner returns the owner of a secret that only the proxy receives.
+func proxySecretOwner(proxy Secret, address string) secretOwner {
 	return secretOwner{addresses: []string{address}, proxies: []Secret{proxy}}
 }
 
-// as adds the account. The user may be DOMAIN\user.
-func (o secretOwner) as(user string, realms ...string) secretOwner {
+// withAccount returns o with the given account. user may be DOMAIN\user.
+func (o secretOwner) withAccount(user string, realms ...string) secretOwner {
 	o.user = user
 	o.realms = realms
-	if domain, name, is := strings.Cut(user, `\`); is && domain != "." { // .\user is an account of that machine
+	if domain, name, ok := strings.Cut(user, `\`); ok && domain != "." { // .\user is a local account of the machine
 		o.domain = domain
 		o.user = name
 	}
 	return o
 }
 
-// receivers are the servers and proxies, each once.
+// receivers returns the sorted names of the servers and proxies, without duplicates.
 func (o secretOwner) receivers(nameProxy func(Secret) string) (all []string) {
 	for _, server := range o.servers {
-		all = append(all, origin(server))
+		all = append(all, urlOrigin(server))
 	}
 	for _, proxy := range o.proxies {
 		all = append(all, nameProxy(proxy))
@@ -122,17 +126,19 @@ func (o secretOwner) receivers(nameProxy func(Secret) string) (all []string) {
 	return slices.DeleteFunc(slices.Compact(all), func(r string) bool { return r == "" })
 }
 
-// addsReceiver leaves a change of proxy to NewReceivers if the texts do not show both hosts.
+// addsReceiver reports whether o sends the secret to a receiver that before did not have. If the
+// texts do not show the hosts of both proxies, a change of proxy is left to NewReceivers.
 func (o secretOwner) addsReceiver(before secretOwner) bool {
-	known := before.receivers(proxyAsWritten)
+	known := before.receivers(proxyNameAsWritten)
 	hadProxy := slices.ContainsFunc(before.proxies, func(proxy Secret) bool { return !proxy.IsZero() })
-	if hadProxy && slices.Contains(append(o.receivers(proxyAsWritten), known...), secretProxy) {
+	if hadProxy && slices.Contains(append(o.receivers(proxyNameAsWritten), known...), unknownProxyName) {
 		o.proxies = nil
 	}
-	return !o.unused && len(addedReceivers(o.receivers(proxyAsWritten), known)) > 0
+	return !o.unused && len(addedReceivers(o.receivers(proxyNameAsWritten), known)) > 0
 }
 
-// sameAddress ignores letter case, a slash at the end, and TLS that is turned on.
+// sameAddress reports whether two addresses are equal, ignoring letter case, a trailing slash, and
+// a change from http to https.
 func sameAddress(now, before string) bool {
 	now = strings.TrimRight(now, "/")
 	before = strings.TrimRight(before, "/")
@@ -161,28 +167,30 @@ func (o secretOwner) sameAccount(other secretOwner) bool {
 	return o.user != "" && strings.EqualFold(o.user, other.user) && overlap(o.realms, other.realms)
 }
 
-// overlap reports whether both lists have the same text, in any letter case. An empty one does not count.
+// overlap reports whether the lists share a non-empty text, ignoring letter case.
 func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool {
 		return s != "" && slices.ContainsFunc(b, func(t string) bool { return strings.EqualFold(s, t) })
 	})
 }
 
-// sharesSecret reports whether two places of one text must change together. Keys, which name no account, do if they have the same source.
+// sharesSecret reports whether two fields of one text must change together. That holds for
+// passwords of the same account, and for API keys with the same reference.
 func (p SecretField) sharesSecret(other SecretField) bool {
 	if p.owner.user != "" || other.owner.user != "" {
 		return p.owner.sameAccount(other.owner)
 	}
 	source, err := ParseSecret(p.Reference, "")
-	return err == nil && !source.IsZero() && !source.plain() && p.Reference == other.Reference
+	return err == nil && !source.IsZero() && !source.isPlain() && p.Reference == other.Reference
 }
 
-// sameKey reports whether both are the same key of entries of the same list.
+// sameKey reports whether both fields are the same key in entries of the same list.
 func (p SecretField) sameKey(other SecretField) bool {
 	return p.list == other.list && slices.Equal(p.path, other.path)
 }
 
-// sameOwner reports whether p is the same key as a place in the version that it replaces, for the same addresses and account.
+// sameOwner reports whether p and a field of another version are the same key, for the same
+// addresses and account.
 func (p SecretField) sameOwner(from SecretField) bool {
 	a := p.owner
 	b := from.owner
@@ -196,48 +204,52 @@ type Logon struct {
 	password       Secret
 }
 
-// logonAt reads the secret, since a ProxyUrl has its account in it.
-func (c *Cluster) logonAt(r SecretRef) (Logon, error) {
+// resolveLogon returns the Logon for a secret. It resolves the secret, because a ProxyUrl contains
+// its own account.
+func (c *Cluster) resolveLogon(r SecretRef) (Logon, error) {
 	text, err := r.Secret.Resolve()
 	if err != nil {
 		return Logon{}, err
 	}
-	l := Logon{Key: r.Key, owner: c.ownerOf(r.Key), password: asSecret(text)}
+	logon := Logon{Key: r.Key, owner: c.ownerOf(r.Key), password: asSecret(text)}
 	if proxy := parseProxy(text); proxy != nil && strings.HasSuffix(r.Key, ".ProxyUrl") {
 		password, _ := proxy.User.Password()
-		l.ProxyUser = proxy.User.Username()
-		l.password = asSecret(password)
-		l.owner = l.owner.as(domainFirst(l.ProxyUser), proxy.Host)
+		logon.ProxyUser = proxy.User.Username()
+		logon.password = asSecret(password)
+		logon.owner = logon.owner.withAccount(domainFirst(logon.ProxyUser), proxy.Host)
 	}
-	return l, nil
+	return logon, nil
 }
 
-// PasswordConflicts are the pairs of secrets in which one account has different passwords, if at least one of them is a ProxyUrl.
-// secret set changes these together only for a SCOM server's account, and only if all nodes read the same ProxyUrl.
+// PasswordConflicts returns the pairs of secrets that give one account different passwords, where
+// at least one of the two is a ProxyUrl. "secret set" changes such secrets together only for a SCOM
+// server's account, and only if all nodes read the same ProxyUrl.
 func (c *Cluster) PasswordConflicts() (all []PasswordConflict) {
 	if !slices.ContainsFunc(c.secrets, func(r SecretRef) bool { return strings.HasSuffix(r.Key, ".ProxyUrl") }) {
-		return nil // without decrypting every secret
+		return nil // avoid decrypting every secret
 	}
+
 	var earlier []Logon
 	for _, r := range c.secrets {
-		l, err := c.logonAt(r)
-		if err != nil || c.ignores(r.Secret) {
+		logon, err := c.resolveLogon(r)
+		if err != nil || c.isUnusedSecret(r.Secret) {
 			continue
 		}
 		for _, other := range earlier {
-			if (l.ProxyUser != "" || other.ProxyUser != "") && l.owner.sameAccount(other.owner) && !l.password.sameAs(other.password) {
-				all = append(all, PasswordConflict{A: other, B: l})
+			if (logon.ProxyUser != "" || other.ProxyUser != "") && logon.owner.sameAccount(other.owner) && !logon.password.sameAs(other.password) {
+				all = append(all, PasswordConflict{A: other, B: logon})
 			}
 		}
-		earlier = append(earlier, l)
+		earlier = append(earlier, logon)
 	}
 	return all
 }
 
-// PasswordConflict is two logons of which one must fail.
+// PasswordConflict is two logons with different passwords for one account, so that one of them must
+// fail.
 type PasswordConflict struct{ A, B Logon }
 
-// String is the warning.
+// String formats the warning.
 func (p PasswordConflict) String() string {
 	return p.A.Key + " and " + p.B.Key + " have different passwords for one account, which can lock it: run scomconnector secret set for the outdated key"
 }

@@ -82,7 +82,7 @@ func TestNoSecretFollowsAChangedAddress(t *testing.T) {
 				t.Fatalf("the edit does not apply: %v", faults)
 			}
 			restored := secretsIn(Unmasked(Masked(text), []byte(ownedSecrets)))
-			left := where(secretsIn(text), func(s string) bool { return !slices.Contains(restored, s) })
+			left := filterSlice(secretsIn(text), func(s string) bool { return !slices.Contains(restored, s) })
 			if got := strings.ReplaceAll(strings.Join(left, " "), "plain:", ""); got != c.left {
 				t.Errorf("an edit leaves %q behind, want %q", got, c.left)
 			}
@@ -134,7 +134,7 @@ func TestEveryAddressKeyIsEdited(t *testing.T) {
 		edited[c.key] = true
 	}
 	for _, list := range new(Cluster).table() {
-		for _, k := range list.sub {
+		for _, k := range list.children {
 			if strings.Contains(k.accepted, "http://") && !edited[k.name] {
 				t.Errorf("%s of %s is an address: add it to ownerOf and to ownerEdits", k.name, list.name)
 			}

@@ -7,17 +7,19 @@ import (
 	"github.com/tailscale/hujson"
 )
 
-// shortenedMark is the first line of a shortened text.
-const shortenedMark = "// Shortened: comments and sealed values are shown only with the operator token."
+// shortenedHeader is the first line of a text that Shortened has reduced.
+const shortenedHeader = "// Shortened: comments and sealed values are shown only with the operator token."
 
-// ShortenedWarning is for a person who applies such a text.
+// ShortenedWarning is the warning for a person who applies a shortened text.
 const ShortenedWarning = "this text was read without the operator token, and is shortened: a change keeps the hidden secrets, but removes all comments"
 
-// IsShortened reports whether the text is one of Shortened, or an edit of it.
-func IsShortened(text []byte) bool { return bytes.Contains(AsUTF8(text), []byte(shortenedMark)) }
+// IsShortened reports whether the text came from Shortened, possibly with later edits.
+func IsShortened(text []byte) bool { return bytes.Contains(AsUTF8(text), []byte(shortenedHeader)) }
 
-// Shortened is Masked for readers without the operator token. It also leaves out sealed values, which a lost key opens, and comments, in
-// which people note passwords. Sealed values get the mask of plain ones, which every release knows. A text that loses nothing gets no mark.
+// Shortened is like Masked, but for readers without the operator token. It also hides sealed
+// values, which a leaked key would decrypt, and removes comments, in which people note passwords.
+// Sealed values get the same mask as plain secrets, because every release recognises that mask. The
+// header is added only if the result differs from Masked.
 func Shortened(text []byte) []byte {
 	text = Masked(text)
 	root, fault := ParseJSON("", text)
@@ -27,19 +29,20 @@ func Shortened(text []byte) []byte {
 	HideAccounts(&root)
 	changeExtras(&root, withoutComments)
 	for v := range root.All() {
-		if hiddenText(v) != "" {
-			v.Value = hujson.String("plain:" + hidden)
+		if inlineSecret(v) != "" {
+			v.Value = hujson.String("plain:" + hiddenMarker)
 		}
 	}
 	if short := root.Pack(); !bytes.Equal(short, text) {
-		return append([]byte(shortenedMark+"\n"), bytes.TrimLeft(short, " \t\r\n")...)
+		return append([]byte(shortenedHeader+"\n"), bytes.TrimLeft(short, " \t\r\n")...)
 	}
 	return text
 }
 
 var lastIndent = regexp.MustCompile(`\r?\n[ \t]*$`)
 
-// withoutComments keeps the line break and the indentation of what follows.
+// withoutComments removes the comments from e, but keeps the line break and indentation of the
+// value that follows.
 func withoutComments(e hujson.Extra) hujson.Extra {
 	if e.IsStandard() {
 		return e

@@ -11,17 +11,18 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// What SCOM has to send.
+// The streams of data that SCOM provides.
 const (
 	StreamAlerts = "alerts"
 	StreamEvents = "events"
 )
 
-// maxPipelines leaves room for removed ones, which are kept for a while: the replicated state has 64 at most.
+// maxPipelines is below the replicated state's limit of 64, to leave space for removed pipelines,
+// which are kept for a while.
 const maxPipelines = 56
 
-// Pipelines are the destinations once for each stream that they are sent: first alerts, then events,
-// if those are polled.
+// Pipelines returns each destination once for every stream that it is sent: first all pipelines of
+// alerts, then those of events, if events are polled.
 func (c *Cluster) Pipelines() []Destination {
 	all := c.AllDestinations()
 	out := slices.DeleteFunc(slices.Clone(all), func(d Destination) bool { return !slices.Contains(d.streams, StreamAlerts) })
@@ -37,7 +38,7 @@ func (c *Cluster) Pipelines() []Destination {
 	return out
 }
 
-// pipeline is the destination whose pipeline has this name.
+// pipeline returns the destination whose pipeline has this name.
 func (c *Cluster) pipeline(name string) (Destination, bool) {
 	for _, d := range c.Pipelines() {
 		if d.Pipeline() == name {
@@ -47,37 +48,37 @@ func (c *Cluster) pipeline(name string) (Destination, bool) {
 	return Destination{}, false
 }
 
-// AlertPipelines are those of the Pipelines that carry alerts.
+// AlertPipelines returns the Pipelines that carry alerts.
 func (c *Cluster) AlertPipelines() []Destination {
 	return slices.DeleteFunc(c.Pipelines(), func(d Destination) bool { return d.Stream == StreamEvents })
 }
 
-// EventPipelines are those that carry events.
+// EventPipelines returns the Pipelines that carry SCOM's events.
 func (c *Cluster) EventPipelines() []Destination {
 	return slices.DeleteFunc(c.Pipelines(), func(d Destination) bool { return d.Stream != StreamEvents })
 }
 
-// eventStart reads the time from which on events are wanted.
-func eventStart(s string) (text, why string) {
+// parseEventStart validates the value of EventStart.
+func parseEventStart(s string) (text, problem string) {
 	if _, err := time.Parse(time.RFC3339, s); err != nil && s != "" {
 		return s, "is not a time with a time zone"
 	}
 	return s, ""
 }
 
-// EventLookback is how far a new position of events reaches back; ok is false where FirstStart and
-// InitialLookback decide.
+// EventLookback returns how far back a new pipeline of events begins. ok is false if EventStart is
+// not set, so that FirstStart and InitialLookback decide.
 func (c *Cluster) EventLookback(now time.Time) (back time.Duration, ok bool) {
 	at, err := time.Parse(time.RFC3339, c.EventStart)
 	if err != nil {
 		return 0, false
 	}
-	const clocks = time.Minute // that of SCOM may be ahead
-	return min(max(now.Sub(at), 0)+clocks, MaxLookback), true
+	const clockSkew = time.Minute // SCOM's clock may be ahead
+	return min(max(now.Sub(at), 0)+clockSkew, MaxLookback), true
 }
 
-// selectedEvents puts the entry's own selection of events in place of the shared one.
-func (d *Destination) selectedEvents(e *DestinationEntry) {
+// applyEventSelection replaces the shared selection of events with the entry's own.
+func (d *Destination) applyEventSelection(e *DestinationEntry) {
 	if e.setsEventFilter {
 		d.eventFilter = e.EventFilter
 	}
@@ -87,7 +88,7 @@ func (d *Destination) selectedEvents(e *DestinationEntry) {
 	d.streams = e.Streams
 }
 
-// checkEvents checks what is about events in all destinations.
+// checkEvents checks the shared keys for SCOM's events.
 func (c *Cluster) checkEvents(r *reader) {
 	cfg := normalise.Config{Filter: c.EventFilter, Mapping: maps.Clone(c.EventMapping), ForSCOMEvents: true}
 	checkExpressions(r, "Event", cfg)
@@ -101,23 +102,25 @@ func (c *Cluster) checkEvents(r *reader) {
 		}
 		return
 	}
-	if len(c.ScomServers) > 0 && !c.HasEvents() && !r.faulted("ScomServers") {
-		r.fault("IsActiveEventPolling", "false, or true with a server that has events", "no server in ScomServers has events: a web console has alerts only. "+
+	if len(c.ScomServers) > 0 && !c.HasEvents() && !r.hasFault("ScomServers") {
+		r.addFault("IsActiveEventPolling", "false, or true with a server that has events", "no server in ScomServers has events: a web console has alerts only. "+
 			`Set Api of a management server to "sdk", or Url to an SDK gateway's address (scomconnector gateway)`)
 	}
 }
 
-// HasEvents reports whether some server has events, as far as the settings tell.
+// HasEvents reports whether any server appears to provide SCOM's events, judging by the settings
+// alone.
 func (c *Cluster) HasEvents() bool {
 	return slices.ContainsFunc(c.ScomServers, ScomServer.mayHaveEvents)
 }
 
-// mayHaveEvents reports whether the server is asked through SCOM's SDK, as far as its address tells: a
-// gateway has an address of its own, or at least a port.
+// mayHaveEvents reports whether the server appears to be queried through SCOM's SDK, directly or
+// through a gateway. A gateway is recognised by an explicit Url, or by an unusual port.
 func (s ScomServer) mayHaveEvents() bool {
 	if s.Api == apiSDK || s.Url != "" && s.ScomAddressHost == "" {
 		return true
 	}
+
 	host := s.ScomAddressHost
 	if _, after, ok := strings.Cut(host, "://"); ok {
 		host = after
@@ -129,53 +132,56 @@ func (s ScomServer) mayHaveEvents() bool {
 	return err == nil && port != "443" && port != "80"
 }
 
-// checkStreams checks what the destination wants to be sent. A LAM's is sent everything unless the entry
-// says otherwise, as without an entry. One with Groups gets events only if Streams names them: earlier releases sent it none.
-func (e *DestinationEntry) checkStreams(r *reader, path string, polled bool) {
+// checkStreams checks the entry's Streams, and sets their default for a LAM. A LAM gets both
+// streams by default, as it does without an entry. A LAM with Groups gets events only if Streams
+// names them, because earlier releases sent it none.
+func (e *DestinationEntry) checkStreams(r *reader, path string, eventsPolled bool) {
 	key := path + ".Streams"
-	if e.Type == TypeLAM && !r.given(key) && len(e.Groups) == 0 {
+	if e.Type == TypeLAM && !r.isSet(key) && len(e.Groups) == 0 {
 		e.Streams = []string{StreamAlerts, StreamEvents}
 		return
 	}
-	events := slices.Contains(e.Streams, StreamEvents)
+
+	wantsEvents := slices.Contains(e.Streams, StreamEvents)
 	switch {
-	case r.faulted(key):
-	case len(e.Streams) == 0, !polled && !slices.Contains(e.Streams, StreamAlerts):
-		r.fault(key, `["alerts"]`, "without alerts nothing would be sent")
-	case events && !polled:
+	case r.hasFault(key):
+	case len(e.Streams) == 0, !eventsPolled && !slices.Contains(e.Streams, StreamAlerts):
+		r.addFault(key, `["alerts"]`, "without alerts nothing would be sent")
+	case wantsEvents && !eventsPolled:
 		r.warn(key, "names events, which are not read, since IsActiveEventPolling is false: only alerts are sent")
-	case events && e.Type == TypeAzure && e.EventStream == "" && !r.faulted(path+".EventStream"):
-		r.fault(path+".EventStream", "a name such as Custom-ScomEvents", "is missing: events have a table of their own")
-	case polled && e.Type == TypeLAM && !r.given(key):
+	case wantsEvents && e.Type == TypeAzure && e.EventStream == "" && !r.hasFault(path+".EventStream"):
+		r.addFault(path+".EventStream", "a name such as Custom-ScomEvents", "is missing: events have a table of their own")
+	case eventsPolled && e.Type == TypeLAM && !r.isSet(key):
 		r.warn(path+".Groups", "keeps events from this destination, unless Streams names them")
-	case polled && !events:
+	case eventsPolled && !wantsEvents:
 		for _, name := range []string{"EventFilter", "EventMapping", "EventStream"} {
-			if r.given(path + "." + name) {
+			if r.isSet(path + "." + name) {
 				r.warn(path+"."+name, "is not used, since Streams names no events")
 			}
 		}
 	}
 }
 
-// eventNotes says what changes with events, besides the keys.
-func eventNotes(a, b *Cluster) []string {
-	names := func(c *Cluster) map[string]string { // to their FirstStart
+// eventNotes describes which destinations start or stop receiving SCOM's events.
+func eventNotes(oldCfg, newCfg *Cluster) []string {
+	firstStartByName := func(c *Cluster) map[string]string {
 		all := map[string]string{}
 		for _, d := range c.EventPipelines() {
 			all[d.Name] = c.SendPolicy(d).FirstStart
 		}
 		return all
 	}
-	before := names(a)
-	after := names(b)
+	before := firstStartByName(oldCfg)
+	after := firstStartByName(newCfg)
+
 	var notes []string
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		if before[name] == "" {
 			since := "new events from now on"
-			if b.EventStart != "" {
-				since = "those since " + b.EventStart
+			if newCfg.EventStart != "" {
+				since = "those since " + newCfg.EventStart
 			} else if after[name] != "now" {
-				since = "those of the last " + hours(b.InitialLookback)
+				since = "those of the last " + formatHours(newCfg.InitialLookback)
 			}
 			notes = append(notes, fmt.Sprintf("destination %s also receives SCOM's events, beginning with %s", name, since))
 		}
@@ -188,7 +194,7 @@ func eventNotes(a, b *Cluster) []string {
 	return notes
 }
 
-// AllGroups are the entries of all destinations' Groups, sorted, each once.
+// AllGroups returns the sorted entries of all destinations' Groups, without duplicates.
 func (c *Cluster) AllGroups() (names []string) {
 	for _, d := range c.Pipelines() {
 		names = append(names, d.Groups...)

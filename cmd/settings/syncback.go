@@ -10,14 +10,15 @@ import (
 	"scomconnector/publisher"
 )
 
-// syncBackType is what a type of destination needs for SyncBack.
+// syncBackType holds the functions that a destination type needs to support SyncBack.
 type syncBackType struct {
-	apiURL func(url string) string // the default of ApiUrl
-	// reader makes what reads the API, with all secrets read.
+	apiURL func(url string) string // derives the default ApiUrl from Url
+	// reader creates the client and the source for reading the API, with all secrets resolved.
 	reader func(e *DestinationEntry) (publisher.Kind, syncback.Source, error)
 }
 
-// SyncBackConfig is how a destination is asked what people have done there.
+// SyncBackConfig configures how a destination is queried for the actions that people have taken
+// there.
 type SyncBackConfig struct {
 	syncback.Config
 	API publisher.Config
@@ -26,33 +27,35 @@ type SyncBackConfig struct {
 // SyncsBack reports whether the destination has SyncBack.
 func (d Destination) SyncsBack() bool { return d.entry != nil && d.entry.apiURL() != "" }
 
-// SyncsClosesBack reports whether its SyncBack has close.
+// SyncsClosesBack reports whether the destination's SyncBack includes close.
 func (d Destination) SyncsClosesBack() bool {
 	return d.SyncsBack() && slices.Contains(d.entry.SyncBack, string(syncback.ActionClose))
 }
 
-// SyncBackDestinations are the destinations that have it.
+// SyncBackDestinations returns the destinations that have SyncBack.
 func (c *Cluster) SyncBackDestinations() []Destination {
 	return slices.DeleteFunc(c.AllDestinations(), func(d Destination) bool { return !d.SyncsBack() })
 }
 
-// SyncBackConfig reads the secrets of a destination that SyncsBack.
-func (c *Cluster) SyncBackConfig(d Destination) (s SyncBackConfig, err error) {
-	e, t := d.entry, typeNamed(d.Type)
-	s.Config = syncback.Config{Destination: d.Name, Product: t.product, Server: e.apiURL(), SendsFields: e.Changes == "all"}
-	for _, action := range e.SyncBack {
-		s.Actions = append(s.Actions, syncback.Action(action))
+// SyncBackConfig returns the SyncBack configuration, with all secrets resolved. d.SyncsBack must be
+// true.
+func (c *Cluster) SyncBackConfig(d Destination) (cfg SyncBackConfig, err error) {
+	entry, typ := d.entry, typeNamed(d.Type)
+	cfg.Config = syncback.Config{Destination: d.Name, Product: typ.product, Server: entry.apiURL(), SendsFields: entry.Changes == "all"}
+	for _, action := range entry.SyncBack {
+		cfg.Actions = append(cfg.Actions, syncback.Action(action))
 	}
-	s.API, err = c.PublisherConfig(d)
+
+	cfg.API, err = c.PublisherConfig(d)
 	if err != nil {
-		return s, err
+		return cfg, err
 	}
-	s.API.Endpoints[0].URL = e.apiURL()
-	s.API.Kind, s.Source, err = t.syncBack.reader(e)
-	return s, err
+	cfg.API.Endpoints[0].URL = entry.apiURL()
+	cfg.API.Kind, cfg.Source, err = typ.syncBack.reader(entry)
+	return cfg, err
 }
 
-// apiURL is empty without SyncBack.
+// apiURL returns the address that SyncBack reads, or "" if the entry has no SyncBack.
 func (e *DestinationEntry) apiURL() string {
 	t := typeNamed(e.Type).syncBack
 	if t == nil || len(e.SyncBack) == 0 {
@@ -61,10 +64,10 @@ func (e *DestinationEntry) apiURL() string {
 	return cmp.Or(e.ApiUrl, t.apiURL(e.Url))
 }
 
-func (e *DestinationEntry) syncBackKeys() []key {
-	return []key{
-		choices("SyncBack", &e.SyncBack, string(syncback.ActionClose), string(syncback.ActionAcknowledge), string(syncback.ActionTicket)),
-		openLink("ApiUrl", &e.ApiUrl),
+func (e *DestinationEntry) syncBackKeys() []keySpec {
+	return []keySpec{
+		choiceListKey("SyncBack", &e.SyncBack, string(syncback.ActionClose), string(syncback.ActionAcknowledge), string(syncback.ActionTicket)),
+		publicLinkKey("ApiUrl", &e.ApiUrl),
 	}
 }
 
@@ -77,10 +80,10 @@ func (c *Cluster) checkSyncBack(r *reader, path string, e *DestinationEntry) {
 		mapping = e.Mapping
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Keys(mapping)), func(field string) bool { return strings.EqualFold(field, "signature") }) {
-		r.fault(path+".SyncBack", "", "finds alerts by their default signature: give this destination a Mapping without signature")
+		r.addFault(path+".SyncBack", "", "finds alerts by their default signature: give this destination a Mapping without signature")
 	}
 	if !slices.Contains(e.Streams, StreamAlerts) {
-		r.fault(path+".SyncBack", "", "needs alerts in Streams")
+		r.addFault(path+".SyncBack", "", "needs alerts in Streams")
 	}
 	if strings.HasPrefix(e.ApiUrl, "http://") && !isLoopbackLink(e.ApiUrl) {
 		r.warn(path+".ApiUrl", "is not encrypted: others on the network can read the credentials, and close alerts")

@@ -16,8 +16,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// MaxFileBytes bounds both files. The cluster's file travels as one command of the replicated log,
-// which may have 64 KiB with its envelope.
+// MaxFileBytes limits the size of both settings files. The cluster's file is replicated as one log
+// command, which may have 64 KiB including its envelope.
 const MaxFileBytes = 60 << 10
 
 // readFile reads a settings file of bounded size.
@@ -31,30 +31,30 @@ func readFile(path string) ([]byte, Faults) {
 	if err != nil {
 		return nil, Faults{{File: path, Message: fileErrorText(err)}}
 	}
-	return text, nil // Parse checks the size
+	return text, nil // ParseJSON checks the size
 }
 
-const mayNotRead = "this account may not read it"
+const accessDeniedMessage = "this account may not read it"
 
-// IsAccessDenied reports whether the file may be correct, and only closed to this account.
-func (f Fault) IsAccessDenied() bool { return f.Message == mayNotRead }
+// IsAccessDenied reports whether the fault is only that this account may not read the file.
+func (f Fault) IsAccessDenied() bool { return f.Message == accessDeniedMessage }
 
-// fileErrorText is the error without the path, which the message already has.
+// fileErrorText describes a file error without the path, which the surrounding message already has.
 func fileErrorText(err error) string {
 	var pe *os.PathError
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return "there is no such file"
 	case errors.Is(err, os.ErrPermission):
-		return mayNotRead
+		return accessDeniedMessage
 	case errors.As(err, &pe):
 		return "cannot be read: " + pe.Err.Error()
 	}
 	return "cannot be read: " + err.Error()
 }
 
-// ParseJSON is hujson's parser with messages for people. The parser's own messages are not shown, since
-// they quote the text, which may be part of a password.
+// ParseJSON parses JSON with comments, and explains syntax errors in plain words. It replaces the
+// parser's messages that quote a literal, which may be part of a password.
 func ParseJSON(file string, text []byte) (hujson.Value, *Fault) {
 	fault := func(line int, format string, args ...any) (hujson.Value, *Fault) {
 		return hujson.Value{}, &Fault{File: file, Line: line, Message: fmt.Sprintf(format, args...)}
@@ -63,53 +63,56 @@ func ParseJSON(file string, text []byte) (hujson.Value, *Fault) {
 		return fault(0, "the file is larger than %s: shorten its comments", human.Size(MaxFileBytes))
 	}
 	text = AsUTF8(text)
-	if i := invalidUTF8(text); i >= 0 {
+	if i := indexInvalidUTF8(text); i >= 0 {
 		return fault(lineOf(text, i), "there is a character that is not UTF-8, as in a file saved as ANSI: save it as UTF-8")
 	}
 	if trimmed(string(text)) == "" {
 		return fault(0, "the file is empty")
 	}
-	plainText, deep := plain(text)
-	if deep != nil {
-		return fault(deep.Line, "%s", deep.Message)
+
+	normalised, depthFault := normaliseSpaces(text)
+	if depthFault != nil {
+		return fault(depthFault.Line, "%s", depthFault.Message)
 	}
-	v, err := hujson.Parse(plainText)
+	v, err := hujson.Parse(normalised)
 	if err == nil {
 		if bytes.HasPrefix(text, utf8BOM) {
-			v.BeforeExtra = v.BeforeExtra[len(utf8BOM):] // the blanks that plain has made of it
+			v.BeforeExtra = v.BeforeExtra[len(utf8BOM):] // normaliseSpaces has replaced the mark with blanks
 		}
 		return v, nil
 	}
+
 	if i := bytes.IndexByte(text, 0); i >= 0 {
 		return fault(lineOf(text, i), "there is a NUL character: PowerShell's >> may have added text in UTF-16; save the whole file as UTF-8")
 	}
 	if lines := bytes.TrimSpace(text); bytes.ContainsRune(lines, '\r') && !bytes.ContainsRune(lines, '\n') {
 		return fault(0, "the lines end with CR alone, which does not end a comment: save the file with LF or CRLF")
 	}
-	m := syntaxPlace.FindStringSubmatch(err.Error())
-	if m == nil {
+
+	match := syntaxErrorPattern.FindStringSubmatch(err.Error())
+	if match == nil {
 		return fault(0, "is not JSON")
 	}
-	line, _ := strconv.Atoi(m[1])
-	if strings.Contains(m[3], "EOF") {
+	line, _ := strconv.Atoi(match[1])
+	if strings.Contains(match[3], "EOF") {
 		return fault(lineOf(text, len(text)), "is not JSON: the file ends too early: a bracket, a quotation mark or a comment is not closed")
 	}
-	return fault(line, "is not JSON, near column %s: %s", m[2], plainly(m[3]))
+	return fault(line, "is not JSON, near column %s: %s", match[2], explainSyntaxError(match[3]))
 }
 
-// plainly translates the parser's message.
-func plainly(what string) string {
-	for _, slip := range slips {
-		if slip.says.MatchString(what) {
-			return slip.means
+// explainSyntaxError translates the parser's message, if it indicates a common mistake.
+func explainSyntaxError(message string) string {
+	for _, mistake := range commonSyntaxMistakes {
+		if mistake.parserMessage.MatchString(message) {
+			return mistake.explanation
 		}
 	}
-	return what
+	return message
 }
 
-var slips = []struct {
-	says  *regexp.Regexp
-	means string
+var commonSyntaxMistakes = []struct {
+	parserMessage *regexp.Regexp
+	explanation   string
 }{
 	{regexp.MustCompile(`^invalid literal: "`), `the text in quotes is not valid JSON: a backslash is written \\, a quotation mark \"`},
 	{regexp.MustCompile(`^invalid literal`), "is neither a number nor true, false or null: text goes in quotes"},
@@ -121,9 +124,9 @@ var slips = []struct {
 	{regexp.MustCompile(`character '\d' at start of object name`), "a number has a decimal point, not a comma"},
 }
 
-var syntaxPlace = regexp.MustCompile(`(?s)^hujson: line (\d+), column (\d+): (.*)$`)
+var syntaxErrorPattern = regexp.MustCompile(`(?s)^hujson: line (\d+), column (\d+): (.*)$`)
 
-func invalidUTF8(text []byte) int {
+func indexInvalidUTF8(text []byte) int {
 	for i := 0; i < len(text); {
 		c, n := utf8.DecodeRune(text[i:])
 		if c == utf8.RuneError && n == 1 {

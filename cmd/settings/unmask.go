@@ -9,14 +9,14 @@ import (
 	"github.com/tailscale/hujson"
 )
 
-// WithDummySecrets is the text with a made-up secret for each hidden one, for checks of everything
-// else. Line numbers stay the same.
+// WithDummySecrets replaces each hidden secret with a made-up secret, so that the rest of the text
+// can be checked. Line numbers stay the same.
 func WithDummySecrets(text []byte) []byte {
-	return bytes.ReplaceAll(text, []byte("plain:"+hidden), []byte("plain:hidden"))
+	return bytes.ReplaceAll(text, []byte("plain:"+hiddenMarker), []byte("plain:hidden"))
 }
 
 // HasMaskedText reports whether anything is masked, even in an expression or a comment.
-func HasMaskedText(text []byte) bool { return bytes.Contains(text, []byte(hidden)) }
+func HasMaskedText(text []byte) bool { return bytes.Contains(text, []byte(hiddenMarker)) }
 
 // hasMasks reports whether a secret is hidden in the text. Comments do not count.
 func hasMasks(text []byte) bool {
@@ -32,16 +32,17 @@ func hasMasks(text []byte) bool {
 	return false
 }
 
-// errMaskedSecret refuses "(hidden)", which would be
-// tried as a password until the account is locked.
-var errMaskedSecret = errors.New(hidden + " is shown instead of a secret: write where the secret is kept, or plain: and the secret itself. " +
+// errMaskedSecret rejects "(hidden)", which would otherwise be tried as a password until the
+// account is locked.
+var errMaskedSecret = errors.New(hiddenMarker + " is shown instead of a secret: write where the secret is kept, or plain: and the secret itself. " +
 	"It is kept only for the same addresses, proxy and account. Or seal it first, as in scomconnector secret set AuthTokenCode " +
 	"or secret set Destinations[NAME].ApiKey, and begin the change again with the operator token")
 
-// Unmasked restores what Masked or Shortened has hidden in from. If nothing
-// else was changed, or only secrets were set, it starts with from itself; else it fills in each secret if it
-// is clear which one is meant. ParseCluster refuses those that stay hidden, with
-// their lines. A text that does not parse is returned unchanged.
+// Unmasked restores the secrets that Masked or Shortened has hidden in text, taking them from the
+// original text, from. If text is otherwise unchanged, or only has new sealed secrets, the result
+// is based on from itself. Otherwise each secret is filled in if it is clear which secret is meant.
+// ParseCluster rejects the secrets that stay hidden, with their lines. A text that does not parse
+// is returned without any secret restored.
 func Unmasked(text, from []byte) []byte {
 	text = AsUTF8(text)
 	if bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(from))) {
@@ -51,15 +52,18 @@ func Unmasked(text, from []byte) []byte {
 	if shortened && Digest(text) == Digest(Shortened(from)) {
 		return from
 	}
-	text = bytes.ReplaceAll(text, []byte(shortenedMark), nil) // its line stays, for the line numbers in messages
-	if exact, ok := onlySecretsSet(text, from); ok {
+
+	text = bytes.ReplaceAll(text, []byte(shortenedHeader), nil) // its line stays, for the line numbers in messages
+	if exact, ok := applySealedSecrets(text, from); ok {
 		return exact
 	}
+
 	v, fault := ParseJSON("", text)
 	old, oldFault := ParseJSON("", from)
 	if fault != nil || oldFault != nil || !HasMaskedText(text) {
 		return text
 	}
+
 	before := v.Pack()
 	restoreTextSpans(&v, &old, shortened)
 	restoreSecrets(&v, &old)
@@ -69,51 +73,53 @@ func Unmasked(text, from []byte) []byte {
 	return text
 }
 
-// restoreSecrets leaves a secret hidden if several could be meant, or if it would get a new receiver.
+// restoreSecrets replaces the masked secrets in root with their values in from. A secret stays
+// hidden if several could be meant, or if it would get a new receiver.
 func restoreSecrets(root, from *hujson.Value) {
-	olds := secretFieldsIn(from)
+	oldFields := secretFieldsIn(from)
 	for _, p := range secretFieldsIn(root) {
-		found := where(olds, func(old SecretField) bool {
-			wasHidden := hiddenText(old.value) != "" || old.path[0] == "ProxyUrl" && strings.HasPrefix(maskedReference("ProxyUrl", old.Reference), "plain:")
+		found := filterSlice(oldFields, func(old SecretField) bool {
+			wasHidden := inlineSecret(old.value) != "" || old.path[0] == "ProxyUrl" && strings.HasPrefix(maskedReference("ProxyUrl", old.Reference), "plain:")
 			return isMasked(p.value) && wasHidden && p.sameOwner(old)
 		})
-		if named := where(found, func(old SecretField) bool { return overlap(p.owner.names, []string{old.Entry}) }); len(named) > 0 {
+		if named := filterSlice(found, func(old SecretField) bool { return overlap(p.owner.names, []string{old.Entry}) }); len(named) > 0 {
 			found = named
 		}
-		known := slices.ContainsFunc(found, func(old SecretField) bool { return !p.owner.addsReceiver(old.owner) })
-		if known && len(slices.CompactFunc(found, func(a, b SecretField) bool { return a.Reference == b.Reference })) == 1 {
+		keepsReceivers := slices.ContainsFunc(found, func(old SecretField) bool { return !p.owner.addsReceiver(old.owner) })
+		if keepsReceivers && len(slices.CompactFunc(found, func(a, b SecretField) bool { return a.Reference == b.Reference })) == 1 {
 			p.value.Value = found[0].value.Value
 		}
 	}
 }
 
-func where[T any](all []T, is func(T) bool) (found []T) {
+func filterSlice[T any](all []T, keep func(T) bool) (found []T) {
 	for _, e := range all {
-		if is(e) {
+		if keep(e) {
 			found = append(found, e)
 		}
 	}
 	return found
 }
 
-// onlySecretsSet is from with the sealed secrets that text has, if text differs in nothing else. Then every other mask is restored,
-// also in comments and in entries that share an address.
-func onlySecretsSet(text, from []byte) ([]byte, bool) {
-	olds := secretFields(from)
-	var set []SecretField
+// applySealedSecrets returns from with the sealed secrets of text, and reports whether text differs
+// in nothing else. In that case the result restores every mask, even in comments and in entries
+// that share an address.
+func applySealedSecrets(text, from []byte) ([]byte, bool) {
+	oldFields := secretFields(from)
+	var sealedFields []SecretField
 	for _, p := range secretFields(text) {
 		sameEntry := func(old SecretField) bool { return old.list == p.list && old.index == p.index }
-		if strings.HasPrefix(p.Reference, "sealed:") && slices.ContainsFunc(olds, sameEntry) {
-			set = append(set, p)
+		if strings.HasPrefix(p.Reference, "sealed:") && slices.ContainsFunc(oldFields, sameEntry) {
+			sealedFields = append(sealedFields, p)
 		}
 	}
-	exact := WithSecrets(from, set)
+	exact := WithSecrets(from, sealedFields)
 	return exact, bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(exact)))
 }
 
-// members are the values of an object by name, and empty for anything else. If a name is given
-// twice, which is a fault, the last counts.
-func members(v *hujson.Value) map[string]*hujson.Value {
+// objectMembers returns an object's values by name, or an empty map if v is not an object. If a
+// name appears twice, which is a fault, the last value counts.
+func objectMembers(v *hujson.Value) map[string]*hujson.Value {
 	m := map[string]*hujson.Value{}
 	if v == nil {
 		return m
@@ -126,7 +132,7 @@ func members(v *hujson.Value) map[string]*hujson.Value {
 	return m
 }
 
-func elements(v *hujson.Value) []*hujson.Value {
+func arrayElements(v *hujson.Value) []*hujson.Value {
 	if v == nil {
 		return nil
 	}
@@ -141,23 +147,23 @@ func elements(v *hujson.Value) []*hujson.Value {
 	return all
 }
 
-func isMasked(v *hujson.Value) bool { return hiddenText(v) == "plain:"+hidden }
+func isMasked(v *hujson.Value) bool { return inlineSecret(v) == "plain:"+hiddenMarker }
 
-// hiddenText is a plain: or sealed: reference as written, and empty for anything else.
-func hiddenText(v *hujson.Value) string {
+// inlineSecret returns v as written if it is a plain: or sealed: reference, and otherwise "".
+func inlineSecret(v *hujson.Value) string {
 	if v == nil || v.Value.Kind() != '"' {
 		return ""
 	}
 	s := v.Value.(hujson.Literal).String()
-	if scheme, rest, _ := strings.Cut(strings.TrimLeftFunc(s, unseen), ":"); rest == "" || scheme != "plain" && scheme != "sealed" {
+	if scheme, rest, _ := strings.Cut(strings.TrimLeftFunc(s, isInvisible), ":"); rest == "" || scheme != "plain" && scheme != "sealed" {
 		return ""
 	}
 	return s
 }
 
-// compact is the value as JSON without spaces and
-// comments. It is empty for null, which means "not given".
-func compact(v *hujson.Value) string {
+// compactJSON returns the value as JSON without spaces and comments. It returns "" for null, which
+// means "not set".
+func compactJSON(v *hujson.Value) string {
 	if v == nil || v.Value.Kind() == 'n' {
 		return ""
 	}

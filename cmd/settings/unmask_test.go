@@ -52,7 +52,7 @@ func TestUnmaskedDoesNotGuess(t *testing.T) {
 		t.Errorf("got %s, want it as it was", got)
 	}
 	same := strings.ReplaceAll(twins, "two", "one")
-	if got := string(Unmasked([]byte(text), []byte(same))); strings.Contains(got, hidden) {
+	if got := string(Unmasked([]byte(text), []byte(same))); strings.Contains(got, hiddenMarker) {
 		t.Errorf("got %s, want the password that both have", got)
 	}
 }
@@ -93,7 +93,7 @@ func FuzzUnmasked(f *testing.F) {
 	f.Add(`{"AuthTokenCode": "plain:(hidden)", "ScomServers": [{"Password": null}, 1, []]}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		out := Unmasked([]byte(text), []byte(inUse))
-		if strings.Contains(text, hidden) {
+		if strings.Contains(text, hiddenMarker) {
 			return // secrets may have come in
 		}
 		if string(out) != text && string(out) != inUse {

@@ -77,7 +77,7 @@ func TestCheckExplainsAChatsAddressOfTheWrongKind(t *testing.T) {
 	} {
 		cfg, _ := ParseCluster("f", []byte(someDestinations(`{"Name": "d", `+entry+"}")), Options{})
 		var report Report
-		(&checker{&report, "f", linesOf(cfg.Text, new(Cluster).table()), "", false}).cluster(cfg)
+		(&checker{&report, "f", lineFinder(cfg.Text, new(Cluster).table()), "", false}).checkCluster(cfg)
 		if got := fmt.Sprint(report.Warnings); !strings.Contains(got, want) || want == "" && len(report.Warnings) > 0 || strings.Contains(got, "s3cret") {
 			t.Errorf("%s: got %s, want %q", entry, got, want)
 		}
@@ -87,7 +87,7 @@ func TestCheckExplainsAChatsAddressOfTheWrongKind(t *testing.T) {
 func TestTwoEntriesForOneAlertmanagerLoadWithAWarning(t *testing.T) {
 	for second, want := range map[string]int{`"https://AM/"`: 1, `"https://am2"`: 0, `"https://am", "Headers": {"X-Scope-OrgID": "plain:dba"}`: 0} {
 		entries := `{"Name": "a", "Type": "alertmanager", "Url": "https://am"}, {"Name": "b", "Type": "alertmanager", "Url": ` + second + "}"
-		if cfg, faults := ParseCluster("f", []byte(someDestinations(entries)), Options{}); len(faults) > 0 || len(cfg.Warnings.others()) != want {
+		if cfg, faults := ParseCluster("f", []byte(someDestinations(entries)), Options{}); len(faults) > 0 || len(cfg.Warnings.withoutInvalidValues()) != want {
 			t.Errorf("%s: got %v and %v, want no fault and %d warnings", second, faults, cfg.Warnings, want)
 		}
 	}

@@ -2,11 +2,12 @@ package settings
 
 import "strings"
 
-// gatewayPort is where a gateway listens by default. It looks like a web console to the nodes, and has no pages.
+// gatewayPort is the default port of an SDK gateway. To the nodes a gateway looks like a web
+// console, but it has no pages.
 const gatewayPort = ":8087/"
 
-// WebConsoleLink is the address at which people open SCOM's web console; empty if none is known. It does not follow the console in use,
-// so that the links of one alert stay the same.
+// WebConsoleLink returns the address at which people open SCOM's web console, or "" if none is
+// known. It does not follow the console in use, so that an alert's links stay the same.
 func (c *Cluster) WebConsoleLink() string {
 	if c.WebConsoleUrl != "" {
 		return strings.TrimRight(c.WebConsoleUrl, "/")

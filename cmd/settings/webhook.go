@@ -11,47 +11,47 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// TypeWebhook is anything that takes JSON by POST.
+// TypeWebhook is the destination type for any receiver that accepts JSON by POST.
 const TypeWebhook = "webhook"
 
 func webhookType() destinationType {
 	return destinationType{
 		name: TypeWebhook, product: "Webhook", paging: MayPage, shape: normalise.MoogsoftShape, mappingListsFields: true,
 		lifeCycle: decide.LifeCycle{PeopleReadEnds: true},
-		keys:      (*DestinationEntry).webhookKeys, check: (*DestinationEntry).checkWebhook, kind: (*DestinationEntry).webhook,
+		keys:      (*DestinationEntry).webhookKeys, check: (*DestinationEntry).checkWebhook, kind: (*DestinationEntry).webhookKind,
 	}
 }
 
-func (e *DestinationEntry) webhookKeys() []key {
+func (e *DestinationEntry) webhookKeys() []keySpec {
 	e.Body = publisher.BodyList
 	e.WrapName = "events"
 	return append(e.addressKeys(
 		e.urlSecretKey(), e.usernameKey(), e.passwordKey(), e.clientCertKey(),
 		e.headersKey(),
-		secrets("BodySecrets", &e.BodySecrets, 32),
-		statuses("Accept", &e.Accept),
-		choice("Body", &e.Body, publisher.BodyList, publisher.BodyObject, publisher.BodyWrapped),
-		name("WrapName", &e.WrapName),
+		secretMapKey("BodySecrets", &e.BodySecrets, 32),
+		statusListKey("Accept", &e.Accept),
+		choiceKey("Body", &e.Body, publisher.BodyList, publisher.BodyObject, publisher.BodyWrapped),
+		nameKey("WrapName", &e.WrapName),
 		e.closeURLKey(),
-		yesNo("Pages", &e.Pages),
+		boolKey("Pages", &e.Pages),
 		e.remindKey(),
 	), e.oauthKeys()...)
 }
 
-// keyedByPath are receivers whose whole address is the key.
-var keyedByPath = []string{"hooks.slack.com", "discord.com"}
+// secretPathHosts lists the hosts whose webhook addresses have the secret in their path.
+var secretPathHosts = []string{"hooks.slack.com", "discord.com"}
 
 func (e *DestinationEntry) checkWebhook(r *reader, path string) {
-	e.checkBasic(r, path)
+	e.checkBasicAuth(r, path)
 	e.checkOAuth(r, path, true)
-	if u, err := url.Parse(e.Url); err == nil && slices.Contains(keyedByPath, u.Hostname()) && len(steps(u.Path)) > 2 {
+	if u, err := url.Parse(e.Url); err == nil && slices.Contains(secretPathHosts, u.Hostname()) && len(pathSegments(u.Path)) > 2 {
 		r.warn(path+".Url", "has a key in its path, and is shown on the pages and in the log: give the secret part in UrlSecret")
 	}
 	if e.WrapName != "events" && e.Body != publisher.BodyWrapped {
 		r.warn(path+".WrapName", "is not used, since Body is %s", e.Body)
 	}
 	if len(e.BodySecrets) > 0 && e.Body == publisher.BodyList {
-		r.fault(path+".BodySecrets", "", "cannot be used when Body is a list: set Body to object or wrapped")
+		r.addFault(path+".BodySecrets", "", "cannot be used when Body is a list: set Body to object or wrapped")
 	}
 	e.checkHeaders(r, path)
 	e.checkCloseURL(r, path)
@@ -64,46 +64,47 @@ func (e *DestinationEntry) checkWebhookReminders(r *reader, path string) {
 	switch {
 	case e.RemindMinutes == 0:
 	case e.CloseUrl == closeURLNone:
-		r.fault(key, "", "cannot be used when CloseUrl is none, since each reminder would create another alert")
-	case !e.Pages && !r.faulted(path+".Pages"):
-		r.fault(key, "", `needs "Pages": true, and a receiver that ignores a second event for an open alert`)
+		r.addFault(key, "", "cannot be used when CloseUrl is none, since each reminder would create another alert")
+	case !e.Pages && !r.hasFault(path+".Pages"):
+		r.addFault(key, "", `needs "Pages": true, and a receiver that ignores a second event for an open alert`)
 	}
 }
 
 // webhookLifeCycle adds the effects of Pages and CloseUrl to the life cycle of the type.
-func (e *DestinationEntry) webhookLifeCycle(l decide.LifeCycle, stream string) decide.LifeCycle {
+func (e *DestinationEntry) webhookLifeCycle(cycle decide.LifeCycle, stream string) decide.LifeCycle {
 	if !e.Pages && e.CloseUrl == "" {
-		return l
+		return cycle
 	}
-	l.NoTestEvents = true
+	cycle.NoTestEvents = true
 	if stream == StreamEvents {
-		return l
+		return cycle
 	}
-	// The opening of an alert that has ended would wake somebody in vain, or never be closed.
-	l.WithdrawsWaiting = true
-	l.CreateOnly = e.CloseUrl == closeURLNone
+	// Sending the opening of an alert that has already ended would wake somebody needlessly, or the
+	// alert would never be closed.
+	cycle.WithdrawsWaiting = true
+	cycle.CreateOnly = e.CloseUrl == closeURLNone
 	if !e.Pages {
-		return l
+		return cycle
 	}
 
-	// It gets a pager's rules. Unlike PagerDuty, it ends an alert only when that is Closed.
-	l.InterruptsPeople = true
-	l.IsPager = true
+	// The webhook gets a pager's rules. Unlike at PagerDuty, only the state Closed ends an alert.
+	cycle.InterruptsPeople = true
+	cycle.IsPager = true
 	if e.closeURL() != nil { // nobody sees the close of an unknown alert
-		l.PeopleReadEnds = false
-		l.TestEventsInOutage = true
+		cycle.PeopleReadEnds = false
+		cycle.TestEventsInOutage = true
 	}
-	return l
+	return cycle
 }
 
-func (e *DestinationEntry) headersKey() key { return secrets("Headers", &e.Headers, 32) }
+func (e *DestinationEntry) headersKey() keySpec { return secretMapKey("Headers", &e.Headers, 32) }
 
 func (e *DestinationEntry) checkHeaders(r *reader, path string) {
 	for name := range e.Headers {
 		if !isHeaderName(name) {
-			r.fault(path+".Headers."+name, "letters, digits and -", "is not a valid header name")
+			r.addFault(path+".Headers."+name, "letters, digits and -", "is not a valid header name")
 		} else if slices.ContainsFunc(reservedHeaders, func(h string) bool { return strings.EqualFold(h, name) }) {
-			r.fault(path+".Headers."+name, "", "is set by the connector itself")
+			r.addFault(path+".Headers."+name, "", "is set by the connector itself")
 		}
 	}
 }
@@ -115,12 +116,12 @@ func isHeaderName(s string) bool {
 	return s != "" && strings.Trim(strings.ToLower(s), "abcdefghijklmnopqrstuvwxyz0123456789-_") == ""
 }
 
-func (e *DestinationEntry) webhook(string) (publisher.Kind, error) {
-	headers, err := resolved("header", e.Headers)
+func (e *DestinationEntry) webhookKind(string) (publisher.Kind, error) {
+	headers, err := resolveAll("header", e.Headers)
 	if err != nil {
 		return nil, err
 	}
-	fields, err := resolved("BodySecrets", e.BodySecrets)
+	fields, err := resolveAll("BodySecrets", e.BodySecrets)
 	if err != nil {
 		return nil, err
 	}
@@ -137,12 +138,13 @@ func (e *DestinationEntry) webhook(string) (publisher.Kind, error) {
 	return e.withOAuth(publisher.OAuth2{Kind: hook})
 }
 
-func resolved(what string, all map[string]Secret) (map[string]string, error) {
+// resolveAll resolves a map of secrets. label names the map in errors.
+func resolveAll(label string, all map[string]Secret) (map[string]string, error) {
 	out := map[string]string{}
 	for name, s := range all {
 		value, err := s.Resolve()
 		if err != nil {
-			return nil, fmt.Errorf("its %s %s: %w", what, name, err)
+			return nil, fmt.Errorf("its %s %s: %w", label, name, err)
 		}
 		out[name] = value
 	}

@@ -1,0 +1,32 @@
+package settings
+
+import (
+	"errors"
+	"io/fs"
+
+	"scomconnector/cluster/peer"
+	"scomconnector/cluster/raftnode/folder"
+)
+
+// checkDataDir checks that the node could start with its DataDir.
+func (c *checker) checkDataDir(n *Node) {
+	c.checkFolder("DataDir", n.DataDir)
+	_, err := peer.LoadMachines(n.DataDir, n.NodeID)
+	if _, isPathErr := errors.AsType[*fs.PathError](err); err != nil && !isPathErr { // access is checked above
+		c.addFault("DataDir", "%v", err)
+	}
+
+	if notice, retired := n.Retired(); retired {
+		c.warn("DataDir", "%s", notice.Text)
+	}
+	if owner, _ := n.dataOwner(); n.Coordination == "etcd" || owner.NodeID == "" && !n.hasState() {
+		return
+	}
+	// If this node is running, skip the check for damage, which would wait for the node's locks.
+	if s, _ := n.localStatus(); s.Node == n.NodeID && n.mayBelongTo(s.ClusterID) {
+		return
+	}
+	if err := folder.CheckDamage(n.DataDir, len(n.Members)); err != nil {
+		c.addFault("DataDir", "%v", err)
+	}
+}

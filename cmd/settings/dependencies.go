@@ -1,0 +1,38 @@
+package settings
+
+import "slices"
+
+// Dependency is a file or an environment variable that a node reads because a settings key names it.
+type Dependency struct {
+	Key      string
+	Path     string // empty for a variable
+	Variable string
+}
+
+// nonInputKeys lists the keys of node.json whose paths are folders, or files that the node writes.
+var nonInputKeys = []string{"DataDir", "ClaimDir", "Log.File", "Sdk.Folder"}
+
+// Dependencies lists the files and variables that node.json names.
+func (n *Node) Dependencies() []Dependency { return n.dependencies }
+
+// Dependencies lists the files and variables that the settings name.
+func (c *Cluster) Dependencies() []Dependency { return c.dependencies }
+
+// dependencies lists the files and variables that the parsed paths and secrets refer to.
+func (r *reader) dependencies() []Dependency {
+	var all []Dependency
+	for _, dep := range r.paths {
+		if dep.Path != "" && !slices.Contains(nonInputKeys, dep.Key) {
+			all = append(all, dep)
+		}
+	}
+	for _, s := range r.secrets {
+		switch ref := s.Secret.ref; ref.scheme {
+		case "file":
+			all = append(all, Dependency{Key: s.Key, Path: ref.value})
+		case "env":
+			all = append(all, Dependency{Key: s.Key, Variable: ref.value})
+		}
+	}
+	return all
+}

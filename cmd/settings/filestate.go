@@ -1,0 +1,133 @@
+package settings
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+)
+
+// FileState is how a node's SCOMConnectorConfig.json relates to the settings in use.
+type FileState int
+
+// The states of a file.
+const (
+	FileAbsent   FileState = iota // missing or unreadable
+	FileInUse                     // it equals the settings in use
+	FileOlder                     // it equals an earlier version, and has not been edited since
+	FileEdited                    // it was edited, starting from the settings in use: a reload applies it
+	FileDiverged                  // it was edited, starting from other settings: applying it would undo later changes
+)
+
+// HasUnappliedEdit reports whether the file holds an edit that is not in use.
+func (s FileState) HasUnappliedEdit() bool { return s == FileEdited || s == FileDiverged }
+
+// FileDigests holds the digest of a node's file when it was last seen unedited, and the digest of
+// the version that the file equalled then. The two differ if the file has masks in place of plain:
+// secrets.
+type FileDigests struct {
+	File     string `json:"file"`
+	Settings string `json:"settings"`
+}
+
+// Digest returns a checksum of a text that ignores its encoding, its line ends and surrounding
+// white space.
+func Digest(text []byte) string {
+	sum := sha256.Sum256([]byte(strings.TrimSpace(lineEnds.Replace(string(bytes.TrimPrefix(AsUTF8(text), utf8BOM))))))
+	return hex.EncodeToString(sum[:])
+}
+
+// FilePath returns the path of the node's SCOMConnectorConfig.json.
+func (a *Active) FilePath(n *Node) string {
+	return cmp.Or(a.ConfigFlag, filepath.Join(n.Dir, ClusterFileName))
+}
+
+// CompareFile reads the node's file. It returns the file's state, and the digests that the node
+// should store.
+func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
+	if n.Role == cluster.Witness {
+		return FileAbsent, FileDigests{}
+	}
+
+	text, err := ReadBounded(a.FilePath(n), MaxFileBytes)
+	info, statErr := os.Stat(a.FilePath(n))
+	if statErr != nil || err != nil && info.Size() <= MaxFileBytes {
+		return FileAbsent, a.FileDigests
+	}
+	file := Digest(text)
+	inUse := Digest(a.Text)
+	equals := func(v state.ConfigVersion) bool {
+		return file == Digest(v.Text) || file == Digest(Masked(v.Text)) || Digest(Unmasked(text, v.Text)) == Digest(v.Text)
+	}
+	switch {
+	case a.FileDigests == FileDigests{
+		File:     file,
+		Settings: file,
+	} && file != inUse: // any mask in it was stored, and hides nothing
+		return FileOlder, a.FileDigests
+	case a.FileDigests == FileDigests{
+		File:     file,
+		Settings: inUse,
+	} || equals(a.version()): // an earlier release may have masked the file differently
+		return FileInUse, FileDigests{File: file, Settings: inUse}
+	case a.FileDigests.Settings == inUse:
+		return FileEdited, a.FileDigests
+	case a.FileDigests.File == file:
+		return FileOlder, a.FileDigests
+	}
+
+	history := a.History()
+	if i := slices.IndexFunc(history, equals); i >= 0 {
+		return FileOlder, FileDigests{File: file, Settings: Digest(history[i].Text)}
+	}
+	if a.FileDigests != (FileDigests{}) || len(history) == 0 {
+		return FileDiverged, a.FileDigests
+	}
+
+	// No digests are stored, because an earlier release wrote the copy.
+	if a.Author == SeedAuthor(n) {
+		return FileEdited, FileDigests{File: inUse, Settings: inUse}
+	}
+	if oldest := history[len(history)-1]; oldest.Version > 1 && info.ModTime().Before(oldest.At) {
+		return FileOlder, FileDigests{File: file}
+	}
+	return FileDiverged, a.FileDigests
+}
+
+// digestsAreCurrent is false if the node's file equals the settings in use, but FileDigests does
+// not record that yet. Reloading the next edit depends on that record.
+func (a *Active) digestsAreCurrent(n *Node) bool {
+	fileState, digests := a.CompareFile(n)
+	return fileState != FileInUse || digests == a.FileDigests
+}
+
+// RestartAdvice is the text that follows the name of node.json when NeedsRestart is true.
+const RestartAdvice = "was edited after the node had started: restart the node, since a reload does not apply node.json"
+
+// NeedsRestart reports whether node.json has changed since the node started.
+func (a *Active) NeedsRestart(n *Node) bool {
+	text, err := ReadBounded(n.Path, MaxFileBytes)
+	return err == nil && a.NodeDigest != "" && a.NodeDigest != Digest(text)
+}
+
+// Advice returns what to do about a file in this state, or "" if no action is needed.
+func (s FileState) Advice(file string) string {
+	discard := fmt.Sprintf("`scomconnector config show --out %s` discards the edit", file)
+	switch s {
+	case FileEdited:
+		return "`scomconnector config reload` applies it while the node runs; " + discard
+	case FileDiverged:
+		return fmt.Sprintf("it does not start from the settings in use, so make the change with `scomconnector config edit`; "+
+			"`scomconnector config diff %s` shows the difference, and %s", file, discard)
+	default:
+		return ""
+	}
+}

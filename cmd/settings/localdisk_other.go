@@ -1,0 +1,7 @@
+//go:build !linux
+
+package settings
+
+// onLocalDisk reports whether the folder is certainly not on a network share. Outside Linux it
+// cannot tell; on Windows, pathProblem checks the path instead.
+func onLocalDisk(string) bool { return false }

@@ -1,0 +1,118 @@
+package settings
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"time"
+
+	"scomconnector/api/client"
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/certfile"
+)
+
+const (
+	localDialTimeout     = 5 * time.Second // for connecting to this machine's node
+	localResponseTimeout = 2 * time.Second // the node responds from memory, but another program on the port may never respond
+)
+
+// ServiceLogFile returns the file to which the node logs when it runs as a service.
+func (n *Node) ServiceLogFile() string {
+	return cmp.Or(n.Log.File, filepath.Join(n.DataDir, "logs", "scomconnector.log"))
+}
+
+// LocalURL returns this node's address for programs on the same machine.
+func (n *Node) LocalURL() string {
+	host, port, err := net.SplitHostPort(n.ListenAddress)
+	if err != nil {
+		return n.AdvertiseUrl
+	}
+	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return n.scheme() + "://" + net.JoinHostPort(host, port)
+}
+
+// LocalTLS returns the TLS configuration for connecting to this machine's node, or nil if the node
+// has no TLS. It trusts only the certificate in Tls.CertFile, whatever names that certificate has.
+// If the node requires a client certificate, it presents the same certificate.
+func (n *Node) LocalTLS() (*tls.Config, error) {
+	files := n.Tls
+	if files.CertFile == "" {
+		return nil, nil
+	}
+	certs, err := certfile.Certificates(files.CertFile)
+	if err != nil {
+		return nil, fmt.Errorf("read the node's certificate: %w", err)
+	}
+
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true} // VerifyConnection replaces the usual verification
+	conf.VerifyConnection = func(s tls.ConnectionState) error {
+		if len(s.PeerCertificates) == 0 || !s.PeerCertificates[0].Equal(certs[0]) {
+			return errors.New("its certificate is not the one in Tls.CertFile: is it another program, or was the file renewed without Tls.KeyFile?")
+		}
+		return nil
+	}
+
+	if files.RequireClientCert {
+		pair, err := certfile.LoadKeyPair(files.CertFile, files.KeyFile)
+		if err != nil {
+			return nil, fmt.Errorf("the node requires a client certificate, and its own cannot be read: %w", err)
+		}
+		// The node accepts its own certificate from any authority, so it is always sent.
+		conf.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	}
+	return conf, nil
+}
+
+// MemberCertificates returns the client certificates to present at another member's API port. It
+// ignores unreadable files, which the check command reports.
+func (n *Node) MemberCertificates() []tls.Certificate {
+	pair, err := certfile.LoadKeyPair(n.ClusterTls.CertFile, n.ClusterTls.KeyFile)
+	if err != nil || !n.Tls.RequireClientCert {
+		return nil
+	}
+	return []tls.Certificate{pair}
+}
+
+// LocalTransport returns a transport for connecting to this machine's node. It ignores an
+// unreadable certificate, which the check command reports.
+func (n *Node) LocalTransport() *http.Transport {
+	tr := &http.Transport{DialContext: (&net.Dialer{Timeout: localDialTimeout}).DialContext, DisableKeepAlives: true}
+	if conf, err := n.LocalTLS(); err == nil {
+		tr.TLSClientConfig = conf
+	}
+	return tr
+}
+
+// LocalToken returns the most privileged token that this account can read, or "". Without a token,
+// the node's response says which token it needs.
+func (n *Node) LocalToken() string {
+	for _, file := range []string{n.Auth.OperatorTokenFile, n.Auth.ReadTokenFile} {
+		if token, err := ReadToken(file); err == nil {
+			return token
+		}
+	}
+	return ""
+}
+
+// localClient returns a client for the node that listens at ListenAddress.
+func (n *Node) localClient() *client.Client {
+	c := client.New(n.LocalURL(), n.LocalToken())
+	c.HTTP.Transport = n.LocalTransport()
+	return c
+}
+
+// localStatus returns the status of the node that listens at ListenAddress. ok is false if no node
+// responds there, or if the node rejects the request.
+func (n *Node) localStatus() (status v1.Status, ok bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), localResponseTimeout)
+	defer cancel()
+	status, err := n.localClient().Status(ctx)
+	return status, err == nil && status.Node != ""
+}

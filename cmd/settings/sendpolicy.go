@@ -1,0 +1,128 @@
+package settings
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"scomconnector/poller/decide"
+)
+
+// SendPolicy controls when a destination is sent the alerts that it selects. In a destinationType
+// it holds the type's defaults, where an empty value defers to the shared key.
+type SendPolicy struct {
+	Changes              string // "all", "state", "open-close"
+	FirstStart           string // "open", "now"
+	SendRepeatCounts     bool
+	MaxRequestsPerMinute int           // 0: no limit
+	HoldSeconds          time.Duration //nolint:staticcheck // named as the key
+
+	// SendSkipped is set if the entry itself has FirstStart "open"; see decide.Policy.
+	SendSkipped bool
+	// Remind is the value of RemindMinutes.
+	Remind time.Duration
+	// SyncsAcknowledged is set if some destination's SyncBack has acknowledge; see decide.Policy.
+	// It is set only together with Remind, so that a change does not restart the other pipelines.
+	SyncsAcknowledged bool
+}
+
+const (
+	maxHold = 15 * time.Minute
+	// maxRequestRate is the most requests per minute that can still be spread evenly.
+	maxRequestRate = 60_000
+)
+
+func (e *DestinationEntry) sendingKeys() []keySpec {
+	return []keySpec{
+		choiceKey("Changes", &e.Changes, "all", "state", "open-close"),
+		choiceKey("FirstStart", &e.FirstStart, "open", "now"),
+		boolKey("SendRepeatCounts", &e.SendRepeatCounts),
+		intKey("MaxRequestsPerMinute", &e.MaxRequestsPerMinute, 0, maxRequestRate),
+		durationKey("HoldSeconds", &e.HoldSeconds, time.Second, 0, maxHold),
+	}
+}
+
+// checkSending records whether the entry sets the keys whose zero value is meaningful, and warns of
+// a SendRepeatCounts that has no effect.
+func (e *DestinationEntry) checkSending(r *reader, path string) {
+	e.setsRepeats, e.setsRequestRate = r.isSet(path+".SendRepeatCounts"), r.isSet(path+".MaxRequestsPerMinute")
+	e.setsRemind = r.isSet(path + "." + RemindKey)
+	if changes := e.changes(); changes != "all" && e.SendRepeatCounts {
+		r.warn(path+".SendRepeatCounts", "is not used, since Changes is %s", changes)
+	}
+}
+
+// sendingDefaults returns the defaults of the entry's type, and those that follow from a webhook's keys.
+func (e *DestinationEntry) sendingDefaults() SendPolicy {
+	defaults := typeNamed(e.Type).sending
+	if e.Pages {
+		defaults.FirstStart = "now"
+	}
+	if e.CloseUrl == closeURLNone { // each change would create another alert
+		defaults.Changes = "open-close"
+	}
+	return defaults
+}
+
+// changes returns the value of Changes that applies to the entry.
+func (e *DestinationEntry) changes() string {
+	return cmp.Or(e.Changes, e.sendingDefaults().Changes, "all")
+}
+
+// SendPolicy returns the policy for d. The keys of its entry take precedence over the defaults of
+// its type, and these over the shared keys.
+func (c *Cluster) SendPolicy(d Destination) SendPolicy {
+	e := DestinationEntry{Type: d.Type}
+	if i := slices.IndexFunc(c.Destinations, func(e DestinationEntry) bool { return e.Name == d.Name }); i >= 0 {
+		e = c.Destinations[i]
+	}
+
+	policy := e.sendingDefaults()
+	policy.Changes = e.changes()
+	policy.FirstStart = cmp.Or(e.FirstStart, policy.FirstStart, c.FirstStart)
+	policy.SendRepeatCounts = c.SendRepeatCounts
+	policy.HoldSeconds = e.HoldSeconds
+	policy.SendSkipped = e.FirstStart == "open"
+	policy.Remind = e.RemindMinutes
+	policy.SyncsAcknowledged = policy.Remind > 0 && c.syncsAcknowledged()
+	if e.setsRepeats {
+		policy.SendRepeatCounts = e.SendRepeatCounts
+	}
+	if e.setsRequestRate {
+		policy.MaxRequestsPerMinute = e.MaxRequestsPerMinute
+	}
+	return policy
+}
+
+// LifeCycle returns how the destination treats an alert from its opening to its end. The type's
+// life cycle does not apply to SCOM's events.
+func (d Destination) LifeCycle() (cycle decide.LifeCycle) {
+	if d.Stream != StreamEvents {
+		cycle = typeNamed(d.Type).lifeCycle
+	}
+	cycle.NoTestEvents = d.Shape().ForPeople
+	cycle.PeopleReadEnds = cycle.PeopleReadEnds && d.entry.changes() != "all"
+	if d.Type == TypeWebhook {
+		return d.entry.webhookLifeCycle(cycle, d.Stream)
+	}
+	return cycle
+}
+
+// usesLookback reports whether InitialLookback can affect any destination.
+func (c *Cluster) usesLookback() bool {
+	return c.FirstStart != "now" || slices.ContainsFunc(c.AllDestinations(), func(d Destination) bool {
+		return d.LifeCycle().IsPager || c.SendPolicy(d).FirstStart != "now"
+	})
+}
+
+// describeFirstStart describes the alerts that a destination first gets when it is added to a
+// running cluster.
+func (c *Cluster) describeFirstStart(d Destination) string {
+	switch s := c.SendPolicy(d); {
+	case s.FirstStart == "now":
+		return "changes from now on"
+	case d.LifeCycle().PeopleReadEnds, d.LifeCycle().IsPager:
+		return "all open alerts"
+	}
+	return "all open alerts and what changed in the last " + formatHours(c.InitialLookback)
+}
