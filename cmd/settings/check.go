@@ -200,7 +200,8 @@ func (c *Cluster) CheckLocalFiles(name string) Faults {
 }
 
 func (c *Cluster) localFilesReport(name string) (report Report) {
-	(&checker{report: &report, file: name, lineOfKey: lineFinder(c.Text, new(Cluster).table()), checksChange: true}).checkCluster(c)
+	fileChecker := &checker{report: &report, file: name, lineOfKey: lineFinder(c.Text, new(Cluster).table()), checksChange: true}
+	fileChecker.checkCluster(c)
 	return report
 }
 

@@ -19,7 +19,10 @@ func (c *checker) checkDataDir(n *Node) {
 	if notice, retired := n.Retired(); retired {
 		c.warn("DataDir", "%s", notice.Text)
 	}
-	if owner, _ := n.dataOwner(); n.Coordination == "etcd" || owner.NodeID == "" && !n.hasState() {
+
+	owner, _ := n.dataOwner()
+	isUnused := func() bool { return owner.NodeID == "" && !n.hasState() }
+	if n.Coordination == "etcd" || isUnused() {
 		return
 	}
 	// If this node is running, skip the check for damage, which would wait for the node's locks.

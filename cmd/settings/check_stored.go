@@ -26,7 +26,8 @@ func (c *Cluster) UnchangedInvalidValues(stored func() []state.ConfigVersion) Fa
 	for i, version := range stored() {
 		old, _ := ParseCluster("", WithDummySecrets(version.Text), Options{})
 		for f, v := range old.invalidValuesByFault() {
-			excused[v] = excused[v] || i == 0 || !f.IsAboutMask()
+			isInUse := i == 0
+			excused[v] = excused[v] || isInUse || !f.IsAboutMask()
 		}
 	}
 

@@ -314,7 +314,9 @@ func ParseCluster(name string, text []byte, opts Options) (*Cluster, Faults) {
 	if r.read(c.table(), nodeKeys()) {
 		c.check(r, opts)
 	}
-	c.secrets, c.dependencies = r.secrets, r.dependencies()
+
+	c.secrets = r.secrets
+	c.dependencies = r.dependencies()
 	c.Warnings = r.sortedWarnings()
 	return &c, r.sortedFaults()
 }

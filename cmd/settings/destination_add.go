@@ -47,7 +47,8 @@ func AddDestination(text []byte, typeName, name string) (*EntryBuilder, error) {
 	}
 
 	if typeName == TypeLAM {
-		builder.AddressKey, builder.keys = "MoogUrl", moogTable(new(MoogServer))
+		builder.AddressKey = "MoogUrl"
+		builder.keys = moogTable(new(MoogServer))
 		builder.appendTo("MoogServers")
 		builder.NameKey = "Destination"
 		builder.Set(builder.NameKey, name)
@@ -55,7 +56,8 @@ func AddDestination(text []byte, typeName, name string) (*EntryBuilder, error) {
 	}
 
 	e := new(DestinationEntry)
-	builder.AddressKey, builder.keys = "Url", append(e.commonKeys(), builder.typ.keys(e)...)
+	builder.AddressKey = "Url"
+	builder.keys = append(e.commonKeys(), builder.typ.keys(e)...)
 	builder.appendTo("Destinations")
 	builder.NameKey = "Name"
 	builder.Set(builder.NameKey, name)
@@ -84,7 +86,8 @@ func (n *EntryBuilder) appendTo(name string) {
 		entry.AfterExtra = hujson.Extra{}
 	}
 	list.Elements = append(list.Elements, entry)
-	list.AfterExtra, n.entry = closing, &list.Elements[len(list.Elements)-1]
+	list.AfterExtra = closing
+	n.entry = &list.Elements[len(list.Elements)-1]
 }
 
 // entryDepth is the number of brackets around an entry: those of the settings, and of its list.
@@ -167,11 +170,18 @@ func (n *EntryBuilder) Set(path, value string) {
 // unless the key takes a text. A list may also be written as a,b or [a,b], because Windows shells
 // drop quotation marks.
 func typedValue(s *jsonSchema, text string) hujson.ValueTrimmed {
-	isText, isList := slices.Equal(s.Type, []string{"string"}), s.Items != nil
-	if v, _ := hujson.Parse([]byte(text)); json.Valid([]byte(text)) && !isText && (!isList || v.Value.Kind() != '0') {
-		return v.Value
+	isText := slices.Equal(s.Type, []string{"string"})
+	isList := s.Items != nil
+	if v, _ := hujson.Parse([]byte(text)); json.Valid([]byte(text)) && !isText {
+		isNumberForList := isList && v.Value.Kind() == '0'
+		if !isNumberForList {
+			return v.Value
+		}
 	}
-	if !isList || strings.Contains(text, `"`) || strings.HasPrefix(strings.TrimPrefix(text, "["), "'") { // mistyped JSON must not become names that match nothing
+
+	// Mistyped JSON must not become a list of names that match nothing.
+	hasQuotes := strings.Contains(text, `"`) || strings.HasPrefix(strings.TrimPrefix(text, "["), "'")
+	if !isList || hasQuotes {
 		return hujson.String(text)
 	}
 
@@ -198,7 +208,8 @@ func (n *EntryBuilder) SetSecret(path, secret, reference string) {
 // Parse parses the settings with the new entry. The entry's secrets can be resolved without a
 // node's key. dir is the base of relative paths.
 func (n *EntryBuilder) Parse(dir string) (*Cluster, Faults) {
-	return ParseCluster("", []byte(strings.NewReplacer(n.plainReplacements...).Replace(string(WithDummySecrets(n.Text())))), Options{Dir: dir})
+	text := strings.NewReplacer(n.plainReplacements...).Replace(string(WithDummySecrets(n.Text())))
+	return ParseCluster("", []byte(text), Options{Dir: dir})
 }
 
 // Checkpoint returns a function that undoes all later changes.
@@ -215,11 +226,13 @@ func (n *EntryBuilder) Check(name string) error {
 		return errors.New(n.Label(name) + ": is not a whole address that begins with https://")
 	}
 	if last := len(c.Destinations) - 1; last >= 0 && n.typ.name != TypeLAM {
-		(&checker{report: &report, lineOfKey: func(string) int { return 0 }}).checkDestinationSecrets(&c.Destinations[last], n.path)
+		secretChecker := &checker{report: &report, lineOfKey: func(string) int { return 0 }}
+		secretChecker.checkDestinationSecrets(&c.Destinations[last], n.path)
 	}
 
 	for _, f := range report.Faults {
-		if f.Key == n.path+"."+name || f.Key == n.path+".Url" && name == "UrlSecret" { // see SetSecret
+		isAboutDerivedURL := name == "UrlSecret" && f.Key == n.path+".Url" // see SetSecret
+		if f.Key == n.path+"."+name || isAboutDerivedURL {
 			f.Key = n.Label(name)
 			return errors.New(f.WithoutLocation())
 		}

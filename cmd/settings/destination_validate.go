@@ -17,9 +17,12 @@ func (c *Cluster) checkEntries(r *reader) {
 	}
 
 	for i := range c.Destinations {
-		e, path := &c.Destinations[i], fmt.Sprintf("Destinations[%d]", i)
-		e.setsFilter, e.setsMapping = r.isSet(path+".Filter"), r.isSet(path+".Mapping")
-		e.setsEventFilter, e.setsEventMapping = r.isSet(path+".EventFilter"), r.isSet(path+".EventMapping")
+		e := &c.Destinations[i]
+		path := fmt.Sprintf("Destinations[%d]", i)
+		e.setsFilter = r.isSet(path + ".Filter")
+		e.setsMapping = r.isSet(path + ".Mapping")
+		e.setsEventFilter = r.isSet(path + ".EventFilter")
+		e.setsEventMapping = r.isSet(path + ".EventMapping")
 		e.setsOwnChanges = r.isSet(path + ".SendOwnChanges")
 		if e.Name == "" || r.hasFault(path+".Type") {
 			continue
@@ -120,7 +123,8 @@ func hasUnsupportedWildcard(host string) bool {
 
 // checkSelection compiles the entry's own expressions.
 func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
-	if events := (normalise.Config{ForSCOMEvents: true, Shape: e.shape(StreamEvents)}); e.setsEventFilter || e.setsEventMapping {
+	events := normalise.Config{ForSCOMEvents: true, Shape: e.shape(StreamEvents)}
+	if e.setsEventFilter || e.setsEventMapping {
 		events.Filter = e.EventFilter
 		events.Mapping = e.EventMapping
 		checkExpressions(r, path+".Event", events)

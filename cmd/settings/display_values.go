@@ -47,7 +47,8 @@ func givenValues(entry, path string, object *hujson.Value, table []keySpec) []Di
 	}
 	var all []DisplayValue
 	for i := range obj.Members {
-		name, v := obj.Members[i].Name.Value.(hujson.Literal).String(), &obj.Members[i].Value
+		name := obj.Members[i].Name.Value.(hujson.Literal).String()
+		v := &obj.Members[i].Value
 		k, known := findKey(table, name)
 		if !known {
 			k = &keySpec{}

@@ -41,7 +41,8 @@ type FileDigests struct {
 // Digest returns a checksum of a text that ignores its encoding, its line ends and surrounding
 // white space.
 func Digest(text []byte) string {
-	sum := sha256.Sum256([]byte(strings.TrimSpace(lineEnds.Replace(string(bytes.TrimPrefix(AsUTF8(text), utf8BOM))))))
+	decoded := string(bytes.TrimPrefix(AsUTF8(text), utf8BOM))
+	sum := sha256.Sum256([]byte(strings.TrimSpace(lineEnds.Replace(decoded))))
 	return hex.EncodeToString(sum[:])
 }
 
@@ -59,24 +60,24 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 
 	text, err := ReadBounded(a.FilePath(n), MaxFileBytes)
 	info, statErr := os.Stat(a.FilePath(n))
-	if statErr != nil || err != nil && info.Size() <= MaxFileBytes {
+	if statErr != nil {
 		return FileAbsent, a.FileDigests
 	}
+	if err != nil && info.Size() <= MaxFileBytes { // an oversized file does not count as absent
+		return FileAbsent, a.FileDigests
+	}
+
 	file := Digest(text)
 	inUse := Digest(a.Text)
 	equals := func(v state.ConfigVersion) bool {
 		return file == Digest(v.Text) || file == Digest(Masked(v.Text)) || Digest(Unmasked(text, v.Text)) == Digest(v.Text)
 	}
 	switch {
-	case a.FileDigests == FileDigests{
-		File:     file,
-		Settings: file,
-	} && file != inUse: // any mask in it was stored, and hides nothing
+	case a.FileDigests == FileDigests{File: file, Settings: file} && file != inUse:
+		// Any mask in the file was stored as it is, and hides nothing.
 		return FileOlder, a.FileDigests
-	case a.FileDigests == FileDigests{
-		File:     file,
-		Settings: inUse,
-	} || equals(a.version()): // an earlier release may have masked the file differently
+	case a.FileDigests == FileDigests{File: file, Settings: inUse} || equals(a.version()):
+		// The digests are compared too, because an earlier release may have masked the file differently.
 		return FileInUse, FileDigests{File: file, Settings: inUse}
 	case a.FileDigests.Settings == inUse:
 		return FileEdited, a.FileDigests

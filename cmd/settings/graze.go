@@ -28,7 +28,9 @@ func (c *Cluster) NewGrazeClient(cfg graze.Config, name string) (Destination, *g
 			u, err := url.Parse(m.Address)
 			return err == nil && strings.EqualFold(u.Hostname(), cfg.URL.Hostname())
 		})
-		if strings.EqualFold(d.Name, name) || name == "" && (len(all) == 1 || sameHost) {
+		isObvious := len(all) == 1 || sameHost
+		isImplied := name == "" && isObvious
+		if strings.EqualFold(d.Name, name) || isImplied {
 			found = append(found, d)
 		}
 	}

@@ -69,8 +69,10 @@ func (n *Node) ReadInUseVia(c *client.Client) (Active, error) {
 	defer cancel()
 	nodeClient := cmp.Or(c, n.localClient())
 	status, err := nodeClient.Status(ctx)
+	isThisNode := err == nil && status.Node == n.NodeID
+	isOtherCluster := isThisNode && c == nil && !n.mayBelongTo(status.ClusterID)
 	switch {
-	case err != nil, status.Node != n.NodeID, c == nil && !n.mayBelongTo(status.ClusterID):
+	case !isThisNode, isOtherCluster:
 		return n.readFromStoppedNode()
 	case status.Config.Version == 0:
 		return n.readFromStartingNode()
@@ -85,7 +87,8 @@ func (n *Node) readFromStartingNode() (Active, error) {
 	if err != nil {
 		return Active{}, ErrNoneInUse
 	}
-	a.Running, a.History = true, a.singleVersionHistory
+	a.Running = true
+	a.History = a.singleVersionHistory
 	return a, nil
 }
 
@@ -122,8 +125,11 @@ func (n *Node) readFromRunningNode(c *client.Client, config v1.ConfigState) (Act
 	history := sync.OnceValue(func() []state.ConfigVersion { return FetchHistory(context.Background(), c) })
 	keepsCopy := config.FileEdited != nil
 	copyIsCurrent := func() bool {
-		ahead := keepsCopy && active.Version > reported.Version && active.At.After(reported.At) // a restarted node shows its last snapshot until there is a leader
-		return ahead || active.Version == reported.Version && active.At.Equal(reported.At)
+		// A restarted node reports its last snapshot until there is a leader, so the copy can be ahead.
+		if keepsCopy && active.Version > reported.Version && active.At.After(reported.At) {
+			return true
+		}
+		return active.Version == reported.Version && active.At.Equal(reported.At)
 	}
 	ready := func() bool {
 		active.History = history
@@ -137,7 +143,10 @@ func (n *Node) readFromRunningNode(c *client.Client, config v1.ConfigState) (Act
 
 	if !copyIsCurrent() {
 		file, _ := ReadBounded(active.FilePath(n), MaxFileBytes) // without it the plain: secrets stay hidden
-		active.Version, active.Author, active.At, active.Text = reported.Version, reported.Author, reported.At, Unmasked([]byte(reported.Text), AsUTF8(file))
+		active.Version = reported.Version
+		active.Author = reported.Author
+		active.At = reported.At
+		active.Text = Unmasked([]byte(reported.Text), AsUTF8(file))
 		if hasMasks(active.Text) {
 			return Active{}, n.hiddenSecretsError()
 		}
@@ -197,7 +206,11 @@ func (n *Node) peekState() (*state.State, error) {
 // LoadFromState copies the settings in use from the replicated state.
 func (a *Active) LoadFromState(s *state.State) {
 	c := s.Config()
-	a.Version, a.Author, a.At, a.Text, a.History = c.Version, c.Author, c.At, c.Text, s.ConfigHistory
+	a.Version = c.Version
+	a.Author = c.Author
+	a.At = c.At
+	a.Text = c.Text
+	a.History = s.ConfigHistory
 	a.ManagementGroup = cmp.Or(s.ManagementGroup(), a.ManagementGroup)
 }
 

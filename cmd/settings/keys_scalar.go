@@ -196,7 +196,10 @@ func boolKey(name string, target *bool) keySpec {
 // parseNumber parses a finite number, with or without quotes.
 func parseNumber(v *hujson.Value) (float64, bool) {
 	lit, ok := v.Value.(hujson.Literal)
-	if !ok || (lit.Kind() != '0' && lit.Kind() != '"') {
+	if !ok {
+		return 0, false
+	}
+	if lit.Kind() != '0' && lit.Kind() != '"' {
 		return 0, false
 	}
 	f, err := strconv.ParseFloat(trimmed(lit.String()), 64)
@@ -382,14 +385,17 @@ const linkHasQuery = "contains a ? or #"
 func linkProblem(s string) string {
 	u, err := url.Parse(s)
 	switch {
-	case err != nil, (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "":
+	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Hostname() == "":
 		return "is not a web address"
 	case u.User != nil:
 		return "contains a user name or password, which is not allowed here"
 	case u.RawQuery != "" || u.Fragment != "":
 		return linkHasQuery
 	}
-	if n, err := strconv.Atoi(u.Port()); u.Port() != "" && (err != nil || n < 1 || n > 65535) {
+	if u.Port() == "" {
+		return ""
+	}
+	if n, err := strconv.Atoi(u.Port()); err != nil || n < 1 || n > 65535 {
 		return "has an invalid port"
 	}
 	return ""

@@ -34,7 +34,8 @@ func maskAll(root *hujson.Value) {
 // changeExtras replaces the comments and white space around each value in v.
 func changeExtras(v *hujson.Value, change func(hujson.Extra) hujson.Extra) {
 	for e := range v.All() {
-		e.BeforeExtra, e.AfterExtra = change(e.BeforeExtra), change(e.AfterExtra)
+		e.BeforeExtra = change(e.BeforeExtra)
+		e.AfterExtra = change(e.AfterExtra)
 		switch c := e.Value.(type) {
 		case *hujson.Object:
 			c.AfterExtra = change(c.AfterExtra)

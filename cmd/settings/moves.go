@@ -30,10 +30,17 @@ func (d Destination) SameReceiver(other Destination) bool {
 	if d.Type != other.Type || !overlap(d.receivers(), other.receivers()) {
 		return false
 	}
+	if d.Type == TypeLAM {
+		return true
+	}
+
 	a := d.entry
 	b := other.entry
-	return d.Type == TypeLAM || a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey) && strings.EqualFold(a.RuleId, b.RuleId) &&
-		(d.Type != TypeApex || a.ApiKey.sameAs(b.ApiKey))
+	sameAccount := a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey) && strings.EqualFold(a.RuleId, b.RuleId)
+	if sameAccount && d.Type == TypeApex {
+		return a.ApiKey.sameAs(b.ApiKey)
+	}
+	return sameAccount
 }
 
 // receivers returns a text for each endpoint that identifies its receiver. The text includes a port

@@ -9,7 +9,9 @@ import (
 // nearestName returns the name that word was probably meant to be, or "" if none is similar.
 func nearestName(word string, names []string) string {
 	best, distance := normalise.NearestName(word, names)
-	if begins := strings.HasPrefix(strings.ToLower(best), strings.ToLower(word)); distance > (max(min(len(word), 64), len(best))+2)/3 && !begins {
+	isPrefix := strings.HasPrefix(strings.ToLower(best), strings.ToLower(word))
+	maxDistance := (max(min(len(word), 64), len(best)) + 2) / 3
+	if distance > maxDistance && !isPrefix {
 		return ""
 	}
 	return best

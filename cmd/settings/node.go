@@ -219,6 +219,8 @@ func ParseNode(name string, text []byte, dir string) (*Node, Faults) {
 	if r.read(n.table(), clusterKeys()) {
 		n.check(r)
 	}
-	n.Warnings, n.dependencies = r.sortedWarnings(), r.dependencies()
+
+	n.Warnings = r.sortedWarnings()
+	n.dependencies = r.dependencies()
 	return &n, r.sortedFaults()
 }

@@ -32,7 +32,9 @@ func (n *Node) LocalURL() string {
 	if err != nil {
 		return n.AdvertiseUrl
 	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+	ip := net.ParseIP(host)
+	isWildcard := ip != nil && ip.IsUnspecified()
+	if host == "" || isWildcard {
 		host = "127.0.0.1"
 	}
 	return n.scheme() + "://" + net.JoinHostPort(host, port)

@@ -231,7 +231,8 @@ func (n *Node) checkTls(r *reader) {
 	}
 	requireBoth("Tls", n.Tls.CertFile, n.Tls.KeyFile)
 	requireBoth("Etcd", n.Etcd.CertFile, n.Etcd.KeyFile)
-	if n.Tls.RequireClientCert && (n.Tls.CertFile == "" || n.Tls.CaFile == "") {
+	hasFiles := n.Tls.CertFile != "" && n.Tls.CaFile != ""
+	if n.Tls.RequireClientCert && !hasFiles {
 		r.addFault("Tls.RequireClientCert", "", "also needs CertFile, KeyFile and CaFile")
 	}
 
@@ -280,8 +281,11 @@ func isUnspecified(address string) bool {
 	if err != nil {
 		return false
 	}
+	if host == "" {
+		return true
+	}
 	ip, err := netip.ParseAddr(host)
-	return host == "" || (err == nil && ip.IsUnspecified())
+	return err == nil && ip.IsUnspecified()
 }
 
 func portOf(address string) string {

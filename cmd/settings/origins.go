@@ -51,7 +51,8 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 		p := findStored(stored, d.Pipeline())
 		// A pipeline without a cursor may hold only the data that a rejoined node has handed over,
 		// and may still continue another pipeline.
-		isEstablished := !h.isRemoved(p) && (p.Started || p.Remembered > 0)
+		hasData := p.Started || p.Remembered > 0
+		isEstablished := !h.isRemoved(p) && hasData
 		if before, had := h.settingsAt(1).pipeline(p.Name); had && !h.isRemoved(p) {
 			origins.ByPipeline[p.Name] = Origin{Pipeline: p.Name, Destination: before, LastSettings: h.settingsAt(1)}
 		} else if isEstablished {
@@ -103,18 +104,21 @@ func (h History) matchRemoved(appeared []Destination, removed []Origin, into map
 		return d.Stream == r.Destination.Stream && slices.Contains(linkedNames(d, h[1:]), r.Destination.Name)
 	}
 	byName := func(d Destination, r Origin) bool {
-		return (d.Name == r.Destination.Name || renamed(d, r)) && sameReceiver(d, r)
+		sameName := d.Name == r.Destination.Name || renamed(d, r)
+		return sameName && sameReceiver(d, r)
 	}
 	// This rule also matches the rollback of a rename. The address may change with the name.
 	byPreviousName := func(d Destination, r Origin) bool {
-		return (d.PreviousName != "" || r.removedIn == h[0].Number) && !strings.Contains(r.Pipeline, displacedSeparator) && renamed(d, r)
+		mayBeRename := d.PreviousName != "" || r.removedIn == h[0].Number
+		return mayBeRename && !strings.Contains(r.Pipeline, displacedSeparator) && renamed(d, r)
 	}
 	// A destination that the previous version also has is listed in appeared until its first poll.
 	// It does not compete with an added destination.
 	competes := func(other, d Destination) bool {
 		_, otherStays := h.settingsAt(1).pipeline(other.Pipeline())
 		_, stays := h.settingsAt(1).pipeline(d.Pipeline())
-		return other.Name != d.Name && (stays || !otherStays)
+		mayCompete := stays || !otherStays
+		return other.Name != d.Name && mayCompete
 	}
 	byReceiver := func(d Destination, r Origin) bool {
 		return sameReceiver(d, r) &&
@@ -146,7 +150,10 @@ func findStored(stored []state.PipelineInfo, name string) state.PipelineInfo {
 // isRemoved reports whether a change of the settings has removed the pipeline. It is false for a
 // pipeline that a rejoining node handed over before the settings that name it arrived.
 func (h History) isRemoved(p state.PipelineInfo) bool {
-	return !p.RemovedAt.IsZero() && (!p.RemovedAt.After(h[0].At) || h.originOfRemoved(p).LastSettings != nil)
+	if p.RemovedAt.IsZero() {
+		return false
+	}
+	return !p.RemovedAt.After(h[0].At) || h.originOfRemoved(p).LastSettings != nil
 }
 
 // removedPipelines returns the stored pipelines that some version has removed, most recently
@@ -168,7 +175,9 @@ func (h History) originOfRemoved(p state.PipelineInfo) Origin {
 	name, _, displaced := strings.Cut(p.Name, displacedSeparator)
 	for i, v := range h {
 		d, had := h.settingsAt(i + 1).pipeline(name)
-		if _, has := h.settingsAt(i).pipeline(name); had && !has && (!displaced || p.Name == displacedName(name, v.Number)) {
+		_, has := h.settingsAt(i).pipeline(name)
+		matchesVersion := !displaced || p.Name == displacedName(name, v.Number)
+		if had && !has && matchesVersion {
 			o := Origin{Pipeline: p.Name, Destination: d, LastSettings: h.settingsAt(i + 1), removedIn: v.Number}
 			if i > 0 {
 				o.RemovedAt = v.At
@@ -202,7 +211,8 @@ func (o Origins) Notes(inUse, next *Cluster) (notes []string) {
 	for _, d := range next.AlertPipelines() {
 		from, known := o.ByPipeline[d.Pipeline()]
 		_, stays := inUse.pipeline(d.Pipeline())
-		continued[from.Pipeline], continued[d.Pipeline()] = true, true
+		continued[from.Pipeline] = true
+		continued[d.Pipeline()] = true
 		switch {
 		case stays: // its origin differs only while a request from before an earlier change is still finishing
 		case !known:

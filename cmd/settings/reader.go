@@ -223,10 +223,12 @@ func (r *reader) warn(path, format string, args ...any) {
 }
 
 func (r *reader) addWarning(f Fault) {
-	if len(r.warnings) == maxFaults || f.Key != "" && r.hasFault(f.Key) { // one message about a value is enough
+	hasFault := f.Key != "" && r.hasFault(f.Key) // one message about a value is enough
+	if len(r.warnings) == maxFaults || hasFault {
 		return
 	}
-	f.File, f.Line = r.file, r.line(r.offset(f.Key))
+	f.File = r.file
+	f.Line = r.line(r.offset(f.Key))
 	r.warnings = append(r.warnings, f)
 }
 

@@ -23,7 +23,8 @@ func linkedNames(d Destination, versions History) []string {
 	add(d.PreviousName)
 
 	existedBefore := slices.ContainsFunc(all, func(o Destination) bool {
-		return (o.Name == d.Name || o.PreviousName == d.Name) && d.SameReceiver(o)
+		sameName := o.Name == d.Name || o.PreviousName == d.Name
+		return sameName && d.SameReceiver(o)
 	})
 	next := 1
 	if existedBefore {

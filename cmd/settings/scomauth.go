@@ -45,7 +45,9 @@ func (s *ScomServer) normaliseAccount(r *reader, path string) {
 func sameDomain(a, b string) bool {
 	shortA, _, _ := strings.Cut(a, ".")
 	shortB, _, _ := strings.Cut(b, ".")
-	return strings.EqualFold(a, b) || strings.EqualFold(shortA, shortB) && (a == shortA || b == shortB)
+	oneIsShort := a == shortA || b == shortB
+	sameShortName := oneIsShort && strings.EqualFold(shortA, shortB)
+	return strings.EqualFold(a, b) || sameShortName
 }
 
 // checkCredentials checks how to log on to the server, and rejects keys that would not be used.
@@ -64,12 +66,16 @@ func (s *ScomServer) checkCredentials(r *reader, path string, useCurrentUser boo
 			r.addFault(path+"."+key, "", "is only used with Auth %s: remove it", auth)
 		}
 	}
-	rejectUnused("LoginForm", "network or windows and a Password", s.LoginForm != "" && (s.Auth == scom.AuthKerberos || useCurrentUser))
+	ignoresLoginForm := s.Auth == scom.AuthKerberos || useCurrentUser
+	rejectUnused("LoginForm", "network or windows and a Password", s.LoginForm != "" && ignoresLoginForm)
 	notKerberos := s.Auth != scom.AuthKerberos
 	rejectUnused("KeytabFile", scom.AuthKerberos, s.KeytabFile != "" && notKerberos)
 	rejectUnused("Krb5ConfFile", scom.AuthKerberos, s.Krb5ConfFile != "" && notKerberos)
 	rejectUnused("ServicePrincipalName", scom.AuthKerberos, s.ServicePrincipalName != "" && notKerberos && !useCurrentUser)
-	if service, host, ok := strings.Cut(s.ServicePrincipalName, "/"); s.ServicePrincipalName != "" && (!ok || service == "" || host == "" || strings.ContainsAny(host, "/@ ")) {
+
+	service, host, ok := strings.Cut(s.ServicePrincipalName, "/")
+	isMalformed := !ok || service == "" || host == "" || strings.ContainsAny(host, "/@ ")
+	if s.ServicePrincipalName != "" && isMalformed {
 		r.addFault(path+".ServicePrincipalName", "SERVICE/HOST, such as HTTP/scom1.contoso.com", "%q is not the name of a service", ClipRedacted(s.ServicePrincipalName))
 	}
 	if useCurrentUser {

@@ -252,5 +252,10 @@ func isWindowsPath(p string) bool {
 	if p[0] == '\\' { // on a share, or on the current drive
 		return true
 	}
-	return len(p) >= 3 && p[1] == ':' && (p[2] == '\\' || p[2] == '/') && ('a' <= p[0]|0x20 && p[0]|0x20 <= 'z')
+	if len(p) < 3 || p[1] != ':' {
+		return false
+	}
+	isLetter := 'a' <= p[0]|0x20 && p[0]|0x20 <= 'z'
+	isSeparator := p[2] == '\\' || p[2] == '/'
+	return isLetter && isSeparator
 }

@@ -23,7 +23,7 @@ func (c *Cluster) LocalSecrets() []LocalSecret {
 	var all []LocalSecret
 	for _, secret := range c.secrets {
 		ref := secret.Secret.ref
-		if ref == nil || ref.scheme != "file" && ref.scheme != "env" || c.isUnusedSecret(secret.Secret) {
+		if !secret.Secret.IsLocal() || c.isUnusedSecret(secret.Secret) {
 			continue
 		}
 		text, source, err := ref.read()
@@ -36,7 +36,8 @@ func (c *Cluster) LocalSecrets() []LocalSecret {
 
 		local := LocalSecret{Key: secret.Key, Source: source, Value: asSecret(text)}
 		if i := slices.IndexFunc(c.ScomServers, func(s ScomServer) bool { return s.Password == secret.Secret }); i >= 0 {
-			local.Server, local.Account = c.ScomServers[i].Name, c.ScomServers[i].Account()
+			local.Server = c.ScomServers[i].Name
+			local.Account = c.ScomServers[i].Account()
 		}
 		all = append(all, local)
 	}
@@ -59,9 +60,10 @@ func asSecret(text string) Secret {
 
 // isUnusedSecret reports whether another key switches the secret off.
 func (c *Cluster) isUnusedSecret(secret Secret) bool {
-	return secret == c.AuthTokenCode && !c.AuthTokenRequired ||
-		c.WinAuthOverride && slices.ContainsFunc(c.ScomServers, func(s ScomServer) bool { return s.Password == secret }) ||
-		slices.ContainsFunc(c.MoogServers, func(m MoogServer) bool { return m.ProxyPassword == secret && !m.IsProxyRequired })
+	isUnusedToken := secret == c.AuthTokenCode && !c.AuthTokenRequired
+	isUnusedPassword := c.WinAuthOverride && slices.ContainsFunc(c.ScomServers, func(s ScomServer) bool { return s.Password == secret })
+	isUnusedProxyPassword := slices.ContainsFunc(c.MoogServers, func(m MoogServer) bool { return m.ProxyPassword == secret && !m.IsProxyRequired })
+	return isUnusedToken || isUnusedPassword || isUnusedProxyPassword
 }
 
 // Account returns the server's account in Windows notation, such as DOMAIN\user.

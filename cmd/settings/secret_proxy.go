@@ -40,7 +40,10 @@ func (c *Cluster) ProxiesOfAccount(key string) (all []AccountProxy) {
 
 // IsLocal reports whether each node reads its own value, from a file or a variable.
 func (s Secret) IsLocal() bool {
-	return s.ref != nil && (s.ref.scheme == "file" || s.ref.scheme == "env")
+	if s.ref == nil {
+		return false
+	}
+	return s.ref.scheme == "file" || s.ref.scheme == "env"
 }
 
 // SealedCopy returns the proxy's address as a sealed secret, so that another node can compare it

@@ -78,7 +78,8 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 			if field.isUnnamed() && field.path[0] == current.path[0] && !containsKey(old, field.withPath(nil, current.path...).Key) {
 				field = field.withPath(nil, current.path...)
 			}
-			if !field.correspondsTo(current) || field.Reference == "" && !added {
+			staysUnset := field.Reference == "" && !added
+			if !field.correspondsTo(current) || staysUnset {
 				continue
 			}
 			matched = true
@@ -95,7 +96,8 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 	for _, p := range old {
 		unchanged := slices.ContainsFunc(inUse, func(now SecretField) bool { return p.correspondsTo(now) && now.Reference == p.Reference })
 		outdated := slices.ContainsFunc(inUse, func(current SecretField) bool {
-			return isFromSecretSet(current.Reference) && current.Reference != p.Reference && (current.sameKey(p) || current.owner.sameAccount(p.owner))
+			related := current.sameKey(p) || current.owner.sameAccount(p.owner)
+			return isFromSecretSet(current.Reference) && current.Reference != p.Reference && related
 		})
 		if p.Reference != "" && outdated && !unchanged && !containsKey(rollback.Kept, p.Key) {
 			rollback.Reverted = append(rollback.Reverted, p)
@@ -116,7 +118,8 @@ func (p SecretField) correspondsTo(current SecretField) bool {
 	if p.list == "" { // AuthTokenCode: a shared LAM shows that it is the same Moogsoft
 		return p.sameKey(current) && overlap(a.servers, b.servers)
 	}
-	return p.sameOwner(current) && (a.user != "" || a.names == nil || overlap(a.names, b.names))
+	sameEntry := a.user != "" || a.names == nil || overlap(a.names, b.names)
+	return p.sameOwner(current) && sameEntry
 }
 
 // withEarlierNames adds the entry's earlier names to the field's owner. It detects renames without

@@ -43,7 +43,8 @@ func (c *Cluster) ownerOf(key string) secretOwner {
 		if name, ok := strings.CutPrefix(key, fmt.Sprintf("MoogServers[%d].", i)); ok {
 			return m.ownerOf(name)
 		}
-		allLAMs.servers, allLAMs.proxies = append(allLAMs.servers, m.Address), append(allLAMs.proxies, proxySecretFor(m.Proxy))
+		allLAMs.servers = append(allLAMs.servers, m.Address)
+		allLAMs.proxies = append(allLAMs.proxies, proxySecretFor(m.Proxy))
 	}
 	return allLAMs
 }
@@ -194,7 +195,8 @@ func (p SecretField) sameKey(other SecretField) bool {
 func (p SecretField) sameOwner(from SecretField) bool {
 	a := p.owner
 	b := from.owner
-	return p.sameKey(from) && slices.EqualFunc(a.addresses, b.addresses, sameAddress) && (a.account() == b.account() || a.sameAccount(b))
+	sameAccount := a.account() == b.account() || a.sameAccount(b)
+	return p.sameKey(from) && slices.EqualFunc(a.addresses, b.addresses, sameAddress) && sameAccount
 }
 
 // Logon is a secret that holds the password of an account.
@@ -236,7 +238,8 @@ func (c *Cluster) PasswordConflicts() (all []PasswordConflict) {
 			continue
 		}
 		for _, other := range earlier {
-			if (logon.ProxyUser != "" || other.ProxyUser != "") && logon.owner.sameAccount(other.owner) && !logon.password.sameAs(other.password) {
+			involvesProxy := logon.ProxyUser != "" || other.ProxyUser != ""
+			if involvesProxy && logon.owner.sameAccount(other.owner) && !logon.password.sameAs(other.password) {
 				all = append(all, PasswordConflict{A: other, B: logon})
 			}
 		}

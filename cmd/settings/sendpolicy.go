@@ -45,7 +45,8 @@ func (e *DestinationEntry) sendingKeys() []keySpec {
 // checkSending records whether the entry sets the keys whose zero value is meaningful, and warns of
 // a SendRepeatCounts that has no effect.
 func (e *DestinationEntry) checkSending(r *reader, path string) {
-	e.setsRepeats, e.setsRequestRate = r.isSet(path+".SendRepeatCounts"), r.isSet(path+".MaxRequestsPerMinute")
+	e.setsRepeats = r.isSet(path + ".SendRepeatCounts")
+	e.setsRequestRate = r.isSet(path + ".MaxRequestsPerMinute")
 	e.setsRemind = r.isSet(path + "." + RemindKey)
 	if changes := e.changes(); changes != "all" && e.SendRepeatCounts {
 		r.warn(path+".SendRepeatCounts", "is not used, since Changes is %s", changes)

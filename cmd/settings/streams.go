@@ -117,7 +117,8 @@ func (c *Cluster) HasEvents() bool {
 // mayHaveEvents reports whether the server appears to be queried through SCOM's SDK, directly or
 // through a gateway. A gateway is recognised by an explicit Url, or by an unusual port.
 func (s ScomServer) mayHaveEvents() bool {
-	if s.Api == apiSDK || s.Url != "" && s.ScomAddressHost == "" {
+	hasOnlyURL := s.Url != "" && s.ScomAddressHost == ""
+	if s.Api == apiSDK || hasOnlyURL {
 		return true
 	}
 

@@ -40,7 +40,8 @@ func (c *Cluster) SyncBackDestinations() []Destination {
 // SyncBackConfig returns the SyncBack configuration, with all secrets resolved. d.SyncsBack must be
 // true.
 func (c *Cluster) SyncBackConfig(d Destination) (cfg SyncBackConfig, err error) {
-	entry, typ := d.entry, typeNamed(d.Type)
+	entry := d.entry
+	typ := typeNamed(d.Type)
 	cfg.Config = syncback.Config{Destination: d.Name, Product: typ.product, Server: entry.apiURL(), SendsFields: entry.Changes == "all"}
 	for _, action := range entry.SyncBack {
 		cfg.Actions = append(cfg.Actions, syncback.Action(action))

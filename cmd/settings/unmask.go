@@ -79,7 +79,8 @@ func restoreSecrets(root, from *hujson.Value) {
 	oldFields := secretFieldsIn(from)
 	for _, p := range secretFieldsIn(root) {
 		found := filterSlice(oldFields, func(old SecretField) bool {
-			wasHidden := inlineSecret(old.value) != "" || old.path[0] == "ProxyUrl" && strings.HasPrefix(maskedReference("ProxyUrl", old.Reference), "plain:")
+			wasPlainProxy := old.path[0] == "ProxyUrl" && strings.HasPrefix(maskedReference("ProxyUrl", old.Reference), "plain:")
+			wasHidden := inlineSecret(old.value) != "" || wasPlainProxy
 			return isMasked(p.value) && wasHidden && p.sameOwner(old)
 		})
 		if named := filterSlice(found, func(old SecretField) bool { return overlap(p.owner.names, []string{old.Entry}) }); len(named) > 0 {
@@ -155,7 +156,9 @@ func inlineSecret(v *hujson.Value) string {
 		return ""
 	}
 	s := v.Value.(hujson.Literal).String()
-	if scheme, rest, _ := strings.Cut(strings.TrimLeftFunc(s, isInvisible), ":"); rest == "" || scheme != "plain" && scheme != "sealed" {
+	scheme, rest, _ := strings.Cut(strings.TrimLeftFunc(s, isInvisible), ":")
+	isInline := scheme == "plain" || scheme == "sealed"
+	if rest == "" || !isInline {
 		return ""
 	}
 	return s

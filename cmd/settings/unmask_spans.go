@@ -64,11 +64,13 @@ func restoreTextSpans(root, from *hujson.Value, shortened bool) {
 func (p textSpan) original(oldSpans, before, after []textSpan) string {
 	alike := func(o textSpan) bool {
 		shortened := p.masked == "plain:"+hiddenMarker && strings.HasPrefix(trimmed(o.masked), "sealed:")
-		return o.key == p.key && (o.masked == p.masked || shortened)
+		sameText := o.masked == p.masked || shortened
+		return o.key == p.key && sameText
 	}
 	inEntry := func(o textSpan) bool { return alike(o) && overlap(o.destinationNames, p.destinationNames) }
 	matches := inEntry // a value is never taken from another destination
-	if (p.destinationNames == nil || p.key == commentKey) && !slices.ContainsFunc(oldSpans, inEntry) {
+	mayMatchAnywhere := p.destinationNames == nil || p.key == commentKey
+	if mayMatchAnywhere && !slices.ContainsFunc(oldSpans, inEntry) {
 		matches = alike
 	}
 
@@ -117,7 +119,8 @@ func (p textSpan) walk(v *hujson.Value, change func(textSpan) string) {
 		}
 		p.walkComments(&c.AfterExtra, change)
 	case hujson.Literal:
-		p.text, p.masked = string(c), c.String()
+		p.text = string(c)
+		p.masked = c.String()
 		if !holdsSecret(clusterTable(), p.key) {
 			v.Value = hujson.Literal(change(p))
 		}
