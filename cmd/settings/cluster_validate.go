@@ -117,11 +117,6 @@ func (s *ScomServer) addressKey(r *reader, path string) string {
 	return path + ".ScomAddressHost"
 }
 
-// hasFault reports whether the key already has a fault.
-func (r *reader) hasFault(path string) bool {
-	return slices.ContainsFunc(r.faults, func(f Fault) bool { return f.Key == path })
-}
-
 // check derives the LAM's address and checks its proxy and certificates.
 func (m *MoogServer) check(r *reader, path string) {
 	if r.hasFault(path + ".MoogUrl") {

@@ -112,13 +112,6 @@ func (w *differ) compareValues(path, name string, old, new *hujson.Value) {
 	}
 }
 
-func kindOf(v *hujson.Value) hujson.Kind {
-	if v == nil {
-		return 'n'
-	}
-	return v.Value.Kind()
-}
-
 // compareLists compares two lists element by element. It pairs elements that have the same
 // identity, and then the remaining elements that have the same index.
 func (w *differ) compareLists(path, name string, oldElements, newElements []*hujson.Value) {

@@ -166,3 +166,61 @@ func objectListKey[T any](name string, target *[]T, lo, hi int, table func(*T) [
 	}
 	return k
 }
+
+// textListKey specifies a list of at most maxEntries non-empty texts, each of at most maxBytes.
+func textListKey(name string, target *[]string, maxEntries, maxBytes int) keySpec {
+	accepted := fmt.Sprintf(`a list of at most %d texts: ["...", "..."]`, maxEntries)
+	return listKey(name, accepted, target, maxEntries, func(s *string) keySpec {
+		return keySpec{schema: textKey(name, s, maxBytes).matching(`\S.*`).schema, read: func(r *reader, at string, v *hujson.Value) {
+			textKey(name, s, maxBytes).read(r, at, v)
+			if *s == "" && !r.hasFault(at) {
+				r.addFault(at, accepted, "is empty")
+			}
+		}}
+	})
+}
+
+// choiceListKey specifies a list whose elements are among the allowed words, in any letter case.
+func choiceListKey(name string, target *[]string, allowed ...string) keySpec {
+	k := keySpec{name: name, accepted: "a list of " + strings.Join(allowed, ", ")}
+	k.schema = func() *jsonSchema {
+		s := listSchema(wordSchema("", allowed), 0, len(allowed))
+		s.Default = *target
+		return s
+	}
+	k.read = func(r *reader, at string, v *hujson.Value) {
+		var given []string
+		before := len(r.faults)
+		textListKey(name, &given, len(allowed), 64).read(r, at, v)
+		if len(r.faults) > before {
+			return
+		}
+		for i, w := range given {
+			j := slices.IndexFunc(allowed, func(a string) bool { return strings.EqualFold(a, w) })
+			if j < 0 {
+				r.addFault(fmt.Sprintf("%s[%d]", at, i), k.accepted, "%q is not a valid value", ClipRedacted(w))
+				return
+			}
+			given[i] = allowed[j]
+		}
+		*target = given
+	}
+	return k
+}
+
+// statusListKey specifies a list of HTTP statuses.
+func statusListKey(name string, p *[]int) keySpec {
+	return listKey(name, "a list of HTTP statuses from 200 to 599", p, 100, func(n *int) keySpec { return intKey(name, n, 200, 599) })
+}
+
+// secretMapKey specifies an object whose values are references to secrets.
+func secretMapKey(name string, p *map[string]Secret, maxEntries int) keySpec {
+	k := keySpec{name: name, accepted: `an object such as {"X-Key": "file:hook-key"}, each value ` + AcceptedSecretForms, isSecret: true, isSecretMap: true}
+	k.schema = func() *jsonSchema { return mapSchema(secretKey("", new(Secret)), maxEntries) }
+	k.read = func(r *reader, at string, v *hujson.Value) {
+		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), maxEntries, secretKey); ok {
+			*p = m
+		}
+	}
+	return k
+}

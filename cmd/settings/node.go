@@ -224,3 +224,45 @@ func ParseNode(name string, text []byte, dir string) (*Node, Faults) {
 	n.dependencies = r.dependencies()
 	return &n, r.sortedFaults()
 }
+
+// IsBootstrapNode reports whether this node forms a new cluster, and gives it the first settings.
+func (n *Node) IsBootstrapNode() bool { return n.NodeID == cluster.BootstrapNode(n.Members) }
+
+// Primary returns the NodeID of the member with the role Primary. If there is none, it returns this
+// node's ID, so that no leader fails back.
+func (n *Node) Primary() string {
+	for _, m := range n.Members {
+		if m.Role == cluster.Primary {
+			return m.NodeID
+		}
+	}
+	return n.NodeID
+}
+
+// LeaderCandidates returns the NodeIDs of the members that may lead, the Primary first.
+func (n *Node) LeaderCandidates() []string {
+	var all []string
+	for _, m := range n.Members {
+		switch m.Role {
+		case cluster.Primary:
+			all = slices.Insert(all, 0, m.NodeID)
+		case cluster.Secondary:
+			all = append(all, m.NodeID)
+		}
+	}
+	return all
+}
+
+// Addresses returns the sorted URLs under which this connector's nodes are known to others. c may
+// be nil.
+func (n *Node) Addresses(c *Cluster) []string {
+	all := []string{n.AdvertiseUrl}
+	for _, m := range n.Members {
+		all = append(all, m.Url)
+	}
+	if c != nil {
+		all = append(all, c.ConnectorUrl)
+	}
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(url string) bool { return url == "" })
+}

@@ -3,6 +3,7 @@ package settings
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tailscale/hujson"
@@ -264,4 +265,9 @@ func (r *reader) sortedFaults() Faults {
 func (r *reader) sortedWarnings() Warnings {
 	sortByLine(r.warnings)
 	return r.warnings
+}
+
+// hasFault reports whether the key already has a fault.
+func (r *reader) hasFault(path string) bool {
+	return slices.ContainsFunc(r.faults, func(f Fault) bool { return f.Key == path })
 }

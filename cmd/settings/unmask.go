@@ -118,36 +118,6 @@ func applySealedSecrets(text, from []byte) ([]byte, bool) {
 	return exact, bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(exact)))
 }
 
-// objectMembers returns an object's values by name, or an empty map if v is not an object. If a
-// name appears twice, which is a fault, the last value counts.
-func objectMembers(v *hujson.Value) map[string]*hujson.Value {
-	m := map[string]*hujson.Value{}
-	if v == nil {
-		return m
-	}
-	if obj, ok := v.Value.(*hujson.Object); ok {
-		for i := range obj.Members {
-			m[obj.Members[i].Name.Value.(hujson.Literal).String()] = &obj.Members[i].Value
-		}
-	}
-	return m
-}
-
-func arrayElements(v *hujson.Value) []*hujson.Value {
-	if v == nil {
-		return nil
-	}
-	arr, ok := v.Value.(*hujson.Array)
-	if !ok {
-		return nil
-	}
-	all := make([]*hujson.Value, len(arr.Elements))
-	for i := range arr.Elements {
-		all[i] = &arr.Elements[i]
-	}
-	return all
-}
-
 func isMasked(v *hujson.Value) bool { return inlineSecret(v) == "plain:"+hiddenMarker }
 
 // inlineSecret returns v as written if it is a plain: or sealed: reference, and otherwise "".
@@ -162,15 +132,4 @@ func inlineSecret(v *hujson.Value) string {
 		return ""
 	}
 	return s
-}
-
-// compactJSON returns the value as JSON without spaces and comments. It returns "" for null, which
-// means "not set".
-func compactJSON(v *hujson.Value) string {
-	if v == nil || v.Value.Kind() == 'n' {
-		return ""
-	}
-	c := v.Clone()
-	c.Minimize()
-	return string(bytes.TrimSpace(c.Pack()))
 }
