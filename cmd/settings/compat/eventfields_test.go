@@ -11,7 +11,7 @@ func TestTheSixthReleaseLacksTheTitleAndTheLink(t *testing.T) {
 		title = " uses the unknown field event.title, so remove that"
 		link  = " uses the unknown field event.link, so remove that"
 	)
-	release, _ := Find(sixth)
+	release, _ := Find(release06)
 	for keys, want := range map[string]string{
 		`"Mapping": {"description": "event.title"},`:                            "Mapping.description" + title,
 		`"Mapping": {"description": "event['link']"},`:                          "Mapping.description" + link,

@@ -6,7 +6,7 @@ import (
 )
 
 func TestAGlobalFilterPreventsGoingBack(t *testing.T) {
-	release, _ := Find(sixth)
+	release, _ := Find(release06)
 	for value, want := range map[string]string{
 		`""`:                "GlobalFilter is unknown, so remove it",
 		`null`:              "GlobalFilter is unknown, so remove it",
@@ -19,7 +19,7 @@ func TestAGlobalFilterPreventsGoingBack(t *testing.T) {
 }
 
 func TestTheCureForAGlobalFilterCoversEveryDestination(t *testing.T) {
-	release, _ := Find(sixth)
+	release, _ := Find(release06)
 	got := strings.Join(release.RejectedInSettings(with(`"GlobalFilter": "name != 'Noisy'",`)), "\n")
 	for _, want := range []string{"(FILTER) and (EXPR) in each Filter", "if there is no shared Filter, set that to EXPR"} {
 		if !strings.Contains(got, want) {

@@ -12,10 +12,10 @@ func TestGoingBackNeedsAPrimary(t *testing.T) {
 		to        string
 		obstacles int
 	}{
-		"with a Primary":      {v1.Member{Role: "Primary"}, fourth, 0},
-		"without one":         {v1.Member{Role: "Secondary"}, fourth, 1},
-		"with a removed one":  {v1.Member{Role: "Primary", Retired: "removed"}, fourth, 1},
-		"to the fifth":        {v1.Member{Role: "Secondary"}, fifth, 0},
+		"with a Primary":      {v1.Member{Role: "Primary"}, release04, 0},
+		"without one":         {v1.Member{Role: "Secondary"}, release04, 1},
+		"with a removed one":  {v1.Member{Role: "Primary", Retired: "removed"}, release04, 1},
+		"to the fifth":        {v1.Member{Role: "Secondary"}, release05, 0},
 		"to this one, always": {v1.Member{Role: "Secondary"}, "next", 0},
 	} {
 		c.other.Version = c.to

@@ -1,7 +1,11 @@
-// Package compat says whether a release can run with what a cluster has stored.
+// Package compat checks whether a release can run with the settings and state that a cluster has
+// stored. The command line and cmd/daemon/operator call it. Read releases.go first, then
+// evaluate.go.
 //
-// What an earlier release knows is data in releases/, which a test writes with that release's own code. Whatever is not in it counts as
-// unknown to the release, so a key or a command that is added later needs no entry here. Only rules that no table shows are code.
+// The keys and formats that each earlier release supports are data in releases/, which a test
+// generates with that release's own code. Anything missing there counts as unknown to the release,
+// so a key or command that is added later needs no entry here. Only the rules that no table shows
+// are written as code.
 package compat
 
 import (
@@ -17,40 +21,41 @@ import (
 // Release is an earlier version of this program.
 type Release struct {
 	Name   string `json:"-"` // its version number
-	Commit string `json:"-"` // nodes up to 0.4.0 know a release only by this
+	Commit string `json:"-"` // nodes up to 0.4.0 identify a release only by its commit
 	state.Formats
-	// Settings and Node have the keys of the two files, such as "MoogServers[].MoogUrl", with the values that each accepts.
+	// Settings and Node map the keys of the two files, such as "MoogServers[].MoogUrl", to their
+	// accepted values.
 	Settings map[string]string `json:"Settings"`
 	Node     map[string]string `json:"Node"`
 
-	rank int // 0 is the oldest
+	rank int // position in the order of releases; 0 is the oldest
 }
 
-// The releases. To add one, see docs/development/releasing.md.
+// The earlier releases. To add one, see docs/development/releasing.md.
 const (
-	first  = "0.1.0"
-	second = "0.2.0"
-	third  = "0.3.0"
-	fourth = "0.4.0"
-	fifth  = "0.5.0"
-	sixth  = "0.6.0"
+	release01 = "0.1.0"
+	release02 = "0.2.0"
+	release03 = "0.3.0"
+	release04 = "0.4.0"
+	release05 = "0.5.0"
+	release06 = "0.6.0"
 )
 
 //go:embed releases/*.json
-var files embed.FS
+var releaseFiles embed.FS
 
 var releases = sync.OnceValue(func() []Release {
 	all := []Release{
-		{Name: first, Commit: "7742a0b"},
-		{Name: second, Commit: "8674215"},
-		{Name: third, Commit: "854f264"},
-		{Name: fourth, Commit: "4abbe0e5"},
-		{Name: fifth, Commit: "ede64c4e"},
-		{Name: sixth, Commit: "c19557cb"},
+		{Name: release01, Commit: "7742a0b"},
+		{Name: release02, Commit: "8674215"},
+		{Name: release03, Commit: "854f264"},
+		{Name: release04, Commit: "4abbe0e5"},
+		{Name: release05, Commit: "ede64c4e"},
+		{Name: release06, Commit: "c19557cb"},
 	}
 	for i := range all {
 		all[i].rank = i
-		text, err := files.ReadFile("releases/" + all[i].Commit + ".json")
+		text, err := releaseFiles.ReadFile("releases/" + all[i].Commit + ".json")
 		if err == nil {
 			err = json.Unmarshal(text, &all[i])
 		}
@@ -61,10 +66,11 @@ var releases = sync.OnceValue(func() []Release {
 	return all
 })
 
-// Releases are all earlier ones, oldest first.
+// Releases returns all earlier releases, oldest first.
 func Releases() []Release { return slices.Clone(releases()) }
 
-// Find is the release that a version names: by its number or commit, or as its program prints it, which may be 0.0.0~gitTIME.COMMIT.
+// Find returns the earlier release that a version names. The version may be a number, a commit, or
+// the form 0.0.0~gitTIME.COMMIT that some programs print.
 func Find(version string) (Release, bool) {
 	commit := version[strings.LastIndexByte(version, '.')+1:]
 	for _, r := range releases() {
@@ -75,7 +81,7 @@ func Find(version string) (Release, bool) {
 	return Release{}, false
 }
 
-// SameRelease reports whether two versions are of one release.
+// SameRelease reports whether two versions name the same release.
 func SameRelease(a, b string) bool {
 	ra, known := Find(a)
 	rb, _ := Find(b)
@@ -87,7 +93,8 @@ func (r Release) CanStoreMute(m state.Mute) bool {
 	return r.Command >= state.KindOf(state.SetMute{Mute: m})
 }
 
-// rankOf takes a version that is no earlier release for this one.
+// rankOf returns a version's position in the order of releases. A version that is not an earlier
+// release is ranked as the current release.
 func rankOf(version string) int {
 	if r, known := Find(version); known {
 		return r.rank

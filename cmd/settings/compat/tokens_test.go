@@ -10,7 +10,7 @@ import (
 
 func TestAnOldTokenIsAnObstacleToGoingBack(t *testing.T) {
 	auth := settings.Auth{CallbackTokenFile: filepath.Join(t.TempDir(), "token")}
-	release, _ := Find(third)
+	release, _ := Find(release03)
 	for text, want := range map[string]int{"new\n\n": 0, "new\nold\n": 1} {
 		os.WriteFile(auth.CallbackTokenFile, []byte(text), 0o600)
 		if got := release.RejectedTokens(auth); len(got) != want {

@@ -3,7 +3,7 @@ package compat
 import "testing"
 
 func TestALaterTypeOfDestinationPreventsGoingBack(t *testing.T) {
-	r, _ := Find(second)
+	r, _ := Find(release02)
 	for kind, want := range map[string]int{"webhook": 0, "Webhook": 0, "slack": 1, "alertmanager": 1} {
 		if refused := r.RejectedInSettings(with(`"Destinations": [{"Name": "d", "Type": "` + kind + `", "Url": "https://d"}],`)); len(refused) != want {
 			t.Errorf("%s: got %q, want %d", kind, refused, want)
@@ -12,7 +12,7 @@ func TestALaterTypeOfDestinationPreventsGoingBack(t *testing.T) {
 }
 
 func TestALaterFieldOfAlertsPreventsGoingBack(t *testing.T) {
-	r, _ := Find(third)
+	r, _ := Find(release03)
 	for keys, want := range map[string]int{
 		`"Filter": "managementPack == 'x'",`:           1,
 		`"Filter": "let rule = name; rule == 'rule'",`: 0,
@@ -26,12 +26,12 @@ func TestALaterFieldOfAlertsPreventsGoingBack(t *testing.T) {
 
 func TestNoDestinationOrAnEmptyListOfLAMsPreventsGoingBack(t *testing.T) {
 	const hook = `"Destinations": [{"Name": "d", "Type": "webhook", "Url": "https://d"}],`
-	r, _ := Find(fourth)
-	later, _ := Find(fifth)
+	r, _ := Find(release04)
+	later, _ := Find(release05)
 	for keys, want := range map[string]int{"": 1, `"MoogServers": [],`: 2, hook: 0, hook + `"MoogServers": [],`: 1, hook + `"MoogServers": null,`: 0} {
 		text := `{` + keys + `"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}]}`
 		if refused := later.RejectedInSettings([]byte(text)); len(refused) > 0 {
-			t.Errorf("%s: %s refuses %q", keys, fifth, refused)
+			t.Errorf("%s: %s refuses %q", keys, release05, refused)
 		}
 		if refused := r.RejectedInSettings([]byte(text)); len(refused) != want {
 			t.Errorf("%s: got %q, want %d", keys, refused, want)

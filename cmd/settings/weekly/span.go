@@ -18,7 +18,7 @@ const (
 // From, so it may lie in the following week.
 type Span struct{ From, Until time.Duration }
 
-// Length ignores changes of summer time.
+// Length returns the span's length by the wall clock, ignoring changes of summer time.
 func (s Span) Length() time.Duration { return s.Until - s.From }
 
 // IsWholeWeek reports whether the span never ends, because it reaches its own next beginning.

@@ -1,4 +1,6 @@
 // Package weekly finds the periods of a weekly window by the wall clock of a time zone.
+// cmd/settings uses it to parse and check mute windows, and cmd/daemon/mute to apply them. Read
+// weekly.go first.
 package weekly
 
 import (
@@ -10,36 +12,37 @@ import (
 	_ "time/tzdata" // Windows and empty container images have no database of zones
 )
 
-// Window is the same hours on some days of the week. Hours that pass midnight belong to the day on which they begin.
-// It needs a day and a zone.
+// Window is a range of hours that recurs on some days of the week. Hours that pass midnight belong
+// to the day on which they begin. It must have at least one day, and a zone.
 type Window struct {
 	Days  Days
 	Hours Hours
 	Zone  *time.Location
 }
 
-// Period is the time from From up to, but without, Until.
+// Period is the time from From up to, but not including, Until.
 type Period struct{ From, Until time.Time }
 
-// Last is the last period that began at or before t.
+// Last returns the last period that began at or before t.
 func (w *Window) Last(t time.Time) Period {
 	for day := w.dateOf(t); ; day = day.AddDate(0, 0, -1) {
 		if !w.beginsOn(day) {
 			continue
 		}
-		if p := w.on(day); !p.From.After(t) {
+		if p := w.periodOn(day); !p.From.After(t) {
 			return p
 		}
 	}
 }
 
-// Next is the first period that begins after t. It leaves out one that lies wholly in the hour that summer time skips.
+// Next returns the first period that begins after t. It skips a period that lies wholly in the hour
+// that summer time omits.
 func (w *Window) Next(t time.Time) Period {
 	for day := w.dateOf(t); ; day = day.AddDate(0, 0, 1) {
 		if !w.beginsOn(day) {
 			continue
 		}
-		if p := w.on(day); p.From.After(t) && p.Until.After(p.From) {
+		if p := w.periodOn(day); p.From.After(t) && p.Until.After(p.From) {
 			return p
 		}
 	}
@@ -50,31 +53,36 @@ func (w *Window) IsWholeWeek() bool {
 	return w.Days == Days{true, true, true, true, true, true, true} && w.Hours.Until-w.Hours.From == 24*time.Hour
 }
 
-// dateOf is t's date in the zone. It is given in UTC, where each day has 24 hours.
+// dateOf returns t's date in the window's zone. The date is expressed in UTC, where every day has
+// 24 hours.
 func (w *Window) dateOf(t time.Time) time.Time {
 	year, month, day := t.In(w.Zone).Date()
 	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
 }
 
-// continues reports whether the date's hours follow those of the day before without a gap. They then belong to the same period.
-func (w *Window) continues(date time.Time) bool {
+// continuesPreviousDay reports whether the date's hours follow those of the day before without a
+// gap, so that both belong to one period.
+func (w *Window) continuesPreviousDay(date time.Time) bool {
 	wholeDays := w.Hours.Until-w.Hours.From == 24*time.Hour
 	return wholeDays && !w.IsWholeWeek() && w.Days[date.Weekday()] && w.Days[date.AddDate(0, 0, -1).Weekday()]
 }
 
-func (w *Window) beginsOn(date time.Time) bool { return w.Days[date.Weekday()] && !w.continues(date) }
-
-// on is the period that begins on the date.
-func (w *Window) on(date time.Time) Period {
-	last := date
-	for w.continues(last.AddDate(0, 0, 1)) {
-		last = last.AddDate(0, 0, 1)
-	}
-	return Period{From: w.instant(date.Add(w.Hours.From)), Until: w.instant(last.Add(w.Hours.Until))}
+func (w *Window) beginsOn(date time.Time) bool {
+	return w.Days[date.Weekday()] && !w.continuesPreviousDay(date)
 }
 
-// instant is when the zone's clocks first show wall, or jump over it. For both cases time.Date picks a side that depends on the zone.
-func (w *Window) instant(wall time.Time) time.Time {
+// periodOn returns the period that begins on the date.
+func (w *Window) periodOn(date time.Time) Period {
+	last := date
+	for w.continuesPreviousDay(last.AddDate(0, 0, 1)) {
+		last = last.AddDate(0, 0, 1)
+	}
+	return Period{From: w.instantOf(date.Add(w.Hours.From)), Until: w.instantOf(last.Add(w.Hours.Until))}
+}
+
+// instantOf returns when the zone's clocks first show the time wall, or jump over it. time.Date is
+// unsuitable, because in both cases its choice depends on the zone.
+func (w *Window) instantOf(wall time.Time) time.Time {
 	dayBefore := wall.Add(-24 * time.Hour).In(w.Zone)
 	_, offsetBefore := dayBefore.Zone()
 	_, change := dayBefore.ZoneBounds()
@@ -88,7 +96,7 @@ func (w *Window) instant(wall time.Time) time.Time {
 	return change.UTC()
 }
 
-// Days is indexed by time.Weekday.
+// Days is a set of weekdays, indexed by time.Weekday.
 type Days [7]bool
 
 // ParseDays reads days and ranges of days, such as "Mon-Fri" or "Sat,Sun".
@@ -99,8 +107,8 @@ func ParseDays(text string) (Days, error) {
 		if !isRange {
 			lastName = firstName
 		}
-		first, firstKnown := weekday(firstName)
-		last, lastKnown := weekday(lastName)
+		first, firstKnown := parseWeekday(firstName)
+		last, lastKnown := parseWeekday(lastName)
 		if !firstKnown || !lastKnown {
 			return days, errors.New("is not a day of the week, or a range of days")
 		}
@@ -112,10 +120,10 @@ func ParseDays(text string) (Days, error) {
 	return days, nil
 }
 
-// dashes undoes what a word processor makes of a hyphen.
+// dashes turns the dashes of a word processor back into hyphens.
 var dashes = strings.NewReplacer("–", "-", "—", "-")
 
-func weekday(name string) (_ time.Weekday, known bool) {
+func parseWeekday(name string) (_ time.Weekday, known bool) {
 	name = strings.TrimSpace(name)
 	for day := time.Sunday; day <= time.Saturday; day++ {
 		if strings.EqualFold(name, day.String()) || strings.EqualFold(name, day.String()[:3]) {
@@ -125,7 +133,8 @@ func weekday(name string) (_ time.Weekday, known bool) {
 	return 0, false
 }
 
-// Hours count from the midnight that begins the day. Until is later than From, so it may exceed 24 hours.
+// Hours is a range of times, counted from the midnight that begins the day. Until is later than
+// From, so it may exceed 24 hours.
 type Hours struct{ From, Until time.Duration }
 
 var hoursForm = regexp.MustCompile(`^(\d\d?):([0-5]\d) *- *(\d\d?):([0-5]\d)$`)
@@ -154,8 +163,9 @@ func sinceMidnight(hours, minutes string) time.Duration {
 	return time.Duration(h)*time.Hour + time.Duration(m)*time.Minute
 }
 
-// zoneForm leaves out "Local", since the nodes' zones may differ. It also leaves out abbreviations: EST has no summer time.
-// And it insists on capitals, because only some systems find a zone in another letter case.
+// zoneForm matches the accepted zone names. It excludes "Local", because the nodes' zones may
+// differ, and abbreviations such as EST, which has no summer time. It requires capitals, because
+// only some systems find a zone in another letter case.
 var zoneForm = regexp.MustCompile(`^(UTC|[A-Z][A-Za-z]+(/[A-Z][A-Za-z0-9_+-]*){1,2})$`)
 
 // offsetForm matches an offset such as "UTC+1" or "-05:00".
