@@ -85,7 +85,8 @@ func Find(version string) (Release, bool) {
 func SameRelease(a, b string) bool {
 	ra, known := Find(a)
 	rb, _ := Find(b)
-	return strings.TrimPrefix(a, "v") == strings.TrimPrefix(b, "v") || known && ra.Name == rb.Name
+	bothKnownAndEqual := known && ra.Name == rb.Name
+	return strings.TrimPrefix(a, "v") == strings.TrimPrefix(b, "v") || bothKnownAndEqual
 }
 
 // CanStoreMute reports whether the release can read this mute in the replicated state.
