@@ -8,17 +8,19 @@ import (
 	"runtime/debug"
 )
 
-// CrashFileName is the file for the stack of a crash, next to the log: a service has no console.
+// CrashFileName is the file, next to the log, that receives the stack trace of a crash. A service
+// has no console for it.
 const CrashFileName = "crash.log"
 
-// maxCrash is the size from which the file is renamed at the next start; one crash takes some hundred KiB.
-const maxCrash = 4 << 20
+// maxCrashFileBytes is the size above which the file is renamed at the next start. One crash takes
+// a few hundred KiB.
+const maxCrashFileBytes = 4 << 20
 
-// SetCrashOutput makes a crash of this process write its stack into a file in dir as well.
-// A stack has only the addresses of texts, so it shows no secret.
+// SetCrashOutput makes a crash of this process also write its stack trace to a file in dir. A stack
+// trace has only the addresses of strings, so it reveals no secret.
 func SetCrashOutput(dir string) error {
 	path := filepath.Join(dir, CrashFileName)
-	if info, err := os.Stat(path); err == nil && info.Size() > maxCrash {
+	if info, err := os.Stat(path); err == nil && info.Size() > maxCrashFileBytes {
 		if err := os.Rename(path, path+".old"); err != nil {
 			return fmt.Errorf("rename the file of earlier crashes: %w", err)
 		}

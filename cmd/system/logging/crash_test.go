@@ -20,7 +20,7 @@ func TestACrashLeavesItsStackBesideTheLog(t *testing.T) {
 	}
 	dir := t.TempDir()
 	full := filepath.Join(dir, CrashFileName)
-	if err := os.WriteFile(full, make([]byte, maxCrash+1), 0o600); err != nil {
+	if err := os.WriteFile(full, make([]byte, maxCrashFileBytes+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 2 {
@@ -34,7 +34,7 @@ func TestACrashLeavesItsStackBesideTheLog(t *testing.T) {
 			t.Errorf("after crash %d the file has %.300q, %v", i+1, text, err)
 		}
 	}
-	if info, err := os.Stat(full + ".old"); err != nil || info.Size() != maxCrash+1 {
+	if info, err := os.Stat(full + ".old"); err != nil || info.Size() != maxCrashFileBytes+1 {
 		t.Errorf("what was too large was not put aside: %v", err)
 	}
 }

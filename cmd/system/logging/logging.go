@@ -16,17 +16,17 @@ import (
 	"gopkg.in/natefinch/lumberjack.v2"
 )
 
-// Config is what is logged, and where.
+// Config sets the log's level, format and outputs.
 type Config struct {
-	Level       string // one of Levels; empty: INFO
-	Format      string // text, json; empty: text
-	File        string // empty: the console
-	MaxSizeMB   int    // of the file before it is rotated
-	MaxBackups  int    // rotated files that are kept
-	EventSource string // Windows: the source of this node's lines in the log Application, from INFO on; empty: none are written there
+	Level       string // one of Levels; if empty, INFO
+	Format      string // "text" or "json"; if empty, text
+	File        string // if empty, the console is used
+	MaxSizeMB   int    // size at which the file is rotated
+	MaxBackups  int    // number of rotated files to keep
+	EventSource string // source name in the Windows Application log; if empty, that log is not used
 }
 
-// Levels are the levels of Moogsoft's connector, the quietest first.
+// Levels lists the log levels, the quietest first. They are those of Moogsoft's connector.
 var Levels = []string{"OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "ALL"}
 
 // ParseLevel returns the level in upper case, and whether it exists.
@@ -35,63 +35,69 @@ func ParseLevel(word string) (level string, known bool) {
 	return level, slices.Contains(Levels, level)
 }
 
-// levels are hclog's levels for ours. FATAL is the lines of ERROR with the key "fatal".
-var levels = map[string]hclog.Level{
+// hclogLevels maps each of Levels to hclog's level. FATAL means the ERROR lines with the key
+// "fatal".
+var hclogLevels = map[string]hclog.Level{
 	"OFF": hclog.Off, "FATAL": hclog.Error, "ERROR": hclog.Error, "WARN": hclog.Warn, "INFO": hclog.Info, "DEBUG": hclog.Debug, "ALL": hclog.Trace,
 }
 
-// Log is an open log. It may be used concurrently.
+// Log is an open log. It is safe for concurrent use.
 type Log struct {
 	logger, audit hclog.Logger
-	all           hclog.Logger // like logger, without the limit for lines that repeat
-	fatalOnly     atomic.Bool
-	talkative     atomic.Bool // DEBUG or more: lines that repeat are written, too
-	repeats       *repeats
+	unlimited     hclog.Logger // like logger, but repeated lines are not suppressed
+	fatalOnly     atomic.Bool  // the level is FATAL
+	verbose       atomic.Bool  // the level is DEBUG or ALL, so repeated lines are written too
+	repeats       *repeatLimiter
 	closers       []io.Closer
 
-	mu    sync.Mutex // guards level, and keeps it equal to that of the logger
+	mu    sync.Mutex // guards level, and keeps it equal to the loggers' level
 	level string
 }
 
-// Open opens the log. It creates the folder of a file for this account only.
+// Open opens the log. If the log file's folder is missing, it is created with access for this
+// account only.
 func Open(cfg Config, console io.Writer) (*Log, error) {
-	j := &Log{}
-	out, events, err := j.outputs(cfg, console)
+	l := &Log{}
+	out, events, err := l.openOutputs(cfg, console)
 	if err != nil {
 		return nil, err
 	}
-	o := hclog.LoggerOptions{
+
+	opts := hclog.LoggerOptions{
 		Name: "scomconnector", JSONFormat: cfg.Format == "json", TimeFormat: "2006-01-02T15:04:05.000Z07:00",
 		Mutex: new(sync.Mutex), Output: out, Level: hclog.Info,
 	}
-	audit := hclog.New(&o)
-	j.audit = oneLine{Logger: audit, all: audit}.Named("audit")
+	audit := hclog.New(&opts)
+	l.audit = oneLineLogger{Logger: audit, unlimited: audit}.Named("audit")
+
 	if events != nil {
-		o.Output = both{Writer: out, events: events}
+		opts.Output = teeWriter{Writer: out, events: events}
 	}
-	o.Exclude = j.exclude
-	filtered := hclog.New(&o)
-	o.Exclude = nil
-	j.all = hclog.New(&o)
-	j.logger = oneLine{Logger: filtered, all: j.all}
-	j.repeats = &repeats{all: map[string]*repeat{}, writeCount: func(r *repeat) {
-		msg, args := r.line()
-		j.all.Log(r.level, msg, args...)
+	opts.Exclude = l.exclude
+	filtered := hclog.New(&opts)
+	opts.Exclude = nil
+	l.unlimited = hclog.New(&opts)
+	l.logger = oneLineLogger{Logger: filtered, unlimited: l.unlimited}
+	l.repeats = &repeatLimiter{lines: map[string]*repeatedLine{}, writeCount: func(r *repeatedLine) {
+		msg, args := r.summary()
+		l.unlimited.Log(r.level, msg, args...)
 	}}
-	if err := j.SetLevel(cmp.Or(cfg.Level, "INFO")); err != nil {
-		return nil, errors.Join(err, j.Close())
+
+	if err := l.SetLevel(cmp.Or(cfg.Level, "INFO")); err != nil {
+		return nil, errors.Join(err, l.Close())
 	}
-	return j, nil
+	return l, nil
 }
 
-// outputs opens the places that the log is written to.
-func (j *Log) outputs(cfg Config, console io.Writer) (io.Writer, hclog.LevelWriter, error) {
+// openOutputs opens the log's main output and, if it is configured and available, the event log.
+func (l *Log) openOutputs(cfg Config, console io.Writer) (io.Writer, hclog.LevelWriter, error) {
 	out := console
 	if cfg.File != "" {
 		if err := os.MkdirAll(filepath.Dir(cfg.File), 0o700); err != nil {
 			return nil, nil, fmt.Errorf("folder of Log.File: %w", err)
 		}
-		// Lumberjack opens the file with the first line, when nobody would see an error, and renames a file that it cannot open.
+		// Open the file once to detect errors. Lumberjack opens it only for the first line, when
+		// nobody would see an error, and renames a file that it cannot open.
 		probe, err := os.OpenFile(cfg.File, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 		if err == nil {
 			err = probe.Close()
@@ -100,52 +106,57 @@ func (j *Log) outputs(cfg Config, console io.Writer) (io.Writer, hclog.LevelWrit
 			return nil, nil, fmt.Errorf("Log.File: %w", err)
 		}
 		file := &logFile{Logger: &lumberjack.Logger{Filename: cfg.File, MaxSize: cfg.MaxSizeMB, MaxBackups: cfg.MaxBackups}}
-		j.closers = append(j.closers, file)
-		out = fallback{file: file, console: console}
+		l.closers = append(l.closers, file)
+		out = fallbackWriter{file: file, console: console}
 	}
+
 	if cfg.EventSource == "" {
 		return out, nil, nil
 	}
-	events, err := openEvents(cfg.EventSource)
-	if err != nil { // the node can do without a second log
+	events, err := openEventLog(cfg.EventSource)
+	if err != nil { // the node can run without a second log
 		fmt.Fprintln(console, "warning: the event log cannot be used:", err)
 		return out, nil, nil
 	}
-	j.closers = append(j.closers, events)
+	l.closers = append(l.closers, events)
 	return out, events, nil
 }
 
-// fallback writes to the console what the file does not take, as on a full disk. The logger would drop it silently.
-type fallback struct{ file, console io.Writer }
+// fallbackWriter writes a line to the console if writing it to the file fails, as on a full disk.
+// The logger would drop the line silently.
+type fallbackWriter struct{ file, console io.Writer }
 
-func (f fallback) Write(p []byte) (int, error) {
+func (f fallbackWriter) Write(p []byte) (int, error) {
 	if n, err := f.file.Write(p); err == nil {
 		return n, nil
 	}
 	return f.console.Write(p)
 }
 
-// logFile is a file that rotates. The logger writes one line at a time.
+// logFile is a rotating file. It needs no lock, because the logger writes one line at a time.
 type logFile struct {
 	*lumberjack.Logger
-	open os.FileInfo // the file that the last line went to; nil: none yet
+	lastFile os.FileInfo // the file that the last line went to; nil if unknown
 }
 
 func (f *logFile) Write(p []byte) (int, error) {
-	// Another program, such as logrotate, may rotate the file as well. Lumberjack must then open it again: it would write to the renamed
-	// file, or leave a hole in a truncated one.
-	now, err := os.Stat(f.Filename)
-	if err != nil || f.open == nil || !os.SameFile(now, f.open) {
+	// Another program, such as logrotate, may rotate the file too. Lumberjack must then reopen it,
+	// or it would write to the renamed file, or leave a hole in a truncated file.
+	current, err := os.Stat(f.Filename)
+	if err != nil || f.lastFile == nil || !os.SameFile(current, f.lastFile) {
 		if err := f.Close(); err != nil {
 			return 0, err
 		}
 	}
-	f.open = now
+	f.lastFile = current
+
 	n, err := f.Logger.Write(p)
 	if err == nil {
 		return n, nil
 	}
-	// A file that cannot be renamed, on Windows one that another program has open, grows: Lumberjack would drop each line until then.
+
+	// Rotation fails if the file cannot be renamed, as on Windows while another program has it
+	// open. Append directly and let the file grow, because Lumberjack would drop each line.
 	out, openErr := os.OpenFile(f.Filename, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if openErr != nil {
 		return n, err
@@ -155,65 +166,67 @@ func (f *logFile) Write(p []byte) (int, error) {
 }
 
 // Logger returns the logger of the node.
-func (j *Log) Logger() hclog.Logger { return j.logger }
+func (l *Log) Logger() hclog.Logger { return l.logger }
 
-// Audit returns the logger for what people change. It ignores the level.
-func (j *Log) Audit() hclog.Logger { return j.audit }
+// Audit returns the logger for the changes that people make. It ignores the level.
+func (l *Log) Audit() hclog.Logger { return l.audit }
 
 // Level returns the current level.
-func (j *Log) Level() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.level
+func (l *Log) Level() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.level
 }
 
-// SetLevel changes the level until the next start; letter case is ignored.
-func (j *Log) SetLevel(word string) error {
+// SetLevel changes the level until the next start. Letter case is ignored.
+func (l *Log) SetLevel(word string) error {
 	level, known := ParseLevel(word)
 	if !known {
 		return fmt.Errorf("the level of the log is one of %s, not %.20q", strings.Join(Levels, ", "), word)
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.level = level
-	j.fatalOnly.Store(level == "FATAL")
-	j.talkative.Store(level == "DEBUG" || level == "ALL")
-	j.logger.SetLevel(levels[level])
-	j.all.SetLevel(levels[level])
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.level = level
+	l.fatalOnly.Store(level == "FATAL")
+	l.verbose.Store(level == "DEBUG" || level == "ALL")
+	l.logger.SetLevel(hclogLevels[level])
+	l.unlimited.SetLevel(hclogLevels[level])
 	if level == "FATAL" { // fatal lines go to logger
-		j.all.SetLevel(hclog.Off)
+		l.unlimited.SetLevel(hclog.Off)
 	}
 	return nil
 }
 
-// exclude drops lines that repeat, and at FATAL all others.
-func (j *Log) exclude(level hclog.Level, msg string, args ...any) bool {
+// exclude is hclog's filter. It keeps fatal lines, and drops all other lines at level FATAL.
+// Otherwise it drops lines that repeat too often, unless the level is verbose.
+func (l *Log) exclude(level hclog.Level, msg string, args ...any) bool {
 	for i := 0; i+1 < len(args); i += 2 {
 		if args[i] == "fatal" {
 			return false
 		}
 	}
-	return j.fatalOnly.Load() || !j.talkative.Load() && j.repeats.keepBack(level, msg, args)
+	return l.fatalOnly.Load() || !l.verbose.Load() && l.repeats.suppress(level, msg, args)
 }
 
 // Close closes the log, after which nothing may be logged.
-func (j *Log) Close() error {
-	j.repeats.close()
+func (l *Log) Close() error {
+	l.repeats.close()
 	var err error
-	for _, c := range j.closers {
+	for _, c := range l.closers {
 		err = errors.Join(err, c.Close())
 	}
 	return err
 }
 
-// both writes to a log and to Windows' event log.
-type both struct {
+// teeWriter writes each line to the main output and to the Windows event log.
+type teeWriter struct {
 	io.Writer
 	events hclog.LevelWriter
 }
 
-func (b both) LevelWrite(level hclog.Level, p []byte) (int, error) {
-	n, err := b.Write(p)
-	_, eventErr := b.events.LevelWrite(level, p)
+func (w teeWriter) LevelWrite(level hclog.Level, p []byte) (int, error) {
+	n, err := w.Write(p)
+	_, eventErr := w.events.LevelWrite(level, p)
 	return n, errors.Join(err, eventErr)
 }

@@ -231,19 +231,19 @@ func (w *windows) Close() error                     { return nil }
 func TestEventsHaveTheirKinds(t *testing.T) {
 	w := &windows{fail: errors.New("full")}
 	var out bytes.Buffer
-	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Trace, Output: both{&out, events{w}}, DisableTime: true})
+	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Trace, Output: teeWriter{&out, eventLogWriter{w}}, DisableTime: true})
 	log.Trace("t")
 	log.Debug("d")
 	log.Info("i")
 	log.Warn("w\x00x")
-	log.Error(strings.Repeat("ü", maxEvent))
+	log.Error(strings.Repeat("ü", maxEventBytes))
 	if n := strings.Count(out.String(), "\n"); n != 5 {
 		t.Errorf("the log has %d lines, want all 5", n)
 	}
 	if len(w.got) != 3 || w.got[0] != "info [INFO]  i" || w.got[1] != "warning [WARN]  w x" || !strings.HasPrefix(w.got[2], "error [ERROR] ü") {
 		t.Errorf("events are %.60q", w.got)
 	}
-	if n := len(w.got[2]); n > maxEvent+20 {
+	if n := len(w.got[2]); n > maxEventBytes+20 {
 		t.Errorf("an event has %d bytes", n)
 	}
 }

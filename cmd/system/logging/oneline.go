@@ -6,16 +6,18 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// oneLine writes an error of several parts, such as one of errors.Join, in one line; hclog would write a line for each part.
-type oneLine struct {
+// oneLineLogger writes a multi-line error, such as a result of errors.Join, on one line. hclog
+// would write a line for each part.
+type oneLineLogger struct {
 	hclog.Logger
-	all hclog.Logger // the same, without the limit for lines that repeat
+	unlimited hclog.Logger // the same logger, but repeated lines are not suppressed
 }
 
-var inOneLine = strings.NewReplacer(":\n", ": ", "\n", "; ")
+var lineJoiner = strings.NewReplacer(":\n", ": ", "\n", "; ")
 
-// flat joins the lines of errors. It does not change the caller's list.
-func flat(args []any) []any {
+// flattenErrors replaces each multi-line error in args with a single line of text. It does not
+// modify the caller's slice.
+func flattenErrors(args []any) []any {
 	copied := false
 	for i, a := range args {
 		err, ok := a.(error)
@@ -30,31 +32,33 @@ func flat(args []any) []any {
 			args = append([]any(nil), args...)
 			copied = true
 		}
-		args[i] = inOneLine.Replace(text)
+		args[i] = lineJoiner.Replace(text)
 	}
 	return args
 }
 
 // Log, Trace, Debug, Info, Warn, Error, With, Named and ResetNamed implement hclog.Logger.
-func (l oneLine) Log(level hclog.Level, msg string, args ...any) {
-	l.Logger.Log(level, msg, flat(args)...)
+func (l oneLineLogger) Log(level hclog.Level, msg string, args ...any) {
+	l.Logger.Log(level, msg, flattenErrors(args)...)
 }
-func (l oneLine) Trace(msg string, args ...any) { l.Logger.Trace(msg, flat(args)...) }
-func (l oneLine) Debug(msg string, args ...any) { l.Logger.Debug(msg, flat(args)...) }
-func (l oneLine) Info(msg string, args ...any)  { l.Logger.Info(msg, flat(args)...) }
-func (l oneLine) Warn(msg string, args ...any)  { l.Logger.Warn(msg, flat(args)...) }
-func (l oneLine) Error(msg string, args ...any) { l.Logger.Error(msg, flat(args)...) }
-func (l oneLine) With(args ...any) hclog.Logger {
-	args = flat(args)
-	return oneLine{Logger: l.Logger.With(args...), all: l.all.With(args...)}
+func (l oneLineLogger) Trace(msg string, args ...any) { l.Logger.Trace(msg, flattenErrors(args)...) }
+func (l oneLineLogger) Debug(msg string, args ...any) { l.Logger.Debug(msg, flattenErrors(args)...) }
+func (l oneLineLogger) Info(msg string, args ...any)  { l.Logger.Info(msg, flattenErrors(args)...) }
+func (l oneLineLogger) Warn(msg string, args ...any)  { l.Logger.Warn(msg, flattenErrors(args)...) }
+func (l oneLineLogger) Error(msg string, args ...any) { l.Logger.Error(msg, flattenErrors(args)...) }
+func (l oneLineLogger) With(args ...any) hclog.Logger {
+	args = flattenErrors(args)
+	return oneLineLogger{Logger: l.Logger.With(args...), unlimited: l.unlimited.With(args...)}
 }
-func (l oneLine) Named(name string) hclog.Logger {
-	return oneLine{Logger: l.Logger.Named(name), all: l.all.Named(name)}
+func (l oneLineLogger) Named(name string) hclog.Logger {
+	return oneLineLogger{Logger: l.Logger.Named(name), unlimited: l.unlimited.Named(name)}
 }
-func (l oneLine) ResetNamed(name string) hclog.Logger {
-	return oneLine{Logger: l.Logger.ResetNamed(name), all: l.all.ResetNamed(name)}
+func (l oneLineLogger) ResetNamed(name string) hclog.Logger {
+	return oneLineLogger{Logger: l.Logger.ResetNamed(name), unlimited: l.unlimited.ResetNamed(name)}
 }
 
-// Milestones returns the logger for changes of state, such as which settings are in use: each of its lines is written at once, however
-// often it came before.
-func (l oneLine) Milestones() hclog.Logger { return oneLine{Logger: l.all, all: l.all} }
+// Milestones returns the logger for changes of state, such as new settings. Its lines are never
+// suppressed as repeats.
+func (l oneLineLogger) Milestones() hclog.Logger {
+	return oneLineLogger{Logger: l.unlimited, unlimited: l.unlimited}
+}

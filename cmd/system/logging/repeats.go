@@ -12,134 +12,149 @@ import (
 
 // Limits for lines that repeat.
 const (
-	// manyTimes is how often a line is written before it is only counted.
-	manyTimes = 4
-	// soonest is how long a line is counted before its count is written; the time doubles up to countFor. So a line that repeats only
-	// a few times more is not reported half an hour late.
-	soonest = time.Minute
-	// instant is how long an identical line, with no other in between, is not written again.
-	instant = time.Second
-	// countFor is also how long a line must be absent to be forgotten.
-	countFor = 30 * time.Minute
-	// maxCounted is how many lines are counted at most; others are written.
-	maxCounted = 1000
+	// maxWrites is how often a line is written before it is only counted.
+	maxWrites = 4
+	// minCountDelay is how long a line is first counted before its count is written. The delay
+	// doubles up to maxCountDelay, so a line that repeats only a few more times is not reported
+	// half an hour late.
+	minCountDelay = time.Minute
+	// burstInterval is the time within which an identical line, with no other line in between, is
+	// not written again.
+	burstInterval = time.Second
+	// maxCountDelay is the longest delay of a count, and also how long a line must be absent to be
+	// forgotten.
+	maxCountDelay = 30 * time.Minute
+	// maxTrackedLines limits the number of distinct lines that are counted. Further lines are
+	// always written.
+	maxTrackedLines = 1000
 )
 
-// repeats keeps a log readable when something flaps: a console that fails every third poll would write a line a second, and hide
-// what matters. Lines that differ only in their figures are the same. The last line that was left out is written with the count,
-// so that the newest state is in the log.
-type repeats struct {
-	writeCount func(r *repeat) // writes that line
+// repeatLimiter keeps the log readable when something flaps. A console that fails every third poll
+// would otherwise write a line a second, and bury the important lines. Lines that differ only in
+// their digits count as the same. The last suppressed line is written with the count, so that the
+// log has the newest state. It is safe for concurrent use.
+type repeatLimiter struct {
+	writeCount func(r *repeatedLine) // logs the count of a suppressed line
 
-	mu     sync.Mutex // guards what follows
-	all    map[string]*repeat
+	mu     sync.Mutex               // guards the fields below
+	lines  map[string]*repeatedLine // keyed by the line without its digits
 	closed bool
 
-	before   string // the line before this one, and when it came
-	beforeAt time.Time
+	previousLine string // the most recent tracked line
+	previousAt   time.Time
 }
 
-type repeat struct {
-	level   hclog.Level
-	last    string    // as text
-	at      time.Time // of that
-	written int
-	kept    int           // lines left out since the last one
-	wait    time.Duration // before their count is written
-	timer   *time.Timer
+// repeatedLine counts the occurrences of one line.
+type repeatedLine struct {
+	level      hclog.Level
+	lastText   string        // text of the last suppressed occurrence
+	lastAt     time.Time     // time of the last suppressed occurrence
+	written    int           // occurrences that were written
+	suppressed int           // occurrences suppressed since the last count was written
+	countDelay time.Duration // delay before the next count is written
+	timer      *time.Timer
 }
 
-// line reports what was left out. A single line is written as it was.
-func (r *repeat) line() (msg string, args []any) {
-	if r.kept == 1 {
-		return r.last, []any{"said", r.at.UTC().Format(time.RFC3339)}
+// summary returns the log line that reports the suppressed occurrences. A single occurrence keeps
+// its original text.
+func (r *repeatedLine) summary() (msg string, args []any) {
+	if r.suppressed == 1 {
+		return r.lastText, []any{"said", r.lastAt.UTC().Format(time.RFC3339)}
 	}
-	return "line repeated", []any{"times", r.kept, "last", r.last}
+	return "line repeated", []any{"times", r.suppressed, "last", r.lastText}
 }
 
-// milestone marks a line that is never left out. The end of a log must not say that this node leads when it does not lead any
-// longer. For lines without such a value there is Milestones.
+// milestone is implemented by log arguments whose lines are never suppressed. For example, the log
+// must not end with "this node leads" after the node has stopped leading. Lines without such an
+// argument can use Milestones.
 type milestone interface {
 	Milestone()
 }
 
-func marked(args []any) bool {
-	return slices.ContainsFunc(args, func(a any) bool { _, is := a.(milestone); return is })
+func hasMilestone(args []any) bool {
+	return slices.ContainsFunc(args, func(a any) bool { _, ok := a.(milestone); return ok })
 }
 
-// keepBack reports whether the line has been written often enough.
-func (r *repeats) keepBack(level hclog.Level, msg string, args []any) bool {
-	if marked(args) {
+// suppress records an occurrence of a line, and reports whether it should be dropped because it has
+// been written often enough.
+func (r *repeatLimiter) suppress(level hclog.Level, msg string, args []any) bool {
+	if hasMilestone(args) {
 		return false
 	}
-	line := text(msg, args)
-	key := withoutFigures(line)
+
+	line := formatLine(msg, args)
+	key := withoutDigits(line)
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	one := r.all[key]
-	if one == nil {
-		if len(r.all) >= maxCounted || r.closed {
+	entry := r.lines[key]
+	if entry == nil {
+		if len(r.lines) >= maxTrackedLines || r.closed {
 			return false
 		}
-		one = &repeat{level: level, wait: soonest}
-		one.timer = time.AfterFunc(countFor, func() { r.turn(key, one) })
-		r.all[key] = one
+		entry = &repeatedLine{level: level, countDelay: minCountDelay}
+		entry.timer = time.AfterFunc(maxCountDelay, func() { r.flushCount(key, entry) })
+		r.lines[key] = entry
 	}
+
 	now := time.Now()
-	stutter := one.written > 0 && line == r.before && now.Sub(r.beforeAt) < instant
-	r.before = line
-	r.beforeAt = now
-	if one.written < manyTimes && !stutter {
-		one.written++
+	isBurst := entry.written > 0 && line == r.previousLine && now.Sub(r.previousAt) < burstInterval
+	r.previousLine = line
+	r.previousAt = now
+	if entry.written < maxWrites && !isBurst {
+		entry.written++
 		return false
 	}
-	if one.kept == 0 {
-		one.timer.Reset(one.wait)
+
+	if entry.suppressed == 0 {
+		entry.timer.Reset(entry.countDelay)
 	}
-	one.kept++
-	one.last = line
-	one.at = now
+	entry.suppressed++
+	entry.lastText = line
+	entry.lastAt = now
 	return true
 }
 
-// turn ends a time of counting, and forgets a line that has not come again.
-func (r *repeats) turn(key string, one *repeat) {
+// flushCount writes a line's count when its timer fires, or forgets the line if it has not
+// recurred.
+func (r *repeatLimiter) flushCount(key string, entry *repeatedLine) {
 	r.mu.Lock()
 	if r.closed {
 		r.mu.Unlock()
 		return
 	}
-	told := *one
-	if one.kept == 0 {
-		delete(r.all, key)
+	snapshot := *entry
+	if entry.suppressed == 0 {
+		delete(r.lines, key)
 	} else {
-		one.kept = 0
-		one.wait = min(2*one.wait, countFor)
-		one.timer.Reset(countFor)
+		entry.suppressed = 0
+		entry.countDelay = min(2*entry.countDelay, maxCountDelay)
+		entry.timer.Reset(maxCountDelay)
 	}
 	r.mu.Unlock()
-	if told.kept > 0 {
-		r.writeCount(&told)
+
+	if snapshot.suppressed > 0 {
+		r.writeCount(&snapshot)
 	}
 }
 
-// close writes the counts so far.
-func (r *repeats) close() {
+// close stops the timers and writes the pending counts.
+func (r *repeatLimiter) close() {
 	r.mu.Lock()
 	r.closed = true
-	all := r.all
-	r.all = nil
+	all := r.lines
+	r.lines = nil
 	r.mu.Unlock()
-	for _, one := range all {
-		one.timer.Stop()
-		if one.kept > 0 {
-			r.writeCount(one)
+	for _, entry := range all {
+		entry.timer.Stop()
+		if entry.suppressed > 0 {
+			r.writeCount(entry)
 		}
 	}
 }
 
-// text is a line as it would be read.
-func text(msg string, args []any) string {
+// formatLine formats a message and its arguments as text.
+func formatLine(msg string, args []any) string {
 	var b strings.Builder
 	b.WriteString(msg)
 	for i := 0; i+1 < len(args); i += 2 {
@@ -148,7 +163,7 @@ func text(msg string, args []any) string {
 	return b.String()
 }
 
-func withoutFigures(s string) string {
+func withoutDigits(s string) string {
 	return strings.Map(func(c rune) rune {
 		if '0' <= c && c <= '9' {
 			return -1

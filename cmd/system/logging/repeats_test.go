@@ -34,8 +34,8 @@ func TestAMilestoneIsNeverKeptBack(t *testing.T) {
 			for i := range 20 {
 				log.Info("this node leads", "term", i)
 			}
-			if n := strings.Count(out.String(), "\n"); n != manyTimes {
-				t.Errorf("%s: without the mark %d lines, want %d", name, n, manyTimes)
+			if n := strings.Count(out.String(), "\n"); n != maxWrites {
+				t.Errorf("%s: without the mark %d lines, want %d", name, n, maxWrites)
 			}
 		})
 	}
@@ -72,15 +72,15 @@ func TestWhatWasKeptBackOnceIsToldAsItWas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out logbuf.Buffer
 		j := open(t, Config{}, &out)
-		for i := range manyTimes + 1 {
+		for i := range maxWrites + 1 {
 			j.Logger().Named("etcd").Info("an endpoint can be used again", "endpoint", i)
 			time.Sleep(2 * time.Second)
 		}
 		out.Reset()
-		time.Sleep(soonest)
+		time.Sleep(minCountDelay)
 		synctest.Wait()
 		if got, want := out.String(), "[INFO]  scomconnector: an endpoint can be used again endpoint=4: said=2000-01-01T00:00:08Z\n"; !strings.HasSuffix(got, want) {
-			t.Errorf("after %v it says %q, want %q", soonest, got, want)
+			t.Errorf("after %v it says %q, want %q", minCountDelay, got, want)
 		}
 	})
 }
@@ -100,7 +100,7 @@ func TestAStutterIsOneLine(t *testing.T) {
 		if n := strings.Count(out.String(), "\n"); n != 2 {
 			t.Errorf("two tries make %d lines, want 2:\n%s", n, out.String())
 		}
-		time.Sleep(soonest)
+		time.Sleep(minCountDelay)
 		synctest.Wait()
 		if !strings.Contains(out.String(), `times=6 last="writing back`) {
 			t.Errorf("it does not say how often:\n%s", out.String())
@@ -120,13 +120,13 @@ func TestWhatIsSaidAgainAndAgainIsCounted(t *testing.T) {
 			log.Warn("console failed", "console", "scom1", "error", fmt.Sprintf("HTTP 50%d after %d ms", i%4, i))
 			time.Sleep(time.Second)
 		}
-		time.Sleep(2 * soonest)
+		time.Sleep(2 * minCountDelay)
 		synctest.Wait()
 		told := out.String()
-		if n := lines(); n != manyTimes+6 { // after 1, 3, 7, 15, 31 and 61 minutes
-			t.Errorf("an hour makes %d lines, want %d:\n%s", n, manyTimes+6, told)
+		if n := lines(); n != maxWrites+6 { // after 1, 3, 7, 15, 31 and 61 minutes
+			t.Errorf("an hour makes %d lines, want %d:\n%s", n, maxWrites+6, told)
 		}
-		sum := manyTimes
+		sum := maxWrites
 		for _, m := range regexp.MustCompile(`times=(\d+)`).FindAllStringSubmatch(told, -1) {
 			n, _ := strconv.Atoi(m[1])
 			sum += n
@@ -142,7 +142,7 @@ func TestWhatIsSaidAgainAndAgainIsCounted(t *testing.T) {
 		if n := lines(); n != 60 {
 			t.Errorf("%d lines, want all 60", n)
 		}
-		time.Sleep(3 * countFor)
+		time.Sleep(3 * maxCountDelay)
 		synctest.Wait()
 		lines()
 		log.Warn("console failed", "console", "scom1", "error", "HTTP 503 after 1 ms")
@@ -185,7 +185,7 @@ func TestFewLinesAreToldApart(t *testing.T) {
 	var out bytes.Buffer
 	j := open(t, Config{}, &out)
 	name := []byte("aaaaa")
-	for range 3 * maxCounted {
+	for range 3 * maxTrackedLines {
 		j.Logger().Info("new", "name", string(name))
 		for i := range name {
 			if name[i]++; name[i] <= 'z' {
@@ -194,10 +194,10 @@ func TestFewLinesAreToldApart(t *testing.T) {
 			name[i] = 'a'
 		}
 	}
-	if n := len(j.repeats.all); n > maxCounted {
-		t.Errorf("%d are remembered, want at most %d", n, maxCounted)
+	if n := len(j.repeats.lines); n > maxTrackedLines {
+		t.Errorf("%d are remembered, want at most %d", n, maxTrackedLines)
 	}
-	if n := strings.Count(out.String(), "\n"); n != 3*maxCounted {
-		t.Errorf("%d lines, want all %d", n, 3*maxCounted)
+	if n := strings.Count(out.String(), "\n"); n != 3*maxTrackedLines {
+		t.Errorf("%d lines, want all %d", n, 3*maxTrackedLines)
 	}
 }

@@ -2,7 +2,7 @@ package logging
 
 import "golang.org/x/sys/windows/svc/eventlog"
 
-func openEvents(source string) (events, error) {
+func openEventLog(source string) (eventLogWriter, error) {
 	log, err := eventlog.Open(source)
-	return events{log}, err
+	return eventLogWriter{log}, err
 }
