@@ -1,20 +1,24 @@
-// Package logging is a node's log: what is written, in which form, and where it goes.
+// Package logging writes a node's log to the console, a rotating file and the Windows event log.
+// cmd/scomconnector opens the log; the setup packages and doctor use its levels and file names.
+// Read logging.go first.
 //
-//	j, err := logging.Open(logging.Config{Level: "INFO", File: "/var/log/scomconnector.log", MaxSizeMB: 50, MaxBackups: 5}, os.Stderr)
-//	defer j.Close()
-//	j.Logger().Info("node started")
-//	err = j.SetLevel("DEBUG") // at once, for every logger that was made of Logger
+//	log, err := logging.Open(logging.Config{Level: "INFO", File: "/var/log/scomconnector.log", MaxSizeMB: 50, MaxBackups: 5}, os.Stderr)
+//	defer log.Close()
+//	log.Logger().Info("node started")
+//	err = log.SetLevel("DEBUG") // applies at once to every logger derived from Logger
 //
-// The levels are the words that operators know from the original: OFF FATAL ERROR WARN INFO DEBUG ALL. hclog has no FATAL; here
-// these are the lines with the key "fatal", the last ones of a node that cannot go on.
+// The levels are those of Moogsoft's connector: OFF FATAL ERROR WARN INFO DEBUG ALL. hclog has no
+// FATAL, so that level selects the lines with the key "fatal", which a node writes when it cannot
+// continue.
 //
-// A line that repeats (a console that comes and goes every few seconds) is written a few times. Then it is only counted, and one
-// line says how often it came: after a minute, after two, and so on, at last every half hour. From DEBUG on everything is
-// written. Lines about a change of state, such as who leads or which settings are in use, are always written at once: see
-// Milestones.
+// A line that repeats, as for a console that fails every few seconds, is written a few times and
+// then only counted. The count is written after one minute, then after two, and so on up to every
+// half hour. At DEBUG and ALL, nothing is suppressed. Lines about a change of state, such as a new
+// leader or new settings, are exempt; see Milestones.
 //
-// Each event is one line: the parts of an error are joined with "; ".
+// Each log entry is one line: the lines of an error are joined with "; ".
 //
-// Audit has what people change, at any level: turning the log off must not hide what the same person does next. It writes to the
-// same places, except Windows' event log, which is for those who look after machines.
+// The audit logger records the changes that people make, at every level, so that turning the log
+// off cannot hide the same person's next action. It writes to the same outputs, except for the
+// Windows event log, which is meant for the administrators of the machine.
 package logging

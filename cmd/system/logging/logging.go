@@ -206,7 +206,10 @@ func (l *Log) exclude(level hclog.Level, msg string, args ...any) bool {
 			return false
 		}
 	}
-	return l.fatalOnly.Load() || !l.verbose.Load() && l.repeats.suppress(level, msg, args)
+	if l.fatalOnly.Load() {
+		return true
+	}
+	return !l.verbose.Load() && l.repeats.suppress(level, msg, args)
 }
 
 // Close closes the log, after which nothing may be logged.
