@@ -8,22 +8,24 @@ import (
 	"strconv"
 )
 
-// Denial is why an account cannot read a file.
+// Denial explains that an account cannot read a file.
 type Denial struct {
 	Account string
-	Remedy  string // the command that gives access
-	// FixedAtNextStart: the unit gives the file to the account at the service's next start.
+	Remedy  string // how to grant access
+	// FixedAtNextStart is set if the systemd unit gives the file to the account at the service's
+	// next start.
 	FixedAtNextStart bool
-	// Uncertain: the account may have access through a group that is not known here.
+	// Uncertain is set if the account may have access through a group that is not known here.
 	Uncertain bool
 }
 
-// AccessChecker tests whether an account can read a file; nil: it can, or the file does not exist.
+// AccessChecker checks whether an account can read a file. It returns nil if the account can, or if
+// the file does not exist.
 type AccessChecker func(path string) *Denial
 
-// CheckProcessAccess is the Reader of the account that runs this process.
+// CheckProcessAccess is the AccessChecker for the account that runs this process.
 func CheckProcessAccess(path string) *Denial {
-	if !forbidden(path) {
+	if !isAccessDenied(path) {
 		return nil
 	}
 	name := strconv.Itoa(os.Getuid())
@@ -33,7 +35,7 @@ func CheckProcessAccess(path string) *Denial {
 	return &Denial{Account: name, Remedy: accessRemedy(name, path)}
 }
 
-func forbidden(path string) bool {
+func isAccessDenied(path string) bool {
 	f, err := os.Open(path)
 	if err == nil {
 		f.Close()

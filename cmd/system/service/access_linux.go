@@ -13,7 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// AccessCheckerOf is the Reader of the service that runs this node.json; nil: there is none, or only root could act as its account.
+// AccessCheckerOf returns the AccessChecker for the service that runs this node.json. It returns
+// nil if there is no such service, or if this process is not root and so cannot act as the
+// service's account.
 func AccessCheckerOf(nodeFile string) AccessChecker {
 	if os.Geteuid() != 0 {
 		return nil
@@ -21,8 +23,9 @@ func AccessCheckerOf(nodeFile string) AccessChecker {
 	return accessCheckerIn([]string{unitDir, filepath.Dir(PackagedUnitFile)}, nodeFile)
 }
 
-// accessCheckerIn looks for the unit in these folders, of which the first wins. It reads files, since a package may be installed
-// where no systemd runs.
+// accessCheckerIn searches dirs for the unit that runs nodeFile. A unit in an earlier folder
+// overrides a later unit of the same name. It reads the files directly, because a package may be
+// installed where systemd is not running.
 func accessCheckerIn(dirs []string, nodeFile string) AccessChecker {
 	var seen []string
 	for _, dir := range dirs {
@@ -34,18 +37,19 @@ func accessCheckerIn(dirs []string, nodeFile string) AccessChecker {
 			}
 			seen = append(seen, name)
 			dropIns, _ := filepath.Glob(filepath.Join(dirs[0], name+".d", "*.conf"))
-			u := readUnit(append([]string{file}, dropIns...))
-			if words := unitWords(u.last("ExecStart")); len(words) >= 4 && words[1] == "run" && words[2] == "--node" && sameFile(words[3], nodeFile) {
-				return u.denial
+			unit := readUnit(append([]string{file}, dropIns...))
+			if words := unitWords(unit.lastValue("ExecStart")); len(words) >= 4 && words[1] == "run" && words[2] == "--node" && sameFile(words[3], nodeFile) {
+				return unit.checkAccess
 			}
 		}
 	}
 	return nil
 }
 
-// unitKeys are the values of a unit by key.
+// unitKeys maps each key of a systemd unit to its values, in order.
 type unitKeys map[string][]string
 
+// readUnit merges the keys of a unit's files. As in systemd, an empty value resets a key.
 func readUnit(files []string) unitKeys {
 	u := unitKeys{}
 	for _, file := range files {
@@ -63,55 +67,62 @@ func readUnit(files []string) unitKeys {
 	return u
 }
 
-func (u unitKeys) last(key string) string {
+func (u unitKeys) lastValue(key string) string {
 	if len(u[key]) == 0 {
 		return ""
 	}
 	return u[key][len(u[key])-1]
 }
 
-func (u unitKeys) denial(path string) *Denial {
-	account, err := user.Lookup(u.last("User"))
-	target, missing := filepath.EvalSymlinks(path)
-	if err != nil || missing != nil {
+// checkAccess is the AccessChecker for the unit's account. It also detects files that the unit's
+// hardening hides.
+func (u unitKeys) checkAccess(path string) *Denial {
+	account, err := user.Lookup(u.lastValue("User"))
+	target, linkErr := filepath.EvalSymlinks(path)
+	if err != nil || linkErr != nil {
 		return nil
 	}
-	for _, dir := range hidden {
+
+	for _, dir := range hiddenFolders {
 		key := "ProtectHome"
 		if strings.HasSuffix(dir, "/tmp") {
 			key = "PrivateTmp"
 		}
-		if u.last(key) == "yes" && (within(path, dir) || within(target, dir)) && u["BindPaths"] == nil && u["BindReadOnlyPaths"] == nil {
+		if u.lastValue(key) == "yes" && (isWithin(path, dir) || isWithin(target, dir)) && u["BindPaths"] == nil && u["BindReadOnlyPaths"] == nil {
 			return &Denial{Account: account.Username, Remedy: "a service does not see what is in " + dir + ": move it to the folder of node.json"}
 		}
 	}
-	found := make(chan *Denial)
+
+	result := make(chan *Denial)
 	go func() {
 		runtime.LockOSThread() // never unlocked, so that the thread ends with its credentials
-		if u.become(account) != nil || !forbidden(path) {
-			found <- nil
+		if u.impersonate(account) != nil || !isAccessDenied(path) {
+			result <- nil
 			return
 		}
-		found <- &Denial{Account: account.Username, Remedy: accessRemedy(account.Username, path), FixedAtNextStart: u.chowns(target)}
+		result <- &Denial{Account: account.Username, Remedy: accessRemedy(account.Username, path), FixedAtNextStart: u.chowns(target)}
 	}()
-	return <-found
+	return <-result
 }
 
-// become gives this thread the file permissions of the service. The kernel then decides, with access lists and groups.
-func (u unitKeys) become(account *user.User) error {
-	ids, _ := account.GroupIds() // without them only its own group counts
+// impersonate gives this thread the file permissions of the service, so that the kernel itself
+// applies access lists and groups.
+func (u unitKeys) impersonate(account *user.User) error {
+	ids, _ := account.GroupIds() // if the lookup fails, the account's other groups are ignored
 	for _, name := range strings.Fields(strings.Join(slices.Concat(u["Group"], u["SupplementaryGroups"]), " ")) {
 		if g, err := user.LookupGroup(name); err == nil {
 			name = g.Gid
 		}
 		ids = append(ids, name)
 	}
+
 	var groups []int
 	for _, id := range ids {
 		if gid, err := strconv.Atoi(id); err == nil {
 			groups = append(groups, gid)
 		}
 	}
+
 	uid, uidErr := strconv.Atoi(account.Uid)
 	gid, gidErr := strconv.Atoi(account.Gid)
 	if err := errors.Join(uidErr, gidErr); err != nil {
@@ -124,6 +135,6 @@ func (u unitKeys) become(account *user.User) error {
 func (u unitKeys) chowns(file string) bool {
 	return slices.ContainsFunc(u["ExecStartPre"], func(line string) bool {
 		words := unitWords(line)
-		return len(words) == 4 && words[0] == "+/bin/chown" && within(file, words[3])
+		return len(words) == 4 && words[0] == "+/bin/chown" && isWithin(file, words[3])
 	})
 }

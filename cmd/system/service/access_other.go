@@ -2,5 +2,5 @@
 
 package service
 
-// AccessCheckerOf is nil: there are no services on this system.
+// AccessCheckerOf returns nil, because services are not supported on this system.
 func AccessCheckerOf(string) AccessChecker { return nil }

@@ -10,28 +10,31 @@ import (
 	"slices"
 )
 
-// accessRemedy is what lets the account read the file. It must be called as that account.
+// accessRemedy returns advice on how to let the account read the file. It must be called as that
+// account.
 func accessRemedy(account, file string) string {
 	if target, err := filepath.EvalSymlinks(file); err == nil {
 		file = target
 	}
-	// The closed folder is the deepest that can be seen.
-	closed := file
-	for ; closed != filepath.Dir(closed); closed = filepath.Dir(closed) {
-		if _, err := os.Stat(closed); !errors.Is(err, fs.ErrPermission) {
+
+	// Find the folder that blocks access: it is the deepest path that Stat is allowed to see.
+	blocked := file
+	for ; blocked != filepath.Dir(blocked); blocked = filepath.Dir(blocked) {
+		if _, err := os.Stat(blocked); !errors.Is(err, fs.ErrPermission) {
 			break
 		}
 	}
-	give := "sudo chown " + shellQuoted(account) + " " + shellQuoted(file)
+
+	chownCommand := "sudo chown " + shellQuoted(account) + " " + shellQuoted(file)
 	if info, err := os.Stat(file); err == nil && info.Mode().Perm()&0o400 == 0 {
-		give += " && sudo chmod u+r " + shellQuoted(file)
+		chownCommand += " && sudo chmod u+r " + shellQuoted(file)
 	}
-	if closed == file {
-		return "run " + give
+	if blocked == file {
+		return "run " + chownCommand
 	}
-	open := "sudo chmod o+x " + shellQuoted(closed)
-	if slices.Contains(systemFolders, closed) {
+	chmodCommand := "sudo chmod o+x " + shellQuoted(blocked)
+	if slices.Contains(systemFolders, blocked) {
 		return "move it to the folder of node.json, and run sudo chown " + shellQuoted(account) + " on it"
 	}
-	return "run " + open + " && " + give
+	return "run " + chmodCommand + " && " + chownCommand
 }

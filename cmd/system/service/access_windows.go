@@ -13,16 +13,17 @@ func accessRemedy(account, file string) string {
 	return "run in PowerShell, as administrator, icacls " + Quote("windows", file) + " /grant " + Quote("windows", account+":R")
 }
 
-// AccessCheckerOf is the Reader of the service that runs this node.json; nil: there is none, or only an administrator could ask.
+// AccessCheckerOf returns the AccessChecker for the service that runs this node.json. It returns
+// nil if there is no such service, or if this process may not query the service manager.
 func AccessCheckerOf(nodeFile string) AccessChecker {
-	m, err := connect()
+	m, err := connectManager()
 	if err != nil {
 		return nil
 	}
 	defer m.Disconnect() //nolint:errcheck // only a handle
 	names, _ := m.ListServices()
 	for _, name := range names {
-		command, account := startOf(m, name)
+		command, account := commandAndAccountOf(m, name)
 		if words, _ := windows.DecomposeCommandLine(command); len(words) >= 4 && words[1] == "run" && words[2] == "--node" && sameFile(words[3], nodeFile) {
 			return accountAccessChecker(name, cmp.Or(account, "LocalSystem"))
 		}
@@ -32,9 +33,12 @@ func AccessCheckerOf(nodeFile string) AccessChecker {
 
 const administratorsSID = "S-1-5-32-544"
 
-// Every service is in the groups Everyone, Local, Service, Authenticated Users, All Services and Users.
+// serviceGroups holds the SIDs of the groups that every service is in: Everyone, Local, Service,
+// Authenticated Users, All Services and Users.
 var serviceGroups = []string{"S-1-1-0", "S-1-2-0", "S-1-5-6", "S-1-5-11", "S-1-5-80-0", "S-1-5-32-545"}
 
+// accountAccessChecker returns the AccessChecker for a service that runs under the named account,
+// or nil if the account cannot be looked up.
 func accountAccessChecker(service, name string) AccessChecker {
 	a := accountOf(name, "")
 	sids := append([]string{a.sid, serviceSID(service)}, serviceGroups...)
@@ -43,7 +47,7 @@ func accountAccessChecker(service, name string) AccessChecker {
 		sids = append(sids, administratorsSID) // SYSTEM is an administrator
 	case "":
 		name = strings.TrimPrefix(name, `.\`)
-		sid, err := lookUp(name)
+		sid, err := lookUpAccount(name)
 		if err != nil {
 			return nil
 		}
@@ -53,19 +57,21 @@ func accountAccessChecker(service, name string) AccessChecker {
 		if mayRead(path, sids) {
 			return nil
 		}
-		return &Denial{Account: name, Remedy: accessRemedy(cmp.Or(starred(a.sid), name), path), Uncertain: a.sid == "" || strings.HasPrefix(path, `\\`)}
+		return &Denial{Account: name, Remedy: accessRemedy(cmp.Or(icaclsSID(a.sid), name), path), Uncertain: a.sid == "" || strings.HasPrefix(path, `\\`)}
 	}
 }
 
-// starred is a SID as icacls takes it, which does not know all names that the service manager does.
-func starred(sid string) string {
+// icaclsSID formats a SID for icacls, which does not accept all the names that the service manager
+// does. It returns "" for an unknown SID or a service's SID, where the name is used instead.
+func icaclsSID(sid string) string {
 	if sid == "" || strings.HasPrefix(sid, "S-1-5-80-") {
 		return ""
 	}
 	return "*" + sid
 }
 
-// mayRead goes through the file's access list as Windows does: the first entry that applies decides. Folders above it do not count.
+// mayRead evaluates the file's access list as Windows does: the first entry that applies decides.
+// Parent folders do not matter.
 func mayRead(path string, sids []string) bool {
 	sd, err := windows.GetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
 	if err != nil {
@@ -78,7 +84,7 @@ func mayRead(path string, sids []string) bool {
 	for i := range uint32(list.AceCount) {
 		var ace *windows.ACCESS_ALLOWED_ACE
 		if windows.GetAce(list, i, &ace) != nil || ace.Header.AceType > windows.ACCESS_DENIED_ACE_TYPE {
-			return true // a kind of entry that is not understood
+			return true // an unknown kind of entry
 		}
 		reads := ace.Mask&(windows.FILE_READ_DATA|windows.GENERIC_READ|windows.GENERIC_ALL) != 0 && ace.Header.AceFlags&windows.INHERIT_ONLY_ACE == 0
 		if reads && slices.Contains(sids, (*windows.SID)(unsafe.Pointer(&ace.SidStart)).String()) {

@@ -8,23 +8,24 @@ import (
 	"unicode/utf16"
 )
 
-// account is what Windows has to be told about the account that a service runs under.
+// account describes the Windows account that a service runs under.
 type account struct {
-	name      string // as the service manager takes it; empty: LocalSystem
-	sid       string // empty: has to be looked up
-	password  bool   // somebody types it
-	managed   bool   // Active Directory changes its password
-	grant     bool   // it may not log on as a service unless somebody lets it
-	elsewhere string // who it is to other machines; empty: nobody they know
+	name            string // as the service manager expects it; empty means LocalSystem
+	sid             string // empty if it must be looked up
+	needsPassword   bool   // the operator must supply a password
+	isManaged       bool   // Active Directory manages its password
+	needsLogonRight bool   // it must be granted the right to log on as a service
+	networkName     string // the account that other machines see; empty if they do not know it
 }
 
 const systemSID = "S-1-5-18"
 
-// virtualAccounts are those that Windows makes for each service.
-const virtualAccounts = `NT SERVICE\`
+// virtualAccountPrefix begins the name of the virtual account that Windows provides for each
+// service.
+const virtualAccountPrefix = `NT SERVICE\`
 
-// systemAccounts are Windows' own. The service manager takes these names in any language of the system, and the look-up of accounts
-// does not know them.
+// systemAccounts lists the built-in accounts. The service manager accepts these names whatever the
+// system's language, but an account lookup does not.
 var systemAccounts = map[string]account{
 	"LOCALSYSTEM":    {sid: systemSID},
 	"SYSTEM":         {sid: systemSID},
@@ -32,25 +33,26 @@ var systemAccounts = map[string]account{
 	"NETWORKSERVICE": {sid: "S-1-5-20", name: `NT AUTHORITY\NetworkService`},
 }
 
-// accountOf reads the name of an account; computer is the machine's own account in its domain, as which most others appear on the
-// network.
+// accountOf describes the account with the given name. computer is the machine's own domain
+// account, which is how most built-in and virtual accounts appear on the network.
 func accountOf(name, computer string) account {
 	upper := strings.ToUpper(name)
 	short := strings.TrimPrefix(strings.TrimPrefix(upper, `NT AUTHORITY\`), `.\`)
-	if a, is := systemAccounts[strings.ReplaceAll(short, " ", "")]; is {
+	if a, ok := systemAccounts[strings.ReplaceAll(short, " ", "")]; ok {
 		if a.sid != "S-1-5-19" { // LocalService is anonymous
-			a.elsewhere = computer
+			a.networkName = computer
 		}
 		return a
 	}
-	if strings.HasPrefix(upper, virtualAccounts) {
-		return account{name: name, sid: serviceSID(name[len(virtualAccounts):]), elsewhere: computer}
+	if strings.HasPrefix(upper, virtualAccountPrefix) {
+		return account{name: name, sid: serviceSID(name[len(virtualAccountPrefix):]), networkName: computer}
 	}
 	managed := strings.HasSuffix(name, "$")
-	return account{name: name, password: !managed, managed: managed, grant: true, elsewhere: name}
+	return account{name: name, needsPassword: !managed, isManaged: managed, needsLogonRight: true, networkName: name}
 }
 
-// serviceSID is the SID of NT SERVICE\NAME: SHA-1 over the upper case name in UTF-16, as Windows makes it.
+// serviceSID returns the SID of NT SERVICE\NAME. Windows derives it from the SHA-1 of the
+// upper-case name in UTF-16.
 func serviceSID(name string) string {
 	var raw []byte
 	for _, u := range utf16.Encode([]rune(strings.ToUpper(name))) {
@@ -64,8 +66,9 @@ func serviceSID(name string) string {
 	return sid
 }
 
-// accessList is the folder's whole access list in SDDL: inherited rights are cut off, so that ordinary users of the machine read
-// neither data nor secrets. Callers list the service's own SID beside its account: datadir.Create recognises a service's folder by it.
+// accessList returns a folder's complete access list in SDDL. It blocks inherited rights, so that
+// ordinary users of the machine can read neither data nor secrets. Callers pass the service's own
+// SID as well as its account's, because datadir.Create recognises a service's folder by that SID.
 func accessList(sids ...string) string {
 	list := "D:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)"
 	for _, sid := range sids {

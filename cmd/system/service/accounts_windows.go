@@ -12,29 +12,30 @@ import (
 )
 
 // prepareAccount lets the service's account log on, and returns its SID.
-func (p *windowsPlan) prepareAccount(tell func(string)) (sid string, err error) {
+func (p *windowsPlan) prepareAccount(report func(string)) (sid string, err error) {
 	a := p.account
 	if a.sid != "" {
 		return a.sid, nil
 	}
-	found, err := lookUp(a.name)
+	found, err := lookUpAccount(a.name)
 	if err != nil {
 		return "", err
 	}
-	if a.grant {
-		tell("let " + a.name + " log on as a service")
-		if err := letLogOn(found); err != nil {
+	if a.needsLogonRight {
+		report("let " + a.name + " log on as a service")
+		if err := grantLogonRight(found); err != nil {
 			return "", fmt.Errorf("let %s log on as a service: %w", a.name, err)
 		}
 	}
-	if a.managed {
+	if a.isManaged {
 		return found.String(), markManaged(p.spec.Name)
 	}
 	return found.String(), nil
 }
 
-// lookUp finds an account by the name that the service manager takes. Only that knows the prefix of a local account.
-func lookUp(name string) (*windows.SID, error) {
+// lookUpAccount returns the SID for an account name as the service manager accepts it. It strips
+// the .\ prefix of a local account, which the lookup does not understand.
+func lookUpAccount(name string) (*windows.SID, error) {
 	sid, _, _, err := windows.LookupSID("", strings.TrimPrefix(name, `.\`))
 	if err != nil {
 		return nil, fmt.Errorf("look up the account %s: %w", name, err)
@@ -42,8 +43,9 @@ func lookUp(name string) (*windows.SID, error) {
 	return sid, nil
 }
 
-// markManaged has the service manager ask Active Directory for the password each time. Without it the service starts until the
-// password has changed for the first time, weeks later. Only sc.exe can do it.
+// markManaged makes the service manager fetch the password from Active Directory at each start.
+// Without this, the service stops starting when the password first changes, weeks later. Only
+// sc.exe can set it.
 func markManaged(service string) error {
 	dir, err := windows.GetSystemDirectory()
 	if err != nil {
@@ -69,37 +71,41 @@ const (
 	policyLookupNames   = 0x800
 )
 
-// letLogOn gives an account the right to log on as a service, as the window "Services" does where somebody types its password.
-func letLogOn(sid *windows.SID) error {
+// grantLogonRight gives an account the right to log on as a service, as the Services window does
+// when a password is typed there.
+func grantLogonRight(sid *windows.SID) error {
 	right, err := windows.NewNTUnicodeString("SeServiceLogonRight")
 	if err != nil {
 		return err
 	}
+
 	var policy windows.Handle
-	none := windows.OBJECT_ATTRIBUTES{}
-	none.Length = uint32(unsafe.Sizeof(none))
-	status, _, _ := lsaOpenPolicy.Call(0, uintptr(unsafe.Pointer(&none)), policyCreateAccount|policyLookupNames, uintptr(unsafe.Pointer(&policy)))
+	attributes := windows.OBJECT_ATTRIBUTES{}
+	attributes.Length = uint32(unsafe.Sizeof(attributes))
+	status, _, _ := lsaOpenPolicy.Call(0, uintptr(unsafe.Pointer(&attributes)), policyCreateAccount|policyLookupNames, uintptr(unsafe.Pointer(&policy)))
 	if status != 0 {
 		return windows.NTStatus(status)
 	}
+
 	status, _, _ = lsaAddAccountRights.Call(uintptr(policy), uintptr(unsafe.Pointer(sid)), uintptr(unsafe.Pointer(right)), 1)
-	closed, _, _ := lsaClose.Call(uintptr(policy))
+	closeStatus, _, _ := lsaClose.Call(uintptr(policy))
 	if status != 0 {
 		return windows.NTStatus(status)
 	}
-	if closed != 0 {
-		return windows.NTStatus(closed)
+	if closeStatus != 0 {
+		return windows.NTStatus(closeStatus)
 	}
 	return nil
 }
 
-// NetworkAccount is the account as which other machines see the service of this node.json. The service need not exist yet.
+// NetworkAccount returns the account under which other machines see the service of this node.json.
+// The service need not exist yet.
 func NetworkAccount(nodeFile string) string {
 	configured := DefaultAccount(NameOf(ConnectorIn(filepath.Dir(nodeFile))))
-	return cmp.Or(accountOf(configured, computerAccount()).elsewhere, configured)
+	return cmp.Or(accountOf(configured, computerAccount()).networkName, configured)
 }
 
-// computerAccount is this machine's account in its domain; empty where it is in none.
+// computerAccount returns this machine's account in its domain, or "" if it is not in a domain.
 func computerAccount() string {
 	var domain *uint16
 	var kind uint32
@@ -114,11 +120,11 @@ func computerAccount() string {
 	return windows.UTF16PtrToString(domain) + `\` + name + "$"
 }
 
-// servicesSee reports whether a service finds the drive of a path. Those that a person has mapped are there for that person alone, and
-// not even for the same person as an administrator.
-func servicesSee(path string) bool {
+// isVisibleToServices reports whether a service can see the drive of a path. A mapped drive exists
+// only for the person who mapped it, and not even for that person's elevated processes.
+func isVisibleToServices(path string) bool {
 	drive := filepath.VolumeName(path)
-	if len(drive) != 2 { // a share by its own name
+	if len(drive) != 2 { // a UNC path
 		return true
 	}
 	root, err := windows.UTF16PtrFromString(drive + `\`)

@@ -11,59 +11,66 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// restrict is own for a folder that may not exist yet.
-func restrict(dir string, sids ...string) error {
+// createPrivateDir creates a folder if it is missing, and applies takeOwnership to it.
+func createPrivateDir(dir string, sids ...string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	return takeOwnership(dir, sids...)
 }
 
-// takeOwnership gives a file, or a folder and its content, to Administrators, and admits only them, SYSTEM and the service's sids.
+// takeOwnership makes Administrators the owner of a file, or of a folder and its content, and
+// grants access only to them, SYSTEM and the given sids.
 //
-// Any user can create a folder in ProgramData. What such a user has put there is refused, and not taken over: the user
-// would still know a token or a key in it, and an open handle would still let that user change the list.
+// Any user can create a folder in ProgramData. Files that such a user has put there are rejected
+// rather than taken over: the user would still know a token or key in them, and an open handle
+// would still let that user change the access list.
 //
-// A junction or symbolic link of an administrator is not followed, so the files behind it are not checked.
+// An administrator's junction or symbolic link is not followed, so the files behind it are not
+// checked.
 func takeOwnership(root string, sids ...string) error {
 	caller, err := windows.GetCurrentProcessToken().GetTokenUser()
 	if err != nil {
 		return fmt.Errorf("look up this account: %w", err)
 	}
 	admins := []string{systemSID, administratorsSID, caller.User.Sid.String()}
+
 	walk := func(change bool) error {
 		return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
-				return unlessGone(err)
+				return ignoreNotExist(err)
 			}
 			owners := slices.Concat(admins, sids)
-			link := entry.Type()&(fs.ModeSymlink|fs.ModeIrregular) != 0 // a junction is irregular
-			if link {
+			isLink := entry.Type()&(fs.ModeSymlink|fs.ModeIrregular) != 0 // a junction is irregular
+			if isLink {
 				owners = admins
 			}
-			if err := checkOrigin(path, owners); err != nil || !change || link && path != root {
-				return unlessGone(err)
+			if err := checkFileOwner(path, owners); err != nil || !change || isLink && path != root {
+				return ignoreNotExist(err)
 			}
-			return unlessGone(setAccess(path, sids))
+			return ignoreNotExist(setAccess(path, sids))
 		})
 	}
-	// Check all first, because Windows passes a folder's new list on to its content. The second walk finds what was added meanwhile.
+
+	// Check everything first, because Windows propagates a folder's new access list to its content.
+	// The second walk also checks the files that were added in the meantime.
 	if err := walk(false); err != nil {
 		return err
 	}
 	return walk(true)
 }
 
-// unlessGone ignores a file that a running node has just removed.
-func unlessGone(err error) error {
+// ignoreNotExist ignores the error for a file that a running node has just removed.
+func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
 }
 
-// checkOrigin fails unless one of the owners has made the file, folder or link.
-func checkOrigin(path string, owners []string) error {
+// checkFileOwner fails if the file, folder or link does not belong to one of the owners, or if it
+// is a hard link.
+func checkFileOwner(path string, owners []string) error {
 	return withFile(path, windows.READ_CONTROL|windows.FILE_READ_ATTRIBUTES, windows.FILE_FLAG_OPEN_REPARSE_POINT, func(h windows.Handle) error {
 		var info windows.ByHandleFileInformation
 		sd, err := windows.GetSecurityInfo(h, windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION)
@@ -98,7 +105,7 @@ func setAccess(path string, sids []string) error {
 	})
 }
 
-// withFile opens a file or a folder for use, and adds the path to an error.
+// withFile opens a file or folder, calls use with its handle, and adds the path to any error.
 func withFile(path string, access, flags uint32, use func(windows.Handle) error) error {
 	name, err := windows.UTF16PtrFromString(path)
 	if err != nil {

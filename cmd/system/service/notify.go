@@ -9,15 +9,16 @@ import (
 	"time"
 )
 
-// notifier speaks systemd's notification protocol (sd_notify(3)): one datagram for each change. Thirty lines of it
-// are all we need, so there is no library.
+// notifier is the Supervisor for systemd. It implements the sd_notify(3) protocol, which sends one
+// datagram for each change and is too small to justify a library.
 type notifier struct {
-	socket string
-	every  time.Duration // least time between two beats; 0: systemd watches nothing
-	last   atomic.Int64  // UnixNano of the last beat
+	socket       string
+	beatInterval time.Duration // minimum time between two watchdog messages; 0 if there is no watchdog
+	lastBeat     atomic.Int64  // UnixNano of the last watchdog message
 }
 
-// newNotifier reads what systemd has put into the environment; ok is false where it asks for no notification.
+// newNotifier configures a notifier from systemd's environment variables. ok is false if systemd
+// expects no notifications.
 func newNotifier(getenv func(string) string, pid int) (n *notifier, ok bool) {
 	socket := getenv("NOTIFY_SOCKET")
 	if !strings.HasPrefix(socket, "/") && !strings.HasPrefix(socket, "@") {
@@ -27,17 +28,18 @@ func newNotifier(getenv func(string) string, pid int) (n *notifier, ok bool) {
 	usec, err := strconv.ParseInt(getenv("WATCHDOG_USEC"), 10, 64)
 	owner := getenv("WATCHDOG_PID")
 	if err == nil && usec > 0 && (owner == "" || owner == strconv.Itoa(pid)) {
-		n.every = time.Duration(usec) * time.Microsecond / 4
+		n.beatInterval = time.Duration(usec) * time.Microsecond / 4
 	}
 	return n, true
 }
 
-// sendTime bounds one datagram to a socket on this machine.
-const sendTime = time.Second
+// sendTimeout limits sending one datagram to the local socket.
+const sendTimeout = time.Second
 
-// send is best effort: a service manager that does not listen must not stop alerts.
+// send ignores errors, because an unresponsive service manager must not stop the delivery of
+// alerts.
 func (n *notifier) send(state string) {
-	ctx, cancel := context.WithTimeout(context.Background(), sendTime)
+	ctx, cancel := context.WithTimeout(context.Background(), sendTimeout)
 	defer cancel()
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "unixgram", n.socket)
@@ -45,16 +47,16 @@ func (n *notifier) send(state string) {
 		return
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(sendTime)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(sendTimeout)); err != nil {
 		return
 	}
-	_, _ = conn.Write([]byte(state)) // see above
+	_, _ = conn.Write([]byte(state))
 }
 
 // Ready implements Supervisor.
 func (n *notifier) Ready() { n.send("READY=1") }
 
-// Verdict implements Supervisor: `systemctl status` shows the sentence.
+// Verdict implements Supervisor. `systemctl status` shows the sentence.
 func (n *notifier) Verdict(sentence string) {
 	n.send("STATUS=" + strings.Map(func(r rune) rune {
 		if r < ' ' {
@@ -66,12 +68,12 @@ func (n *notifier) Verdict(sentence string) {
 
 // Beat implements Supervisor.
 func (n *notifier) Beat() {
-	if n.every == 0 {
+	if n.beatInterval == 0 {
 		return
 	}
 	now := time.Now().UnixNano()
-	last := n.last.Load()
-	if now-last < n.every.Nanoseconds() || !n.last.CompareAndSwap(last, now) {
+	last := n.lastBeat.Load()
+	if now-last < n.beatInterval.Nanoseconds() || !n.lastBeat.CompareAndSwap(last, now) {
 		return
 	}
 	n.send("WATCHDOG=1")

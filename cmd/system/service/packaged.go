@@ -8,23 +8,25 @@ import (
 	"strings"
 )
 
-// Where a Linux package puts what `service install` would write otherwise.
+// The paths that a Linux package uses in place of those that `service install` would write.
 const (
 	PackagedProgram  = "/usr/bin/scomconnector"
 	PackagedUnitFile = "/usr/lib/systemd/system/scomconnector.service"
 	packagedHome     = "/etc/scomconnector"
 )
 
-// written is the first line of all that `service install` writes.
-const written = "# Written by scomconnector service install"
+// generatedHeader begins each unit and drop-in that `service install` writes for a node.
+const generatedHeader = "# Written by scomconnector service install"
 
-// oldUnit would win over the package's, and dropIn adds to it.
+// oldUnitFile is the unit of an installation without the package, and would override the package's
+// unit. dropInFile extends the package's unit.
 var (
-	oldUnit = path.Join(unitDir, DefaultName+".service")
-	dropIn  = oldUnit + ".d/node.conf"
+	oldUnitFile = path.Join(unitDir, DefaultName+".service")
+	dropInFile  = oldUnitFile + ".d/node.conf"
 )
 
-// packagedSpec is the node that the package's unit runs: one whose folder is as `init` makes it.
+// packagedSpec returns the Spec of the node that the package's unit runs, whose folder is laid out
+// as `init` creates it.
 func packagedSpec() Spec {
 	return Spec{
 		Name: DefaultName, Account: DefaultName, Program: PackagedProgram, NodeFile: packagedHome + "/node.json",
@@ -32,25 +34,28 @@ func packagedSpec() Spec {
 	}
 }
 
-// PackagedUnitText is the text of the unit that a package brings. It starts nothing before there is a node.json. Files that root has
-// copied are given to the service's account at each start, so that nothing but a copy is needed.
+// PackagedUnitText returns the text of the package's unit. The unit does not start without a
+// node.json. At each start it gives the node's files to the service's account, so that root only
+// has to copy them there.
 func PackagedUnitText() string {
 	s := packagedSpec()
-	comment := "# Brought by the package. What another node.json needs, sudo scomconnector service install adds in " + dropIn + "."
-	return s.unit(comment, s.condition(), s.ownership())
+	comment := "# Brought by the package. What another node.json needs, sudo scomconnector service install adds in " + dropInFile + "."
+	return s.renderUnit(comment, s.nodeFileAssertion(), s.ownershipLines())
 }
 
-// condition makes a start fail, and say why, before there is a node.json.
-func (s *Spec) condition() string {
-	return "AssertPathExists=" + strings.ReplaceAll(s.NodeFile, "%", "%%") + "\n" // to the end of the line, without quotes
+// nodeFileAssertion returns the unit line that makes a start fail, with a reason, while there is no
+// node.json.
+func (s *Spec) nodeFileAssertion() string {
+	return "AssertPathExists=" + strings.ReplaceAll(s.NodeFile, "%", "%%") + "\n" // the value runs to the end of the line, without quotes
 }
 
-// ownership are the lines that make the node's folders and give them to its account. A DataDir elsewhere is left out: while its
-// disk is not mounted the start must fail, or the node would start a new cluster in an empty folder.
-func (s *Spec) ownership() string {
+// ownershipLines returns the unit lines that create the node's folders and give them to its
+// account. A DataDir outside Home is left out: while its disk is not mounted, the start must fail,
+// or the node would start a new cluster in an empty folder.
+func (s *Spec) ownershipLines() string {
 	folders := []string{s.Home}
-	for _, dir := range s.written() {
-		if within(dir, s.Home) || !within(s.DataDir, dir) {
+	for _, dir := range s.writableFolders() {
+		if isWithin(dir, s.Home) || !isWithin(s.DataDir, dir) {
 			folders = append(folders, dir)
 		}
 	}
@@ -59,144 +64,152 @@ func (s *Spec) ownership() string {
 		"ExecStartPre=+/bin/chown -R " + s.Account + ": " + unitCommand(s.Home) + "\n"
 }
 
-// additions are what the node needs beyond the package's unit; empty: nothing. kept are lines of an older unit.
-func (s *Spec) additions(kept kept) string {
-	usual := packagedSpec()
-	if s.dependent() == usual.dependent() && kept.empty() {
+// dropInText returns the drop-in that the node needs in addition to the package's unit, or "" if it
+// needs none. custom holds the lines to keep from an older unit.
+func (s *Spec) dropInText(custom customLines) string {
+	packaged := packagedSpec()
+	if s.nodeSpecificLines() == packaged.nodeSpecificLines() && custom.empty() {
 		return ""
 	}
+
 	var b strings.Builder
-	// The data folder is named for the removal of the package.
-	fmt.Fprintf(&b, "%s, for what node.json has other than usual.\n# DataDir=%s\n[Unit]\nAssertPathExists=\n%s", written, s.DataDir, s.condition())
-	for _, line := range kept.unit {
+	// The package's removal script reads DataDir from this comment.
+	fmt.Fprintf(&b, "%s, for what node.json has other than usual.\n# DataDir=%s\n[Unit]\nAssertPathExists=\n%s", generatedHeader, s.DataDir, s.nodeFileAssertion())
+	for _, line := range custom.unit {
 		b.WriteString(line + "\n")
 	}
-	// An empty value takes back what the package's unit has.
-	b.WriteString("\n[Service]\nExecStart=\nExecReload=\nExecStartPre=\nReadWritePaths=\n" + s.dependent())
-	for _, line := range kept.service {
+	// An empty value resets the value from the package's unit.
+	b.WriteString("\n[Service]\nExecStart=\nExecReload=\nExecStartPre=\nReadWritePaths=\n" + s.nodeSpecificLines())
+	for _, line := range custom.service {
 		b.WriteString(line + "\n")
 	}
 	return b.String()
 }
 
-// dependent are the lines of a unit that depend on the node.
-func (s *Spec) dependent() string {
+// nodeSpecificLines returns the lines of a unit that depend on the node.
+func (s *Spec) nodeSpecificLines() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "ExecStart=%s\n%s%sUser=%s\n", s.execStart(), s.execReload(), s.ownership(), s.Account)
-	s.folders(&b)
-	s.capabilities(&b)
+	fmt.Fprintf(&b, "ExecStart=%s\n%s%sUser=%s\n", s.execStart(), s.execReload(), s.ownershipLines(), s.Account)
+	s.writeFolderLines(&b)
+	s.writeCapabilityLines(&b)
 	return b.String()
 }
 
-// kept are lines that an administrator has added to a unit of `service install`, such as a proxy's address.
-type kept struct{ unit, service []string }
+// customLines holds the lines that an administrator has added to a unit written by `service
+// install`, such as a proxy's address, by section.
+type customLines struct{ unit, service []string }
 
-func (k kept) empty() bool { return len(k.unit)+len(k.service) == 0 }
+func (k customLines) empty() bool { return len(k.unit)+len(k.service) == 0 }
 
-// ExistingUnit is the node that an older unit runs, which `service install` of an unpacked release has written.
+// ExistingUnit is a unit or drop-in that an earlier `service install` has written.
 type ExistingUnit struct {
 	Account    string
 	NodeFile   string
-	ConfigFile string // empty: next to NodeFile
-	text       string
-	isDropIn   bool // text only adds to the package's unit
+	ConfigFile string // if empty, the file is next to NodeFile
+	text       string // the whole file
+	isDropIn   bool   // the file only extends the package's unit
 }
 
-// parseExistingUnit reads an older unit; ok: it is one of ours, and its command is as we wrote it.
-func parseExistingUnit(text string) (f ExistingUnit, ok bool) {
-	f.text = text
-	if !strings.HasPrefix(text, written) {
-		return f, false
+// parseExistingUnit parses a unit. ok reports whether `service install` wrote it, and its command
+// still has the generated form.
+func parseExistingUnit(text string) (unit ExistingUnit, ok bool) {
+	unit.text = text
+	if !strings.HasPrefix(text, generatedHeader) {
+		return unit, false
 	}
 	for line := range strings.Lines(text) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		switch key {
 		case "User":
-			f.Account = value
+			unit.Account = value
 		case "ExecStart":
-			if value == "" { // takes back the package's
+			if value == "" { // resets the package's command
 				continue
 			}
 			words := unitWords(value)
 			if len(words) < 4 || words[1] != "run" || words[2] != "--node" {
-				return f, false
+				return unit, false
 			}
-			f.NodeFile = words[3]
+			unit.NodeFile = words[3]
 			if len(words) == 6 && words[4] == "--config" {
-				f.ConfigFile = words[5]
+				unit.ConfigFile = words[5]
 			} else if len(words) != 4 {
-				return f, false
+				return unit, false
 			}
 		}
 	}
-	return f, f.NodeFile != "" && f.Account != ""
+	return unit, unit.NodeFile != "" && unit.Account != ""
 }
 
-// unitWords takes apart what unitQuoted has quoted.
+// unitWords splits a unit's command line into words, reversing unitCommand.
 func unitWords(line string) (words []string) {
 	for line = strings.TrimSpace(line); line != ""; line = strings.TrimLeft(line, " ") {
-		end, rest, _ := strings.Cut(line, " ")
+		word, rest, _ := strings.Cut(line, " ")
 		if strings.HasPrefix(line, `"`) {
-			end, rest, _ = strings.Cut(line[1:], `"`)
+			word, rest, _ = strings.Cut(line[1:], `"`)
 		}
-		words = append(words, strings.NewReplacer("%%", "%", "$$", "$").Replace(end))
+		words = append(words, strings.NewReplacer("%%", "%", "$$", "$").Replace(word))
 		line = rest
 	}
 	return words
 }
 
-// added are the lines of the older unit that `service install` does not write for this node.
-func (f ExistingUnit) added(s Spec) (k kept) {
-	if f.text == "" {
-		return k
+// customLines returns the lines of the existing unit that `service install` would not write for
+// this node.
+func (u ExistingUnit) customLines(s Spec) (custom customLines) {
+	if u.text == "" {
+		return custom
 	}
-	ours := map[string]bool{}
+	generated := map[string]bool{}
 	for line := range strings.Lines(unitText(s)) {
-		ours[strings.TrimSpace(line)] = true
+		generated[strings.TrimSpace(line)] = true
 	}
+
 	section := ""
-	for line := range strings.Lines(f.text) {
+	for line := range strings.Lines(u.text) {
 		line = strings.TrimSpace(line)
-		key, _, set := strings.Cut(line, "=")
+		key, _, isAssignment := strings.Cut(line, "=")
 		switch {
 		case strings.HasPrefix(line, "["):
 			section = line
-		case !set, ours[line], strings.HasPrefix(line, "#"), slices.Contains(computed, key): // worked out from node.json
+		case !isAssignment, generated[line], strings.HasPrefix(line, "#"), slices.Contains(computedKeys, key): // not an administrator's setting
 		case section == "[Unit]":
-			k.unit = append(k.unit, line)
+			custom.unit = append(custom.unit, line)
 		case section == "[Service]":
-			k.service = append(k.service, line)
+			custom.service = append(custom.service, line)
 		}
 	}
-	return k
+	return custom
 }
 
-// computed are the keys whose values follow from node.json and the flags.
-var computed = []string{
+// computedKeys lists the unit keys whose values follow from node.json and the flags.
+var computedKeys = []string{
 	"AssertPathExists", "ExecStart", "ExecReload", "ExecStartPre", "User",
 	"ReadWritePaths", "StateDirectory", "StateDirectoryMode", "CapabilityBoundingSet", "AmbientCapabilities",
 }
 
-// packagedInstall returns the steps where a package has brought program and unit. f is what an older unit says; booted: systemd runs.
-func packagedInstall(s Spec, f ExistingUnit, accountKnown, booted bool) (*linuxPlan, error) {
-	s.Account = cmp.Or(s.Account, f.Account, DefaultName)
-	if err := s.fitForSystemd(); err != nil {
+// packagedInstall returns the installation plan for a machine where a package has provided the
+// program and the unit. existing is the unit of an earlier installation, if any.
+func packagedInstall(s Spec, existing ExistingUnit, accountExists, systemdRunning bool) (*linuxPlan, error) {
+	s.Account = cmp.Or(s.Account, existing.Account, DefaultName)
+	if err := s.checkForSystemd(); err != nil {
 		return nil, err
 	}
-	p := &linuxPlan{after: "Installed, and started with the machine. Start it now: scomconnector service start\n", offline: !booted}
-	p.prepare(s, accountKnown)
-	if text := s.additions(f.added(s)); text != "" {
-		p.do("the folder of what is added to the package's unit", "mkdir", "-p", path.Dir(dropIn))
-		p.steps = append(p.steps, step{why: "what this node needs beyond the package's unit", file: dropIn, text: text})
+
+	p := &linuxPlan{closingNote: "Installed, and started with the machine. Start it now: scomconnector service start\n", offline: !systemdRunning}
+	p.addAccountAndFolders(s, accountExists)
+	if text := s.dropInText(existing.customLines(s)); text != "" {
+		p.addCommand("the folder of what is added to the package's unit", "mkdir", "-p", path.Dir(dropInFile))
+		p.steps = append(p.steps, step{purpose: "what this node needs beyond the package's unit", file: dropInFile, text: text})
 	} else {
-		p.do("the package's unit is enough for this node", "rm", "-f", dropIn)
+		p.addCommand("the package's unit is enough for this node", "rm", "-f", dropInFile)
 	}
-	if f.text != "" && !f.isDropIn {
-		p.do("the unit from before the package was installed, which would override the package's", "rm", "-f", oldUnit)
+	if existing.text != "" && !existing.isDropIn {
+		p.addCommand("the unit from before the package was installed, which would override the package's", "rm", "-f", oldUnitFile)
 	}
-	if booted {
-		p.do("reload systemd", "systemctl", "daemon-reload")
-		p.do("start it with the machine", "systemctl", "reenable", DefaultName)
+	if systemdRunning {
+		p.addCommand("reload systemd", "systemctl", "daemon-reload")
+		p.addCommand("start it with the machine", "systemctl", "reenable", DefaultName)
 	}
 	return p, nil
 }

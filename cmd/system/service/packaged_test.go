@@ -67,11 +67,11 @@ func TestAPackageTakesOverWhatServiceInstallWrote(t *testing.T) {
 		if !ok || again.NodeFile != s.NodeFile || again.Account != s.Account {
 			t.Errorf("%s: from what was added: got %+v, %v", name, again, ok)
 		}
-		if got := s.additions(again.added(s)); got != added {
+		if got := s.dropInText(again.customLines(s)); got != added {
 			t.Errorf("%s: the second time something else is added:\n%s\nwant\n%s", name, got, added)
 		}
 	}
-	for _, text := range []string{"", "[Service]\nExecStart=/usr/local/bin/scomconnector run\n", written + ".\n[Service]\nUser=a\nExecStart=/bin/sh -c 'scomconnector run'\n"} {
+	for _, text := range []string{"", "[Service]\nExecStart=/usr/local/bin/scomconnector run\n", generatedHeader + ".\n[Service]\nUser=a\nExecStart=/bin/sh -c 'scomconnector run'\n"} {
 		if f, ok := parseExistingUnit(text); ok {
 			t.Errorf("%q is not ours: got %+v", text, f)
 		}
@@ -84,7 +84,7 @@ func TestSystemdTakesThePackagesUnit(t *testing.T) {
 	s := unusual()
 	s.Name, s.Program = DefaultName, PackagedProgram
 	dir := t.TempDir()
-	text := strings.ReplaceAll(PackagedUnitText()+"\n"+s.additions(kept{}), PackagedProgram, "/bin/true") // which is there
+	text := strings.ReplaceAll(PackagedUnitText()+"\n"+s.dropInText(customLines{}), PackagedProgram, "/bin/true") // which is there
 	file := filepath.Join(dir, "scomconnector.service")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -98,7 +98,7 @@ func TestSystemdTakesThePackagesUnit(t *testing.T) {
 func TestAStartDoesNotPrepareAMovedDataDir(t *testing.T) {
 	s := packaged()
 	s.DataDir = "/mnt/disk/node"
-	for line := range strings.Lines(s.additions(kept{})) {
+	for line := range strings.Lines(s.dropInText(customLines{})) {
 		if strings.HasPrefix(line, "ExecStartPre=") && strings.Contains(line, s.DataDir) {
 			t.Errorf("got %s", line)
 		}

@@ -15,153 +15,167 @@ import (
 	"golang.org/x/sys/windows/svc/mgr"
 )
 
-// restartLimit is how old a mark may be: an upgrade takes seconds, and a package that was removed may come back after months.
-const restartLimit = 10 * time.Minute
+// maxRestartMarkerAge is how long a restart marker is valid. An upgrade takes seconds, whereas a
+// removed package may be installed again after months.
+const maxRestartMarkerAge = 10 * time.Minute
 
-// restartMark is the file in the node's folder that says, while a package is replaced, that a service was running. One version
-// writes it and the next one reads it.
-func restartMark(s Spec, name string) string {
-	mark := filepath.Join(s.Home, "restart-after-upgrade")
+// restartMarkerPath returns the file in the node's folder that records, while a package is
+// replaced, that a service was running. One version writes it, and the next version reads it.
+func restartMarkerPath(s Spec, name string) string {
+	marker := filepath.Join(s.Home, "restart-after-upgrade")
 	if name != s.Name {
-		mark += "-" + name
+		marker += "-" + name
 	}
-	return mark
+	return marker
 }
 
 // wasRunning reports whether the service was running before an upgrade.
 func wasRunning(s Spec, name string) bool {
-	info, err := os.Stat(restartMark(s, name))
-	return err == nil && time.Since(info.ModTime()) < restartLimit
+	info, err := os.Stat(restartMarkerPath(s, name))
+	return err == nil && time.Since(info.ModTime()) < maxRestartMarkerAge
 }
 
-// AfterPackageInstall is for a package that has put the program in its place, or has put it back after a failure. A node's service that is there
-// already keeps its account and its flags, no matter who created it. A new one is started by hand until there is a node.json.
-func AfterPackageInstall(ctx context.Context, s Spec, tell func(string)) error {
-	m, err := connect()
+// AfterPackageInstall sets up the services after a package has installed the program, or has
+// restored it after a failure. An existing node service keeps its account and flags, whoever
+// created it. A new service is set to manual start if there is no node.json yet.
+func AfterPackageInstall(ctx context.Context, s Spec, report func(string)) error {
+	m, err := connectManager()
 	if err != nil {
 		return err
 	}
 	defer m.Disconnect() //nolint:errcheck // only a handle
-	if err := installNode(ctx, m, s, tell); err != nil {
+	if err := installNode(ctx, m, s, report); err != nil {
 		return err
 	}
-	// The package has not made these services, so one that does not start takes no upgrade back.
-	if err := eachOther(s, func(other *mgr.Service) error { return resume(ctx, other, s, tell) }); err != nil {
-		tell(err.Error())
+	// The package did not create these services, so a failure to start them does not roll back the
+	// upgrade.
+	if err := forEachOtherService(s, func(other *mgr.Service) error { return resumeAfterUpgrade(ctx, other, s, report) }); err != nil {
+		report(err.Error())
 	}
 	return nil
 }
 
-func installNode(ctx context.Context, m *mgr.Mgr, s Spec, tell func(string)) error {
+// installNode creates the node's service, or points an existing service at the package's program.
+func installNode(ctx context.Context, m *mgr.Mgr, s Spec, report func(string)) error {
 	if err := CheckNotForeign(s.Name); err != nil {
-		tell(err.Error())
-		return nil // a node with another name needs the program
+		report(err.Error())
+		return nil // a node with another service name still needs the program
 	}
-	there, err := m.OpenService(s.Name)
+	existing, err := m.OpenService(s.Name)
 	if errors.Is(err, windows.ERROR_SERVICE_DOES_NOT_EXIST) {
 		plan, err := HostManager().PlanInstall(s)
 		if err != nil {
 			return err
 		}
-		if err := HostManager().Execute(ctx, plan, tell); err != nil {
+		if err := HostManager().Execute(ctx, plan, report); err != nil {
 			return err
 		}
-		return with(s.Name, func(made *mgr.Service) error {
-			if err := startsByHand(made, !exists(s.NodeFile)); err != nil || !wasRunning(s, s.Name) {
+		return withService(s.Name, func(created *mgr.Service) error {
+			if err := setManualStart(created, !fileExists(s.NodeFile)); err != nil || !wasRunning(s, s.Name) {
 				return err
 			}
-			return startAgain(ctx, made, s, tell)
+			return startAgain(ctx, created, s, report)
 		})
 	}
 	if err != nil {
 		return fmt.Errorf("open the service %s: %w", s.Name, err)
 	}
-	defer there.Close() //nolint:errcheck // only a handle
-	return replaceProgram(ctx, there, s, tell)
+	defer existing.Close() //nolint:errcheck // only a handle
+	return replaceProgram(ctx, existing, s, report)
 }
 
-func replaceProgram(ctx context.Context, there *mgr.Service, s Spec, tell func(string)) error {
-	now, err := there.Query()
+// replaceProgram makes an existing service run s.Program, and starts the service again if it was
+// running.
+func replaceProgram(ctx context.Context, service *mgr.Service, s Spec, report func(string)) error {
+	status, err := service.Query()
 	if err != nil {
 		return fmt.Errorf("query the state of %s: %w", s.Name, err)
 	}
-	was, err := commandOf(there)
+	oldCommand, err := commandOf(service)
 	if err != nil {
 		return fmt.Errorf("query the command of %s: %w", s.Name, err)
 	}
-	runs := wasRunning(s, s.Name) || now.State != svc.Stopped
-	if command := withProgram(was, s.Program); command != was {
-		tell("the service now runs " + command)
-		if err := stop(ctx, there.Name, there); err != nil {
+
+	shouldRun := wasRunning(s, s.Name) || status.State != svc.Stopped
+	if command := withProgram(oldCommand, s.Program); command != oldCommand {
+		report("the service now runs " + command)
+		if err := stopService(ctx, service.Name, service); err != nil {
 			return err
 		}
 		line, err := windows.UTF16PtrFromString(command)
 		if err != nil {
 			return err
 		}
-		const same = windows.SERVICE_NO_CHANGE
-		if err := windows.ChangeServiceConfig(there.Handle, same, same, same, line, nil, nil, nil, nil, nil, nil); err != nil {
+		const noChange = windows.SERVICE_NO_CHANGE
+		if err := windows.ChangeServiceConfig(service.Handle, noChange, noChange, noChange, line, nil, nil, nil, nil, nil, nil); err != nil {
 			return fmt.Errorf("change what %s runs: %w", s.Name, err)
 		}
 	}
-	if !runs {
+
+	if !shouldRun {
 		return nil
 	}
-	return startAgain(ctx, there, s, tell)
+	return startAgain(ctx, service, s, report)
 }
 
-// resume starts a service that an upgrade has stopped. One that still runs has the former program in memory: the packages of
-// earlier versions stop only the node.
-func resume(ctx context.Context, other *mgr.Service, s Spec, tell func(string)) error {
-	if err := pause(ctx, other, s); err != nil || !wasRunning(s, other.Name) {
+// resumeAfterUpgrade starts a service that an upgrade has stopped. A service that is still running
+// is restarted, because it has the old program in memory: the packages of earlier versions stop
+// only the node.
+func resumeAfterUpgrade(ctx context.Context, other *mgr.Service, s Spec, report func(string)) error {
+	if err := pauseForUpgrade(ctx, other, s); err != nil || !wasRunning(s, other.Name) {
 		return err
 	}
-	return startAgain(ctx, other, s, tell)
+	return startAgain(ctx, other, s, report)
 }
 
-// startAgain keeps the mark of a service that does not start: a package that is taken back then starts it with the former program.
-func startAgain(ctx context.Context, there *mgr.Service, s Spec, tell func(string)) error {
-	tell("start " + there.Name + " again")
-	if err := there.Start(); err != nil && !errors.Is(err, windows.ERROR_SERVICE_ALREADY_RUNNING) {
-		return fmt.Errorf("start %s: %w", there.Name, err)
+// startAgain starts a service and removes its restart marker. If the start fails, the marker stays,
+// so that a rollback of the package starts the service with the old program.
+func startAgain(ctx context.Context, service *mgr.Service, s Spec, report func(string)) error {
+	report("start " + service.Name + " again")
+	if err := service.Start(); err != nil && !errors.Is(err, windows.ERROR_SERVICE_ALREADY_RUNNING) {
+		return fmt.Errorf("start %s: %w", service.Name, err)
 	}
-	if err := awaitState(ctx, there.Name, there, svc.Running); err != nil {
+	if err := awaitState(ctx, service.Name, service, svc.Running); err != nil {
 		return err
 	}
-	_ = os.Remove(restartMark(s, there.Name)) // if it stays, it expires
+	_ = os.Remove(restartMarkerPath(s, service.Name)) // if it stays, it expires
 	return nil
 }
 
-// pause stops a service that runs, notes that it did, and waits until its program is no longer in use.
-func pause(ctx context.Context, there *mgr.Service, s Spec) error {
-	now, err := there.Query()
+// pauseForUpgrade stops a running service, writes its restart marker, and waits until its program
+// is no longer in use.
+func pauseForUpgrade(ctx context.Context, service *mgr.Service, s Spec) error {
+	status, err := service.Query()
 	if err != nil {
-		return fmt.Errorf("query the state of %s: %w", there.Name, err)
+		return fmt.Errorf("query the state of %s: %w", service.Name, err)
 	}
-	if now.State == svc.Stopped {
+	if status.State == svc.Stopped {
 		return nil
 	}
-	if !exists(s.Home) { // the node has its settings elsewhere
-		if err := restrict(s.Home); err != nil {
+
+	if !fileExists(s.Home) { // the node has its settings elsewhere
+		if err := createPrivateDir(s.Home); err != nil {
 			return fmt.Errorf("make %s: %w", s.Home, err)
 		}
 	}
-	if err := os.WriteFile(restartMark(s, there.Name), nil, 0o600); err != nil {
-		return fmt.Errorf("note that %s was running: %w", there.Name, err)
+	if err := os.WriteFile(restartMarkerPath(s, service.Name), nil, 0o600); err != nil {
+		return fmt.Errorf("note that %s was running: %w", service.Name, err)
 	}
-	// A service reports its end a moment before its process ends.
-	if process, err := windows.OpenProcess(windows.SYNCHRONIZE, false, now.ProcessId); err == nil {
+
+	// A service reports that it has stopped shortly before its process exits.
+	if process, err := windows.OpenProcess(windows.SYNCHRONIZE, false, status.ProcessId); err == nil {
 		defer func() {
 			_, _ = windows.WaitForSingleObject(process, uint32(StopTimeout.Milliseconds())) // Windows copes with a file in use
 			_ = windows.CloseHandle(process)
 		}()
 	}
-	return stop(ctx, there.Name, there)
+	return stopService(ctx, service.Name, service)
 }
 
-// eachOther calls f for the services besides the node's that run the package's program: gateways, and nodes with other names.
-func eachOther(s Spec, f func(*mgr.Service) error) error {
-	m, err := connect()
+// forEachOtherService calls f for each service, other than the node's, that runs the package's
+// program: gateways, and nodes with other names.
+func forEachOtherService(s Spec, f func(*mgr.Service) error) error {
+	m, err := connectManager()
 	if err != nil {
 		return err
 	}
@@ -170,24 +184,25 @@ func eachOther(s Spec, f func(*mgr.Service) error) error {
 	if err != nil {
 		return fmt.Errorf("list the services: %w", err)
 	}
-	var failed error
+	var errs error
 	for _, name := range names {
 		if !strings.EqualFold(name, s.Name) && strings.EqualFold(programOf(m, name), s.Program) {
-			failed = errors.Join(failed, with(name, f))
+			errs = errors.Join(errs, withService(name, f))
 		}
 	}
-	return failed
+	return errs
 }
 
-// programOf is what a service runs, or empty if it does not tell.
+// programOf returns the program that a service runs, or "" if the query fails.
 func programOf(m *mgr.Mgr, name string) string {
-	command, _ := startOf(m, name)
+	command, _ := commandAndAccountOf(m, name)
 	program, _ := cutProgram(command)
 	return program
 }
 
-// startOf is a service's command line and account, or empty if it does not tell. Package mgr would open it with the right to change it.
-func startOf(m *mgr.Mgr, name string) (command, account string) {
+// commandAndAccountOf returns a service's command line and account, or empty strings if the query
+// fails. It avoids mgr.OpenService, which requests the right to change the service.
+func commandAndAccountOf(m *mgr.Mgr, name string) (command, account string) {
 	wide, err := windows.UTF16PtrFromString(name)
 	if err != nil {
 		return "", ""
@@ -205,14 +220,15 @@ func startOf(m *mgr.Mgr, name string) (command, account string) {
 	return windows.UTF16PtrToString(config.BinaryPathName), windows.UTF16PtrToString(config.ServiceStartName)
 }
 
-// BeforePackageRemoval is for a package that is about to remove the program. It stops all services that run it, and removes only the
-// node's, which it has made. upgrade: another version follows, and that service stays too. Wine's installer does not say so: then
-// the next version makes the service again.
-func BeforePackageRemoval(ctx context.Context, s Spec, upgrade bool, tell func(string)) error {
-	halt := func(there *mgr.Service) error { return pause(ctx, there, s) }
-	err := with(s.Name, halt) // first, since it may need a gateway until it has handed over
-	if err := eachOther(s, halt); err != nil {
-		tell(err.Error())
+// BeforePackageRemoval prepares for a package's removal of the program. It stops all services that
+// run the program, and removes only the node's service, which the package created. If upgrade is
+// set, another version follows, and that service stays too. Wine's installer does not signal an
+// upgrade, so there the next version creates the service again.
+func BeforePackageRemoval(ctx context.Context, s Spec, upgrade bool, report func(string)) error {
+	halt := func(service *mgr.Service) error { return pauseForUpgrade(ctx, service, s) }
+	err := withService(s.Name, halt) // the node stops first, because it may need a gateway until it has handed over
+	if err := forEachOtherService(s, halt); err != nil {
+		report(err.Error())
 	}
 	if err != nil || upgrade {
 		return err
@@ -221,51 +237,56 @@ func BeforePackageRemoval(ctx context.Context, s Spec, upgrade bool, tell func(s
 	if err != nil {
 		return err
 	}
-	return HostManager().Execute(ctx, plan, tell)
+	return HostManager().Execute(ctx, plan, report)
 }
 
-// unset is what the service manager shows of a service that has no node.json yet.
-const unset = "Not set up yet: scomconnector init writes its settings, scomconnector service start starts it."
+// notSetUpDescription is the description of a service that is waiting for its first start.
+const notSetUpDescription = "Not set up yet: scomconnector init writes its settings, scomconnector service start starts it."
 
-// startsByHand keeps Windows from starting a service that has no settings. Start makes it start with the machine.
-func startsByHand(s *mgr.Service, byHand bool) error {
+// setManualStart switches a service between manual and automatic start, and updates its
+// description. A service without settings must not start at boot. Start switches it to automatic.
+func setManualStart(s *mgr.Service, manual bool) error {
 	config, err := configOf(s)
 	if err != nil {
 		return fmt.Errorf("query when %s starts: %w", s.Name, err)
 	}
-	if config.StartType == mgr.StartDisabled || byHand && config.StartType == mgr.StartManual {
-		return nil // an operator's choice stays
+	if config.StartType == mgr.StartDisabled || manual && config.StartType == mgr.StartManual {
+		return nil // keep the operator's choice
 	}
-	how := uint32(mgr.StartAutomatic)
-	says := description
-	if byHand {
-		how = mgr.StartManual
-		says = unset
+
+	startType := uint32(mgr.StartAutomatic)
+	text := nodeDescription
+	if manual {
+		startType = mgr.StartManual
+		text = notSetUpDescription
 	}
-	const same = windows.SERVICE_NO_CHANGE
-	if err := windows.ChangeServiceConfig(s.Handle, same, how, same, nil, nil, nil, nil, nil, nil, nil); err != nil {
+	const noChange = windows.SERVICE_NO_CHANGE
+	if err := windows.ChangeServiceConfig(s.Handle, noChange, startType, noChange, nil, nil, nil, nil, nil, nil, nil); err != nil {
 		return fmt.Errorf("change when %s starts: %w", s.Name, err)
 	}
-	words, err := windows.UTF16PtrFromString(says)
+
+	wideText, err := windows.UTF16PtrFromString(text)
 	if err != nil {
 		return err
 	}
-	if err := setConfig(s, windows.SERVICE_CONFIG_DESCRIPTION, unsafe.Pointer(&windows.SERVICE_DESCRIPTION{Description: words})); err != nil {
+	if err := setConfig(s, windows.SERVICE_CONFIG_DESCRIPTION, unsafe.Pointer(&windows.SERVICE_DESCRIPTION{Description: wideText})); err != nil {
 		return fmt.Errorf("describe %s: %w", s.Name, err)
 	}
 	return nil
 }
 
-// isUnset reports whether a package has made the service, and nobody has started it yet.
-func isUnset(s *mgr.Service) bool {
+// awaitsFirstStart reports whether setManualStart has set the service to manual start, and Start
+// has not been called since.
+func awaitsFirstStart(s *mgr.Service) bool {
 	var needed uint32
-	buf := make([]byte, 8<<10) // the most that a description may have
+	buf := make([]byte, 8<<10) // the maximum size of a description
 	err := windows.QueryServiceConfig2(s.Handle, windows.SERVICE_CONFIG_DESCRIPTION, &buf[0], uint32(len(buf)), &needed)
-	said := (*windows.SERVICE_DESCRIPTION)(unsafe.Pointer(&buf[0]))
-	return err == nil && said.Description != nil && windows.UTF16PtrToString(said.Description) == unset
+	info := (*windows.SERVICE_DESCRIPTION)(unsafe.Pointer(&buf[0]))
+	return err == nil && info.Description != nil && windows.UTF16PtrToString(info.Description) == notSetUpDescription
 }
 
-// commandOf is the service's command line. Package mgr asks for more, which Wine does not know.
+// commandOf returns the service's command line. It avoids mgr.Service.Config, which also queries
+// options that Wine does not support.
 func commandOf(s *mgr.Service) (string, error) {
 	config, err := configOf(s)
 	if err != nil {
@@ -281,7 +302,7 @@ func configOf(s *mgr.Service) (*windows.QUERY_SERVICE_CONFIG, error) {
 	return config, windows.QueryServiceConfig(s.Handle, config, uint32(len(buf)), &needed)
 }
 
-func exists(path string) bool {
+func fileExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
 }

@@ -32,7 +32,7 @@ func onWindows() Spec {
 func everywhere(string) bool { return true }
 
 func TestThePlanForWindows(t *testing.T) {
-	p, err := windowsInstall(onWindows(), registered{}, everywhere)
+	p, err := windowsInstall(onWindows(), registeredService{}, everywhere)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,11 +65,11 @@ func TestAccountsWithAPasswordNeedIt(t *testing.T) {
 	} {
 		s := onWindows()
 		s.Account = account
-		if _, err := windowsInstall(s, registered{}, everywhere); (err != nil) != needs {
+		if _, err := windowsInstall(s, registeredService{}, everywhere); (err != nil) != needs {
 			t.Errorf("%s: got %v, want an error: %v", account, err, needs)
 		}
 		s.Password = "secret"
-		if p, err := windowsInstall(s, registered{}, everywhere); err != nil || strings.Contains(p.String(), "secret") {
+		if p, err := windowsInstall(s, registeredService{}, everywhere); err != nil || strings.Contains(p.String(), "secret") {
 			t.Errorf("%s: %v, or the plan shows the password", account, err)
 		}
 	}
@@ -80,7 +80,7 @@ func TestThePlanSaysWhoGetsTheRightToLogOn(t *testing.T) {
 	for account, granted := range map[string]bool{`CONTOSO\svc-moog`: true, `NT SERVICE\scomconnector`: false} {
 		s := onWindows()
 		s.Account, s.Password = account, "secret"
-		p, err := windowsInstall(s, registered{}, everywhere)
+		p, err := windowsInstall(s, registeredService{}, everywhere)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,15 +94,15 @@ func TestThePlanSaysWhoGetsTheRightToLogOn(t *testing.T) {
 func TestWindowsAccounts(t *testing.T) {
 	const computer = `CONTOSO\SCOMC1$`
 	for name, want := range map[string]account{
-		`NT SERVICE\scomconnector`:     {name: `NT SERVICE\scomconnector`, sid: serviceSID("scomconnector"), elsewhere: computer},
-		"LocalSystem":                  {sid: "S-1-5-18", elsewhere: computer},
-		`.\LocalSystem`:                {sid: "S-1-5-18", elsewhere: computer},
-		`NT AUTHORITY\SYSTEM`:          {sid: "S-1-5-18", elsewhere: computer},
-		`NT AUTHORITY\NetworkService`:  {name: `NT AUTHORITY\NetworkService`, sid: "S-1-5-20", elsewhere: computer},
-		`nt authority\network service`: {name: `NT AUTHORITY\NetworkService`, sid: "S-1-5-20", elsewhere: computer},
+		`NT SERVICE\scomconnector`:     {name: `NT SERVICE\scomconnector`, sid: serviceSID("scomconnector"), networkName: computer},
+		"LocalSystem":                  {sid: "S-1-5-18", networkName: computer},
+		`.\LocalSystem`:                {sid: "S-1-5-18", networkName: computer},
+		`NT AUTHORITY\SYSTEM`:          {sid: "S-1-5-18", networkName: computer},
+		`NT AUTHORITY\NetworkService`:  {name: `NT AUTHORITY\NetworkService`, sid: "S-1-5-20", networkName: computer},
+		`nt authority\network service`: {name: `NT AUTHORITY\NetworkService`, sid: "S-1-5-20", networkName: computer},
 		`NT AUTHORITY\LocalService`:    {name: `NT AUTHORITY\LocalService`, sid: "S-1-5-19"},
-		`CONTOSO\gmsa-moog$`:           {name: `CONTOSO\gmsa-moog$`, managed: true, grant: true, elsewhere: `CONTOSO\gmsa-moog$`},
-		`CONTOSO\svc-moog`:             {name: `CONTOSO\svc-moog`, password: true, grant: true, elsewhere: `CONTOSO\svc-moog`},
+		`CONTOSO\gmsa-moog$`:           {name: `CONTOSO\gmsa-moog$`, isManaged: true, needsLogonRight: true, networkName: `CONTOSO\gmsa-moog$`},
+		`CONTOSO\svc-moog`:             {name: `CONTOSO\svc-moog`, needsPassword: true, needsLogonRight: true, networkName: `CONTOSO\svc-moog`},
 	} {
 		if got := accountOf(name, computer); got != want {
 			t.Errorf("%s: got %+v, want %+v", name, got, want)
@@ -119,7 +119,7 @@ func TestAShareIsOpenedToAnAccountThatItsServerKnows(t *testing.T) {
 	} {
 		s := onWindows()
 		s.Account, s.ComputerAccount, s.Shared = c.account, c.computer, []string{`\\files\claims`}
-		p, err := windowsInstall(s, registered{}, everywhere)
+		p, err := windowsInstall(s, registeredService{}, everywhere)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -138,12 +138,12 @@ func TestAMappedDriveIsRefused(t *testing.T) {
 	} {
 		s := onWindows()
 		change(&s)
-		if _, err := windowsInstall(s, registered{}, sees); !errors.Is(err, ErrInvalidLocation) ||
+		if _, err := windowsInstall(s, registeredService{}, sees); !errors.Is(err, ErrInvalidLocation) ||
 			!strings.Contains(err.Error(), `name the share itself, \\SERVER\SHARE`) {
 			t.Errorf("%s: got %v", what, err)
 		}
 	}
-	if _, err := windowsInstall(onWindows(), registered{}, sees); err != nil {
+	if _, err := windowsInstall(onWindows(), registeredService{}, sees); err != nil {
 		t.Error(err)
 	}
 }
@@ -181,7 +181,7 @@ func TestARepeatedInstallKeepsTheServiceAndSetsTheAccessLists(t *testing.T) {
 	s := onWindows()
 	s.DataDir = `D:\scomdata`
 	for _, account := range []string{`CONTOSO\gmsa$`, `CONTOSO\has-a-password`, "LocalSystem"} {
-		old := registered{account: account, program: `D:\tools\scomconnector.exe`, arguments: append(s.arguments(), "--config", `D:\settings.json`)}
+		old := registeredService{account: account, program: `D:\tools\scomconnector.exe`, arguments: append(s.arguments(), "--config", `D:\settings.json`)}
 		p, err := windowsInstall(s, old, everywhere)
 		if err != nil {
 			t.Fatal(err)
@@ -207,7 +207,7 @@ func TestARepeatedInstallRefusesFlagsThatItWouldIgnore(t *testing.T) {
 		"a gateway":                   {func(s *Spec) { s.Arguments = []string{"gateway"} }, true},
 	} {
 		s := onWindows()
-		old := registered{account: "LocalSystem", program: s.Program, arguments: s.arguments()}
+		old := registeredService{account: "LocalSystem", program: s.Program, arguments: s.arguments()}
 		c.change(&s)
 		if _, err := windowsInstall(s, old, everywhere); (err != nil) != c.refused {
 			t.Errorf("%s: got %v, want an error: %v", name, err, c.refused)
@@ -216,7 +216,7 @@ func TestARepeatedInstallRefusesFlagsThatItWouldIgnore(t *testing.T) {
 }
 
 func TestAServiceWithoutNodeFlagRunsTheUsualNode(t *testing.T) {
-	byHand := registered{arguments: []string{"run"}}
+	byHand := registeredService{arguments: []string{"run"}}
 	for connector, want := range map[string]bool{"": true, "emea": false} {
 		if got := byHand.satisfies(Spec{NodeFile: filepath.Join(HomeOf(connector), "node.json")}); got != want {
 			t.Errorf("connector %q: got %t, want %t", connector, got, want)
@@ -227,7 +227,7 @@ func TestAServiceWithoutNodeFlagRunsTheUsualNode(t *testing.T) {
 func TestAWholeDriveIsNotTaken(t *testing.T) {
 	s := onWindows()
 	s.DataDir = `D:\`
-	if _, err := windowsInstall(s, registered{}, everywhere); err == nil || !strings.Contains(err.Error(), "whole drive") {
+	if _, err := windowsInstall(s, registeredService{}, everywhere); err == nil || !strings.Contains(err.Error(), "whole drive") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -9,40 +9,41 @@ import (
 	"time"
 )
 
-// Spec is a node, or a gateway, that runs as a service.
+// Spec describes a node, or an SDK gateway, that runs as a service.
 type Spec struct {
-	Name            string // of the service
-	Account         string // it runs under; empty: the platform's default for the name
-	Password        string // of a Windows account that has one
-	Program         string // this binary, absolute
-	NodeFile        string // absolute
-	ConfigFile      string // absolute; empty: next to NodeFile
-	Home            string // folder of NodeFile: settings and secrets
+	Name            string // the service's name
+	Account         string // the account to run under; if empty, the platform's default
+	Password        string // the password of a Windows account that needs one
+	Program         string // absolute path of this program
+	NodeFile        string // absolute path of node.json
+	ConfigFile      string // absolute path of the cluster's settings; if empty, next to NodeFile
+	Home            string // the folder of NodeFile, which holds settings and secrets
 	DataDir         string
-	Writable        []string // further folders of its own that the node writes to, such as the log's
-	LogFile         string   // empty: the usual one
-	Shared          []string // folders that others write to as well: their owner and rights are not changed
-	Ports           []string // that it listens on
-	ComputerAccount string   // Windows: this machine's own account, DOMAIN\MACHINE$; empty where it is in no domain
-	Description     string   // what it does; empty: what a node does
-	Arguments       []string // of a gateway, which has no NodeFile
-	Readable        []string // files and folders of others that it reads
-	NeedsJIT        bool     // it starts a .NET program, which makes code while it runs
+	Writable        []string // further private folders that the node writes to, such as the log's
+	LogFile         string   // if empty, the default log file
+	Shared          []string // folders that others also write to; their owner and rights are not changed
+	Ports           []string // the ports that the service listens on
+	ComputerAccount string   // on Windows, this machine's account, DOMAIN\MACHINE$; empty outside a domain
+	Description     string   // if empty, the description of a node
+	Arguments       []string // the command line of a gateway, which has no NodeFile
+	Readable        []string // other files and folders that the service reads
+	NeedsJIT        bool     // the service starts a .NET program, which generates code at run time
 }
 
-// Name of the service unless another is given.
+// DefaultName is the name of a node's service, unless another is given.
 const DefaultName = "scomconnector"
 
-// GatewayName is the same for a gateway.
+// GatewayName is the name of a gateway's service.
 const GatewayName = DefaultName + "-gateway"
 
-// StartTimeout and StopTimeout bound how long the service manager waits. A node stops within ten seconds.
+// StartTimeout and StopTimeout limit how long the service manager waits. A node stops within ten
+// seconds.
 const (
 	StartTimeout = 90 * time.Second
 	StopTimeout  = 20 * time.Second
 )
 
-// arguments are the command line of the service behind the program.
+// arguments returns the service's command line, without the program.
 func (s *Spec) arguments() []string {
 	if len(s.Arguments) > 0 {
 		return s.Arguments
@@ -54,52 +55,54 @@ func (s *Spec) arguments() []string {
 	return args
 }
 
-// Plan is the list of changes to the machine, in order.
+// Plan is an ordered list of changes to the machine.
 type Plan interface {
-	// String is the plan for a person; on Linux a shell script that does the same.
+	// String describes the plan for a person. On Linux it is an equivalent shell script.
 	String() string
 }
 
-// Manager is a service manager. Its calls change the machine and need an administrator.
+// Manager is a service manager. The calls that change the machine need an administrator.
 type Manager interface {
-	// PlanInstall and Uninstall work out what is to be done, without doing it.
+	// PlanInstall and PlanUninstall compute the necessary changes, without making them.
 	PlanInstall(s Spec) (Plan, error)
 	PlanUninstall(name string) (Plan, error)
-	// Execute carries out a plan of this System, and reports each step.
-	Execute(ctx context.Context, p Plan, tell func(string)) error
-	// Start returns once the node serves, Stop once it has ended.
+	// Execute carries out a plan that this Manager made, and reports each step.
+	Execute(ctx context.Context, p Plan, report func(string)) error
+	// Start returns once the node is serving, and Stop once it has exited.
 	Start(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error
-	// Running reports whether the service has started and not ended. A service that is not installed is an error.
+	// Running reports whether the service is running. It fails if the service is not installed.
 	Running(ctx context.Context, name string) (bool, error)
 }
 
-// ErrNoManager: this machine runs no known service manager.
+// ErrNoManager means that this machine runs no supported service manager.
 var ErrNoManager = errors.New("no systemd runs on this machine")
 
-// ErrNotAdministrator: it needs an administrator.
+// ErrNotAdministrator means that the operation needs an administrator.
 var ErrNotAdministrator = errors.New("only an administrator may do this")
 
-// ErrLogon: Windows does not let the service's account log on.
+// ErrLogon means that Windows does not let the service's account log on.
 var ErrLogon = errors.New("the service's account may not log on (Windows error 1069)")
 
-// ErrInvalidName: a service cannot have this name.
+// ErrInvalidName means that a service cannot have the given name.
 var ErrInvalidName = errors.New("not a valid name for a service")
 
-// ErrPackaged: a package has brought the service, so another program must not replace it.
+// ErrPackaged means that a package has installed the service, so another copy of the program must
+// not replace it.
 var ErrPackaged = errors.New("a package has installed scomconnector on this machine, and keeps its program and service up to date")
 
-// ErrInvalidLocation: a service cannot have its files there.
+// ErrInvalidLocation means that a service cannot have its files at the given path.
 var ErrInvalidLocation = errors.New("not a valid place for a service's files")
 
-// misplaced is an ErrInvalidLocation with its reason.
-type misplaced string
+// locationError is an ErrInvalidLocation with its reason.
+type locationError string
 
-func (m misplaced) Error() string      { return string(m) }
-func (misplaced) Is(target error) bool { return target == ErrInvalidLocation }
+func (m locationError) Error() string      { return string(m) }
+func (locationError) Is(target error) bool { return target == ErrInvalidLocation }
 
-// validName keeps a name from meaning anything else in a unit, a path or a registry key.
-func validName(name string) error {
+// checkServiceName rejects a name that could have a special meaning in a unit, a path or a registry
+// key.
+func checkServiceName(name string) error {
 	if name == "" || len(name) > 80 {
 		return fmt.Errorf("%q is %w: use 1 to 80 letters, digits, hyphens and underscores", name, ErrInvalidName)
 	}
@@ -111,33 +114,36 @@ func validName(name string) error {
 	return nil
 }
 
-// Starter is the service manager, or the person, that has started this process.
+// Starter describes who started this process: a service manager or a person.
 type Starter struct {
 	Supervisor
-	IsManaged   bool        // a service manager
-	ServiceName string      // the service's name, where the manager tells it: on Windows
-	StopSignals []os.Signal // that ask this process to stop
+	IsManaged   bool        // a service manager started the process
+	ServiceName string      // set only on Windows, where the manager provides it
+	StopSignals []os.Signal // the signals that should stop this process
 }
 
-// stopSignals are the signals that ask a process to stop. On Windows the log-off of any user is also a SIGTERM, and only
-// background processes receive that one: a service must ignore it. The service manager has its own way to say stop.
-func stopSignals(system string, background bool) []os.Signal {
-	if system == "windows" && background {
+// stopSignals returns the signals that should stop a process. On Windows, a background process also
+// receives SIGTERM when any user logs off, so a service must ignore that signal. The service
+// manager stops a service by other means.
+func stopSignals(goos string, background bool) []os.Signal {
+	if goos == "windows" && background {
 		return []os.Signal{os.Interrupt}
 	}
 	return []os.Signal{os.Interrupt, syscall.SIGTERM}
 }
 
-// Supervisor is the service manager that has started this process, such as systemd. Calls may overlap and do not block, and the
-// node does not depend on their success.
+// Supervisor receives the node's state on behalf of the service manager that started this process,
+// such as systemd. Calls may overlap and do not block, and the node does not depend on their
+// success.
 type Supervisor interface {
-	// Ready: the node serves.
+	// Ready reports that the node is serving.
 	Ready()
-	// Verdict is the sentence on the state of affairs, whenever it has changed.
+	// Verdict reports the one-sentence summary of the node's status, whenever it changes.
 	Verdict(sentence string)
-	// Beat comes about once a second, after the node's own state could be read. A node whose beats end hangs.
+	// Beat is called about once a second, after the node has read its own state. If the calls stop,
+	// the node is hung.
 	Beat()
-	// Stopping: the node has begun to end in good order.
+	// Stopping reports that the node has begun an orderly shutdown.
 	Stopping()
 }
 

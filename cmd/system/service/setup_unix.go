@@ -15,7 +15,7 @@ import (
 
 // CheckCanInstall returns ErrNoManager or ErrNotAdministrator if this process cannot install a service.
 func CheckCanInstall() error {
-	if err := booted(); err != nil {
+	if err := checkSystemdRunning(); err != nil {
 		return err
 	}
 	if os.Geteuid() != 0 {
@@ -24,19 +24,21 @@ func CheckCanInstall() error {
 	return nil
 }
 
-// NodeFileOf is the node.json that service install has given the named service; empty: none.
+// NodeFileOf returns the node.json that `service install` configured for the named service, or ""
+// if there is none.
 func NodeFileOf(name string) string {
-	f, _ := InstalledUnit(name)
+	unit, _ := InstalledUnit(name)
 	if name == DefaultName {
-		f, _ = PrePackageUnit()
+		unit, _ = PrePackageUnit()
 	}
-	return f.NodeFile
+	return unit.NodeFile
 }
 
-// DefaultAccount runs a service unless --account is given.
+// DefaultAccount returns the account that runs a service unless --account is given.
 func DefaultAccount(string) string { return DefaultName }
 
-// Protect gives a new file or folder to the account of the named service. Before that account exists it stays root's.
+// Protect gives a new file or folder to the default service account. If that account does not exist
+// yet, the owner is not changed.
 func Protect(_, file string) error {
 	account, err := user.Lookup(DefaultName)
 	if _, missing := errors.AsType[user.UnknownUserError](err); missing {
@@ -53,10 +55,11 @@ func Protect(_, file string) error {
 	return os.Chown(file, uid, gid)
 }
 
-// PostponeAutostart keeps a service from starting with the machine until somebody has started it. The unit then enables itself, so that a
-// plain systemctl start does not leave a node that is gone after the next reboot.
+// PostponeAutostart keeps a service from starting at boot until somebody has started it once. The
+// unit then enables itself, so that a node that was started with a plain systemctl start is still
+// there after the next reboot.
 func PostponeAutostart(ctx context.Context, name string) error {
-	if err := validName(name); err != nil {
+	if err := checkServiceName(name); err != nil {
 		return err
 	}
 	file := path.Join(unitDir, name+".service.d", "postponed.conf")
@@ -68,11 +71,12 @@ func PostponeAutostart(ctx context.Context, name string) error {
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 		return err
 	}
-	return run(ctx, "systemctl", "disable", name) // which also reloads the units
+	return runCommand(ctx, "systemctl", "disable", name) // this also reloads the units
 }
 
-// NetworkAccount is for Windows, where other machines know a service's account.
+// NetworkAccount returns "", because only on Windows do other machines know a service's account.
 func NetworkAccount(string) string { return "" }
 
-// CheckNotForeign is for Windows, where Moogsoft's connector runs.
+// CheckNotForeign returns nil, because Moogsoft's connector, whose service may have the same name,
+// runs only on Windows.
 func CheckNotForeign(string) error { return nil }

@@ -12,51 +12,54 @@ import (
 
 // CheckCanInstall returns ErrNotAdministrator if this process cannot install a service.
 func CheckCanInstall() error {
-	m, err := connect()
+	m, err := connectManager()
 	if err != nil {
 		return err
 	}
 	return m.Disconnect()
 }
 
-// registeredAs returns the named service. Only an administrator finds it.
-func registeredAs(name string) registered {
-	m, err := connect()
+// findService returns the named service. It returns the zero value if there is none, or if this
+// process is not an administrator.
+func findService(name string) registeredService {
+	m, err := connectManager()
 	if err != nil {
-		return registered{}
+		return registeredService{}
 	}
 	defer m.Disconnect() //nolint:errcheck // only a handle
-	command, account := startOf(m, name)
+	command, account := commandAndAccountOf(m, name)
 	program, rest := cutProgram(command)
 	if program == "" {
-		return registered{}
+		return registeredService{}
 	}
 	arguments, _ := windows.DecomposeCommandLine(strings.TrimSpace(rest)) // fails only at a NUL
-	return registered{account: cmp.Or(account, "LocalSystem"), program: program, arguments: arguments}
+	return registeredService{account: cmp.Or(account, "LocalSystem"), program: program, arguments: arguments}
 }
 
 // CheckNotForeign fails if another program has a service of this name.
-func CheckNotForeign(name string) error { return registeredAs(name).checkNotForeign(name) }
+func CheckNotForeign(name string) error { return findService(name).checkNotForeign(name) }
 
-// NodeFileOf is the node.json in the named service's command line; empty: none.
+// NodeFileOf returns the node.json in the named service's command line, or "" if there is none.
 func NodeFileOf(name string) string {
-	words := registeredAs(name).arguments
+	words := findService(name).arguments
 	if i := slices.Index(words, "--node"); i >= 0 && i+1 < len(words) {
 		return words[i+1]
 	}
 	return ""
 }
 
-// DefaultAccount runs the named service unless --account is given. An existing service keeps its account.
+// DefaultAccount returns the account that runs the named service unless --account is given. An
+// existing service keeps its account.
 func DefaultAccount(name string) string {
-	return cmp.Or(registeredAs(name).account, virtualAccounts+name)
+	return cmp.Or(findService(name).account, virtualAccountPrefix+name)
 }
 
-// Protect lets only SYSTEM, Administrators and the account of the named service into a file or folder. The service need not exist yet.
+// Protect restricts a file or folder to SYSTEM, Administrators and the named service's account. The
+// service need not exist yet.
 func Protect(name, file string) error {
 	a := accountOf(DefaultAccount(name), "")
 	if a.sid == "" {
-		found, err := lookUp(a.name)
+		found, err := lookUpAccount(a.name)
 		if err != nil {
 			return err
 		}
@@ -65,7 +68,7 @@ func Protect(name, file string) error {
 	return takeOwnership(file, a.sid, serviceSID(name))
 }
 
-// PostponeAutostart keeps a service from starting with the machine until Start has started it.
+// PostponeAutostart keeps a service from starting at boot until Start has started it once.
 func PostponeAutostart(_ context.Context, name string) error {
-	return with(name, func(s *mgr.Service) error { return startsByHand(s, true) })
+	return withService(name, func(s *mgr.Service) error { return setManualStart(s, true) })
 }

@@ -10,7 +10,8 @@ var (
 	powerShellQuote   = regexp.MustCompile(`['‘’‚‛]`)
 )
 
-// Quote writes an argument of a printed command for the shell of that system, which on Windows is PowerShell.
+// Quote quotes an argument of a printed command for the shell of the given system, which on Windows
+// is PowerShell.
 func Quote(system, word string) string {
 	switch {
 	case system != "windows":
@@ -21,7 +22,8 @@ func Quote(system, word string) string {
 	return "'" + powerShellQuote.ReplaceAllString(word, "$0$0") + "'"
 }
 
-// QuoteProgram is Quote for the first word. Without & PowerShell would only print a quoted path.
+// QuoteProgram is like Quote, for a command's first word. Without a leading &, PowerShell would
+// only print a quoted path.
 func QuoteProgram(system, path string) string {
 	quoted := Quote(system, path)
 	if system == "windows" && strings.HasPrefix(quoted, "'") {

@@ -41,8 +41,8 @@ func simulate(t *testing.T, test func(*simulatedSCM)) {
 		t.Skip("the test writes to the registry:", err)
 	}
 	t.Cleanup(func() {
-		clearStopMark(simulatedName)
-		registry.DeleteKey(registry.LOCAL_MACHINE, filepath.Dir(stopMark(simulatedName)))
+		clearStopMarker(simulatedName)
+		registry.DeleteKey(registry.LOCAL_MACHINE, filepath.Dir(stopMarkerKey(simulatedName)))
 	})
 	synctest.Test(t, func(t *testing.T) {
 		test(&simulatedSCM{t: t, orders: make(chan svc.ChangeRequest), crashes: make(chan struct{}), status: svc.Status{State: svc.Stopped}})
@@ -87,7 +87,7 @@ func (m *simulatedSCM) start(reason svc.StartReason) {
 func (m *simulatedSCM) process(reason svc.StartReason) {
 	h := &windowsService{
 		run: m.node, states: make(chan svc.Status, 1),
-		reason: func() (svc.StartReason, error) { return reason, nil }, exit: func(int) { runtime.Goexit() },
+		startReason: func() (svc.StartReason, error) { return reason, nil }, exit: func(int) { runtime.Goexit() },
 	}
 	changes, code := make(chan svc.Status), uint32(windows.ERROR_PROCESS_ABORTED)
 	go func() {
@@ -103,7 +103,7 @@ func (m *simulatedSCM) process(reason svc.StartReason) {
 	}
 	var delay time.Duration
 	m.locked(func() {
-		delay = restarts[min(m.failures, len(restarts)-1)]
+		delay = restartDelays[min(m.failures, len(restartDelays)-1)]
 		m.failures++
 	})
 	if retry.Sleep(m.t.Context(), delay) {

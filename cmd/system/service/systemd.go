@@ -9,35 +9,36 @@ import (
 	"strings"
 )
 
-// Where things go on Linux.
+// The installation paths on Linux.
 const (
 	unitDir     = "/etc/systemd/system"
 	programDir  = "/usr/local/bin"
 	stateParent = "/var/lib/"
 )
 
-// step is one command, or one file to write.
+// step is one step of a linuxPlan: a command to run, or a file to write.
 type step struct {
-	why     string
+	purpose string // describes the step in the script and in errors
 	command []string
 	file    string
-	text    string
+	text    string // the content of file
 }
 
-// linuxPlan is a list of steps.
+// linuxPlan is the Plan for systemd.
 type linuxPlan struct {
-	steps []step
-	after string // what to know once they are done
-	// offline: no systemd has to run, as where a package is installed into an image.
+	steps       []step
+	closingNote string // a note for the operator, at the end of the script
+	// offline is set if the plan works without a running systemd, as when a package is installed
+	// into an image.
 	offline bool
 }
 
-// String implements Plan: a script that does the same.
+// String implements Plan. It returns an equivalent shell script.
 func (p *linuxPlan) String() string {
 	var b strings.Builder
 	b.WriteString("#!/bin/sh\nset -e\n")
 	for _, s := range p.steps {
-		fmt.Fprintf(&b, "\n# %s\n", s.why)
+		fmt.Fprintf(&b, "\n# %s\n", s.purpose)
 		if s.file != "" {
 			fmt.Fprintf(&b, "cat > %s <<'END'\n%sEND\n", shellQuoted(s.file), s.text)
 			continue
@@ -48,7 +49,7 @@ func (p *linuxPlan) String() string {
 		}
 		b.WriteString(strings.Join(quoted, " ") + "\n")
 	}
-	for line := range strings.Lines(p.after) {
+	for line := range strings.Lines(p.closingNote) {
 		b.WriteString("# " + line)
 	}
 	return b.String()
@@ -64,45 +65,48 @@ func shellQuoted(w string) string {
 	return "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
 }
 
-// linuxInstall returns the steps of an installation; accountKnown: the user exists already.
-func linuxInstall(s Spec, accountKnown bool) (*linuxPlan, error) {
-	if err := s.fitForSystemd(); err != nil {
+// linuxInstall returns the installation plan for a machine without the package.
+func linuxInstall(s Spec, accountExists bool) (*linuxPlan, error) {
+	if err := s.checkForSystemd(); err != nil {
 		return nil, err
 	}
+
 	s.Account = cmp.Or(s.Account, DefaultName)
-	p := &linuxPlan{after: "Installed, and started with the machine. Start it now: scomconnector service start" + NameFlag(s.Name) + "\n"}
-	if installed := s.programPlace(); installed != s.Program {
-		p.do("the program; a running node uses its old copy until it is restarted", "install", "-m", "0755", s.Program, installed)
+	p := &linuxPlan{closingNote: "Installed, and started with the machine. Start it now: scomconnector service start" + NameFlag(s.Name) + "\n"}
+	if installed := s.installedProgramPath(); installed != s.Program {
+		p.addCommand("the program; a running node uses its old copy until it is restarted", "install", "-m", "0755", s.Program, installed)
 		s.Program = installed
 	}
-	p.prepare(s, accountKnown)
-	p.steps = append(p.steps, step{why: "the unit", file: path.Join(unitDir, s.Name+".service"), text: unitText(s)})
-	p.do("reload systemd", "systemctl", "daemon-reload")
-	p.do("start it with the machine", "systemctl", "enable", s.Name)
+	p.addAccountAndFolders(s, accountExists)
+	p.steps = append(p.steps, step{purpose: "the unit", file: path.Join(unitDir, s.Name+".service"), text: unitText(s)})
+	p.addCommand("reload systemd", "systemctl", "daemon-reload")
+	p.addCommand("start it with the machine", "systemctl", "enable", s.Name)
 	return p, nil
 }
 
-func (p *linuxPlan) do(why string, command ...string) {
-	p.steps = append(p.steps, step{why: why, command: command})
+func (p *linuxPlan) addCommand(purpose string, command ...string) {
+	p.steps = append(p.steps, step{purpose: purpose, command: command})
 }
 
-// prepare makes the account, and the folders with their owners.
-func (p *linuxPlan) prepare(s Spec, accountKnown bool) {
-	if !accountKnown {
-		p.do("a dedicated account that cannot log on", "useradd", "--system", "--user-group", "--no-create-home",
+// addAccountAndFolders adds the steps that create the account and the folders, and set the folders'
+// owner.
+func (p *linuxPlan) addAccountAndFolders(s Spec, accountExists bool) {
+	if !accountExists {
+		p.addCommand("a dedicated account that cannot log on", "useradd", "--system", "--user-group", "--no-create-home",
 			"--home-dir", s.DataDir, "--shell", "/usr/sbin/nologin", s.Account)
 	}
 	owner := s.Account + ":"
-	for _, dir := range s.written() {
-		p.do("the folders that it writes to", "install", "-d", "-m", "0700", "-o", s.Account, dir)
+	for _, dir := range s.writableFolders() {
+		p.addCommand("the folders that it writes to", "install", "-d", "-m", "0700", "-o", s.Account, dir)
 	}
-	p.do("its settings and secrets, which no other account can read", "chown", "-R", owner, s.Home)
-	if !within(s.DataDir, s.Home) {
-		p.do("its data, if there are any already", "chown", "-R", owner, s.DataDir)
+	p.addCommand("its settings and secrets, which no other account can read", "chown", "-R", owner, s.Home)
+	if !isWithin(s.DataDir, s.Home) {
+		p.addCommand("its data, if there are any already", "chown", "-R", owner, s.DataDir)
 	}
 }
 
-// NameFlag is how a command line names a service; with a blank in front.
+// NameFlag returns the flag that selects the named service on a command line, with a leading blank.
+// It returns "" for the default service.
 func NameFlag(name string) string {
 	switch name {
 	case DefaultName:
@@ -114,43 +118,48 @@ func NameFlag(name string) string {
 }
 
 func linuxUninstall(name string) (*linuxPlan, error) {
-	if err := validName(name); err != nil {
+	if err := checkServiceName(name); err != nil {
 		return nil, err
 	}
 	return &linuxPlan{steps: []step{
-		{why: "stop it, and no longer start it with the machine", command: []string{"systemctl", "disable", "--now", name}},
-		{why: "the unit", command: []string{"rm", "-f", path.Join(unitDir, name+".service")}},
-		{why: "reload systemd", command: []string{"systemctl", "daemon-reload"}},
-	}, after: "Removed. Settings, data, the program and the account are left as they are.\n"}, nil
+		{purpose: "stop it, and no longer start it with the machine", command: []string{"systemctl", "disable", "--now", name}},
+		{purpose: "the unit", command: []string{"rm", "-f", path.Join(unitDir, name+".service")}},
+		{purpose: "reload systemd", command: []string{"systemctl", "daemon-reload"}},
+	}, closingNote: "Removed. Settings, data, the program and the account are left as they are.\n"}, nil
 }
 
-// systemFolders are shared with others: they are never given to the service's account.
+// systemFolders lists the folders that other programs share, and that must not be given to the
+// service's account.
 var systemFolders = []string{"/", "/bin", "/boot", "/dev", "/etc", "/home", "/lib", "/media", "/mnt", "/opt", "/root", "/run", "/sbin", "/srv",
 	"/tmp", "/usr", "/usr/local", "/usr/local/bin", "/usr/local/etc", "/var", "/var/lib", "/var/log", "/var/tmp", "/etc/systemd"}
 
-// hidden are the folders that the service does not see, because of the unit's hardening.
-var hidden = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"}
+// hiddenFolders lists the folders that the unit's hardening hides from the service.
+var hiddenFolders = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"}
 
-func (s *Spec) fitForSystemd() error {
-	if err := validName(s.Name); err != nil {
+// checkForSystemd rejects a name or a path that cannot work in a hardened systemd unit.
+func (s *Spec) checkForSystemd() error {
+	if err := checkServiceName(s.Name); err != nil {
 		return err
 	}
-	for _, dir := range append([]string{s.Home}, s.written()...) {
+
+	for _, dir := range append([]string{s.Home}, s.writableFolders()...) {
 		if slices.Contains(systemFolders, path.Clean(dir)) {
-			return misplaced(dir + " is shared with others: settings, DataDir and log each need a folder that is the service's own, such as /etc/scomconnector")
+			return locationError(dir + " is shared with others: settings, DataDir and log each need a folder that is the service's own, such as /etc/scomconnector")
 		}
 	}
-	for _, file := range slices.Concat([]string{s.NodeFile, s.ConfigFile}, s.written(), s.Shared, s.Readable) {
-		for _, h := range hidden {
-			if within(file, h) {
-				return misplaced(fmt.Sprintf("%s: a service does not see what is in %s: put the node's folder elsewhere, such as /etc/scomconnector", file, h))
+
+	for _, file := range slices.Concat([]string{s.NodeFile, s.ConfigFile}, s.writableFolders(), s.Shared, s.Readable) {
+		for _, h := range hiddenFolders {
+			if isWithin(file, h) {
+				return locationError(fmt.Sprintf("%s: a service does not see what is in %s: put the node's folder elsewhere, such as /etc/scomconnector", file, h))
 			}
 		}
 		if strings.ContainsAny(file, "\n\r\"\\") {
-			return misplaced(fmt.Sprintf("%q cannot be part of a unit: rename it", file))
+			return locationError(fmt.Sprintf("%q cannot be part of a unit: rename it", file))
 		}
 	}
-	for _, dir := range s.written() {
+
+	for _, dir := range s.writableFolders() {
 		if err := s.checkExclusive(dir); err != nil {
 			return err
 		}
@@ -158,47 +167,50 @@ func (s *Spec) fitForSystemd() error {
 	return nil
 }
 
-// programPlace is where the service's program is: where it is now, if that is a folder for programs.
-func (s *Spec) programPlace() string {
+// installedProgramPath returns where the service's program will be. A program below /usr or /opt
+// stays where it is.
+func (s *Spec) installedProgramPath() string {
 	for _, dir := range []string{"/usr", "/opt"} {
-		if within(s.Program, dir) {
+		if isWithin(s.Program, dir) {
 			return s.Program
 		}
 	}
 	return path.Join(programDir, "scomconnector")
 }
 
-// within reports whether a path is dir or lies below it.
-func within(file, dir string) bool {
+// isWithin reports whether a path is dir or lies below it.
+func isWithin(file, dir string) bool {
 	file = path.Clean(file)
 	dir = path.Clean(dir)
 	return file == dir || strings.HasPrefix(file, strings.TrimSuffix(dir, "/")+"/")
 }
 
-// written are the folders that the node writes to, each once.
-func (s *Spec) written() []string {
+// writableFolders returns the private folders that the node writes to, leaving out any that lies
+// within an earlier one.
+func (s *Spec) writableFolders() []string {
 	all := []string{path.Clean(s.DataDir)}
 	for _, dir := range s.Writable {
 		dir = path.Clean(dir)
-		if !slices.ContainsFunc(all, func(a string) bool { return within(dir, a) }) {
+		if !slices.ContainsFunc(all, func(a string) bool { return isWithin(dir, a) }) {
 			all = append(all, dir)
 		}
 	}
 	return all
 }
 
-// unitText is the text of the systemd unit.
+// unitText returns the text of the systemd unit.
 func unitText(s Spec) string {
 	conditions := ""
 	if s.Program == PackagedProgram && s.Name != DefaultName {
-		// The unit outlasts the package's removal, and would otherwise be restarted for ever.
+		// The unit outlives the package's removal, and would otherwise be restarted forever.
 		conditions = "AssertFileIsExecutable=" + PackagedProgram + "\n"
 	}
-	return s.unit(written+".", conditions, "")
+	return s.renderUnit(generatedHeader+".", conditions, "")
 }
 
-// unit is the text of a unit that begins with the comment. conditions are more lines for [Unit], and prepare those for [Service].
-func (s *Spec) unit(comment, conditions, prepare string) string {
+// renderUnit returns the text of a unit that begins with comment. conditions holds extra lines for
+// [Unit], and preStart extra lines for [Service].
+func (s *Spec) renderUnit(comment, conditions, preStart string) string {
 	about := cmp.Or(s.Description, "scomconnector: forwards alerts from Microsoft SCOM to their destinations")
 	var b strings.Builder
 	fmt.Fprintf(&b, `%s
@@ -223,23 +235,24 @@ WatchdogSec=60
 LimitNOFILE=65536
 UMask=0077
 
-`, comment, about, conditions, s.execStart(), s.execReload(), prepare, s.Account, int(StartTimeout.Seconds()), int(StopTimeout.Seconds()))
-	s.folders(&b)
-	s.capabilities(&b)
-	noCompiler := "MemoryDenyWriteExecute=yes\n"
+`, comment, about, conditions, s.execStart(), s.execReload(), preStart, s.Account, int(StartTimeout.Seconds()), int(StopTimeout.Seconds()))
+	s.writeFolderLines(&b)
+	s.writeCapabilityLines(&b)
+	denyJIT := "MemoryDenyWriteExecute=yes\n"
 	if s.NeedsJIT {
-		noCompiler = ""
+		denyJIT = ""
 	}
-	fmt.Fprintf(&b, hardening, noCompiler)
+	fmt.Fprintf(&b, hardening, denyJIT)
 	return b.String()
 }
 
-// execStart is the command line as a unit has it.
+// execStart returns the value of ExecStart.
 func (s *Spec) execStart() string {
 	return unitCommand(s.Program) + " " + unitCommand(s.arguments()...)
 }
 
-// execReload is the line for systemctl reload; a gateway has none. Unlike a signal, the command waits for the result and fails with it.
+// execReload returns the ExecReload line, or "" for a gateway. Unlike a signal, the command waits
+// for the result of the reload, and fails if the reload fails.
 func (s *Spec) execReload() string {
 	if s.NodeFile == "" {
 		return ""
@@ -247,7 +260,8 @@ func (s *Spec) execReload() string {
 	return "ExecReload=" + unitCommand(s.Program, "config", "reload", "--node", s.NodeFile) + "\n"
 }
 
-// unitCommand quotes the words of a command line. Only there does a dollar sign mean something.
+// unitCommand quotes the words of a unit's command line. It also escapes dollar signs, which are
+// special only there.
 func unitCommand(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, w := range words {
@@ -256,28 +270,33 @@ func unitCommand(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// folders are what it may write to, everything else is read-only.
-func (s *Spec) folders(b *strings.Builder) {
+// writeFolderLines writes the unit lines that name the writable folders. Everything else is
+// read-only for the service.
+func (s *Spec) writeFolderLines(b *strings.Builder) {
 	b.WriteString("# Everything else is read-only for it.\n")
-	for _, dir := range s.written() {
+	for _, dir := range s.writableFolders() {
 		if rest, ok := strings.CutPrefix(dir, stateParent); ok {
 			fmt.Fprintf(b, "StateDirectory=%s\nStateDirectoryMode=0700\n", unitQuoted(rest))
 			continue
 		}
-		fmt.Fprintf(b, "ReadWritePaths=-%s\n", unitQuoted(dir)) // of one that is gone the node says what to do; systemd would only say NAMESPACE
+		// The "-" lets the node itself report a missing folder. systemd would only report
+		// NAMESPACE.
+		fmt.Fprintf(b, "ReadWritePaths=-%s\n", unitQuoted(dir))
 	}
 	for _, dir := range s.Shared {
-		// systemd binds each path at the start: a broken share would prevent the start, and stay in use after it was mounted again.
-		// So the top folder is named instead, unless the settings would become writable.
-		if top, _, _ := strings.Cut(strings.TrimPrefix(dir, "/"), "/"); !within(s.Home, "/"+top) {
+		// systemd bind-mounts each path at the start, so a broken share would prevent the start,
+		// and would stay in use after it was mounted again. Name the top folder instead, unless
+		// that would make the settings writable.
+		if top, _, _ := strings.Cut(strings.TrimPrefix(dir, "/"), "/"); !isWithin(s.Home, "/"+top) {
 			dir = "/" + top
 		}
-		fmt.Fprintf(b, "ReadWritePaths=-%s\n", unitQuoted(dir)) // it may be away when the machine starts
+		fmt.Fprintf(b, "ReadWritePaths=-%s\n", unitQuoted(dir)) // the share may be unavailable at boot
 	}
 }
 
-// capabilities: none, unless a port below 1024 asks for one.
-func (s *Spec) capabilities(b *strings.Builder) {
+// writeCapabilityLines writes the unit's capabilities. There are none, unless a port below 1024
+// needs one.
+func (s *Spec) writeCapabilityLines(b *strings.Builder) {
 	for _, port := range s.Ports {
 		if n, err := strconv.Atoi(port); err == nil && n > 0 && n < 1024 {
 			b.WriteString("CapabilityBoundingSet=CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n")
@@ -287,8 +306,9 @@ func (s *Spec) capabilities(b *strings.Builder) {
 	b.WriteString("CapabilityBoundingSet=\nAmbientCapabilities=\n")
 }
 
-// lastWords are the error and its advice at the end of what a node has written to the journal; empty: there is none.
-func lastWords(journal string) string {
+// lastErrorIn returns the last error, with its advice, from a node's journal output, or "" if there
+// is none.
+func lastErrorIn(journal string) string {
 	const begin = "error: "
 	at := strings.LastIndex("\n"+journal, "\n"+begin)
 	if at < 0 {
@@ -301,6 +321,14 @@ func lastWords(journal string) string {
 func unitQuoted(w string) string {
 	w = strings.ReplaceAll(w, "%", "%%")
 	if strings.ContainsAny(w, " \t;'") {
+		// hardening restricts the service to opening sockets and writing to its own folders.
+		//   - AF_NETLINK lets it find the machine's own addresses.
+		//   - InaccessiblePaths covers the shared in-memory folders that ProtectSystem leaves
+		//     writable.
+		//   - @privileged is not removed, because a rotated log file is given the owner of the
+		//     previous file.
+		//
+		// systemd before 247, as in Red Hat 8 and Ubuntu 20.04, ignores some of these keys.
 		return `"` + w + `"`
 	}
 	return w

@@ -184,7 +184,7 @@ func TestWhatANodeSaidLastIsItsErrorWithTheCure(t *testing.T) {
 		"error: a\nhint: of a\nthe log is in /x\nerror: b:\nc\n":                 "error: b:\nc",
 		"an error: in the middle": "",
 	} {
-		if got := lastWords(journal); got != want {
+		if got := lastErrorIn(journal); got != want {
 			t.Errorf("%q: got %q, want %q", journal, got, want)
 		}
 	}

@@ -13,12 +13,12 @@ import (
 // A machine may run several connectors, one for each management group. A connector's name selects its service and its folder. The
 // first connector needs no name.
 
-var connectorName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
+var connectorNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
 
-// CheckConnectorName refuses a name that cannot be part of a service's and a folder's name. Capitals are refused because Windows
-// would take two such names for one.
+// CheckConnectorName rejects a name that cannot be part of the name of a service and of a folder.
+// Capitals are rejected because Windows ignores letter case in both.
 func CheckConnectorName(connector string) error {
-	if !connectorName.MatchString(connector) {
+	if !connectorNamePattern.MatchString(connector) {
 		return fmt.Errorf("%q cannot name a connector: use up to 32 small letters, digits and hyphens, such as emea", connector)
 	}
 	if NameOf(connector) == GatewayName {
@@ -27,7 +27,7 @@ func CheckConnectorName(connector string) error {
 	return nil
 }
 
-// NameOf is the name of a connector's service, and of its folder.
+// NameOf returns the name of a connector's service, which is also the name of its folder.
 func NameOf(connector string) string {
 	if connector == "" {
 		return DefaultName
@@ -35,7 +35,7 @@ func NameOf(connector string) string {
 	return DefaultName + "-" + connector
 }
 
-// HomeOf is the folder of a connector's node.json on this machine.
+// HomeOf returns the folder of a connector's node.json on this machine.
 func HomeOf(connector string) string {
 	if runtime.GOOS == "windows" {
 		return os.Getenv("ProgramData") + `\` + NameOf(connector)
@@ -43,7 +43,8 @@ func HomeOf(connector string) string {
 	return path.Join("/etc", NameOf(connector))
 }
 
-// ConnectorIn is the name of the connector that has this folder; empty for the usual one, and for any other folder.
+// ConnectorIn returns the name of the connector that a folder is named after. It returns "" for the
+// default connector's folder, and for any other folder.
 func ConnectorIn(dir string) string {
 	connector, named := strings.CutPrefix(strings.ToLower(filepath.Base(dir)), DefaultName+"-")
 	if !named || CheckConnectorName(connector) != nil {
