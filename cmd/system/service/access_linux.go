@@ -88,7 +88,9 @@ func (u unitKeys) checkAccess(path string) *Denial {
 		if strings.HasSuffix(dir, "/tmp") {
 			key = "PrivateTmp"
 		}
-		if u.lastValue(key) == "yes" && (isWithin(path, dir) || isWithin(target, dir)) && u["BindPaths"] == nil && u["BindReadOnlyPaths"] == nil {
+		isInDir := isWithin(path, dir) || isWithin(target, dir)
+		hasBindMounts := u["BindPaths"] != nil || u["BindReadOnlyPaths"] != nil
+		if u.lastValue(key) == "yes" && isInDir && !hasBindMounts {
 			return &Denial{Account: account.Username, Remedy: "a service does not see what is in " + dir + ": move it to the folder of node.json"}
 		}
 	}

@@ -18,7 +18,9 @@ var nodeFilePrefixes = []string{"raft", "archive", "record", "log", "crash.log",
 func (s *Spec) checkExclusive(dir string) error {
 	inside := func(file, dir string) bool { return isWithin(filepath.ToSlash(file), filepath.ToSlash(dir)) }
 	// Mode 0700 comes from an earlier installation, and means that nobody else uses the folder.
-	if info, err := os.Stat(dir); err == nil && info.Mode().Perm() == 0o700 || inside(dir, s.Home) {
+	info, err := os.Stat(dir)
+	isPrivate := err == nil && info.Mode().Perm() == 0o700
+	if isPrivate || inside(dir, s.Home) {
 		return nil
 	}
 

@@ -45,7 +45,8 @@ func takeOwnership(root string, sids ...string) error {
 			if isLink {
 				owners = admins
 			}
-			if err := checkFileOwner(path, owners); err != nil || !change || isLink && path != root {
+			isInnerLink := isLink && path != root
+			if err := checkFileOwner(path, owners); err != nil || !change || isInnerLink {
 				return ignoreNotExist(err)
 			}
 			return ignoreNotExist(setAccess(path, sids))

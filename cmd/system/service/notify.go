@@ -27,7 +27,8 @@ func newNotifier(getenv func(string) string, pid int) (n *notifier, ok bool) {
 	n = &notifier{socket: socket}
 	usec, err := strconv.ParseInt(getenv("WATCHDOG_USEC"), 10, 64)
 	owner := getenv("WATCHDOG_PID")
-	if err == nil && usec > 0 && (owner == "" || owner == strconv.Itoa(pid)) {
+	isForThisProcess := owner == "" || owner == strconv.Itoa(pid)
+	if err == nil && usec > 0 && isForThisProcess {
 		n.beatInterval = time.Duration(usec) * time.Microsecond / 4
 	}
 	return n, true

@@ -250,7 +250,8 @@ func setManualStart(s *mgr.Service, manual bool) error {
 	if err != nil {
 		return fmt.Errorf("query when %s starts: %w", s.Name, err)
 	}
-	if config.StartType == mgr.StartDisabled || manual && config.StartType == mgr.StartManual {
+	isAlreadyManual := manual && config.StartType == mgr.StartManual
+	if config.StartType == mgr.StartDisabled || isAlreadyManual {
 		return nil // keep the operator's choice
 	}
 

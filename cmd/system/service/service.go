@@ -107,11 +107,18 @@ func checkServiceName(name string) error {
 		return fmt.Errorf("%q is %w: use 1 to 80 letters, digits, hyphens and underscores", name, ErrInvalidName)
 	}
 	for _, r := range name {
-		if (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '_' {
+		if !isASCIIAlphanumeric(r) && r != '-' && r != '_' {
 			return fmt.Errorf("%q is %w: use only letters, digits, hyphens and underscores", name, ErrInvalidName)
 		}
 	}
 	return nil
+}
+
+func isASCIIAlphanumeric(r rune) bool {
+	isLower := 'a' <= r && r <= 'z'
+	isUpper := 'A' <= r && r <= 'Z'
+	isDigit := '0' <= r && r <= '9'
+	return isLower || isUpper || isDigit
 }
 
 // Starter describes who started this process: a service manager or a person.

@@ -57,7 +57,7 @@ func (p *linuxPlan) String() string {
 
 func shellQuoted(w string) string {
 	plain := strings.IndexFunc(w, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_./:=@%+,", r)
+		return !isASCIIAlphanumeric(r) && !strings.ContainsRune("-_./:=@%+,", r)
 	}) < 0
 	if plain && w != "" {
 		return w
