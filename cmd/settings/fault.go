@@ -21,7 +21,7 @@ type Fault struct {
 	lacksSecretKey bool   // the secret is sealed, and this node cannot decrypt it
 }
 
-// InUseName is the File of a fault in the cluster's copy of the settings, which is not a file.
+// InUseName stands in for the file name in faults about the replicated settings.
 const InUseName = "settings in use"
 
 // String formats the fault as `file:line: key: message (accepted: range)`.

@@ -125,7 +125,7 @@ func (p *windowsPlan) finishInstall(report func(string)) error {
 	for _, line := range p.manualSteps() {
 		report(line)
 	}
-	return p.checkProgram(report) // last, since the program may be in one of the folders
+	return p.checkProgram(report) // checked last, because the program may be in a restricted folder
 }
 
 // checkProgram fails if the service cannot read its program, as in a user's Downloads folder.

@@ -317,26 +317,21 @@ func lastErrorIn(journal string) string {
 	return strings.TrimSpace(journal[at:])
 }
 
-// unitQuoted quotes blanks and escapes percent signs.
+// unitQuoted escapes percent signs, and quotes a word that systemd would otherwise split.
 func unitQuoted(w string) string {
 	w = strings.ReplaceAll(w, "%", "%%")
 	if strings.ContainsAny(w, " \t;'") {
-		// hardening restricts the service to opening sockets and writing to its own folders.
-		//   - AF_NETLINK lets it find the machine's own addresses.
-		//   - InaccessiblePaths covers the shared in-memory folders that ProtectSystem leaves
-		//     writable.
-		//   - @privileged is not removed, because a rotated log file is given the owner of the
-		//     previous file.
-		//
-		// systemd before 247, as in Red Hat 8 and Ubuntu 20.04, ignores some of these keys.
 		return `"` + w + `"`
 	}
 	return w
 }
 
-// hardening is what a program needs that opens sockets and writes to its own folders, and nothing more. AF_NETLINK tells it the
-// machine's own addresses. ProtectSystem leaves some folders in memory writable, which all share. @privileged is not taken away: a
-// rotated log file is given the owner of the one before. systemd before 247, as in Red Hat 8 and Ubuntu 20.04, ignores some of these keys.
+// hardening restricts the service to opening sockets and writing to its own folders.
+//   - AF_NETLINK lets it find the machine's own addresses.
+//   - InaccessiblePaths covers the shared in-memory folders that ProtectSystem leaves writable.
+//   - @privileged is not removed, because a rotated log file gets the owner of the previous file.
+//
+// systemd before 247, as in Red Hat 8 and Ubuntu 20.04, ignores some of these keys.
 const hardening = `NoNewPrivileges=yes
 ProtectSystem=strict
 InaccessiblePaths=-/dev/shm -/dev/mqueue -/run/lock
