@@ -17,7 +17,7 @@ var agentCertCommand = command{
 	about: `An agent in a domain that SCOM does not trust needs a certificate. You make the request on the agent's machine, where
 the private key stays. sign then writes an installer: a script that installs the certificate and the CA certificate, and
 restarts the agent. No network connection is needed.`,
-	subs: []command{
+	subcommands: []command{
 		{
 			name: "ca", about: "creates a CA for agents in --out, once. Keep the folder safe, and away from the share with the requests",
 			flags: func(fs *flag.FlagSet) action {
@@ -74,7 +74,7 @@ func agentCAFlag(fs *flag.FlagSet) *string {
 func openAgentCA(dir string) (*agentcert.Authority, error) {
 	a, err := agentcert.Open(dir)
 	if err != nil {
-		return nil, hinted{
+		return nil, hintedError{
 			err:  err,
 			hint: "--ca names the folder that `scomconnector agentcert ca` made; the cluster's own CA cannot be used for agents",
 		}

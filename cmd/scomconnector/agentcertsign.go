@@ -59,7 +59,7 @@ func agentSign(t terminal, s *signing, ca, names, watch string) error {
 			return err
 		}
 	}
-	if !*s.json && t.attended() {
+	if !*s.json && t.canPrompt() {
 		s.answers = bufio.NewReader(t.in)
 	}
 	found, passed, err := s.ScanRequests(s.in, time.Now())
@@ -103,13 +103,13 @@ func (s *signing) signAll(t terminal, found []agentcert.FoundRequest) error {
 		}
 	}
 	if waiting > 0 && s.answers == nil {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("%d of %d requests need confirmation", waiting, len(found)),
 			hint: "run this on a terminal, or name the expected machines with --names FILE",
 		}
 	}
 	if unusable > 0 {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("%d of %d requests are unusable", unusable, len(found)),
 			hint: "correct each of these files, or move it out of the folder",
 		}

@@ -32,7 +32,7 @@ var agentsCommand = command{
 	about: `Spreads SCOM's Windows agents evenly over its management servers, moving as few as possible. Nothing is changed without
 --apply. It needs an account in SCOM's role Administrators, and SCOM's console on this Windows machine (--scom) or an
 SDK gateway (--url).`,
-	subs: []command{
+	subcommands: []command{
 		{
 			name: "list", about: "shows each agent with its servers and its health",
 			flags: func(fs *flag.FlagSet) action {
@@ -47,7 +47,7 @@ SDK gateway (--url).`,
 				"a batch follows every minute",
 			flags: func(fs *flag.FlagSet) action {
 				a := agentsAccess(fs)
-				var exclude list
+				var exclude listFlag
 				var sites, apart groups
 				fs.Var(&exclude, "exclude", "`SERVER` a server that gets no agents; may be repeated")
 				fs.Var(&sites, "site",
@@ -83,7 +83,7 @@ type groups [][]string
 
 func (g *groups) String() string { return fmt.Sprint([][]string(*g)) }
 func (g *groups) Set(s string) error {
-	var one list
+	var one listFlag
 	if err := one.Set(s); err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (a *access) open(t terminal) (*agents.Client, func() error, error) {
 	to := agents.ClientConfig{URL: a.url, User: a.user}
 	if a.passwordFile != "" {
 		var err error
-		to.Password, err = hiddenInput(t, a.passwordFile, "Password of "+a.user)
+		to.Password, err = readSecretOnce(t, a.passwordFile, "Password of "+a.user)
 		if err != nil {
 			return nil, end, fmt.Errorf("--password-file: %w", err)
 		}
@@ -149,7 +149,7 @@ func (a *access) open(t terminal) (*agents.Client, func() error, error) {
 		local := sdk.NewLocal(sdk.Config{Log: hclog.NewNullLogger()})
 		to.URL, to.Transport, end = "http://scom", agents.LocalTransport(local.Dial, a.scom), local.Close
 	} else {
-		config, err := (&node{ca: a.ca}).tls()
+		config, err := (&nodeClient{ca: a.ca}).tlsConfig()
 		if err != nil {
 			return nil, end, err
 		}
@@ -183,14 +183,14 @@ func agentsHint(err error) error {
 	refused, is := errors.AsType[*agents.RejectedError](err)
 	switch {
 	case is && refused.Status == http.StatusForbidden:
-		return hinted{err: err, hint: "the account needs SCOM's role Administrators, and the password must be correct"}
+		return hintedError{err: err, hint: "the account needs SCOM's role Administrators, and the password must be correct"}
 	case is && refused.Status == http.StatusNotFound:
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "--url must name an SDK gateway of this release; a SCOM web console cannot manage agents",
 		}
 	case is:
-		return hinted{err: err, hint: "`scomconnector gateway --help` says what the SDK gateway needs"}
+		return hintedError{err: err, hint: "`scomconnector gateway --help` says what the SDK gateway needs"}
 	}
 	return err
 }
@@ -287,7 +287,7 @@ func (a *access) undo(t terminal, run applying, file string) error {
 	}
 	var done []agents.Move
 	if err := json.Unmarshal(text, &done); err != nil {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("%s: %w", file, err),
 			hint: "name a file that `scomconnector agents balance --apply` has written",
 		}
@@ -323,8 +323,8 @@ func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *
 		fmt.Fprintln(t.out, "Nothing was changed. Add --apply to move the agents.")
 		return nil
 	}
-	confirm := node{yes: *run.yes, json: *a.json}
-	if err := confirm.agreed(t, fmt.Sprintf("Change the servers of %d agents?", len(p.Moves))); err != nil {
+	confirm := nodeClient{yes: *run.yes, json: *a.json}
+	if err := confirm.confirm(t, fmt.Sprintf("Change the servers of %d agents?", len(p.Moves))); err != nil {
 		return err
 	}
 	if undoFile != "" {

@@ -8,9 +8,10 @@ import (
 	"scomconnector/cmd/system/logging"
 )
 
-// audit has the node log what a command has done with its files. The work is done, so a failure is only a warning.
-func audit(t terminal, own *settings.Node, what string) {
-	if err := (logging.AuditEntry{Who: person(), What: what, At: time.Now()}).Spool(own.DataDir); err != nil {
+// spoolAuditEntry leaves an entry for the node's audit log about a command that worked on the
+// node's files. The work is already done, so a failure is only a warning.
+func spoolAuditEntry(t terminal, local *settings.Node, description string) {
+	if err := (logging.AuditEntry{Who: operatorName(), What: description, At: time.Now()}).Spool(local.DataDir); err != nil {
 		fmt.Fprintf(t.err, "warning: this command is not in the node's audit log: %v\n", err)
 	}
 }

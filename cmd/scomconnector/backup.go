@@ -42,11 +42,11 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 	const hint = "run it with sudo, on Windows in an administrator's terminal; --node names another node.json"
 	node, faults := settings.LoadNode(nodeFile)
 	if err := faults.Err(); err != nil {
-		return hinted{err: err, hint: hint}
+		return hintedError{err: err, hint: hint}
 	}
 	f, lacks, err := collectBackup(node)
 	if err != nil {
-		return hinted{err: err, hint: hint}
+		return hintedError{err: err, hint: hint}
 	}
 	result := backedUp{Node: f.NodeID, Path: path, Missing: lacks}
 	passphrase := joinfile.NewPassphrase()
@@ -56,12 +56,12 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 		return err
 	}
 	if err := f.Write(path, passphrase); errors.Is(err, pki.ErrExists) {
-		return hinted{err: err, hint: "a backup is not overwritten: name another file"}
+		return hintedError{err: err, hint: "a backup is not overwritten: name another file"}
 	} else if err != nil {
 		return err
 	}
-	audit(t, node, "backup: keys, tokens and settings written to "+path)
-	return conclude(t, asJSON, result, true, func() {
+	spoolAuditEntry(t, node, "backup: keys, tokens and settings written to "+path)
+	return printOutcome(t, asJSON, result, true, func() {
 		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: %s\n", path, f.NodeID,
 			commandsFor(node.Path, hasService(node, f.Name)).JoinCommand(path, node.Dir))
 		if result.Passphrase != "" {
@@ -95,13 +95,13 @@ func collectBackup(node *settings.Node) (f *joinfile.File, lacks []string, err e
 const minPassphrase = 12
 
 func chosenPassphrase(t terminal, file string) (string, error) {
-	passphrase, err := secretInput{file: file, prompt: "Passphrase", twice: true}.read(t)
+	passphrase, err := secretInput{file: file, prompt: "Passphrase", typeTwice: true}.read(t)
 	if err != nil {
 		return "", err
 	}
 	passphrase = joinfile.StripInvisible(passphrase)
 	if utf8.RuneCountInString(passphrase) < minPassphrase {
-		return "", hinted{
+		return "", hintedError{
 			err:  fmt.Errorf("the passphrase has fewer than %d characters", minPassphrase),
 			hint: "without --passphrase-file, one is generated",
 		}

@@ -20,7 +20,7 @@ var certCommand = command{
 	group: setUpGroup, name: "cert", short: "create, renew or show the cluster's certificates",
 	about: `Manages the certificates with which the nodes authenticate each other (ClusterTls in node.json). init creates the first
 ones. These commands renew them, and create them for a new node or for a node.json that you wrote by hand.`,
-	subs: []command{
+	subcommands: []command{
 		{
 			name: "ca", about: "creates a new CA in --out: " + pki.AuthorityCertFile + " for every node, and " + pki.AuthorityKeyFile + ", the CA's private key. " +
 				"Keep the folder safe, and not on a node",
@@ -90,18 +90,18 @@ func (ca clusterCA) open(t terminal) (*pki.Authority, error) {
 	if info, err := os.Stat(*ca.path); err != nil || info.IsDir() {
 		a, err := pki.ReadAuthority(*ca.path)
 		if err != nil {
-			return nil, hinted{err: err, hint: hint}
+			return nil, hintedError{err: err, hint: hint}
 		}
 		return a, nil
 	}
 	f, err := readJoinFile(t, *ca.path, *ca.passphraseFile)
 	switch {
 	case errors.Is(err, joinfile.ErrUnknownFormat):
-		return nil, hinted{err: err, hint: hint}
+		return nil, hintedError{err: err, hint: hint}
 	case err != nil:
 		return nil, err
 	case f.Kind != joinfile.KindCA:
-		return nil, hinted{err: fmt.Errorf("%s is a node's file, which never contains the CA's key", *ca.path), hint: hint}
+		return nil, hintedError{err: fmt.Errorf("%s is a node's file, which never contains the CA's key", *ca.path), hint: hint}
 	}
 	return pki.ParseAuthority(f.Files, *ca.path)
 }
@@ -118,19 +118,19 @@ func hinting(do action) action {
 func certHint(err error) error {
 	switch {
 	case errors.Is(err, pki.ErrExists):
-		return hinted{err: err, hint: "existing files are not overwritten: name another folder, or move the file away"}
+		return hintedError{err: err, hint: "existing files are not overwritten: name another folder, or move the file away"}
 	case errors.Is(err, pki.ErrNotTrusted):
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "is this the cluster's CA? To change to a new one, first append its cluster-ca.crt to that of every node",
 		}
 	case errors.Is(err, fs.ErrPermission) && runtime.GOOS == "windows": // which also reports an open file so
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "run it as an account that may read and write there, and close other programs that have the file open",
 		}
 	case errors.Is(err, fs.ErrPermission):
-		return hinted{err: err, hint: "run it as an account that may read and write there"}
+		return hintedError{err: err, hint: "run it as an account that may read and write there"}
 	}
 	return err
 }
@@ -198,10 +198,10 @@ func certRenew(t terminal, ca clusterCA, file string) error {
 	}
 	node, faults := settings.LoadNode(file)
 	if err := faults.Err(); err != nil {
-		return hinted{err: fmt.Errorf("the settings are not usable:\n%w", err), hint: "scomconnector check --node " + file}
+		return hintedError{err: fmt.Errorf("the settings are not usable:\n%w", err), hint: "scomconnector check --node " + file}
 	}
 	if node.ClusterTls.CertFile == "" {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("%s names no ClusterTls.CertFile: there is nothing to renew", file),
 			hint: "scomconnector cert issue makes the first one",
 		}
@@ -241,7 +241,7 @@ func certShow(t terminal, file, nodeFile string, asJSON bool) error {
 	if file == "" {
 		node, faults := settings.LoadNode(nodeFile)
 		if err := faults.Err(); err != nil {
-			return hinted{
+			return hintedError{
 				err:  fmt.Errorf("node.json does not say which certificates this node has:\n%w", err),
 				hint: "cert show FILE shows those in a file",
 			}

@@ -24,13 +24,13 @@ example: scomconnector check --node /etc/scomconnector/node.json`,
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) error {
 			report := settings.Check(cmp.Or(f.node, defaultNodeFile()), f.cluster)
-			return conclude(t, *asJSON, checked(&report), report.OK(), func() { report.Print(t.out) })
+			return printOutcome(t, *asJSON, checkReportJSON(&report), report.OK(), func() { report.Print(t.out) })
 		}
 	},
 }
 
-// checked is the report for --json.
-func checked(r *settings.Report) any {
+// checkReportJSON returns the report in the form that --json prints.
+func checkReportJSON(r *settings.Report) any {
 	out := struct {
 		Tested   string   `json:"tested"`
 		OK       bool     `json:"ok"`

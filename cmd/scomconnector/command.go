@@ -12,61 +12,67 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// group is a heading of help all.
-type group string
+// helpGroup is a heading in the output of "help all".
+type helpGroup string
 
 const (
-	runGroup     group = "Run"
-	setUpGroup   group = "Set up"
-	operateGroup group = "Operate"
-	deliverGroup group = "Fix deliveries"
-	agentsGroup  group = "For SCOM's administrators"
+	runGroup     helpGroup = "Run"
+	setUpGroup   helpGroup = "Set up"
+	operateGroup helpGroup = "Operate"
+	deliverGroup helpGroup = "Fix deliveries"
+	agentsGroup  helpGroup = "For SCOM's administrators"
 )
 
 // command is one command, or a subcommand such as "issue" of "cert".
 type command struct {
-	group group
+	group helpGroup
 	name  string
-	arg   string // the argument besides flags, such as "FILE"; "[FILE]" if it may be left out, "[TEXT...]" if it may have several words; empty if there is none
-	short string // for the list of all commands
-	about string // what --help says before the flags
-	notes string // and after them: examples and exit codes
-	subs  []command
-	// flags defines the command's flags and returns what to do once they
-	// are read. A flag's usage begins with the name of its value in
-	// backquotes, if it has one. nil: only the subcommands do something.
+	// arg names the positional argument, such as "FILE". It is "[FILE]" if the argument is
+	// optional, "[TEXT...]" if it may have several words, and empty if the command takes none.
+	arg         string
+	short       string // summary in the list of commands
+	about       string // text that --help prints before the flags
+	notes       string // text that --help prints after the flags: examples and exit codes
+	subcommands []command
+	// flags defines the command's flags, and returns the action to run after they are parsed. The
+	// usage of a flag that takes a value begins with the value's name in backquotes. flags is nil
+	// if only the subcommands have actions.
 	flags func(fs *flag.FlagSet) action
 }
 
-// action does a command's work. arg is the argument besides flags, empty if there is none.
+// action does a command's work. arg is the positional argument, or empty if there is none.
 type action func(t terminal, arg string) error
 
+// run parses args, and runs the command or the subcommand that they name.
 func (c *command) run(t terminal, args []string) error {
 	if len(args) > 0 {
-		for _, sub := range c.subs {
+		for _, sub := range c.subcommands {
 			if sub.name == args[0] {
 				sub.name = c.name + " " + sub.name
 				return sub.run(t, args[1:])
 			}
 		}
 	}
+
 	fs := flag.NewFlagSet(c.name, flag.ContinueOnError)
-	fs.SetOutput(io.Discard) // report prints
-	do := func(terminal, string) error { return c.noSub(args) }
-	if flags := c.bare(); flags != nil {
-		do = flags(fs)
+	fs.SetOutput(io.Discard) // reportError prints the errors
+	act := func(terminal, string) error { return c.subcommandError(args) }
+	if flags := c.defaultFlags(); flags != nil {
+		act = flags(fs)
 	} else if len(args) > 0 && args[0] != "--help" && args[0] != "-h" {
-		return c.noSub(args)
+		return c.subcommandError(args)
 	}
+
 	watchFlags(fs, t.err)
 	arg, err := c.parse(fs, args)
 	if err != nil {
 		return err
 	}
-	return do(t, arg)
+	return act(t, arg)
 }
 
-// parse reads the flags, which may be before and after the argument.
+// parse parses the flags, which may come before and after the positional argument, and returns that
+// argument.
 func (c *command) parse(fs *flag.FlagSet, args []string) (arg string, err error) {
 	err = fs.Parse(args)
 	if err == nil && fs.NArg() > 0 && c.arg != "" {
@@ -81,7 +87,7 @@ func (c *command) parse(fs *flag.FlagSet, args []string) (arg string, err error)
 	case errors.Is(err, flag.ErrHelp):
 		return "", err
 	case err != nil:
-		return "", usageError{plainFlagError(err)}
+		return "", usageError{rewordFlagError(err)}
 	case fs.NArg() > 0:
 		return "", c.unexpectedArgument(fs, args)
 	case arg == "" && c.arg != "" && c.arg[0] != '[':
@@ -90,7 +96,7 @@ func (c *command) parse(fs *flag.FlagSet, args []string) (arg string, err error)
 	return arg, nil
 }
 
-// unexpectedArgument returns the error for the first of args that fs has left over.
+// unexpectedArgument returns the error for the first argument that fs did not parse.
 func (c *command) unexpectedArgument(fs *flag.FlagSet, args []string) error {
 	if strings.HasPrefix(c.name, "secret ") { // the argument may be the secret
 		return usageError{errors.New("too many arguments: the secret is asked for, or read from standard input")}
@@ -98,17 +104,18 @@ func (c *command) unexpectedArgument(fs *flag.FlagSet, args []string) error {
 
 	word := fs.Arg(0)
 	flagName := lastFlagWithValue(fs, args[:len(args)-fs.NArg()])
-	resemblesSubcommand := len(c.subs) > 0 && didYouMean(word, c.name, c.subs) != ""
+	resemblesSubcommand := len(c.subcommands) > 0 && didYouMean(word, c.name, c.subcommands) != ""
 	switch {
 	case flagName != "" && !resemblesSubcommand:
 		return usageError{fmt.Errorf("unexpected argument %q: --%s takes one value, and a value with blanks needs quotation marks", clip(word, 60), flagName)}
-	case len(c.subs) > 0:
-		return c.noSub(fs.Args())
+	case len(c.subcommands) > 0:
+		return c.subcommandError(fs.Args())
 	}
 	return usageError{fmt.Errorf("unexpected argument %q", clip(word, 60))}
 }
 
-// lastFlagWithValue returns the name of the flag whose value ends the parsed arguments, if any does.
+// lastFlagWithValue returns the name of the flag whose value is the last of the parsed arguments.
+// It returns "" if the last argument is not a flag's value.
 func lastFlagWithValue(fs *flag.FlagSet, parsed []string) string {
 	name := ""
 	for i := 0; i < len(parsed); i++ {
@@ -127,10 +134,10 @@ func lastFlagWithValue(fs *flag.FlagSet, parsed []string) string {
 	return name
 }
 
-// noSub is for arguments that do not begin with a subcommand.
-func (c *command) noSub(args []string) error {
+// subcommandError returns the usage error for arguments that do not begin with a subcommand.
+func (c *command) subcommandError(args []string) error {
 	var known []string
-	for _, sub := range c.subs {
+	for _, sub := range c.subcommands {
 		known = append(known, strings.TrimSpace(sub.name+" "+sub.arg))
 	}
 	all := strings.Join(known, ", ")
@@ -140,41 +147,41 @@ func (c *command) noSub(args []string) error {
 	case strings.HasPrefix(args[0], "-"):
 		return usageError{fmt.Errorf("%s needs a subcommand before the flags: %s", c.name, all)}
 	}
-	if slices.ContainsFunc(spellings(c.name, c.subs), func(s string) bool { return strings.HasPrefix(s, args[0]+"\t") }) {
+	if slices.ContainsFunc(spellings(c.name, c.subcommands), func(s string) bool { return strings.HasPrefix(s, args[0]+"\t") }) {
 		return usageError{fmt.Errorf("write %s before the flags: %s %[1]s", args[0], c.name)}
 	}
-	return usageError{fmt.Errorf("%s has no subcommand %q%s", c.name, clip(args[0], 40), cmp.Or(didYouMean(args[0], c.name, c.subs), ": it has "+all))}
+	return usageError{fmt.Errorf("%s has no subcommand %q%s", c.name, clip(args[0], 40), cmp.Or(didYouMean(args[0], c.name, c.subcommands), ": it has "+all))}
 }
 
 const (
-	helpHead    = "scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations.\n\nusage: scomconnector COMMAND [flags]\n"
-	commandLine = "  %-13s %s\n"
+	helpHead         = "scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations.\n\nusage: scomconnector COMMAND [flags]\n"
+	commandRowFormat = "  %-13s %s\n"
 )
 
-// printHelp is plain --help, which fits one screen.
+// printHelp prints the output of plain --help, which fits on one screen.
 func printHelp(w io.Writer) {
 	all := commands()
 	section := func(title string, names []string) {
 		fmt.Fprintf(w, "\n%s\n", title)
 		for _, name := range names {
-			fmt.Fprintf(w, commandLine, name, all[slices.IndexFunc(all, func(c command) bool { return c.name == name })].short)
+			fmt.Fprintf(w, commandRowFormat, name, all[slices.IndexFunc(all, func(c command) bool { return c.name == name })].short)
 		}
 	}
 	fmt.Fprint(w, helpHead)
-	section("The first day", firstDay)
-	section("Every day", everyday)
+	section("The first day", firstDayCommands)
+	section("Every day", everydayCommands)
 	fmt.Fprint(w, "\nscomconnector COMMAND --help shows its own flags and an example.\nscomconnector help all lists all commands.\n")
 }
 
 func printAllHelp(w io.Writer) {
 	fmt.Fprint(w, helpHead)
-	before := group("")
+	currentGroup := helpGroup("")
 	for _, c := range commands() {
-		if c.group != before {
-			before = c.group
+		if c.group != currentGroup {
+			currentGroup = c.group
 			fmt.Fprintf(w, "\n%s\n", c.group)
 		}
-		fmt.Fprintf(w, commandLine, c.name, c.short)
+		fmt.Fprintf(w, commandRowFormat, c.name, c.short)
 	}
 	fmt.Fprint(w, "\nFlags of all commands that connect to a running node\n")
 	addressFlags().VisitAll(func(f *flag.Flag) { printFlag(w, f, nil) })
@@ -184,21 +191,22 @@ exit code: 0 success, 1 failure (also invalid settings), 2 wrong flags
 `)
 }
 
-// printHelp is what --help says. Subcommands are described together.
+// printHelp prints the command's --help, which also describes its subcommands.
 func (c *command) printHelp(w io.Writer) {
 	args := c.arg
-	if len(c.subs) > 0 {
+	if len(c.subcommands) > 0 {
 		var names []string
-		for _, sub := range c.subs {
+		for _, sub := range c.subcommands {
 			names = append(names, sub.name)
 		}
 		args = strings.Join(names, "|")
-		if c.bare() != nil {
+		if c.defaultFlags() != nil {
 			args = "[" + args + "]"
 		}
 	}
+
 	fmt.Fprintf(w, "usage: scomconnector %s [flags]\n\n%s\n", strings.TrimSpace(c.name+" "+args), c.about)
-	for _, sub := range c.subs {
+	for _, sub := range c.subcommands {
 		fmt.Fprintf(w, "\n  %s\n      %s\n", strings.TrimSpace(c.name+" "+sub.name+" "+sub.arg), human.Wrap(sub.about, 6, helpWidth))
 	}
 	fmt.Fprintln(w)
@@ -209,15 +217,15 @@ func (c *command) printHelp(w io.Writer) {
 	fmt.Fprintf(w, "\n%s\n", c.notes)
 }
 
-// elsewhereFlags are those whose meaning is in another help text.
-type elsewhereFlags struct {
-	flags *flag.FlagSet
-	where string
-	used  []string // those that the command has
+// sharedFlags is a set of flags that another help text explains. A command's help only names them.
+type sharedFlags struct {
+	flags     *flag.FlagSet
+	reference string   // says which help text explains them
+	used      []string // the flags of the set that the command has
 }
 
-// collect reports whether the flag is one of them, and notes a new one.
-func (e *elsewhereFlags) collect(f *flag.Flag, first bool) bool {
+// collect reports whether f belongs to the set. If so, and if first is true, it adds f to e.used.
+func (e *sharedFlags) collect(f *flag.Flag, first bool) bool {
 	known := e.flags.Lookup(f.Name)
 	if known == nil || known.Usage != f.Usage {
 		return false
@@ -228,20 +236,22 @@ func (e *elsewhereFlags) collect(f *flag.Flag, first bool) bool {
 	return true
 }
 
-// printFlags prints the flags of the command and its subcommands, and with each whose it is, if not
-// of all. Those that say which node to ask are explained in the general help.
+// printFlags prints the flags of the command and its subcommands. A flag that only some of them
+// have is marked with their names. Shared flags, such as those that select the node, are only
+// named.
 func (c *command) printFlags(w io.Writer) {
-	type flagOf struct{ name, usage string }
+	type flagKey struct{ name, usage string }
 	var flags []*flag.Flag
-	owners := map[flagOf][]string{}
-	elsewhere := []*elsewhereFlags{{flags: addressFlags(), where: "the node to connect to, see scomconnector help all"}}
+	owners := map[flagKey][]string{}
+	shared := []*sharedFlags{{flags: addressFlags(), reference: "the node to connect to, see scomconnector help all"}}
 	if c.name != gatewayCommand.name {
-		elsewhere = append(elsewhere, &elsewhereFlags{flags: flag.NewFlagSet("", flag.ContinueOnError), where: "of the SDK gateway, " +
+		shared = append(shared, &sharedFlags{flags: flag.NewFlagSet("", flag.ContinueOnError), reference: "of the SDK gateway, " +
 			"see scomconnector gateway --help"})
-		gatewayFlags(elsewhere[1].flags)
+		gatewayFlags(shared[1].flags)
 	}
+
 	parts := 0
-	for _, part := range append([]command{*c}, c.subs...) {
+	for _, part := range append([]command{*c}, c.subcommands...) {
 		if part.flags == nil {
 			continue
 		}
@@ -249,48 +259,52 @@ func (c *command) printFlags(w io.Writer) {
 		fs := flag.NewFlagSet(part.name, flag.ContinueOnError)
 		part.flags(fs)
 		fs.VisitAll(func(f *flag.Flag) {
-			id := flagOf{name: f.Name, usage: f.Usage}
-			known := slices.ContainsFunc(elsewhere, func(e *elsewhereFlags) bool { return e.collect(f, owners[id] == nil) })
+			id := flagKey{name: f.Name, usage: f.Usage}
+			known := slices.ContainsFunc(shared, func(e *sharedFlags) bool { return e.collect(f, owners[id] == nil) })
 			if !known && owners[id] == nil {
 				flags = append(flags, f)
 			}
 			owners[id] = append(owners[id], part.name)
 		})
 	}
+
 	slices.SortStableFunc(flags, func(a, b *flag.Flag) int { return strings.Compare(a.Name, b.Name) })
 	for _, f := range flags {
-		of := owners[flagOf{name: f.Name, usage: f.Usage}]
-		if len(of) == parts {
-			of = nil
+		flagOwners := owners[flagKey{name: f.Name, usage: f.Usage}]
+		if len(flagOwners) == parts {
+			flagOwners = nil
 		}
-		printFlag(w, f, of)
-		if f.Name == "ca" { // members add has one of its own, and one help text gives a flag one meaning
-			elsewhere[0].used = slices.DeleteFunc(elsewhere[0].used, func(name string) bool { return name == "--ca" })
+		printFlag(w, f, flagOwners)
+		// "members add" defines its own --ca, and a help text must give a flag only one meaning.
+		if f.Name == "ca" {
+			shared[0].used = slices.DeleteFunc(shared[0].used, func(name string) bool { return name == "--ca" })
 		}
 	}
-	for _, e := range elsewhere {
+
+	for _, e := range shared {
 		if len(e.used) > 0 {
-			fmt.Fprintf(w, "  %s: %s\n", strings.Join(e.used, ", "), e.where)
+			fmt.Fprintf(w, "  %s: %s\n", strings.Join(e.used, ", "), e.reference)
 		}
 	}
 }
 
-// Where the text of a flag begins, and where lines are broken.
+// Layout of the help text.
 const (
-	flagColumn = 24
-	helpWidth  = 120
+	flagColumn = 24  // column at which a flag's usage begins
+	helpWidth  = 120 // column at which lines are wrapped
 )
 
-// printFlag prints one flag; of are the subcommands that have it, if not all do.
-func printFlag(w io.Writer, f *flag.Flag, of []string) {
+// printFlag prints the help for one flag. owners names the subcommands that have the flag, and is
+// empty if all have it.
+func printFlag(w io.Writer, f *flag.Flag, owners []string) {
 	value, usage := flag.UnquoteUsage(f)
 	if strings.Contains(f.Usage, "`") {
 		usage = strings.TrimPrefix(usage, value+" ")
 	} else {
 		value = ""
 	}
-	if len(of) > 0 {
-		usage = strings.Join(of, ", ") + ": " + usage
+	if len(owners) > 0 {
+		usage = strings.Join(owners, ", ") + ": " + usage
 	}
 	fmt.Fprintf(w, "  %-*s %s\n", flagColumn-3, strings.TrimSpace("--"+f.Name+" "+value), human.Wrap(usage, flagColumn, helpWidth))
 }

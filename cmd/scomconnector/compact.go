@@ -19,10 +19,10 @@ For an hour afterwards, the nodes write nothing new that would prevent going bac
 only where Changes is all.`,
 	notes: `example: scomconnector compact
 exit code: 1 if a member has not done it`,
-	flags: plainReadCommand(func(t terminal, n *node, _ string) error {
-		left, err := n.Compact(context.Background())
+	flags: plainReadCommand(func(t terminal, n *nodeClient, _ string) error {
+		stores, err := n.Compact(context.Background())
 		if notFound(err) {
-			return hinted{
+			return hintedError{
 				err:  err,
 				hint: "the node that was asked runs a release without compact: ask another one with --url, or upgrade it",
 			}
@@ -30,9 +30,9 @@ exit code: 1 if a member has not done it`,
 		if err != nil {
 			return err
 		}
-		failed := slices.ContainsFunc(left.Members, func(m v1.MemberStore) bool { return m.Fault != "" })
-		return conclude(t, n.json, left, !failed, func() {
-			for _, m := range left.Members {
+		failed := slices.ContainsFunc(stores.Members, func(m v1.MemberStore) bool { return m.Fault != "" })
+		return printOutcome(t, n.json, stores, !failed, func() {
+			for _, m := range stores.Members {
 				result := "compacted"
 				if m.Fault != "" {
 					result = "not compacted: " + m.Fault

@@ -16,16 +16,16 @@ var completionCommand = command{
 	group: setUpGroup, name: "completion", short: "print a shell completion script",
 	about: `Prints the script with which a shell completes scomconnector's commands and flags. The Linux packages install it for
 bash, zsh and fish.`,
-	subs: []command{
-		{name: "bash", about: "for ~/.bashrc: source <(scomconnector completion bash)", flags: printing(bashScript)},
-		{name: "zsh", about: "for ~/.zshrc, after compinit: source <(scomconnector completion zsh)", flags: printing(zshScript)},
-		{name: "fish", about: "for ~/.config/fish/config.fish: scomconnector completion fish | source", flags: printing(fishScript)},
-		{name: "powershell", about: "for $PROFILE: scomconnector completion powershell | Out-String | Invoke-Expression", flags: printing(powershellScript)},
+	subcommands: []command{
+		{name: "bash", about: "for ~/.bashrc: source <(scomconnector completion bash)", flags: printScriptCommand(bashScript)},
+		{name: "zsh", about: "for ~/.zshrc, after compinit: source <(scomconnector completion zsh)", flags: printScriptCommand(zshScript)},
+		{name: "fish", about: "for ~/.config/fish/config.fish: scomconnector completion fish | source", flags: printScriptCommand(fishScript)},
+		{name: "powershell", about: "for $PROFILE: scomconnector completion powershell | Out-String | Invoke-Expression", flags: printScriptCommand(powershellScript)},
 	},
 	notes: `example: scomconnector completion bash > /etc/bash_completion.d/scomconnector`,
 }
 
-func printing(script string) func(*flag.FlagSet) action {
+func printScriptCommand(script string) func(*flag.FlagSet) action {
 	return func(*flag.FlagSet) action {
 		return func(t terminal, _ string) error {
 			_, err := io.WriteString(t.out, script)
@@ -34,7 +34,7 @@ func printing(script string) func(*flag.FlagSet) action {
 	}
 }
 
-// The scripts ask the program itself, each time, so that they fit every version.
+// The scripts call the program for each completion, so they work with every version.
 const (
 	bashScript = `# bash completion for scomconnector
 _scomconnector() {
@@ -99,56 +99,61 @@ Register-ArgumentCompleter -Native -CommandName scomconnector, scomconnector.exe
 `
 )
 
-// files makes the shell complete the name of a file.
-const someFile = ":files"
+// completeFileNames is the candidate that makes the shell complete a file name.
+const completeFileNames = ":files"
 
-// complete prints what may follow, one a line, with an explanation behind a tab. The last word is the one that is being typed.
-func complete(t terminal, words []string) {
+// printCompletions prints the completions of the last word, one to a line. A description may follow
+// after a tab.
+func printCompletions(t terminal, words []string) {
 	if len(words) == 0 {
 		return
 	}
 	last := len(words) - 1
-	if words[last] == "=" {
+	if words[last] == "=" { // the PowerShell script sends "=" for an empty word
 		words[last] = ""
 	}
-	for _, c := range candidates(words[:last], words[last]) {
-		if strings.HasPrefix(c, words[last]) || c == someFile {
+	for _, c := range completionCandidates(words[:last], words[last]) {
+		if strings.HasPrefix(c, words[last]) || c == completeFileNames {
 			fmt.Fprintln(t.out, c)
 		}
 	}
 }
 
-// candidates are all words that may follow the typed ones.
-func candidates(typed []string, word string) (all []string) {
+// completionCandidates returns the words that may follow the typed words. word is the incomplete
+// last word.
+func completionCandidates(typed []string, word string) (all []string) {
 	if len(typed) == 0 {
 		return spellings("", commands())
 	}
 	if typed[0] == "help" {
 		return append(spellings("", commands()), "all\tlist all commands")
 	}
+
 	afterCommand := len(typed) == 1
-	typed = canonical(typed)
+	typed = resolveAliases(typed)
 	i := slices.IndexFunc(commands(), func(c command) bool { return c.name == typed[0] })
 	if i < 0 {
 		return nil
 	}
-	c, rest := commands()[i], typed[1:]
+	cmd, rest := commands()[i], typed[1:]
 	if len(rest) > 0 {
-		if i := slices.IndexFunc(c.subs, func(sub command) bool { return sub.name == rest[0] }); i >= 0 {
-			c = c.subs[i]
+		if i := slices.IndexFunc(cmd.subcommands, func(sub command) bool { return sub.name == rest[0] }); i >= 0 {
+			cmd = cmd.subcommands[i]
 			rest = rest[1:]
 		}
 	}
-	fs := flag.NewFlagSet(c.name, flag.ContinueOnError)
-	if flags := c.bare(); flags != nil {
+
+	fs := flag.NewFlagSet(cmd.name, flag.ContinueOnError)
+	if flags := cmd.defaultFlags(); flags != nil {
 		flags(fs)
 	}
 	if len(rest) > 0 {
 		if f := fs.Lookup(strings.TrimLeft(rest[len(rest)-1], "-")); f != nil && strings.HasPrefix(rest[len(rest)-1], "-") && !isSwitch(f) {
 			name, _ := flag.UnquoteUsage(f)
-			return valuesOf(name)
+			return valueCandidates(name)
 		}
 	}
+
 	if strings.HasPrefix(word, "-") {
 		fs.VisitAll(func(f *flag.Flag) {
 			name, usage := flag.UnquoteUsage(f)
@@ -157,16 +162,17 @@ func candidates(typed []string, word string) (all []string) {
 		return all
 	}
 	if afterCommand {
-		all = spellings(c.name, c.subs)
+		all = spellings(cmd.name, cmd.subcommands)
 	}
-	return append(all, valuesOf(strings.Trim(c.arg, "[]"))...)
+	return append(all, valueCandidates(strings.Trim(cmd.arg, "[]"))...)
 }
 
-// valuesOf are what a value of that name can be, as the help names it.
-func valuesOf(name string) []string {
+// valueCandidates returns the completions for a value with the given placeholder in the help, such
+// as FILE.
+func valueCandidates(name string) []string {
 	switch name {
 	case "FILE", "DIR":
-		return []string{someFile}
+		return []string{completeFileNames}
 	case "LEVEL":
 		return logging.Levels
 	case "all|monitors":

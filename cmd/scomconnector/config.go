@@ -27,7 +27,7 @@ var configCommand = command{
 	about: `Shows and changes the settings that a running cluster shares. A witness can only show them. Passwords are never shown. They
 appear encrypted (sealed:...) or as plain:(hidden), and applying that text keeps the current password. Without the operator
 token, the text has neither comments nor sealed values.`,
-	subs: []command{
+	subcommands: []command{
 		{
 			name: "edit", arg: "[FILE]", about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
 				"and FILE resumes it",
@@ -42,7 +42,7 @@ token, the text has neither comments nor sealed values.`,
 			version := fs.String("version", "", "`N` another version than the one in use")
 			versions := fs.Bool("versions", false, "list the versions that are kept, with author and time")
 			out := fs.String("out", "", "`FILE` where to write the settings, instead of standard output; no existing file is overwritten, except the node's own")
-			return readCommand(fs, func(t terminal, n *node, _ string) error {
+			return readCommand(fs, func(t terminal, n *nodeClient, _ string) error {
 				if *out != "" && (*versions || n.json) {
 					return usageError{errors.New("--out writes the settings themselves: leave out --json and --versions")}
 				}
@@ -64,7 +64,9 @@ token, the text has neither comments nor sealed values.`,
 			about: "applies version N again; without N, the previous version. Secrets from secret set are kept if their address and account are the same",
 			flags: func(fs *flag.FlagSet) action {
 				oldSecrets := fs.Bool("old-secrets", false, "also undo secret set")
-				return changeCommand(fs, func(t terminal, n *node, version string) error { return rollbackConfig(t, n, version, *oldSecrets) })
+				return changeCommand(fs, func(t terminal, n *nodeClient, version string) error {
+					return rollbackConfig(t, n, version, *oldSecrets)
+				})
 			},
 		},
 		{
@@ -92,10 +94,10 @@ example: scomconnector config edit
 }
 
 // forcing is for a command that changes the settings, and has the flag --force.
-func forcing(do func(t terminal, n *node, file string, force bool) error) func(*flag.FlagSet) action {
+func forcing(do func(t terminal, n *nodeClient, file string, force bool) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
 		force := fs.Bool("force", false, "apply even if a new secret or group is rejected, or a destination would no longer receive anything")
-		return changeCommand(fs, func(t terminal, n *node, file string) error {
+		return changeCommand(fs, func(t terminal, n *nodeClient, file string) error {
 			if err := n.rejectWitness(); err != nil {
 				return err
 			}
@@ -104,7 +106,7 @@ func forcing(do func(t terminal, n *node, file string, force bool) error) func(*
 	}
 }
 
-func showConfig(t terminal, n *node, typed, out string) error {
+func showConfig(t terminal, n *nodeClient, typed, out string) error {
 	version, err := versionOf(typed)
 	if err != nil {
 		return err
@@ -155,7 +157,7 @@ func versionOf(typed string) (uint64, error) {
 	return n, nil
 }
 
-func showVersions(t terminal, n *node) error {
+func showVersions(t terminal, n *nodeClient) error {
 	all, err := n.SettingsVersions(context.Background())
 	if err != nil {
 		return err
@@ -170,7 +172,7 @@ func showVersions(t terminal, n *node) error {
 	return w.Flush()
 }
 
-func diffConfig(t terminal, n *node, file string) error {
+func diffConfig(t terminal, n *nodeClient, file string) error {
 	p, err := planned(n, file)
 	if err != nil {
 		return err
@@ -225,12 +227,12 @@ func (p *plan) validate(t terminal, why string) error {
 	case slices.ContainsFunc(faults, func(f settings.Fault) bool { return slices.Contains(typed, f.Key) }):
 		hint = "nothing was changed; scomconnector destination add asks for a new destination's secret and encrypts it, and secret set changes any other"
 	}
-	return hinted{err: p.named(fmt.Errorf("%s:\n%w", why, faults)), hint: hint}
+	return hintedError{err: p.named(fmt.Errorf("%s:\n%w", why, faults)), hint: hint}
 }
 
 // plan is a text that may replace the settings in use.
 type plan struct {
-	node     *node
+	node     *nodeClient
 	current  v1.Settings
 	name     string // of the text, for messages
 	text     []byte
@@ -252,10 +254,10 @@ type plan struct {
 }
 
 // planned reads the file and the settings in use.
-func planned(n *node, file string) (*plan, error) {
+func planned(n *nodeClient, file string) (*plan, error) {
 	text, err := settings.ReadBounded(file, settings.MaxFileBytes)
 	if err != nil {
-		return nil, hinted{
+		return nil, hintedError{
 			err:  fmt.Errorf("read the new settings: %w", err),
 			hint: "scomconnector config show --out FILE writes the settings in use to a file, which you can edit and apply",
 		}
@@ -263,7 +265,7 @@ func planned(n *node, file string) (*plan, error) {
 	return plannedText(n, file, text)
 }
 
-func plannedText(n *node, file string, text []byte) (p *plan, err error) {
+func plannedText(n *nodeClient, file string, text []byte) (p *plan, err error) {
 	p = &plan{node: n, name: file, text: settings.AsUTF8(text)}
 	p.current, err = n.Settings(context.Background(), 0)
 	if notFound(err) {
@@ -283,7 +285,7 @@ func plannedText(n *node, file string, text []byte) (p *plan, err error) {
 func (p *plan) compare() error {
 	d, err := settings.Diff([]byte(p.current.Text), p.comparable())
 	if err != nil {
-		return hinted{err: p.named(err), hint: "nothing was changed; correct this line and try again"}
+		return hintedError{err: p.named(err), hint: "nothing was changed; correct this line and try again"}
 	}
 	if p.current.Shortened {
 		d.Notes = append(d.Notes, "without the operator token, comments and secrets are not compared")
@@ -347,7 +349,7 @@ func changeLine(c settings.Change) string {
 	return fmt.Sprintf("  ~ %s: %s -> %s", c.Key, c.Old, c.New)
 }
 
-func applyConfig(t terminal, n *node, file string, force bool) error {
+func applyConfig(t terminal, n *nodeClient, file string, force bool) error {
 	p, err := planned(n, file)
 	if err != nil {
 		return err
@@ -357,7 +359,7 @@ func applyConfig(t terminal, n *node, file string, force bool) error {
 	return p.apply(t)
 }
 
-func rollbackConfig(t terminal, n *node, typed string, oldSecrets bool) error {
+func rollbackConfig(t terminal, n *nodeClient, typed string, oldSecrets bool) error {
 	from, err := versionOf(typed)
 	if err != nil {
 		return err
@@ -383,12 +385,12 @@ func rollbackConfig(t terminal, n *node, typed string, oldSecrets bool) error {
 
 func (p *plan) nothingToUndo() error {
 	if p.keptSecrets {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("nothing was changed: version %d differs from the settings in use only in secrets, which a rollback keeps", p.from),
 			hint: fmt.Sprintf("scomconnector config rollback %d --old-secrets also undoes secret set", p.from),
 		}
 	}
-	return hinted{
+	return hintedError{
 		err:  fmt.Errorf("nothing was changed: version %d is the same as the settings in use", p.from),
 		hint: "config show --versions lists the other versions",
 	}
@@ -408,7 +410,7 @@ func (p *plan) older(ctx context.Context) error {
 		}
 		i := slices.IndexFunc(all, func(v v1.SettingsVersion) bool { return v.Version < p.current.Version })
 		if i < 0 {
-			return hinted{
+			return hintedError{
 				err:  fmt.Errorf("there is no version before version %d", p.current.Version),
 				hint: "config show --versions lists what is kept",
 			}
@@ -447,7 +449,7 @@ func (p *plan) apply(t terminal) error {
 	nothing := p.simulated(t) && !p.force
 	p.warn(t)
 	if nothing && p.node.yes {
-		return hinted{err: errSendsNothing, hint: "correct the Filter, or repeat with --force"}
+		return hintedError{err: errSendsNothing, hint: "correct the Filter, or repeat with --force"}
 	}
 	question := "Apply this on all nodes? [y/N]"
 	words := []string{"y", "yes"}
@@ -455,14 +457,14 @@ func (p *plan) apply(t terminal) error {
 		question = `Type "nothing" to continue:`
 		words = []string{"nothing"}
 	}
-	if err := p.node.confirmed(t, question, words...); err != nil {
+	if err := p.node.confirmWith(t, question, words...); err != nil {
 		return err
 	}
 	applied, err := p.testAndChange(t)
 	if err != nil {
-		var h hinted
-		if errors.As(advised(err), &h) {
-			return hinted{err: p.named(err), hint: h.hint}
+		var h hintedError
+		if errors.As(withHint(err), &h) {
+			return hintedError{err: p.named(err), hint: h.hint}
 		}
 		return err
 	}

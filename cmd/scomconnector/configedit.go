@@ -38,7 +38,7 @@ func newDraft(base uint64, text []byte) (draft, error) {
 }
 
 // openDraft resumes the edit in file. Without a file it starts one from the settings in use.
-func openDraft(n *node, file string) (draft, error) {
+func openDraft(n *nodeClient, file string) (draft, error) {
 	current, err := n.Settings(context.Background(), 0)
 	if err != nil {
 		return draft{}, err
@@ -52,7 +52,7 @@ func openDraft(n *node, file string) (draft, error) {
 		_, err = fmt.Sscanf(filepath.Base(d.path), draftName, &d.base)
 	}
 	if err != nil || d.base == 0 || !strings.HasPrefix(filepath.Base(filepath.Dir(d.path)), draftFolder) {
-		return d, hinted{
+		return d, hintedError{
 			err:  fmt.Errorf("%s is not an edit that config edit has kept", file),
 			hint: "scomconnector config apply FILE applies any other file",
 		}
@@ -62,13 +62,13 @@ func openDraft(n *node, file string) (draft, error) {
 }
 
 // editConfig lets the person edit the settings until they are applied, or the person gives up. Then the edit is kept.
-func editConfig(t terminal, n *node, file string, force bool) error {
+func editConfig(t terminal, n *nodeClient, file string, force bool) error {
 	editor := strings.TrimSpace(cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR")))
-	if editor == "" && t.attended() {
+	if editor == "" && t.canPrompt() {
 		editor = usualEditor()
 	}
 	if editor == "" {
-		return hinted{
+		return hintedError{
 			err:  errors.New("there is no editor to start"),
 			hint: "set EDITOR to one; a script sets it to a command that changes the file, and adds --yes",
 		}
@@ -85,12 +85,12 @@ func editConfig(t terminal, n *node, file string, force bool) error {
 			d.remove(t)
 			return nil
 		}
-		if n.yes || n.json || !t.attended() || errors.Is(err, errReported) {
+		if n.yes || n.json || !t.canPrompt() || errors.Is(err, errReported) {
 			break
 		}
-		report(t, nil, advised(err))
+		reportError(t, nil, withHint(err))
 		err = errReported
-		if n.agreed(t, "Edit it again?") != nil {
+		if n.confirm(t, "Edit it again?") != nil {
 			break
 		}
 	}
@@ -111,7 +111,7 @@ func (d draft) remove(t terminal) {
 	}
 }
 
-func (d draft) edit(t terminal, n *node, editor string) error {
+func (d draft) edit(t terminal, n *nodeClient, editor string) error {
 	cmd := editorCommand(editor, d.path)
 	cmd.Stdout = t.out
 	cmd.Stderr = t.err
@@ -122,7 +122,7 @@ func (d draft) edit(t terminal, n *node, editor string) error {
 		cmd.Stdout = t.err
 	}
 	if err := cmd.Run(); err != nil {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("nothing was changed: the editor %q failed: %w", editor, err),
 			hint: "VISUAL or EDITOR names the editor",
 		}
@@ -130,20 +130,20 @@ func (d draft) edit(t terminal, n *node, editor string) error {
 	return nil
 }
 
-func (d draft) apply(t terminal, n *node, force bool) error {
+func (d draft) apply(t terminal, n *nodeClient, force bool) error {
 	p, err := planned(n, d.path)
 	if err != nil {
 		return err
 	}
 	base, err := n.Settings(context.Background(), d.base)
 	if err != nil {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "scomconnector config apply " + d.path + " shows what the edit changes in the settings in use, and asks",
 		}
 	}
 	if settings.Digest(p.text) == settings.Digest([]byte(base.Text)) {
-		return n.say(t, v1.SettingsApplied{Version: p.current.Version},
+		return n.printResult(t, v1.SettingsApplied{Version: p.current.Version},
 			"The text was not changed. If your editor returned before you had saved, give it its flag to wait, such as EDITOR='code --wait'.")
 	}
 	if err := p.undoesNothingSince(base); err != nil {
@@ -169,7 +169,7 @@ func (p *plan) undoesNothingSince(base v1.Settings) error {
 	if len(undone) == 0 {
 		return nil
 	}
-	return hinted{
+	return hintedError{
 		err: fmt.Errorf("nothing was changed: version %d, by %s, was applied meanwhile, and your edit would undo this:\n%s",
 			p.current.Version, v1.OneLine(p.current.Author), strings.Join(undone, "\n")),
 		hint: "make the same change in your edit; or, to undo it, use scomconnector config apply " + p.name,

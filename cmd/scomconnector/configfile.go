@@ -14,7 +14,7 @@ import (
 
 // change is ApplySettings for every command that changes the settings. It also updates the file of this machine's node, unless that
 // holds an edit: a later reload must start from the settings in use.
-func (n *node) change(t terminal, text []byte, expect, from uint64) (v1.SettingsApplied, error) {
+func (n *nodeClient) change(t terminal, text []byte, expect, from uint64) (v1.SettingsApplied, error) {
 	applied, err := n.ApplySettings(context.Background(), text, expect, from)
 	if err != nil || n.localNode == nil {
 		return applied, err
@@ -39,7 +39,7 @@ func (n *node) change(t terminal, text []byte, expect, from uint64) (v1.Settings
 
 // updateUsualFile writes only in the node's folder. The service's account can change ConfigFlag and make links, so neither may decide
 // which file root overwrites.
-func (n *node) updateUsualFile(active *settings.Active) error {
+func (n *nodeClient) updateUsualFile(active *settings.Active) error {
 	if active.ConfigFlag != "" {
 		return fmt.Errorf("scomconnector config show --out %s updates it", v1.OneLine(active.ConfigFlag))
 	}
@@ -56,7 +56,7 @@ func (n *node) updateUsualFile(active *settings.Active) error {
 }
 
 // updateFile writes the settings in use to the node's file, and closes it. It writes in place, which keeps owner, mode and access list.
-func (n *node) updateFile(file *os.File, active *settings.Active) error {
+func (n *nodeClient) updateFile(file *os.File, active *settings.Active) error {
 	defer file.Close()
 	info, err := file.Stat()
 	if err != nil {
@@ -101,7 +101,7 @@ func overwrite(file rewritable, text []byte) error {
 }
 
 // showIntoLocalFile is config show --out for the file of this machine's node. It reports false if out is another file.
-func (n *node) showIntoLocalFile(t terminal, out string) (bool, error) {
+func (n *nodeClient) showIntoLocalFile(t terminal, out string) (bool, error) {
 	target, err := os.Stat(out)
 	if err != nil || n.localNode == nil {
 		return false, nil //nolint:nilerr // it is written as a new file

@@ -18,7 +18,7 @@ import (
 )
 
 // reloadConfig applies the edited file of this machine's node, as config apply --yes would.
-func reloadConfig(t terminal, n *node, _ string) error {
+func reloadConfig(t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
 		return usageError{errors.New("config reload is for this machine's node: name its node.json with --node, and leave out --url")}
 	}
@@ -29,7 +29,7 @@ func reloadConfig(t terminal, n *node, _ string) error {
 	}
 	unchanged := v1.SettingsApplied{Version: status.Config.Version}
 	if n.localNode.Role == cluster.Witness {
-		return n.say(t, unchanged, "A witness has no settings file to reload.")
+		return n.printResult(t, unchanged, "A witness has no settings file to reload.")
 	}
 	active, err := settings.ReadInUse(n.localNode)
 	if err != nil {
@@ -41,13 +41,13 @@ func reloadConfig(t terminal, n *node, _ string) error {
 	const edit = "scomconnector config edit changes the settings in use"
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
-		return hinted{err: err, hint: settings.AccessRemedy(file, edit)}
+		return hintedError{err: err, hint: settings.AccessRemedy(file, edit)}
 	case err != nil:
 		return err
 	case state == settings.FileInUse:
-		return n.say(t, unchanged, fmt.Sprintf("%s equals version %d, which is in use.", file, active.Version))
+		return n.printResult(t, unchanged, fmt.Sprintf("%s equals version %d, which is in use.", file, active.Version))
 	case state != settings.FileEdited || p.current.Version != active.Version:
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("nothing was changed: %s is not based on version %d, by %s, and would undo it", file, p.current.Version, v1.OneLine(p.current.Author)),
 			hint: fmt.Sprintf("%s; scomconnector config show --out %s updates the file", edit, file),
 		}
@@ -55,7 +55,7 @@ func reloadConfig(t terminal, n *node, _ string) error {
 	n.yes = true
 	p.logged = !isTerminal(t.out) // as with systemctl reload and SIGHUP
 	if err = p.apply(t); errors.Is(err, errSendsNothing) {
-		return hinted{
+		return hintedError{
 			err:  errSendsNothing,
 			hint: "correct the Filter; if it is meant, use scomconnector config apply --force " + file,
 		}
@@ -67,7 +67,7 @@ func reloadConfig(t terminal, n *node, _ string) error {
 const leaderTime = 10 * time.Second
 
 // startedStatus is the status once the node knows a leader and the settings, or after leaderTime.
-func startedStatus(n *node) (v1.Status, error) {
+func startedStatus(n *nodeClient) (v1.Status, error) {
 	wait, cancel := context.WithTimeout(context.Background(), leaderTime)
 	defer cancel()
 	for {
@@ -95,18 +95,18 @@ func reloadOn(ctx context.Context, signals <-chan os.Signal, own *settings.Node,
 		case <-signals:
 		}
 		var out, warnings strings.Builder
-		n := &node{}
+		n := &nodeClient{}
 		var err error
 		n.Client, err = n.localClient(own, "")
 		if err == nil {
 			n.Name = "SIGHUP"
-			err = advised(reloadConfig(terminal{in: strings.NewReader(""), out: &out, err: &warnings}, n, ""))
+			err = withHint(reloadConfig(terminal{in: strings.NewReader(""), out: &out, err: &warnings}, n, ""))
 		}
 		for line := range strings.Lines(warnings.String()) {
 			log.Warn("warning about the settings", "warning", strings.TrimPrefix(strings.TrimSpace(line), "warning: "))
 		}
 		if err != nil {
-			refusal, _ := errors.AsType[hinted](err)
+			refusal, _ := errors.AsType[hintedError](err)
 			log.Error("reload failed", "error", err, "hint", refusal.hint)
 			continue
 		}

@@ -16,7 +16,7 @@ import (
 var serverKeys = []string{"ScomServers", "WinAuthOverride", "MoogServers", "AuthToken", "Destinations"}
 
 // test has the leader try the new addresses and secrets, and prints the results. It sends secrets there, so it follows the confirmation.
-func (n *node) test(t terminal, text []byte, force bool) ([]v1.ServerTest, error) {
+func (n *nodeClient) test(t terminal, text []byte, force bool) ([]v1.ServerTest, error) {
 	all, err := n.TestSettings(context.Background(), text)
 	switch refusal, failed := errors.AsType[*client.Error](err); {
 	case !failed:
@@ -42,14 +42,14 @@ func (n *node) test(t terminal, text []byte, force bool) ([]v1.ServerTest, error
 		}
 	}
 	if len(obstacles) > 0 {
-		return nil, hinted{
+		return nil, hintedError{
 			err: fmt.Errorf("nothing was changed:\n%w", errors.Join(obstacles...)),
 			hint: "check the secret or group, and that the server or Active Directory has it already; the account may have to be unlocked. " +
 				"If you are sure, --force applies it. A wrong one can stop delivery",
 		}
 	}
 	if !force && slices.ContainsFunc(all, func(s v1.ServerTest) bool { return s.Result == v1.TestFailed }) {
-		return all, n.confirmed(t, "The test has failed. Apply the change anyway? [y/N]", "y", "yes")
+		return all, n.confirmWith(t, "The test has failed. Apply the change anyway? [y/N]", "y", "yes")
 	}
 	return all, nil
 }

@@ -30,7 +30,7 @@ func TestAPersonIsAskedAgainAfterAFailedTest(t *testing.T) {
 				json.NewEncoder(w).Encode(v1.SettingsTested{Servers: []v1.ServerTest{{Server: "LAM", Result: c.result}}})
 			}))
 			defer leader.Close()
-			n := &node{Client: client.New(leader.URL, ""), yes: c.yes}
+			n := &nodeClient{Client: client.New(leader.URL, ""), yes: c.yes}
 			_, err := n.test(terminal{in: strings.NewReader(c.answer), out: io.Discard, err: io.Discard}, []byte("{}"), c.force)
 			if (err == nil) != c.goesOn {
 				t.Errorf("got %v; want the change to go on: %v", err, c.goesOn)

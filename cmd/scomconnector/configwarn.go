@@ -11,15 +11,15 @@ import (
 )
 
 // rejectWitness says at once what the node would say after the person has edited the settings or typed a secret.
-func (n *node) rejectWitness() error {
+func (n *nodeClient) rejectWitness() error {
 	if s, err := n.Status(context.Background()); err == nil && s.Role == string(cluster.Witness) {
-		return hinted{err: cluster.ErrWitnessSettings, hint: "nothing was changed; run this command there"}
+		return hintedError{err: cluster.ErrWitnessSettings, hint: "nothing was changed; run this command there"}
 	}
 	return nil
 }
 
 // warnOfText prints the node's warnings about a text of the settings, and returns its preview.
-func (n *node) warnOfText(t terminal, text []byte) v1.SettingsPreview {
+func (n *nodeClient) warnOfText(t terminal, text []byte) v1.SettingsPreview {
 	preview, _ := n.PreviewSettings(context.Background(), text, 0) // earlier releases have none, and the command's own request reports other errors
 	for _, w := range preview.Warnings {
 		fmt.Fprintln(t.err, "warning:", v1.OneLine(w))

@@ -15,7 +15,7 @@ var cursorsCommand = command{
 	group: deliverGroup, name: "cursors", short: "show each pipeline's cursor, or rewind it to send alerts again",
 	about: `A cursor is the time up to which a pipeline has delivered. If a destination has lost alerts, for example because its
 database was restored, rewind the cursor to send them again.`,
-	subs: []command{
+	subcommands: []command{
 		{name: "show", about: "shows each pipeline's cursor, and how far it can be rewound", flags: plainReadCommand(showCursors)},
 		{
 			name: "rewind", arg: "[PIPELINE]", about: "shows what will be sent again, asks for confirmation, and rewinds the cursor to --to; " +
@@ -25,7 +25,7 @@ database was restored, rewind the cursor to send them again.`,
 				"A cursor cannot be moved forward, so nothing is skipped. At most 7 days back: by default SCOM deletes resolved alerts after that",
 			flags: func(fs *flag.FlagSet) action {
 				to := fs.String("to", "", "`TIME` 2026-01-02T03:04:05Z, or how long ago: 90m, 6h, 7d, 1d12h")
-				return changeCommand(fs, func(t terminal, n *node, pipeline string) error { return rewindCursor(t, n, pipeline, *to) })
+				return changeCommand(fs, func(t terminal, n *nodeClient, pipeline string) error { return rewindCursor(t, n, pipeline, *to) })
 			},
 		},
 	},
@@ -35,7 +35,7 @@ example: scomconnector cursors show
          scomconnector cursors rewind --to 6h`,
 }
 
-func showCursors(t terminal, n *node, _ string) error {
+func showCursors(t terminal, n *nodeClient, _ string) error {
 	list, err := n.Cursors(context.Background(), time.Time{})
 	if err != nil {
 		return err
@@ -54,8 +54,8 @@ func showCursors(t terminal, n *node, _ string) error {
 	return w.Flush()
 }
 
-func rewindCursor(t terminal, n *node, pipeline, typed string) error {
-	to, err := timeOf(typed, time.Now())
+func rewindCursor(t terminal, n *nodeClient, pipeline, typed string) error {
+	to, err := parseRewindTime(typed, time.Now())
 	if err != nil {
 		return err
 	}
@@ -63,43 +63,47 @@ func rewindCursor(t terminal, n *node, pipeline, typed string) error {
 	if err != nil {
 		return err
 	}
-	p, err := oneCursor(list, pipeline)
+	cursor, err := selectCursor(list, pipeline)
 	if err != nil {
 		return err
 	}
-	if err := p.Accepts(to, time.Now()); err != nil {
-		return hinted{
+	if err := cursor.Accepts(to, time.Now()); err != nil {
+		return hintedError{
 			err:  fmt.Errorf("--to %s: %w", clip(typed, 60), err),
 			hint: "nothing was changed; scomconnector cursors show lists how far each pipeline can be rewound",
 		}
 	}
+
 	if !n.json {
-		sayRewind(t, p, to)
+		printRewindPreview(t, cursor, to)
 	}
-	if err := n.agreed(t, "Rewind "+clip(p.Pipeline, 80)+"?"); err != nil {
+	if err := n.confirm(t, "Rewind "+clip(cursor.Pipeline, 80)+"?"); err != nil {
 		return err
 	}
-	back, err := n.Rewind(context.Background(), v1.RewindOrder{Pipeline: pipeline, To: to}) // as typed: the node knows if a name is needed
+
+	// Send the pipeline's name as it was typed. The node decides whether a name is required.
+	rewound, err := n.Rewind(context.Background(), v1.RewindOrder{Pipeline: pipeline, To: to})
 	if err != nil {
 		return err
 	}
-	return n.say(t, back, fmt.Sprintf("Rewound to %s; cursors show and the status page show its progress.", stamp(back.To)))
+	return n.printResult(t, rewound, fmt.Sprintf("Rewound to %s; cursors show and the status page show its progress.", stamp(rewound.To)))
 }
 
-// sayRewind says what will happen before it does.
-func sayRewind(t terminal, p v1.Cursor, to time.Time) {
-	fmt.Fprintf(t.out, "%s has delivered up to %s.\n", cell(p.Pipeline, 80), stamp(p.Cursor))
-	if p.OfEvents() {
+// printRewindPreview explains which alerts or events a rewind will send again.
+func printRewindPreview(t terminal, cursor v1.Cursor, to time.Time) {
+	fmt.Fprintf(t.out, "%s has delivered up to %s.\n", cell(cursor.Pipeline, 80), stamp(cursor.Cursor))
+	if cursor.OfEvents() {
 		fmt.Fprintf(t.out, "All events that SCOM has collected since %s are sent again. The destination counts them again.\n", stamp(to))
 		return
 	}
-	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the open alerts that were sent before,\n", stamp(to), p.Again)
+	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the open alerts that were sent before,\n", stamp(to), cursor.Again)
 	fmt.Fprintln(t.out, "and the alerts that were closed since. A destination that merges by signature shows no duplicates.")
 	fmt.Fprintln(t.out, "But a pager can page for these alerts, and a chat posts them again. Alerts of that time that FirstStart has skipped are also sent.")
 }
 
-// oneCursor is that of the name; without one it is the only one there is of alerts.
-func oneCursor(list []v1.Cursor, name string) (v1.Cursor, error) {
+// selectCursor returns the cursor of the named pipeline. If name is empty, it returns the only
+// cursor, or else the only cursor for alerts.
+func selectCursor(list []v1.Cursor, name string) (v1.Cursor, error) {
 	alerts := list
 	if len(list) > 1 {
 		alerts = slices.DeleteFunc(slices.Clone(list), v1.Cursor.OfEvents)
@@ -120,11 +124,11 @@ func oneCursor(list []v1.Cursor, name string) (v1.Cursor, error) {
 	if name == "" {
 		return v1.Cursor{}, usageError{fmt.Errorf("there are several pipelines; name one after rewind:%s", names)}
 	}
-	return v1.Cursor{}, hinted{err: fmt.Errorf("no pipeline is called %q", clip(name, 100)), hint: "there are:" + names}
+	return v1.Cursor{}, hintedError{err: fmt.Errorf("no pipeline is called %q", clip(name, 100)), hint: "there are:" + names}
 }
 
-// timeOf is a time as typed, or how long ago.
-func timeOf(typed string, now time.Time) (time.Time, error) {
+// parseRewindTime parses the value of --to, which is a time or a duration before now.
+func parseRewindTime(typed string, now time.Time) (time.Time, error) {
 	if typed == "" {
 		return time.Time{}, usageError{errors.New("cursors rewind needs --to TIME, such as 2026-01-02T03:04:05Z, 6h or 7d")}
 	}

@@ -60,12 +60,12 @@ func simulators(ctx context.Context, out io.Writer, host string) error {
 		ln, err := lc.Listen(ctx, "tcp", net.JoinHostPort(host, port))
 		if err != nil {
 			if settings.IsPortInUse(err) {
-				return hinted{
+				return hintedError{
 					err:  fmt.Errorf("the simulators listen: %w", err),
 					hint: "another program uses that port: stop it, or give --simulators another address of this machine; the ports are 8080, 8081 and 8082",
 				}
 			}
-			return hinted{
+			return hintedError{
 				err:  fmt.Errorf("the simulators listen: %w", err),
 				hint: "--simulators takes an address of this machine, such as 127.0.0.1",
 			}

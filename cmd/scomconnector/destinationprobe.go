@@ -38,7 +38,7 @@ func probeDestination(t terminal, opt doctor.Options, name string, asJSON bool) 
 		return err
 	}
 
-	if err := conclude(t, asJSON, &report, report.OK, func() { report.Print(t.out) }); err != nil {
+	if err := printOutcome(t, asJSON, &report, report.OK, func() { report.Print(t.out) }); err != nil {
 		return err
 	}
 	if !report.EventAccepted() {

@@ -18,7 +18,7 @@ var destinationRemoveCommand = command{
 	flags: plainChangeCommand(removeDestination),
 }
 
-func removeDestination(t terminal, n *node, typedName string) error {
+func removeDestination(t terminal, n *nodeClient, typedName string) error {
 	if err := n.rejectWitness(); err != nil {
 		return err
 	}
@@ -31,10 +31,10 @@ func removeDestination(t terminal, n *node, typedName string) error {
 	inUse, _ := settings.ParseCluster("", settings.WithDummySecrets([]byte(current.Text)), settings.Options{})
 	d, err := inUse.DestinationNamed(typedName)
 	if err != nil {
-		return hinted{err: err, hint: "nothing was changed; scomconnector destination list shows each destination's type and state"}
+		return hintedError{err: err, hint: "nothing was changed; scomconnector destination list shows each destination's type and state"}
 	}
 	if len(inUse.AllDestinations()) == 1 {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("nothing was changed: %s is the last destination, which cannot be removed", d.Name),
 			hint: "first add another with scomconnector destination add. To send no alerts for a while, use scomconnector mute",
 		}

@@ -71,7 +71,7 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJ
 		var err error
 		opt.Token, err = readTokenFile(t, tokenFile)
 		if err != nil {
-			return hinted{
+			return hintedError{
 				err:  fmt.Errorf("read the token: %w", err),
 				hint: "--token-file names the file that the node's ReadTokenFile names",
 			}
@@ -86,7 +86,7 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJ
 	}
 	report := doctor.Run(ctx, opt)
 	shown.finish()
-	return conclude(t, asJSON, &report, report.OK, func() { report.Print(t.out) })
+	return printOutcome(t, asJSON, &report, report.OK, func() { report.Print(t.out) })
 }
 
 // progress is one line on a terminal that is overwritten

@@ -20,14 +20,14 @@ func bundleDoctor(ctx context.Context, t terminal, opt doctor.Options, path stri
 		return err
 	}
 	defer fmt.Fprintf(t.err, "\nWrote %s:\n%s", path, bundle.Contents())
-	return conclude(t, asJSON, &bundle.Report, bundle.Report.OK, func() { bundle.Report.Print(t.out) })
+	return printOutcome(t, asJSON, &bundle.Report, bundle.Report.OK, func() { bundle.Report.Print(t.out) })
 }
 
 // collectBundle runs doctor and writes its bundle. The file is made first, so that a wrong path does not cost a logon and minutes.
 func collectBundle(ctx context.Context, opt doctor.Options, path string) (*doctor.Bundle, error) {
 	file, err := datadir.Create(path, 0o600)
 	if errors.Is(err, os.ErrExist) {
-		return nil, hinted{
+		return nil, hintedError{
 			err:  fmt.Errorf("%s exists already", path),
 			hint: "existing files are not overwritten: name another file",
 		}

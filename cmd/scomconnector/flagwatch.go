@@ -9,23 +9,24 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// watchedFlag warns where package flag drops or misreads a value in silence. It never prints a value, which may be a secret.
+// watchedFlag wraps a flag, and warns when package flag would silently drop or misread a value. It
+// never prints a value, because that may be a secret.
 type watchedFlag struct {
 	flag.Value
-	name     string
-	flags    *flag.FlagSet
-	warnings io.Writer
-	last     map[string]string // the value so far, by the flag's name or, for pairs, by name and key
+	name       string
+	flags      *flag.FlagSet
+	warnings   io.Writer
+	lastValues map[string]string // keyed by the flag's name, plus the key for a KEY=VALUE flag
 }
 
-// watchFlags must precede fs.Parse.
+// watchFlags wraps each flag of fs in a watchedFlag. Call it before fs.Parse.
 func watchFlags(fs *flag.FlagSet, warnings io.Writer) {
 	fs.VisitAll(func(f *flag.Flag) {
-		f.Value = &watchedFlag{Value: f.Value, name: "--" + f.Name, flags: fs, warnings: warnings, last: map[string]string{}}
+		f.Value = &watchedFlag{Value: f.Value, name: "--" + f.Name, flags: fs, warnings: warnings, lastValues: map[string]string{}}
 	})
 }
 
-// IsBoolFlag tells package flag whether a value follows.
+// IsBoolFlag reports to package flag whether the wrapped flag takes no value.
 func (w *watchedFlag) IsBoolFlag() bool { return isSwitch(&flag.Flag{Value: w.Value}) }
 
 // Set implements flag.Value.
@@ -36,30 +37,32 @@ func (w *watchedFlag) Set(value string) error {
 	if other, is := strings.CutPrefix(value, "--"); is && w.flags.Lookup(other) != nil {
 		fmt.Fprintf(w.warnings, "warning: --%s is taken as the value of %s, and not as a flag\n", other, w.name)
 	}
-	what := w.name
+
+	label := w.name
 	switch w.Value.(type) {
-	case *list, *groups, *texts: // each value counts
+	case *listFlag, *groups, *repeatedFlag: // these flags keep every value
 		return nil
 	case pairs:
 		key, _, _ := strings.Cut(value, "=")
-		what += " " + key
+		label += " " + key
 	}
-	if earlier, given := w.last[what]; given && earlier != value {
-		warnOfRepeat(w.warnings, what)
+	if earlier, given := w.lastValues[label]; given && earlier != value {
+		warnOfRepeat(w.warnings, label)
 	}
-	w.last[what] = value
+	w.lastValues[label] = value
 	return nil
 }
 
-func warnOfRepeat(w io.Writer, what string) {
-	fmt.Fprintf(w, "warning: %s is given more than once: only the last value counts\n", v1.OneLine(what))
+func warnOfRepeat(w io.Writer, label string) {
+	fmt.Fprintf(w, "warning: %s is given more than once: only the last value counts\n", v1.OneLine(label))
 }
 
-// texts is a flag that may be given several times, and whose values may have commas.
-type texts []string
+// repeatedFlag is a flag that may be given several times. Unlike listFlag, it does not split its
+// values at commas.
+type repeatedFlag []string
 
-func (l *texts) String() string { return "" }
-func (l *texts) Set(s string) error {
+func (l *repeatedFlag) String() string { return "" }
+func (l *repeatedFlag) Set(s string) error {
 	*l = append(*l, s)
 	return nil
 }

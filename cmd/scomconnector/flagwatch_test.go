@@ -14,7 +14,7 @@ import (
 func TestARepeatedFlagWarnsUnlessItsHelpAllowsIt(t *testing.T) {
 	mayRepeat := regexp.MustCompile(`may be repeated|repeat it`)
 	for _, c := range commands() {
-		for _, part := range append([]command{c}, c.subs...) {
+		for _, part := range append([]command{c}, c.subcommands...) {
 			if part.flags == nil {
 				continue
 			}
@@ -66,19 +66,19 @@ func TestARepeatedKeyOfANewDestinationWarns(t *testing.T) {
 		flags addition
 		want  string
 	}{
-		{addition{values: texts{"Computers=fs1", "Computers=fs2"}}, "Computers is given more than once: only the last value counts\nhint: "},
-		{addition{filter: new("true"), values: texts{"Filter=false"}}, "warning: --set Filter replaces --filter\n"},
-		{addition{address: "http://a", values: texts{"Url=http://b"}}, "--set Url replaces --address"},
-		{addition{name: "a", values: texts{"Name=b"}}, "--set Name replaces --name"},
-		{addition{values: texts{"Type=slack"}}, "--set Type replaces the type"},
-		{addition{values: texts{"Mapping.text=name", `Mapping={"id": "id"}`}}, "--set Mapping replaces --set Mapping.text"},
-		{addition{values: texts{`Mapping={"a": "name"}`, "Mapping.a=host"}}, "--set Mapping.a replaces a value of --set Mapping"},
-		{addition{values: texts{"Mapping={a: name}", "Mapping.b=host"}}, "--set Mapping.b replaces a value of --set Mapping"},
-		{addition{values: texts{`Mapping={"a": "name"}`, "Mapping.a=name", "Mapping.b=host"}}, ""},
-		{addition{values: texts{"Password=env:P"}, secrets: texts{"Password=file"}}, "--secret Password replaces --set Password"},
-		{addition{secrets: texts{"Headers.X-Key=a", "Headers.X-Key=b"}}, "Headers.X-Key is"},
-		{addition{values: texts{"Name=b", "Mapping.text=name", "Mapping.id=id", "Body=object", "Body=object"}}, ""},
-		{addition{secrets: texts{"s3cret=a", "s3cret=b"}}, ""},
+		{addition{values: repeatedFlag{"Computers=fs1", "Computers=fs2"}}, "Computers is given more than once: only the last value counts\nhint: "},
+		{addition{filter: new("true"), values: repeatedFlag{"Filter=false"}}, "warning: --set Filter replaces --filter\n"},
+		{addition{address: "http://a", values: repeatedFlag{"Url=http://b"}}, "--set Url replaces --address"},
+		{addition{name: "a", values: repeatedFlag{"Name=b"}}, "--set Name replaces --name"},
+		{addition{values: repeatedFlag{"Type=slack"}}, "--set Type replaces the type"},
+		{addition{values: repeatedFlag{"Mapping.text=name", `Mapping={"id": "id"}`}}, "--set Mapping replaces --set Mapping.text"},
+		{addition{values: repeatedFlag{`Mapping={"a": "name"}`, "Mapping.a=host"}}, "--set Mapping.a replaces a value of --set Mapping"},
+		{addition{values: repeatedFlag{"Mapping={a: name}", "Mapping.b=host"}}, "--set Mapping.b replaces a value of --set Mapping"},
+		{addition{values: repeatedFlag{`Mapping={"a": "name"}`, "Mapping.a=name", "Mapping.b=host"}}, ""},
+		{addition{values: repeatedFlag{"Password=env:P"}, secrets: repeatedFlag{"Password=file"}}, "--secret Password replaces --set Password"},
+		{addition{secrets: repeatedFlag{"Headers.X-Key=a", "Headers.X-Key=b"}}, "Headers.X-Key is"},
+		{addition{values: repeatedFlag{"Name=b", "Mapping.text=name", "Mapping.id=id", "Body=object", "Body=object"}}, ""},
+		{addition{secrets: repeatedFlag{"s3cret=a", "s3cret=b"}}, ""},
 	} {
 		var err error
 		if c.flags.entry, err = settings.AddDestination([]byte("{}"), "webhook", "hook"); err != nil {

@@ -109,13 +109,13 @@ func (g *gatewayOptions) run(ctx context.Context, t terminal, s service.Starter)
 
 func gatewayHint(err error) error {
 	if settings.IsPortInUse(err) {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "another program, or another SDK gateway, already listens there: stop it, or name another address with --listen",
 		}
 	}
 	if _, is := errors.AsType[*os.PathError](err); is && errors.Is(err, os.ErrPermission) {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "let the account that runs the SDK gateway read that file; `service install --gateway` names it",
 		}

@@ -17,10 +17,10 @@ func TestWithoutANodeFileThatIsSaidFirst(t *testing.T) {
 		"this account may not read /etc/x/node.json, so the default address was tried: cannot reach":                   fs.ErrPermission,
 	} {
 		c := client.New("http://127.0.0.1:1", "")
-		c.HTTP.Transport = guessed{http.DefaultTransport, "/etc/x/node.json", missing}
+		c.HTTP.Transport = defaultURLTransport{http.DefaultTransport, "/etc/x/node.json", missing}
 		_, err := c.Status(t.Context())
-		err = advised(err)
-		var h hinted
+		err = withHint(err)
+		var h hintedError
 		if !errors.As(err, &h) || !strings.HasPrefix(err.Error(), want) || h.hint == "" {
 			t.Errorf("got %v, hint %q, want %s", err, h.hint, want)
 		}

@@ -27,7 +27,7 @@ func TestATokenForARemoteHTTPAddressGetsAWarning(t *testing.T) {
 	} {
 		var said strings.Builder
 		flags := flag.NewFlagSet("", flag.ContinueOnError)
-		run := readCommand(flags, func(terminal, *node, string) error { return nil }) // sends nothing
+		run := readCommand(flags, func(terminal, *nodeClient, string) error { return nil }) // sends nothing
 		err := errors.Join(flags.Parse([]string{"--url", c.url, "--token-file", c.token}), run(terminal{err: &said}, ""))
 		if err != nil || strings.Contains(said.String(), "unencrypted") != c.want {
 			t.Errorf("%+v: got %q, %v", c, &said, err)
@@ -39,9 +39,9 @@ func TestWithoutSudoANodeWithHTTPSIsExplained(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
 	c := client.New("http://"+server.Listener.Addr().String(), "")
-	c.HTTP.Transport = guessed{c.HTTP.Transport, "/etc/x/node.json", fs.ErrPermission}
+	c.HTTP.Transport = defaultURLTransport{c.HTTP.Transport, "/etc/x/node.json", fs.ErrPermission}
 	_, err := c.Status(t.Context())
-	if h, _ := errors.AsType[hinted](advised(err)); !strings.Contains(h.hint, "sudo") {
+	if h, _ := errors.AsType[hintedError](withHint(err)); !strings.Contains(h.hint, "sudo") {
 		t.Errorf("got %v, hint %q", err, h.hint)
 	}
 }

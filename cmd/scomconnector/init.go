@@ -38,7 +38,7 @@ example: scomconnector init --install
          scomconnector init --azure --workspace /subscriptions/... --location westeurope --out .`,
 	flags: func(fs *flag.FlagSet) action {
 		var o scaffold.Options
-		var scom, lam, etcd list
+		var scom, lam, etcd listFlag
 		fs.StringVar(&o.Primary, "primary", "", "`HOST` the Primary's machine (default with --install: this one)")
 		fs.StringVar(&o.Secondary, "secondary", "", "`HOST` the Secondary's machine")
 		fs.StringVar(&o.Witness, "witness", "", "`HOST` the witness's machine; never patch it together with another node")
@@ -86,7 +86,7 @@ example: scomconnector init --install
 				return installFirst(t, s, o, *passwordFile)
 			}
 			in := t.in
-			if !t.attended() {
+			if !t.canPrompt() {
 				in = nil // there is nobody to ask
 			}
 			return explained(scaffold.Init(o, in, t.out))
@@ -99,7 +99,7 @@ func explained(err error) error {
 	case errors.Is(err, scaffold.ErrUsage):
 		return usageError{err}
 	case errors.Is(err, scaffold.ErrExists):
-		return hinted{err: err, hint: "name another folder with --out, or move that one away"}
+		return hintedError{err: err, hint: "name another folder with --out, or move that one away"}
 	}
 	return err
 }
@@ -108,7 +108,7 @@ func explained(err error) error {
 func writeNew(path string, text []byte) error {
 	err := pki.Write(filepath.Dir(path), []pki.File{{Name: filepath.Base(path), Text: text}})
 	if errors.Is(err, pki.ErrExists) {
-		return hinted{err: err, hint: "existing files are not overwritten: name another file"}
+		return hintedError{err: err, hint: "existing files are not overwritten: name another file"}
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 		return err
 	}
 	if err := first.CheckOutputDir(o.Out); errors.Is(err, pki.ErrExists) {
-		return hinted{err: err, hint: "nothing was changed. Name another folder with --out, or move that file away"}
+		return hintedError{err: err, hint: "nothing was changed. Name another folder with --out, or move that file away"}
 	}
 	passwords, err := askPasswords(t, passwordFile, first.Passwords())
 	if err != nil {
@@ -63,7 +63,7 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 		err = s.doctor(allCurrent)
 	}
 	if errors.Is(err, errDoctor) {
-		return hinted{
+		return hintedError{
 			err: err,
 			hint: "the node was not started. Correct the password, the flags or " + filepath.Join(s.Dir, settings.ClusterFileName) +
 				", and run this command again: with the same flags it keeps your edits. --force continues despite the failure",
@@ -141,7 +141,7 @@ func startsOver(s *setup, first *install.FirstNode, o scaffold.Options) bool {
 	if !isTerminal(s.t.in) || !noFlags && !typedAccount {
 		return false
 	}
-	return !yesOrNo(s.t.in, s.t.out, "Keep the earlier answers, and the files in "+s.Dir+"? Answer n to correct a host or the account.", true)
+	return !promptYesNo(s.t.in, s.t.out, "Keep the earlier answers, and the files in "+s.Dir+"? Answer n to correct a host or the account.", true)
 }
 
 func typesPassword(t terminal, file string) bool {
@@ -153,13 +153,13 @@ func askPasswords(t terminal, file string, wanted []install.Password) (map[strin
 	attended := typesPassword(t, file)
 	var lines []string
 	if !attended && len(wanted) > 0 {
-		b, err := readHidden(t, file, "")
+		b, err := readSecretBytes(t, file, "")
 		if err != nil {
 			return nil, fmt.Errorf("read the password: %w", err)
 		}
 		lines = strings.Split(settings.DecodeSecret(b), "\n")
 		if len(lines) > len(wanted) {
-			return nil, hinted{
+			return nil, hintedError{
 				err:  fmt.Errorf("the input has %d lines instead of %d", len(lines), len(wanted)),
 				hint: passwordsHint(wanted),
 			}
@@ -170,9 +170,9 @@ func askPasswords(t terminal, file string, wanted []install.Password) (map[strin
 		var err error
 		switch {
 		case attended && p.Known:
-			passwords[p.File], err = hiddenInput(t, "", "Type "+p.What+", or Enter to keep it")
+			passwords[p.File], err = readSecretOnce(t, "", "Type "+p.What+", or Enter to keep it")
 		case attended:
-			passwords[p.File], err = hiddenInput(t, "", "Type "+p.What)
+			passwords[p.File], err = readSecretOnce(t, "", "Type "+p.What)
 		case i < len(lines) && lines[i] != "":
 			passwords[p.File], err = secretInput{file: file}.check(t, []byte(lines[i]))
 		}
@@ -180,7 +180,7 @@ func askPasswords(t terminal, file string, wanted []install.Password) (map[strin
 			return nil, err
 		}
 		if passwords[p.File] == "" && !p.Known {
-			return nil, hinted{err: errors.New(p.What + " is missing"), hint: passwordsHint(wanted)}
+			return nil, hintedError{err: errors.New(p.What + " is missing"), hint: passwordsHint(wanted)}
 		}
 	}
 	return passwords, nil

@@ -44,12 +44,12 @@ example: scomconnector join secondary.join`,
 			case joinfile.KindNode, joinfile.KindBackup:
 				return joinNode(t, s, f)
 			case joinfile.KindCA:
-				return hinted{
+				return hintedError{
 					err:  fmt.Errorf("%s has the CA's key, and no node", path),
 					hint: "join takes a node's file, such as secondary.join, or a backup",
 				}
 			}
-			return hinted{
+			return hintedError{
 				err:  fmt.Errorf("%s is of the unknown kind %q", path, clip(string(f.Kind), 40)),
 				hint: "install the version that wrote it",
 			}
@@ -69,7 +69,7 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 		return err
 	}
 	if !s.force && len(node.Members) == 1 && !install.HasRun(node.DataDir) && install.IsContactedByMembers(node) {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("this backup is of a single node, but other nodes are trying to reach %s: it would start a second cluster", node.NodeID),
 			hint: "nothing was changed. Use a newer backup, or run members add with this host on the node that is left",
 		}
@@ -102,12 +102,12 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 	if err != nil {
 		return err
 	}
-	return conclude(t, *s.asJSON, s.result(node, started), true, func() { s.printState(t.out, node, started, untilCutOver) })
+	return printOutcome(t, *s.asJSON, s.result(node, started), true, func() { s.printState(t.out, node, started, untilCutOver) })
 }
 
 func testThenStart(s *setup, known currency, start bool) error {
 	if err := s.doctor(known); err != nil {
-		return hinted{
+		return hintedError{
 			err: err,
 			hint: "the node was not started. Correct that, and run this command again: it keeps your edits in " + s.Dir +
 				". --force continues despite the failure. If the password has changed since this file was written, each run is a failed logon: " +
@@ -132,7 +132,7 @@ func startThenTest(s *setup, own *settings.Node) error {
 		return err
 	}
 	if err := s.doctor(currencyOf(own)); errors.Is(err, errDoctor) {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "the node has joined its cluster and is running. Correct that, and run scomconnector doctor",
 		}
@@ -155,7 +155,7 @@ func awaitJoined(own *settings.Node) error {
 			why = status.Verdict.Text
 		}
 		if !retry.Sleep(ctx, 200*time.Millisecond) {
-			return hinted{
+			return hintedError{
 				err:  fmt.Errorf("the node is running, but has not joined its cluster within %v: %s", catchUpLimit, why),
 				hint: "it keeps retrying. Start the other nodes, and open the ports between them; scomconnector doctor tests both",
 			}

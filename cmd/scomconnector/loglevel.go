@@ -16,19 +16,19 @@ made by operators are logged at every level.
 
   LEVEL   OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL`,
 	notes: `example: scomconnector log-level DEBUG`,
-	flags: plainReadCommand(func(t terminal, n *node, level string) error {
-		var now string
+	flags: plainReadCommand(func(t terminal, n *nodeClient, level string) error {
+		var current string
 		var err error
 		if level == "" {
-			now, err = n.LogLevel(context.Background())
-		} else if _, known := logging.ParseLevel(level); !known { // before the node asks for a token
+			current, err = n.LogLevel(context.Background())
+		} else if _, known := logging.ParseLevel(level); !known { // checked here, because the node checks the token first
 			return usageError{fmt.Errorf("%q is not a log level: use one of %s", level, strings.Join(logging.Levels, ", "))}
 		} else {
-			now, err = n.SetLogLevel(context.Background(), level)
+			current, err = n.SetLogLevel(context.Background(), level)
 		}
 		if err != nil {
 			return err
 		}
-		return n.say(t, v1.LogLevel{Level: now}, now)
+		return n.printResult(t, v1.LogLevel{Level: current}, current)
 	}),
 }

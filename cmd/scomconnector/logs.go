@@ -19,16 +19,16 @@ exit code: 1 if there is no such file`,
 	flags: func(fs *flag.FlagSet) action {
 		file := nodeFileFlag(fs)
 		return func(t terminal, _ string) error {
-			own, faults := settings.LoadNode(*file)
+			local, faults := settings.LoadNode(*file)
 			if err := faults.Err(); err != nil {
-				return hinted{
+				return hintedError{
 					err:  err,
 					hint: "run it on a node, with an account that can read node.json; --node FILE names another one",
 				}
 			}
-			path := own.ServiceLogFile()
+			path := local.ServiceLogFile()
 			if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-				return hinted{
+				return hintedError{
 					err:  fmt.Errorf("there is no log at %s", path),
 					hint: "a node that is no service logs to standard error, unless node.json has a Log.File",
 				}

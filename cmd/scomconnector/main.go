@@ -1,5 +1,8 @@
-// Command scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations. One binary holds the node,
-// the tools that make and check its files, and a demonstration with simulators on both sides.
+// Command scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations. One
+// binary holds the node, the commands that set it up and operate it, and a demo with simulators on
+// both sides. Operators and the system's service manager run it. Read main.go first, and then
+// command.go. Each command is defined in the file of its name, and nodeclient.go connects the
+// commands to a running node.
 package main
 
 import (
@@ -18,10 +21,12 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// version is set by the build: -ldflags "-X main.version=v1.2.3". Without that it comes from the build information.
+// version is set by the linker: -ldflags "-X main.version=v1.2.3". Otherwise main takes it from the
+// build information.
 var version = "dev"
 
-// revision is the commit, set in the same ways; empty if the sources were no git checkout.
+// revision is the commit, and is set like version. It is empty if the sources were not a git
+// checkout.
 var revision string
 
 func main() {
@@ -37,21 +42,22 @@ func main() {
 // Exit codes, the same for every command.
 const (
 	exitOK    = 0
-	exitFail  = 1 // it did not work; invalid settings too
-	exitUsage = 2 // wrong flags
-	// exitNothing means that a destination would be sent nothing any more (simulate), or has got no
-	// test event (destination test).
-	exitNothing = 3
+	exitFail  = 1 // the command failed, or the settings are invalid
+	exitUsage = 2 // the command line is invalid
+	// exitNothingSent means that a destination would no longer be sent anything (simulate), or that
+	// it received no test event (destination test).
+	exitNothingSent = 3
 )
 
-// terminal is where a command reads and writes; tests give their own.
+// terminal holds a command's standard streams. Tests replace them.
 type terminal struct {
 	in       io.Reader
 	out, err io.Writer
 }
 
-// attended reports whether somebody can answer a question: input is not redirected from a file or a pipe.
-func (t terminal) attended() bool {
+// canPrompt reports whether a person can answer a prompt, which means that the input is not
+// redirected from a file or a pipe.
+func (t terminal) canPrompt() bool {
 	_, isFile := t.in.(*os.File)
 	return !isFile || isTerminal(t.in)
 }
@@ -61,7 +67,7 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// commands in the order of help all. Each has a file of its own.
+// commands returns the commands in the order in which "help all" lists them.
 func commands() []command {
 	return []command{
 		runCommand, gatewayCommand, demoCommand, versionCommand,
@@ -75,28 +81,30 @@ func commands() []command {
 
 // The commands that plain --help shows.
 var (
-	firstDay = []string{"demo", "init", "destination", "doctor", "members", "join", "backup"}
-	everyday = []string{"status", "trace", "mute", "parked", "config", "secret", "maintenance"}
+	firstDayCommands = []string{"demo", "init", "destination", "doctor", "members", "join", "backup"}
+	everydayCommands = []string{"status", "trace", "mute", "parked", "config", "secret", "maintenance"}
 )
 
-// usageError makes the process exit 2.
+// usageError is an error in the command line. The process exits with exitUsage.
 type usageError struct{ err error }
 
 func (e usageError) Error() string { return e.err.Error() }
 func (e usageError) Unwrap() error { return e.err }
 
-// hinted is an error that says what to do about it.
-type hinted struct {
+// hintedError is an error with a remedy, which is printed on a line of its own.
+type hintedError struct {
 	err  error
 	hint string
 }
 
-func (h hinted) Error() string { return h.err.Error() }
-func (h hinted) Unwrap() error { return h.err }
+func (h hintedError) Error() string { return h.err.Error() }
+func (h hintedError) Unwrap() error { return h.err }
 
-// errReported says that the command has already printed everything; only the exit code is left.
+// errReported makes the process exit with exitFail and print nothing more, because the command has
+// already printed the failure.
 var errReported = errors.New("already reported")
 
+// dispatch runs the command that args name, and returns the exit code.
 func dispatch(args []string, t terminal) int {
 	if len(args) > 1 && args[0] == "help" {
 		if args[1] == "all" {
@@ -105,7 +113,8 @@ func dispatch(args []string, t terminal) int {
 		}
 		args = []string{args[1], "--help"}
 	}
-	args = canonical(args)
+
+	args = resolveAliases(args)
 	if len(args) == 0 || args[0] == "help" || args[0] == "-h" || args[0] == "--help" {
 		printHelp(t.out)
 		if len(args) == 0 {
@@ -113,28 +122,31 @@ func dispatch(args []string, t terminal) int {
 		}
 		return exitOK
 	}
+
 	name := args[0]
 	rest := args[1:]
 	if name == "--version" {
 		name = "version"
 	}
-	if name == "complete" && len(rest) > 0 && rest[0] == "--" { // asked by shells
-		complete(t, rest[1:])
+	if name == "complete" && len(rest) > 0 && rest[0] == "--" { // called by the shell completion scripts
+		printCompletions(t, rest[1:])
 		return exitOK
 	}
+
 	for _, c := range slices.Concat(commands(), packageCommands()) {
 		if c.name == name {
-			return report(t, &c, c.run(t, rest))
+			return reportError(t, &c, c.run(t, rest))
 		}
 	}
 	fmt.Fprintf(t.err, "error: there is no command %q%s\nhint: scomconnector help all lists the commands\n", name, didYouMean(name, "", commands()))
 	return exitUsage
 }
 
-// report is the one place that prints errors for people. A node's and a server's own words may be in them.
-func report(t terminal, c *command, err error) int {
-	var use usageError
-	var hint hinted
+// reportError prints a command's error and returns the exit code. It sanitises the text for the
+// terminal, because an error may quote a node or a server.
+func reportError(t terminal, c *command, err error) int {
+	var usage usageError
+	var hint hintedError
 	switch {
 	case err == nil:
 		return exitOK
@@ -144,9 +156,9 @@ func report(t terminal, c *command, err error) int {
 	case errors.Is(err, errReported):
 		return exitFail
 	case errors.Is(err, errNothingSent):
-		return exitNothing
-	case errors.As(err, &use):
-		fmt.Fprintf(t.err, "error: %s\nhint: scomconnector %s --help\n", v1.Harmless(use.err.Error()), c.name)
+		return exitNothingSent
+	case errors.As(err, &usage):
+		fmt.Fprintf(t.err, "error: %s\nhint: scomconnector %s --help\n", v1.Harmless(usage.err.Error()), c.name)
 		return exitUsage
 	case errors.As(err, &hint):
 		fmt.Fprintf(t.err, "error: %s\nhint: %s\n", v1.Harmless(err.Error()), v1.OneLine(hint.hint))
@@ -156,10 +168,10 @@ func report(t terminal, c *command, err error) int {
 	return exitFail
 }
 
-// plainFlagError rewords package flag's errors: it writes one hyphen where we write two, and says
-// "defined" of what a person types. Its errors have no types, so only the text can be changed; a
-// text that is not recognised is shown as it is.
-func plainFlagError(err error) error {
+// rewordFlagError rewords an error of package flag, which writes one hyphen where the help writes
+// two, and speaks of "defined" flags. These errors have no types, so their text is matched. An
+// error that is not recognised is returned unchanged.
+func rewordFlagError(err error) error {
 	text := err.Error()
 	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
 		return fmt.Errorf("there is no flag --%s", strings.TrimPrefix(name, "-"))
@@ -177,11 +189,11 @@ func plainFlagError(err error) error {
 	return err
 }
 
-// list is a flag that may be given several times, or once with commas.
-type list []string
+// listFlag is a flag that may be given several times, or once with comma-separated values.
+type listFlag []string
 
-func (l *list) String() string { return strings.Join(*l, ",") }
-func (l *list) Set(s string) error {
+func (l *listFlag) String() string { return strings.Join(*l, ",") }
+func (l *listFlag) Set(s string) error {
 	for _, part := range strings.Split(s, ",") {
 		part = strings.TrimSpace(part)
 		if part != "" {

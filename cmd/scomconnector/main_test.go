@@ -290,7 +290,7 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 		if !strings.Contains(c.notes, "example: scomconnector "+c.name) {
 			t.Errorf("%s --help shows no example", c.name)
 		}
-		for _, part := range append([]command{c}, c.subs...) {
+		for _, part := range append([]command{c}, c.subcommands...) {
 			if part.flags == nil {
 				continue
 			}

@@ -18,16 +18,16 @@ var maintenanceCommand = command{
 comes first, in which nothing is lost. The page /maintenance of each node does the same in a browser.
 It is refused if stopping the node would stop delivery. NODE is a node's name or its host.`,
 	flags: plainReadCommand(showMaintenance),
-	subs: []command{
+	subcommands: []command{
 		{name: "show", about: "shows the leader and the nodes in maintenance; this is the default", flags: plainReadCommand(showMaintenance)},
 		{
 			name: "enter", arg: "[NODE]", about: "puts NODE into maintenance; without NODE, the node that you connect to. " +
 				"Maintenance ends when the node restarts after a clean stop, or has been healthy for 5 minutes after a crash",
 			flags: func(fs *flag.FlagSet) action {
-				o := v1.MaintenanceOrder{Action: "enter"}
-				fs.BoolVar(&o.Force, "force", false, "even if delivery will stop, because the standby is not ready or the other nodes would have no majority")
-				fs.BoolVar(&o.Sticky, "sticky", false, "stay in maintenance after a restart")
-				return changeMaintenance(fs, &o)
+				request := v1.MaintenanceOrder{Action: "enter"}
+				fs.BoolVar(&request.Force, "force", false, "even if delivery will stop, because the standby is not ready or the other nodes would have no majority")
+				fs.BoolVar(&request.Sticky, "sticky", false, "stay in maintenance after a restart")
+				return changeMaintenance(fs, &request)
 			},
 		},
 		{name: "leave", arg: "[NODE]", about: "ends the maintenance", flags: func(fs *flag.FlagSet) action {
@@ -42,69 +42,75 @@ example: scomconnector maintenance enter primary --url http://scomc1:8085 --toke
 exit code: 0 once another node is the leader and the cluster has recorded it; 1 if it was refused`,
 }
 
-func showMaintenance(t terminal, n *node, _ string) error {
-	m, err := evaluatedStatus(n)
+func showMaintenance(t terminal, n *nodeClient, _ string) error {
+	status, err := evaluatedStatus(n)
 	if err != nil {
 		return err
 	}
-	out := []string{}
-	for _, one := range m.Members {
-		if one.Maintenance {
-			out = append(out, one.Node)
+
+	inMaintenance := []string{}
+	for _, member := range status.Members {
+		if member.Maintenance {
+			inMaintenance = append(inMaintenance, member.Node)
 		}
 	}
 	if n.json {
-		return printJSON(t, v1.Leadership{Leader: m.Leader, Maintenance: out})
+		return printJSON(t, v1.Leadership{Leader: status.Leader, Maintenance: inMaintenance})
 	}
-	fmt.Fprintln(t.out, leads(m.Leader), maintained(out))
-	for _, one := range m.Members {
-		if one.Maintenance && one.Sticky {
-			fmt.Fprintf(t.out, "%s stays in maintenance after a restart.\n", v1.OneLine(one.Node))
+
+	fmt.Fprintln(t.out, leaderSentence(status.Leader), maintenanceSentence(inMaintenance))
+	for _, member := range status.Members {
+		if member.Maintenance && member.Sticky {
+			fmt.Fprintf(t.out, "%s stays in maintenance after a restart.\n", v1.OneLine(member.Node))
 		}
 	}
-	printUnsafe(t.out, m.Members)
+	printUnsafe(t.out, status.Members)
 	return nil
 }
 
-// maintained is a sentence that names the nodes in maintenance.
-func maintained(nodes []string) string {
+// maintenanceSentence returns a sentence that names the nodes in maintenance.
+func maintenanceSentence(nodes []string) string {
 	if len(nodes) == 0 {
 		return "No node is in maintenance."
 	}
 	return "In maintenance: " + v1.OneLine(strings.Join(nodes, ", ")) + "."
 }
 
-func changeMaintenance(fs *flag.FlagSet, o *v1.MaintenanceOrder) action {
-	return changeCommand(fs, func(t terminal, n *node, who string) error {
-		s, err := evaluatedStatus(n)
+func changeMaintenance(fs *flag.FlagSet, request *v1.MaintenanceOrder) action {
+	return changeCommand(fs, func(t terminal, n *nodeClient, target string) error {
+		status, err := evaluatedStatus(n)
 		if err != nil {
 			return err
 		}
-		m, err := v1.FindMember(s.Members, cmp.Or(who, s.Node))
-		o.Node = m.Node
+
+		member, err := v1.FindMember(status.Members, cmp.Or(target, status.Node))
+		request.Node = member.Node
 		if err != nil {
-			o.Node = cmp.Or(who, s.Node) // the node refuses it, and audits that
+			request.Node = cmp.Or(target, status.Node) // send the unknown name, so that the node rejects and audits it
 		}
-		l, err := n.Maintain(context.Background(), *o)
+
+		leadership, err := n.Maintain(context.Background(), *request)
 		if err != nil {
 			return err
 		}
-		if o.Action == "enter" && m.Host == "" && m.WhyUnsafe != "" { // a node of an earlier release does not check
-			l.Warning = cmp.Or(l.Warning, safety.StopWarning(m.Node, m.WhyUnsafe))
+		// A node of an earlier release does not check whether the member is safe to stop.
+		if request.Action == "enter" && member.Host == "" && member.WhyUnsafe != "" {
+			leadership.Warning = cmp.Or(leadership.Warning, safety.StopWarning(member.Node, member.WhyUnsafe))
 		}
-		defer warnOfStop(t, l)
+		defer printStopWarning(t, leadership)
+
 		if n.json {
-			return printJSON(t, l)
+			return printJSON(t, leadership)
 		}
-		fmt.Fprintln(t.out, leads(l.Leader), maintained(l.Maintenance))
-		if o.Action == "enter" && l.Warning == "" && l.Leader != "" && l.Leader != o.Node {
-			fmt.Fprintf(t.out, "%s may be stopped now.\n", v1.OneLine(o.Node))
+		fmt.Fprintln(t.out, leaderSentence(leadership.Leader), maintenanceSentence(leadership.Maintenance))
+		if request.Action == "enter" && leadership.Warning == "" && leadership.Leader != "" && leadership.Leader != request.Node {
+			fmt.Fprintf(t.out, "%s may be stopped now.\n", v1.OneLine(request.Node))
 		}
 		return nil
 	})
 }
 
-func warnOfStop(t terminal, l v1.Leadership) {
+func printStopWarning(t terminal, l v1.Leadership) {
 	if l.Warning != "" {
 		fmt.Fprintln(t.err, "warning:", human.Sentence(v1.OneLine(l.Warning)))
 	}

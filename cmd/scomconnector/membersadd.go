@@ -68,13 +68,13 @@ func parseRole(text string, withWitness bool) (cluster.Role, error) {
 func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) error {
 	own, faults := settings.LoadNode(nodeFile)
 	if err := faults.Err(); err != nil {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("the settings are not usable:\n%w", err),
 			hint: "run members add as root or administrator, on the Primary or the Secondary",
 		}
 	}
 	if notice, retired := own.Retired(); retired {
-		return hinted{err: errors.New(notice.Text), hint: notice.Remedy}
+		return hintedError{err: errors.New(notice.Text), hint: notice.Remedy}
 	}
 	o.Name, o.RunningURLs = service.ConnectorIn(own.Dir), runningMembers(own)
 	o.ReadSettings = func() ([]byte, error) { return install.ReadSettings(own) }
@@ -84,7 +84,7 @@ func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) erro
 		for _, f := range r.Files {
 			paths = append(paths, f.Path)
 		}
-		audit(t, own, fmt.Sprintf("members add: %s on %s; keys and tokens written to %s", r.Node, r.Host, strings.Join(paths, ", ")))
+		spoolAuditEntry(t, own, fmt.Sprintf("members add: %s on %s; keys and tokens written to %s", r.Node, r.Host, strings.Join(paths, ", ")))
 		if asJSON {
 			return printJSON(t, r)
 		}
@@ -92,7 +92,7 @@ func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) erro
 		return err
 	})
 	if errors.Is(err, members.ErrNoCA) {
-		return hinted{
+		return hintedError{
 			err: err,
 			hint: "add --ca with the " + joinfile.CAFileName + " that init --install or the first members add wrote, or with init's folder nodes/ca; " +
 				"if it is lost, see docs/lost-disk.md",
@@ -121,7 +121,7 @@ func runningMembers(own *settings.Node) map[string]string {
 }
 
 func localStatus(own *settings.Node) (v1.Status, error) {
-	c, err := (&node{file: own.Path}).connectLocal("")
+	c, err := (&nodeClient{nodeFile: own.Path}).connectLocal("")
 	if err != nil {
 		return v1.Status{}, err
 	}
@@ -137,10 +137,10 @@ func localStatus(own *settings.Node) (v1.Status, error) {
 // updateMembers is join on a machine that has its node already. It restarts a service that runs with other Members.
 func updateMembers(t terminal, s *setup, installed *settings.Node, f *joinfile.File) error {
 	if notice, retired := installed.Retired(); retired {
-		return hinted{err: errors.New(notice.Text), hint: notice.Remedy}
+		return hintedError{err: errors.New(notice.Text), hint: notice.Remedy}
 	}
 	if err := s.CheckNotOutdated(f); err != nil && !s.force {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "nothing was changed. Use the file of the last members add; if this is that file, a clock is wrong: add --force",
 		}
@@ -169,7 +169,7 @@ func updateMembers(t terminal, s *setup, installed *settings.Node, f *joinfile.F
 			return err
 		}
 	}
-	return conclude(t, *s.asJSON, s.result(own, running != nil), true, func() {})
+	return printOutcome(t, *s.asJSON, s.result(own, running != nil), true, func() {})
 }
 
 // restartAndRejoin returns when the next node may be restarted.
@@ -188,7 +188,7 @@ func restartAndRejoin(s *setup, own *settings.Node) error {
 			return nil
 		}
 	}
-	return hinted{
+	return hintedError{
 		err:  fmt.Errorf("the node %s was restarted, but has no leader or no vote after %v", own.NodeID, catchUpLimit),
 		hint: "scomconnector status says why. Correct that before you restart the next node",
 	}

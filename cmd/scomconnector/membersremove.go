@@ -20,7 +20,7 @@ var membersRemoveCommand = command{
 }
 
 // memberToRemove finds the member that a person has named. inCluster is false if only this node.json knows it.
-func memberToRemove(n *node, name string) (one v1.Member, inCluster bool, err error) {
+func memberToRemove(n *nodeClient, name string) (one v1.Member, inCluster bool, err error) {
 	running, err := n.Members(context.Background())
 	if err != nil {
 		return one, false, err
@@ -31,7 +31,7 @@ func memberToRemove(n *node, name string) (one v1.Member, inCluster bool, err er
 	entry, listed := cluster.FindMember(n.localNode.Members, cmp.Or(one.Node, name))
 	switch {
 	case err == nil && listed && one.Host != "" && !strings.EqualFold(one.Host, entry.Host()):
-		return one, false, hinted{
+		return one, false, hintedError{
 			err:  fmt.Errorf("nothing was changed: %s is being replaced by %s", one.Label(), entry.Host()),
 			hint: "finish the steps of members add, which retire the old machine; to remove the node altogether, restart this node first",
 		}
@@ -43,7 +43,7 @@ func memberToRemove(n *node, name string) (one v1.Member, inCluster bool, err er
 	return one, true, err
 }
 
-func removeMember(t terminal, n *node, name string) error {
+func removeMember(t terminal, n *nodeClient, name string) error {
 	one, inCluster, err := memberToRemove(n, name)
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func removeMember(t terminal, n *node, name string) error {
 	if s, err := n.Status(context.Background()); err == nil && s.Leader != "" && s.Verdict.Level == v1.Stopped {
 		fmt.Fprintf(t.err, "warning: the leader is not delivering (%s), and a removed node cannot take its place\n", v1.OneLine(s.Verdict.Headline))
 	}
-	if err := n.agreed(t, "Remove "+one.Label()+" from the cluster? Its machine can only return as a new installation."); err != nil {
+	if err := n.confirm(t, "Remove "+one.Label()+" from the cluster? Its machine can only return as a new installation."); err != nil {
 		return err
 	}
 	if inCluster {
@@ -73,7 +73,7 @@ func removeMember(t terminal, n *node, name string) error {
 	}
 	if nodeFile != nil {
 		if err := pki.Replace(n.localNode.Path, nodeFile); err != nil {
-			return hinted{
+			return hintedError{
 				err:  fmt.Errorf("%s is removed, but node.json still lists it: %w", one.Node, err),
 				hint: "run this again as root or administrator",
 			}

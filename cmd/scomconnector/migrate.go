@@ -38,7 +38,7 @@ exit code: 0 once everything was moved; otherwise 1, and the target must not be 
 		yes := yesFlag(fs)
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) error {
-			return migrate(t, &node{yes: *yes, json: *asJSON}, *file, *to, *force)
+			return migrate(t, &nodeClient{yes: *yes, json: *asJSON}, *file, *to, *force)
 		}
 	},
 }
@@ -46,13 +46,13 @@ exit code: 0 once everything was moved; otherwise 1, and the target must not be 
 // migrateTime is enough for the largest possible state.
 const migrateTime = time.Hour
 
-func migrate(t terminal, n *node, file, to string, force bool) error {
+func migrate(t terminal, n *nodeClient, file, to string, force bool) error {
 	if to != "etcd" && to != "raft" {
 		return usageError{fmt.Errorf("--to %q: expected etcd or raft", to)}
 	}
 	own, faults := settings.LoadNode(file)
 	if err := faults.Err(); err != nil {
-		return hinted{err: err, hint: "scomconnector check lists all errors"}
+		return hintedError{err: err, hint: "scomconnector check lists all errors"}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), migrateTime)
 	defer cancel()
@@ -67,7 +67,7 @@ func migrate(t terminal, n *node, file, to string, force bool) error {
 	if err != nil {
 		return err
 	}
-	return n.say(t, exportJSON(cargo),
+	return n.printResult(t, exportJSON(cargo),
 		fmt.Sprintf(
 			"The state is now in %s. The old one is still in %s: never start a node on it.\n"+
 				"Now set Coordination to %s in every node.json, and start the nodes, this one first.",
@@ -75,7 +75,7 @@ func migrate(t terminal, n *node, file, to string, force bool) error {
 }
 
 // mayMigrate shows what was read, and asks the person. nil: go on.
-func (n *node) mayMigrate(t terminal, c daemon.MigrationSummary, to string, force bool) error {
+func (n *nodeClient) mayMigrate(t terminal, c daemon.MigrationSummary, to string, force bool) error {
 	if !n.json {
 		printExport(t, c)
 	}
@@ -84,12 +84,12 @@ func (n *node) mayMigrate(t terminal, c daemon.MigrationSummary, to string, forc
 		if to == "raft" {
 			elsewhere = "restore etcd from a backup"
 		}
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(c.Warnings, "; "))),
 			hint: elsewhere + "; or use --force and accept that newer changes are lost, or sent again",
 		}
 	}
-	return n.agreed(t, "Is every node stopped, and was this state the last one in use?")
+	return n.confirm(t, "Is every node stopped, and was this state the last one in use?")
 }
 
 func printExport(t terminal, c daemon.MigrationSummary) {

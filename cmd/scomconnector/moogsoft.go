@@ -47,9 +47,9 @@ func (m *moogsoft) config(t terminal) (cfg graze.Config, err error) {
 	if cfg.URL.Scheme == "http" {
 		fmt.Fprintln(t.err, "warning: with http:// the password for Moogsoft is sent unencrypted")
 	}
-	cfg.Password, err = hiddenInput(t, m.passwordFile, "Password of "+m.user+" in Moogsoft")
+	cfg.Password, err = readSecretOnce(t, m.passwordFile, "Password of "+m.user+" in Moogsoft")
 	if err == nil && cfg.Password == "" {
-		err = hinted{
+		err = hintedError{
 			err:  errors.New("no password for Moogsoft was given"),
 			hint: "type it on a terminal, or use --moogsoft-password-file FILE or standard input",
 		}

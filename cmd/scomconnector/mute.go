@@ -24,7 +24,7 @@ recent alerts that match, and asks for confirmation. With both --yes and --json,
 through any Primary or Secondary.
 
 A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
-	subs: []command{
+	subcommands: []command{
 		{name: "list", about: "lists the mutes and weekly windows, and how many open alerts are sent when each ends", flags: plainReadCommand(listMutes)},
 		{
 			name:  "remove",
@@ -43,7 +43,7 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
 		var typed muteFlags
 		var order v1.MuteOrder
 		typed.define(fs)
-		add := changeCommand(fs, func(t terminal, n *node, _ string) error { return addMute(t, n, order) })
+		add := changeCommand(fs, func(t terminal, n *nodeClient, _ string) error { return addMute(t, n, order) })
 		return func(t terminal, _ string) (err error) {
 			if order, err = typed.request(time.Now()); err != nil {
 				return usageError{err}
@@ -155,7 +155,7 @@ func (t *onlyText) Set(value string) error {
 	return nil
 }
 
-func addMute(t terminal, n *node, o v1.MuteOrder) error {
+func addMute(t terminal, n *nodeClient, o v1.MuteOrder) error {
 	// A preview makes SCOM send all open alerts, and a script would not see them. The node checks the
 	// order again when it sets the mute.
 	if isScripted := n.yes && n.json; !isScripted {
@@ -169,10 +169,10 @@ func addMute(t terminal, n *node, o v1.MuteOrder) error {
 		return explainOldNode(n, err)
 	}
 	printMuteWarning(t, m)
-	return n.say(t, m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
+	return n.printResult(t, m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
 }
 
-func confirmMute(t terminal, n *node, o v1.MuteOrder) error {
+func confirmMute(t terminal, n *nodeClient, o v1.MuteOrder) error {
 	preview, err := n.PreviewMute(context.Background(), o)
 	if err != nil {
 		return explainOldNode(n, err)
@@ -184,7 +184,7 @@ func confirmMute(t terminal, n *node, o v1.MuteOrder) error {
 	for _, warning := range preview.Warnings() {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	return n.agreed(t, "Set this mute?")
+	return n.confirm(t, "Set this mute?")
 }
 
 func printMuteWarning(t terminal, m v1.Mute) {
@@ -226,7 +226,7 @@ func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
 
 // explainOldNode replaces the error of a node whose release cannot serve the request. It returns any
 // other error unchanged.
-func explainOldNode(n *node, err error) error {
+func explainOldNode(n *nodeClient, err error) error {
 	if !notFound(err) {
 		return err
 	}
@@ -234,7 +234,7 @@ func explainOldNode(n *node, err error) error {
 	if err != nil {
 		return err
 	}
-	return hinted{
+	return hintedError{
 		err:  fmt.Errorf("%s runs %s, which has no mutes", s.Node, s.Version),
 		hint: "finish the upgrade of all members first; scomconnector members shows their versions",
 	}

@@ -17,7 +17,7 @@ const mutedAlertsAdvice = "Alerts of rules do not close themselves. To keep an a
 	`Next time, --at-end monitors, or "AtEnd": "monitors" in a window, lets a rule page only at its next failure.`
 
 // allMutes warns if the list may be incomplete: a node that restarts gets the newest state only from a leader.
-func allMutes(t terminal, n *node) ([]v1.Mute, error) {
+func allMutes(t terminal, n *nodeClient) ([]v1.Mute, error) {
 	all, err := n.Mutes(context.Background())
 	if notFound(err) {
 		return nil, explainOldNode(n, err)
@@ -28,7 +28,7 @@ func allMutes(t terminal, n *node) ([]v1.Mute, error) {
 	return all, err
 }
 
-func listMutes(t terminal, n *node, _ string) error {
+func listMutes(t terminal, n *nodeClient, _ string) error {
 	all, err := allMutes(t, n)
 	switch {
 	case err != nil:
@@ -86,14 +86,14 @@ func mayPageForRules(m v1.Mute) bool {
 	return m.HeldBack != nil && *m.HeldBack > 0 && m.AtEnd != v1.AtEndMonitors
 }
 
-func removeMute(t terminal, n *node, id string) error {
+func removeMute(t terminal, n *nodeClient, id string) error {
 	all, err := allMutes(t, n)
 	if err != nil {
 		return err
 	}
 	i := slices.IndexFunc(all, func(m v1.Mute) bool { return strings.EqualFold(m.ID, id) })
 	if i < 0 {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("there is no mute %q, or it has ended", clip(id, 40)),
 			hint: "scomconnector mute list shows the mutes and their IDs",
 		}
@@ -104,7 +104,7 @@ func removeMute(t terminal, n *node, id string) error {
 			fmt.Fprintf(t.out, "Mute %s covers %s.\nIt lasts %s.\n", v1.OneLine(m.ID), m.MuteSelection, mutePeriod(m))
 			fmt.Fprintln(t.out, human.Wrap(endingEffect(m, all), 0, helpWidth))
 		}
-		if err := n.agreed(t, "End it now?"); err != nil {
+		if err := n.confirm(t, "End it now?"); err != nil {
 			return err
 		}
 	}
@@ -118,7 +118,7 @@ func removeMute(t terminal, n *node, id string) error {
 	if ended.HeldBack != nil && *ended.HeldBack > 0 {
 		text += " The leader now sends " + openAlerts(*ended.HeldBack) + exceptStillMuted(m, all) + "."
 	}
-	return n.say(t, ended, text)
+	return n.printResult(t, ended, text)
 }
 
 // endingEffect says what is sent if the mute ends now.

@@ -19,7 +19,7 @@ that SCOM has rejected permanently are parked: parked list shows them.`,
          scomconnector outbox --settled --url http://scomc1.contoso.com:8085`,
 	flags: func(fs *flag.FlagSet) action {
 		settled := fs.Bool("settled", false, "also show the last 100 finished requests with their outcome; --json always has them")
-		return readCommand(fs, func(t terminal, n *node, _ string) error {
+		return readCommand(fs, func(t terminal, n *nodeClient, _ string) error {
 			list, err := n.Outbox(context.Background())
 			if err != nil {
 				return err
@@ -62,15 +62,15 @@ func printSettled(t terminal, settled []v1.SettledEntry) error {
 	}
 	w := newTable(t.out, "ID\tALERT\tACTION\tBY\tACCEPTED\tFINISHED\tOUTCOME")
 	for _, e := range settled {
-		how := human.Join(": ", e.Status, e.Reason)
-		asked := requestedAction(v1.OutboxEntry{State: e.State, Fields: e.Fields})
-		row(w, cell(e.ID, 40), cell(e.Alert, 40), asked, cell(e.From, 60), stamp(e.Asked), stamp(e.At), cell(how, 160))
+		outcome := human.Join(": ", e.Status, e.Reason)
+		requested := requestedAction(v1.OutboxEntry{State: e.State, Fields: e.Fields})
+		row(w, cell(e.ID, 40), cell(e.Alert, 40), requested, cell(e.From, 60), stamp(e.Asked), stamp(e.At), cell(outcome, 160))
 	}
 	return w.Flush()
 }
 
-// requestedAction is what a close request asks for.
+// requestedAction returns the change that a close request asks for, as a table cell.
 func requestedAction(e v1.OutboxEntry) string { return cell(page.RequestedChange(e), 80) }
 
-// cell is text from outside as one cell of a table.
-func cell(text string, most int) string { return cmp.Or(clip(text, most), "-") }
+// cell formats untrusted text as a table cell. Empty text becomes "-".
+func cell(text string, maxLength int) string { return cmp.Or(clip(text, maxLength), "-") }

@@ -39,7 +39,7 @@ func awaitOthers(t terminal, name string) error {
 	if printRetired(t, name) {
 		return nil // no cluster needs it
 	}
-	n := node{file: unit.NodeFile}
+	n := nodeClient{nodeFile: unit.NodeFile}
 	var err error
 	n.Client, err = n.connect(t)
 	if err != nil {

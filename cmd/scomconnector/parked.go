@@ -18,7 +18,7 @@ var parkedCommand = command{
 	about: `Whatever is rejected permanently is parked: it is kept until you retry or remove it, and everything else continues. This
 applies to events that a destination rejects, rows from SCOM that cannot be parsed, and close requests that SCOM
 rejects.`,
-	subs: []command{
+	subcommands: []command{
 		{name: "list", about: "lists the parked entries, newest first", flags: plainReadCommand(listParked)},
 		{name: "show", arg: "KEY", about: "shows one entry, with who rejected it and why", flags: plainReadCommand(showParked)},
 		{
@@ -28,7 +28,7 @@ rejects.`,
 				"A close request returns to the end of the outbox",
 			flags: func(fs *flag.FlagSet) action {
 				all := fs.Bool("all", false, "retry all parked close requests, after confirmation")
-				return changeCommand(fs, func(t terminal, n *node, key string) error {
+				return changeCommand(fs, func(t terminal, n *nodeClient, key string) error {
 					if key == "" != *all {
 						return usageError{errors.New("parked retry needs KEY or --all")}
 					}
@@ -59,7 +59,7 @@ type parkedLists struct {
 	Retrying v1.SetAside        `json:"setAside"`
 }
 
-func allParked(n *node) (parkedLists, error) {
+func allParked(n *nodeClient) (parkedLists, error) {
 	events, err := n.Parked(context.Background())
 	if err != nil {
 		return parkedLists{}, err
@@ -71,7 +71,7 @@ func allParked(n *node) (parkedLists, error) {
 	return parkedLists{ParkedList: v1.ParkedList{Count: len(events), Entries: events}, Requests: requests}, nil
 }
 
-func listParked(t terminal, n *node, _ string) error {
+func listParked(t terminal, n *nodeClient, _ string) error {
 	all, err := allParked(n)
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ type parked struct {
 }
 
 // findParked finds the entry with this key. If two pipelines have one, the key is PIPELINE/KEY.
-func findParked(n *node, key string) (parked, error) {
+func findParked(n *nodeClient, key string) (parked, error) {
 	all, err := allParked(n)
 	if err != nil {
 		return parked{}, err
@@ -168,7 +168,7 @@ func findParked(n *node, key string) (parked, error) {
 	}
 	if len(found) > 1 {
 		first := found[0].event
-		return parked{}, hinted{
+		return parked{}, hintedError{
 			err: fmt.Errorf("%d pipelines have an entry with the key %s", len(found), key),
 			hint: fmt.Sprintf("write the pipeline before it, "+
 				"as in %s/%s", first.Pipeline, first.Key),
@@ -180,7 +180,7 @@ func findParked(n *node, key string) (parked, error) {
 		}
 	}
 	if len(found) == 0 {
-		return parked{}, hinted{
+		return parked{}, hintedError{
 			err:  fmt.Errorf("no parked entry has the key %s", clip(key, 100)),
 			hint: "parked list shows the keys",
 		}
@@ -188,7 +188,7 @@ func findParked(n *node, key string) (parked, error) {
 	return found[0], nil
 }
 
-func showParked(t terminal, n *node, key string) error {
+func showParked(t terminal, n *nodeClient, key string) error {
 	one, err := findParked(n, key)
 	if err != nil {
 		return err
@@ -229,7 +229,7 @@ func (p parked) print(t terminal) {
 	}
 }
 
-func removeParked(t terminal, n *node, key string) error {
+func removeParked(t terminal, n *nodeClient, key string) error {
 	one, err := findParked(n, key)
 	if err != nil {
 		return err
@@ -243,7 +243,7 @@ func removeParked(t terminal, n *node, key string) error {
 	if !n.json && !n.yes {
 		one.print(t)
 	}
-	if err := n.agreed(t, question); err != nil {
+	if err := n.confirm(t, question); err != nil {
 		return err
 	}
 	var gone any = one.request
@@ -256,5 +256,5 @@ func removeParked(t terminal, n *node, key string) error {
 	if err != nil {
 		return err
 	}
-	return n.say(t, gone, removed)
+	return n.printResult(t, gone, removed)
 }

@@ -35,7 +35,7 @@ func requestLines(r *v1.ParkedRequest) [][2]string {
 	return lines
 }
 
-func retryParked(t terminal, n *node, key string) error {
+func retryParked(t terminal, n *nodeClient, key string) error {
 	one, err := findParked(n, key)
 	if err != nil {
 		return err
@@ -46,10 +46,10 @@ func retryParked(t terminal, n *node, key string) error {
 	if err := n.RetryRequest(context.Background(), one.request.ID); err != nil {
 		return err
 	}
-	return n.say(t, one.request, fmt.Sprintf("The close request %s is waiting for SCOM again; scomconnector outbox shows its progress.", one.request.ID))
+	return n.printResult(t, one.request, fmt.Sprintf("The close request %s is waiting for SCOM again; scomconnector outbox shows its progress.", one.request.ID))
 }
 
-func retryEvent(t terminal, n *node, e *v1.ParkedEntry) error {
+func retryEvent(t terminal, n *nodeClient, e *v1.ParkedEntry) error {
 	r, err := n.RetryParked(context.Background(), e.Pipeline, e.Key)
 	if err != nil {
 		return err
@@ -58,12 +58,12 @@ func retryEvent(t terminal, n *node, e *v1.ParkedEntry) error {
 	if r.Status == v1.RetryOvertaken {
 		end = "was not sent: a newer state of its alert has been delivered since, or none is needed"
 	}
-	return n.say(t, r, e.Key+" "+end+". It is no longer parked.")
+	return n.printResult(t, r, e.Key+" "+end+". It is no longer parked.")
 }
 
 // retryAll retries all close requests, the oldest
 // first, so that those of one alert keep their order.
-func retryAll(t terminal, n *node) error {
+func retryAll(t terminal, n *nodeClient) error {
 	requests, err := n.ParkedRequests(context.Background())
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func retryAll(t terminal, n *node) error {
 			return err
 		}
 	}
-	if err := n.agreed(t, fmt.Sprintf("Retry all of them (%d)?", len(requests))); err != nil {
+	if err := n.confirm(t, fmt.Sprintf("Retry all of them (%d)?", len(requests))); err != nil {
 		return err
 	}
 	slices.Reverse(requests)
@@ -93,10 +93,10 @@ func retryAll(t terminal, n *node) error {
 	return reportRetried(t, n, requests)
 }
 
-func reportRetried(t terminal, n *node, requests []v1.ParkedRequest) error {
+func reportRetried(t terminal, n *nodeClient, requests []v1.ParkedRequest) error {
 	text := "No close request is parked."
 	if len(requests) > 0 {
 		text = fmt.Sprintf("Close requests waiting for SCOM again: %d; scomconnector outbox shows their progress.", len(requests))
 	}
-	return n.say(t, v1.ParkedRequestList{Count: len(requests), Requests: requests}, text)
+	return n.printResult(t, v1.ParkedRequestList{Count: len(requests), Requests: requests}, text)
 }

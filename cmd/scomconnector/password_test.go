@@ -13,7 +13,7 @@ func TestAPasswordFileIsReadAsWindowsSavesIt(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := hiddenInput(terminal{err: io.Discard}, file, ""); got != "pw " || err != nil {
+		if got, err := readSecretOnce(terminal{err: io.Discard}, file, ""); got != "pw " || err != nil {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
 	}

@@ -16,26 +16,27 @@ That covers the alerts that the last reconcile found missing. If a restart inter
 
 After a cluster was rebuilt from a backup, its status is degraded while a pager or chat has skipped open alerts. The same
 command accepts that they are not sent.`,
-	subs: []command{{
+	subcommands: []command{{
 		name: "confirm", about: "closes the missing alerts at the destinations, and accepts the skipped ones; run it on the leader",
-		flags: plainChangeCommand(func(t terminal, n *node, _ string) error {
+		flags: plainChangeCommand(func(t terminal, n *nodeClient, _ string) error {
 			const question = "Close at the destinations all alerts that the last reconcile found missing, and leave unsent any that were skipped after a restore?"
-			if err := n.agreed(t, question); err != nil {
+			if err := n.confirm(t, question); err != nil {
 				return err
 			}
 			confirmed, err := n.Confirm(context.Background())
 			if err != nil {
 				return err
 			}
-			var said []string
+
+			var sentences []string
 			if confirmed.Vanished > 0 || confirmed.Skipped == 0 {
-				said = append(said, fmt.Sprintf("Confirmed for %d alerts, summed over the destinations.", confirmed.Vanished),
+				sentences = append(sentences, fmt.Sprintf("Confirmed for %d alerts, summed over the destinations.", confirmed.Vanished),
 					"A reconcile begins now, and closes those that are still missing from SCOM.")
 			}
 			if confirmed.Skipped > 0 {
-				said = append(said, fmt.Sprintf("Accepted: %s, skipped after the restore, will not be sent.", openAlerts(confirmed.Skipped)))
+				sentences = append(sentences, fmt.Sprintf("Accepted: %s, skipped after the restore, will not be sent.", openAlerts(confirmed.Skipped)))
 			}
-			return n.say(t, confirmed, strings.Join(said, " "))
+			return n.printResult(t, confirmed, strings.Join(sentences, " "))
 		}),
 	}},
 	notes: `example: scomconnector reconcile confirm`,

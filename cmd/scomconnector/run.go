@@ -136,25 +136,25 @@ func closeLog(t terminal, log *logging.Log) {
 // startHint adds what to do about common errors. held: a service manager has started this process.
 func startHint(err error, held bool) error {
 	if settings.IsPortInUse(err) {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "another program, or this node itself, already listens there: stop it, or change that address in node.json",
 		}
 	}
 	if errors.Is(err, datadir.ErrInUse) {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "scomconnector service stop stops the node that runs as a service; a second node needs a DataDir of its own",
 		}
 	}
 	if _, is := errors.AsType[*datadir.ForeignError](err); is {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "a node cannot use another node's data or a copy of it: give this one an empty DataDir of its own, which the other nodes fill",
 		}
 	}
 	if _, is := errors.AsType[*fs.PathError](err); is && (errors.Is(err, fs.ErrPermission) || errors.Is(err, datadir.ErrReadOnly)) {
-		return hinted{err: err, hint: ownerHint(runtime.GOOS, held)}
+		return hintedError{err: err, hint: ownerHint(runtime.GOOS, held)}
 	}
 	return err
 }
@@ -204,7 +204,7 @@ func loadOptions(f files, held bool) (daemon.Options, error) {
 		if f.forbidden() { // check, run by an administrator, would find nothing
 			hint = ownerHint(runtime.GOOS, held)
 		}
-		return opts, hinted{err: fmt.Errorf("the settings are not usable:\n%s", strings.Join(all, "\n")), hint: hint}
+		return opts, hintedError{err: fmt.Errorf("the settings are not usable:\n%s", strings.Join(all, "\n")), hint: hint}
 	}
 	return opts, nil
 }

@@ -17,7 +17,7 @@ import (
 // What an administrator has copied to a node that is installed belongs to root: the error says how it becomes the service's.
 func TestAFileOfAnotherAccountIsAnErrorWithItsCure(t *testing.T) {
 	forbidden := fmt.Errorf("ClusterTls: %w", &fs.PathError{Op: "open", Path: "cluster.key", Err: syscall.EACCES})
-	hint, is := errors.AsType[hinted](startHint(forbidden, false))
+	hint, is := errors.AsType[hintedError](startHint(forbidden, false))
 	if !is || hint.Error() != forbidden.Error() {
 		t.Errorf("got %v", hint)
 	}

@@ -17,7 +17,7 @@ var secretCommand = command{
 	group: setUpGroup, name: "secret", short: "change a password or key on all nodes; encrypt secrets",
 	about: `Both settings files can hold passwords and tokens in encrypted form: "Password": "sealed:...". Only a machine with a key
 that they were encrypted for can read them; its key is in the file secret.key next to node.json.`,
-	subs: []command{
+	subcommands: []command{
 		{
 			name: "set", arg: "KEY", about: "changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is a key of " +
 				"the settings, with the index or the name of its entry. The secret is typed without echo, or read from standard input with --yes, and is " +
@@ -41,7 +41,7 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 			name: "seal", about: "reads a secret, from a terminal without showing it, else from standard input, and prints the sealed:... " +
 				"value for the settings. It is sealed (encrypted) for this machine's key and those of --for",
 			flags: func(fs *flag.FlagSet) action {
-				var to list
+				var to listFlag
 				node := nodeFileFlag(fs)
 				fs.Var(&to, "for", "`KEY` the public key of another node (age1...); may be repeated")
 				return func(t terminal, _ string) error { return secretSeal(t, secretKeyFile(*node), to) }
@@ -68,7 +68,7 @@ func secretKeygen(t terminal, keyFile string) error {
 		return err
 	}
 	if _, err := os.Lstat(keyFile); err == nil {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("%s already exists", keyFile),
 			hint: "it is kept, since the secrets that were sealed for it need it; secret seal uses it. scomconnector secret rotate replaces the key",
 		}
@@ -83,7 +83,7 @@ Its public key, for secret seal --for on other machines:
 	return nil
 }
 
-func secretSeal(t terminal, keyFile string, others list) error {
+func secretSeal(t terminal, keyFile string, others listFlag) error {
 	to, err := recipients(keyFile, others)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func secretSeal(t terminal, keyFile string, others list) error {
 }
 
 // recipients are the public keys to seal for: this machine's, if it has one, and the others.
-func recipients(keyFile string, others list) ([]age.Recipient, error) {
+func recipients(keyFile string, others listFlag) ([]age.Recipient, error) {
 	var to []age.Recipient
 	for _, text := range others {
 		r, err := settings.ParseRecipient(text)
@@ -116,7 +116,7 @@ func recipients(keyFile string, others list) ([]age.Recipient, error) {
 	}
 	keys, err := settings.ReadSecretKey(keyFile)
 	if err != nil {
-		return nil, hinted{
+		return nil, hintedError{
 			err:  err,
 			hint: "the key file is next to node.json, which --node names; secret keygen makes one; --for seals for the key of another machine",
 		}
@@ -126,14 +126,14 @@ func recipients(keyFile string, others list) ([]age.Recipient, error) {
 
 // askSecret reads a secret that cannot be looked at afterwards.
 func askSecret(t terminal, key string) (string, error) {
-	return secretInput{key: key, prompt: "The secret", twice: true}.require(t)
+	return secretInput{key: key, prompt: "The secret", typeTwice: true}.require(t)
 }
 
 // require is read for a secret that must not be empty.
 func (in secretInput) require(t terminal) (string, error) {
 	secret, err := in.read(t)
 	if err == nil && secret == "" {
-		err = hinted{err: errors.New("no secret was given"), hint: "type it on the terminal, or pipe it into this command"}
+		err = hintedError{err: errors.New("no secret was given"), hint: "type it on the terminal, or pipe it into this command"}
 	}
 	return secret, err
 }

@@ -35,7 +35,7 @@ func TestEverySecretGetsTheSameWarningsAndRefusals(t *testing.T) {
 		"secret": func(t terminal) error { _, err := askSecret(t, ""); return err },
 		"backup": func(t terminal) error { _, err := chosenPassphrase(t, "-"); return err },
 		"init":   func(t terminal) error { _, err := askPasswords(t, "", []install.Password{{}}); return err },
-		"others": func(t terminal) error { _, err := hiddenInput(t, "", ""); return err },
+		"others": func(t terminal) error { _, err := readSecretOnce(t, "", ""); return err },
 	}
 	for in, want := range map[string]string{
 		"my long phrase \r\n":          "warning: the secret has a space",

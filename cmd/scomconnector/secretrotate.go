@@ -26,7 +26,7 @@ type keyRotated struct {
 
 // secretRotate first adds the key and then changes the settings. Each is one atomic step, after which all nodes can open all secrets.
 // No private key leaves its node: each seals for the public keys of the others.
-func secretRotate(t terminal, n *node, _ string) error {
+func secretRotate(t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
 		return usageError{errors.New("secret rotate is for this machine's node: run it with sudo, name its node.json with --node, and leave out --url")}
 	}
@@ -38,7 +38,7 @@ func secretRotate(t terminal, n *node, _ string) error {
 		return err
 	}
 	if current.Shortened {
-		return hinted{
+		return hintedError{
 			err:  errors.New("nothing was changed: the operator token is needed"),
 			hint: "run this command as root or administrator",
 		}
@@ -47,7 +47,7 @@ func secretRotate(t terminal, n *node, _ string) error {
 	if err != nil {
 		return err
 	}
-	if err := n.agreed(t, "Make a new key for "+n.localNode.NodeID+", and seal the secrets in the settings again?"); err != nil {
+	if err := n.confirm(t, "Make a new key for "+n.localNode.NodeID+", and seal the secrets in the settings again?"); err != nil {
 		return err
 	}
 	var result keyRotated
@@ -55,18 +55,18 @@ func secretRotate(t terminal, n *node, _ string) error {
 	if err != nil {
 		return notRotated(err)
 	}
-	audit(t, n.localNode, "secret rotate: new key "+result.PublicKey)
+	spoolAuditEntry(t, n.localNode, "secret rotate: new key "+result.PublicKey)
 	err = result.reseal(t, n)
 	if refusal, is := errors.AsType[*client.Error](err); is && refusal.Code == http.StatusPreconditionFailed { // the other node has just rotated
 		err = result.reseal(t, n)
 	}
 	if err != nil {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("the new key is stored, but the secrets may not be sealed for it yet: %w", err),
 			hint: "the earlier key still opens them; repeat this command",
 		}
 	}
-	return conclude(t, n.json, result, len(result.Unreadable) == 0, func() { result.print(t, secretKeyFile(n.localNode.Path), others) })
+	return printOutcome(t, n.json, result, len(result.Unreadable) == 0, func() { result.print(t, secretKeyFile(n.localNode.Path), others) })
 }
 
 // notRotated advises to move only a damaged file: an intact one may hold the only key.
@@ -74,15 +74,15 @@ func notRotated(err error) error {
 	err = fmt.Errorf("nothing was changed: %w", err)
 	switch {
 	case errors.Is(err, settings.ErrDamagedKey):
-		return hinted{err: err, hint: "move the damaged key file away, and repeat this command"}
+		return hintedError{err: err, hint: "move the damaged key file away, and repeat this command"}
 	case errors.Is(err, fs.ErrPermission):
-		return hinted{err: err, hint: "run this command as root or administrator"}
+		return hintedError{err: err, hint: "run this command as root or administrator"}
 	}
 	return err
 }
 
 // otherKeyHolders are the other members that need secrets. One whose key is not known would lose all of them, so that is an error.
-func otherKeyHolders(n *node) ([]v1.MemberKey, error) {
+func otherKeyHolders(n *nodeClient) ([]v1.MemberKey, error) {
 	members, err := n.PublicKeys(context.Background())
 	if err != nil {
 		return nil, err
@@ -91,12 +91,12 @@ func otherKeyHolders(n *node) ([]v1.MemberKey, error) {
 	for _, m := range members {
 		switch {
 		case m.Unanswered != "":
-			return nil, hinted{
+			return nil, hintedError{
 				err:  fmt.Errorf("the key of %s is unknown (%s)", m.Node, m.Unanswered),
 				hint: "start, upgrade, replace or remove that node, and repeat this command",
 			}
 		case m.Fault != "":
-			return nil, hinted{
+			return nil, hintedError{
 				err:  fmt.Errorf("%s has no usable key: %s", m.Node, m.Fault),
 				hint: "run scomconnector secret keygen there, and repeat this command",
 			}
@@ -106,7 +106,7 @@ func otherKeyHolders(n *node) ([]v1.MemberKey, error) {
 }
 
 // reseal reads the settings before the keys. If the other node rotates in between, this change is refused as outdated.
-func (r *keyRotated) reseal(t terminal, n *node) error {
+func (r *keyRotated) reseal(t terminal, n *nodeClient) error {
 	current, err := n.Settings(context.Background(), 0)
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func (r *keyRotated) print(t terminal, keyFile string, others []v1.MemberKey) {
 	}
 	fmt.Fprintln(t.out, "The secrets themselves are the same. If somebody else has an earlier key, then change each with secret set. Finally, make a new backup.")
 	if len(r.Unreadable) > 0 {
-		report(t, nil, hinted{
+		reportError(t, nil, hintedError{
 			err:  fmt.Errorf("no key of this node opens %s", human.List(r.Unreadable, "and")),
 			hint: "run secret rotate on a node that can open them, or enter each again with secret set",
 		})

@@ -21,9 +21,9 @@ type secretChanged struct {
 }
 
 // secretSet encrypts here and not in the node, so that the secret never crosses the network readable.
-func secretSet(t terminal, n *node, key string, force bool) error {
+func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	if strings.EqualFold(strings.TrimSpace(key), "Etcd.Password") {
-		return hinted{
+		return hintedError{
 			err:  errors.New("the key Etcd.Password is in each node's node.json, which the cluster does not share"),
 			hint: "on each node, write what scomconnector secret seal prints into node.json, and restart the node",
 		}
@@ -35,7 +35,7 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 	}
 	places, err := settings.FindSecretFields([]byte(current.Text), key)
 	if err != nil {
-		return hinted{
+		return hintedError{
 			err: err,
 			hint: "name one of these, or a secret's key that is not set yet, such as Destinations[NAME].Headers.X-Key; " +
 				"scomconnector destination add adds a new destination with its secret",
@@ -52,7 +52,7 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 	if !n.json {
 		printSecretPlan(t, slices.Concat(places, proxies.places), nodes)
 	}
-	if err := n.agreed(t, "Change it on all nodes?"); err != nil {
+	if err := n.confirm(t, "Change it on all nodes?"); err != nil {
 		return err
 	}
 	secret, err := askSecret(t, places[0].Key)
@@ -80,7 +80,7 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 		printMoves(t.out, preview.Moves)
 	}
 	if len(preview.Warnings)+len(preview.Moves) > 0 { // the person may have pasted another secret
-		if err := n.agreed(t, "Change it anyway?"); err != nil {
+		if err := n.confirm(t, "Change it anyway?"); err != nil {
 			return err
 		}
 	}
@@ -101,9 +101,9 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 	}
 	if slices.ContainsFunc(result.Tests, func(s v1.ServerTest) bool { return s.Result == v1.TestRejected }) {
 		advice := rejectedSecretAdvice(places)
-		return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret. But that secret was rejected: %s.", result.Version, advice))
+		return n.printResult(t, result, fmt.Sprintf("Version %d is in use, with the new secret. But that secret was rejected: %s.", result.Version, advice))
 	}
-	return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret.", result.Version))
+	return n.printResult(t, result, fmt.Sprintf("Version %d is in use, with the new secret.", result.Version))
 }
 
 // rejectedSecretAdvice mentions a lockout, because a server rejects a locked account as it does a wrong secret.
@@ -122,7 +122,7 @@ type accountProxies struct {
 }
 
 // planProxies asks the node, since only a node can read the account in a ProxyUrl. It warns of those that must stay as they are.
-func planProxies(t terminal, n *node, text []byte, changed []settings.SecretField) (accountProxies, error) {
+func planProxies(t terminal, n *nodeClient, text []byte, changed []settings.SecretField) (accountProxies, error) {
 	i := slices.IndexFunc(changed, settings.SecretField.IsScomPassword)
 	if i < 0 {
 		return accountProxies{}, nil
@@ -149,13 +149,13 @@ func planProxies(t terminal, n *node, text []byte, changed []settings.SecretFiel
 	return plan, nil
 }
 
-var errProxiesChanged = hinted{
+var errProxiesChanged = hintedError{
 	err:  errors.New("nothing was changed: a ProxyUrl or a node has changed meanwhile"),
 	hint: "repeat this command",
 }
 
 // setPassword gives each place its new Reference.
-func (a accountProxies) setPassword(n *node, sealed string) error {
+func (a accountProxies) setPassword(n *nodeClient, sealed string) error {
 	if len(a.places) == 0 {
 		return nil
 	}
@@ -175,10 +175,10 @@ func (a accountProxies) setPassword(n *node, sealed string) error {
 
 // publicKeys are the keys to encrypt for, and whose they are. It warns of the nodes that do not answer.
 // Without Tls, somebody on the network could swap these keys, so the manual says to run the command on a node or over HTTPS.
-func publicKeys(t terminal, n *node) (to []age.Recipient, nodes []string, err error) {
+func publicKeys(t terminal, n *nodeClient) (to []age.Recipient, nodes []string, err error) {
 	members, err := n.PublicKeys(context.Background())
 	if notFound(err) {
-		return nil, nil, hinted{
+		return nil, nil, hintedError{
 			err:  errors.New("this node runs an earlier release, which has no secret set"),
 			hint: "upgrade it, or name an upgraded node with --url",
 		}
@@ -207,14 +207,14 @@ func publicKeys(t terminal, n *node) (to []age.Recipient, nodes []string, err er
 		}
 	}
 	if len(keyless) > 0 {
-		return nil, nil, hinted{
+		return nil, nil, hintedError{
 			err: fmt.Errorf("nothing was changed:\n%s", strings.Join(keyless, "\n")),
 			hint: "on each of these nodes, run scomconnector secret keygen as root or administrator, " +
 				"or let the service's account read the key file; then repeat this command",
 		}
 	}
 	if len(to) == 0 {
-		return nil, nil, hinted{
+		return nil, nil, hintedError{
 			err:  fmt.Errorf("nothing was changed:\n%s", strings.Join(silent, "\n")),
 			hint: "start or upgrade the Primary or the Secondary, and repeat this command",
 		}

@@ -35,7 +35,7 @@ exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 		to := fs.String("destination", "", "`NAME` where to send it; needed if the settings have several destinations")
 		open := fs.Bool("open", false, "instead of one alert, send all that are open at the destination; asks for confirmation")
 		ended := fs.Bool("ended", false, "instead of one alert, send all that have ended at the destination and are open in SCOM; asks for confirmation")
-		send := changeCommand(fs, func(t terminal, n *node, id string) error {
+		send := changeCommand(fs, func(t terminal, n *nodeClient, id string) error {
 			if id == "" {
 				return sendOpen(t, n, v1.OpenOrder{Destination: *to, Ended: *ended, DryRun: true})
 			}
@@ -43,7 +43,7 @@ exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 			if err != nil {
 				return err
 			}
-			return conclude(t, n.json, sent, sent.Status == v1.SentDelivered, func() { fmt.Fprintln(t.out, v1.OneLine(sent.Text)) })
+			return printOutcome(t, n.json, sent, sent.Status == v1.SentDelivered, func() { fmt.Fprintln(t.out, v1.OneLine(sent.Text)) })
 		})
 		return func(t terminal, id string) error {
 			if (*open || *ended) == (id != "") || *open && *ended {
@@ -54,41 +54,41 @@ exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 	},
 }
 
-func sendOpen(t terminal, n *node, dryRun v1.OpenOrder) error {
+func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 	sent, err := n.SendOpen(context.Background(), dryRun)
 	if sent.Uncompared > 0 {
 		fmt.Fprintf(t.err, "warning: SyncBack has %s left to compare, so more may have ended\n", human.Count(sent.Uncompared, "alert", "alerts"))
 	}
 	switch refusal, refused := errors.AsType[*client.Error](err); {
 	case dryRun.Ended && (notFound(err) || refused && refusal.Code == http.StatusBadRequest):
-		return hinted{
+		return hintedError{
 			err:  errors.New("this node runs an earlier release, which has no send --ended"),
 			hint: "upgrade it, or name an upgraded node with --url",
 		}
 	case notFound(err):
-		return hinted{
+		return hintedError{
 			err:  errors.New("this node runs an earlier release, which has no send --open"),
 			hint: "upgrade it, or name an upgraded node with --url",
 		}
 	case err != nil:
 		return err
 	case sent.Open == 0 && sent.Ended:
-		return n.say(t, sent, fmt.Sprintf("No alert is known to have ended at %s while it is open in SCOM: nothing was sent.", sent.Destination))
+		return n.printResult(t, sent, fmt.Sprintf("No alert is known to have ended at %s while it is open in SCOM: nothing was sent.", sent.Destination))
 	case sent.Open == 0:
-		return n.say(t, sent, fmt.Sprintf("No alert is open at %s: nothing was sent.", sent.Destination))
+		return n.printResult(t, sent, fmt.Sprintf("No alert is open at %s: nothing was sent.", sent.Destination))
 	case !n.json && sent.Ended:
 		fmt.Fprintf(t.out, "%s ended at %s, but not in SCOM. This sends each again, whatever has ended it. A pager pages for each.\n",
 			human.Count(sent.Open, "alert has", "alerts have"), v1.OneLine(sent.Destination))
 	case !n.json:
 		fmt.Fprintf(t.out, "This sends %s to %s again. A pager pages for each, and a chat posts each.\n", openAlerts(sent.Open), v1.OneLine(sent.Destination))
 	}
-	if err := n.agreed(t, "Send them?"); err != nil {
+	if err := n.confirm(t, "Send them?"); err != nil {
 		return err
 	}
 	if sent, err = n.SendOpen(context.Background(), v1.OpenOrder{Destination: sent.Destination, Ended: dryRun.Ended}); err != nil {
 		return err
 	}
-	return n.say(t, sent, fmt.Sprintf("The request is saved: the leader reads %s from SCOM, and sends each to %s.", openAlerts(sent.Open), sent.Destination))
+	return n.printResult(t, sent, fmt.Sprintf("The request is saved: the leader reads %s from SCOM, and sends each to %s.", openAlerts(sent.Open), sent.Destination))
 }
 
 func openAlerts(n int) string {

@@ -22,7 +22,7 @@ var serviceCommand = command{
 	about: `Runs this node as a service of the operating system, which starts it with the machine, restarts it after failures and
 stops it cleanly. With --gateway it manages the SDK gateway's service instead, and install takes the flags of
 scomconnector gateway.`,
-	subs: []command{
+	subcommands: []command{
 		{
 			name: "install", about: "installs the service and does not start it; node.json says which folders and ports it needs. On Linux: the program in " +
 				"/usr/local/bin, an account and folders of its own, and a hardened systemd unit; run it again after an upgrade. On Windows: a service with " +
@@ -126,7 +126,7 @@ func installService(t terminal, s service.Spec, passwordFile string, dry bool) e
 	account := cmp.Or(s.Account, service.DefaultAccount(s.Name))
 	if passwordFile != "" {
 		var err error
-		s.Password, err = hiddenInput(t, passwordFile, "Password of "+account)
+		s.Password, err = readSecretOnce(t, passwordFile, "Password of "+account)
 		if err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func startCommand(program, name string) string {
 func describe(s *service.Spec, f files) error {
 	node, faults := settings.LoadNode(f.node)
 	if err := faults.Err(); err != nil {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("the settings are not usable:\n%w", err),
 			hint: "scomconnector check lists these errors and all warnings; --node names another file",
 		}
@@ -270,14 +270,14 @@ func printRetired(t terminal, name string) (retired bool) {
 func placeHint(err error) error {
 	switch {
 	case errors.Is(err, service.ErrInvalidName):
-		return hinted{err: err, hint: "--name gives the service another name; the default is " + service.DefaultName}
+		return hintedError{err: err, hint: "--name gives the service another name; the default is " + service.DefaultName}
 	case errors.Is(err, service.ErrPackaged):
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "upgrade the package instead; sudo " + service.PackagedProgram + " service install adapts its service to node.json",
 		}
 	case errors.Is(err, service.ErrInvalidLocation):
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "copy the folder that init made to /etc/scomconnector, or name its node.json with --node FILE; DataDir, Log.File and ClaimDir are set in node.json",
 		}
@@ -288,17 +288,17 @@ func placeHint(err error) error {
 func serviceHint(err error) error {
 	switch {
 	case errors.Is(err, service.ErrNoManager):
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "have your own service manager run `scomconnector run`: it stays in the foreground and stops cleanly on SIGTERM",
 		}
 	case errors.Is(err, service.ErrNotAdministrator):
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "run it with sudo, on Windows in an administrator's terminal; --dry-run shows what it would do",
 		}
 	case errors.Is(err, service.ErrLogon):
-		return hinted{
+		return hintedError{
 			err: err,
 			hint: `the event log "System" says why. If the password has changed, enter the new one under "Log On" in services.msc. ` +
 				`If the account may not log on as a service, add it to the group policy that decides this`,

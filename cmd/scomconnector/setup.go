@@ -48,9 +48,9 @@ func (s *setup) allowed() error {
 	}
 	switch err := service.CheckCanInstall(); {
 	case errors.Is(err, service.ErrNoManager):
-		return hinted{err: err, hint: "--dir DIR writes the node's folder without a service"}
+		return hintedError{err: err, hint: "--dir DIR writes the node's folder without a service"}
 	case errors.Is(err, service.ErrNotAdministrator):
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "run it with sudo, on Windows in an administrator's terminal; --dir DIR writes the node's folder without a service",
 		}
@@ -78,7 +78,7 @@ func (s *setup) locate(t terminal, connector string) (err error) {
 		return err
 	}
 	if other := service.NodeFileOf(s.name); other != "" && !strings.EqualFold(other, s.NodeFile()) {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("the service %s %w: %s", s.name, install.ErrInstalled, other),
 			hint: "nothing was changed. service uninstall removes that service; init --install --name NAME adds another connector",
 		}
@@ -95,7 +95,7 @@ func (s *setup) occupied(err error) error {
 	if s.dir == "" {
 		start += " (after service install, if its service was uninstalled)"
 	}
-	return hinted{
+	return hintedError{
 		err: err,
 		hint: "nothing was changed. To start that node: " + start + ". To replace it, stop it and move its folder away. " +
 			"config edit changes its settings, members add adds a node, init --install --name NAME adds another connector",
@@ -104,7 +104,7 @@ func (s *setup) occupied(err error) error {
 
 func (s *setup) checkHost(node *settings.Node) error {
 	if err := install.CheckHost(node); err != nil && !s.force {
-		return hinted{
+		return hintedError{
 			err:  err,
 			hint: "nothing was changed. Run this on that machine, or give this one its name. Behind NAT, add --force",
 		}
@@ -208,7 +208,7 @@ func (s *setup) start() error {
 	if errors.Is(err, service.ErrLogon) || service.HostManager().Stop(ctx, s.name) != nil {
 		return serviceHint(err)
 	}
-	return hinted{err: err, hint: "the service has been stopped now. Correct that, and run this command again"}
+	return hintedError{err: err, hint: "the service has been stopped now. Correct that, and run this command again"}
 }
 
 // commandsFor says how commands are typed for the node of this node.json.

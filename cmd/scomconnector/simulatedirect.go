@@ -38,12 +38,12 @@ type directResult struct {
 }
 
 // direct reads SCOM from this process. status is that of the running node; nil if none answers.
-func (s *simulation) direct(t terminal, n *node, own *settings.Node, status *v1.Status) error {
+func (s *simulation) direct(t terminal, n *nodeClient, own *settings.Node, status *v1.Status) error {
 	if own.Role == cluster.Witness {
-		return hinted{err: errors.New("a witness has no account for SCOM"), hint: "run this on the Primary or the Secondary"}
+		return hintedError{err: errors.New("a witness has no account for SCOM"), hint: "run this on the Primary or the Secondary"}
 	}
 	if status != nil && doctor.LogOnPauseReason(*status) != "" {
-		return hinted{
+		return hintedError{
 			err:  errors.New("SCOM authentication failed, and logons are paused to avoid a lockout"),
 			hint: "scomconnector status says what to do",
 		}
@@ -64,7 +64,7 @@ func (s *simulation) direct(t terminal, n *node, own *settings.Node, status *v1.
 		case ctx.Err() != nil:
 			return errors.New("interrupted")
 		case err != nil:
-			return hinted{err: err, hint: doctorTestsSCOM}
+			return hintedError{err: err, hint: doctorTestsSCOM}
 		case n.json:
 			return printJSON(t, report)
 		}
@@ -74,7 +74,7 @@ func (s *simulation) direct(t terminal, n *node, own *settings.Node, status *v1.
 	result, err := s.read(ctx, shown, own, inUse, tried)
 	shown.finish()
 	if refusal, is := errors.AsType[*graze.Error](err); is {
-		return hinted{err: err, hint: refusal.Remedy}
+		return hintedError{err: err, hint: refusal.Remedy}
 	} else if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (s *simulation) direct(t terminal, n *node, own *settings.Node, status *v1.
 }
 
 // confirmLogon names the new receivers, and asks if the simulation itself would send a password to one: that of SCOM, or of the proxy to Graze.
-func (s *simulation) confirmLogon(t terminal, n *node, receivers []settings.NewReceiver) error {
+func (s *simulation) confirmLogon(t terminal, n *nodeClient, receivers []settings.NewReceiver) error {
 	sends := false
 	for _, r := range receivers {
 		fmt.Fprintln(t.err, "warning:", v1.OneLine(r.String()))
@@ -117,7 +117,7 @@ func (s *simulation) confirmLogon(t terminal, n *node, receivers []settings.NewR
 	if !sends {
 		return nil
 	}
-	return n.agreed(t, "Log on there for the simulation?")
+	return n.confirm(t, "Log on there for the simulation?")
 }
 
 // settings are those in use, or the node's file before its first start, and those to try, with their name.
@@ -168,7 +168,7 @@ func (s *simulation) read(ctx context.Context, shown *progress, own *settings.No
 	defer cancel()
 	run, err := delivery.OpenDryRun(ctx, own, inUse, tried)
 	if err != nil {
-		return result, hinted{err: err, hint: doctorTestsSCOM}
+		return result, hintedError{err: err, hint: doctorTestsSCOM}
 	}
 	defer run.Close()
 	if s.graze.URL != nil {

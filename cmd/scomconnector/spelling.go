@@ -22,8 +22,9 @@ var aliases = []struct{ typed, means string }{
 	{"outbox list", "outbox"},
 }
 
-// canonical replaces an alias at the beginning of a command line, and Windows' /? at its end.
-func canonical(args []string) []string {
+// resolveAliases replaces an alias at the beginning of a command line, and turns a final /? (the
+// Windows convention) into --help.
+func resolveAliases(args []string) []string {
 	if last := len(args) - 1; last >= 0 && args[last] == "/?" {
 		args = append(args[:last:last], "--help")
 	}
@@ -35,10 +36,11 @@ func canonical(args []string) []string {
 	return args
 }
 
-// bare defines the flags and the action of a command without a subcommand: its own, or else those of its list. nil: it needs one.
-func (c *command) bare() func(*flag.FlagSet) action {
-	listing := canonical([]string{c.name, "list"})
-	for _, sub := range c.subs {
+// defaultFlags returns the flags function to use if no subcommand is given: the command's own, or
+// else that of its listing subcommand. It returns nil if a subcommand is required.
+func (c *command) defaultFlags() func(*flag.FlagSet) action {
+	listing := resolveAliases([]string{c.name, "list"})
+	for _, sub := range c.subcommands {
 		if c.flags == nil && sub.name == listing[len(listing)-1] {
 			return sub.flags
 		}
@@ -46,8 +48,8 @@ func (c *command) bare() func(*flag.FlagSet) action {
 	return c.flags
 }
 
-// spellings are the names of the subcommands of parent, and their aliases, each with an explanation behind a tab. The commands
-// themselves have the parent "".
+// spellings returns the names and aliases of parent's subcommands, each followed by a tab and a
+// description. For the top-level commands, parent is "".
 func spellings(parent string, subs []command) (all []string) {
 	for _, c := range subs {
 		all = append(all, c.name+"\t"+oneLine(cmp.Or(c.short, c.about)))
@@ -69,33 +71,37 @@ func (c *command) otherSpellings() string {
 			all = append(all, a.typed+" = "+a.means)
 		}
 	}
-	if c.flags == nil && c.bare() != nil {
+	if c.flags == nil && c.defaultFlags() != nil {
 		all = append(all, c.name+" = "+c.name+" list")
 	}
 	return strings.Join(all, ", ")
 }
 
-// didYouMean continues an error about an unknown word; empty: nothing is like it.
+// didYouMean returns a suggestion to append to an error about an unknown word, or "" if no command
+// resembles the word.
 func didYouMean(word, parent string, subs []command) string {
-	var names, meant []string
+	var names, suggestions []string
 	for _, s := range spellings(parent, subs) {
 		name, _, _ := strings.Cut(s, "\t")
 		names = append(names, name)
 		if len(word) >= 3 && strings.HasPrefix(name, strings.ToLower(word)) {
-			meant = append(meant, name)
+			suggestions = append(suggestions, name)
 		}
 	}
-	for _, c := range subs { // a subcommand without its command
-		if slices.ContainsFunc(c.subs, func(sub command) bool { return sub.name == word }) {
-			meant = append(meant, c.name+" "+word)
+
+	// The word may be a subcommand that was typed without its command.
+	for _, c := range subs {
+		if slices.ContainsFunc(c.subcommands, func(sub command) bool { return sub.name == word }) {
+			suggestions = append(suggestions, c.name+" "+word)
 		}
 	}
-	if len(meant) == 0 {
+
+	if len(suggestions) == 0 {
 		nearest, typos := normalise.NearestName(word, names)
 		if typos > (len(nearest)+1)/4 {
 			return ""
 		}
-		meant = []string{nearest}
+		suggestions = []string{nearest}
 	}
-	return "; did you mean " + human.List(meant, "or") + "?"
+	return "; did you mean " + human.List(suggestions, "or") + "?"
 }

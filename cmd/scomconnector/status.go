@@ -22,7 +22,7 @@ cause and the action follow. The tables show the destinations, the SCOM servers,
 Times are in UTC.`,
 	notes: `example: scomconnector status --url http://scomc1:8085
 exit code: 0 also if something is wrong; 1 if the node is unreachable`,
-	flags: plainReadCommand(func(t terminal, n *node, _ string) error {
+	flags: plainReadCommand(func(t terminal, n *nodeClient, _ string) error {
 		s, err := evaluatedStatus(n)
 		if err != nil {
 			return err

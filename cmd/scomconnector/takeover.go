@@ -28,14 +28,14 @@ A witness that takes over passes its data to the Primary or Secondary, which bec
 exit code: 0 once the node is the leader, also if it already was; 1 if it was refused`,
 	flags: func(fs *flag.FlagSet) action {
 		force := fs.Bool("force", false, "take over despite warnings, such as that this node lacks data")
-		return changeCommand(fs, func(t terminal, n *node, _ string) error { return takeOver(t, n, *force) })
+		return changeCommand(fs, func(t terminal, n *nodeClient, _ string) error { return takeOver(t, n, *force) })
 	},
 }
 
 // probeTime is how long to wait for another member's answer. A dead member takes all of it.
 const probeTime = 5 * time.Second
 
-func takeOver(t terminal, n *node, force bool) error {
+func takeOver(t terminal, n *nodeClient, force bool) error {
 	s, err := n.Status(context.Background())
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func takeOver(t terminal, n *node, force bool) error {
 	passedOn := s.Role == string(cluster.Witness) && l.Leader != "" // a witness only gives its data to a node that can lead
 	switch {
 	case l.Leader != s.Node && !passedOn:
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("the takeover has finished, but the leader is %s, not %s", orNone(l.Leader), s.Node),
 			hint: "scomconnector status shows more",
 		}
@@ -61,22 +61,22 @@ func takeOver(t terminal, n *node, force bool) error {
 	case s.Leader == s.Node:
 		fmt.Fprintf(t.out, "%s is already the leader; there is nothing to take over.\n", v1.OneLine(s.Node))
 	default:
-		fmt.Fprintln(t.out, leads(l.Leader))
+		fmt.Fprintln(t.out, leaderSentence(l.Leader))
 	}
 	return nil
 }
 
 // mayTakeOver asks the other nodes, shows what may be lost, and asks the person. nil: go on.
-func (n *node) mayTakeOver(t terminal, s v1.Status, force bool) error {
+func (n *nodeClient) mayTakeOver(t terminal, s v1.Status, force bool) error {
 	const instead = "there is nothing to take over: scomconnector transfer makes another node the leader, and maintenance prepares one for a stop"
 	if s.Leader != "" {
-		return hinted{err: fmt.Errorf("the cluster has a leader: %s", s.Leader), hint: instead}
+		return hintedError{err: fmt.Errorf("the cluster has a leader: %s", s.Leader), hint: instead}
 	}
 	if alive := leaderElsewhere(s); alive != "" {
-		return hinted{err: fmt.Errorf("the cluster has a leader: %s", alive), hint: instead}
+		return hintedError{err: fmt.Errorf("the cluster has a leader: %s", alive), hint: instead}
 	}
 	if !s.Takeover.Possible {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("%s cannot take over: %s", s.Node, v1.Harmless(s.Takeover.Refusal)),
 			hint: "scomconnector status shows what it waits for",
 		}
@@ -85,12 +85,12 @@ func (n *node) mayTakeOver(t terminal, s v1.Status, force bool) error {
 		printTakeover(t, s)
 	}
 	if len(s.Takeover.Warnings) > 0 && !force {
-		return hinted{
+		return hintedError{
 			err:  fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(s.Takeover.Warnings, "; "))),
 			hint: "start the other node if you can: then nothing is lost; if not, accept the loss with --force",
 		}
 	}
-	return n.agreed(t, "Take over on "+s.Node+"?")
+	return n.confirm(t, "Take over on "+s.Node+"?")
 }
 
 // leaderElsewhere asks every other member, at the address that this one knows, whether it leads or

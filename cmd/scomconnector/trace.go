@@ -32,7 +32,7 @@ exit code: 0 if the search ran, even if nothing matched`,
 		from := fs.String("from", "", "`TIME` search from this time: "+v1.MomentForms)
 		to := fs.String("to", "", "`TIME` search up to this time")
 		what := fs.String("what", "", "`OUTCOME` filter by one of the outcomes below")
-		return readCommand(fs, func(t terminal, n *node, text string) error {
+		return readCommand(fs, func(t terminal, n *nodeClient, text string) error {
 			q := v1.TraceQuery{Text: text, What: cmp.Or(outcomeAliases[*what], *what)}
 			if q.What != "" && !slices.Contains(v1.Traces, q.What) {
 				return usageError{fmt.Errorf("--what %q: must be one of %s", clip(q.What, 40), strings.Join(v1.Traces, ", "))}

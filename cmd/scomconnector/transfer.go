@@ -17,25 +17,25 @@ automatically (Failback).`,
 	notes: `example: scomconnector transfer secondary
 exit code: 0 once that node is the leader; 1 if it was refused`,
 	flags: func(fs *flag.FlagSet) action {
-		var o v1.TransferOrder
-		fs.StringVar(&o.To, "to", "", "`NODE` the same as NODE: the new leader or its host; not needed if there is only one standby")
-		fs.BoolVar(&o.Force, "force", false, "even if that node cannot reach SCOM or a destination, or has a different password; all other checks still apply")
-		return changeCommand(fs, func(t terminal, n *node, to string) error {
-			o.To = cmp.Or(o.To, to)
-			if to != "" && to != o.To {
+		var request v1.TransferOrder
+		fs.StringVar(&request.To, "to", "", "`NODE` the same as NODE: the new leader or its host; not needed if there is only one standby")
+		fs.BoolVar(&request.Force, "force", false, "even if that node cannot reach SCOM or a destination, or has a different password; all other checks still apply")
+		return changeCommand(fs, func(t terminal, n *nodeClient, to string) error {
+			request.To = cmp.Or(request.To, to)
+			if to != "" && to != request.To {
 				return usageError{errors.New("name the new leader only once")}
 			}
-			l, err := n.Transfer(context.Background(), o)
+			leadership, err := n.Transfer(context.Background(), request)
 			if err != nil {
 				return err
 			}
-			defer warnOfStop(t, l)
-			return n.say(t, l, leads(l.Leader))
+			defer printStopWarning(t, leadership)
+			return n.printResult(t, leadership, leaderSentence(leadership.Leader))
 		})
 	},
 }
 
-func leads(node string) string {
+func leaderSentence(node string) string {
 	if node == "" {
 		return "No leader is known."
 	}

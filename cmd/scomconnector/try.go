@@ -23,30 +23,31 @@ exit code: 0 if it works, 1 if it fails or could not be retried`,
 	flags: func(fs *flag.FlagSet) action {
 		unlocked := fs.Bool("unlocked", false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
 			"Without this flag, only a password that has worked is retried, to avoid a lockout")
-		return readCommand(fs, func(t terminal, n *node, what string) error {
-			order := v1.TryOrder{What: what, Unlocked: *unlocked}
-			if what != v1.TryLAM && what != v1.TrySCOM {
-				name, err := n.destinationNamed(what)
+		return readCommand(fs, func(t terminal, n *nodeClient, target string) error {
+			request := v1.TryOrder{What: target, Unlocked: *unlocked}
+			if target != v1.TryLAM && target != v1.TrySCOM {
+				name, err := n.findDestination(target)
 				if err != nil {
 					return err
 				}
-				order.What = v1.TryLAM
-				order.Destination = name
+				request.What = v1.TryLAM
+				request.Destination = name
 			}
-			tried, err := n.Try(context.Background(), order)
+			result, err := n.Try(context.Background(), request)
 			if err != nil {
 				return err
 			}
-			return conclude(t, n.json, tried, tried.Works, func() { fmt.Fprintln(t.out, v1.OneLine(tried.Text)) })
+			return printOutcome(t, n.json, result, result.Works, func() { fmt.Fprintln(t.out, v1.OneLine(result.Text)) })
 		})
 	},
 }
 
-// destinationNamed accepts any letter case, and prefers the exact name.
-func (n *node) destinationNamed(typed string) (name string, err error) {
-	s, err := evaluatedStatus(n)
+// findDestination returns the name of the destination that matches typed in any letter case. It
+// prefers an exact match.
+func (n *nodeClient) findDestination(typed string) (name string, err error) {
+	status, err := evaluatedStatus(n)
 	var names []string
-	for _, d := range s.Destinations {
+	for _, d := range status.Destinations {
 		names = append(names, d.Name)
 		if name != typed && strings.EqualFold(d.Name, typed) {
 			name = d.Name

@@ -31,7 +31,7 @@ downgrade, run the newer program with --to and the earlier release's number or c
 exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, or the version is not compatible`,
 	flags: func(fs *flag.FlagSet) action {
 		to := fs.String("to", version, "`VERSION` the new version (default: that of this program; so use the new program)")
-		return readCommand(fs, func(t terminal, n *node, _ string) error {
+		return readCommand(fs, func(t terminal, n *nodeClient, _ string) error {
 			if *to == "" {
 				return usageError{errors.New("--to needs a version, as scomconnector version prints it")}
 			}
@@ -46,7 +46,7 @@ exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it i
 			}
 			u := nextUpgrade(s, unreadyMembers(ctx, s.Members), *to)
 			u.heed(verdict)
-			return conclude(t, n.json, u, u.Wait == "", func() { u.print(t, s) })
+			return printOutcome(t, n.json, u, u.Wait == "", func() { u.print(t, s) })
 		})
 	},
 }

@@ -26,15 +26,16 @@ var versionCommand = command{
 	},
 }
 
-// untagged is how Go names a commit without a tag, in the build information.
-var untagged = regexp.MustCompile(`^v0\.0\.0-(\d{14})-([0-9a-f]{12})(\+dirty)?$`)
+// pseudoVersion matches the version that Go gives to a commit without a tag.
+var pseudoVersion = regexp.MustCompile(`^v0\.0\.0-(\d{14})-([0-9a-f]{12})(\+dirty)?$`)
 
-// builtVersion is the version of a program that `go install` has built: the tag, or the commit as the releases name it.
+// builtVersion returns the version of a binary that `go install` built: the tag, or else the commit
+// in the format that releases use.
 func builtVersion(info *debug.BuildInfo, ok bool) string {
 	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" {
 		return "dev"
 	}
-	return untagged.ReplaceAllString(info.Main.Version, "0.0.0~git$1.$2$3")
+	return pseudoVersion.ReplaceAllString(info.Main.Version, "0.0.0~git$1.$2$3")
 }
 
 func builtRevision(info *debug.BuildInfo, ok bool) string {

@@ -24,20 +24,20 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-// node is a running node to ask, and how.
-type node struct {
-	*client.Client                // set once the flags are read
-	localNode      *settings.Node // nil unless this machine's node is asked
+// nodeClient is a command's connection to a running node, with the flags that configure it.
+type nodeClient struct {
+	*client.Client                // set after the flags are parsed
+	localNode      *settings.Node // the local node.json, if the client was made from it; otherwise nil
 
 	url, tokenFile string
-	file           string // node.json of this machine's node, which is asked if no url is given
-	ca, cert, key  string // files for a url with https
-	json, yes      bool
+	nodeFile       string // path of the local node.json, which is used if url is empty
+	ca, cert, key  string // TLS files for an https url
+	json, yes      bool   // --json and --yes
 }
 
-// address defines the flags that say which node to ask.
-func (n *node) address(fs *flag.FlagSet) {
-	fs.StringVar(&n.file, "node", "", "`FILE` node.json of the local node, which is used unless --url is given "+defaultsTo)
+// defineAddressFlags defines the flags that select the node to connect to.
+func (n *nodeClient) defineAddressFlags(fs *flag.FlagSet) {
+	fs.StringVar(&n.nodeFile, "node", "", "`FILE` node.json of the local node, which is used unless --url is given "+defaultsTo)
 	fs.StringVar(&n.url, "url", "", "`URL` connect to this node instead of the local one")
 	fs.StringVar(&n.tokenFile, "token-file", "",
 		"`FILE` the operator token for --url, or the read token for read-only commands. The local node's token is found through its node.json")
@@ -46,9 +46,10 @@ func (n *node) address(fs *flag.FlagSet) {
 	fs.StringVar(&n.key, "key", "", "`FILE` the private key of your client certificate")
 }
 
+// addressFlags returns the flags that select a node, for the help texts.
 func addressFlags() *flag.FlagSet {
 	fs := flag.NewFlagSet("", flag.ContinueOnError)
-	new(node).address(fs)
+	new(nodeClient).defineAddressFlags(fs)
 	return fs
 }
 
@@ -58,9 +59,9 @@ func yesFlag(fs *flag.FlagSet) *bool {
 }
 
 // readCommand defines the flags of a command that reads from a running node, and returns its action.
-func readCommand(fs *flag.FlagSet, do func(t terminal, n *node, arg string) error) action {
-	var n node
-	n.address(fs)
+func readCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string) error) action {
+	var n nodeClient
+	n.defineAddressFlags(fs)
 	asJSON := jsonFlag(fs)
 	return func(t terminal, arg string) (err error) {
 		n.json = *asJSON
@@ -71,52 +72,56 @@ func readCommand(fs *flag.FlagSet, do func(t terminal, n *node, arg string) erro
 		if n.tokenFile != "" && settings.IsUnencrypted(n.url) {
 			fmt.Fprintln(t.err, "warning: with http:// the token is sent unencrypted: run this on the node without --url, or turn on HTTPS (docs/https.md)")
 		}
-		return advised(do(t, &n, arg))
+		return withHint(do(t, &n, arg))
 	}
 }
 
-// changeCommand is asks for a command that changes something, and may ask the person first.
-func changeCommand(fs *flag.FlagSet, do func(t terminal, n *node, arg string) error) action {
+// changeCommand is like readCommand, for a command that changes something. It adds the flag --yes.
+func changeCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string) error) action {
 	yes := yesFlag(fs)
-	return readCommand(fs, func(t terminal, n *node, arg string) error {
+	return readCommand(fs, func(t terminal, n *nodeClient, arg string) error {
 		n.yes = *yes
 		return do(t, n, arg)
 	})
 }
 
-// plainReadCommand and changing are for commands without flags of their own.
-func plainReadCommand(do func(t terminal, n *node, arg string) error) func(*flag.FlagSet) action {
+// plainReadCommand is readCommand for a command without flags of its own.
+func plainReadCommand(do func(t terminal, n *nodeClient, arg string) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action { return readCommand(fs, do) }
 }
 
-func plainChangeCommand(do func(t terminal, n *node, arg string) error) func(*flag.FlagSet) action {
+// plainChangeCommand is changeCommand for a command without flags of its own.
+func plainChangeCommand(do func(t terminal, n *nodeClient, arg string) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action { return changeCommand(fs, do) }
 }
 
-func (n *node) connect(t terminal) (*client.Client, error) {
+// connect returns a client for the node at --url, or else for the local node.
+func (n *nodeClient) connect(t terminal) (*client.Client, error) {
 	token := ""
 	if n.tokenFile != "" {
 		var err error
 		token, err = readTokenFile(t, n.tokenFile)
 		if err != nil {
-			return nil, hinted{
+			return nil, hintedError{
 				err:  fmt.Errorf("read the token: %w", err),
 				hint: "--token-file names the file that the node's OperatorTokenFile names",
 			}
 		}
 	}
+
 	if n.url == "" {
 		if n.ca+n.cert+n.key != "" {
 			return nil, usageError{errors.New("--ca, --cert and --key need --url; the local node's certificates are in its node.json")}
 		}
 		return n.connectLocal(token)
 	}
+
 	c := client.New(n.url, token)
-	c.Name = person()
+	c.Name = operatorName()
 	if n.ca+n.cert+n.key == "" {
 		return c, nil
 	}
-	config, err := n.tls()
+	config, err := n.tlsConfig()
 	if err != nil {
 		return nil, err
 	}
@@ -133,8 +138,9 @@ func readTokenFile(t terminal, path string) (string, error) {
 	return token, err
 }
 
-// tls trusts the authority of --ca and no other, and shows the certificate of --cert.
-func (n *node) tls() (*tls.Config, error) {
+// tlsConfig returns a configuration that presents the client certificate of --cert. If --ca is
+// given, it trusts only that CA.
+func (n *nodeClient) tlsConfig() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if n.ca != "" {
 		var err error
@@ -157,8 +163,9 @@ func (n *node) tls() (*tls.Config, error) {
 	return config, nil
 }
 
-// person is who types this, for the node's audit log: several people share a token.
-func person() string {
+// operatorName returns the name of the user who runs the command. The node's audit log needs it,
+// because several people share a token.
+func operatorName() string {
 	name := cmp.Or(os.Getenv("SUDO_USER"), os.Getenv("USER"), os.Getenv("USERNAME"))
 	if name == "" {
 		if account, err := user.Current(); err == nil {
@@ -173,69 +180,72 @@ func person() string {
 	}, name)
 }
 
-// advised adds to a node's refusal, or to why there was no answer, what to do in terms of this
-// command. Errors with a hint keep it.
-func advised(err error) error {
-	refusal, ok := errors.AsType[*client.Error](err)
-	if _, has := errors.AsType[hinted](err); !ok || has {
+// withHint adds a remedy for the command line to an error of the API client. It returns other
+// errors, and errors that already have a hint, unchanged.
+func withHint(err error) error {
+	apiErr, ok := errors.AsType[*client.Error](err)
+	if _, has := errors.AsType[hintedError](err); !ok || has {
 		return err
 	}
-	switch refusal.Code {
+	switch apiErr.Code {
 	case http.StatusUnauthorized:
-		return hinted{
+		return hintedError{
 			err: err,
 			hint: "on the node's machine, use an account that can read OperatorTokenFile (sudo), " +
 				"and add --node FILE if node.json is not in the default folder. Elsewhere, pass the token with --token-file; for reading, the read token is enough",
 		}
 	case http.StatusPreconditionFailed:
-		return hinted{err: err, hint: "run the command again: it starts from the settings that are in use now"}
-	case 0:
-		if f, is := errors.AsType[*guessFault](err); is {
-			return f.advised(err)
+		return hintedError{err: err, hint: "run the command again: it starts from the settings that are in use now"}
+	case 0: // no response
+		if f, is := errors.AsType[*defaultURLError](err); is {
+			return f.withHint(err)
 		}
 		if hint := tlsHint(err); hint != "" {
-			return hinted{err: err, hint: hint}
+			return hintedError{err: err, hint: hint}
 		}
-		return hinted{err: err, hint: refusal.Hint + " (--url names the node to ask)"}
+		return hintedError{err: err, hint: apiErr.Hint + " (--url names the node to ask)"}
 	}
-	return hinted{err: err, hint: refusal.Hint}
+	return hintedError{err: err, hint: apiErr.Hint}
 }
 
-// agreed asks the person before something is changed. nil: go on.
-func (n *node) agreed(t terminal, question string) error {
-	return n.confirmed(t, question+" [y/N]", "y", "yes")
+// confirm prompts the user to confirm a change. It returns nil if the change may proceed.
+func (n *nodeClient) confirm(t terminal, question string) error {
+	return n.confirmWith(t, question+" [y/N]", "y", "yes")
 }
 
-// confirmed is the same with other words for yes.
-func (n *node) confirmed(t terminal, question string, words ...string) error {
+// confirmWith is like confirm, but accepts only the given answers.
+func (n *nodeClient) confirmWith(t terminal, question string, acceptedAnswers ...string) error {
 	if n.yes {
 		return nil
 	}
-	if n.json || !t.attended() {
-		return hinted{err: errors.New("nothing was changed: it was not confirmed"), hint: "add --yes to confirm it"}
+	if n.json || !t.canPrompt() {
+		return hintedError{err: errors.New("nothing was changed: it was not confirmed"), hint: "add --yes to confirm it"}
 	}
+
 	fmt.Fprintf(t.out, "%s ", v1.OneLine(question))
 	line, err := bufio.NewReader(t.in).ReadString('\n')
 	if err != nil && line == "" {
 		return fmt.Errorf("read the answer: %w", err)
 	}
-	if !slices.Contains(words, strings.ToLower(strings.TrimSpace(line))) {
+	if !slices.Contains(acceptedAnswers, strings.ToLower(strings.TrimSpace(line))) {
 		fmt.Fprintln(t.out, "Nothing was changed.")
 		return errReported
 	}
 	return nil
 }
 
-// offer asks about an optional step, but only at a terminal and without --yes, so that no script meets a new question.
-func (n *node) offer(t terminal, question string, byDefault bool) bool {
+// offerStep asks the user whether to take an optional step. It asks only at a terminal and without
+// --yes or --json, so that a script never gets a new prompt. Otherwise it returns false.
+func (n *nodeClient) offerStep(t terminal, question string, byDefault bool) bool {
 	if n.yes || n.json || !isTerminal(t.in) {
 		return false
 	}
-	return yesOrNo(t.in, t.err, question, byDefault)
+	return promptYesNo(t.in, t.err, question, byDefault)
 }
 
-// yesOrNo asks until it understands the answer. The end of the input is no.
-func yesOrNo(in io.Reader, out io.Writer, question string, byDefault bool) bool {
+// promptYesNo repeats the question until the answer is yes, no or empty. The end of the input
+// counts as no.
+func promptYesNo(in io.Reader, out io.Writer, question string, byDefault bool) bool {
 	for line := bufio.NewScanner(in); ; {
 		fmt.Fprint(out, question, map[bool]string{true: " [Y/n] ", false: " [y/N] "}[byDefault])
 		answered := line.Scan()
@@ -250,8 +260,8 @@ func yesOrNo(in io.Reader, out io.Writer, question string, byDefault bool) bool 
 	}
 }
 
-// say prints what a command has done: v as JSON, or text.
-func (n *node) say(t terminal, v any, text string) error {
+// printResult prints a command's result: v with --json, and otherwise text.
+func (n *nodeClient) printResult(t terminal, v any, text string) error {
 	if n.json {
 		return printJSON(t, v)
 	}
@@ -259,8 +269,9 @@ func (n *node) say(t terminal, v any, text string) error {
 	return err
 }
 
-// conclude prints v as JSON, or calls printText. Unless ok, the command then fails without a further message.
-func conclude(t terminal, asJSON bool, v any, ok bool, printText func()) error {
+// printOutcome prints v as JSON, or calls printText. If ok is false, it returns errReported, so
+// that the command fails without a further message.
+func printOutcome(t terminal, asJSON bool, v any, ok bool, printText func()) error {
 	if !asJSON {
 		printText()
 	} else if err := printJSON(t, v); err != nil {
@@ -272,7 +283,8 @@ func conclude(t terminal, asJSON bool, v any, ok bool, printText func()) error {
 	return nil
 }
 
-// printJSON prints v for programs. What could move a terminal is escaped, which means the same to them.
+// printJSON prints v as indented JSON. It escapes characters that could control a terminal, which
+// does not change the value for a JSON parser.
 func printJSON(t terminal, v any) error {
 	var text bytes.Buffer
 	enc := json.NewEncoder(&text)
@@ -281,26 +293,27 @@ func printJSON(t terminal, v any) error {
 	if err := enc.Encode(v); err != nil {
 		return err
 	}
+
 	out := bufio.NewWriter(t.out)
 	for _, r := range text.String() {
-		if one := string(r); r >= 0x7f && v1.Harmless(one) != one {
+		if char := string(r); r >= 0x7f && v1.Harmless(char) != char {
 			fmt.Fprintf(out, `\u%04x`, r)
 			continue
 		}
-		_, _ = out.WriteRune(r) // Flush reports it
+		_, _ = out.WriteRune(r) // Flush returns the error
 	}
 	return out.Flush()
 }
 
-// tlsHint is what to do where one side refuses the
-// other's certificate; empty: the error is another one.
+// tlsHint returns the remedy for an error in which one side rejected the other's certificate, and
+// "" for any other error.
 func tlsHint(err error) string {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
 		return "--ca FILE names the CA certificate"
 	}
-	// How a node refuses a client's certificate; crypto/tls
-	// does not export the types of these alerts.
-	if said, is := errors.AsType[*net.OpError](err); is && said.Op == "remote error" && slices.Contains([]string{"tls: bad certificate", "tls: certificate required"}, said.Err.Error()) {
+	// A node rejects a client certificate with one of these TLS alerts. crypto/tls does not export
+	// their types, so the text is compared.
+	if opErr, is := errors.AsType[*net.OpError](err); is && opErr.Op == "remote error" && slices.Contains([]string{"tls: bad certificate", "tls: certificate required"}, opErr.Err.Error()) {
 		return "the node requires a client certificate from a CA in its Tls.CaFile (Tls.RequireClientCert): name yours with --cert FILE and --key FILE"
 	}
 	return ""
