@@ -37,7 +37,13 @@ func checkReportJSON(r *settings.Report) any {
 		Errors   []string `json:"errors"`
 		Warnings []string `json:"warnings"`
 		Notes    []string `json:"notes"`
-	}{r.Subject, r.OK(), []string{}, []string{}, append([]string{}, r.Notes...)}
+	}{
+		Tested:   r.Subject,
+		OK:       r.OK(),
+		Errors:   []string{},
+		Warnings: []string{},
+		Notes:    append([]string{}, r.Notes...),
+	}
 	for _, f := range r.Faults {
 		out.Errors = append(out.Errors, f.String())
 	}

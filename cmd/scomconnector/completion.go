@@ -135,7 +135,8 @@ func completionCandidates(typed []string, word string) (all []string) {
 	if i < 0 {
 		return nil
 	}
-	cmd, rest := commands()[i], typed[1:]
+	cmd := commands()[i]
+	rest := typed[1:]
 	if len(rest) > 0 {
 		if i := slices.IndexFunc(cmd.subcommands, func(sub command) bool { return sub.name == rest[0] }); i >= 0 {
 			cmd = cmd.subcommands[i]
@@ -148,7 +149,8 @@ func completionCandidates(typed []string, word string) (all []string) {
 		flags(fs)
 	}
 	if len(rest) > 0 {
-		if f := fs.Lookup(strings.TrimLeft(rest[len(rest)-1], "-")); f != nil && strings.HasPrefix(rest[len(rest)-1], "-") && !isSwitch(f) {
+		previous := rest[len(rest)-1]
+		if f := fs.Lookup(strings.TrimLeft(previous, "-")); f != nil && strings.HasPrefix(previous, "-") && !isSwitch(f) {
 			name, _ := flag.UnquoteUsage(f)
 			return valueCandidates(name)
 		}

@@ -74,9 +74,13 @@ func (in secretInput) read(t terminal) (string, error) {
 		return "", fmt.Errorf("%s: %w", in.prompt, err)
 	}
 	secret, err := in.check(t, raw)
-	if err != nil || secret == "" || !in.typeTwice || !in.usesStdin() || !isTerminal(t.in) {
+	if err != nil || secret == "" {
 		return secret, err
 	}
+	if !in.typeTwice || !in.usesStdin() || !isTerminal(t.in) {
+		return secret, nil
+	}
+
 	again, err := readWithoutEcho(t, "Type it again")
 	if err == nil && settings.DecodeSecret(again) != secret {
 		err = hintedError{err: errors.New("the two entries differ"), hint: "nothing was changed; run it again"}
@@ -131,7 +135,9 @@ func (in secretInput) check(t terminal, raw []byte) (string, error) {
 	if joinfile.StripInvisible(secret) != secret {
 		fmt.Fprintln(t.err, "warning: the secret has an invisible character, as text from a web page may; it is ignored only in a passphrase")
 	}
-	if piped := in.usesStdin() && !isTerminal(t.in); piped && strings.Contains(secret, "?") && !strings.Contains(secret, "/") { // not a URL's query
+	piped := in.usesStdin() && !isTerminal(t.in)
+	mayBeURL := strings.Contains(secret, "/")
+	if piped && strings.Contains(secret, "?") && !mayBeURL {
 		fmt.Fprintln(t.err, "warning: the secret has a question mark, which PowerShell 5.1 pipes in place of a letter such as ü; if so, type it on the terminal")
 	}
 	return secret, nil
