@@ -146,10 +146,10 @@ func agentList(t terminal, ca string, days int, metrics string, asJSON bool) err
 	soon := time.Now().AddDate(0, 0, days)
 	ending := a.ExpiresAt().Before(soon)
 	w := newTable(t.out, "NAME\tVALID UNTIL\t")
-	row(w, "(the CA)", day(a.ExpiresAt()), expiryState(a.ExpiresAt(), soon))
+	printRow(w, "(the CA)", day(a.ExpiresAt()), expiryState(a.ExpiresAt(), soon))
 	for _, i := range all {
 		ending = ending || i.ExpiresAt.Before(soon)
-		row(w, i.Name, day(i.ExpiresAt), expiryState(i.ExpiresAt, soon))
+		printRow(w, i.Name, day(i.ExpiresAt), expiryState(i.ExpiresAt, soon))
 	}
 	if asJSON {
 		err = printJSON(t, all)

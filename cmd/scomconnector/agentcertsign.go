@@ -143,7 +143,7 @@ func (s *signing) print(t terminal, found []agentcert.FoundRequest) {
 	}
 	w := newTable(t.out, "FILE\tNAME\tSTATE\tMADE ON\tBY")
 	for _, f := range found {
-		row(w, v1.OneLine(filepath.Base(f.File)), cmp.Or(f.Name, "-"), string(f.State), cmp.Or(v1.OneLine(f.Machine), "-"), cmp.Or(v1.OneLine(f.User), "-"))
+		printRow(w, v1.OneLine(filepath.Base(f.File)), cmp.Or(f.Name, "-"), string(f.State), cmp.Or(v1.OneLine(f.Machine), "-"), cmp.Or(v1.OneLine(f.User), "-"))
 	}
 	if err := w.Flush(); err != nil {
 		return // nobody reads it

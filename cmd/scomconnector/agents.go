@@ -198,12 +198,12 @@ func agentsHint(err error) error {
 // withFailover reads the agents' fail-over servers, which takes minutes in a large group. Without a terminal it
 // shows its progress as a line for each thousand agents.
 func withFailover(ctx context.Context, t terminal, c *agents.Client, all []agents.Agent) ([]agents.Agent, error) {
-	shown := progressOn(t.err)
+	shown := newProgressLine(t.err)
 	defer shown.finish()
 	return agents.LoadFailover(ctx, c, all, func(done, of int) {
 		doing := fmt.Sprintf("read the failover servers of %d of %d agents", done, of)
 		shown.show(doing)
-		if shown.to == nil && done%1000 == 0 {
+		if shown.out == nil && done%1000 == 0 {
 			fmt.Fprintln(t.err, doing)
 		}
 	})
@@ -238,7 +238,7 @@ func (a *access) list(t terminal, metrics string) error {
 			if a.AssignedByAD {
 				notes = append(notes, "assigned by Active Directory")
 			}
-			row(w, a.Name, a.Primary, strings.Join(a.Failover, ", "), health, strings.Join(notes, ", "))
+			printRow(w, a.Name, a.Primary, strings.Join(a.Failover, ", "), health, strings.Join(notes, ", "))
 		}
 		return w.Flush()
 	})
@@ -337,7 +337,7 @@ func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *
 		}
 		fmt.Fprintf(t.err, "To undo it: scomconnector agents undo %s\n", typedPath(undoFile))
 	}
-	shown := progressOn(t.err)
+	shown := newProgressLine(t.err)
 	defer shown.finish()
 	err := agents.Run(ctx, c, p.Moves, *run.settle, func(x agents.Progress) {
 		doing := fmt.Sprintf("%d of %d agents changed", x.Done, x.Total)
@@ -363,14 +363,14 @@ func printPlan(out io.Writer, p *agents.Plan) {
 		fmt.Fprintln(w, "SERVER\tAGENTS NOW\tAFTERWARDS")
 	}
 	for _, l := range p.Loads {
-		row(w, l.Server, strconv.Itoa(l.Before), strconv.Itoa(l.After))
+		printRow(w, l.Server, strconv.Itoa(l.Before), strconv.Itoa(l.After))
 	}
 	fmt.Fprintf(w, "\n%d agents get other servers.\n", len(p.Moves))
 	for _, m := range p.Moves[:min(len(p.Moves), most)] {
 		if strings.EqualFold(m.From, m.To) {
-			row(w, m.Name, "stays on "+m.To, "failover: "+strings.Join(m.ToFailover, ", "))
+			printRow(w, m.Name, "stays on "+m.To, "failover: "+strings.Join(m.ToFailover, ", "))
 		} else {
-			row(w, m.Name, "from "+m.From, "to "+m.To)
+			printRow(w, m.Name, "from "+m.From, "to "+m.To)
 		}
 	}
 	if more := len(p.Moves) - most; more > 0 {

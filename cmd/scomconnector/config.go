@@ -31,7 +31,7 @@ token, the text has neither comments nor sealed values.`,
 		{
 			name: "edit", arg: "[FILE]", about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
 				"and FILE resumes it",
-			flags: forcing(editConfig),
+			flags: forcibleSettingsCommand(editConfig),
 		},
 		{
 			name: "reload", about: "applies the edited " + settings.ClusterFileName + " of this machine's node, as systemctl reload and SIGHUP do. It refuses " +
@@ -57,7 +57,7 @@ token, the text has neither comments nor sealed values.`,
 			name: "apply", arg: "FILE", about: "shows the diff, asks for confirmation, has the leader test new addresses and secrets, and applies FILE on all nodes. " +
 				"Every reachable node checks the text, and the " +
 				"secrets and certificates that it names; if anything is wrong, it is listed and nothing is changed",
-			flags: forcing(applyConfig),
+			flags: forcibleSettingsCommand(applyConfig),
 		},
 		{
 			name: "rollback", arg: "[N]",
@@ -93,8 +93,9 @@ example: scomconnector config edit
          scomconnector config import SCOMConnectorConfig.json --out new/SCOMConnectorConfig.json`,
 }
 
-// forcing is for a command that changes the settings, and has the flag --force.
-func forcing(do func(t terminal, n *nodeClient, file string, force bool) error) func(*flag.FlagSet) action {
+// forcibleSettingsCommand is changeCommand for a command that changes the settings. It adds the
+// flag --force, and rejects a witness.
+func forcibleSettingsCommand(do func(t terminal, n *nodeClient, file string, force bool) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
 		force := fs.Bool("force", false, "apply even if a new secret or group is rejected, or a destination would no longer receive anything")
 		return changeCommand(fs, func(t terminal, n *nodeClient, file string) error {
@@ -107,46 +108,49 @@ func forcing(do func(t terminal, n *nodeClient, file string, force bool) error) 
 }
 
 func showConfig(t terminal, n *nodeClient, typed, out string) error {
-	version, err := versionOf(typed)
+	version, err := parseSettingsVersion(typed)
 	if err != nil {
 		return err
 	}
-	s, err := n.Settings(context.Background(), version)
+	stored, err := n.Settings(context.Background(), version)
 	if err != nil {
 		return err
 	}
 	if n.json {
-		return printJSON(t, s)
+		return printJSON(t, stored)
 	}
-	text := strings.TrimRight(s.Text, "\n") + "\n"
+	text := strings.TrimRight(stored.Text, "\n") + "\n"
+
 	if out != "" {
-		own := false
+		isNodeFile := false
 		if version == 0 {
-			own, err = n.showIntoLocalFile(t, out)
+			isNodeFile, err = n.refreshLocalFile(t, out)
 		}
-		if !own {
+		if !isNodeFile {
 			err = writeNew(out, settings.WithLineEndsOf(runtime.GOOS, []byte(text)))
 		}
 		if err != nil {
 			return err
 		}
-		if !own && filepath.Base(out) != settings.ClusterFileName { // a service must be able to read its settings file
+		if !isNodeFile && filepath.Base(out) != settings.ClusterFileName { // a service must be able to read its settings file
 			joinfile.ChownToSudoUser(out)
 		}
-		fmt.Fprintf(t.out, "Wrote version %d, by %s, %s, to %s.\n", s.Version, v1.OneLine(s.Author), stamp(s.At), out)
+		fmt.Fprintf(t.out, "Wrote version %d, by %s, %s, to %s.\n", stored.Version, v1.OneLine(stored.Author), formatTime(stored.At), out)
 		return nil
 	}
-	// Standard output has only the settings, so that it can be redirected into a file. Only a terminal does what is in a comment.
+
+	// Standard output gets only the settings, so that it can be redirected to a file. A comment in
+	// them may hold control characters, which matter only on a terminal.
 	if isTerminal(t.out) {
 		text = v1.Harmless(text)
 	}
-	fmt.Fprintf(t.err, "version %d, by %s, %s\n", s.Version, v1.OneLine(s.Author), stamp(s.At))
+	fmt.Fprintf(t.err, "version %d, by %s, %s\n", stored.Version, v1.OneLine(stored.Author), formatTime(stored.At))
 	_, err = io.WriteString(t.out, text)
 	return err
 }
 
-// versionOf is a version as typed; none is 0.
-func versionOf(typed string) (uint64, error) {
+// parseSettingsVersion parses a version number of the settings. It returns 0 for an empty string.
+func parseSettingsVersion(typed string) (uint64, error) {
 	if typed == "" {
 		return 0, nil
 	}
@@ -167,46 +171,48 @@ func showVersions(t terminal, n *nodeClient) error {
 	}
 	w := newTable(t.out, "VERSION\tIN USE SINCE\tBY")
 	for _, v := range all {
-		fmt.Fprintf(w, "%d\t%s\t%s\n", v.Version, stamp(v.At), v1.OneLine(v.Author))
+		fmt.Fprintf(w, "%d\t%s\t%s\n", v.Version, formatTime(v.At), v1.OneLine(v.Author))
 	}
 	return w.Flush()
 }
 
 func diffConfig(t terminal, n *nodeClient, file string) error {
-	p, err := planned(n, file)
+	p, err := newChangeFromFile(n, file)
 	if err != nil {
 		return err
 	}
 	if err := p.validate(t, "config apply would refuse it"); err != nil {
 		return err
 	}
-	if preview, _ := n.PreviewSettings(context.Background(), p.text, 0); len(preview.Faults) > 0 { // a reader gets none
+	// With only the read token, the preview is empty.
+	if preview, _ := n.PreviewSettings(context.Background(), p.text, 0); len(preview.Faults) > 0 {
 		return fmt.Errorf("config apply would refuse it:\n%s", strings.Join(preview.Faults, "\n"))
 	}
-	defer p.warn(t)
+
+	defer p.printWarnings(t)
 	if n.json {
 		return printJSON(t, struct {
 			Version uint64 `json:"version"`
 			settings.Difference
 		}{p.current.Version, p.diff})
 	}
-	p.print(t)
+	p.printDiff(t)
 	p.simulated(t)
 	return nil
 }
 
-// validate is why the nodes would refuse the text, as far as
-// that shows without them. A text with faults is not compared.
-// It warns of wrong values that a stored version has, too.
-func (p *plan) validate(t terminal, why string) error {
-	c, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithDummySecrets(p.text), settings.Options{})
+// validate returns the errors for which the nodes would reject the text, as far as they can be
+// found locally. An invalid value that a stored version has too causes only a warning.
+func (p *settingsChange) validate(t terminal, errorPrefix string) error {
+	parsed, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithDummySecrets(p.text), settings.Options{})
 	if len(faults) == 0 {
-		faults = c.CheckKeepsDestination(settings.ClusterFileName, []byte(p.current.Text))
+		faults = parsed.CheckKeepsDestination(settings.ClusterFileName, []byte(p.current.Text))
 	}
-	unchanged := c.UnchangedInvalidValues(func() []state.ConfigVersion { return settings.FetchHistory(context.Background(), p.node.Client) })
-	for _, f := range c.InvalidValues() {
+
+	unchanged := parsed.UnchangedInvalidValues(func() []state.ConfigVersion { return settings.FetchHistory(context.Background(), p.node.Client) })
+	for _, f := range parsed.InvalidValues() {
 		switch excused := slices.Contains(unchanged, f); {
-		case f.IsAboutMask() && (excused || p.from > 0): // only the node can tell whether it hides a password
+		case f.IsAboutMask() && (excused || p.rollbackVersion > 0): // only the node knows whether the mask hides a password
 		case excused:
 			fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(f.WithoutLocation()))
 		default:
@@ -216,45 +222,47 @@ func (p *plan) validate(t terminal, why string) error {
 	if len(faults) == 0 {
 		return nil
 	}
+
 	hint := "nothing was changed; correct these lines and try again"
-	switch typed := settings.PlaintextSecretKeys(p.text); {
-	case p.from > 0:
-		hint = fmt.Sprintf("nothing was changed; scomconnector config show --version %d --out FILE writes that version to a file, which you can correct and apply", p.from)
+	switch plaintextKeys := settings.PlaintextSecretKeys(p.text); {
+	case p.rollbackVersion > 0:
+		hint = fmt.Sprintf("nothing was changed; scomconnector config show --version %d --out FILE writes that version to a file, which you can correct and apply", p.rollbackVersion)
 	case p.onlyRemoves:
 		hint = "nothing was changed; with scomconnector config edit, you can remove the destination and correct these values in one change"
 	case p.generated:
 		hint = "nothing was changed; correct these values and try again. A secret is given with --secret, and not with --set"
-	case slices.ContainsFunc(faults, func(f settings.Fault) bool { return slices.Contains(typed, f.Key) }):
+	case slices.ContainsFunc(faults, func(f settings.Fault) bool { return slices.Contains(plaintextKeys, f.Key) }):
 		hint = "nothing was changed; scomconnector destination add asks for a new destination's secret and encrypts it, and secret set changes any other"
 	}
-	return hintedError{err: p.named(fmt.Errorf("%s:\n%w", why, faults)), hint: hint}
+	return hintedError{err: p.relabelError(fmt.Errorf("%s:\n%w", errorPrefix, faults)), hint: hint}
 }
 
-// plan is a text that may replace the settings in use.
-type plan struct {
-	node     *nodeClient
-	current  v1.Settings
-	name     string // of the text, for messages
-	text     []byte
-	from     uint64 // the version it was taken from; 0: it is a file
-	force    bool   // put it into use even if a secret is rejected, or a destination would be sent nothing any more
-	diff     settings.Difference
-	leftAt   time.Time // of a rollback: when that version was replaced
-	earlier  [][]byte  // of a rollback: the versions from that one up to the one in use
-	warned   []string
-	lastTest func() error // follows the leader's tests; may be nil
+// settingsChange is a proposed text of the cluster's settings, which a command previews and then
+// applies.
+type settingsChange struct {
+	node            *nodeClient
+	current         v1.Settings // the settings in use
+	name            string      // names the text in messages
+	text            []byte
+	rollbackVersion uint64 // the version that a rollback restores; 0 for any other change
+	force           bool   // apply even if a secret is rejected, or a destination would no longer receive anything
+	diff            settings.Difference
+	replacedAt      time.Time // for a rollback: when rollbackVersion was replaced
+	earlierTexts    [][]byte  // for a rollback: the versions before the current one, back to rollbackVersion
+	printedWarnings []string
+	finalTest       func() error // runs after the leader's tests; may be nil
 
-	tests        bool // new addresses and secrets are tested first
-	generated    bool // by destination add or remove, so its lines mean nothing to the person
-	onlyRemoves  bool // by destination remove, so there is nothing to simulate
-	keptSecrets  bool // of a rollback: without them it would change more
-	shortened    bool // the file was read without the operator token
-	logged       bool // the output goes to a log, which must have no alert's description
-	movesPrinted bool // by the preview, which needs SCOM
+	testsServers   bool // the leader tests new addresses and secrets first
+	generated      bool // destination add or remove wrote the text, so line numbers would not help the user
+	onlyRemoves    bool // destination remove wrote the text, so there is nothing to simulate
+	keptSecrets    bool // a rollback has kept current secrets that differ from the old version's
+	shortened      bool // the text was obtained without the operator token
+	outputIsLogged bool // the output goes to a log, so it must not include alerts' descriptions
+	movesPrinted   bool // the preview has already printed the destinations that get a new receiver
 }
 
-// planned reads the file and the settings in use.
-func planned(n *nodeClient, file string) (*plan, error) {
+// newChangeFromFile reads new settings from file, and compares them with the settings in use.
+func newChangeFromFile(n *nodeClient, file string) (*settingsChange, error) {
 	text, err := settings.ReadBounded(file, settings.MaxFileBytes)
 	if err != nil {
 		return nil, hintedError{
@@ -262,61 +270,66 @@ func planned(n *nodeClient, file string) (*plan, error) {
 			hint: "scomconnector config show --out FILE writes the settings in use to a file, which you can edit and apply",
 		}
 	}
-	return plannedText(n, file, text)
+	return newChangeFromText(n, file, text)
 }
 
-func plannedText(n *nodeClient, file string, text []byte) (p *plan, err error) {
-	p = &plan{node: n, name: file, text: settings.AsUTF8(text)}
+func newChangeFromText(n *nodeClient, file string, text []byte) (p *settingsChange, err error) {
+	p = &settingsChange{node: n, name: file, text: settings.AsUTF8(text)}
 	p.current, err = n.Settings(context.Background(), 0)
 	if notFound(err) {
-		err = nil // the cluster has none yet: these are the first
+		err = nil // the cluster has no settings yet
 	}
 	if err != nil {
 		return nil, err
 	}
-	if runtime.GOOS == "windows" && !strings.Contains(p.current.Text, "\r\n") { // the line ends from WithLineEndsOf are no edit
+
+	// The CRLF line ends that WithLineEndsOf adds on Windows are not an edit.
+	if runtime.GOOS == "windows" && !strings.Contains(p.current.Text, "\r\n") {
 		p.text = bytes.ReplaceAll(p.text, []byte("\r\n"), []byte("\n"))
 	}
 	p.shortened = settings.IsShortened(p.text)
-	p.text = settings.Unmasked(p.text, []byte(p.current.Text)) // a hidden sealed value is no change
-	return p, p.compare()
+	p.text = settings.Unmasked(p.text, []byte(p.current.Text)) // a masked secret is not a change
+	return p, p.computeDiff()
 }
 
-func (p *plan) compare() error {
-	d, err := settings.Diff([]byte(p.current.Text), p.comparable())
+// computeDiff sets p.diff to the difference between the settings in use and the new text.
+func (p *settingsChange) computeDiff() error {
+	d, err := settings.Diff([]byte(p.current.Text), p.comparableText())
 	if err != nil {
-		return hintedError{err: p.named(err), hint: "nothing was changed; correct this line and try again"}
+		return hintedError{err: p.relabelError(err), hint: "nothing was changed; correct this line and try again"}
 	}
 	if p.current.Shortened {
 		d.Notes = append(d.Notes, "without the operator token, comments and secrets are not compared")
 	}
 	p.diff = d
 	if p.current.Version > 0 && p.touches([]string{"Destinations", "MoogServers"}) {
-		preview, _ := p.node.PreviewSettings(context.Background(), p.text, p.from) // a reader gets none
+		preview, _ := p.node.PreviewSettings(context.Background(), p.text, p.rollbackVersion) // empty with only the read token
 		p.diff.Notes = slices.Insert(d.Notes, 0, preview.Notes...)
 	}
 	return nil
 }
 
 var (
-	faultPlace = regexp.MustCompile(regexp.QuoteMeta(settings.ClusterFileName) + `:\d+: `)
-	// sealedText has some 300 characters, of which the last show that it has changed.
+	errorLocation = regexp.MustCompile(regexp.QuoteMeta(settings.ClusterFileName) + `:\d+: `)
+	// sealedText matches an encrypted secret, which has about 300 characters. Its last six are
+	// enough to show that it has changed.
 	sealedText = regexp.MustCompile(`sealed:[\w-]{100,}([\w-]{6})`)
 )
 
-// named names the file that was given in place of the usual name.
-func (p *plan) named(err error) error {
-	if p.from > 0 {
+// relabelError replaces the default file name in err with the name of the user's file. For a
+// generated text, it removes the file name and line number.
+func (p *settingsChange) relabelError(err error) error {
+	if p.rollbackVersion > 0 {
 		return err
 	}
 	if p.generated {
-		return errors.New(faultPlace.ReplaceAllString(err.Error(), ""))
+		return errors.New(errorLocation.ReplaceAllString(err.Error(), ""))
 	}
 	return errors.New(strings.ReplaceAll(err.Error(), settings.ClusterFileName+":", p.name+":"))
 }
 
-func (p *plan) print(t terminal) {
-	same := strings.TrimSpace(string(settings.Masked(p.comparable()))) == strings.TrimSpace(p.current.Text)
+func (p *settingsChange) printDiff(t terminal) {
+	same := strings.TrimSpace(string(settings.Masked(p.comparableText()))) == strings.TrimSpace(p.current.Text)
 	switch {
 	case len(p.diff.Changes) > 0:
 		fmt.Fprintf(t.out, "%s, against version %d:\n", p.name, p.current.Version)
@@ -326,7 +339,7 @@ func (p *plan) print(t terminal) {
 		fmt.Fprintf(t.out, "%s differs from version %d in comments and layout only\n", p.name, p.current.Version)
 	}
 	for _, c := range p.diff.Changes {
-		fmt.Fprintln(t.out, sealedText.ReplaceAllString(changeLine(c), "sealed:...$1"))
+		fmt.Fprintln(t.out, sealedText.ReplaceAllString(formatChange(c), "sealed:...$1"))
 	}
 	printNotes(t, p.diff)
 }
@@ -337,7 +350,7 @@ func printNotes(t terminal, d settings.Difference) {
 	}
 }
 
-func changeLine(c settings.Change) string {
+func formatChange(c settings.Change) string {
 	switch {
 	case c.Hidden:
 		return fmt.Sprintf("  ~ %s: a secret in plain text, which is not shown; it may have changed", c.Key)
@@ -350,25 +363,26 @@ func changeLine(c settings.Change) string {
 }
 
 func applyConfig(t terminal, n *nodeClient, file string, force bool) error {
-	p, err := planned(n, file)
+	p, err := newChangeFromFile(n, file)
 	if err != nil {
 		return err
 	}
 	p.force = force
-	p.tests = true
+	p.testsServers = true
 	return p.apply(t)
 }
 
 func rollbackConfig(t terminal, n *nodeClient, typed string, oldSecrets bool) error {
-	from, err := versionOf(typed)
+	from, err := parseSettingsVersion(typed)
 	if err != nil {
 		return err
 	}
 	if err := n.rejectWitness(); err != nil {
 		return err
 	}
-	p := &plan{node: n, from: from, force: true}
-	if err := p.older(context.Background()); err != nil {
+
+	p := &settingsChange{node: n, rollbackVersion: from, force: true}
+	if err := p.loadRollback(context.Background()); err != nil {
 		return err
 	}
 	if !oldSecrets {
@@ -376,34 +390,36 @@ func rollbackConfig(t terminal, n *nodeClient, typed string, oldSecrets bool) er
 			return err
 		}
 	}
-	// Hidden secrets may differ, which only the node can tell.
+	// Masked secrets may differ although the texts are equal, and only the node can compare them.
 	if string(p.text) == p.current.Text && !settings.HasMaskedText(p.text) {
-		return p.nothingToUndo()
+		return p.nothingToUndoError()
 	}
 	return p.apply(t)
 }
 
-func (p *plan) nothingToUndo() error {
+func (p *settingsChange) nothingToUndoError() error {
 	if p.keptSecrets {
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed: version %d differs from the settings in use only in secrets, which a rollback keeps", p.from),
-			hint: fmt.Sprintf("scomconnector config rollback %d --old-secrets also undoes secret set", p.from),
+			err:  fmt.Errorf("nothing was changed: version %d differs from the settings in use only in secrets, which a rollback keeps", p.rollbackVersion),
+			hint: fmt.Sprintf("scomconnector config rollback %d --old-secrets also undoes secret set", p.rollbackVersion),
 		}
 	}
 	return hintedError{
-		err:  fmt.Errorf("nothing was changed: version %d is the same as the settings in use", p.from),
+		err:  fmt.Errorf("nothing was changed: version %d is the same as the settings in use", p.rollbackVersion),
 		hint: "config show --versions lists the other versions",
 	}
 }
 
-// older reads the version to go back to, and the one in use.
-func (p *plan) older(ctx context.Context) error {
+// loadRollback fetches the settings in use and the version to restore, which is by default the
+// previous version, and compares them.
+func (p *settingsChange) loadRollback(ctx context.Context) error {
 	var err error
 	p.current, err = p.node.Settings(ctx, 0)
 	if err != nil {
 		return err
 	}
-	if p.from == 0 {
+
+	if p.rollbackVersion == 0 {
 		all, err := p.node.SettingsVersions(ctx)
 		if err != nil {
 			return err
@@ -415,76 +431,80 @@ func (p *plan) older(ctx context.Context) error {
 				hint: "config show --versions lists what is kept",
 			}
 		}
-		p.from = all[i].Version
+		p.rollbackVersion = all[i].Version
 	}
-	s, err := p.node.Settings(ctx, p.from)
+
+	stored, err := p.node.Settings(ctx, p.rollbackVersion)
 	if err != nil {
 		return err
 	}
-	p.name, p.text = fmt.Sprintf("version %d", p.from), []byte(s.Text)
-	p.leftAt = p.current.At
-	for version := p.current.Version - 1; version >= p.from; version-- {
-		if s, err = p.node.Settings(ctx, version); err != nil {
+	p.name, p.text = fmt.Sprintf("version %d", p.rollbackVersion), []byte(stored.Text)
+	p.replacedAt = p.current.At
+	for version := p.current.Version - 1; version >= p.rollbackVersion; version-- {
+		if stored, err = p.node.Settings(ctx, version); err != nil {
 			return err
 		}
-		p.earlier = append(p.earlier, []byte(s.Text))
-		if version > p.from {
-			p.leftAt = s.At
+		p.earlierTexts = append(p.earlierTexts, []byte(stored.Text))
+		if version > p.rollbackVersion {
+			p.replacedAt = stored.At
 		}
 	}
-	return p.compare()
+	return p.computeDiff()
 }
 
-// errSendsNothing refuses settings that need --force.
+// errSendsNothing rejects settings with which a destination would no longer receive anything.
+// --force overrides it.
 var errSendsNothing = errors.New("nothing was changed: with these settings a destination would no longer receive anything")
 
-// apply asks, and puts the text into use.
-func (p *plan) apply(t terminal) error {
+// apply validates and previews the change, asks for confirmation, and applies it on all nodes.
+func (p *settingsChange) apply(t terminal) error {
 	if err := p.validate(t, "the settings are not usable"); err != nil {
 		return err
 	}
 	if !p.node.json {
-		p.print(t)
+		p.printDiff(t)
 	}
-	nothing := p.simulated(t) && !p.force
-	p.warn(t)
-	if nothing && p.node.yes {
+	sendsNothing := p.simulated(t) && !p.force
+	p.printWarnings(t)
+	if sendsNothing && p.node.yes {
 		return hintedError{err: errSendsNothing, hint: "correct the Filter, or repeat with --force"}
 	}
+
 	question := "Apply this on all nodes? [y/N]"
 	words := []string{"y", "yes"}
-	if nothing {
+	if sendsNothing {
 		question = `Type "nothing" to continue:`
 		words = []string{"nothing"}
 	}
 	if err := p.node.confirmWith(t, question, words...); err != nil {
 		return err
 	}
-	applied, err := p.testAndChange(t)
+
+	applied, err := p.testAndApply(t)
 	if err != nil {
-		var h hintedError
-		if errors.As(withHint(err), &h) {
-			return hintedError{err: p.named(err), hint: h.hint}
+		var hinted hintedError
+		if errors.As(withHint(err), &hinted) {
+			return hintedError{err: p.relabelError(err), hint: hinted.hint}
 		}
 		return err
 	}
 	switch {
-	case p.from > 0 && applied.Version == p.current.Version:
-		return p.nothingToUndo()
+	case p.rollbackVersion > 0 && applied.Version == p.current.Version:
+		return p.nothingToUndoError()
 	case p.node.json:
 		return printJSON(t, applied)
 	case applied.Version == p.current.Version:
 		fmt.Fprintf(t.out, "Version %d is in use, as before.\n", applied.Version)
 	default:
 		fmt.Fprintf(t.out, "Version %d is in use; the leader uses it within a second.\n", applied.Version)
-		if away := applied.Unchecked; len(away) > 0 {
-			fmt.Fprintf(t.out, "warning: not checked by %s, which is unreachable: it may lack a file that the settings name\n", human.List(away, "and"))
+		if unreachable := applied.Unchecked; len(unreachable) > 0 {
+			fmt.Fprintf(t.out, "warning: not checked by %s, which is unreachable: it may lack a file that the settings name\n", human.List(unreachable, "and"))
 		}
 		if !p.movesPrinted {
 			printMoves(t.out, applied.Moves)
 		}
-		if p.from > 0 {
-			printRewinds(t.out, applied.Moves, p.leftAt)
+		if p.rollbackVersion > 0 {
+			printRewinds(t.out, applied.Moves, p.replacedAt)
 		}
 		if before, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{}); before.HasDestination() {
 			fmt.Fprintf(t.out, "To undo it: scomconnector config rollback %d\n", p.current.Version)

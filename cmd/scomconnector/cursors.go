@@ -49,7 +49,7 @@ func showCursors(t terminal, n *nodeClient, _ string) error {
 	}
 	w := newTable(t.out, "PIPELINE\tDELIVERED UP TO\tREMEMBERED\tREWOUND\tREWIND LIMIT")
 	for _, p := range list {
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", cell(p.Pipeline, 80), stamp(p.Cursor), p.Remembered, p.Rewinds, stamp(p.Earliest))
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", cell(p.Pipeline, 80), formatTime(p.Cursor), p.Remembered, p.Rewinds, formatTime(p.Earliest))
 	}
 	return w.Flush()
 }
@@ -86,17 +86,17 @@ func rewindCursor(t terminal, n *nodeClient, pipeline, typed string) error {
 	if err != nil {
 		return err
 	}
-	return n.printResult(t, rewound, fmt.Sprintf("Rewound to %s; cursors show and the status page show its progress.", stamp(rewound.To)))
+	return n.printResult(t, rewound, fmt.Sprintf("Rewound to %s; cursors show and the status page show its progress.", formatTime(rewound.To)))
 }
 
 // printRewindPreview explains which alerts or events a rewind will send again.
 func printRewindPreview(t terminal, cursor v1.Cursor, to time.Time) {
-	fmt.Fprintf(t.out, "%s has delivered up to %s.\n", cell(cursor.Pipeline, 80), stamp(cursor.Cursor))
+	fmt.Fprintf(t.out, "%s has delivered up to %s.\n", cell(cursor.Pipeline, 80), formatTime(cursor.Cursor))
 	if cursor.OfEvents() {
-		fmt.Fprintf(t.out, "All events that SCOM has collected since %s are sent again. The destination counts them again.\n", stamp(to))
+		fmt.Fprintf(t.out, "All events that SCOM has collected since %s are sent again. The destination counts them again.\n", formatTime(to))
 		return
 	}
-	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the open alerts that were sent before,\n", stamp(to), cursor.Again)
+	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the open alerts that were sent before,\n", formatTime(to), cursor.Again)
 	fmt.Fprintln(t.out, "and the alerts that were closed since. A destination that merges by signature shows no duplicates.")
 	fmt.Fprintln(t.out, "But a pager can page for these alerts, and a chat posts them again. Alerts of that time that FirstStart has skipped are also sent.")
 }

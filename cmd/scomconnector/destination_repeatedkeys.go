@@ -17,7 +17,7 @@ type keyAssignment struct {
 
 // keyAssignments returns the assignments in the order in which they are applied, which is not their
 // order on the command line.
-func (a *addition) keyAssignments(typ string) []keyAssignment {
+func (a *destinationAdder) keyAssignments(typ string) []keyAssignment {
 	all := []keyAssignment{{argument: "the type", key: "Type", value: typ}}
 	if a.name != "" {
 		all = append(all, keyAssignment{argument: "--name", key: a.entry.NameKey, value: a.name})
@@ -40,7 +40,7 @@ func (a *addition) keyAssignments(typ string) []keyAssignment {
 }
 
 // warnOfRepeatedKeys warns about each value that a later assignment replaces.
-func (a *addition) warnOfRepeatedKeys(t terminal, typ string) {
+func (a *destinationAdder) warnOfRepeatedKeys(t terminal, typ string) {
 	var kept []keyAssignment
 	for _, later := range a.keyAssignments(typ) {
 		if !a.entry.AcceptsKey(later.key) { // the entry will be rejected, and the text may be a secret
@@ -53,7 +53,7 @@ func (a *addition) warnOfRepeatedKeys(t terminal, typ string) {
 	}
 }
 
-func (a *addition) warnIfReplaced(t terminal, earlier, later keyAssignment) {
+func (a *destinationAdder) warnIfReplaced(t terminal, earlier, later keyAssignment) {
 	member, isMember := strings.CutPrefix(later.key, earlier.key+".")
 	switch {
 	case earlier.key == later.key && earlier.value == later.value:

@@ -45,10 +45,10 @@ exit code: 1 if a failure prevents delivery, else 0`,
 		fs.BoolVar(&opt.ForceLogOn, "force", false, "log on even while logons are paused; this may lock the account")
 		bundle := fs.String("bundle", "", "`FILE` also write a support bundle (zip): this result, each node's status, the settings without "+
 			"secrets, the log, and the structure of SCOM's responses. It is sent nowhere")
-		proof := proofFlags(fs)
+		moogsoftOptions := proofFlags(fs)
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) (err error) {
-			opt.Moogsoft, err = proof(t, opt.ProbeEvent)
+			opt.Moogsoft, err = moogsoftOptions(t, opt.ProbeEvent)
 			if err != nil {
 				return err
 			}
@@ -77,47 +77,48 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJ
 			}
 		}
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	shown := progressOn(t.err)
-	opt.Progress = func(what string) { shown.show("testing: " + what) }
+	progress := newProgressLine(t.err)
+	opt.Progress = func(step string) { progress.show("testing: " + step) }
 	if bundleFile != "" {
-		return bundleDoctor(ctx, t, opt, bundleFile, shown, asJSON)
+		return runDoctorWithBundle(ctx, t, opt, bundleFile, progress, asJSON)
 	}
 	report := doctor.Run(ctx, opt)
-	shown.finish()
+	progress.finish()
 	return printOutcome(t, asJSON, &report, report.OK, func() { report.Print(t.out) })
 }
 
-// progress is one line on a terminal that is overwritten
-// each time. Without a terminal it prints nothing.
-type progress struct {
-	to io.Writer // nil: no terminal
+// progressLine shows the current step on one terminal line, which each step overwrites. Without a
+// terminal it prints nothing.
+type progressLine struct {
+	out io.Writer // nil if the output is not a terminal
 
-	mu sync.Mutex // guards the line: all servers are tested at once
+	mu sync.Mutex // serialises show, because servers are tested concurrently
 }
 
-func progressOn(w io.Writer) *progress {
+func newProgressLine(w io.Writer) *progressLine {
 	if isTerminal(w) {
-		return &progress{to: w}
+		return &progressLine{out: w}
 	}
-	return &progress{}
+	return &progressLine{}
 }
 
 // clearLine returns to the start of the line and clears it, on every terminal since the VT100.
 const clearLine = "\r\x1b[K"
 
-func (p *progress) show(doing string) {
-	if p.to == nil {
+func (p *progressLine) show(step string) {
+	if p.out == nil {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	fmt.Fprint(p.to, clearLine+v1.OneLine(doing))
+	fmt.Fprint(p.out, clearLine+v1.OneLine(step))
 }
 
-func (p *progress) finish() {
-	if p.to != nil {
-		fmt.Fprint(p.to, clearLine)
+func (p *progressLine) finish() {
+	if p.out != nil {
+		fmt.Fprint(p.out, clearLine)
 	}
 }

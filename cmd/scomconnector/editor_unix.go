@@ -4,7 +4,7 @@ package main
 
 import "os/exec"
 
-// usualEditor is the first of the common editors that is installed; empty: none.
+// usualEditor returns the first common editor that is installed, or "" if there is none.
 func usualEditor() string {
 	for _, name := range []string{"editor", "nano", "vim", "vi"} {
 		if _, err := exec.LookPath(name); err == nil {
@@ -14,7 +14,8 @@ func usualEditor() string {
 	return ""
 }
 
-// editorCommand lets the shell read the editor's arguments, as git does. The file's name is not part of the script.
+// editorCommand returns the command that opens file in the editor. As in git, the shell parses the
+// editor's arguments. The file's name is passed as a parameter, so the shell does not interpret it.
 func editorCommand(editor, file string) *exec.Cmd {
 	return exec.Command("/bin/sh", "-c", editor+` "$1"`, "sh", file) //nolint:noctx // an edit has no time limit
 }

@@ -8,7 +8,8 @@ import (
 
 func usualEditor() string { return "notepad.exe" }
 
-// editorCommand takes a program's path, even one with spaces and without quotes, or a command line.
+// editorCommand returns the command that opens file in the editor. editor is a command line, or the
+// path of a program, which may have spaces without quotes.
 func editorCommand(editor, file string) *exec.Cmd {
 	words, err := windows.DecomposeCommandLine(editor)
 	if _, notProgram := exec.LookPath(editor); err != nil || notProgram == nil {

@@ -42,7 +42,7 @@ func (w *watchedFlag) Set(value string) error {
 	switch w.Value.(type) {
 	case *listFlag, *groups, *repeatedFlag: // these flags keep every value
 		return nil
-	case pairs:
+	case pairsFlag:
 		key, _, _ := strings.Cut(value, "=")
 		label += " " + key
 	}

@@ -51,7 +51,7 @@ func TestTheLastValueOfAFlagCountsAndNoValueIsShown(t *testing.T) {
 		c := command{name: "test", arg: "FILE", flags: func(fs *flag.FlagSet) action {
 			out = fs.String("out", "", "")
 			fs.String("api", "", "")
-			fs.Var(pairs{}, "answer", "")
+			fs.Var(pairsFlag{}, "answer", "")
 			jsonFlag(fs)
 			return func(terminal, string) error { return nil }
 		}}
@@ -63,22 +63,22 @@ func TestTheLastValueOfAFlagCountsAndNoValueIsShown(t *testing.T) {
 
 func TestARepeatedKeyOfANewDestinationWarns(t *testing.T) {
 	for _, c := range []struct {
-		flags addition
+		flags destinationAdder
 		want  string
 	}{
-		{addition{values: repeatedFlag{"Computers=fs1", "Computers=fs2"}}, "Computers is given more than once: only the last value counts\nhint: "},
-		{addition{filter: new("true"), values: repeatedFlag{"Filter=false"}}, "warning: --set Filter replaces --filter\n"},
-		{addition{address: "http://a", values: repeatedFlag{"Url=http://b"}}, "--set Url replaces --address"},
-		{addition{name: "a", values: repeatedFlag{"Name=b"}}, "--set Name replaces --name"},
-		{addition{values: repeatedFlag{"Type=slack"}}, "--set Type replaces the type"},
-		{addition{values: repeatedFlag{"Mapping.text=name", `Mapping={"id": "id"}`}}, "--set Mapping replaces --set Mapping.text"},
-		{addition{values: repeatedFlag{`Mapping={"a": "name"}`, "Mapping.a=host"}}, "--set Mapping.a replaces a value of --set Mapping"},
-		{addition{values: repeatedFlag{"Mapping={a: name}", "Mapping.b=host"}}, "--set Mapping.b replaces a value of --set Mapping"},
-		{addition{values: repeatedFlag{`Mapping={"a": "name"}`, "Mapping.a=name", "Mapping.b=host"}}, ""},
-		{addition{values: repeatedFlag{"Password=env:P"}, secrets: repeatedFlag{"Password=file"}}, "--secret Password replaces --set Password"},
-		{addition{secrets: repeatedFlag{"Headers.X-Key=a", "Headers.X-Key=b"}}, "Headers.X-Key is"},
-		{addition{values: repeatedFlag{"Name=b", "Mapping.text=name", "Mapping.id=id", "Body=object", "Body=object"}}, ""},
-		{addition{secrets: repeatedFlag{"s3cret=a", "s3cret=b"}}, ""},
+		{destinationAdder{values: repeatedFlag{"Computers=fs1", "Computers=fs2"}}, "Computers is given more than once: only the last value counts\nhint: "},
+		{destinationAdder{filter: new("true"), values: repeatedFlag{"Filter=false"}}, "warning: --set Filter replaces --filter\n"},
+		{destinationAdder{address: "http://a", values: repeatedFlag{"Url=http://b"}}, "--set Url replaces --address"},
+		{destinationAdder{name: "a", values: repeatedFlag{"Name=b"}}, "--set Name replaces --name"},
+		{destinationAdder{values: repeatedFlag{"Type=slack"}}, "--set Type replaces the type"},
+		{destinationAdder{values: repeatedFlag{"Mapping.text=name", `Mapping={"id": "id"}`}}, "--set Mapping replaces --set Mapping.text"},
+		{destinationAdder{values: repeatedFlag{`Mapping={"a": "name"}`, "Mapping.a=host"}}, "--set Mapping.a replaces a value of --set Mapping"},
+		{destinationAdder{values: repeatedFlag{"Mapping={a: name}", "Mapping.b=host"}}, "--set Mapping.b replaces a value of --set Mapping"},
+		{destinationAdder{values: repeatedFlag{`Mapping={"a": "name"}`, "Mapping.a=name", "Mapping.b=host"}}, ""},
+		{destinationAdder{values: repeatedFlag{"Password=env:P"}, secrets: repeatedFlag{"Password=file"}}, "--secret Password replaces --set Password"},
+		{destinationAdder{secrets: repeatedFlag{"Headers.X-Key=a", "Headers.X-Key=b"}}, "Headers.X-Key is"},
+		{destinationAdder{values: repeatedFlag{"Name=b", "Mapping.text=name", "Mapping.id=id", "Body=object", "Body=object"}}, ""},
+		{destinationAdder{secrets: repeatedFlag{"s3cret=a", "s3cret=b"}}, ""},
 	} {
 		var err error
 		if c.flags.entry, err = settings.AddDestination([]byte("{}"), "webhook", "hook"); err != nil {
@@ -97,8 +97,8 @@ func TestAQuotedAnswerForANewDestinationIsAskedForAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := addition{entry: entry}
-	err = a.ask(terminal{in: strings.NewReader("\"wrong\"\nright\n"), err: new(strings.Builder)}, nil, "Username", "a name")
+	a := destinationAdder{entry: entry}
+	err = a.promptForKey(terminal{in: strings.NewReader("\"wrong\"\nright\n"), err: new(strings.Builder)}, nil, "Username", "a name")
 	if text := string(entry.Text()); err != nil || !strings.Contains(text, `"Username": "right"`) {
 		t.Errorf("got %v and %s", err, text)
 	}

@@ -61,7 +61,7 @@ example: scomconnector init --install
 		toAzure := fs.Bool("azure", false, "instead write the scripts that set up Azure Monitor Logs; needs --workspace, --location and --out")
 		fs.StringVar(&azure.Workspace, "workspace", "", "`ID` with --azure: the resource id of the Log Analytics workspace")
 		fs.StringVar(&azure.Location, "location", "", "`REGION` with --azure: the workspace's region, such as westeurope")
-		past := pastFlags(fs)
+		past := importOptionFlags(fs)
 		inPlace := fs.Bool("install", false, "install the Primary on this machine and start it")
 		passwordFile := fs.String("password-file", "", "`FILE` with --install: SCOM's password; with --import, a line for each password that it asks for")
 		s := setupFlags(fs, "with --install: ")

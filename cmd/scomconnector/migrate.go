@@ -57,7 +57,7 @@ func migrate(t terminal, n *nodeClient, file, to string, force bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), migrateTime)
 	defer cancel()
 	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: io.Discard}) // the errors say enough
-	shown := progressOn(t.err)
+	shown := newProgressLine(t.err)
 	cargo, err := daemon.Migration{
 		Node: own, To: to, Version: version, Log: log,
 		Confirm:  func(c daemon.MigrationSummary) error { return n.mayMigrate(t, c, to, force) },

@@ -215,7 +215,7 @@ func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
 		if a.Open {
 			state = "open"
 		}
-		row(table, state, a.Severity, human.Ago(now, a.Modified), a.Title())
+		printRow(table, state, a.Severity, human.Ago(now, a.Modified), a.Title())
 	}
 	_ = table.Flush() // the question follows on the same terminal, and fails too
 	if more := p.Open + p.Closed - len(p.Alerts); more > 0 {

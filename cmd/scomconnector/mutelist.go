@@ -52,7 +52,7 @@ func listMutes(t terminal, n *nodeClient, _ string) error {
 		if m.Schedule != "" {
 			by = "the settings: " + m.Schedule
 		}
-		row(table, m.ID, m.String(), begins, muteStamp(m.Until), string(cmp.Or(m.AtEnd, v1.AtEndAll)), held, by, m.Comment)
+		printRow(table, m.ID, m.String(), begins, muteStamp(m.Until), string(cmp.Or(m.AtEnd, v1.AtEndAll)), held, by, m.Comment)
 	}
 	if err := table.Flush(); err != nil {
 		return err
@@ -116,7 +116,7 @@ func removeMute(t terminal, n *nodeClient, id string) error {
 
 	text := "Mute " + ended.ID + " has ended."
 	if ended.HeldBack != nil && *ended.HeldBack > 0 {
-		text += " The leader now sends " + openAlerts(*ended.HeldBack) + exceptStillMuted(m, all) + "."
+		text += " The leader now sends " + formatOpenAlerts(*ended.HeldBack) + exceptStillMuted(m, all) + "."
 	}
 	return n.printResult(t, ended, text)
 }
@@ -149,7 +149,7 @@ func releasedAlerts(m v1.Mute, all []v1.Mute) string {
 	case *m.HeldBack == 0:
 		return "It holds back no open alert that would be sent."
 	}
-	return "Ending it sends " + openAlerts(*m.HeldBack) + exceptStillMuted(m, all) + "."
+	return "Ending it sends " + formatOpenAlerts(*m.HeldBack) + exceptStillMuted(m, all) + "."
 }
 
 // exceptStillMuted qualifies the count of m, which includes the alerts that a shorter mute covers too.

@@ -43,13 +43,13 @@ func printOutbox(t terminal, list v1.OutboxList) error {
 		fmt.Fprintln(t.out, "No close requests are waiting for SCOM.")
 		return nil
 	}
-	fmt.Fprintf(t.out, "Close requests waiting for SCOM: %d, the oldest since %s.\n", list.Pending, stamp(list.Oldest))
+	fmt.Fprintf(t.out, "Close requests waiting for SCOM: %d, the oldest since %s.\n", list.Pending, formatTime(list.Oldest))
 	if list.Pending > len(list.Entries) {
 		fmt.Fprintf(t.out, "The oldest %d of them:\n", len(list.Entries))
 	}
 	w := newTable(t.out, "ID\tALERT\tACTION\tBY\tACCEPTED\tON\tPROGRESS")
 	for _, e := range list.Entries {
-		row(w, cell(e.ID, 40), cell(e.Alert, 40), requestedAction(e), cell(e.From, 60), stamp(e.At), cell(e.Node, 40), cell(e.Stands, 100))
+		printRow(w, cell(e.ID, 40), cell(e.Alert, 40), requestedAction(e), cell(e.From, 60), formatTime(e.At), cell(e.Node, 40), cell(e.Stands, 100))
 	}
 	return w.Flush()
 }
@@ -64,7 +64,7 @@ func printSettled(t terminal, settled []v1.SettledEntry) error {
 	for _, e := range settled {
 		outcome := human.Join(": ", e.Status, e.Reason)
 		requested := requestedAction(v1.OutboxEntry{State: e.State, Fields: e.Fields})
-		row(w, cell(e.ID, 40), cell(e.Alert, 40), requested, cell(e.From, 60), stamp(e.Asked), stamp(e.At), cell(outcome, 160))
+		printRow(w, cell(e.ID, 40), cell(e.Alert, 40), requested, cell(e.From, 60), formatTime(e.Asked), formatTime(e.At), cell(outcome, 160))
 	}
 	return w.Flush()
 }

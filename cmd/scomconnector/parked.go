@@ -116,7 +116,7 @@ func printParkedEvents(t terminal, entries []v1.ParkedEntry) {
 	}
 	fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", "KEY", wide, "PIPELINE", "PARKED", "HTTP", "ALERT")
 	for _, e := range entries {
-		fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", cell(e.Key, 40), wide, cell(e.Pipeline, 40), stamp(e.At), httpStatus(e), e.Title())
+		fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", cell(e.Key, 40), wide, cell(e.Pipeline, 40), formatTime(e.At), httpStatus(e), e.Title())
 		why := cell(e.Reason, 200)
 		if e.LAM != "" {
 			why = cell(e.LAM, 80) + " rejected it: " + cell(cmp.Or(e.Answer, e.Reason), 200)
@@ -136,7 +136,7 @@ func printRetrying(t terminal, s v1.SetAside) {
 	}
 	fmt.Fprintf(t.out, "\nretrying (rejected by a destination, not parked yet): %d\n", s.Count)
 	for _, r := range s.Oldest {
-		fmt.Fprintf(t.out, "  %s, since %s\n    alert %s; %s: %s\n", r.Title(), stamp(r.Since), cell(r.Alert, 40), cell(r.Reason, 200), cell(r.Answer, 200))
+		fmt.Fprintf(t.out, "  %s, since %s\n    alert %s; %s: %s\n", r.Title(), formatTime(r.Since), cell(r.Alert, 40), cell(r.Reason, 200), cell(r.Answer, 200))
 	}
 	fmt.Fprintln(t.out, "Each is parked once that destination has accepted another alert; then parked retry sends it again, and parked remove drops it.")
 }
@@ -218,7 +218,7 @@ func (p parked) print(t terminal) {
 	if e := p.event; e != nil {
 		lines = [][2]string{
 			{"key", e.Key}, {"pipeline", e.Pipeline}, {"alert", e.Alert}, {"name", e.Name}, {"host", e.Host}, {"object", e.Object},
-			{"parked", stamp(e.At)}, {"reason", e.Reason},
+			{"parked", formatTime(e.At)}, {"reason", e.Reason},
 			{"rejected by", e.LAM}, {"HTTP status", strings.Trim(httpStatus(*e), "-")}, {"response", e.Answer},
 		}
 	}

@@ -15,7 +15,7 @@ func printParkedRequests(t terminal, requests []v1.ParkedRequest) error {
 	}
 	w := newTable(t.out, "CLOSE REQUEST\tALERT\tACTION\tBY\tREJECTED\tREASON")
 	for _, r := range requests {
-		row(w, cell(r.ID, 40), cell(r.Alert, 40), requestedAction(r.OutboxEntry), cell(r.From, 60), stamp(r.ParkedAt), cell(r.Reason, 100))
+		printRow(w, cell(r.ID, 40), cell(r.Alert, 40), requestedAction(r.OutboxEntry), cell(r.From, 60), formatTime(r.ParkedAt), cell(r.Reason, 100))
 	}
 	return w.Flush()
 }
@@ -26,8 +26,8 @@ func requestLines(r *v1.ParkedRequest) [][2]string {
 		return nil
 	}
 	lines := [][2]string{
-		{"request", r.ID}, {"alert", r.Alert}, {"action", requestedAction(r.OutboxEntry)}, {"by", r.From}, {"accepted", stamp(r.At) + " by " + r.Node},
-		{"rejected", stamp(r.ParkedAt)}, {"reason", r.Reason}, {"comment", r.Comment},
+		{"request", r.ID}, {"alert", r.Alert}, {"action", requestedAction(r.OutboxEntry)}, {"by", r.From}, {"accepted", formatTime(r.At) + " by " + r.Node},
+		{"rejected", formatTime(r.ParkedAt)}, {"reason", r.Reason}, {"comment", r.Comment},
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Fields)) {
 		lines = append(lines, [2]string{name, r.Fields[name]})

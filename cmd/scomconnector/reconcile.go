@@ -34,7 +34,7 @@ command accepts that they are not sent.`,
 					"A reconcile begins now, and closes those that are still missing from SCOM.")
 			}
 			if confirmed.Skipped > 0 {
-				sentences = append(sentences, fmt.Sprintf("Accepted: %s, skipped after the restore, will not be sent.", openAlerts(confirmed.Skipped)))
+				sentences = append(sentences, fmt.Sprintf("Accepted: %s, skipped after the restore, will not be sent.", formatOpenAlerts(confirmed.Skipped)))
 			}
 			return n.printResult(t, confirmed, strings.Join(sentences, " "))
 		}),

@@ -113,7 +113,7 @@ func (f files) run(ctx context.Context, t terminal, s service.Starter) error {
 	ctx, stop := untilSignal(ctx, opts.Log, s.StopSignals...)
 	defer stop()
 	helpers.Go(func() { log.LogSpooledAudits(ctx, opts.Node.DataDir) })
-	helpers.Go(func() { reloadOn(ctx, hangups, opts.Node, opts.Audit) })
+	helpers.Go(func() { reloadOnSignal(ctx, hangups, opts.Node, opts.Audit) })
 	if os.Getenv("GOGC") == "" {
 		// Most of what is alive costs the collector nothing, as it has no pointers. So it may run often, for much less memory.
 		debug.SetGCPercent(25)

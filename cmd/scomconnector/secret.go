@@ -22,7 +22,7 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 			name: "set", arg: "KEY", about: "changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is a key of " +
 				"the settings, with the index or the name of its entry. The secret is typed without echo, or read from standard input with --yes, and is " +
 				"encrypted before it is sent. The leader tests it first",
-			flags: forcing(secretSet),
+			flags: forcibleSettingsCommand(secretSet),
 		},
 		{
 			name: "rotate", about: "puts a new key first in this node's key file, and seals the secrets in the settings for the current keys of " +

@@ -134,7 +134,7 @@ func (r *keyRotated) reseal(t terminal, n *nodeClient) error {
 	for _, p := range places {
 		r.Keys = append(r.Keys, p.Key)
 	}
-	r.SettingsApplied, err = n.change(t, settings.WithSecrets([]byte(current.Text), places), current.Version, 0)
+	r.SettingsApplied, err = n.applySettings(t, settings.WithSecrets([]byte(current.Text), places), current.Version, 0)
 	return err
 }
 

@@ -75,7 +75,7 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 		result.Keys = append(result.Keys, p.Key)
 	}
 	text := settings.WithSecrets([]byte(current.Text), places)
-	preview := n.warnOfText(t, text)
+	preview := n.previewAndWarn(t, text)
 	if !n.json {
 		printMoves(t.out, preview.Moves)
 	}
@@ -84,11 +84,11 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 			return err
 		}
 	}
-	result.Tests, err = n.test(t, text, force)
+	result.Tests, err = n.testServers(t, text, force)
 	if err != nil {
 		return err
 	}
-	result.SettingsApplied, err = n.change(t, text, current.Version, 0)
+	result.SettingsApplied, err = n.applySettings(t, text, current.Version, 0)
 	if err != nil {
 		return err
 	}
@@ -242,8 +242,8 @@ func printSecretPlan(t terminal, places []settings.SecretField, nodes []string) 
 }
 
 // keepSecrets has a rollback keep what secret set has changed since, and says where it cannot.
-func (p *plan) keepSecrets(t terminal) error {
-	r := settings.RollBackSecrets(append([][]byte{[]byte(p.current.Text)}, p.earlier...))
+func (p *settingsChange) keepSecrets(t terminal) error {
+	r := settings.RollBackSecrets(append([][]byte{[]byte(p.current.Text)}, p.earlierTexts...))
 	notes := t.out
 	if p.node.json {
 		notes = t.err
@@ -253,16 +253,16 @@ func (p *plan) keepSecrets(t terminal) error {
 	}
 	for _, place := range r.Reverted {
 		fmt.Fprintf(notes, "warning: %s gets its secret of version %d, because destination, address or account differ from those in use; "+
-			"if it is outdated, run secret set for that key\n", v1.OneLine(place.String()), p.from)
+			"if it is outdated, run secret set for that key\n", v1.OneLine(place.String()), p.rollbackVersion)
 	}
 	for _, place := range r.Dropped {
 		fmt.Fprintf(notes, "warning: the secret from secret set in %s is dropped: version %d does not have that key for this address and account\n",
-			v1.OneLine(place.String()), p.from)
+			v1.OneLine(place.String()), p.rollbackVersion)
 	}
 	if len(r.Kept) == 0 {
 		return nil
 	}
 	p.keptSecrets = true
 	p.name, p.text = p.name+" with the new secrets", settings.WithSecrets(p.text, r.Kept)
-	return p.compare()
+	return p.computeDiff()
 }

@@ -54,13 +54,15 @@ exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 	},
 }
 
+// sendOpen implements send --open and send --ended. It counts the alerts with a dry run, asks for
+// confirmation, and then sends the request.
 func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 	sent, err := n.SendOpen(context.Background(), dryRun)
 	if sent.Uncompared > 0 {
 		fmt.Fprintf(t.err, "warning: SyncBack has %s left to compare, so more may have ended\n", human.Count(sent.Uncompared, "alert", "alerts"))
 	}
-	switch refusal, refused := errors.AsType[*client.Error](err); {
-	case dryRun.Ended && (notFound(err) || refused && refusal.Code == http.StatusBadRequest):
+	switch apiErr, isAPIErr := errors.AsType[*client.Error](err); {
+	case dryRun.Ended && (notFound(err) || isAPIErr && apiErr.Code == http.StatusBadRequest):
 		return hintedError{
 			err:  errors.New("this node runs an earlier release, which has no send --ended"),
 			hint: "upgrade it, or name an upgraded node with --url",
@@ -80,25 +82,27 @@ func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 		fmt.Fprintf(t.out, "%s ended at %s, but not in SCOM. This sends each again, whatever has ended it. A pager pages for each.\n",
 			human.Count(sent.Open, "alert has", "alerts have"), v1.OneLine(sent.Destination))
 	case !n.json:
-		fmt.Fprintf(t.out, "This sends %s to %s again. A pager pages for each, and a chat posts each.\n", openAlerts(sent.Open), v1.OneLine(sent.Destination))
+		fmt.Fprintf(t.out, "This sends %s to %s again. A pager pages for each, and a chat posts each.\n", formatOpenAlerts(sent.Open), v1.OneLine(sent.Destination))
 	}
+
 	if err := n.confirm(t, "Send them?"); err != nil {
 		return err
 	}
 	if sent, err = n.SendOpen(context.Background(), v1.OpenOrder{Destination: sent.Destination, Ended: dryRun.Ended}); err != nil {
 		return err
 	}
-	return n.printResult(t, sent, fmt.Sprintf("The request is saved: the leader reads %s from SCOM, and sends each to %s.", openAlerts(sent.Open), sent.Destination))
+	return n.printResult(t, sent, fmt.Sprintf("The request is saved: the leader reads %s from SCOM, and sends each to %s.", formatOpenAlerts(sent.Open), sent.Destination))
 }
 
-func openAlerts(n int) string {
+func formatOpenAlerts(n int) string {
 	return fmt.Sprintf("%d open %s", n, human.Plural(n, "alert", "alerts"))
 }
 
-// printMoves says what stays at the old receivers of destinations, and how to send it to the new ones.
+// printMoves warns that open alerts stay at the old receiver of each destination that gets a new
+// one, and prints how to send them to the new receiver.
 func printMoves(w io.Writer, moves []v1.Move) {
 	for _, m := range moves {
-		fmt.Fprintln(w) // it is not about the destination that the preview has printed last
+		fmt.Fprintln(w) // separates this from the preview of the last destination
 		name := v1.OneLine(m.Destination)
 		open := "its open alerts"
 		if m.Open != nil && *m.Open == 0 {
@@ -106,7 +110,7 @@ func printMoves(w io.Writer, moves []v1.Move) {
 			continue
 		}
 		if m.Open != nil {
-			open = openAlerts(*m.Open)
+			open = formatOpenAlerts(*m.Open)
 		}
 		fmt.Fprintf(w, "Warning: destination %s gets a new address or key. The old receiver keeps %s, which the connector will not close there.\n"+
 			"They do not move with the destination. Once the change is in use, this sends each of them to the new receiver:\n"+
@@ -114,7 +118,8 @@ func printMoves(w io.Writer, moves []v1.Move) {
 	}
 }
 
-// printRewinds is for destinations that return to the receiver which they had until that time.
+// printRewinds prints the rewind command for each destination that a rollback returns to its
+// earlier receiver. until is when that receiver was replaced.
 func printRewinds(w io.Writer, moves []v1.Move, until time.Time) {
 	const margin = 5 * time.Minute // for changes that were still undelivered then
 	for _, m := range moves {

@@ -155,7 +155,7 @@ const (
 
 // doctor prints what is wrong. The other nodes may not be installed yet, so neither they nor the lack of a leader count.
 func (s *setup) doctor(known currency) error {
-	shown := progressOn(s.t.err)
+	shown := newProgressLine(s.t.err)
 	report := doctor.Run(context.Background(), doctor.Options{
 		NodeFile: s.NodeFile(), Version: version, NoLogOn: known != allCurrent, Progress: func(what string) { shown.show("testing: " + what) },
 	})

@@ -57,7 +57,7 @@ func (s *simulation) direct(t terminal, n *nodeClient, own *settings.Node, statu
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt) // so that it logs off
 	defer stop()
-	shown := progressOn(t.err)
+	shown := newProgressLine(t.err)
 	if s.noise {
 		report, err := s.readNoise(ctx, shown, own, inUse, tried)
 		switch {
@@ -146,7 +146,7 @@ func (s *simulation) settings(own *settings.Node) (inUse, tried *settings.Cluste
 }
 
 // read asks Moogsoft first: a mistake in its flags then costs no log-on at SCOM.
-func (s *simulation) read(ctx context.Context, shown *progress, own *settings.Node, inUse, tried *settings.Cluster) (directResult, error) {
+func (s *simulation) read(ctx context.Context, shown *progressLine, own *settings.Node, inUse, tried *settings.Cluster) (directResult, error) {
 	result := directResult{Direct: true}
 	var old delivery.MoogsoftAlerts
 	if s.graze.URL != nil {

@@ -62,11 +62,11 @@ func printGoneFields(w io.Writer, d v1.SimulatedDestination) {
 }
 
 // printMessages ends the preview of a plan. expected: the node should have made a message.
-func (p *plan) printMessages(t terminal, s v1.Simulation, expected bool) {
+func (p *settingsChange) printMessages(t terminal, s v1.Simulation, expected bool) {
 	switch all := withMessages(s); {
 	case len(all) == 0 && expected:
 		fmt.Fprintln(t.out, "No message is shown, because a node runs an earlier release. scomconnector simulate FILE --alert ID shows one alert's event.")
-	case p.logged:
+	case p.outputIsLogged:
 		for _, d := range all {
 			printGoneFields(t.out, d)
 		}

@@ -16,7 +16,7 @@ import (
 )
 
 // readNoise has no deadline but those of its requests: a week of a large site takes long, and Ctrl-C ends it.
-func (s *simulation) readNoise(ctx context.Context, shown *progress, own *settings.Node, inUse, tried *settings.Cluster) (trial.NoiseReport, error) {
+func (s *simulation) readNoise(ctx context.Context, shown *progressLine, own *settings.Node, inUse, tried *settings.Cluster) (trial.NoiseReport, error) {
 	defer shown.finish()
 	shown.show("logging on to SCOM")
 	run, err := delivery.OpenDryRun(ctx, own, inUse, tried)

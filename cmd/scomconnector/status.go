@@ -36,16 +36,16 @@ exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 
 func printStatus(t terminal, s *v1.Status) error {
 	printVerdict(t, s)
-	for _, n := range s.NextTries {
-		now := "To retry now: scomconnector try " + n.What
+	for _, next := range s.NextTries {
+		retryHint := "To retry now: scomconnector try " + next.What
 		onlyLAM := len(s.Destinations) <= 1 && page.HasLAM(*s)
-		if name := (v1.Pipeline{Name: n.Pipeline}).Destination(); n.What == v1.TryLAM && !onlyLAM && name != "" && name != v1.TrySCOM {
-			now = "To retry now: scomconnector try " + name
+		if name := (v1.Pipeline{Name: next.Pipeline}).Destination(); next.What == v1.TryLAM && !onlyLAM && name != "" && name != v1.TrySCOM {
+			retryHint = "To retry now: scomconnector try " + name
 		}
-		if n.Account != "" {
-			now = "Once the account is unlocked: scomconnector try " + n.What + " --unlocked"
+		if next.Account != "" {
+			retryHint = "Once the account is unlocked: scomconnector try " + next.What + " --unlocked"
 		}
-		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(page.NextTryText(n, s.Time)), v1.OneLine(now))
+		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(page.NextTryText(next, s.Time)), v1.OneLine(retryHint))
 	}
 	printActiveMutes(t, s)
 	events := ""
@@ -70,26 +70,26 @@ func printStatus(t terminal, s *v1.Status) error {
 	}
 	fmt.Fprintln(w, "\nPIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
 	for _, p := range s.Pipelines {
-		row(w, p.Name, stamp(p.Cursor), behind(p), fmt.Sprint(p.Sent), p.Phase+" "+p.Progress, p.LastError)
+		printRow(w, p.Name, formatTime(p.Cursor), formatLag(p), fmt.Sprint(p.Sent), p.Phase+" "+p.Progress, p.LastError)
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	printFilter(t, s)
+	printFilterCounts(t, s)
 	printEtcd(t, s.Etcd)
 	if len(s.Maintenance) > 0 {
 		fmt.Fprintf(t.out, "\nin maintenance: %s\n", v1.OneLine(strings.Join(s.Maintenance, ", ")))
 	}
-	printOpen(t, s)
+	printWaitingAndParked(t, s)
 	printTakeoverPreview(t, s)
 	if len(s.Notes)+len(s.Archives)+len(s.Warnings) > 0 {
 		fmt.Fprintln(t.out)
 	}
 	for _, n := range s.Notes {
-		fmt.Fprintf(t.out, "note: %s, %s: %s\n", stamp(n.At), v1.OneLine(n.Node), v1.OneLine(n.Text))
+		fmt.Fprintf(t.out, "note: %s, %s: %s\n", formatTime(n.At), v1.OneLine(n.Node), v1.OneLine(n.Text))
 	}
 	for _, a := range s.Archives {
-		fmt.Fprintf(t.out, "archived state: %s, %s, epoch %d\n", stamp(a.At), v1.OneLine(a.Name), a.Epoch)
+		fmt.Fprintf(t.out, "archived state: %s, %s, epoch %d\n", formatTime(a.At), v1.OneLine(a.Name), a.Epoch)
 	}
 	for _, warning := range s.Warnings {
 		fmt.Fprintf(t.out, "warning: %s\n", v1.OneLine(warning))
@@ -97,45 +97,47 @@ func printStatus(t terminal, s *v1.Status) error {
 	return nil
 }
 
-// printVerdict prints the headline, the cause and the action, a line each. Scripts may read the level at the start.
+// printVerdict prints the headline, the cause and the action on separate lines. Scripts may rely on
+// the level at the start of the first line.
 func printVerdict(t terminal, s *v1.Status) {
-	v := s.Verdict
-	headline := cmp.Or(v.Headline, v.Text) // an earlier release has only the sentence
-	if v.Headline != "" && v.Level != v1.OK && !v.Since.IsZero() {
+	verdict := s.Verdict
+	headline := cmp.Or(verdict.Headline, verdict.Text) // an earlier release sends only Text
+	if verdict.Headline != "" && verdict.Level != v1.OK && !verdict.Since.IsZero() {
 		state := ""
-		if v.Level == v1.Stopped { // the node itself runs
+		if verdict.Level == v1.Stopped { // make clear that the node itself is still running
 			state = "not delivering "
 		}
-		headline += fmt.Sprintf(" (%sfor %s, since %s)", state, human.Duration(s.Time.Sub(v.Since)), stamp(v.Since))
+		headline += fmt.Sprintf(" (%sfor %s, since %s)", state, human.Duration(s.Time.Sub(verdict.Since)), formatTime(verdict.Since))
 	}
-	fmt.Fprintf(t.out, "%s: %s\n", strings.ToUpper(v1.OneLine(string(v.Level))), v1.OneLine(headline))
-	if v.Explanation != "" {
-		fmt.Fprintln(t.out, v1.OneLine(v.Explanation))
+	fmt.Fprintf(t.out, "%s: %s\n", strings.ToUpper(v1.OneLine(string(verdict.Level))), v1.OneLine(headline))
+	if verdict.Explanation != "" {
+		fmt.Fprintln(t.out, v1.OneLine(verdict.Explanation))
 	}
-	if v.Do != "" {
-		fmt.Fprintf(t.out, "Action: %s\n", v1.OneLine(v.Do))
+	if verdict.Do != "" {
+		fmt.Fprintf(t.out, "Action: %s\n", v1.OneLine(verdict.Do))
 	}
 }
 
 // printServers prints the tables of the destinations' servers and of the SCOM servers.
 func printServers(w io.Writer, s *v1.Status) {
-	what := "MOOG SERVER"
+	heading := "MOOG SERVER"
 	if slices.ContainsFunc(s.LAMs, func(l v1.LAM) bool { return !l.IsLAM() }) {
-		what = "DESTINATION SERVER"
+		heading = "DESTINATION SERVER"
 	}
-	if page.HasLAM(*s) { // any other destination has one server, and is in the first table
-		fmt.Fprintln(w, "\n"+what+"\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
+	if page.HasLAM(*s) { // other destinations have one server each, which the first table shows
+		fmt.Fprintln(w, "\n"+heading+"\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
 		for _, l := range s.LAMs {
-			row(w, l.Name, page.EndpointState(s, l), yes(l.InUse), formatLastResponse(l.LastOK), lastError(l.LastError, l.LastFailed))
+			printRow(w, l.Name, page.EndpointState(s, l), yesOrDash(l.InUse), formatLastResponse(l.LastOK), formatLastError(l.LastError, l.LastFailed))
 		}
 	}
 	fmt.Fprintln(w, "\nSCOM SERVER\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
 	for _, c := range s.SCOM {
-		row(w, c.Name, page.SCOMState(s, c), yes(c.InUse), formatLastResponse(c.LastOK), lastError(c.LastError, c.LastFailed)+lastTry(c))
+		printRow(w, c.Name, page.SCOMState(s, c), yesOrDash(c.InUse), formatLastResponse(c.LastOK), formatLastError(c.LastError, c.LastFailed)+formatLastRetry(c))
 	}
 }
 
-// newTable aligns the rows that are written to it, once it is flushed. The headings are separated by tabs; empty: there are none.
+// newTable returns a writer that aligns its rows when it is flushed. headings is a tab-separated
+// list, and may be empty.
 func newTable(out io.Writer, headings string) *tabwriter.Writer {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	if headings != "" {
@@ -144,48 +146,50 @@ func newTable(out io.Writer, headings string) *tabwriter.Writer {
 	return w
 }
 
-// row prints one row of a table; its cells may be text from outside.
-func row(w io.Writer, cells ...string) {
+// printRow prints one row of a table. It sanitises the cells, which may hold untrusted text.
+func printRow(w io.Writer, cells ...string) {
 	for i := range cells {
 		cells[i] = v1.OneLine(cells[i])
 	}
 	fmt.Fprintln(w, strings.Join(cells, "\t"))
 }
 
-// lastError includes its time, since it remains when the server works again.
-func lastError(text string, at time.Time) string {
+// formatLastError prefixes a server's last error with its time, because the error is still shown
+// after the server has recovered.
+func formatLastError(text string, at time.Time) string {
 	if text == "" || at.IsZero() {
 		return text
 	}
-	return stamp(at) + ": " + text
+	return formatTime(at) + ": " + text
 }
 
-// lastTry is when a failed console was last tried again in vain.
-func lastTry(c v1.Console) string {
+// formatLastRetry returns a suffix with the time at which a failing console was last retried, or
+// "".
+func formatLastRetry(c v1.Console) string {
 	if c.State != "failing" || !c.LastTry.After(c.LastFailed) {
 		return ""
 	}
-	return " (last retry at " + stamp(c.LastTry) + ")"
+	return " (last retry at " + formatTime(c.LastTry) + ")"
 }
 
-// printFilter says how many alerts are filtered out, if there is one.
-func printFilter(t terminal, s *v1.Status) {
+// printFilterCounts prints how much each pipeline's filter has filtered out, with a few examples.
+func printFilterCounts(t terminal, s *v1.Status) {
 	filters := 0
-	counted := false
+	anyFilteredOut := false
 	for _, p := range s.Pipelines {
 		if f := p.Filter; !f.Since.IsZero() {
 			filters++
-			counted = counted || f.Held > 0
-			by := "Filter"
-			what := "alerts"
+			anyFilteredOut = anyFilteredOut || f.Held > 0
+			setting := "Filter"
+			noun := "alerts"
 			if p.OfEvents() {
-				by = "EventFilter"
-				what = "events"
+				setting = "EventFilter"
+				noun = "events"
 			}
-			fmt.Fprintf(t.out, "\n%s of %s since %s: %d %s filtered out, %d passed\n", by, v1.OneLine(p.Name), stamp(f.Since), f.Held, what, f.Passed)
+			fmt.Fprintf(t.out, "\n%s of %s since %s: %d %s filtered out, %d passed\n", setting, v1.OneLine(p.Name), formatTime(f.Since), f.Held, noun, f.Passed)
 		}
 	}
-	if !counted { // the examples may include older alerts, which the counts leave out
+	if !anyFilteredOut { // the examples may include older alerts, which the counts leave out
 		return
 	}
 	if filters > 1 && len(s.HeldBack) > 0 {
@@ -196,9 +200,9 @@ func printFilter(t terminal, s *v1.Status) {
 	}
 }
 
-func behind(p v1.Pipeline) string {
+func formatLag(p v1.Pipeline) string {
 	switch {
-	case p.Phase == "": // nobody reads SCOM, or this node does not know how that goes
+	case p.Phase == "": // no node polls SCOM, or this node does not know the pipeline's state
 		return "–"
 	case !p.LagKnown:
 		return "unknown until a poll completes"
@@ -206,54 +210,55 @@ func behind(p v1.Pipeline) string {
 	return fmt.Sprintf("%.1f s", p.LagSeconds)
 }
 
-// printEtcd prints what the node knows of the etcd, if there is one.
-func printEtcd(t terminal, e *v1.Etcd) {
-	if e == nil {
+// printEtcd prints the state of etcd, if the cluster uses it.
+func printEtcd(t terminal, etcd *v1.Etcd) {
+	if etcd == nil {
 		return
 	}
-	fmt.Fprintf(t.out, "\netcd: keys below %s, lease %.0f s", v1.OneLine(e.Prefix), e.LeaseSeconds)
-	if e.LeaseLeftSeconds > 0 {
-		fmt.Fprintf(t.out, ", %.1f s left unless renewed", e.LeaseLeftSeconds)
+	fmt.Fprintf(t.out, "\netcd: keys below %s, lease %.0f s", v1.OneLine(etcd.Prefix), etcd.LeaseSeconds)
+	if etcd.LeaseLeftSeconds > 0 {
+		fmt.Fprintf(t.out, ", %.1f s left unless renewed", etcd.LeaseLeftSeconds)
 	}
 	fmt.Fprintln(t.out)
-	for _, p := range e.Endpoints {
+	for _, endpoint := range etcd.Endpoints {
 		switch {
-		case p.Fault != "":
-			fmt.Fprintf(t.out, "etcd: %s: %s\n", v1.OneLine(p.URL), v1.OneLine(p.Fault))
-		case p.Alarm != "":
-			fmt.Fprintf(t.out, "etcd: %s: alarm: %s\n", v1.OneLine(p.URL), v1.OneLine(p.Alarm))
+		case endpoint.Fault != "":
+			fmt.Fprintf(t.out, "etcd: %s: %s\n", v1.OneLine(endpoint.URL), v1.OneLine(endpoint.Fault))
+		case endpoint.Alarm != "":
+			fmt.Fprintf(t.out, "etcd: %s: alarm: %s\n", v1.OneLine(endpoint.URL), v1.OneLine(endpoint.Alarm))
 		default:
 			fmt.Fprintf(t.out, "etcd: %s: ok, version %s, responds in %.1f ms, database %s\n",
-				v1.OneLine(p.URL), v1.OneLine(p.Version), p.LatencyMS, human.Size(p.SizeBytes))
+				v1.OneLine(endpoint.URL), v1.OneLine(endpoint.Version), endpoint.LatencyMS, human.Size(endpoint.SizeBytes))
 		}
 	}
 }
 
-// printTakeoverPreview shows, where there is no leader, whether this node can take over.
+// printTakeoverPreview explains how this node can take over, if there is no leader and a takeover
+// is possible.
 func printTakeoverPreview(t terminal, s *v1.Status) {
 	if s.Leader != "" || !s.Takeover.Possible || s.Verdict.Impasse == string(cluster.ImpasseCertificate) {
 		return
 	}
-	by := "scomconnector takeover"
+	how := "scomconnector takeover"
 	if !s.Takeover.At.IsZero() {
-		by = "automatically at " + stamp(s.Takeover.At) + " if nothing changes, or " + by
+		how = "automatically at " + formatTime(s.Takeover.At) + " if nothing changes, or " + how
 	}
-	fmt.Fprintf(t.out, "\ntakeover: %s can become the leader without a majority: %s\n", v1.OneLine(s.Node), by)
-	fmt.Fprintf(t.out, "takeover: last contact with a leader: %s\n", stamp(s.Takeover.LastHeard))
+	fmt.Fprintf(t.out, "\ntakeover: %s can become the leader without a majority: %s\n", v1.OneLine(s.Node), how)
+	fmt.Fprintf(t.out, "takeover: last contact with a leader: %s\n", formatTime(s.Takeover.LastHeard))
 	for _, w := range s.Takeover.Warnings {
 		fmt.Fprintf(t.out, "takeover: warning: %s\n", v1.OneLine(w))
 	}
 }
 
-// printOpen counts what waits for SCOM and what waits
-// for an operator, and names the command that shows it.
-func printOpen(t terminal, s *v1.Status) {
+// printWaitingAndParked prints the counts of waiting and rejected close requests and of parked
+// entries, and the alerts that are being retried.
+func printWaitingAndParked(t terminal, s *v1.Status) {
 	if s.Outbox.Pending > 0 {
-		fmt.Fprintf(t.out, "\nclose requests waiting: %d, the oldest since %s: scomconnector outbox\n", s.Outbox.Pending, stamp(s.Outbox.Oldest))
+		fmt.Fprintf(t.out, "\nclose requests waiting: %d, the oldest since %s: scomconnector outbox\n", s.Outbox.Pending, formatTime(s.Outbox.Oldest))
 	}
 	for _, from := range s.RefusedSenders {
 		fmt.Fprintf(t.out, "close requests refused: %d from %s, the last at %s: %s\n",
-			from.Count, v1.OneLine(from.Address), stamp(from.Last), v1.OneLine(from.Cause.Words()))
+			from.Count, v1.OneLine(from.Address), formatTime(from.Last), v1.OneLine(from.Cause.Words()))
 	}
 	printRetrying(t, s.SetAside)
 	if s.Refused.Count > 0 || s.Parked.Count > 0 {
@@ -264,22 +269,23 @@ func printOpen(t terminal, s *v1.Status) {
 
 func orNone(s string) string { return cmp.Or(v1.OneLine(s), "none") }
 
-func yes(b bool) string {
+func yesOrDash(b bool) string {
 	if b {
 		return "yes"
 	}
 	return "-"
 }
 
-// formatLastResponse is when a server last answered well. A node only knows the answers since it started.
+// formatLastResponse formats the time of a server's last successful response. A node has that time
+// only for responses since it started.
 func formatLastResponse(t time.Time) string {
 	if t.IsZero() {
 		return "none known yet"
 	}
-	return stamp(t)
+	return formatTime(t)
 }
 
-func stamp(t time.Time) string {
+func formatTime(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}

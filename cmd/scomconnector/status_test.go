@@ -15,7 +15,7 @@ func TestStatusClaimsNoLagBeforeSCOMWasRead(t *testing.T) {
 		"0.0 s":                          {Phase: "idle", LagKnown: true},
 		"3600.0 s":                       {Phase: "waiting for SCOM", LagSeconds: 3600, LagKnown: true},
 	} {
-		if got := behind(p); got != want {
+		if got := formatLag(p); got != want {
 			t.Errorf("%+v: got %q, want %q", p, got, want)
 		}
 	}

@@ -143,7 +143,7 @@ func leaderKnownTo(ctx context.Context, m v1.Member) string {
 func printTakeover(t terminal, s v1.Status) {
 	fmt.Fprintf(t.out, "%s would become the leader without a majority. Make sure that the other nodes are really down.\n", v1.OneLine(s.Node))
 	if !s.Takeover.At.IsZero() {
-		fmt.Fprintf(t.out, "It takes over automatically at %s if nothing changes.\n", stamp(s.Takeover.At))
+		fmt.Fprintf(t.out, "It takes over automatically at %s if nothing changes.\n", formatTime(s.Takeover.At))
 	}
 	for _, line := range page.TakeoverLoss(s) {
 		fmt.Fprintf(t.out, "  - %s\n", v1.OneLine(line))

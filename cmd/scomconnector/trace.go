@@ -31,11 +31,11 @@ exit code: 0 if the search ran, even if nothing matched`,
 		last := fs.String("last", "", "`SPAN` search only this much recent time: 30m, 6h, 7d")
 		from := fs.String("from", "", "`TIME` search from this time: "+v1.MomentForms)
 		to := fs.String("to", "", "`TIME` search up to this time")
-		what := fs.String("what", "", "`OUTCOME` filter by one of the outcomes below")
+		outcome := fs.String("what", "", "`OUTCOME` filter by one of the outcomes below")
 		return readCommand(fs, func(t terminal, n *nodeClient, text string) error {
-			q := v1.TraceQuery{Text: text, What: cmp.Or(outcomeAliases[*what], *what)}
-			if q.What != "" && !slices.Contains(v1.Traces, q.What) {
-				return usageError{fmt.Errorf("--what %q: must be one of %s", clip(q.What, 40), strings.Join(v1.Traces, ", "))}
+			query := v1.TraceQuery{Text: text, What: cmp.Or(outcomeAliases[*outcome], *outcome)}
+			if query.What != "" && !slices.Contains(v1.Traces, query.What) {
+				return usageError{fmt.Errorf("--what %q: must be one of %s", clip(query.What, 40), strings.Join(v1.Traces, ", "))}
 			}
 			if *last != "" && *from != "" {
 				return usageError{fmt.Errorf("--last and --from cannot be used together")}
@@ -43,7 +43,7 @@ exit code: 0 if the search ran, even if nothing matched`,
 			for _, f := range []struct {
 				name, text string
 				at         *time.Time
-			}{{"last", *last, &q.From}, {"from", *from, &q.From}, {"to", *to, &q.To}} {
+			}{{"last", *last, &query.From}, {"from", *from, &query.From}, {"to", *to, &query.To}} {
 				if f.text == "" {
 					continue
 				}
@@ -53,13 +53,14 @@ exit code: 0 if the search ran, even if nothing matched`,
 				}
 				*f.at = at
 			}
-			if q.Text == "" && q.What == "" && q.From.IsZero() && q.To.IsZero() {
+			if query.Text == "" && query.What == "" && query.From.IsZero() && query.To.IsZero() {
 				return usageError{fmt.Errorf("trace needs something to search for: part of a host, alert name or object, an ID, a time, or --last")}
 			}
+
 			zone, offset := time.Now().Zone()
-			q.Zone = zone
-			q.Offset = offset / 60
-			found, err := n.Trace(context.Background(), q)
+			query.Zone = zone
+			query.Offset = offset / 60
+			found, err := n.Trace(context.Background(), query)
 			if err != nil {
 				return err
 			}
@@ -72,65 +73,68 @@ exit code: 0 if the search ran, even if nothing matched`,
 	},
 }
 
-// outcomeAliases are the pages' words for the API's outcomes.
+// outcomeAliases maps the names of outcomes on the web pages to their names in the API.
 var outcomeAliases = map[string]string{"filtered": v1.TracedHeld, "on-hold": v1.TracedWaiting}
 
-// traceIndent is where the text about an alert begins, and traceWidth where its lines end.
+// Layout of the output of trace.
 const (
-	traceIndent = 16
-	traceWidth  = 110
+	traceIndent = 16  // column at which the text about an alert begins
+	traceWidth  = 110 // column at which lines are wrapped
 )
 
 func printTrace(t terminal, found v1.Trace, all bool) {
 	if found.Now != "" {
-		fmt.Fprintf(t.out, "%s\n\n", folded(found.Now, 0))
+		fmt.Fprintf(t.out, "%s\n\n", wrapTraceText(found.Now, 0))
 	}
-	fmt.Fprintf(t.out, "%s\n", folded(found.Summary, 0))
-	for i, a := range found.Alerts {
-		fmt.Fprintf(t.out, "\n%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(a.Word)), folded(a.Title(), traceIndent))
-		line := func(text string) {
+	fmt.Fprintf(t.out, "%s\n", wrapTraceText(found.Summary, 0))
+	for i, alert := range found.Alerts {
+		fmt.Fprintf(t.out, "\n%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(alert.Word)), wrapTraceText(alert.Title(), traceIndent))
+		printLine := func(text string) {
 			if text != "" {
-				fmt.Fprintf(t.out, "%*s%s\n", traceIndent, "", folded(text, traceIndent))
+				fmt.Fprintf(t.out, "%*s%s\n", traceIndent, "", wrapTraceText(text, traceIndent))
 			}
 		}
-		line(a.About)
-		if a.Alert != "" {
-			line("ID " + a.Alert)
+		printLine(alert.About)
+		if alert.Alert != "" {
+			printLine("ID " + alert.Alert)
 		}
-		if a.Description != "" {
-			line("Description: " + a.Description)
+		if alert.Description != "" {
+			printLine("Description: " + alert.Description)
 		}
-		firstLineOfAlert := i == 0 || found.Alerts[i-1].Alert != a.Alert
+		firstLineOfAlert := i == 0 || found.Alerts[i-1].Alert != alert.Alert
 		if firstLineOfAlert {
-			line(a.Link)
+			printLine(alert.Link)
 		}
-		line(human.Join(" ", a.Answer, a.Why))
-		if a.Do != "" {
-			line("Action: " + a.Do)
+		printLine(human.Join(" ", alert.Answer, alert.Why))
+		if alert.Do != "" {
+			printLine("Action: " + alert.Do)
 		}
 		if all {
-			for _, s := range a.Steps {
-				line(s.Clock + "  " + s.Text)
+			for _, s := range alert.Steps {
+				printLine(s.Clock + "  " + s.Text)
 			}
 		}
 	}
+
 	if found.More > 0 {
 		fmt.Fprintf(t.out, "\n%d more not shown: narrow the search or add a time.\n", found.More)
 	}
-	fmt.Fprintf(t.out, "\n%s", folded(found.Searched, 0))
+	fmt.Fprintf(t.out, "\n%s", wrapTraceText(found.Searched, 0))
 	if !all && slices.ContainsFunc(found.Alerts, func(a v1.TracedAlert) bool { return len(a.Steps) > 0 }) {
 		fmt.Fprint(t.out, " --all shows every step.")
 	}
 	fmt.Fprintln(t.out)
 }
 
-// runnable is a command between backticks. Other code keeps them.
-var runnable = regexp.MustCompile("`(scomconnector [^`]*)`")
+// quotedCommand matches a scomconnector command between backticks. wrapTraceText removes the
+// backticks only from these.
+var quotedCommand = regexp.MustCompile("`(scomconnector [^`]*)`")
 
-// folded is a node's text in lines, safe for a terminal. A command stays on one line, so that it can be copied.
-func folded(text string, indent int) string {
+// wrapTraceText sanitises a node's text for the terminal, and wraps it. A command stays on one
+// line, so that it can be copied.
+func wrapTraceText(text string, indent int) string {
 	const glue = "\x00" // OneLine leaves no control characters
-	text = runnable.ReplaceAllStringFunc(v1.OneLine(text), func(command string) string {
+	text = quotedCommand.ReplaceAllStringFunc(v1.OneLine(text), func(command string) string {
 		return strings.ReplaceAll(strings.Trim(command, "`"), " ", glue)
 	})
 	return strings.ReplaceAll(human.Wrap(text, indent, traceWidth), glue, " ")

@@ -12,13 +12,14 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// change is ApplySettings for every command that changes the settings. It also updates the file of this machine's node, unless that
-// holds an edit: a later reload must start from the settings in use.
-func (n *nodeClient) change(t terminal, text []byte, expect, from uint64) (v1.SettingsApplied, error) {
-	applied, err := n.ApplySettings(context.Background(), text, expect, from)
+// applySettings applies the text on all nodes. It also updates the local node's settings file,
+// unless that file holds an edit, because a later reload must start from the settings in use.
+func (n *nodeClient) applySettings(t terminal, text []byte, expectedVersion, rollbackVersion uint64) (v1.SettingsApplied, error) {
+	applied, err := n.ApplySettings(context.Background(), text, expectedVersion, rollbackVersion)
 	if err != nil || n.localNode == nil {
 		return applied, err
 	}
+
 	active, err := settings.ReadInUse(n.localNode)
 	if err != nil {
 		return applied, nil //nolint:nilerr // the settings are changed, and an older file does no harm
@@ -28,7 +29,7 @@ func (n *nodeClient) change(t terminal, text []byte, expect, from uint64) (v1.Se
 	case state.HasUnappliedEdit():
 		fmt.Fprintf(t.err, "warning: %s was edited and is not in use: %s\n", file, state.Advice(file))
 	case state == settings.FileOlder:
-		if err := n.updateUsualFile(&active); errors.Is(err, errFileDamaged) {
+		if err := n.updateDefaultFile(&active); errors.Is(err, errFileDamaged) {
 			fmt.Fprintf(t.err, "warning: %v; scomconnector config show --out %s writes it again\n", err, v1.OneLine(file))
 		} else if err != nil {
 			fmt.Fprintf(t.err, "note: this node's file keeps the older version: %v\n", err)
@@ -37,9 +38,10 @@ func (n *nodeClient) change(t terminal, text []byte, expect, from uint64) (v1.Se
 	return applied, nil
 }
 
-// updateUsualFile writes only in the node's folder. The service's account can change ConfigFlag and make links, so neither may decide
-// which file root overwrites.
-func (n *nodeClient) updateUsualFile(active *settings.Active) error {
+// updateDefaultFile updates the settings file in the node's folder, and writes nowhere else. The
+// service's account can change ConfigFlag and create links, so neither may decide which file root
+// overwrites.
+func (n *nodeClient) updateDefaultFile(active *settings.Active) error {
 	if active.ConfigFlag != "" {
 		return fmt.Errorf("scomconnector config show --out %s updates it", v1.OneLine(active.ConfigFlag))
 	}
@@ -55,7 +57,8 @@ func (n *nodeClient) updateUsualFile(active *settings.Active) error {
 	return n.updateFile(file, active)
 }
 
-// updateFile writes the settings in use to the node's file, and closes it. It writes in place, which keeps owner, mode and access list.
+// updateFile writes the settings in use to file, and closes it. It writes in place, to keep the
+// file's owner, mode and access list.
 func (n *nodeClient) updateFile(file *os.File, active *settings.Active) error {
 	defer file.Close()
 	info, err := file.Stat()
@@ -69,12 +72,14 @@ func (n *nodeClient) updateFile(file *os.File, active *settings.Active) error {
 	if err := errors.Join(overwrite(file, text), file.Close()); err != nil {
 		return err
 	}
-	_, err = settings.ReadInUse(n.localNode) // returns once the node has seen the file, which may be edited again at once
+	// ReadInUse returns once the node has seen the file, so that the user can edit it again at
+	// once.
+	_, err = settings.ReadInUse(n.localNode)
 	return err
 }
 
-// rewritable is an open file.
-type rewritable interface {
+// rewritableFile is the part of *os.File that overwrite needs.
+type rewritableFile interface {
 	io.Reader
 	io.WriterAt
 	Truncate(size int64) error
@@ -82,8 +87,9 @@ type rewritable interface {
 
 var errFileDamaged = errors.New("this node's file may be damaged")
 
-// overwrite puts the old text back after a failure. That fits on a full disk, since the file still has its blocks.
-func overwrite(file rewritable, text []byte) error {
+// overwrite replaces the file's content with text. After a failure it restores the old content,
+// which fits even on a full disk, because the file still has its blocks.
+func overwrite(file rewritableFile, text []byte) error {
 	old, err := io.ReadAll(file)
 	if err != nil {
 		return err
@@ -100,17 +106,19 @@ func overwrite(file rewritable, text []byte) error {
 	return err
 }
 
-// showIntoLocalFile is config show --out for the file of this machine's node. It reports false if out is another file.
-func (n *nodeClient) showIntoLocalFile(t terminal, out string) (bool, error) {
+// refreshLocalFile implements config show --out for the local node's settings file, and first saves
+// an unapplied edit as a draft. It returns false if out is a different file.
+func (n *nodeClient) refreshLocalFile(t terminal, out string) (bool, error) {
 	target, err := os.Stat(out)
 	if err != nil || n.localNode == nil {
 		return false, nil //nolint:nilerr // it is written as a new file
 	}
-	saved, _ := n.localNode.ReadActiveCopy() // without it the node has the usual file
+	saved, _ := n.localNode.ReadActiveCopy() // without this record, FilePath returns the default file
 	file := saved.FilePath(n.localNode)
 	if info, err := os.Stat(file); err != nil || !os.SameFile(info, target) {
 		return false, nil //nolint:nilerr // the node has no file
 	}
+
 	active, err := settings.ReadInUse(n.localNode)
 	if err != nil {
 		return true, err
@@ -126,9 +134,10 @@ func (n *nodeClient) showIntoLocalFile(t terminal, out string) (bool, error) {
 		}
 		fmt.Fprintf(t.out, "The edit that was not in use is saved in %s.\n", kept.path)
 	}
-	named, err := os.OpenFile(out, os.O_RDWR, 0)
+
+	outFile, err := os.OpenFile(out, os.O_RDWR, 0)
 	if err != nil {
 		return true, err
 	}
-	return true, n.updateFile(named, &active)
+	return true, n.updateFile(outFile, &active)
 }

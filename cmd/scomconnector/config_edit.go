@@ -20,20 +20,22 @@ import (
 // draft is an edit of the settings, in a temporary folder that only this account can read.
 type draft struct {
 	path string
-	base uint64 // the version that the edit starts from; 0: not known. It is in the file's name, so that an edit can be resumed
+	// base is the version that the edit starts from, or 0 if that is unknown. It is part of the
+	// file's name, so that the edit can be resumed.
+	base uint64
 }
 
 const (
-	draftFolder = "scomconnector-edit-"
-	draftName   = "settings-%d.json"
+	draftFolderPrefix = "scomconnector-edit-"
+	draftNameFormat   = "settings-%d.json"
 )
 
 func newDraft(base uint64, text []byte) (draft, error) {
-	dir := filepath.Join(os.TempDir(), fmt.Sprint(draftFolder, rand.Uint32()))
+	dir := filepath.Join(os.TempDir(), fmt.Sprint(draftFolderPrefix, rand.Uint32()))
 	if err := datadir.Mkdir(dir, 0o700); err != nil {
 		return draft{}, fmt.Errorf("make a folder for the edit: %w", err)
 	}
-	d := draft{path: filepath.Join(dir, fmt.Sprintf(draftName, base)), base: base}
+	d := draft{path: filepath.Join(dir, fmt.Sprintf(draftNameFormat, base)), base: base}
 	return d, os.WriteFile(d.path, text, 0o600)
 }
 
@@ -49,9 +51,9 @@ func openDraft(n *nodeClient, file string) (draft, error) {
 	var d draft
 	d.path, err = filepath.Abs(file)
 	if err == nil {
-		_, err = fmt.Sscanf(filepath.Base(d.path), draftName, &d.base)
+		_, err = fmt.Sscanf(filepath.Base(d.path), draftNameFormat, &d.base)
 	}
-	if err != nil || d.base == 0 || !strings.HasPrefix(filepath.Base(filepath.Dir(d.path)), draftFolder) {
+	if err != nil || d.base == 0 || !strings.HasPrefix(filepath.Base(filepath.Dir(d.path)), draftFolderPrefix) {
 		return d, hintedError{
 			err:  fmt.Errorf("%s is not an edit that config edit has kept", file),
 			hint: "scomconnector config apply FILE applies any other file",
@@ -61,7 +63,8 @@ func openDraft(n *nodeClient, file string) (draft, error) {
 	return d, err
 }
 
-// editConfig lets the person edit the settings until they are applied, or the person gives up. Then the edit is kept.
+// editConfig opens the settings in an editor until they are applied or the user gives up. An edit
+// that was not applied is kept.
 func editConfig(t terminal, n *nodeClient, file string, force bool) error {
 	editor := strings.TrimSpace(cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR")))
 	if editor == "" && t.canPrompt() {
@@ -73,16 +76,17 @@ func editConfig(t terminal, n *nodeClient, file string, force bool) error {
 			hint: "set EDITOR to one; a script sets it to a command that changes the file, and adds --yes",
 		}
 	}
-	d, err := openDraft(n, file)
+
+	pending, err := openDraft(n, file)
 	if err != nil {
 		return err
 	}
 	for {
-		if err = d.edit(t, n, editor); err == nil {
-			err = d.apply(t, n, force)
+		if err = pending.edit(t, n, editor); err == nil {
+			err = pending.apply(t, n, force)
 		}
 		if err == nil {
-			d.remove(t)
+			pending.remove(t)
 			return nil
 		}
 		if n.yes || n.json || !t.canPrompt() || errors.Is(err, errReported) {
@@ -94,18 +98,20 @@ func editConfig(t terminal, n *nodeClient, file string, force bool) error {
 			break
 		}
 	}
-	fmt.Fprintf(t.err, "Your edit is kept. To resume it: scomconnector config edit %s\n", d.path)
-	kept, _ := settings.ReadBounded(d.path, settings.MaxFileBytes) // apply has reported that fault
+
+	fmt.Fprintf(t.err, "Your edit is kept. To resume it: scomconnector config edit %s\n", pending.path)
+	kept, _ := settings.ReadBounded(pending.path, settings.MaxFileBytes) // apply has already reported a read error
 	if keys := settings.PlaintextSecretKeys(kept); len(keys) > 0 {
 		fmt.Fprintf(t.err, "warning: the kept edit holds %s unencrypted: unless you resume it, delete the folder %s\n",
-			v1.OneLine(strings.Join(keys, ", ")), filepath.Dir(d.path))
+			v1.OneLine(strings.Join(keys, ", ")), filepath.Dir(pending.path))
 	}
 	return err
 }
 
-// remove also deletes the editor's backup files, which may hold a password. The settings are applied, so a failure is only a warning.
+// remove deletes the draft's folder, including the editor's backup files, which may hold a
+// password. The settings are already applied, so a failure is only a warning.
 func (d draft) remove(t terminal) {
-	_ = os.Remove(d.path) // first, in case the folder stays
+	_ = os.Remove(d.path) // first, in case the folder cannot be deleted
 	if err := os.RemoveAll(filepath.Dir(d.path)); err != nil {
 		fmt.Fprintf(t.err, "warning: the edit's folder was not deleted: %v\n", err)
 	}
@@ -131,7 +137,7 @@ func (d draft) edit(t terminal, n *nodeClient, editor string) error {
 }
 
 func (d draft) apply(t terminal, n *nodeClient, force bool) error {
-	p, err := planned(n, d.path)
+	change, err := newChangeFromFile(n, d.path)
 	if err != nil {
 		return err
 	}
@@ -142,20 +148,21 @@ func (d draft) apply(t terminal, n *nodeClient, force bool) error {
 			hint: "scomconnector config apply " + d.path + " shows what the edit changes in the settings in use, and asks",
 		}
 	}
-	if settings.Digest(p.text) == settings.Digest([]byte(base.Text)) {
-		return n.printResult(t, v1.SettingsApplied{Version: p.current.Version},
+	if settings.Digest(change.text) == settings.Digest([]byte(base.Text)) {
+		return n.printResult(t, v1.SettingsApplied{Version: change.current.Version},
 			"The text was not changed. If your editor returned before you had saved, give it its flag to wait, such as EDITOR='code --wait'.")
 	}
-	if err := p.undoesNothingSince(base); err != nil {
+	if err := change.checkConcurrentChanges(base); err != nil {
 		return err
 	}
-	p.force = force
-	p.tests = true
-	return p.apply(t)
+	change.force = force
+	change.testsServers = true
+	return change.apply(t)
 }
 
-// undoesNothingSince refuses a text that lacks what somebody else has changed since base.
-func (p *plan) undoesNothingSince(base v1.Settings) error {
+// checkConcurrentChanges returns an error if the new text would undo a change that somebody else
+// has applied since base.
+func (p *settingsChange) checkConcurrentChanges(base v1.Settings) error {
 	theirs, err := settings.Diff([]byte(base.Text), []byte(p.current.Text))
 	if err != nil {
 		return err
@@ -163,7 +170,7 @@ func (p *plan) undoesNothingSince(base v1.Settings) error {
 	var undone []string
 	for _, c := range theirs.Changes {
 		if slices.Contains(p.diff.Keys(), c.Key) {
-			undone = append(undone, changeLine(c))
+			undone = append(undone, formatChange(c))
 		}
 	}
 	if len(undone) == 0 {

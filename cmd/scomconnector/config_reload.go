@@ -22,8 +22,8 @@ func reloadConfig(t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
 		return usageError{errors.New("config reload is for this machine's node: name its node.json with --node, and leave out --url")}
 	}
-	warnOfRestart(t, n.localNode)
-	status, err := startedStatus(n)
+	warnIfRestartNeeded(t, n.localNode)
+	status, err := waitForStartup(n)
 	if err != nil {
 		return err
 	}
@@ -31,30 +31,32 @@ func reloadConfig(t terminal, n *nodeClient, _ string) error {
 	if n.localNode.Role == cluster.Witness {
 		return n.printResult(t, unchanged, "A witness has no settings file to reload.")
 	}
+
 	active, err := settings.ReadInUse(n.localNode)
 	if err != nil {
 		return err
 	}
 	file := active.FilePath(n.localNode)
-	p, err := planned(n, file)
+	change, err := newChangeFromFile(n, file)
 	state, _ := active.CompareFile(n.localNode)
-	const edit = "scomconnector config edit changes the settings in use"
+	const editHint = "scomconnector config edit changes the settings in use"
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
-		return hintedError{err: err, hint: settings.AccessRemedy(file, edit)}
+		return hintedError{err: err, hint: settings.AccessRemedy(file, editHint)}
 	case err != nil:
 		return err
 	case state == settings.FileInUse:
 		return n.printResult(t, unchanged, fmt.Sprintf("%s equals version %d, which is in use.", file, active.Version))
-	case state != settings.FileEdited || p.current.Version != active.Version:
+	case state != settings.FileEdited || change.current.Version != active.Version:
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed: %s is not based on version %d, by %s, and would undo it", file, p.current.Version, v1.OneLine(p.current.Author)),
-			hint: fmt.Sprintf("%s; scomconnector config show --out %s updates the file", edit, file),
+			err:  fmt.Errorf("nothing was changed: %s is not based on version %d, by %s, and would undo it", file, change.current.Version, v1.OneLine(change.current.Author)),
+			hint: fmt.Sprintf("%s; scomconnector config show --out %s updates the file", editHint, file),
 		}
 	}
+
 	n.yes = true
-	p.logged = !isTerminal(t.out) // as with systemctl reload and SIGHUP
-	if err = p.apply(t); errors.Is(err, errSendsNothing) {
+	change.outputIsLogged = !isTerminal(t.out) // as with systemctl reload and SIGHUP
+	if err = change.apply(t); errors.Is(err, errSendsNothing) {
 		return hintedError{
 			err:  errSendsNothing,
 			hint: "correct the Filter; if it is meant, use scomconnector config apply --force " + file,
@@ -63,12 +65,14 @@ func reloadConfig(t terminal, n *nodeClient, _ string) error {
 	return err
 }
 
-// leaderTime is how long a reload waits for a node that has just started: systemd calls it started before it has a leader.
-const leaderTime = 10 * time.Second
+// startupTimeout is how long a reload waits for a node that has just started. systemd reports the
+// service as started before the node has a leader.
+const startupTimeout = 10 * time.Second
 
-// startedStatus is the status once the node knows a leader and the settings, or after leaderTime.
-func startedStatus(n *nodeClient) (v1.Status, error) {
-	wait, cancel := context.WithTimeout(context.Background(), leaderTime)
+// waitForStartup returns the node's status once the node has a leader and settings, or after
+// startupTimeout.
+func waitForStartup(n *nodeClient) (v1.Status, error) {
+	wait, cancel := context.WithTimeout(context.Background(), startupTimeout)
 	defer cancel()
 	for {
 		s, err := n.Status(context.Background())
@@ -78,36 +82,38 @@ func startedStatus(n *nodeClient) (v1.Status, error) {
 	}
 }
 
-// warnOfRestart names a node.json that was edited after the node had read it.
-func warnOfRestart(t terminal, own *settings.Node) {
-	if active, err := own.ReadActiveCopy(); err == nil && active.NeedsRestart(own) {
-		fmt.Fprintf(t.err, "warning: %s %s\n", own.Path, settings.RestartAdvice)
+// warnIfRestartNeeded warns if node.json was edited after the node had read it.
+func warnIfRestartNeeded(t terminal, local *settings.Node) {
+	if active, err := local.ReadActiveCopy(); err == nil && active.NeedsRestart(local) {
+		fmt.Fprintf(t.err, "warning: %s %s\n", local.Path, settings.RestartAdvice)
 	}
 }
 
-// reloadOn reloads at each signal until ctx ends. It asks the node through its API like any operator, so that a reload passes the same
-// checks and is in the audit log.
-func reloadOn(ctx context.Context, signals <-chan os.Signal, own *settings.Node, log hclog.Logger) {
+// reloadOnSignal reloads the settings at each signal, until ctx is done. It uses the node's API
+// like an operator, so that a reload passes the same checks and appears in the audit log.
+func reloadOnSignal(ctx context.Context, signals <-chan os.Signal, local *settings.Node, log hclog.Logger) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-signals:
 		}
+
 		var out, warnings strings.Builder
 		n := &nodeClient{}
 		var err error
-		n.Client, err = n.localClient(own, "")
+		n.Client, err = n.localClient(local, "")
 		if err == nil {
 			n.Name = "SIGHUP"
 			err = withHint(reloadConfig(terminal{in: strings.NewReader(""), out: &out, err: &warnings}, n, ""))
 		}
+
 		for line := range strings.Lines(warnings.String()) {
 			log.Warn("warning about the settings", "warning", strings.TrimPrefix(strings.TrimSpace(line), "warning: "))
 		}
 		if err != nil {
-			refusal, _ := errors.AsType[hintedError](err)
-			log.Error("reload failed", "error", err, "hint", refusal.hint)
+			hinted, _ := errors.AsType[hintedError](err)
+			log.Error("reload failed", "error", err, "hint", hinted.hint)
 			continue
 		}
 		log.Info("reload done", "result", strings.Join(strings.Fields(out.String()), " "))

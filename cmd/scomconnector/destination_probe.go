@@ -30,10 +30,10 @@ func probeDestination(t terminal, opt doctor.Options, name string, asJSON bool) 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
-	shown := progressOn(t.err)
-	opt.Progress = func(what string) { shown.show("testing: " + what) }
+	progress := newProgressLine(t.err)
+	opt.Progress = func(step string) { progress.show("testing: " + step) }
 	report, err := doctor.RunDestination(ctx, opt, name)
-	shown.finish()
+	progress.finish()
 	if err != nil {
 		return err
 	}

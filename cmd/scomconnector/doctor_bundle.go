@@ -12,10 +12,11 @@ import (
 	"scomconnector/cmd/tools/doctor"
 )
 
-// bundleDoctor is doctor with --bundle. The list of files goes to standard error, so that standard output is as without the flag.
-func bundleDoctor(ctx context.Context, t terminal, opt doctor.Options, path string, shown *progress, asJSON bool) error {
+// runDoctorWithBundle implements doctor --bundle. It lists the bundle's files on standard error, so
+// that standard output is the same as without the flag.
+func runDoctorWithBundle(ctx context.Context, t terminal, opt doctor.Options, path string, progress *progressLine, asJSON bool) error {
 	bundle, err := collectBundle(ctx, opt, path)
-	shown.finish()
+	progress.finish()
 	if err != nil {
 		return err
 	}
@@ -23,7 +24,8 @@ func bundleDoctor(ctx context.Context, t terminal, opt doctor.Options, path stri
 	return printOutcome(t, asJSON, &bundle.Report, bundle.Report.OK, func() { bundle.Report.Print(t.out) })
 }
 
-// collectBundle runs doctor and writes its bundle. The file is made first, so that a wrong path does not cost a logon and minutes.
+// collectBundle runs the doctor and writes the support bundle. It creates the file first, so that a
+// wrong path does not waste a logon and several minutes.
 func collectBundle(ctx context.Context, opt doctor.Options, path string) (*doctor.Bundle, error) {
 	file, err := datadir.Create(path, 0o600)
 	if errors.Is(err, os.ErrExist) {

@@ -7,19 +7,20 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// mutesInStatus leave the rest of the status on the screen.
-const mutesInStatus = 10
+// maxMutesInStatus limits the list of mutes, so that the rest of the status stays on the screen.
+const maxMutesInStatus = 10
 
-// printActiveMutes follows the verdict, whatever its level: a mute may be why nobody has been told of a fault.
+// printActiveMutes lists the active mutes. The status shows them at every level, because a mute may
+// be the reason why nobody was notified of a fault.
 func printActiveMutes(t terminal, s *v1.Status) {
 	active := v1.ActiveMutes(s.Mutes)
 	if len(active) == 0 {
 		return
 	}
 	fmt.Fprintln(t.out)
-	listed := min(len(active), mutesInStatus)
+	listed := min(len(active), maxMutesInStatus)
 	for _, m := range active[:listed] {
-		until := fmt.Sprintf("%s, until %s (%s)", m.MuteSelection, stamp(m.Until), human.Ago(s.Time, m.Until))
+		until := fmt.Sprintf("%s, until %s (%s)", m.MuteSelection, formatTime(m.Until), human.Ago(s.Time, m.Until))
 		fmt.Fprintf(t.out, "mute %s: %s\n", v1.OneLine(m.ID), human.Join("; ", until, v1.HeldBackText(m)))
 	}
 	if others := active[listed:]; len(others) > 0 {

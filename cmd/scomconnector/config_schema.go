@@ -15,11 +15,11 @@ var configSchemaCommand = command{
 		`Name the schema in the editor's settings: the files take no "$schema" key. No running node is needed`,
 	flags: func(fs *flag.FlagSet) action {
 		out := fs.String("out", "", "`FILE` where to write the schema, instead of standard output; an existing file is not overwritten")
-		return func(t terminal, file string) error { return configSchema(t, file, *out) }
+		return func(t terminal, file string) error { return writeConfigSchema(t, file, *out) }
 	},
 }
 
-func configSchema(t terminal, file, out string) error {
+func writeConfigSchema(t terminal, file, out string) error {
 	var schema []byte
 	switch name := filepath.Base(file); {
 	case file == "", strings.EqualFold(name, settings.ClusterFileName):

@@ -27,25 +27,26 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 		return err
 	}
 
-	// The plan reports the faults. Masks do not hide the names.
+	// Errors are reported when the change is validated. Masking does not hide the destinations'
+	// names.
 	inUse, _ := settings.ParseCluster("", settings.WithDummySecrets([]byte(current.Text)), settings.Options{})
-	d, err := inUse.DestinationNamed(typedName)
+	destination, err := inUse.DestinationNamed(typedName)
 	if err != nil {
 		return hintedError{err: err, hint: "nothing was changed; scomconnector destination list shows each destination's type and state"}
 	}
 	if len(inUse.AllDestinations()) == 1 {
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed: %s is the last destination, which cannot be removed", d.Name),
+			err:  fmt.Errorf("nothing was changed: %s is the last destination, which cannot be removed", destination.Name),
 			hint: "first add another with scomconnector destination add. To send no alerts for a while, use scomconnector mute",
 		}
 	}
 
-	text, err := settings.RemoveDestination([]byte(current.Text), d.Name)
+	text, err := settings.RemoveDestination([]byte(current.Text), destination.Name)
 	if err != nil {
 		return err
 	}
-	p := &plan{node: n, current: current, name: "without destination " + d.Name, text: text, generated: true, onlyRemoves: true}
-	if err := p.compare(); err != nil {
+	change := &settingsChange{node: n, current: current, name: "without destination " + destination.Name, text: text, generated: true, onlyRemoves: true}
+	if err := change.computeDiff(); err != nil {
 		return err
 	}
 
@@ -57,11 +58,12 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 	if err != nil && !notFound(err) { // an earlier release has no mutes
 		return err
 	}
-	p.diff.Notes = slices.Concat(p.diff.Notes, notesOnAlertsLeft(d.Name, status), notesOnMutesLeft(d.Name, inUse, mutes))
-	return p.apply(t)
+	change.diff.Notes = slices.Concat(change.diff.Notes, notesOnAlertsLeft(destination.Name, status), notesOnMutesLeft(destination.Name, inUse, mutes))
+	return change.apply(t)
 }
 
-// notesOnAlertsLeft counts what a removed destination leaves unfinished.
+// notesOnAlertsLeft returns notes that count the open and undelivered alerts of a destination that
+// is being removed.
 func notesOnAlertsLeft(name string, status v1.Status) []string {
 	var notes []string
 	for _, pipeline := range status.Pipelines {
@@ -74,7 +76,7 @@ func notesOnAlertsLeft(name string, status v1.Status) []string {
 		case *pipeline.Open == 0:
 			notes = append(notes, "no alert is open at "+name)
 		default:
-			notes = append(notes, fmt.Sprintf("%s has %s, and will get no close from the connector", name, openAlerts(*pipeline.Open)))
+			notes = append(notes, fmt.Sprintf("%s has %s, and will get no close from the connector", name, formatOpenAlerts(*pipeline.Open)))
 		}
 		if undelivered := pipeline.Flow.Waiting + pipeline.OnHold + pipeline.Parked; undelivered > 0 {
 			notes = append(notes, fmt.Sprintf("%s will not get %s", name,
@@ -84,8 +86,9 @@ func notesOnAlertsLeft(name string, status v1.Status) []string {
 	return notes
 }
 
-// notesOnMutesLeft says what becomes of the windows and mutes that name a removed destination.
-// Mutes are not ended, because a rollback of the settings could not bring them back.
+// notesOnMutesLeft returns notes about the mute windows and mutes that name a destination that is
+// being removed. The mutes are not ended, because a rollback of the settings could not restore
+// them.
 func notesOnMutesLeft(name string, inUse *settings.Cluster, mutes []v1.Mute) []string {
 	var notes []string
 	for i, window := range inUse.MuteWindows {
