@@ -438,7 +438,8 @@ func (p *settingsChange) loadRollback(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.name, p.text = fmt.Sprintf("version %d", p.rollbackVersion), []byte(stored.Text)
+	p.name = fmt.Sprintf("version %d", p.rollbackVersion)
+	p.text = []byte(stored.Text)
 	p.replacedAt = p.current.At
 	for version := p.current.Version - 1; version >= p.rollbackVersion; version-- {
 		if stored, err = p.node.Settings(ctx, version); err != nil {
@@ -488,6 +489,12 @@ func (p *settingsChange) apply(t terminal) error {
 		}
 		return err
 	}
+	return p.printApplied(t, applied)
+}
+
+// printApplied prints the result of a change that the cluster has accepted. It returns an error for
+// a rollback that changed nothing.
+func (p *settingsChange) printApplied(t terminal, applied testedChange) error {
 	switch {
 	case p.rollbackVersion > 0 && applied.Version == p.current.Version:
 		return p.nothingToUndoError()

@@ -76,8 +76,12 @@ func waitForStartup(n *nodeClient) (v1.Status, error) {
 	defer cancel()
 	for {
 		s, err := n.Status(context.Background())
-		if err != nil || s.Leader != "" && s.Config.Version > 0 || !retry.Sleep(wait, 100*time.Millisecond) {
+		if err != nil {
 			return s, err
+		}
+		started := s.Leader != "" && s.Config.Version > 0
+		if started || !retry.Sleep(wait, 100*time.Millisecond) {
+			return s, nil
 		}
 	}
 }

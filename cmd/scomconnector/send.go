@@ -46,7 +46,10 @@ exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 			return printOutcome(t, n.json, sent, sent.Status == v1.SentDelivered, func() { fmt.Fprintln(t.out, v1.OneLine(sent.Text)) })
 		})
 		return func(t terminal, id string) error {
-			if (*open || *ended) == (id != "") || *open && *ended {
+			sendsMany := *open || *ended
+			hasID := id != ""
+			hasBothFlags := *open && *ended
+			if sendsMany == hasID || hasBothFlags {
 				return usageError{errors.New("send needs one of ID, --open and --ended")}
 			}
 			return send(t, id)
@@ -61,8 +64,10 @@ func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 	if sent.Uncompared > 0 {
 		fmt.Fprintf(t.err, "warning: SyncBack has %s left to compare, so more may have ended\n", human.Count(sent.Uncompared, "alert", "alerts"))
 	}
-	switch apiErr, isAPIErr := errors.AsType[*client.Error](err); {
-	case dryRun.Ended && (notFound(err) || isAPIErr && apiErr.Code == http.StatusBadRequest):
+	apiErr, isAPIErr := errors.AsType[*client.Error](err)
+	badRequest := isAPIErr && apiErr.Code == http.StatusBadRequest
+	switch {
+	case dryRun.Ended && (notFound(err) || badRequest):
 		return hintedError{
 			err:  errors.New("this node runs an earlier release, which has no send --ended"),
 			hint: "upgrade it, or name an upgraded node with --url",

@@ -36,10 +36,42 @@ exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 
 func printStatus(t terminal, s *v1.Status) error {
 	printVerdict(t, s)
+	printNextRetries(t, s)
+	printActiveMutes(t, s)
+	printNodeSummary(t, s)
+
+	w := destinationTable(t, s.Destinations)
+	printServers(w, s)
+	if !page.IsSingleNode(*s) {
+		fmt.Fprintln(w)
+		printMembers(w, s)
+	}
+	fmt.Fprintln(w, "\nPIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
+	for _, p := range s.Pipelines {
+		printRow(w, p.Name, formatTime(p.Cursor), formatLag(p), fmt.Sprint(p.Sent), p.Phase+" "+p.Progress, p.LastError)
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+
+	printFilterCounts(t, s)
+	printEtcd(t, s.Etcd)
+	if len(s.Maintenance) > 0 {
+		fmt.Fprintf(t.out, "\nin maintenance: %s\n", v1.OneLine(strings.Join(s.Maintenance, ", ")))
+	}
+	printWaitingAndParked(t, s)
+	printTakeoverPreview(t, s)
+	printNotesAndWarnings(t, s)
+	return nil
+}
+
+// printNextRetries prints when each failed server is retried, and the command that retries it at once.
+func printNextRetries(t terminal, s *v1.Status) {
 	for _, next := range s.NextTries {
 		retryHint := "To retry now: scomconnector try " + next.What
 		onlyLAM := len(s.Destinations) <= 1 && page.HasLAM(*s)
-		if name := (v1.Pipeline{Name: next.Pipeline}).Destination(); next.What == v1.TryLAM && !onlyLAM && name != "" && name != v1.TrySCOM {
+		name := (v1.Pipeline{Name: next.Pipeline}).Destination()
+		if next.What == v1.TryLAM && !onlyLAM && name != "" && name != v1.TrySCOM {
 			retryHint = "To retry now: scomconnector try " + name
 		}
 		if next.Account != "" {
@@ -47,7 +79,10 @@ func printStatus(t terminal, s *v1.Status) error {
 		}
 		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(page.NextTryText(next, s.Time)), v1.OneLine(retryHint))
 	}
-	printActiveMutes(t, s)
+}
+
+// printNodeSummary prints the node's name and role, and the totals of delivered and parked entries.
+func printNodeSummary(t terminal, s *v1.Status) {
 	events := ""
 	if s.Totals.Events > 0 {
 		events = fmt.Sprintf(" (%d of them events)", s.Totals.Events)
@@ -62,26 +97,9 @@ func printStatus(t terminal, s *v1.Status) error {
 	}
 	fmt.Fprintf(t.out, "\nnode %s (%s), %s, settings version %d\n%s: %d%s, parked: %d\n\n",
 		v1.OneLine(s.Node), v1.OneLine(s.Role), node, s.Config.Version, total, s.Totals.Processed, events, s.Parked.Count+s.Refused.Count)
-	w := destinationTable(t, s.Destinations)
-	printServers(w, s)
-	if !page.IsSingleNode(*s) {
-		fmt.Fprintln(w)
-		printMembers(w, s)
-	}
-	fmt.Fprintln(w, "\nPIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
-	for _, p := range s.Pipelines {
-		printRow(w, p.Name, formatTime(p.Cursor), formatLag(p), fmt.Sprint(p.Sent), p.Phase+" "+p.Progress, p.LastError)
-	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
-	printFilterCounts(t, s)
-	printEtcd(t, s.Etcd)
-	if len(s.Maintenance) > 0 {
-		fmt.Fprintf(t.out, "\nin maintenance: %s\n", v1.OneLine(strings.Join(s.Maintenance, ", ")))
-	}
-	printWaitingAndParked(t, s)
-	printTakeoverPreview(t, s)
+}
+
+func printNotesAndWarnings(t terminal, s *v1.Status) {
 	if len(s.Notes)+len(s.Archives)+len(s.Warnings) > 0 {
 		fmt.Fprintln(t.out)
 	}
@@ -94,7 +112,6 @@ func printStatus(t terminal, s *v1.Status) error {
 	for _, warning := range s.Warnings {
 		fmt.Fprintf(t.out, "warning: %s\n", v1.OneLine(warning))
 	}
-	return nil
 }
 
 // printVerdict prints the headline, the cause and the action on separate lines. Scripts may rely on
