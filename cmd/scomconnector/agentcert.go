@@ -24,7 +24,7 @@ restarts the agent. No network connection is needed.`,
 				out := outFlag(fs)
 				roots := fs.String("server-root", "",
 					"`FILE` the root CA certificate of SCOM's management servers, if another CA issued theirs; agents must trust it too")
-				return hinting(func(t terminal, _ string) error { return agentCA(t, *out, *roots) })
+				return withCertHints(func(t terminal, _ string) error { return agentCA(t, *out, *roots) })
 			},
 		},
 		{
@@ -32,7 +32,7 @@ restarts the agent. No network connection is needed.`,
 				"NAME is the machine's full name; in a workgroup, its computer name",
 			flags: func(fs *flag.FlagSet) action {
 				out := fs.String("out", ".", "`DIR` the folder for the file")
-				return hinting(func(t terminal, name string) error { return agentRequest(t, name, *out) })
+				return withCertHints(func(t terminal, name string) error { return agentRequest(t, name, *out) })
 			},
 		},
 		{
@@ -45,7 +45,7 @@ restarts the agent. No network connection is needed.`,
 				names := fs.String("names", "", "`FILE` expected names, one per line; these are signed without confirmation")
 				watch := fs.String("watch", "", "`DIR` keep signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
 				s.json = jsonFlag(fs)
-				return hinting(func(t terminal, _ string) error { return agentSign(t, &s, *ca, *names, *watch) })
+				return withCertHints(func(t terminal, _ string) error { return agentSign(t, &s, *ca, *names, *watch) })
 			},
 		},
 		{
@@ -55,7 +55,7 @@ restarts the agent. No network connection is needed.`,
 				days := fs.Int("within", int(agentcert.RenewBefore/(24*time.Hour)), "`DAYS` exit code 1 if a certificate expires within this many days")
 				file := fs.String("metrics", "", "`FILE` also write the expiry dates for Prometheus' textfile collector, such as agentcert.prom in its folder")
 				asJSON := jsonFlag(fs)
-				return hinting(func(t terminal, _ string) error { return agentList(t, *ca, *days, *file, *asJSON) })
+				return withCertHints(func(t terminal, _ string) error { return agentList(t, *ca, *days, *file, *asJSON) })
 			},
 		},
 	},
@@ -83,7 +83,7 @@ func openAgentCA(dir string) (*agentcert.Authority, error) {
 }
 
 func agentCA(t terminal, out, roots string) error {
-	if err := given("agentcert ca", "--out DIR", out); err != nil {
+	if err := requireFlags("agentcert ca", "--out DIR", out); err != nil {
 		return err
 	}
 	var trust []byte
@@ -105,7 +105,7 @@ Next:
 1. Copy %s to each management server and SCOM gateway server, and run there: certutil -addstore -f Root %s
 2. Write the names of these servers into %s: requests for them are never signed automatically.
 3. For each agent: scomconnector agentcert request NAME
-`, out, day(a.ExpiresAt()), root, agentcert.RootFile, filepath.Join(out, agentcert.ServersFile))
+`, out, formatDate(a.ExpiresAt()), root, agentcert.RootFile, filepath.Join(out, agentcert.ServersFile))
 	return nil
 }
 
@@ -115,7 +115,7 @@ func agentRequest(t terminal, name, out string) error {
 		return usageError{err}
 	}
 	file := filepath.Join(out, name+".inf")
-	if err := writeNew(file, agentcert.RequestINF(name)); err != nil {
+	if err := writeNewFile(file, agentcert.RequestINF(name)); err != nil {
 		return err
 	}
 	fmt.Fprintf(t.out, `Wrote %s. Copy it to %s, and run there as an administrator:
@@ -126,7 +126,7 @@ Then bring %[2]s.req to the folder of the requests: scomconnector agentcert sign
 }
 
 func agentList(t terminal, ca string, days int, metrics string, asJSON bool) error {
-	if err := given("agentcert list", "--ca DIR", ca); err != nil {
+	if err := requireFlags("agentcert list", "--ca DIR", ca); err != nil {
 		return err
 	}
 	a, err := openAgentCA(ca)
@@ -146,10 +146,10 @@ func agentList(t terminal, ca string, days int, metrics string, asJSON bool) err
 	soon := time.Now().AddDate(0, 0, days)
 	ending := a.ExpiresAt().Before(soon)
 	w := newTable(t.out, "NAME\tVALID UNTIL\t")
-	printRow(w, "(the CA)", day(a.ExpiresAt()), expiryState(a.ExpiresAt(), soon))
+	printRow(w, "(the CA)", formatDate(a.ExpiresAt()), expiryState(a.ExpiresAt(), soon))
 	for _, i := range all {
 		ending = ending || i.ExpiresAt.Before(soon)
-		printRow(w, i.Name, day(i.ExpiresAt), expiryState(i.ExpiresAt, soon))
+		printRow(w, i.Name, formatDate(i.ExpiresAt), expiryState(i.ExpiresAt, soon))
 	}
 	if asJSON {
 		err = printJSON(t, all)

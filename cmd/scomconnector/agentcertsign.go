@@ -34,7 +34,7 @@ func agentSign(t terminal, s *signing, ca, names, watch string) error {
 		}
 		s.in = watch
 	}
-	if err := given("agentcert sign", "--ca DIR", ca, "--in PATH", s.in); err != nil {
+	if err := requireFlags("agentcert sign", "--ca DIR", ca, "--in PATH", s.in); err != nil {
 		return err
 	}
 	var err error

@@ -332,7 +332,7 @@ func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *
 		if err != nil {
 			return err
 		}
-		if err := writeNew(undoFile, text); err != nil {
+		if err := writeNewFile(undoFile, text); err != nil {
 			return err
 		}
 		fmt.Fprintf(t.err, "To undo it: scomconnector agents undo %s\n", typedPath(undoFile))

@@ -30,12 +30,12 @@ example: scomconnector backup primary.backup`,
 	},
 }
 
-// backedUp is the JSON of backup.
-type backedUp struct {
+// backupResult is the output of backup --json.
+type backupResult struct {
 	Node       string   `json:"node"`
 	Path       string   `json:"path"`
-	Passphrase string   `json:"passphrase,omitempty"` // only a generated one
-	Missing    []string `json:"lacks,omitempty"`
+	Passphrase string   `json:"passphrase,omitempty"` // set only if it was generated
+	Missing    []string `json:"lacks,omitempty"`      // things that the file cannot hold, such as env: secrets
 }
 
 func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) error {
@@ -44,36 +44,38 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 	if err := faults.Err(); err != nil {
 		return hintedError{err: err, hint: hint}
 	}
-	f, lacks, err := collectBackup(node)
+	file, missing, err := collectBackup(node)
 	if err != nil {
 		return hintedError{err: err, hint: hint}
 	}
-	result := backedUp{Node: f.NodeID, Path: path, Missing: lacks}
+
+	result := backupResult{Node: file.NodeID, Path: path, Missing: missing}
 	passphrase := joinfile.NewPassphrase()
 	if passphraseFile == "" {
 		result.Passphrase = passphrase
-	} else if passphrase, err = chosenPassphrase(t, passphraseFile); err != nil {
+	} else if passphrase, err = readChosenPassphrase(t, passphraseFile); err != nil {
 		return err
 	}
-	if err := f.Write(path, passphrase); errors.Is(err, pki.ErrExists) {
+	if err := file.Write(path, passphrase); errors.Is(err, pki.ErrExists) {
 		return hintedError{err: err, hint: "a backup is not overwritten: name another file"}
 	} else if err != nil {
 		return err
 	}
+
 	spoolAuditEntry(t, node, "backup: keys, tokens and settings written to "+path)
 	return printOutcome(t, asJSON, result, true, func() {
-		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: %s\n", path, f.NodeID,
-			commandsFor(node.Path, hasService(node, f.Name)).JoinCommand(path, node.Dir))
+		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: %s\n", path, file.NodeID,
+			commandsFor(node.Path, hasService(node, file.Name)).JoinCommand(path, node.Dir))
 		if result.Passphrase != "" {
 			fmt.Fprintf(t.out, "    passphrase: %s\nIt is not stored anywhere: save it now.\n", result.Passphrase)
 		}
-		for _, lack := range lacks {
-			fmt.Fprintf(t.out, "Not included: %s.\n", v1.OneLine(lack))
+		for _, item := range missing {
+			fmt.Fprintf(t.out, "Not included: %s.\n", v1.OneLine(item))
 		}
 	})
 }
 
-func collectBackup(node *settings.Node) (f *joinfile.File, lacks []string, err error) {
+func collectBackup(node *settings.Node) (file *joinfile.File, missing []string, err error) {
 	source := joinfile.Source{Dir: node.Dir, CheckAccess: service.AccessCheckerOf(node.Path)}
 	source.Node, err = settings.ReadBounded(node.Path, settings.MaxFileBytes)
 	if err != nil {
@@ -83,26 +85,27 @@ func collectBackup(node *settings.Node) (f *joinfile.File, lacks []string, err e
 	if err != nil {
 		return nil, nil, err
 	}
-	if f, lacks, err = joinfile.Collect(source); err != nil {
+	if file, missing, err = joinfile.Collect(source); err != nil {
 		return nil, nil, err
 	}
 	// A node that has never run may be waiting for the cut-over.
-	f.Kind, f.Name, f.LeaveStopped = joinfile.KindBackup, service.ConnectorIn(node.Dir), !install.HasRun(node.DataDir)
-	return f, lacks, nil
+	file.Kind, file.Name, file.LeaveStopped = joinfile.KindBackup, service.ConnectorIn(node.Dir), !install.HasRun(node.DataDir)
+	return file, missing, nil
 }
 
-// minPassphrase is the least for a file that has all of a node's secrets, and that can be attacked offline.
-const minPassphrase = 12
+// minPassphraseLength is the minimum for a passphrase that the user chooses. A backup holds all of
+// a node's secrets, and can be attacked offline.
+const minPassphraseLength = 12
 
-func chosenPassphrase(t terminal, file string) (string, error) {
+func readChosenPassphrase(t terminal, file string) (string, error) {
 	passphrase, err := secretInput{file: file, prompt: "Passphrase", typeTwice: true}.read(t)
 	if err != nil {
 		return "", err
 	}
 	passphrase = joinfile.StripInvisible(passphrase)
-	if utf8.RuneCountInString(passphrase) < minPassphrase {
+	if utf8.RuneCountInString(passphrase) < minPassphraseLength {
 		return "", hintedError{
-			err:  fmt.Errorf("the passphrase has fewer than %d characters", minPassphrase),
+			err:  fmt.Errorf("the passphrase has fewer than %d characters", minPassphraseLength),
 			hint: "without --passphrase-file, one is generated",
 		}
 	}

@@ -26,7 +26,7 @@ ones. These commands renew them, and create them for a new node or for a node.js
 				"Keep the folder safe, and not on a node",
 			flags: func(fs *flag.FlagSet) action {
 				out := outFlag(fs)
-				return hinting(func(t terminal, _ string) error { return certCA(t, *out) })
+				return withCertHints(func(t terminal, _ string) error { return certCA(t, *out) })
 			},
 		},
 		{
@@ -37,7 +37,7 @@ ones. These commands renew them, and create them for a new node or for a node.js
 				out := outFlag(fs)
 				node := fs.String("node", "", "`ID` the node's NodeID")
 				host := fs.String("host", "", "`HOST` the host of its ClusterAddress")
-				return hinting(func(t terminal, _ string) error { return certIssue(t, ca, *node, *host, *out) })
+				return withCertHints(func(t terminal, _ string) error { return certIssue(t, ca, *node, *host, *out) })
 			},
 		},
 		{
@@ -46,7 +46,7 @@ ones. These commands renew them, and create them for a new node or for a node.js
 			flags: func(fs *flag.FlagSet) action {
 				ca := caFlag(fs)
 				file := certNodeFlag(fs)
-				return hinting(func(t terminal, _ string) error { return certRenew(t, ca, *file) })
+				return withCertHints(func(t terminal, _ string) error { return certRenew(t, ca, *file) })
 			},
 		},
 		{
@@ -54,7 +54,7 @@ ones. These commands renew them, and create them for a new node or for a node.js
 			flags: func(fs *flag.FlagSet) action {
 				nodeFile := certNodeFlag(fs)
 				asJSON := jsonFlag(fs)
-				return hinting(func(t terminal, file string) error { return certShow(t, file, *nodeFile, *asJSON) })
+				return withCertHints(func(t terminal, file string) error { return certShow(t, file, *nodeFile, *asJSON) })
 			},
 		},
 	},
@@ -75,17 +75,18 @@ func certNodeFlag(fs *flag.FlagSet) *string {
 	return file
 }
 
-// clusterCA is where the CA's key is kept.
-type clusterCA struct{ path, passphraseFile *string }
+// caSource holds the flags that locate the cluster's CA and its passphrase.
+type caSource struct{ path, passphraseFile *string }
 
-func caFlag(fs *flag.FlagSet) clusterCA {
-	return clusterCA{
+func caFlag(fs *flag.FlagSet) caSource {
+	return caSource{
 		path:           fs.String("ca", "", "`FILE` the cluster's CA: the encrypted "+joinfile.CAFileName+", or a folder such as nodes/ca"),
 		passphraseFile: passphraseFlag(fs),
 	}
 }
 
-func (ca clusterCA) open(t terminal) (*pki.Authority, error) {
+// open loads the CA from a folder or from an encrypted file.
+func (ca caSource) open(t terminal) (*pki.Authority, error) {
 	const hint = "--ca names the " + joinfile.CAFileName + " of init --install or members add, or the folder that init made as ca, or that cert ca made"
 	if info, err := os.Stat(*ca.path); err != nil || info.IsDir() {
 		a, err := pki.ReadAuthority(*ca.path)
@@ -94,6 +95,7 @@ func (ca clusterCA) open(t terminal) (*pki.Authority, error) {
 		}
 		return a, nil
 	}
+
 	f, err := readJoinFile(t, *ca.path, *ca.passphraseFile)
 	switch {
 	case errors.Is(err, joinfile.ErrUnknownFormat):
@@ -110,8 +112,8 @@ func outFlag(fs *flag.FlagSet) *string {
 	return fs.String("out", "", "`DIR` the folder for the new files; existing files are not overwritten")
 }
 
-// hinting adds what to do about common errors.
-func hinting(do action) action {
+// withCertHints wraps an action so that common errors get a remedy.
+func withCertHints(do action) action {
 	return func(t terminal, arg string) error { return certHint(do(t, arg)) }
 }
 
@@ -124,7 +126,7 @@ func certHint(err error) error {
 			err:  err,
 			hint: "is this the cluster's CA? To change to a new one, first append its cluster-ca.crt to that of every node",
 		}
-	case errors.Is(err, fs.ErrPermission) && runtime.GOOS == "windows": // which also reports an open file so
+	case errors.Is(err, fs.ErrPermission) && runtime.GOOS == "windows": // Windows also reports an open file this way
 		return hintedError{
 			err:  err,
 			hint: "run it as an account that may read and write there, and close other programs that have the file open",
@@ -135,8 +137,9 @@ func certHint(err error) error {
 	return err
 }
 
-// given refuses flags that were left out.
-func given(what string, flags ...string) error {
+// requireFlags returns a usage error that names the flags without a value. flags alternates between
+// names and values.
+func requireFlags(commandName string, flags ...string) error {
 	var missing []string
 	for i := 0; i < len(flags); i += 2 {
 		if flags[i+1] == "" {
@@ -144,20 +147,20 @@ func given(what string, flags ...string) error {
 		}
 	}
 	if len(missing) > 0 {
-		return usageError{fmt.Errorf("%s needs %s", what, strings.Join(missing, ", "))}
+		return usageError{fmt.Errorf("%s needs %s", commandName, strings.Join(missing, ", "))}
 	}
 	return nil
 }
 
 func certCA(t terminal, out string) error {
-	if err := given("cert ca", "--out DIR", out); err != nil {
+	if err := requireFlags("cert ca", "--out DIR", out); err != nil {
 		return err
 	}
-	a, err := pki.NewAuthority(time.Now())
+	authority, err := pki.NewAuthority(time.Now())
 	if err != nil {
 		return err
 	}
-	files, err := a.Files()
+	files, err := authority.Files()
 	if err != nil {
 		return err
 	}
@@ -167,33 +170,33 @@ func certCA(t terminal, out string) error {
 	fmt.Fprintf(t.out, "Created a CA in %s, valid until %s. Keep the folder safe, and not on a node: anyone with %s can\njoin the cluster. Next, "+
 		"for each node: scomconnector cert issue --ca %s --node ID --host HOST --out DIR\n"+
 		"If HTTPS uses the cluster's certificates, first make all its clients trust this CA too (docs/https.md).\n",
-		out, day(a.NotAfter()), pki.AuthorityKeyFile, out)
+		out, formatDate(authority.NotAfter()), pki.AuthorityKeyFile, out)
 	return nil
 }
 
-func certIssue(t terminal, ca clusterCA, node, host, out string) error {
-	if err := given("cert issue", "--ca FILE", *ca.path, "--node ID", node, "--out DIR", out); err != nil {
+func certIssue(t terminal, ca caSource, node, host, out string) error {
+	if err := requireFlags("cert issue", "--ca FILE", *ca.path, "--node ID", node, "--out DIR", out); err != nil {
 		return err
 	}
-	a, err := ca.open(t)
+	authority, err := ca.open(t)
 	if err != nil {
 		return err
 	}
-	n, err := a.Issue(node, host, time.Now())
+	issued, err := authority.Issue(node, host, time.Now())
 	if err != nil {
 		return err
 	}
-	if err := pki.Write(out, n.Files); err != nil {
+	if err := pki.Write(out, issued.Files); err != nil {
 		return err
 	}
 	fmt.Fprintf(t.out, "Made %s, %s and %s of node %s in %s, valid until %s.\nCopy them to the folder of its node.json, which names them:\n  %s\n",
-		pki.NodeCertFile, pki.NodeKeyFile, pki.AuthorityCertFile, node, out, day(n.NotAfter),
+		pki.NodeCertFile, pki.NodeKeyFile, pki.AuthorityCertFile, node, out, formatDate(issued.NotAfter),
 		fmt.Sprintf(`"ClusterTls": {"CertFile": %q, "KeyFile": %q, "CaFile": %q},`, pki.NodeCertFile, pki.NodeKeyFile, pki.AuthorityCertFile))
 	return nil
 }
 
-func certRenew(t terminal, ca clusterCA, file string) error {
-	if err := given("cert renew", "--ca FILE", *ca.path); err != nil {
+func certRenew(t terminal, ca caSource, file string) error {
+	if err := requireFlags("cert renew", "--ca FILE", *ca.path); err != nil {
 		return err
 	}
 	node, faults := settings.LoadNode(file)
@@ -206,24 +209,25 @@ func certRenew(t terminal, ca clusterCA, file string) error {
 			hint: "scomconnector cert issue makes the first one",
 		}
 	}
-	a, err := ca.open(t)
+
+	authority, err := ca.open(t)
 	if err != nil {
 		return err
 	}
-	r, err := a.Renew(node.ClusterTls.CertFile, node.ClusterTls.CaFile, node.NodeID, certHost(node), time.Now())
+	renewal, err := authority.Renew(node.ClusterTls.CertFile, node.ClusterTls.CaFile, node.NodeID, certHost(node), time.Now())
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(t.out, "Renewed %s of node %s: it was valid until %s, the new one is until %s. The key is the same.\nA running node uses it for its next connection, without a restart. If the node is on another machine,\ncopy this file there.\n",
-		node.ClusterTls.CertFile, node.NodeID, day(r.OldNotAfter), day(r.NotAfter))
-	if r.NotAfter.Equal(a.NotAfter()) {
+		node.ClusterTls.CertFile, node.NodeID, formatDate(renewal.OldNotAfter), formatDate(renewal.NotAfter))
+	if renewal.NotAfter.Equal(authority.NotAfter()) {
 		fmt.Fprintf(t.out,
 			"warning: the CA certificate itself expires on that day, and with it all node certificates: scomconnector cert --help says how to replace it\n")
 	}
 	return nil
 }
 
-// certHost is the host by which the other nodes address this one.
+// certHost returns the host name for the node's certificate, based on its ClusterAddress.
 func certHost(node *settings.Node) string {
 	host, _, err := net.SplitHostPort(node.ClusterAddress)
 	if err != nil {
@@ -252,20 +256,21 @@ func certShow(t terminal, file, nodeFile string, asJSON bool) error {
 			return nil
 		}
 	}
+
 	all := []pki.CertificateInfo{}
-	for i, f := range files {
-		held, err := pki.Describe(f.Path)
+	for i, certFile := range files {
+		certs, err := pki.Describe(certFile.Path)
 		if err != nil {
 			return err
 		}
-		all = append(all, held...)
+		all = append(all, certs...)
 		if asJSON {
 			continue
 		}
-		if f.Key != "" {
-			fmt.Fprintf(t.out, "%s%s %s\n", map[bool]string{true: "\n"}[i > 0], f.Key, f.Path)
+		if certFile.Key != "" {
+			fmt.Fprintf(t.out, "%s%s %s\n", map[bool]string{true: "\n"}[i > 0], certFile.Key, certFile.Path)
 		}
-		if err := pki.Print(t.out, f.Path, time.Now()); err != nil {
+		if err := pki.Print(t.out, certFile.Path, time.Now()); err != nil {
 			return err
 		}
 	}
@@ -275,4 +280,4 @@ func certShow(t terminal, file, nodeFile string, asJSON bool) error {
 	return nil
 }
 
-func day(t time.Time) string { return t.Format(time.DateOnly) }
+func formatDate(t time.Time) string { return t.Format(time.DateOnly) }

@@ -20,7 +20,7 @@ because config reload would refuse it.`,
 
 example: scomconnector check --node /etc/scomconnector/node.json`,
 	flags: func(fs *flag.FlagSet) action {
-		f := filesFlags(fs)
+		f := settingsPathFlags(fs)
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) error {
 			report := settings.Check(cmp.Or(f.node, defaultNodeFile()), f.cluster)

@@ -127,7 +127,7 @@ func showConfig(t terminal, n *nodeClient, typed, out string) error {
 			isNodeFile, err = n.refreshLocalFile(t, out)
 		}
 		if !isNodeFile {
-			err = writeNew(out, settings.WithLineEndsOf(runtime.GOOS, []byte(text)))
+			err = writeNewFile(out, settings.WithLineEndsOf(runtime.GOOS, []byte(text)))
 		}
 		if err != nil {
 			return err

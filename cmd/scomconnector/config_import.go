@@ -60,7 +60,7 @@ func importConfig(t terminal, file, outFile string, opts *importOptions) error {
 	if outFile == "" {
 		_, err = t.out.Write(converted)
 	} else {
-		err = writeNew(outFile, settings.WithLineEndsOf(runtime.GOOS, converted))
+		err = writeNewFile(outFile, settings.WithLineEndsOf(runtime.GOOS, converted))
 	}
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func writeConfigSchema(t terminal, file, out string) error {
 		return usageError{fmt.Errorf("there is no schema of %q: name node.json or %s", clip(file, 60), settings.ClusterFileName)}
 	}
 	if out != "" {
-		return writeNew(out, schema)
+		return writeNewFile(out, schema)
 	}
 	_, err := t.out.Write(schema)
 	return err

@@ -157,13 +157,13 @@ func (s *stage) write(n *demoNode, scom, lam, others string) error {
 %s  ],
 }
 `, n.id, n.role, n.api.Addr(), n.url, n.raw.Addr(), members)
-	if err := writeNew(filepath.Join(n.dir, "node.json"), []byte(node)); err != nil {
+	if err := writeNewFile(filepath.Join(n.dir, "node.json"), []byte(node)); err != nil {
 		return err
 	}
 	if n.role != cluster.Primary {
 		return nil
 	}
-	return writeNew(filepath.Join(n.dir, settings.ClusterFileName), fmt.Appendf(nil, `{
+	return writeNewFile(filepath.Join(n.dir, settings.ClusterFileName), fmt.Appendf(nil, `{
   "ScomServers": [{"ScomAddressHost": "simulated-scom", "Url": %q,
     "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:simulated", "Priority": 1}],
   "MoogServers": [{"MoogUrl": %q, "MoogAddressDisplay": "simulated LAM"}],
@@ -174,7 +174,7 @@ func (s *stage) write(n *demoNode, scom, lam, others string) error {
 }
 
 func (n *demoNode) run(ctx context.Context) error {
-	opts, err := loadOptions(files{
+	opts, err := loadOptions(settingsPaths{
 		node:    filepath.Join(n.dir, "node.json"),
 		cluster: filepath.Join(n.dir, settings.ClusterFileName),
 	}, false)

@@ -15,11 +15,11 @@ var destinationTestCommand = command{
 	about: "does for one destination what doctor --probe-event does for all: it tests the connection from this machine, " +
 		"posts a test event, and prints each result. Run it on the Primary or the Secondary, without --url. The node need not be running",
 	flags: func(fs *flag.FlagSet) action {
-		f := filesFlags(fs)
+		f := settingsPathFlags(fs)
 		asJSON := jsonFlag(fs)
 		return func(t terminal, name string) error {
 			opt := doctor.Options{Version: version, ClusterFile: f.cluster} // without --config, the settings in use
-			f.complete()
+			f.applyDefaults()
 			opt.NodeFile = f.node
 			return probeDestination(t, opt, name, *asJSON)
 		}

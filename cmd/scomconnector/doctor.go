@@ -35,7 +35,7 @@ example: scomconnector doctor --node /etc/scomconnector/node.json
          scomconnector doctor --probe-lam --moogsoft https://moog.contoso.com
 exit code: 1 if a failure prevents delivery, else 0`,
 	flags: func(fs *flag.FlagSet) action {
-		f := filesFlags(fs)
+		f := settingsPathFlags(fs)
 		opt := doctor.Options{Version: version}
 		fs.StringVar(&opt.URL, "url", "", "`URL` the running node's address (default: from node.json)")
 		tokenFile := fs.String("token-file", "", "`FILE` the read token, if the node requires one (default: ReadTokenFile of node.json)")
@@ -45,7 +45,7 @@ exit code: 1 if a failure prevents delivery, else 0`,
 		fs.BoolVar(&opt.ForceLogOn, "force", false, "log on even while logons are paused; this may lock the account")
 		bundle := fs.String("bundle", "", "`FILE` also write a support bundle (zip): this result, each node's status, the settings without "+
 			"secrets, the log, and the structure of SCOM's responses. It is sent nowhere")
-		moogsoftOptions := proofFlags(fs)
+		moogsoftOptions := readBackFlags(fs)
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) (err error) {
 			opt.Moogsoft, err = moogsoftOptions(t, opt.ProbeEvent)
@@ -53,7 +53,7 @@ exit code: 1 if a failure prevents delivery, else 0`,
 				return err
 			}
 			opt.ClusterFile = f.cluster
-			f.complete()
+			f.applyDefaults()
 			opt.NodeFile = f.node
 			return runDoctor(t, opt, *tokenFile, *bundle, *asJSON)
 		}

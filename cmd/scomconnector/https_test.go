@@ -48,7 +48,7 @@ func TestWithoutSudoANodeWithHTTPSIsExplained(t *testing.T) {
 
 func TestAnUnfinishedInstallationHeedsAnAddedProtection(t *testing.T) {
 	for _, o := range []scaffold.Options{{HTTPS: true}, {ReadToken: true}} {
-		if describing(o) == describing(scaffold.Options{}) {
+		if flagsFingerprint(o) == flagsFingerprint(scaffold.Options{}) {
 			t.Errorf("%+v would continue with the earlier files", o)
 		}
 	}

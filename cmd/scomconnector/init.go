@@ -37,64 +37,67 @@ example: scomconnector init --install
          scomconnector init --primary scomc1 --scom scom1.contoso.com --lam https://moog/events/scom_lam --out ./nodes
          scomconnector init --azure --workspace /subscriptions/... --location westeurope --out .`,
 	flags: func(fs *flag.FlagSet) action {
-		var o scaffold.Options
+		var opts scaffold.Options
 		var scom, lam, etcd listFlag
-		fs.StringVar(&o.Primary, "primary", "", "`HOST` the Primary's machine (default with --install: this one)")
-		fs.StringVar(&o.Secondary, "secondary", "", "`HOST` the Secondary's machine")
-		fs.StringVar(&o.Witness, "witness", "", "`HOST` the witness's machine; never patch it together with another node")
+		fs.StringVar(&opts.Primary, "primary", "", "`HOST` the Primary's machine (default with --install: this one)")
+		fs.StringVar(&opts.Secondary, "secondary", "", "`HOST` the Secondary's machine")
+		fs.StringVar(&opts.Witness, "witness", "", "`HOST` the witness's machine; never patch it together with another node")
 		fs.Var(&etcd, "etcd", "`URL` an etcd endpoint, to use etcd instead of a witness; for several, repeat it or use commas")
 		fs.Var(&scom, "scom", "`HOST` the SCOM web console; for several, repeat it or use commas, the preferred one first")
-		fs.StringVar(&o.ScomUser, "scom-user", "", "`USER` the account that reads SCOM, as DOMAIN\\user")
-		fs.StringVar(&o.Auth, "auth", "",
+		fs.StringVar(&opts.ScomUser, "scom-user", "", "`USER` the account that reads SCOM, as DOMAIN\\user")
+		fs.StringVar(&opts.Auth, "auth", "",
 			"`METHOD` how to log on to the web consoles: network, windows or kerberos (default network; with --install, windows for Mixed mode)")
 		fs.Var(&lam, "lam", "`URL` Moogsoft's SCOM LAM, https://HOST/events/NAME; for several, repeat it, the preferred one first")
-		fs.StringVar(&o.Import, "import", "",
+		fs.StringVar(&opts.Import, "import", "",
 			"`FILE` the SCOMConnectorConfig.json of Moogsoft's connector, to import its settings, last poll time and log levels. "+
 				"--scom and --lam then add servers to those in the file")
-		fs.StringVar(&o.Out, "out", "",
+		fs.StringVar(&opts.Out, "out", "",
 			"`DIR` where to create the nodes' folders; with --install, the files for other machines (default ./scomconnector-setup)")
-		fs.StringVar(&o.Name, "name", "", "`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
-		fs.IntVar(&o.Port, "port", 0, "`N` the port of the status page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
-		fs.BoolVar(&o.HTTPS, "https", false, "serve the pages and the API over HTTPS, with certificates from the cluster's CA; a single node gets a CA too")
-		fs.BoolVar(&o.ReadToken, "read-token", false, "create a token that is needed to read the pages, the metrics and the API")
+		fs.StringVar(&opts.Name, "name", "", "`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
+		fs.IntVar(&opts.Port, "port", 0, "`N` the port of the status page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
+		fs.BoolVar(&opts.HTTPS, "https", false, "serve the pages and the API over HTTPS, with certificates from the cluster's CA; a single node gets a CA too")
+		fs.BoolVar(&opts.ReadToken, "read-token", false, "create a token that is needed to read the pages, the metrics and the API")
 		var azure scaffold.Azure
 		toAzure := fs.Bool("azure", false, "instead write the scripts that set up Azure Monitor Logs; needs --workspace, --location and --out")
 		fs.StringVar(&azure.Workspace, "workspace", "", "`ID` with --azure: the resource id of the Log Analytics workspace")
 		fs.StringVar(&azure.Location, "location", "", "`REGION` with --azure: the workspace's region, such as westeurope")
-		past := importOptionFlags(fs)
-		inPlace := fs.Bool("install", false, "install the Primary on this machine and start it")
+		importOpts := importOptionFlags(fs)
+		installHere := fs.Bool("install", false, "install the Primary on this machine and start it")
 		passwordFile := fs.String("password-file", "", "`FILE` with --install: SCOM's password; with --import, a line for each password that it asks for")
-		s := setupFlags(fs, "with --install: ")
+		installer := setupFlags(fs, "with --install: ")
 		return func(t terminal, _ string) error {
-			if *inPlace && *toAzure {
+			if *installHere && *toAzure {
 				return usageError{errors.New("use only one of --install and --azure")}
 			}
-			if !*inPlace && (s.dir != "" || s.force || *s.asJSON || *passwordFile != "") {
+			if !*installHere && (installer.dir != "" || installer.force || *installer.asJSON || *passwordFile != "") {
 				return usageError{errors.New("--dir, --force, --json and --password-file need --install")}
 			}
+
 			if *toAzure {
-				azure.Out = o.Out
-				return explained(azure.WriteFiles(t.out))
+				azure.Out = opts.Out
+				return withScaffoldHint(azure.WriteFiles(t.out))
 			}
-			o.Scom, o.Lam, o.Etcd, o.Packaged = scom, lam, etcd, packaged()
-			o.Api = past.api
-			o.Auth = strings.ToLower(o.Auth)
-			o.PollTime = past.pollTime
-			o.LogConfig = past.logConfig
-			o.Answers = past.answers
-			if *inPlace {
-				return installFirst(t, s, o, *passwordFile)
+
+			opts.Scom, opts.Lam, opts.Etcd, opts.Packaged = scom, lam, etcd, packaged()
+			opts.Api = importOpts.api
+			opts.Auth = strings.ToLower(opts.Auth)
+			opts.PollTime = importOpts.pollTime
+			opts.LogConfig = importOpts.logConfig
+			opts.Answers = importOpts.answers
+			if *installHere {
+				return installFirstNode(t, installer, opts, *passwordFile)
 			}
 			in := t.in
 			if !t.canPrompt() {
-				in = nil // there is nobody to ask
+				in = nil // no prompts
 			}
-			return explained(scaffold.Init(o, in, t.out))
+			return withScaffoldHint(scaffold.Init(opts, in, t.out))
 		}
 	},
 }
 
-func explained(err error) error {
+// withScaffoldHint turns an error of package scaffold into a usage error, or adds a remedy.
+func withScaffoldHint(err error) error {
 	switch {
 	case errors.Is(err, scaffold.ErrUsage):
 		return usageError{err}
@@ -104,8 +107,9 @@ func explained(err error) error {
 	return err
 }
 
-// writeNew writes a file that must not exist yet, readable by its owner only, and makes its folder.
-func writeNew(path string, text []byte) error {
+// writeNewFile creates a file that only its owner can read, and the file's folder. It fails if the
+// file exists.
+func writeNewFile(path string, text []byte) error {
 	err := pki.Write(filepath.Dir(path), []pki.File{{Name: filepath.Base(path), Text: text}})
 	if errors.Is(err, pki.ErrExists) {
 		return hintedError{err: err, hint: "existing files are not overwritten: name another file"}

@@ -33,16 +33,16 @@ example: scomconnector join secondary.join`,
 			if err := s.allowed(); err != nil {
 				return err
 			}
-			f, err := readJoinFile(t, path, *passphraseFile)
+			file, err := readJoinFile(t, path, *passphraseFile)
 			if err != nil {
 				return err
 			}
-			if err := s.locate(t, f.Name); err != nil {
+			if err := s.locate(t, file.Name); err != nil {
 				return err
 			}
-			switch f.Kind {
+			switch file.Kind {
 			case joinfile.KindNode, joinfile.KindBackup:
-				return joinNode(t, s, f)
+				return joinNode(t, s, file)
 			case joinfile.KindCA:
 				return hintedError{
 					err:  fmt.Errorf("%s has the CA's key, and no node", path),
@@ -50,18 +50,21 @@ example: scomconnector join secondary.join`,
 				}
 			}
 			return hintedError{
-				err:  fmt.Errorf("%s is of the unknown kind %q", path, clip(string(f.Kind), 40)),
+				err:  fmt.Errorf("%s is of the unknown kind %q", path, clip(string(file.Kind), 40)),
 				hint: "install the version that wrote it",
 			}
 		}
 	},
 }
 
-func joinNode(t terminal, s *setup, f *joinfile.File) error {
-	if installed, err := s.LoadNode(); f.UpdatesMembers && err == nil && install.HasRun(installed.DataDir) {
-		return updateMembers(t, s, installed, f)
+// joinNode installs this machine's node from a join file or a backup. If the node has already run
+// and the file comes from "members add", it only updates the node's Members.
+func joinNode(t terminal, s *setup, file *joinfile.File) error {
+	if installed, err := s.LoadNode(); file.UpdatesMembers && err == nil && install.HasRun(installed.DataDir) {
+		return updateMembers(t, s, installed, file)
 	}
-	node, _, err := f.Parse(s.Dir)
+
+	node, _, err := file.Parse(s.Dir)
 	if err != nil {
 		return err
 	}
@@ -74,38 +77,40 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 			hint: "nothing was changed. Use a newer backup, or run members add with this host on the node that is left",
 		}
 	}
-	if node, err = s.Join(f); err != nil {
+
+	if node, err = s.Join(file); err != nil {
 		return s.occupied(err)
 	}
 	if len(node.Members) == 1 && !install.HasRun(node.DataDir) {
 		s.Printf("This is a single node, which sends the open alerts again, except to destinations with FirstStart now: for those, its status asks you. " +
 			"If nodes were added after this backup, use members add on one of them instead.")
 	}
-	s.Printf("Wrote %s: the node %s as of %s.", s.Dir, node.NodeID, f.Created.Format("2006-01-02 15:04 MST"))
+	s.Printf("Wrote %s: the node %s as of %s.", s.Dir, node.NodeID, file.Created.Format("2006-01-02 15:04 MST"))
 	if err := s.installService(node); err != nil {
 		return err
 	}
-	if err := s.RestoreOutsideFiles(f); err != nil {
+	if err := s.RestoreOutsideFiles(file); err != nil {
 		return err
 	}
-	othersRun := install.OtherMemberIsUp(node)
-	untilCutOver := f.LeaveStopped && !othersRun && !install.HasRun(node.DataDir)
-	started := s.dir == "" && !untilCutOver
+
+	othersAreUp := install.OtherMemberIsUp(node)
+	awaitsCutOver := file.LeaveStopped && !othersAreUp && !install.HasRun(node.DataDir)
+	started := s.dir == "" && !awaitsCutOver
 	switch {
-	case started && othersRun && !f.AdmittedLater:
-		err = startThenTest(s, node)
-	case (s.force || othersRun) && node.Role != cluster.Witness: // with force, a failed logon would only bring a lockout nearer
-		err = testThenStart(s, noneCurrent, started)
+	case started && othersAreUp && !file.AdmittedLater:
+		err = startThenRunDoctor(s, node)
+	case (s.force || othersAreUp) && node.Role != cluster.Witness: // with force, a failed logon would only bring a lockout nearer
+		err = runDoctorThenStart(s, noneCurrent, started)
 	default:
-		err = testThenStart(s, allCurrent, started)
+		err = runDoctorThenStart(s, allCurrent, started)
 	}
 	if err != nil {
 		return err
 	}
-	return printOutcome(t, *s.asJSON, s.result(node, started), true, func() { s.printState(t.out, node, started, untilCutOver) })
+	return printOutcome(t, *s.asJSON, s.result(node, started), true, func() { s.printState(t.out, node, started, awaitsCutOver) })
 }
 
-func testThenStart(s *setup, known currency, start bool) error {
+func runDoctorThenStart(s *setup, known currency, start bool) error {
 	if err := s.doctor(known); err != nil {
 		return hintedError{
 			err: err,
@@ -120,18 +125,21 @@ func testThenStart(s *setup, known currency, start bool) error {
 	return s.start()
 }
 
-// catchUpLimit is how long join waits for the cluster's settings. A leader adds a member within seconds.
-const catchUpLimit = 30 * time.Second
+// joinTimeout is how long join waits for the node to catch up with its cluster. A leader adds a
+// member within seconds.
+const joinTimeout = 30 * time.Second
 
-// startThenTest is for a cluster that runs. Its settings may be newer than the file's, and doctor must not log on with an old password.
-func startThenTest(s *setup, own *settings.Node) error {
+// startThenRunDoctor starts a node whose cluster is running, and runs the doctor once it has
+// joined. The cluster's settings may be newer than the file's, and the doctor must not log on with
+// an old password.
+func startThenRunDoctor(s *setup, local *settings.Node) error {
 	if err := s.start(); err != nil {
 		return err
 	}
-	if err := awaitJoined(own); err != nil {
+	if err := waitUntilJoined(local); err != nil {
 		return err
 	}
-	if err := s.doctor(currencyOf(own)); errors.Is(err, errDoctor) {
+	if err := s.doctor(freshnessAfterJoin(local)); errors.Is(err, errDoctor) {
 		return hintedError{
 			err:  err,
 			hint: "the node has joined its cluster and is running. Correct that, and run scomconnector doctor",
@@ -140,33 +148,38 @@ func startThenTest(s *setup, own *settings.Node) error {
 	return nil
 }
 
-// awaitJoined waits until a node that was just started has a leader, a vote and the cluster's settings.
-func awaitJoined(own *settings.Node) error {
-	ctx, cancel := context.WithTimeout(context.Background(), catchUpLimit)
+// waitUntilJoined waits until a node that was just started has a leader, a vote and the cluster's
+// settings.
+func waitUntilJoined(local *settings.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), joinTimeout)
 	defer cancel()
-	why := "it does not respond"
+	reason := "it does not respond"
 	for {
-		behind := folder.CatchingUp(own.DataDir) // the start of the log has this node's earlier vote, and earlier passwords
-		status, err := localStatus(own)
+		// While the node replays the start of the log, its status may show an earlier vote, and it
+		// may have earlier passwords.
+		behind := folder.CatchingUp(local.DataDir)
+		status, err := fetchLocalStatus(local)
 		if err == nil && !behind && hasJoined(status) && status.Config.Version > 0 {
 			return nil
 		}
 		if err == nil {
-			why = status.Verdict.Text
+			reason = status.Verdict.Text
 		}
 		if !retry.Sleep(ctx, 200*time.Millisecond) {
 			return hintedError{
-				err:  fmt.Errorf("the node is running, but has not joined its cluster within %v: %s", catchUpLimit, why),
+				err:  fmt.Errorf("the node is running, but has not joined its cluster within %v: %s", joinTimeout, reason),
 				hint: "it keeps retrying. Start the other nodes, and open the ports between them; scomconnector doctor tests both",
 			}
 		}
 	}
 }
 
-// currencyOf is for a node that has caught up. Secrets in files are not replicated; the leader compares them without a logon.
-func currencyOf(own *settings.Node) currency {
-	text, err := install.ReadSettings(own)
-	if c, _ := settings.ParseCluster(settings.InUseName, text, settings.Options{Dir: own.Dir}); err != nil || len(c.LocalSecrets()) > 0 {
+// freshnessAfterJoin returns what is known to be current on a node that has caught up. Secrets in
+// local files are not replicated, so they may be outdated. The leader compares them without a
+// logon.
+func freshnessAfterJoin(local *settings.Node) currency {
+	text, err := install.ReadSettings(local)
+	if c, _ := settings.ParseCluster(settings.InUseName, text, settings.Options{Dir: local.Dir}); err != nil || len(c.LocalSecrets()) > 0 {
 		return settingsCurrent
 	}
 	return allCurrent

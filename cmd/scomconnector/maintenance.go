@@ -43,7 +43,7 @@ exit code: 0 once another node is the leader and the cluster has recorded it; 1 
 }
 
 func showMaintenance(t terminal, n *nodeClient, _ string) error {
-	status, err := evaluatedStatus(n)
+	status, err := fetchEvaluatedStatus(n)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func showMaintenance(t terminal, n *nodeClient, _ string) error {
 			fmt.Fprintf(t.out, "%s stays in maintenance after a restart.\n", v1.OneLine(member.Node))
 		}
 	}
-	printUnsafe(t.out, status.Members)
+	printUnsafeToStop(t.out, status.Members)
 	return nil
 }
 
@@ -78,7 +78,7 @@ func maintenanceSentence(nodes []string) string {
 
 func changeMaintenance(fs *flag.FlagSet, request *v1.MaintenanceOrder) action {
 	return changeCommand(fs, func(t terminal, n *nodeClient, target string) error {
-		status, err := evaluatedStatus(n)
+		status, err := fetchEvaluatedStatus(n)
 		if err != nil {
 			return err
 		}

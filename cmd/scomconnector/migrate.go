@@ -43,79 +43,82 @@ exit code: 0 once everything was moved; otherwise 1, and the target must not be 
 	},
 }
 
-// migrateTime is enough for the largest possible state.
-const migrateTime = time.Hour
+// migrateTimeout is long enough for the largest possible state.
+const migrateTimeout = time.Hour
 
 func migrate(t terminal, n *nodeClient, file, to string, force bool) error {
 	if to != "etcd" && to != "raft" {
 		return usageError{fmt.Errorf("--to %q: expected etcd or raft", to)}
 	}
-	own, faults := settings.LoadNode(file)
+	local, faults := settings.LoadNode(file)
 	if err := faults.Err(); err != nil {
 		return hintedError{err: err, hint: "scomconnector check lists all errors"}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), migrateTime)
+
+	ctx, cancel := context.WithTimeout(context.Background(), migrateTimeout)
 	defer cancel()
-	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: io.Discard}) // the errors say enough
-	shown := newProgressLine(t.err)
-	cargo, err := daemon.Migration{
-		Node: own, To: to, Version: version, Log: log,
-		Confirm:  func(c daemon.MigrationSummary) error { return n.mayMigrate(t, c, to, force) },
-		Progress: func(done, of int) { shown.show(fmt.Sprintf("writing: %d of %d", done, of)) },
+	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: io.Discard}) // the returned errors are sufficient
+	progress := newProgressLine(t.err)
+	summary, err := daemon.Migration{
+		Node: local, To: to, Version: version, Log: log,
+		Confirm:  func(c daemon.MigrationSummary) error { return n.confirmMigration(t, c, to, force) },
+		Progress: func(done, total int) { progress.show(fmt.Sprintf("writing: %d of %d", done, total)) },
 	}.Run(ctx)
-	shown.finish()
+	progress.finish()
 	if err != nil {
 		return err
 	}
-	return n.printResult(t, exportJSON(cargo),
+	return n.printResult(t, migrationJSON(summary),
 		fmt.Sprintf(
 			"The state is now in %s. The old one is still in %s: never start a node on it.\n"+
 				"Now set Coordination to %s in every node.json, and start the nodes, this one first.",
-			cargo.To, cargo.From, to))
+			summary.To, summary.From, to))
 }
 
-// mayMigrate shows what was read, and asks the person. nil: go on.
-func (n *nodeClient) mayMigrate(t terminal, c daemon.MigrationSummary, to string, force bool) error {
+// confirmMigration prints the state that was read, and asks for confirmation. It returns nil if the
+// migration may proceed.
+func (n *nodeClient) confirmMigration(t terminal, summary daemon.MigrationSummary, to string, force bool) error {
 	if !n.json {
-		printExport(t, c)
+		printMigrationSummary(t, summary)
 	}
-	if len(c.Warnings) > 0 && !force {
-		elsewhere := "run it on the node that was stopped last" // each node has its own folder, and all share an etcd
+	if len(summary.Warnings) > 0 && !force {
+		remedy := "run it on the node that was stopped last" // each node has its own DataDir, whereas all share one etcd
 		if to == "raft" {
-			elsewhere = "restore etcd from a backup"
+			remedy = "restore etcd from a backup"
 		}
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(c.Warnings, "; "))),
-			hint: elsewhere + "; or use --force and accept that newer changes are lost, or sent again",
+			err:  fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(summary.Warnings, "; "))),
+			hint: remedy + "; or use --force and accept that newer changes are lost, or sent again",
 		}
 	}
 	return n.confirm(t, "Is every node stopped, and was this state the last one in use?")
 }
 
-func printExport(t terminal, c daemon.MigrationSummary) {
-	fmt.Fprintf(t.out, "from %s: the last leader was %s, in epoch %d\n", c.From, orNone(v1.Harmless(c.Leader)), c.Token.Epoch.Number)
-	for _, p := range c.Pipelines {
+func printMigrationSummary(t terminal, summary daemon.MigrationSummary) {
+	fmt.Fprintf(t.out, "from %s: the last leader was %s, in epoch %d\n", summary.From, orNone(v1.Harmless(summary.Leader)), summary.Token.Epoch.Number)
+	for _, p := range summary.Pipelines {
 		fmt.Fprintf(t.out, "  pipeline %s: delivered up to %s; %d alerts remembered, %d parked\n", v1.Harmless(p.Name), p.Cursor, p.Remembered, p.ParkedNow)
 	}
-	fmt.Fprintf(t.out, "  close requests: %d waiting, %d parked\n", c.Outbox, c.ParkedRequests)
-	fmt.Fprintf(t.out, "  settings: version %d\n", c.SettingsVersion)
-	fmt.Fprintf(t.out, "to %s, in epoch %d\n", c.To, c.Epoch.Number)
-	for _, d := range c.Warnings {
-		fmt.Fprintf(t.out, "  - warning: %s\n", v1.Harmless(d))
+	fmt.Fprintf(t.out, "  close requests: %d waiting, %d parked\n", summary.Outbox, summary.ParkedRequests)
+	fmt.Fprintf(t.out, "  settings: version %d\n", summary.SettingsVersion)
+	fmt.Fprintf(t.out, "to %s, in epoch %d\n", summary.To, summary.Epoch.Number)
+	for _, warning := range summary.Warnings {
+		fmt.Fprintf(t.out, "  - warning: %s\n", v1.Harmless(warning))
 	}
 }
 
-type exportedPipeline struct {
+// migratedPipeline is one pipeline in the output of migrate --json.
+type migratedPipeline struct {
 	Name       string `json:"name"`
 	Cursor     string `json:"cursor"`
 	Remembered int    `json:"remembered"`
 	Parked     int    `json:"parked"`
 }
 
-func exportJSON(c daemon.MigrationSummary) any {
-	pipelines := []exportedPipeline{}
-	for _, p := range c.Pipelines {
-		pipelines = append(pipelines, exportedPipeline{
+func migrationJSON(summary daemon.MigrationSummary) any {
+	pipelines := []migratedPipeline{}
+	for _, p := range summary.Pipelines {
+		pipelines = append(pipelines, migratedPipeline{
 			Name:       p.Name,
 			Cursor:     p.Cursor.String(),
 			Remembered: p.Remembered,
@@ -128,10 +131,10 @@ func exportJSON(c daemon.MigrationSummary) any {
 		Leader         string             `json:"leader"`
 		EpochBefore    uint64             `json:"epochBefore"`
 		Epoch          uint64             `json:"epoch"`
-		Pipelines      []exportedPipeline `json:"pipelines"`
+		Pipelines      []migratedPipeline `json:"pipelines"`
 		Outbox         int                `json:"outbox"`
 		ParkedRequests int                `json:"parkedRequests"`
 		Settings       uint64             `json:"settings"`
 		Warnings       []string           `json:"warnings,omitempty"`
-	}{c.From, c.To, c.Leader, c.Token.Epoch.Number, c.Epoch.Number, pipelines, c.Outbox, c.ParkedRequests, c.SettingsVersion, c.Warnings}
+	}{summary.From, summary.To, summary.Leader, summary.Token.Epoch.Number, summary.Epoch.Number, pipelines, summary.Outbox, summary.ParkedRequests, summary.SettingsVersion, summary.Warnings}
 }

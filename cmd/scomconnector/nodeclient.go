@@ -37,7 +37,7 @@ type nodeClient struct {
 
 // defineAddressFlags defines the flags that select the node to connect to.
 func (n *nodeClient) defineAddressFlags(fs *flag.FlagSet) {
-	fs.StringVar(&n.nodeFile, "node", "", "`FILE` node.json of the local node, which is used unless --url is given "+defaultsTo)
+	fs.StringVar(&n.nodeFile, "node", "", "`FILE` node.json of the local node, which is used unless --url is given "+nodeFileDefaultNote)
 	fs.StringVar(&n.url, "url", "", "`URL` connect to this node instead of the local one")
 	fs.StringVar(&n.tokenFile, "token-file", "",
 		"`FILE` the operator token for --url, or the read token for read-only commands. The local node's token is found through its node.json")

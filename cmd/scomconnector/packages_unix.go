@@ -21,9 +21,9 @@ func adopt(t terminal, _ string) error {
 		fmt.Fprintln(t.err, "The unit in /etc/systemd/system was not written by scomconnector: it is left unchanged, and overrides the package's unit.")
 		return errReported
 	}
-	f := files{node: before.NodeFile, cluster: before.ConfigFile}
+	f := settingsPaths{node: before.NodeFile, cluster: before.ConfigFile}
 	s := service.Spec{Name: service.DefaultName, ConfigFile: f.cluster}
-	f.complete()
+	f.applyDefaults()
 	if err := describe(&s, f); err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func packageInstalled(ctx context.Context, s service.Spec, tell func(string)) er
 // upgrade give it any folder of the machine.
 func repeatInstall(ctx context.Context, name, nodeFile string) error {
 	spec := service.Spec{Name: name}
-	if err := describe(&spec, files{node: nodeFile}); err != nil {
+	if err := describe(&spec, settingsPaths{node: nodeFile}); err != nil {
 		return err
 	}
 	if _, err := os.Lstat(filepath.Join(spec.DataDir, "lock")); err != nil {

@@ -27,13 +27,13 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-// defaultNodeFile is where a node's settings are without --node.
+// defaultNodeFile returns the path of node.json that is used without --node.
 func defaultNodeFile() string { return filepath.Join(service.HomeOf(""), "node.json") }
 
-// defaultsTo is for the usage of flags.
-const defaultsTo = "(default /etc/scomconnector/node.json, on Windows %ProgramData%\\scomconnector\\node.json)"
+// nodeFileDefaultNote ends the usage text of the flag --node.
+const nodeFileDefaultNote = "(default /etc/scomconnector/node.json, on Windows %ProgramData%\\scomconnector\\node.json)"
 
-const nodeFileUsage = "`FILE` this node's settings " + defaultsTo
+const nodeFileUsage = "`FILE` this node's settings " + nodeFileDefaultNote
 
 func nodeFileFlag(fs *flag.FlagSet) *string {
 	file := defaultNodeFile()
@@ -41,20 +41,20 @@ func nodeFileFlag(fs *flag.FlagSet) *string {
 	return &file
 }
 
-// files are the two settings files, as the flags name them.
-type files struct{ node, cluster string }
+// settingsPaths holds the paths of node.json and of the cluster's settings file.
+type settingsPaths struct{ node, cluster string }
 
-func filesFlags(fs *flag.FlagSet) *files {
-	var f files
+func settingsPathFlags(fs *flag.FlagSet) *settingsPaths {
+	var f settingsPaths
 	fs.StringVar(&f.node, "node", "", nodeFileUsage)
 	fs.StringVar(&f.cluster, "config", "", "`FILE` the cluster's settings (default "+settings.ClusterFileName+" next to node.json)")
 	return &f
 }
 
-func (f *files) complete() {
+func (f *settingsPaths) applyDefaults() {
 	f.node = cmp.Or(f.node, defaultNodeFile())
 	f.cluster = cmp.Or(f.cluster, filepath.Join(filepath.Dir(f.node), settings.ClusterFileName))
-	// Messages have the full path, so that the file can be found from any folder.
+	// Use the absolute path, so that the file that a message names can be found from any folder.
 	if abs, err := filepath.Abs(f.cluster); err == nil {
 		f.cluster = abs
 	}
@@ -72,57 +72,63 @@ SIGTERM. As a service it logs to DataDir/logs unless node.json has a Log.File.
 
 example: scomconnector run --node /etc/scomconnector/node.json`,
 	flags: func(fs *flag.FlagSet) action {
-		f := filesFlags(fs)
+		f := settingsPathFlags(fs)
 		return func(t terminal, _ string) error {
-			f.complete()
-			return service.Run(func(ctx context.Context, s service.Starter) error { return f.run(ctx, t, s) })
+			f.applyDefaults()
+			return service.Run(func(ctx context.Context, s service.Starter) error { return f.runNode(ctx, t, s) })
 		}
 	},
 }
 
-// run runs the node until ctx ends or a signal comes.
-func (f files) run(ctx context.Context, t terminal, s service.Starter) error {
+// runNode runs the node until ctx is done or a stop signal arrives.
+func (f settingsPaths) runNode(ctx context.Context, t terminal, starter service.Starter) error {
 	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP) // first and for good: by default it ends the process
-	opts, err := loadOptions(f, s.IsManaged)
+	// Catch SIGHUP first and never release it, because by default it ends the process.
+	signal.Notify(hangups, syscall.SIGHUP)
+	opts, err := loadOptions(f, starter.IsManaged)
 	if err != nil {
 		return err
 	}
-	if s.IsManaged && opts.Node.Log.File == "" {
+
+	if starter.IsManaged && opts.Node.Log.File == "" {
 		opts.Node.Log.File = opts.Node.ServiceLogFile()
 		fmt.Fprintf(t.err, "the log is in %s\n", opts.Node.Log.File) // for the journal
 	}
-	if s.IsManaged && runtime.GOOS == "windows" {
+	if starter.IsManaged && runtime.GOOS == "windows" {
 		opts.Node.Log.EventLog = true
-		// The log would create a missing DataDir with the drive's access list. The folder's first use reports a failure.
+		// Create DataDir here, because the log would create it with the drive's access list. A
+		// failure is reported when the folder is first used.
 		_ = datadir.MkdirAll(opts.Node.DataDir, 0o700)
 	}
-	log, err := logging.Open(logConfig(opts.Node.Log, s.ServiceName), t.err)
+	log, err := logging.Open(logConfig(opts.Node.Log, starter.ServiceName), t.err)
 	if err != nil {
-		return startHint(err, s.IsManaged)
+		return startHint(err, starter.IsManaged)
 	}
 	defer closeLog(t, log)
-	opts.Log, opts.Audit, opts.LogLevels, opts.Supervisor = log.Logger(), log.Audit(), log, s.Supervisor
+	opts.Log, opts.Audit, opts.LogLevels, opts.Supervisor = log.Logger(), log.Audit(), log, starter.Supervisor
 	if file := opts.Node.Log.File; file != "" {
 		if err := logging.SetCrashOutput(filepath.Dir(file)); err != nil {
 			opts.Log.Warn("cannot save the stack of a crash next to the log", "error", err)
 		}
 	}
+
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
-	ctx, stop := untilSignal(ctx, opts.Log, s.StopSignals...)
+	ctx, stop := untilSignal(ctx, opts.Log, starter.StopSignals...)
 	defer stop()
 	helpers.Go(func() { log.LogSpooledAudits(ctx, opts.Node.DataDir) })
 	helpers.Go(func() { reloadOnSignal(ctx, hangups, opts.Node, opts.Audit) })
 	if os.Getenv("GOGC") == "" {
-		// Most of what is alive costs the collector nothing, as it has no pointers. So it may run often, for much less memory.
+		// Most of the live heap has no pointers, and so is cheap to collect. Frequent collections
+		// therefore cost little, and save much memory.
 		debug.SetGCPercent(25)
 	}
+
 	if err := daemon.Run(ctx, opts); err != nil {
 		if opts.Node.Log.File != "" { // otherwise the error is printed to the same place as the log
 			opts.Log.Error("stopped", "error", err, "fatal", true)
 		}
-		return startHint(err, s.IsManaged)
+		return startHint(err, starter.IsManaged)
 	}
 	return nil
 }
@@ -133,8 +139,9 @@ func closeLog(t terminal, log *logging.Log) {
 	}
 }
 
-// startHint adds what to do about common errors. held: a service manager has started this process.
-func startHint(err error, held bool) error {
+// startHint adds a remedy to common errors at startup. isService is true if a service manager
+// started this process.
+func startHint(err error, isService bool) error {
 	if settings.IsPortInUse(err) {
 		return hintedError{
 			err:  err,
@@ -154,63 +161,67 @@ func startHint(err error, held bool) error {
 		}
 	}
 	if _, is := errors.AsType[*fs.PathError](err); is && (errors.Is(err, fs.ErrPermission) || errors.Is(err, datadir.ErrReadOnly)) {
-		return hintedError{err: err, hint: ownerHint(runtime.GOOS, held)}
+		return hintedError{err: err, hint: ownerHint(runtime.GOOS, isService)}
 	}
 	return err
 }
 
-// ownerHint is for a file that this account may not use, usually
-// because an administrator put it there after the installation.
-func ownerHint(system string, held bool) string {
+// ownerHint returns the remedy for a file that this account cannot access. Usually an administrator
+// has put the file there after the installation.
+func ownerHint(goos string, isService bool) string {
 	switch {
-	case system == "windows":
+	case goos == "windows":
 		return "give the account that runs scomconnector access to it (icacls shows who has it); scomconnector service install does so for the node's folders"
-	case held:
+	case isService:
 		return "run sudo scomconnector service install again, with the same flags as the first time: " +
 			"it gives all of the node's files to the service's account. If DataDir has its own disk, mount that first"
 	}
 	return "run it as the account that owns the node's files, or with sudo; scomconnector service start starts the service"
 }
 
-// loadOptions reads both files and reports all faults of both.
-func loadOptions(f files, held bool) (daemon.Options, error) {
-	node, nodeFaults := settings.LoadNode(f.node)
-	var all []string
+// loadOptions reads both settings files, and reports the errors of both together.
+func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
+	node, nodeFaults := settings.LoadNode(paths.node)
+	var problems []string
 	if err := nodeFaults.Err(); err != nil {
-		all = append(all, err.Error())
+		problems = append(problems, err.Error())
 	}
-	opts := daemon.Options{Node: node, ClusterFile: f.cluster, Version: version, Revision: revision}
-	text, err := settings.ReadBounded(f.cluster, settings.MaxFileBytes)
+
+	opts := daemon.Options{Node: node, ClusterFile: paths.cluster, Version: version, Revision: revision}
+	text, err := settings.ReadBounded(paths.cluster, settings.MaxFileBytes)
 	switch {
-	case node.Role == cluster.Witness: // it polls and posts nothing, and has no secrets
+	case node.Role == cluster.Witness: // a witness neither polls nor posts, and has no secrets
 	case errors.Is(err, os.ErrNotExist): // the cluster may have settings already
 	case err != nil:
-		all = append(all, err.Error())
+		problems = append(problems, err.Error())
 	default:
-		text = settings.AsUTF8(text) // it becomes the cluster's copy, and older nodes only read UTF-8
+		text = settings.AsUTF8(text) // the text becomes the cluster's copy, and older nodes read only UTF-8
 		opts.ClusterText = text
-		if _, faults := settings.ParseCluster(f.cluster, text, settings.Options{Dir: filepath.Dir(f.node)}); len(faults) > 0 {
-			all = append(all, faults.Error())
+		if _, faults := settings.ParseCluster(paths.cluster, text, settings.Options{Dir: filepath.Dir(paths.node)}); len(faults) > 0 {
+			problems = append(problems, faults.Error())
 		}
 	}
-	if len(all) > 0 && len(nodeFaults) == 0 {
-		if _, err := node.ReadInUseVia(nil); err == nil { // the file is not used, so it must not keep the node from starting
+
+	if len(problems) > 0 && len(nodeFaults) == 0 {
+		// If the cluster already has settings, the file is not used and must not prevent the start.
+		if _, err := node.ReadInUseVia(nil); err == nil {
 			opts.ClusterText = nil
-			all = nil
+			problems = nil
 		}
 	}
-	if len(all) > 0 {
+	if len(problems) > 0 {
 		hint := "scomconnector check lists these errors and all warnings, without starting anything"
-		if f.forbidden() { // check, run by an administrator, would find nothing
-			hint = ownerHint(runtime.GOOS, held)
+		// "check" would find nothing if an administrator ran it.
+		if paths.permissionDenied() {
+			hint = ownerHint(runtime.GOOS, isService)
 		}
-		return opts, hintedError{err: fmt.Errorf("the settings are not usable:\n%s", strings.Join(all, "\n")), hint: hint}
+		return opts, hintedError{err: fmt.Errorf("the settings are not usable:\n%s", strings.Join(problems, "\n")), hint: hint}
 	}
 	return opts, nil
 }
 
-// forbidden reports whether this account may not read one of the files.
-func (f files) forbidden() bool {
+// permissionDenied reports whether this account may not read one of the files.
+func (f settingsPaths) permissionDenied() bool {
 	return slices.ContainsFunc([]string{f.node, f.cluster}, func(path string) bool {
 		file, err := os.Open(path)
 		if err == nil {
@@ -220,8 +231,8 @@ func (f files) forbidden() bool {
 	})
 }
 
-// logConfig is the log that node.json asks for. Windows' event log knows this node by the name of
-// its service; empty: the usual one.
+// logConfig returns the log configuration that node.json specifies. The node's source in the
+// Windows event log is serviceName, or the default service name if that is empty.
 func logConfig(l settings.Log, serviceName string) logging.Config {
 	cfg := logging.Config{Level: l.Level, Format: l.Format, File: l.File, MaxSizeMB: l.MaxSizeMB, MaxBackups: l.MaxBackups}
 	if l.EventLog {
@@ -230,12 +241,12 @@ func logConfig(l settings.Log, serviceName string) logging.Config {
 	return cfg
 }
 
-// untilSignal returns a context that ends at the first
-// of these signals; the second ends the process.
-func untilSignal(ctx context.Context, log hclog.Logger, which ...os.Signal) (context.Context, func()) {
+// untilSignal returns a context that is cancelled by the first of the stop signals. A second signal
+// exits the process.
+func untilSignal(ctx context.Context, log hclog.Logger, stopSignals ...os.Signal) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, which...)
+	signal.Notify(signals, stopSignals...)
 	done := make(chan struct{})
 	go func() {
 		for i := 0; ; i++ {

@@ -73,7 +73,7 @@ func secretKeygen(t terminal, keyFile string) error {
 			hint: "it is kept, since the secrets that were sealed for it need it; secret seal uses it. scomconnector secret rotate replaces the key",
 		}
 	}
-	if err := writeNew(keyFile, text); err != nil {
+	if err := writeNewFile(keyFile, text); err != nil {
 		return err
 	}
 	fmt.Fprintf(t.out, `Made %s. The account that runs the node must be able to read it, and no other.
@@ -84,11 +84,11 @@ Its public key, for secret seal --for on other machines:
 }
 
 func secretSeal(t terminal, keyFile string, others listFlag) error {
-	to, err := recipients(keyFile, others)
+	to, err := loadRecipients(keyFile, others)
 	if err != nil {
 		return err
 	}
-	secret, err := askSecret(t, "")
+	secret, err := readNewSecret(t, "")
 	if err != nil {
 		return err
 	}
@@ -100,19 +100,21 @@ func secretSeal(t terminal, keyFile string, others listFlag) error {
 	return nil
 }
 
-// recipients are the public keys to seal for: this machine's, if it has one, and the others.
-func recipients(keyFile string, others listFlag) ([]age.Recipient, error) {
-	var to []age.Recipient
+// loadRecipients returns the public keys to encrypt for: the other machines' keys, and this
+// machine's. This machine's key file may be missing only if others is not empty.
+func loadRecipients(keyFile string, others listFlag) ([]age.Recipient, error) {
+	var recipients []age.Recipient
 	for _, text := range others {
 		r, err := settings.ParseRecipient(text)
 		if err != nil {
 			return nil, usageError{fmt.Errorf("--for %w", err)}
 		}
-		to = append(to, r)
+		recipients = append(recipients, r)
 	}
+
 	_, err := os.Stat(keyFile)
-	if errors.Is(err, os.ErrNotExist) && len(to) > 0 {
-		return to, nil
+	if errors.Is(err, os.ErrNotExist) && len(recipients) > 0 {
+		return recipients, nil
 	}
 	keys, err := settings.ReadSecretKey(keyFile)
 	if err != nil {
@@ -121,16 +123,17 @@ func recipients(keyFile string, others listFlag) ([]age.Recipient, error) {
 			hint: "the key file is next to node.json, which --node names; secret keygen makes one; --for seals for the key of another machine",
 		}
 	}
-	return append(to, keys[0].Recipient()), nil
+	return append(recipients, keys[0].Recipient()), nil
 }
 
-// askSecret reads a secret that cannot be looked at afterwards.
-func askSecret(t terminal, key string) (string, error) {
-	return secretInput{key: key, prompt: "The secret", typeTwice: true}.require(t)
+// readNewSecret reads a secret for the settings. On a terminal it prompts twice, because the secret
+// cannot be viewed once it is encrypted.
+func readNewSecret(t terminal, key string) (string, error) {
+	return secretInput{key: key, prompt: "The secret", typeTwice: true}.readRequired(t)
 }
 
-// require is read for a secret that must not be empty.
-func (in secretInput) require(t terminal) (string, error) {
+// readRequired is like read, but fails if the secret is empty.
+func (in secretInput) readRequired(t terminal) (string, error) {
 	secret, err := in.read(t)
 	if err == nil && secret == "" {
 		err = hintedError{err: errors.New("no secret was given"), hint: "type it on the terminal, or pipe it into this command"}

@@ -19,12 +19,12 @@ func TestSecretsAsPeopleSaveThem(t *testing.T) {
 		"\xef\xbb\xbfpw\r\n":                "pw", // Windows' editors
 		"\npw \n  \n":                       "pw ",
 	} {
-		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}, ""); got != want || err != nil {
+		if got, err := readNewSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}, ""); got != want || err != nil {
 			t.Errorf("%q: got %q, %v, want %q", in, got, err, want)
 		}
 	}
 	for in, want := range map[string]string{"p\xdf\r\n": "saved as ANSI", "p\x00w\x00\n\x00": "UTF-16", "a\nb": "more than one line"} {
-		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}, ""); err == nil || !strings.Contains(err.Error(), want) {
+		if got, err := readNewSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %q, %v, want %s", in, got, err, want)
 		}
 	}
@@ -32,9 +32,9 @@ func TestSecretsAsPeopleSaveThem(t *testing.T) {
 
 func TestEverySecretGetsTheSameWarningsAndRefusals(t *testing.T) {
 	readers := map[string]func(terminal) error{
-		"secret": func(t terminal) error { _, err := askSecret(t, ""); return err },
-		"backup": func(t terminal) error { _, err := chosenPassphrase(t, "-"); return err },
-		"init":   func(t terminal) error { _, err := askPasswords(t, "", []install.Password{{}}); return err },
+		"secret": func(t terminal) error { _, err := readNewSecret(t, ""); return err },
+		"backup": func(t terminal) error { _, err := readChosenPassphrase(t, "-"); return err },
+		"init":   func(t terminal) error { _, err := readPasswords(t, "", []install.Password{{}}); return err },
 		"others": func(t terminal) error { _, err := readSecretOnce(t, "", ""); return err },
 	}
 	for in, want := range map[string]string{
@@ -69,7 +69,7 @@ func TestAPassphraseIsTriedAsTypedAndThenWithoutInvisibleCharacters(t *testing.T
 			t.Errorf("%q: %v", typed, err)
 		}
 	}
-	if got, err := chosenPassphrase(terminal{strings.NewReader("my long\u200b phrase"), io.Discard, io.Discard}, "-"); got != "my long phrase" {
+	if got, err := readChosenPassphrase(terminal{strings.NewReader("my long\u200b phrase"), io.Discard, io.Discard}, "-"); got != "my long phrase" {
 		t.Errorf("a new backup gets %q, %v", got, err)
 	}
 }

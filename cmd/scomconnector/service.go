@@ -85,7 +85,7 @@ func dryRun(fs *flag.FlagSet) *bool {
 
 func installFlags(fs *flag.FlagSet) action {
 	var s service.Spec
-	f := filesFlags(fs)
+	f := settingsPathFlags(fs)
 	dry := dryRun(fs)
 	g := gatewayFlags(fs)
 	name, ofGateway := serviceName(fs)
@@ -100,7 +100,7 @@ func installFlags(fs *flag.FlagSet) action {
 		f.node = cmp.Or(f.node, namedNodeFile(*name))
 		s.Name = *name
 		s.ConfigFile = f.cluster
-		f.complete()
+		f.applyDefaults()
 		fill := func() error { return describe(&s, *f) }
 		if *ofGateway {
 			fill = func() error { return describeGateway(&s, g) }
@@ -148,7 +148,7 @@ func startCommand(program, name string) string {
 }
 
 // describe fills in what node.json and this process say.
-func describe(s *service.Spec, f files) error {
+func describe(s *service.Spec, f settingsPaths) error {
 	node, faults := settings.LoadNode(f.node)
 	if err := faults.Err(); err != nil {
 		return hintedError{

@@ -120,7 +120,7 @@ func (s *setup) installService(node *settings.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), carryLimit)
 	defer cancel()
 	spec := service.Spec{Name: s.name}
-	if err := describe(&spec, files{node: node.Path}); err != nil {
+	if err := describe(&spec, settingsPaths{node: node.Path}); err != nil {
 		return err
 	}
 	if err := installQuietly(ctx, spec); err != nil || install.HasRun(node.DataDir) {

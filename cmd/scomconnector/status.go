@@ -23,7 +23,7 @@ Times are in UTC.`,
 	notes: `example: scomconnector status --url http://scomc1:8085
 exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 	flags: plainReadCommand(func(t terminal, n *nodeClient, _ string) error {
-		s, err := evaluatedStatus(n)
+		s, err := fetchEvaluatedStatus(n)
 		if err != nil {
 			return err
 		}

@@ -17,15 +17,16 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// keyRotated is the result of secret rotate as JSON.
-type keyRotated struct {
-	secretChanged
+// rotateResult is the output of secret rotate --json.
+type rotateResult struct {
+	secretSetResult
 	PublicKey  string   `json:"publicKey"`
-	Unreadable []string `json:"unreadable,omitempty"`
+	Unreadable []string `json:"unreadable,omitempty"` // secrets that no key of this node decrypts
 }
 
-// secretRotate first adds the key and then changes the settings. Each is one atomic step, after which all nodes can open all secrets.
-// No private key leaves its node: each seals for the public keys of the others.
+// secretRotate adds a new key to the local node, and then encrypts the settings' secrets again.
+// Both steps are atomic, and after each of them all nodes can decrypt all secrets. No private key
+// leaves its node, because each node encrypts for the others' public keys.
 func secretRotate(t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
 		return usageError{errors.New("secret rotate is for this machine's node: run it with sudo, name its node.json with --node, and leave out --url")}
@@ -33,6 +34,7 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 	if err := n.rejectWitness(); err != nil {
 		return err
 	}
+
 	current, err := n.Settings(context.Background(), 0)
 	if err != nil {
 		return err
@@ -50,14 +52,16 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 	if err := n.confirm(t, "Make a new key for "+n.localNode.NodeID+", and seal the secrets in the settings again?"); err != nil {
 		return err
 	}
-	var result keyRotated
+
+	var result rotateResult
 	result.PublicKey, err = settings.RotateKey(n.localNode.Dir, time.Now())
 	if err != nil {
-		return notRotated(err)
+		return rotationError(err)
 	}
 	spoolAuditEntry(t, n.localNode, "secret rotate: new key "+result.PublicKey)
+
 	err = result.reseal(t, n)
-	if refusal, is := errors.AsType[*client.Error](err); is && refusal.Code == http.StatusPreconditionFailed { // the other node has just rotated
+	if apiErr, is := errors.AsType[*client.Error](err); is && apiErr.Code == http.StatusPreconditionFailed { // the other node has just rotated its key
 		err = result.reseal(t, n)
 	}
 	if err != nil {
@@ -69,8 +73,9 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 	return printOutcome(t, n.json, result, len(result.Unreadable) == 0, func() { result.print(t, secretKeyFile(n.localNode.Path), others) })
 }
 
-// notRotated advises to move only a damaged file: an intact one may hold the only key.
-func notRotated(err error) error {
+// rotationError adds a remedy to a failed key rotation. It advises moving the key file only if that
+// is damaged, because an intact file may hold the only key.
+func rotationError(err error) error {
 	err = fmt.Errorf("nothing was changed: %w", err)
 	switch {
 	case errors.Is(err, settings.ErrDamagedKey):
@@ -81,7 +86,8 @@ func notRotated(err error) error {
 	return err
 }
 
-// otherKeyHolders are the other members that need secrets. One whose key is not known would lose all of them, so that is an error.
+// otherKeyHolders returns the public keys of the other members that need secrets. An unknown key is
+// an error, because that member could no longer decrypt any secret.
 func otherKeyHolders(n *nodeClient) ([]v1.MemberKey, error) {
 	members, err := n.PublicKeys(context.Background())
 	if err != nil {
@@ -105,8 +111,10 @@ func otherKeyHolders(n *nodeClient) ([]v1.MemberKey, error) {
 	return members, nil
 }
 
-// reseal reads the settings before the keys. If the other node rotates in between, this change is refused as outdated.
-func (r *keyRotated) reseal(t terminal, n *nodeClient) error {
+// reseal encrypts the settings' secrets for the current keys, and applies the result. It reads the
+// settings before the keys, so that the change is rejected as outdated if the other node rotates in
+// between.
+func (r *rotateResult) reseal(t terminal, n *nodeClient) error {
 	current, err := n.Settings(context.Background(), 0)
 	if err != nil {
 		return err
@@ -115,30 +123,32 @@ func (r *keyRotated) reseal(t terminal, n *nodeClient) error {
 	if err != nil {
 		return err
 	}
-	r.secretChanged = secretChanged{Keys: []string{}}
-	var to []age.Recipient
+
+	r.secretSetResult = secretSetResult{Keys: []string{}}
+	var recipients []age.Recipient
 	for _, m := range append(others, v1.MemberKey{Node: n.localNode.NodeID, PublicKey: r.PublicKey}) {
 		recipient, err := settings.ParseRecipient(m.PublicKey)
 		if err != nil {
 			return fmt.Errorf("the key of %s %w", m.Node, err)
 		}
-		to = append(to, recipient)
+		recipients = append(recipients, recipient)
 		r.EncryptedFor = append(r.EncryptedFor, m.Node)
 	}
 	slices.Sort(r.EncryptedFor)
-	places, unreadable, err := settings.Reseal([]byte(current.Text), n.localNode.Dir, to...)
+
+	fields, unreadable, err := settings.Reseal([]byte(current.Text), n.localNode.Dir, recipients...)
 	if err != nil {
 		return err
 	}
 	r.Unreadable = unreadable
-	for _, p := range places {
-		r.Keys = append(r.Keys, p.Key)
+	for _, field := range fields {
+		r.Keys = append(r.Keys, field.Key)
 	}
-	r.SettingsApplied, err = n.applySettings(t, settings.WithSecrets([]byte(current.Text), places), current.Version, 0)
+	r.SettingsApplied, err = n.applySettings(t, settings.WithSecrets([]byte(current.Text), fields), current.Version, 0)
 	return err
 }
 
-func (r *keyRotated) print(t terminal, keyFile string, others []v1.MemberKey) {
+func (r *rotateResult) print(t terminal, keyFile string, others []v1.MemberKey) {
 	fmt.Fprintf(t.out, "%s has a new key, and keeps the earlier ones for reading.\nVersion %d is in use, with %s sealed again for %s.\n",
 		keyFile, r.Version, human.Count(len(r.Keys), "secret", "secrets"), v1.OneLine(human.List(r.EncryptedFor, "and")))
 	for _, m := range others {

@@ -13,14 +13,15 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// secretChanged is the result of secret set as JSON.
-type secretChanged struct {
+// secretSetResult is the output of secret set --json.
+type secretSetResult struct {
 	testedChange
-	Keys         []string `json:"keys"`
-	EncryptedFor []string `json:"encryptedFor"`
+	Keys         []string `json:"keys"`         // the settings' keys that were changed
+	EncryptedFor []string `json:"encryptedFor"` // node IDs
 }
 
-// secretSet encrypts here and not in the node, so that the secret never crosses the network readable.
+// secretSet changes a secret on all nodes. It encrypts the secret locally, so that the secret does
+// not travel to the node in plain text.
 func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	if strings.EqualFold(strings.TrimSpace(key), "Etcd.Password") {
 		return hintedError{
@@ -28,12 +29,13 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 			hint: "on each node, write what scomconnector secret seal prints into node.json, and restart the node",
 		}
 	}
+
 	ctx := context.Background()
 	current, err := n.Settings(ctx, 0)
 	if err != nil {
 		return err
 	}
-	places, err := settings.FindSecretFields([]byte(current.Text), key)
+	fields, err := settings.FindSecretFields([]byte(current.Text), key)
 	if err != nil {
 		return hintedError{
 			err: err,
@@ -41,49 +43,53 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 				"scomconnector destination add adds a new destination with its secret",
 		}
 	}
-	to, nodes, err := publicKeys(t, n)
+
+	recipients, nodes, err := fetchRecipients(t, n)
 	if err != nil {
 		return err
 	}
-	proxies, err := planProxies(t, n, []byte(current.Text), places)
+	proxies, err := planProxies(t, n, []byte(current.Text), fields)
 	if err != nil {
 		return err
 	}
 	if !n.json {
-		printSecretPlan(t, slices.Concat(places, proxies.places), nodes)
+		printSecretPlan(t, slices.Concat(fields, proxies.fields), nodes)
 	}
 	if err := n.confirm(t, "Change it on all nodes?"); err != nil {
 		return err
 	}
-	secret, err := askSecret(t, places[0].Key)
+
+	secret, err := readNewSecret(t, fields[0].Key)
 	if err != nil {
 		return err
 	}
-	sealed, err := settings.SealForSecretSet(secret, to...)
+	sealed, err := settings.SealForSecretSet(secret, recipients...)
 	if err != nil {
 		return err
 	}
-	for i := range places {
-		places[i].Reference = sealed
+	for i := range fields {
+		fields[i].Reference = sealed
 	}
 	if err := proxies.setPassword(n, sealed); err != nil {
 		return err
 	}
-	places = append(places, proxies.places...)
-	result := secretChanged{EncryptedFor: nodes}
-	for _, p := range places {
-		result.Keys = append(result.Keys, p.Key)
+	fields = append(fields, proxies.fields...)
+
+	result := secretSetResult{EncryptedFor: nodes}
+	for _, field := range fields {
+		result.Keys = append(result.Keys, field.Key)
 	}
-	text := settings.WithSecrets([]byte(current.Text), places)
+	text := settings.WithSecrets([]byte(current.Text), fields)
 	preview := n.previewAndWarn(t, text)
 	if !n.json {
 		printMoves(t.out, preview.Moves)
 	}
-	if len(preview.Warnings)+len(preview.Moves) > 0 { // the person may have pasted another secret
+	if len(preview.Warnings)+len(preview.Moves) > 0 { // the user may have pasted the wrong secret
 		if err := n.confirm(t, "Change it anyway?"); err != nil {
 			return err
 		}
 	}
+
 	result.Tests, err = n.testServers(t, text, force)
 	if err != nil {
 		return err
@@ -92,36 +98,41 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	if err != nil {
 		return err
 	}
-	diff, _ := settings.Diff([]byte(current.Text), text) // the node has parsed both
+
+	diff, _ := settings.Diff([]byte(current.Text), text) // the node has already parsed both texts
 	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	if !n.json && len(preview.Moves) == 0 { // the preview of an earlier release has none
+	if !n.json && len(preview.Moves) == 0 { // an earlier release's preview has no moves
 		printMoves(t.out, result.Moves)
 	}
 	if slices.ContainsFunc(result.Tests, func(s v1.ServerTest) bool { return s.Result == v1.TestRejected }) {
-		advice := rejectedSecretAdvice(places)
+		advice := rejectedSecretAdvice(fields)
 		return n.printResult(t, result, fmt.Sprintf("Version %d is in use, with the new secret. But that secret was rejected: %s.", result.Version, advice))
 	}
 	return n.printResult(t, result, fmt.Sprintf("Version %d is in use, with the new secret.", result.Version))
 }
 
-// rejectedSecretAdvice mentions a lockout, because a server rejects a locked account as it does a wrong secret.
-func rejectedSecretAdvice(places []settings.SecretField) string {
+// rejectedSecretAdvice returns the remedy for a rejected secret. It mentions a lockout, because a
+// server rejects a locked account in the same way as a wrong secret.
+func rejectedSecretAdvice(fields []settings.SecretField) string {
 	const advice = "check it. If it is right, the account may have to be unlocked"
-	if slices.ContainsFunc(places, settings.SecretField.IsScomPassword) {
+	if slices.ContainsFunc(fields, settings.SecretField.IsScomPassword) {
 		return advice + "; then run scomconnector try scom --unlocked"
 	}
 	return advice
 }
 
-// accountProxies are the ProxyUrls that get a SCOM server's new password too.
+// accountProxies lists the ProxyUrls that use a SCOM server's account, and so get its new password
+// too.
 type accountProxies struct {
-	key    string // of that password
-	places []settings.SecretField
+	key    string // the settings' key of the SCOM password
+	fields []settings.SecretField
 }
 
-// planProxies asks the node, since only a node can read the account in a ProxyUrl. It warns of those that must stay as they are.
+// planProxies finds the ProxyUrls that need the changed SCOM password too, and warns about those
+// that cannot be changed. It queries the node, because only a node can read the account in a
+// ProxyUrl.
 func planProxies(t terminal, n *nodeClient, text []byte, changed []settings.SecretField) (accountProxies, error) {
 	i := slices.IndexFunc(changed, settings.SecretField.IsScomPassword)
 	if i < 0 {
@@ -129,12 +140,13 @@ func planProxies(t terminal, n *nodeClient, text []byte, changed []settings.Secr
 	}
 	plan := accountProxies{key: changed[i].Key}
 	all, err := n.ProxyPasswords(context.Background(), v1.ProxyPasswordOrder{Key: plan.key})
-	if notFound(err) { // an earlier release, whose preview warns of the two passwords
+	if notFound(err) { // an earlier release; its preview warns that the two passwords differ
 		return plan, nil
 	}
 	if err != nil {
 		return plan, err
 	}
+
 	for _, p := range all {
 		if p.Unchanged != "" {
 			fmt.Fprintf(t.err, "warning: %s is not changed, because %s\n", v1.OneLine(p.Key), v1.OneLine(p.Unchanged))
@@ -144,7 +156,7 @@ func planProxies(t terminal, n *nodeClient, text []byte, changed []settings.Secr
 		if err != nil {
 			return plan, errProxiesChanged
 		}
-		plan.places = append(plan.places, found[0])
+		plan.fields = append(plan.fields, found[0])
 	}
 	return plan, nil
 }
@@ -154,28 +166,32 @@ var errProxiesChanged = hintedError{
 	hint: "repeat this command",
 }
 
-// setPassword gives each place its new Reference.
+// setPassword has the node put the sealed password into each ProxyUrl, and stores the results in
+// the fields' Reference.
 func (a accountProxies) setPassword(n *nodeClient, sealed string) error {
-	if len(a.places) == 0 {
+	if len(a.fields) == 0 {
 		return nil
 	}
 	all, err := n.ProxyPasswords(context.Background(), v1.ProxyPasswordOrder{Key: a.key, Password: sealed})
 	if err != nil {
 		return err
 	}
-	for i, place := range a.places {
-		j := slices.IndexFunc(all, func(p v1.ProxyPassword) bool { return p.Key == place.Key && p.Reference != "" })
+	for i, field := range a.fields {
+		j := slices.IndexFunc(all, func(p v1.ProxyPassword) bool { return p.Key == field.Key && p.Reference != "" })
 		if j < 0 {
 			return errProxiesChanged
 		}
-		a.places[i].Reference = all[j].Reference
+		a.fields[i].Reference = all[j].Reference
 	}
 	return nil
 }
 
-// publicKeys are the keys to encrypt for, and whose they are. It warns of the nodes that do not answer.
-// Without Tls, somebody on the network could swap these keys, so the manual says to run the command on a node or over HTTPS.
-func publicKeys(t terminal, n *nodeClient) (to []age.Recipient, nodes []string, err error) {
+// fetchRecipients returns the public keys to encrypt for, and the nodes that own them. It warns
+// about nodes whose key is unknown.
+//
+// Without Tls, an attacker on the network could swap these keys. The manual therefore says to run
+// the command on a node or over HTTPS.
+func fetchRecipients(t terminal, n *nodeClient) (recipients []age.Recipient, nodes []string, err error) {
 	members, err := n.PublicKeys(context.Background())
 	if notFound(err) {
 		return nil, nil, hintedError{
@@ -186,26 +202,28 @@ func publicKeys(t terminal, n *nodeClient) (to []age.Recipient, nodes []string, 
 	if err != nil {
 		return nil, nil, err
 	}
-	var known, keyless, silent []string
-	for _, m := range members {
-		if m.Replaced {
+
+	var seenKeys, keyless, unreachable []string
+	for _, member := range members {
+		if member.Replaced {
 			fmt.Fprintf(t.err, "warning: %s still uses a key that the other node has replaced, so that key opens the new secret: "+
-				"first run scomconnector secret rotate there\n", v1.OneLine(m.Node))
+				"first run scomconnector secret rotate there\n", v1.OneLine(member.Node))
 		}
-		r, err := settings.ParseRecipient(m.PublicKey)
+		recipient, err := settings.ParseRecipient(member.PublicKey)
 		switch {
-		case m.Unanswered != "":
-			silent = append(silent, fmt.Sprintf("the key of %s is unknown (%s)", m.Node, m.Unanswered))
+		case member.Unanswered != "":
+			unreachable = append(unreachable, fmt.Sprintf("the key of %s is unknown (%s)", member.Node, member.Unanswered))
 		case err != nil:
-			keyless = append(keyless, fmt.Sprintf("%s has no usable key: %s", m.Node, m.Fault))
-		case slices.Contains(known, m.PublicKey):
-			nodes = append(nodes, m.Node)
+			keyless = append(keyless, fmt.Sprintf("%s has no usable key: %s", member.Node, member.Fault))
+		case slices.Contains(seenKeys, member.PublicKey):
+			nodes = append(nodes, member.Node)
 		default:
-			to = append(to, r)
-			nodes = append(nodes, m.Node)
-			known = append(known, m.PublicKey)
+			recipients = append(recipients, recipient)
+			nodes = append(nodes, member.Node)
+			seenKeys = append(seenKeys, member.PublicKey)
 		}
 	}
+
 	if len(keyless) > 0 {
 		return nil, nil, hintedError{
 			err: fmt.Errorf("nothing was changed:\n%s", strings.Join(keyless, "\n")),
@@ -213,56 +231,58 @@ func publicKeys(t terminal, n *nodeClient) (to []age.Recipient, nodes []string, 
 				"or let the service's account read the key file; then repeat this command",
 		}
 	}
-	if len(to) == 0 {
+	if len(recipients) == 0 {
 		return nil, nil, hintedError{
-			err:  fmt.Errorf("nothing was changed:\n%s", strings.Join(silent, "\n")),
+			err:  fmt.Errorf("nothing was changed:\n%s", strings.Join(unreachable, "\n")),
 			hint: "start or upgrade the Primary or the Secondary, and repeat this command",
 		}
 	}
-	for _, s := range silent {
+	for _, s := range unreachable {
 		fmt.Fprintf(t.err, "warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready for failover: "+
 			"run scomconnector secret set once it is reachable and upgraded. A node that is not installed yet gets that key from its join file.\n",
 			v1.OneLine(s), settings.SecretKeyFileName, v1.OneLine(nodes[0]))
 	}
-	return to, nodes, nil
+	return recipients, nodes, nil
 }
 
-func printSecretPlan(t terminal, places []settings.SecretField, nodes []string) {
+func printSecretPlan(t terminal, fields []settings.SecretField, nodes []string) {
 	fmt.Fprintf(t.out, "The new secret is encrypted for %s, and set in:\n", v1.OneLine(strings.Join(nodes, " and ")))
-	for _, p := range places {
-		was := ""
-		switch scheme, _, _ := strings.Cut(p.Reference, ":"); scheme {
+	for _, field := range fields {
+		previous := ""
+		switch scheme, _, _ := strings.Cut(field.Reference, ":"); scheme {
 		case "":
-			was = ", which is not set yet"
+			previous = ", which is not set yet"
 		case "file", "env":
-			was = ", instead of " + p.Reference
+			previous = ", instead of " + field.Reference
 		}
-		fmt.Fprintf(t.out, "  %s\n", v1.OneLine(p.String()+was))
+		fmt.Fprintf(t.out, "  %s\n", v1.OneLine(field.String()+previous))
 	}
 }
 
-// keepSecrets has a rollback keep what secret set has changed since, and says where it cannot.
+// keepSecrets makes a rollback keep the secrets that "secret set" has changed since the old
+// version. It warns about each secret that cannot be kept.
 func (p *settingsChange) keepSecrets(t terminal) error {
-	r := settings.RollBackSecrets(append([][]byte{[]byte(p.current.Text)}, p.earlierTexts...))
+	rollback := settings.RollBackSecrets(append([][]byte{[]byte(p.current.Text)}, p.earlierTexts...))
 	notes := t.out
 	if p.node.json {
 		notes = t.err
 	}
-	for _, place := range r.Kept {
-		fmt.Fprintf(notes, "note: %s keeps the secret from secret set; --old-secrets undoes that too\n", v1.OneLine(place.String()))
+	for _, field := range rollback.Kept {
+		fmt.Fprintf(notes, "note: %s keeps the secret from secret set; --old-secrets undoes that too\n", v1.OneLine(field.String()))
 	}
-	for _, place := range r.Reverted {
+	for _, field := range rollback.Reverted {
 		fmt.Fprintf(notes, "warning: %s gets its secret of version %d, because destination, address or account differ from those in use; "+
-			"if it is outdated, run secret set for that key\n", v1.OneLine(place.String()), p.rollbackVersion)
+			"if it is outdated, run secret set for that key\n", v1.OneLine(field.String()), p.rollbackVersion)
 	}
-	for _, place := range r.Dropped {
+	for _, field := range rollback.Dropped {
 		fmt.Fprintf(notes, "warning: the secret from secret set in %s is dropped: version %d does not have that key for this address and account\n",
-			v1.OneLine(place.String()), p.rollbackVersion)
+			v1.OneLine(field.String()), p.rollbackVersion)
 	}
-	if len(r.Kept) == 0 {
+
+	if len(rollback.Kept) == 0 {
 		return nil
 	}
 	p.keptSecrets = true
-	p.name, p.text = p.name+" with the new secrets", settings.WithSecrets(p.text, r.Kept)
+	p.name, p.text = p.name+" with the new secrets", settings.WithSecrets(p.text, rollback.Kept)
 	return p.computeDiff()
 }

@@ -21,7 +21,7 @@ func TestOnlyADamagedKeyFileIsToBeMovedAway(t *testing.T) {
 		return err
 	}
 	for err, want := range map[error]bool{rotate(""): true, rotate("no key"): true, syscall.ENOSPC: false, fs.ErrPermission: false} {
-		if got, _ := errors.AsType[hintedError](notRotated(err)); strings.Contains(got.hint, "move") != want {
+		if got, _ := errors.AsType[hintedError](rotationError(err)); strings.Contains(got.hint, "move") != want {
 			t.Errorf("%v: got the hint %q, want advice to move the file: %t", err, got.hint, want)
 		}
 	}

@@ -11,14 +11,14 @@ import (
 	"scomconnector/publisher/graze"
 )
 
-// moogsoft are the flags that say how to read Moogsoft's alerts.
-type moogsoft struct {
+// moogsoftOptions holds the flags for reading alerts from Moogsoft through its Graze API.
+type moogsoftOptions struct {
 	flags                                    *flag.FlagSet
 	url, user, passwordFile, ca, destination string
 }
 
-func moogsoftFlags(fs *flag.FlagSet, purpose string) *moogsoft {
-	m := &moogsoft{flags: fs}
+func moogsoftFlags(fs *flag.FlagSet, purpose string) *moogsoftOptions {
+	m := &moogsoftOptions{flags: fs}
 	fs.StringVar(&m.url, "moogsoft", "", "`URL` Moogsoft's web interface: "+purpose)
 	fs.StringVar(&m.user, "moogsoft-user", "graze", "`USER` a user of Moogsoft with the role Grazer (default graze)")
 	fs.StringVar(&m.passwordFile, "moogsoft-password-file", "", "`FILE` the password of --moogsoft-user (default: asked for on a terminal, "+
@@ -28,8 +28,9 @@ func moogsoftFlags(fs *flag.FlagSet, purpose string) *moogsoft {
 	return m
 }
 
-// config checks the flags and reads the password. Its URL is nil without --moogsoft.
-func (m *moogsoft) config(t terminal) (cfg graze.Config, err error) {
+// config checks the flags and reads the password. The result's URL is nil if --moogsoft is not
+// given.
+func (m *moogsoftOptions) config(t terminal) (cfg graze.Config, err error) {
 	if m.url == "" {
 		m.flags.Visit(func(f *flag.Flag) {
 			if strings.HasPrefix(f.Name, "moogsoft") {
@@ -38,6 +39,7 @@ func (m *moogsoft) config(t terminal) (cfg graze.Config, err error) {
 		})
 		return cfg, err
 	}
+
 	cfg.User = m.user
 	cfg.CAFile = m.ca
 	cfg.URL, err = graze.ParseURL(m.url)
@@ -47,6 +49,7 @@ func (m *moogsoft) config(t terminal) (cfg graze.Config, err error) {
 	if cfg.URL.Scheme == "http" {
 		fmt.Fprintln(t.err, "warning: with http:// the password for Moogsoft is sent unencrypted")
 	}
+
 	cfg.Password, err = readSecretOnce(t, m.passwordFile, "Password of "+m.user+" in Moogsoft")
 	if err == nil && cfg.Password == "" {
 		err = hintedError{
@@ -57,8 +60,9 @@ func (m *moogsoft) config(t terminal) (cfg graze.Config, err error) {
 	return cfg, err
 }
 
-// proofFlags defines doctor's flags for the proof of arrival. The function reads them; its result is nil without --moogsoft.
-func proofFlags(fs *flag.FlagSet) func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
+// readBackFlags defines the doctor's flags for reading a test event back from Moogsoft. The
+// returned function turns them into options, which are nil if --moogsoft is not given.
+func readBackFlags(fs *flag.FlagSet) func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
 	m := moogsoftFlags(fs, "--probe-lam then posts one event of severity 1 to each LAM, reads it back through the Graze API, compares and clears it")
 	wait := fs.Duration("moogsoft-wait", 30*time.Second, "`DURATION` how long the event may take to show, up to 90s (default 30s)")
 	return func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
