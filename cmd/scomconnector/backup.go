@@ -88,8 +88,10 @@ func collectBackup(node *settings.Node) (file *joinfile.File, missing []string, 
 	if file, missing, err = joinfile.Collect(source); err != nil {
 		return nil, nil, err
 	}
-	// A node that has never run may be waiting for the cut-over.
-	file.Kind, file.Name, file.LeaveStopped = joinfile.KindBackup, service.ConnectorIn(node.Dir), !install.HasRun(node.DataDir)
+	file.Kind = joinfile.KindBackup
+	file.Name = service.ConnectorIn(node.Dir)
+	// A node that has never run may be waiting for the cut-over from Moogsoft's connector.
+	file.LeaveStopped = !install.HasRun(node.DataDir)
 	return file, missing, nil
 }
 

@@ -268,7 +268,10 @@ func certShow(t terminal, file, nodeFile string, asJSON bool) error {
 			continue
 		}
 		if certFile.Key != "" {
-			fmt.Fprintf(t.out, "%s%s %s\n", map[bool]string{true: "\n"}[i > 0], certFile.Key, certFile.Path)
+			if i > 0 {
+				fmt.Fprintln(t.out)
+			}
+			fmt.Fprintf(t.out, "%s %s\n", certFile.Key, certFile.Path)
 		}
 		if err := pki.Print(t.out, certFile.Path, time.Now()); err != nil {
 			return err

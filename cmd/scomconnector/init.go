@@ -69,7 +69,8 @@ example: scomconnector init --install
 			if *installHere && *toAzure {
 				return usageError{errors.New("use only one of --install and --azure")}
 			}
-			if !*installHere && (installer.dir != "" || installer.force || *installer.asJSON || *passwordFile != "") {
+			hasInstallFlags := installer.dir != "" || installer.force || *installer.asJSON || *passwordFile != ""
+			if !*installHere && hasInstallFlags {
 				return usageError{errors.New("--dir, --force, --json and --password-file need --install")}
 			}
 
@@ -78,7 +79,10 @@ example: scomconnector init --install
 				return withScaffoldHint(azure.WriteFiles(t.out))
 			}
 
-			opts.Scom, opts.Lam, opts.Etcd, opts.Packaged = scom, lam, etcd, packaged()
+			opts.Scom = scom
+			opts.Lam = lam
+			opts.Etcd = etcd
+			opts.Packaged = packaged()
 			opts.Api = importOpts.api
 			opts.Auth = strings.ToLower(opts.Auth)
 			opts.PollTime = importOpts.pollTime

@@ -86,9 +86,12 @@ func chooseDraft(s *setup, first *install.FirstNode, opts scaffold.Options) erro
 	flags := flagsFingerprint(opts)
 	checksum := importChecksum(opts.Import, s.Dir)
 	importEdited := checksum != "" && first.ImportSum != "" && checksum != first.ImportSum
-	if first.Draft != nil && !importEdited && (flags == first.Flags || flags == flagsFingerprint(scaffold.Options{})) && !promptToStartOver(s, first, opts) {
-		s.Printf("Continuing the unfinished installation in %s.", s.Dir)
-		return nil
+	if first.Draft != nil && !importEdited {
+		flagsMatch := flags == first.Flags || flags == flagsFingerprint(scaffold.Options{})
+		if flagsMatch && !promptToStartOver(s, first, opts) {
+			s.Printf("Continuing the unfinished installation in %s.", s.Dir)
+			return nil
+		}
 	}
 
 	var in io.Reader
@@ -152,7 +155,8 @@ func flagsFingerprint(o scaffold.Options) string {
 func promptToStartOver(s *setup, first *install.FirstNode, o scaffold.Options) bool {
 	noFlags := strings.HasPrefix(first.Flags, flagsFingerprint(scaffold.Options{}))
 	typedAccount := flagsFingerprint(o) == first.Flags && o.ScomUser == "" && o.Import == ""
-	if !isTerminal(s.t.in) || !noFlags && !typedAccount {
+	hadPrompts := noFlags || typedAccount
+	if !isTerminal(s.t.in) || !hadPrompts {
 		return false
 	}
 	return !promptYesNo(s.t.in, s.t.out, "Keep the earlier answers, and the files in "+s.Dir+"? Answer n to correct a host or the account.", true)

@@ -96,10 +96,12 @@ func joinNode(t terminal, s *setup, file *joinfile.File) error {
 	othersAreUp := install.OtherMemberIsUp(node)
 	awaitsCutOver := file.LeaveStopped && !othersAreUp && !install.HasRun(node.DataDir)
 	started := s.dir == "" && !awaitsCutOver
+	// The password may be outdated or wrong, and a failed logon brings the account closer to a lockout.
+	avoidLogon := (s.force || othersAreUp) && node.Role != cluster.Witness
 	switch {
 	case started && othersAreUp && !file.AdmittedLater:
 		err = startThenRunDoctor(s, node)
-	case (s.force || othersAreUp) && node.Role != cluster.Witness: // with force, a failed logon would only bring a lockout nearer
+	case avoidLogon:
 		err = runDoctorThenStart(s, noneCurrent, started)
 	default:
 		err = runDoctorThenStart(s, allCurrent, started)

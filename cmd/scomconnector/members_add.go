@@ -77,7 +77,8 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 		return hintedError{err: errors.New(notice.Text), hint: notice.Remedy}
 	}
 
-	opts.Name, opts.RunningURLs = service.ConnectorIn(local.Dir), runningMemberURLs(local)
+	opts.Name = service.ConnectorIn(local.Dir)
+	opts.RunningURLs = runningMemberURLs(local)
 	opts.ReadSettings = func() ([]byte, error) { return install.ReadSettings(local) }
 	opts.Commands = commandsFor(local.Path, hasService(local, opts.Name))
 	err := members.Add(local, opts, func(r members.Result) error {

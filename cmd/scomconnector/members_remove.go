@@ -26,7 +26,8 @@ func memberToRemove(n *nodeClient, name string) (member v1.Member, inCluster boo
 	if err != nil {
 		return member, false, err
 	}
-	if member, err = v1.FindMember(running.Members, name); n.localNode == nil {
+	member, err = v1.FindMember(running.Members, name)
+	if n.localNode == nil {
 		return member, true, err
 	}
 	entry, listed := cluster.FindMember(n.localNode.Members, cmp.Or(member.Node, name))

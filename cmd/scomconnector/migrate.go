@@ -60,7 +60,10 @@ func migrate(t terminal, n *nodeClient, file, to string, force bool) error {
 	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: io.Discard}) // the returned errors are sufficient
 	progress := newProgressLine(t.err)
 	summary, err := daemon.Migration{
-		Node: local, To: to, Version: version, Log: log,
+		Node:     local,
+		To:       to,
+		Version:  version,
+		Log:      log,
 		Confirm:  func(c daemon.MigrationSummary) error { return n.confirmMigration(t, c, to, force) },
 		Progress: func(done, total int) { progress.show(fmt.Sprintf("writing: %d of %d", done, total)) },
 	}.Run(ctx)
@@ -136,5 +139,16 @@ func migrationJSON(summary daemon.MigrationSummary) any {
 		ParkedRequests int                `json:"parkedRequests"`
 		Settings       uint64             `json:"settings"`
 		Warnings       []string           `json:"warnings,omitempty"`
-	}{summary.From, summary.To, summary.Leader, summary.Token.Epoch.Number, summary.Epoch.Number, pipelines, summary.Outbox, summary.ParkedRequests, summary.SettingsVersion, summary.Warnings}
+	}{
+		From:           summary.From,
+		To:             summary.To,
+		Leader:         summary.Leader,
+		EpochBefore:    summary.Token.Epoch.Number,
+		Epoch:          summary.Epoch.Number,
+		Pipelines:      pipelines,
+		Outbox:         summary.Outbox,
+		ParkedRequests: summary.ParkedRequests,
+		Settings:       summary.SettingsVersion,
+		Warnings:       summary.Warnings,
+	}
 }

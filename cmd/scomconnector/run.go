@@ -105,7 +105,10 @@ func (f settingsPaths) runNode(ctx context.Context, t terminal, starter service.
 		return startHint(err, starter.IsManaged)
 	}
 	defer closeLog(t, log)
-	opts.Log, opts.Audit, opts.LogLevels, opts.Supervisor = log.Logger(), log.Audit(), log, starter.Supervisor
+	opts.Log = log.Logger()
+	opts.Audit = log.Audit()
+	opts.LogLevels = log
+	opts.Supervisor = starter.Supervisor
 	if file := opts.Node.Log.File; file != "" {
 		if err := logging.SetCrashOutput(filepath.Dir(file)); err != nil {
 			opts.Log.Warn("cannot save the stack of a crash next to the log", "error", err)
@@ -160,7 +163,9 @@ func startHint(err error, isService bool) error {
 			hint: "a node cannot use another node's data or a copy of it: give this one an empty DataDir of its own, which the other nodes fill",
 		}
 	}
-	if _, is := errors.AsType[*fs.PathError](err); is && (errors.Is(err, fs.ErrPermission) || errors.Is(err, datadir.ErrReadOnly)) {
+	_, isPathError := errors.AsType[*fs.PathError](err)
+	accessDenied := errors.Is(err, fs.ErrPermission) || errors.Is(err, datadir.ErrReadOnly)
+	if isPathError && accessDenied {
 		return hintedError{err: err, hint: ownerHint(runtime.GOOS, isService)}
 	}
 	return err

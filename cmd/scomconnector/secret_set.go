@@ -283,6 +283,7 @@ func (p *settingsChange) keepSecrets(t terminal) error {
 		return nil
 	}
 	p.keptSecrets = true
-	p.name, p.text = p.name+" with the new secrets", settings.WithSecrets(p.text, rollback.Kept)
+	p.name += " with the new secrets"
+	p.text = settings.WithSecrets(p.text, rollback.Kept)
 	return p.computeDiff()
 }
