@@ -65,7 +65,7 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 	spoolAuditEntry(t, node, "backup: keys, tokens and settings written to "+path)
 	return printOutcome(t, asJSON, result, true, func() {
 		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: %s\n", path, file.NodeID,
-			commandsFor(node.Path, hasService(node, file.Name)).JoinCommand(path, node.Dir))
+			commandStyleFor(node.Path, hasService(node, file.Name)).JoinCommand(path, node.Dir))
 		if result.Passphrase != "" {
 			fmt.Fprintf(t.out, "    passphrase: %s\nIt is not stored anywhere: save it now.\n", result.Passphrase)
 		}

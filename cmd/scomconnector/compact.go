@@ -21,7 +21,7 @@ only where Changes is all.`,
 exit code: 1 if a member has not done it`,
 	flags: plainReadCommand(func(t terminal, n *nodeClient, _ string) error {
 		stores, err := n.Compact(context.Background())
-		if notFound(err) {
+		if isNotFound(err) {
 			return hintedError{
 				err:  err,
 				hint: "the node that was asked runs a release without compact: ask another one with --url, or upgrade it",

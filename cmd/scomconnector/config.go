@@ -276,7 +276,7 @@ func newChangeFromFile(n *nodeClient, file string) (*settingsChange, error) {
 func newChangeFromText(n *nodeClient, file string, text []byte) (p *settingsChange, err error) {
 	p = &settingsChange{node: n, name: file, text: settings.AsUTF8(text)}
 	p.current, err = n.Settings(context.Background(), 0)
-	if notFound(err) {
+	if isNotFound(err) {
 		err = nil // the cluster has no settings yet
 	}
 	if err != nil {

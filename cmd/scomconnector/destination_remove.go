@@ -55,7 +55,7 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 		return err
 	}
 	mutes, err := n.Mutes(context.Background())
-	if err != nil && !notFound(err) { // an earlier release has no mutes
+	if err != nil && !isNotFound(err) { // an earlier release has no mutes
 		return err
 	}
 	change.diff.Notes = slices.Concat(change.diff.Notes, notesOnAlertsLeft(destination.Name, status), notesOnMutesLeft(destination.Name, inUse, mutes))

@@ -37,7 +37,8 @@ example: scomconnector gateway --cert gateway.crt --key gateway.key
 	},
 }
 
-// gatewayOptions are the flags of a gateway, which service install writes down, too.
+// gatewayOptions holds the flags of the SDK gateway. "service install" also copies them into the
+// service's command line.
 type gatewayOptions struct {
 	listen, scom, cert, key, folder, bridge, logFile, level string
 }
@@ -57,7 +58,7 @@ func gatewayFlags(fs *flag.FlagSet) *gatewayOptions {
 	return &g
 }
 
-// options are those of package gateway.
+// options converts the flags to the options of package gateway, and checks them.
 func (g *gatewayOptions) options() (gateway.Options, error) {
 	bridge, err := settings.SplitCommand(strings.TrimSpace(g.bridge))
 	if err != nil {
@@ -70,7 +71,7 @@ func (g *gatewayOptions) options() (gateway.Options, error) {
 	return o, nil
 }
 
-// gatewayDir is what the gateway writes to as a service.
+// gatewayDir returns the folder that the gateway writes to when it runs as a service.
 func gatewayDir() string {
 	if runtime.GOOS == "windows" {
 		return filepath.Join(os.Getenv("ProgramData"), service.GatewayName)
@@ -78,18 +79,19 @@ func gatewayDir() string {
 	return "/var/lib/" + service.GatewayName
 }
 
-func gatewayLog() string { return filepath.Join(gatewayDir(), "logs", "gateway.log") }
+func defaultGatewayLogFile() string { return filepath.Join(gatewayDir(), "logs", "gateway.log") }
 
-func (g *gatewayOptions) run(ctx context.Context, t terminal, s service.Starter) error {
-	o, err := g.options()
+func (g *gatewayOptions) run(ctx context.Context, t terminal, starter service.Starter) error {
+	opts, err := g.options()
 	if err != nil {
 		return err
 	}
+
 	cfg := logging.Config{Level: g.level, File: g.logFile, MaxSizeMB: 50, MaxBackups: 5}
-	if s.IsManaged && runtime.GOOS == "windows" {
-		cfg.EventSource = s.ServiceName
+	if starter.IsManaged && runtime.GOOS == "windows" {
+		cfg.EventSource = starter.ServiceName
 		if cfg.File == "" {
-			cfg.File = gatewayLog()
+			cfg.File = defaultGatewayLogFile()
 		}
 	}
 	log, err := logging.Open(cfg, t.err)
@@ -97,12 +99,13 @@ func (g *gatewayOptions) run(ctx context.Context, t terminal, s service.Starter)
 		return err
 	}
 	defer closeLog(t, log)
-	o.Log, o.Supervisor = log.Logger(), s.Supervisor
-	ctx, stop := untilSignal(ctx, o.Log, s.StopSignals...)
+
+	opts.Log, opts.Supervisor = log.Logger(), starter.Supervisor
+	ctx, stop := untilSignal(ctx, opts.Log, starter.StopSignals...)
 	defer stop()
-	err = gateway.Run(ctx, o)
+	err = gateway.Run(ctx, opts)
 	if err != nil && cfg.File != "" {
-		o.Log.Error("stopped", "error", err, "fatal", true)
+		opts.Log.Error("stopped", "error", err, "fatal", true)
 	}
 	return gatewayHint(err)
 }
@@ -123,52 +126,56 @@ func gatewayHint(err error) error {
 	return err
 }
 
-// describeGateway fills in what the flags say about the service.
-func describeGateway(s *service.Spec, g *gatewayOptions) error {
-	for _, path := range []*string{&g.cert, &g.key, &g.folder, &g.logFile} {
-		if abs, err := filepath.Abs(*path); err == nil && *path != "" { // a service has another working folder
+// fillGatewaySpec fills in spec from the gateway's flags.
+func fillGatewaySpec(spec *service.Spec, flags *gatewayOptions) error {
+	for _, path := range []*string{&flags.cert, &flags.key, &flags.folder, &flags.logFile} {
+		if abs, err := filepath.Abs(*path); err == nil && *path != "" { // a service has a different working directory
 			*path = abs
 		}
 	}
-	o, err := g.options()
+
+	o, err := flags.options()
 	if err != nil {
 		return err
 	}
 	if _, err := sdk.Find(o.SDK); err != nil {
 		return err
 	}
-	s.Program, err = thisProgram()
+	spec.Program, err = executablePath()
 	if err != nil {
 		return err
 	}
-	s.Description = "SDK gateway: lets scomconnector nodes on other machines use SCOM's SDK"
-	if g.logFile != "" {
-		s.LogFile = g.logFile
-		s.Writable = append(s.Writable, filepath.Dir(g.logFile))
-	} else if runtime.GOOS == "windows" { // named here, since a service need not have the variables that a person has
-		g.logFile = gatewayLog()
+
+	spec.Description = "SDK gateway: lets scomconnector nodes on other machines use SCOM's SDK"
+	if flags.logFile != "" {
+		spec.LogFile = flags.logFile
+		spec.Writable = append(spec.Writable, filepath.Dir(flags.logFile))
+	} else if runtime.GOOS == "windows" { // fixed here, because a service may have different environment variables
+		flags.logFile = defaultGatewayLogFile()
 	}
-	s.Arguments = []string{"gateway"}
-	for _, f := range [][2]string{
-		{"--listen", g.listen}, {"--scom", g.scom}, {"--cert", g.cert}, {"--key", g.key}, {"--sdk", g.folder}, {"--bridge", g.bridge}, {"--log", g.logFile}, {"--log-level", g.level},
+
+	spec.Arguments = []string{"gateway"}
+	for _, flagAndValue := range [][2]string{
+		{"--listen", flags.listen}, {"--scom", flags.scom}, {"--cert", flags.cert}, {"--key", flags.key}, {"--sdk", flags.folder}, {"--bridge", flags.bridge}, {"--log", flags.logFile}, {"--log-level", flags.level},
 	} {
-		if f[1] != "" {
-			s.Arguments = append(s.Arguments, f[0], f[1])
+		if flagAndValue[1] != "" {
+			spec.Arguments = append(spec.Arguments, flagAndValue[0], flagAndValue[1])
 		}
 	}
-	s.DataDir, s.Home, s.NeedsJIT = gatewayDir(), gatewayDir(), true
-	for _, file := range []string{g.cert, g.key, g.folder} {
+
+	spec.DataDir, spec.Home, spec.NeedsJIT = gatewayDir(), gatewayDir(), true
+	for _, file := range []string{flags.cert, flags.key, flags.folder} {
 		if file != "" {
-			s.Readable = append(s.Readable, file)
+			spec.Readable = append(spec.Readable, file)
 		}
 	}
-	if _, port, err := net.SplitHostPort(g.listen); err == nil {
-		s.Ports = append(s.Ports, port)
+	if _, port, err := net.SplitHostPort(flags.listen); err == nil {
+		spec.Ports = append(spec.Ports, port)
 	}
 	return nil
 }
 
-func thisProgram() (string, error) {
+func executablePath() (string, error) {
 	program, err := os.Executable()
 	if err == nil {
 		program, err = filepath.EvalSymlinks(program)

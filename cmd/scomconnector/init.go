@@ -64,12 +64,12 @@ example: scomconnector init --install
 		importOpts := importOptionFlags(fs)
 		installHere := fs.Bool("install", false, "install the Primary on this machine and start it")
 		passwordFile := fs.String("password-file", "", "`FILE` with --install: SCOM's password; with --import, a line for each password that it asks for")
-		installer := setupFlags(fs, "with --install: ")
+		installer := installerFlags(fs, "with --install: ")
 		return func(t terminal, _ string) error {
 			if *installHere && *toAzure {
 				return usageError{errors.New("use only one of --install and --azure")}
 			}
-			hasInstallFlags := installer.dir != "" || installer.force || *installer.asJSON || *passwordFile != ""
+			hasInstallFlags := installer.customDir != "" || installer.force || *installer.asJSON || *passwordFile != ""
 			if !*installHere && hasInstallFlags {
 				return usageError{errors.New("--dir, --force, --json and --password-file need --install")}
 			}
@@ -82,7 +82,7 @@ example: scomconnector init --install
 			opts.Scom = scom
 			opts.Lam = lam
 			opts.Etcd = etcd
-			opts.Packaged = packaged()
+			opts.Packaged = isPackaged()
 			opts.Api = importOpts.api
 			opts.Auth = strings.ToLower(opts.Auth)
 			opts.PollTime = importOpts.pollTime

@@ -23,20 +23,20 @@ import (
 )
 
 // installFirstNode implements init --install.
-func installFirstNode(t terminal, s *setup, opts scaffold.Options, passwordFile string) error {
-	if err := s.allowed(); err != nil {
+func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passwordFile string) error {
+	if err := s.checkCanInstall(); err != nil {
 		return err
 	}
-	if err := s.locate(t, opts.Name); err != nil {
+	if err := s.selectConnector(t, opts.Name); err != nil {
 		return err
 	}
 
 	first, err := s.BeginFirstNode()
 	if err != nil {
-		return s.occupied(err)
+		return s.withFolderInUseHint(err)
 	}
 	first.NodeFileOf = members.NodeFileOf
-	opts.Out, err = filepath.Abs(cmp.Or(opts.Out, s.name+"-setup"))
+	opts.Out, err = filepath.Abs(cmp.Or(opts.Out, s.serviceName+"-setup"))
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func installFirstNode(t terminal, s *setup, opts scaffold.Options, passwordFile 
 		err = s.installService(node)
 	}
 	if err == nil {
-		err = s.doctor(allCurrent)
+		err = s.runDoctor(allCurrent)
 	}
 	if errors.Is(err, errDoctor) {
 		return hintedError{
@@ -82,7 +82,7 @@ func installFirstNode(t terminal, s *setup, opts scaffold.Options, passwordFile 
 
 // chooseDraft resumes an unfinished installation, unless the flags or the imported file have
 // changed, or the user wants to start over. Otherwise it drafts new settings.
-func chooseDraft(s *setup, first *install.FirstNode, opts scaffold.Options) error {
+func chooseDraft(s *nodeInstaller, first *install.FirstNode, opts scaffold.Options) error {
 	flags := flagsFingerprint(opts)
 	checksum := importChecksum(opts.Import, s.Dir)
 	importEdited := checksum != "" && first.ImportSum != "" && checksum != first.ImportSum
@@ -95,8 +95,8 @@ func chooseDraft(s *setup, first *install.FirstNode, opts scaffold.Options) erro
 	}
 
 	var in io.Reader
-	if isTerminal(s.t.in) {
-		in = s.t.in
+	if isTerminal(s.term.in) {
+		in = s.term.in
 	}
 	thisHost := opts.Primary
 	if thisHost == "" {
@@ -104,7 +104,7 @@ func chooseDraft(s *setup, first *install.FirstNode, opts scaffold.Options) erro
 	}
 	opts.Replaces = first.Draft != nil
 	opts.NeedsWindows = func(url string) bool { return scom.NeedsWindowsAuth(context.Background(), url) }
-	draft, err := scaffold.NewDraft(opts, thisHost, in, s.t.out)
+	draft, err := scaffold.NewDraft(opts, thisHost, in, s.term.out)
 	if err != nil {
 		return withScaffoldHint(err)
 	}
@@ -152,14 +152,14 @@ func flagsFingerprint(o scaffold.Options) string {
 // promptToStartOver reports whether the user wants to discard the earlier run's answers, for
 // example to correct a typo. It prompts only on a terminal, and only if that run took the hosts or
 // the account from prompts.
-func promptToStartOver(s *setup, first *install.FirstNode, o scaffold.Options) bool {
+func promptToStartOver(s *nodeInstaller, first *install.FirstNode, o scaffold.Options) bool {
 	noFlags := strings.HasPrefix(first.Flags, flagsFingerprint(scaffold.Options{}))
 	typedAccount := flagsFingerprint(o) == first.Flags && o.ScomUser == "" && o.Import == ""
 	hadPrompts := noFlags || typedAccount
-	if !isTerminal(s.t.in) || !hadPrompts {
+	if !isTerminal(s.term.in) || !hadPrompts {
 		return false
 	}
-	return !promptYesNo(s.t.in, s.t.out, "Keep the earlier answers, and the files in "+s.Dir+"? Answer n to correct a host or the account.", true)
+	return !promptYesNo(s.term.in, s.term.out, "Keep the earlier answers, and the files in "+s.Dir+"? Answer n to correct a host or the account.", true)
 }
 
 func promptsForPassword(t terminal, file string) bool {
@@ -216,14 +216,14 @@ func passwordsHint(wanted []install.Password) string {
 
 // finishFirstNode writes the files for the other machines, starts the node, and prints the files'
 // passphrases. The files are written first, because the start cannot be undone.
-func finishFirstNode(t terminal, s *setup, first *install.FirstNode, node *settings.Node, opts scaffold.Options) error {
+func finishFirstNode(t terminal, s *nodeInstaller, first *install.FirstNode, node *settings.Node, opts scaffold.Options) error {
 	files, err := first.WriteExports(node, opts.Name, opts.Out)
 	if err != nil {
 		return err
 	}
 
 	awaitsCutOver := first.Draft.Imported && !install.HasRun(node.DataDir)
-	started := s.dir == "" && !awaitsCutOver
+	started := s.customDir == "" && !awaitsCutOver
 	if started {
 		if err := s.start(); err != nil {
 			return errors.Join(err, first.RemoveExports())
@@ -236,18 +236,18 @@ func finishFirstNode(t terminal, s *setup, first *install.FirstNode, node *setti
 		err = printJSON(t, result)
 	} else {
 		var text strings.Builder
-		printExportedFiles(&text, files, s.commands(), s.name, settingsOf(node).HasLAM())
+		printExportedFiles(&text, files, s.commandStyle(), s.serviceName, settingsForAdvice(node).HasLAM())
 		if file := node.Auth.ReadTokenFile; file != "" {
 			fmt.Fprintf(&text, "\n%s\n", scaffold.ReadTokenAdvice(file))
 		}
-		s.printState(&text, node, started, awaitsCutOver)
+		s.printNextSteps(&text, node, started, awaitsCutOver)
 		_, err = io.WriteString(t.out, text.String())
 	}
 	if err != nil {
 		return err
 	}
 
-	if err := first.Finish(); err != nil || settingsOf(node).HasDestination() {
+	if err := first.Finish(); err != nil || settingsForAdvice(node).HasDestination() {
 		return err
 	}
 	return addFirstDestination(s, node, first.Draft.Destination, started)
@@ -255,24 +255,24 @@ func finishFirstNode(t terminal, s *setup, first *install.FirstNode, node *setti
 
 // addFirstDestination runs "destination add", or prints that command. The installation is already
 // finished, even if this step fails.
-func addFirstDestination(s *setup, local *settings.Node, typ string, started bool) error {
-	style := s.commands()
+func addFirstDestination(s *nodeInstaller, local *settings.Node, typ string, started bool) error {
+	style := s.commandStyle()
 	command := style.Program + " destination add " + cmp.Or(typ, "TYPE") + style.NodeFlag
-	if typ == "" || !started || !isTerminal(s.t.in) || *s.asJSON {
-		fmt.Fprintf(s.t.out, "\nAlerts have no destination yet. Add one while the node is running:\n    %s\n", command)
+	if typ == "" || !started || !isTerminal(s.term.in) || *s.asJSON {
+		fmt.Fprintf(s.term.out, "\nAlerts have no destination yet. Add one while the node is running:\n    %s\n", command)
 		if started {
 			return waitUntilJoined(local) // a script may run that command next
 		}
 		return nil
 	}
 
-	fmt.Fprintf(s.t.out, "\nThe node is installed. The next step adds the destination. If it fails or you cancel it, repeat only that step:\n    %s\n\n", command)
+	fmt.Fprintf(s.term.out, "\nThe node is installed. The next step adds the destination. If it fails or you cancel it, repeat only that step:\n    %s\n\n", command)
 	fs := flag.NewFlagSet("", flag.ContinueOnError)
 	add := addDestinationFlags(fs)
 	if err := cmp.Or(fs.Set("node", local.Path), waitUntilJoined(local)); err != nil {
 		return err
 	}
-	return add(s.t, typ)
+	return add(s.term, typ)
 }
 
 func printExportedFiles(w io.Writer, files []install.ExportedFile, style members.CommandStyle, serviceName string, hasLAM bool) {

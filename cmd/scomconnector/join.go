@@ -27,17 +27,17 @@ node's folder.`,
 
 example: scomconnector join secondary.join`,
 	flags: func(fs *flag.FlagSet) action {
-		s := setupFlags(fs, "")
+		s := installerFlags(fs, "")
 		passphraseFile := passphraseFlag(fs)
 		return func(t terminal, path string) error {
-			if err := s.allowed(); err != nil {
+			if err := s.checkCanInstall(); err != nil {
 				return err
 			}
 			file, err := readJoinFile(t, path, *passphraseFile)
 			if err != nil {
 				return err
 			}
-			if err := s.locate(t, file.Name); err != nil {
+			if err := s.selectConnector(t, file.Name); err != nil {
 				return err
 			}
 			switch file.Kind {
@@ -59,7 +59,7 @@ example: scomconnector join secondary.join`,
 
 // joinNode installs this machine's node from a join file or a backup. If the node has already run
 // and the file comes from "members add", it only updates the node's Members.
-func joinNode(t terminal, s *setup, file *joinfile.File) error {
+func joinNode(t terminal, s *nodeInstaller, file *joinfile.File) error {
 	if installed, err := s.LoadNode(); file.UpdatesMembers && err == nil && install.HasRun(installed.DataDir) {
 		return updateMembers(t, s, installed, file)
 	}
@@ -79,7 +79,7 @@ func joinNode(t terminal, s *setup, file *joinfile.File) error {
 	}
 
 	if node, err = s.Join(file); err != nil {
-		return s.occupied(err)
+		return s.withFolderInUseHint(err)
 	}
 	if len(node.Members) == 1 && !install.HasRun(node.DataDir) {
 		s.Printf("This is a single node, which sends the open alerts again, except to destinations with FirstStart now: for those, its status asks you. " +
@@ -95,7 +95,7 @@ func joinNode(t terminal, s *setup, file *joinfile.File) error {
 
 	othersAreUp := install.OtherMemberIsUp(node)
 	awaitsCutOver := file.LeaveStopped && !othersAreUp && !install.HasRun(node.DataDir)
-	started := s.dir == "" && !awaitsCutOver
+	started := s.customDir == "" && !awaitsCutOver
 	// The password may be outdated or wrong, and a failed logon brings the account closer to a lockout.
 	avoidLogon := (s.force || othersAreUp) && node.Role != cluster.Witness
 	switch {
@@ -109,11 +109,11 @@ func joinNode(t terminal, s *setup, file *joinfile.File) error {
 	if err != nil {
 		return err
 	}
-	return printOutcome(t, *s.asJSON, s.result(node, started), true, func() { s.printState(t.out, node, started, awaitsCutOver) })
+	return printOutcome(t, *s.asJSON, s.result(node, started), true, func() { s.printNextSteps(t.out, node, started, awaitsCutOver) })
 }
 
-func runDoctorThenStart(s *setup, known currency, start bool) error {
-	if err := s.doctor(known); err != nil {
+func runDoctorThenStart(s *nodeInstaller, known freshness, start bool) error {
+	if err := s.runDoctor(known); err != nil {
 		return hintedError{
 			err: err,
 			hint: "the node was not started. Correct that, and run this command again: it keeps your edits in " + s.Dir +
@@ -134,14 +134,14 @@ const joinTimeout = 30 * time.Second
 // startThenRunDoctor starts a node whose cluster is running, and runs the doctor once it has
 // joined. The cluster's settings may be newer than the file's, and the doctor must not log on with
 // an old password.
-func startThenRunDoctor(s *setup, local *settings.Node) error {
+func startThenRunDoctor(s *nodeInstaller, local *settings.Node) error {
 	if err := s.start(); err != nil {
 		return err
 	}
 	if err := waitUntilJoined(local); err != nil {
 		return err
 	}
-	if err := s.doctor(freshnessAfterJoin(local)); errors.Is(err, errDoctor) {
+	if err := s.runDoctor(freshnessAfterJoin(local)); errors.Is(err, errDoctor) {
 		return hintedError{
 			err:  err,
 			hint: "the node has joined its cluster and is running. Correct that, and run scomconnector doctor",
@@ -179,7 +179,7 @@ func waitUntilJoined(local *settings.Node) error {
 // freshnessAfterJoin returns what is known to be current on a node that has caught up. Secrets in
 // local files are not replicated, so they may be outdated. The leader compares them without a
 // logon.
-func freshnessAfterJoin(local *settings.Node) currency {
+func freshnessAfterJoin(local *settings.Node) freshness {
 	text, err := install.ReadSettings(local)
 	if c, _ := settings.ParseCluster(settings.InUseName, text, settings.Options{Dir: local.Dir}); err != nil || len(c.LocalSecrets()) > 0 {
 		return settingsCurrent

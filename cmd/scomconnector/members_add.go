@@ -80,7 +80,7 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 	opts.Name = service.ConnectorIn(local.Dir)
 	opts.RunningURLs = runningMemberURLs(local)
 	opts.ReadSettings = func() ([]byte, error) { return install.ReadSettings(local) }
-	opts.Commands = commandsFor(local.Path, hasService(local, opts.Name))
+	opts.Commands = commandStyleFor(local.Path, hasService(local, opts.Name))
 	err := members.Add(local, opts, func(r members.Result) error {
 		var paths []string
 		for _, f := range r.Files {
@@ -142,7 +142,7 @@ func fetchLocalStatus(local *settings.Node) (v1.Status, error) {
 
 // updateMembers implements join on a machine whose node is already installed. It updates Members in
 // node.json, and restarts the service if that runs with different Members.
-func updateMembers(t terminal, s *setup, installed *settings.Node, file *joinfile.File) error {
+func updateMembers(t terminal, s *nodeInstaller, installed *settings.Node, file *joinfile.File) error {
 	if notice, retired := installed.Retired(); retired {
 		return hintedError{err: errors.New(notice.Text), hint: notice.Remedy}
 	}
@@ -154,7 +154,7 @@ func updateMembers(t terminal, s *setup, installed *settings.Node, file *joinfil
 	}
 
 	if err := members.Update(installed, file); err != nil {
-		return s.occupied(err)
+		return s.withFolderInUseHint(err)
 	}
 	if err := s.RecordOrigin(file); err != nil {
 		return err
@@ -171,7 +171,7 @@ func updateMembers(t terminal, s *setup, installed *settings.Node, file *joinfil
 		s.Printf("The node %s is not running. Start it:\n    %s", local.NodeID, s.startCommand())
 	case maps.Equal(running, members.URLs(local.Members)):
 		s.Printf("The node %s uses them already.", local.NodeID)
-	case s.dir != "":
+	case s.customDir != "":
 		s.Printf("Restart the node %s. Before that, %s.", local.NodeID, members.BeforeRestartAdvice)
 	default:
 		if err := restartAndRejoin(s, local); err != nil {
@@ -182,10 +182,10 @@ func updateMembers(t terminal, s *setup, installed *settings.Node, file *joinfil
 }
 
 // restartAndRejoin restarts the node's service, and waits until the node has its vote again.
-func restartAndRejoin(s *setup, local *settings.Node) error {
+func restartAndRejoin(s *nodeInstaller, local *settings.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), service.StopTimeout+service.StartTimeout+joinTimeout)
 	defer cancel()
-	if err := restart(service.HostManager(), ctx, s.name); err != nil {
+	if err := restartService(service.HostManager(), ctx, s.serviceName); err != nil {
 		return serviceHint(err)
 	}
 

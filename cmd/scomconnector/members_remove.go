@@ -62,7 +62,7 @@ func removeMember(t terminal, n *nodeClient, name string) error {
 			fmt.Fprintln(t.err, "warning: this node does not know that member's machine, and cannot retire it: if it is installed, uninstall it first")
 		}
 		connector := service.ConnectorIn(n.localNode.Dir)
-		nextSteps = members.StepsAfterRemoval(n.localNode, member.Node, connector, commandsFor(n.localNode.Path, hasService(n.localNode, connector)))
+		nextSteps = members.StepsAfterRemoval(n.localNode, member.Node, connector, commandStyleFor(n.localNode.Path, hasService(n.localNode, connector)))
 	}
 
 	if s, err := n.Status(context.Background()); err == nil && s.Leader != "" && s.Verdict.Level == v1.Stopped {

@@ -41,11 +41,11 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
          scomconnector mute remove 1a2b3c4d`,
 	flags: func(fs *flag.FlagSet) action {
 		var typed muteFlags
-		var order v1.MuteOrder
+		var request v1.MuteOrder
 		typed.define(fs)
-		add := changeCommand(fs, func(t terminal, n *nodeClient, _ string) error { return addMute(t, n, order) })
+		add := changeCommand(fs, func(t terminal, n *nodeClient, _ string) error { return addMute(t, n, request) })
 		return func(t terminal, _ string) (err error) {
-			if order, err = typed.request(time.Now()); err != nil {
+			if request, err = typed.request(time.Now()); err != nil {
 				return usageError{err}
 			}
 			return add(t, "")
@@ -53,12 +53,12 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
 	},
 }
 
-// muteFlags are as they were typed.
+// muteFlags holds the flags of the mute command, not yet parsed.
 type muteFlags struct {
-	host, alert, object, destination onlyText
+	host, alert, object, destination singleValueFlag
 	all, alarms                      bool
-	length, from, until              onlyText
-	atEnd                            onlyText
+	length, from, until              singleValueFlag // --for, --from and --until
+	atEnd                            singleValueFlag
 	comment                          string
 }
 
@@ -78,8 +78,8 @@ func (f *muteFlags) define(fs *flag.FlagSet) {
 	fs.StringVar(&f.comment, "comment", "", "`TEXT` why, for the other operators")
 }
 
-// request reads times in the zone of now.
-func (f *muteFlags) request(now time.Time) (o v1.MuteOrder, err error) {
+// request converts the flags to a request for a mute. A time without a zone is in the zone of now.
+func (f *muteFlags) request(now time.Time) (request v1.MuteOrder, err error) {
 	selection := v1.MuteSelection{
 		Host:        string(f.host),
 		Alert:       string(f.alert),
@@ -88,47 +88,48 @@ func (f *muteFlags) request(now time.Time) (o v1.MuteOrder, err error) {
 		All:         f.all,
 		Alarms:      f.alarms,
 	}
-	o = v1.MuteOrder{MuteSelection: selection, Comment: f.comment}
+	request = v1.MuteOrder{MuteSelection: selection, Comment: f.comment}
 	length := string(f.length)
 	from := string(f.from)
 	until := string(f.until)
 	switch {
-	case o.MuteSelection == v1.MuteSelection{}:
-		return o, errors.New("mute needs --host, --alert, --object, --destination, --alarms or --all; mute list shows the mutes")
+	case request.MuteSelection == v1.MuteSelection{}:
+		return request, errors.New("mute needs --host, --alert, --object, --destination, --alarms or --all; mute list shows the mutes")
 	case length == "" && until == "":
-		return o, errors.New("mute needs --for or --until, such as --for 8h")
+		return request, errors.New("mute needs --for or --until, such as --for 8h")
 	case length != "" && until != "":
-		return o, errors.New("--for and --until cannot be used together")
+		return request, errors.New("--for and --until cannot be used together")
 	}
 
-	o.AtEnd, err = parseAtEnd(string(f.atEnd))
+	request.AtEnd, err = parseAtEnd(string(f.atEnd))
 	if err != nil {
-		return o, err
+		return request, err
 	}
 
 	start := now
 	if from != "" && !strings.EqualFold(strings.TrimSpace(from), "now") {
-		o.From, err = parseMuteTime(from, now)
+		request.From, err = parseMuteTime(from, now)
 		if err != nil {
-			return o, fmt.Errorf("--from %q: %w", clip(from, 60), err)
+			return request, fmt.Errorf("--from %q: %w", clip(from, 60), err)
 		}
-		start = o.From.In(now.Location())
+		start = request.From.In(now.Location())
 	}
 	if until != "" {
-		o.Until, err = parseMuteTime(until, start)
+		request.Until, err = parseMuteTime(until, start)
 		if err != nil {
-			return o, fmt.Errorf("--until %q: %w", clip(until, 60), err)
+			return request, fmt.Errorf("--until %q: %w", clip(until, 60), err)
 		}
-		return o, nil
+		return request, nil
 	}
-	o.Seconds, err = parseMuteSeconds(length)
+	request.Seconds, err = parseMuteSeconds(length)
 	if err != nil {
-		return o, fmt.Errorf("--for %q: %w", clip(length, 60), err)
+		return request, fmt.Errorf("--for %q: %w", clip(length, 60), err)
 	}
-	return o, nil
+	return request, nil
 }
 
-// parseAtEnd returns the empty choice for "all", because a node of release 0.6.0 rejects the field.
+// parseAtEnd parses --at-end. It returns "" for "all", because a node of release 0.6.0 rejects the
+// field.
 func parseAtEnd(text string) (v1.AtEnd, error) {
 	switch v1.AtEnd(strings.ToLower(text)) {
 	case "", v1.AtEndAll:
@@ -139,32 +140,33 @@ func parseAtEnd(text string) (v1.AtEnd, error) {
 	return "", fmt.Errorf("--at-end %q: expected all or monitors", clip(text, 60))
 }
 
-// onlyText refuses a second value, which would be dropped, and an empty one: a script's unset variable must not widen the mute.
-type onlyText string
+// singleValueFlag is a string flag that rejects a second value, which would replace the first. It
+// also rejects an empty value, so that a script's unset variable cannot widen the mute.
+type singleValueFlag string
 
-func (t *onlyText) String() string { return string(*t) }
+func (t *singleValueFlag) String() string { return string(*t) }
 
-func (t *onlyText) Set(value string) error {
+func (t *singleValueFlag) Set(value string) error {
 	switch {
 	case *t != "":
 		return errors.New("it is given more than once, but a mute has only one: run the command for each")
 	case strings.TrimSpace(value) == "":
 		return errors.New("it is empty")
 	}
-	*t = onlyText(value)
+	*t = singleValueFlag(value)
 	return nil
 }
 
-func addMute(t terminal, n *nodeClient, o v1.MuteOrder) error {
-	// A preview makes SCOM send all open alerts, and a script would not see them. The node checks the
-	// order again when it sets the mute.
+func addMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
+	// Skip the preview for a script, which would not see it, because a preview reads all open
+	// alerts from SCOM. The node validates the request again when it sets the mute.
 	if isScripted := n.yes && n.json; !isScripted {
-		if err := confirmMute(t, n, o); err != nil {
+		if err := confirmMute(t, n, request); err != nil {
 			return err
 		}
 	}
 
-	m, err := n.Mute(context.Background(), o)
+	m, err := n.Mute(context.Background(), request)
 	if err != nil {
 		return explainOldNode(n, err)
 	}
@@ -172,8 +174,8 @@ func addMute(t terminal, n *nodeClient, o v1.MuteOrder) error {
 	return n.printResult(t, m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
 }
 
-func confirmMute(t terminal, n *nodeClient, o v1.MuteOrder) error {
-	preview, err := n.PreviewMute(context.Background(), o)
+func confirmMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
+	preview, err := n.PreviewMute(context.Background(), request)
 	if err != nil {
 		return explainOldNode(n, err)
 	}
@@ -193,32 +195,32 @@ func printMuteWarning(t terminal, m v1.Mute) {
 	}
 }
 
-func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
-	m := p.Mute
+func printMutePreview(w io.Writer, preview v1.MutePreview, now time.Time) {
+	m := preview.Mute
 	fmt.Fprintf(w, "This mutes %s.\nIt lasts %s (%s).\n", m.MuteSelection, mutePeriod(m), muteLength(m))
 	if !m.Active { // --from 22:00 means tomorrow once it is 22:01
 		fmt.Fprintf(w, "It begins in %s. Until then it mutes nothing.\n", human.Duration(m.From.Sub(now)))
 	}
-	for _, effect := range p.Effects() {
+	for _, effect := range preview.Effects() {
 		fmt.Fprintln(w, human.Wrap(effect, 0, helpWidth))
 	}
-	if matches := p.Matches(); matches != "" {
+	if matches := preview.Matches(); matches != "" {
 		fmt.Fprintf(w, "\n%s\n", matches)
 	}
-	if len(p.Alerts) == 0 {
+	if len(preview.Alerts) == 0 {
 		return
 	}
 
 	table := newTable(w, "STATE\tSEVERITY\tCHANGED\tALERT")
-	for _, a := range p.Alerts {
+	for _, a := range preview.Alerts {
 		state := "closed"
 		if a.Open {
 			state = "open"
 		}
 		printRow(table, state, a.Severity, human.Ago(now, a.Modified), a.Title())
 	}
-	_ = table.Flush() // the question follows on the same terminal, and fails too
-	if more := p.Open + p.Closed - len(p.Alerts); more > 0 {
+	_ = table.Flush() // if the terminal fails, the prompt that follows fails too
+	if more := preview.Open + preview.Closed - len(preview.Alerts); more > 0 {
 		fmt.Fprintf(w, "and %s more\n", human.Number(more))
 	}
 	fmt.Fprintln(w)
@@ -227,7 +229,7 @@ func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
 // explainOldNode replaces the error of a node whose release cannot serve the request. It returns any
 // other error unchanged.
 func explainOldNode(n *nodeClient, err error) error {
-	if !notFound(err) {
+	if !isNotFound(err) {
 		return err
 	}
 	s, err := n.Status(context.Background())

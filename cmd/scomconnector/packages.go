@@ -13,12 +13,12 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// packageCommands are asked by packages and shells, not by people, and are in no help.
+// packageCommands returns the hidden commands that the installation packages and their build run.
 func packageCommands() []command {
 	return append(systemCommands(), []command{
 		{name: "package-await", flags: func(fs *flag.FlagSet) action {
 			name := fs.String("service", service.DefaultName, "`NAME` the service that is to be restarted")
-			return func(t terminal, _ string) error { return awaitOthers(t, *name) }
+			return func(t terminal, _ string) error { return waitForOtherNodes(t, *name) }
 		}},
 		{name: "package-man", flags: func(*flag.FlagSet) action {
 			return func(t terminal, _ string) error { return printManual(t.out) }
@@ -26,19 +26,22 @@ func packageCommands() []command {
 	}...)
 }
 
-// othersLimit is how long an upgrade waits for the other nodes. One that was restarted has its vote back within 5 s.
-const othersLimit = 30 * time.Second
+// otherNodesTimeout is how long an upgrade waits for the other nodes. A restarted node has its vote
+// back within 5 s.
+const otherNodesTimeout = 30 * time.Second
 
-// awaitOthers returns once the cluster can spare this node: where all machines are upgraded at the same time, one node after the other
-// restarts. A cluster that is not whole for another reason holds up no upgrade.
-func awaitOthers(t terminal, name string) error {
-	unit, isNode := service.InstalledUnit(name)
-	if !isNode && name != service.DefaultName {
-		return nil // a gateway
+// waitForOtherNodes waits until the cluster can spare this node, so that the nodes restart one at a
+// time if all machines are upgraded together. It gives up after otherNodesTimeout, so that an
+// unhealthy cluster does not block the upgrade.
+func waitForOtherNodes(t terminal, serviceName string) error {
+	unit, isNode := service.InstalledUnit(serviceName)
+	if !isNode && serviceName != service.DefaultName {
+		return nil // an SDK gateway
 	}
-	if printRetired(t, name) {
-		return nil // no cluster needs it
+	if printIfRetired(t, serviceName) {
+		return nil // a retired node belongs to no cluster
 	}
+
 	n := nodeClient{nodeFile: unit.NodeFile}
 	var err error
 	n.Client, err = n.connect(t)
@@ -46,32 +49,34 @@ func awaitOthers(t terminal, name string) error {
 		fmt.Fprintln(t.err, "The other nodes were not asked:", v1.Harmless(err.Error()))
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), othersLimit)
+
+	ctx, cancel := context.WithTimeout(context.Background(), otherNodesTimeout)
 	defer cancel()
-	said := ""
+	lastReason := ""
 	for {
-		s, err := freshStatus(ctx, n.Client)
-		why := ""
+		status, err := fetchFreshStatus(ctx, n.Client)
+		reason := ""
 		if err != nil {
-			why = err.Error()
+			reason = err.Error()
 		} else {
-			why = notYet(s, unreadyMembers(ctx, s.Members))
+			reason = reasonToWait(status, queryUnreadyMembers(ctx, status.Members))
 		}
-		if why == "" {
+		if reason == "" {
 			return nil
 		}
-		if said == "" {
-			fmt.Fprintf(t.out, "Waiting up to %v for the other nodes: %s\n", othersLimit, v1.Harmless(why))
+		if lastReason == "" {
+			fmt.Fprintf(t.out, "Waiting up to %v for the other nodes: %s\n", otherNodesTimeout, v1.Harmless(reason))
 		}
-		said = cmp.Or(why, said)
+		lastReason = cmp.Or(reason, lastReason)
 		if !retry.Sleep(ctx, time.Second) {
 			return nil
 		}
 	}
 }
 
-// packaged reports whether a package has brought this program, so that it is in the PATH and has a service.
-func packaged() bool {
+// isPackaged reports whether a package installed this program, which is then in the PATH and has a
+// service.
+func isPackaged() bool {
 	program, err := os.Executable()
 	return err == nil && program == service.PackagedProgram
 }

@@ -9,23 +9,24 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-// systemCommands are those that only this system's package runs.
+// systemCommands returns the hidden commands that only this operating system's packages run.
 func systemCommands() []command {
-	return []command{{name: "package-adopt", flags: func(*flag.FlagSet) action { return adopt }}}
+	return []command{{name: "package-adopt", flags: func(*flag.FlagSet) action { return adoptExistingNode }}}
 }
 
-// adopt has the package's service run the node that `service install` of an unpacked release has set up.
-func adopt(t terminal, _ string) error {
-	before, ok := service.PrePackageUnit()
+// adoptExistingNode makes the package's service run the node that "service install" set up before
+// the package was installed.
+func adoptExistingNode(t terminal, _ string) error {
+	oldUnit, ok := service.PrePackageUnit()
 	if !ok {
 		fmt.Fprintln(t.err, "The unit in /etc/systemd/system was not written by scomconnector: it is left unchanged, and overrides the package's unit.")
 		return errReported
 	}
-	f := settingsPaths{node: before.NodeFile, cluster: before.ConfigFile}
-	s := service.Spec{Name: service.DefaultName, ConfigFile: f.cluster}
-	f.applyDefaults()
-	if err := describe(&s, f); err != nil {
+	paths := settingsPaths{node: oldUnit.NodeFile, cluster: oldUnit.ConfigFile}
+	spec := service.Spec{Name: service.DefaultName, ConfigFile: paths.cluster}
+	paths.applyDefaults()
+	if err := fillNodeSpec(&spec, paths); err != nil {
 		return err
 	}
-	return installService(t, s, "", false)
+	return installService(t, spec, "", false)
 }

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-// systemCommands are those that only this system's package runs.
+// systemCommands returns the hidden commands that only this operating system's packages run.
 func systemCommands() []command {
 	return []command{
 		{name: "package-installed", flags: packageAction(packageInstalled)},
@@ -25,8 +25,9 @@ func systemCommands() []command {
 	}
 }
 
-// packageInstalled also repeats service install for a node that has settings. That node has worked without it, so a failure
-// takes no upgrade back.
+// packageInstalled completes the installation of the package, and repeats "service install" if the
+// node has settings. The node has worked without that step, so its failure is only reported, and
+// does not roll back the upgrade.
 func packageInstalled(ctx context.Context, s service.Spec, tell func(string)) error {
 	if err := service.AfterPackageInstall(ctx, s, tell); err != nil {
 		return err
@@ -43,11 +44,12 @@ func packageInstalled(ctx context.Context, s service.Spec, tell func(string)) er
 	return nil
 }
 
-// repeatInstall takes only a DataDir that a node has used. The service can edit node.json, and could otherwise have an unattended
-// upgrade give it any folder of the machine.
+// repeatInstall repeats "service install", but only if a node has already used the DataDir. The
+// service can edit node.json, and could otherwise make an unattended upgrade grant it access to any
+// folder.
 func repeatInstall(ctx context.Context, name, nodeFile string) error {
 	spec := service.Spec{Name: name}
-	if err := describe(&spec, settingsPaths{node: nodeFile}); err != nil {
+	if err := fillNodeSpec(&spec, settingsPaths{node: nodeFile}); err != nil {
 		return err
 	}
 	if _, err := os.Lstat(filepath.Join(spec.DataDir, "lock")); err != nil {
@@ -56,7 +58,8 @@ func repeatInstall(ctx context.Context, name, nodeFile string) error {
 	return installQuietly(ctx, spec)
 }
 
-// packageAction does its work for the usual node: the service's own flags name another one.
+// packageAction returns a command that calls do with the default node's service. If the installed
+// service uses a different node.json, its own flags name that file.
 func packageAction(do func(context.Context, service.Spec, func(string)) error) func(*flag.FlagSet) action {
 	return func(*flag.FlagSet) action {
 		return func(t terminal, _ string) error {
@@ -69,7 +72,7 @@ func packageAction(do func(context.Context, service.Spec, func(string)) error) f
 				Name: service.DefaultName, Program: program, NodeFile: defaultNodeFile(), Home: home, DataDir: filepath.Join(home, "data"),
 				Ports: []string{"8085", "8086"},
 			}
-			ctx, cancel := context.WithTimeout(context.Background(), carryLimit)
+			ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
 			defer cancel()
 			return do(ctx, s, func(step string) { fmt.Fprintln(t.out, step) })
 		}

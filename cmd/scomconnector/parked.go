@@ -33,7 +33,7 @@ rejects.`,
 						return usageError{errors.New("parked retry needs KEY or --all")}
 					}
 					if *all {
-						return retryAll(t, n)
+						return retryAllRequests(t, n)
 					}
 					return retryParked(t, n, key)
 				})
@@ -51,15 +51,14 @@ example: scomconnector parked list
          scomconnector parked remove 00c0ffee00c0ffee --token-file operator-token --yes`,
 }
 
-// parkedLists is the JSON of parked list: all that
-// is parked, and SetAside, which may be parked soon.
+// parkedLists is the output of parked list --json.
 type parkedLists struct {
 	v1.ParkedList
-	Requests []v1.ParkedRequest `json:"requests"`
-	Retrying v1.SetAside        `json:"setAside"`
+	Requests []v1.ParkedRequest `json:"requests"` // parked close requests
+	Retrying v1.SetAside        `json:"setAside"` // rejected alerts that may be parked soon
 }
 
-func allParked(n *nodeClient) (parkedLists, error) {
+func fetchParked(n *nodeClient) (parkedLists, error) {
 	events, err := n.Parked(context.Background())
 	if err != nil {
 		return parkedLists{}, err
@@ -72,7 +71,7 @@ func allParked(n *nodeClient) (parkedLists, error) {
 }
 
 func listParked(t terminal, n *nodeClient, _ string) error {
-	all, err := allParked(n)
+	all, err := fetchParked(n)
 	if err != nil {
 		return err
 	}
@@ -84,20 +83,23 @@ func listParked(t terminal, n *nodeClient, _ string) error {
 	if n.json {
 		return printJSON(t, all)
 	}
+
 	if len(all.Entries)+len(all.Requests) == 0 {
 		fmt.Fprintln(t.out, "Nothing is parked.")
 	}
 	printParkedEvents(t, all.Entries)
-	removed := slices.DeleteFunc(slices.Clone(all.Entries), func(e v1.ParkedEntry) bool {
+	// Find the entries whose destination has been removed.
+	orphaned := slices.DeleteFunc(slices.Clone(all.Entries), func(e v1.ParkedEntry) bool {
 		return slices.ContainsFunc(now.Pipelines, func(p v1.Pipeline) bool { return p.Name == e.Pipeline })
 	})
-	if len(removed) < len(all.Entries) {
+	if len(orphaned) < len(all.Entries) {
 		fmt.Fprintln(t.out, "Once the cause is fixed: scomconnector parked retry KEY sends one again, scomconnector parked remove KEY drops it.")
 	}
-	if len(removed) > 0 {
+	if len(orphaned) > 0 {
 		fmt.Fprintf(t.out, "An entry of a removed destination, such as %s, cannot be sent again: scomconnector parked remove KEY drops it.\n",
-			cell(removed[0].Pipeline, 40))
+			cell(orphaned[0].Pipeline, 40))
 	}
+
 	printRetrying(t, all.Retrying)
 	if len(all.Entries) > 0 && len(all.Requests) > 0 {
 		fmt.Fprintln(t.out)
@@ -105,31 +107,32 @@ func listParked(t terminal, n *nodeClient, _ string) error {
 	return printParkedRequests(t, all.Requests)
 }
 
-// printParkedEvents prints each alert, with who refused it and why.
+// printParkedEvents prints a table of parked events, with the endpoint that rejected each and the
+// reason.
 func printParkedEvents(t terminal, entries []v1.ParkedEntry) {
 	if len(entries) == 0 {
 		return
 	}
-	wide := len("PIPELINE")
+	pipelineWidth := len("PIPELINE")
 	for _, e := range entries {
-		wide = max(wide, utf8.RuneCountInString(cell(e.Pipeline, 40)))
+		pipelineWidth = max(pipelineWidth, utf8.RuneCountInString(cell(e.Pipeline, 40)))
 	}
-	fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", "KEY", wide, "PIPELINE", "PARKED", "HTTP", "ALERT")
+	fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", "KEY", pipelineWidth, "PIPELINE", "PARKED", "HTTP", "ALERT")
 	for _, e := range entries {
-		fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", cell(e.Key, 40), wide, cell(e.Pipeline, 40), formatTime(e.At), httpStatus(e), e.Title())
-		why := cell(e.Reason, 200)
+		fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", cell(e.Key, 40), pipelineWidth, cell(e.Pipeline, 40), formatTime(e.At), httpStatus(e), e.Title())
+		reason := cell(e.Reason, 200)
 		if e.LAM != "" {
-			why = cell(e.LAM, 80) + " rejected it: " + cell(cmp.Or(e.Answer, e.Reason), 200)
+			reason = cell(e.LAM, 80) + " rejected it: " + cell(cmp.Or(e.Answer, e.Reason), 200)
 		}
-		what := "alert"
+		subject := "alert"
 		if e.Close {
-			what = "the close of alert"
+			subject = "the close of alert"
 		}
-		fmt.Fprintf(t.out, "    %s %s; %s\n", what, cell(e.Alert, 40), why)
+		fmt.Fprintf(t.out, "    %s %s; %s\n", subject, cell(e.Alert, 40), reason)
 	}
 }
 
-// printRetrying prints the same for alerts that are refused but not parked yet.
+// printRetrying lists the alerts that a destination has rejected, but that are not parked yet.
 func printRetrying(t terminal, s v1.SetAside) {
 	if s.Count == 0 {
 		return
@@ -148,39 +151,41 @@ func httpStatus(e v1.ParkedEntry) string {
 	return fmt.Sprint(e.Status)
 }
 
-// parked is an event, or a close request.
-type parked struct {
+// parkedItem is a parked event or a parked close request. Exactly one of its fields is set.
+type parkedItem struct {
 	event   *v1.ParkedEntry
 	request *v1.ParkedRequest
 }
 
-// findParked finds the entry with this key. If two pipelines have one, the key is PIPELINE/KEY.
-func findParked(n *nodeClient, key string) (parked, error) {
-	all, err := allParked(n)
+// findParked finds the parked event or close request with this key. A key that several pipelines
+// have must be written as PIPELINE/KEY.
+func findParked(n *nodeClient, key string) (parkedItem, error) {
+	all, err := fetchParked(n)
 	if err != nil {
-		return parked{}, err
+		return parkedItem{}, err
 	}
-	var found []parked
+	var found []parkedItem
 	for _, e := range all.Entries {
 		if strings.EqualFold(e.Key, strings.Trim(key, "{}")) || strings.EqualFold(e.Pipeline+"/"+e.Key, key) {
-			found = append(found, parked{event: &e})
+			found = append(found, parkedItem{event: &e})
 		}
 	}
 	if len(found) > 1 {
 		first := found[0].event
-		return parked{}, hintedError{
+		return parkedItem{}, hintedError{
 			err: fmt.Errorf("%d pipelines have an entry with the key %s", len(found), key),
 			hint: fmt.Sprintf("write the pipeline before it, "+
 				"as in %s/%s", first.Pipeline, first.Key),
 		}
 	}
+
 	for _, r := range all.Requests {
 		if strings.EqualFold(r.ID, key) {
-			found = append(found, parked{request: &r})
+			found = append(found, parkedItem{request: &r})
 		}
 	}
 	if len(found) == 0 {
-		return parked{}, hintedError{
+		return parkedItem{}, hintedError{
 			err:  fmt.Errorf("no parked entry has the key %s", clip(key, 100)),
 			hint: "parked list shows the keys",
 		}
@@ -189,32 +194,32 @@ func findParked(n *nodeClient, key string) (parked, error) {
 }
 
 func showParked(t terminal, n *nodeClient, key string) error {
-	one, err := findParked(n, key)
+	item, err := findParked(n, key)
 	if err != nil {
 		return err
 	}
-	if one.request != nil {
+	if item.request != nil {
 		if n.json {
-			return printJSON(t, one.request)
+			return printJSON(t, item.request)
 		}
-		one.print(t)
+		item.printDetails(t)
 		return nil
 	}
-	p, err := n.ParkedPayload(context.Background(), one.event.Pipeline, one.event.Key)
+	stored, err := n.ParkedPayload(context.Background(), item.event.Pipeline, item.event.Key)
 	if err != nil {
 		return err
 	}
 	if n.json {
-		return printJSON(t, p)
+		return printJSON(t, stored)
 	}
-	parked{event: &p.Entry}.print(t)
-	fmt.Fprintf(t.out, "\n%s\n", prettyJSON(p.Payload))
+	parkedItem{event: &stored.Entry}.printDetails(t)
+	fmt.Fprintf(t.out, "\n%s\n", prettyJSON(stored.Payload))
 	return nil
 }
 
-// print prints everything about the entry except the event itself.
-func (p parked) print(t terminal) {
-	lines := requestLines(p.request)
+// printDetails prints the item's fields, but not the event's payload.
+func (p parkedItem) printDetails(t terminal) {
+	lines := requestDetails(p.request)
 	if e := p.event; e != nil {
 		lines = [][2]string{
 			{"key", e.Key}, {"pipeline", e.Pipeline}, {"alert", e.Alert}, {"name", e.Name}, {"host", e.Host}, {"object", e.Object},
@@ -230,31 +235,33 @@ func (p parked) print(t terminal) {
 }
 
 func removeParked(t terminal, n *nodeClient, key string) error {
-	one, err := findParked(n, key)
+	item, err := findParked(n, key)
 	if err != nil {
 		return err
 	}
+
 	question := "Remove it? It is not sent again."
-	removed := ""
-	if one.request != nil {
+	message := ""
+	if item.request != nil {
 		question = "Remove it? It is not sent to SCOM again."
-		removed = "Removed the close request " + one.request.ID + "."
+		message = "Removed the close request " + item.request.ID + "."
 	}
 	if !n.json && !n.yes {
-		one.print(t)
+		item.printDetails(t)
 	}
 	if err := n.confirm(t, question); err != nil {
 		return err
 	}
-	var gone any = one.request
-	if one.event != nil {
-		gone, removed = one.event, fmt.Sprintf("Removed %s from %s.", one.event.Key, one.event.Pipeline)
-		err = n.RemoveParked(context.Background(), one.event.Pipeline, one.event.Key)
+
+	var result any = item.request
+	if item.event != nil {
+		result, message = item.event, fmt.Sprintf("Removed %s from %s.", item.event.Key, item.event.Pipeline)
+		err = n.RemoveParked(context.Background(), item.event.Pipeline, item.event.Key)
 	} else {
-		err = n.RemoveRequest(context.Background(), one.request.ID)
+		err = n.RemoveRequest(context.Background(), item.request.ID)
 	}
 	if err != nil {
 		return err
 	}
-	return n.printResult(t, gone, removed)
+	return n.printResult(t, result, message)
 }

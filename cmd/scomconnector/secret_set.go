@@ -140,7 +140,7 @@ func planProxies(t terminal, n *nodeClient, text []byte, changed []settings.Secr
 	}
 	plan := accountProxies{key: changed[i].Key}
 	all, err := n.ProxyPasswords(context.Background(), v1.ProxyPasswordOrder{Key: plan.key})
-	if notFound(err) { // an earlier release; its preview warns that the two passwords differ
+	if isNotFound(err) { // an earlier release; its preview warns that the two passwords differ
 		return plan, nil
 	}
 	if err != nil {
@@ -193,7 +193,7 @@ func (a accountProxies) setPassword(n *nodeClient, sealed string) error {
 // the command on a node or over HTTPS.
 func fetchRecipients(t terminal, n *nodeClient) (recipients []age.Recipient, nodes []string, err error) {
 	members, err := n.PublicKeys(context.Background())
-	if notFound(err) {
+	if isNotFound(err) {
 		return nil, nil, hintedError{
 			err:  errors.New("this node runs an earlier release, which has no secret set"),
 			hint: "upgrade it, or name an upgraded node with --url",

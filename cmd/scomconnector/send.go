@@ -67,12 +67,12 @@ func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 	apiErr, isAPIErr := errors.AsType[*client.Error](err)
 	badRequest := isAPIErr && apiErr.Code == http.StatusBadRequest
 	switch {
-	case dryRun.Ended && (notFound(err) || badRequest):
+	case dryRun.Ended && (isNotFound(err) || badRequest):
 		return hintedError{
 			err:  errors.New("this node runs an earlier release, which has no send --ended"),
 			hint: "upgrade it, or name an upgraded node with --url",
 		}
-	case notFound(err):
+	case isNotFound(err):
 		return hintedError{
 			err:  errors.New("this node runs an earlier release, which has no send --open"),
 			hint: "upgrade it, or name an upgraded node with --url",

@@ -28,31 +28,31 @@ scomconnector gateway.`,
 				"/usr/local/bin, an account and folders of its own, and a hardened systemd unit; run it again after an upgrade. On Windows: a service with " +
 				"delayed start, restart after failures and an event source; only SYSTEM, Administrators and the service's account can read the node's " +
 				"folders; the firewall rule that you need is printed; run it again after a change of DataDir",
-			flags: installFlags,
+			flags: serviceInstallFlags,
 		},
 		{name: "uninstall", about: "stops and removes the service; settings and data stay", flags: func(fs *flag.FlagSet) action {
-			name, _ := serviceName(fs)
-			dry := dryRun(fs)
+			name, _ := serviceNameFlags(fs)
+			dryRun := dryRunFlag(fs)
 			return func(t terminal, _ string) error {
 				plan, err := service.HostManager().PlanUninstall(*name)
 				if err != nil {
 					return err
 				}
-				return carry(t, plan, *dry, "Removed. Settings and data are still there.")
+				return executePlan(t, plan, *dryRun, "Removed. Settings and data are still there.")
 			}
 		}},
 		{
 			name: "start", about: "starts the service, and returns once the node is ready; succeeds if it is already running",
-			flags: controls(service.Manager.Start, service.StartTimeout, func(what string) string { return "Started: the " + what + " is running." }),
+			flags: serviceControlCommand(service.Manager.Start, service.StartTimeout, func(subject string) string { return "Started: the " + subject + " is running." }),
 		},
 		{
 			name:  "stop",
 			about: "stops the node, after a planned failover if it is the leader, and returns once it has exited; succeeds if it is already stopped",
-			flags: controls(service.Manager.Stop, service.StopTimeout, func(string) string { return "Stopped." }),
+			flags: serviceControlCommand(service.Manager.Stop, service.StopTimeout, func(string) string { return "Stopped." }),
 		},
 		{
 			name: "restart", about: "stops and starts the service, as is needed after an edit of node.json",
-			flags: controls(restart, service.StopTimeout+service.StartTimeout, func(what string) string { return "Restarted: the " + what + " is running." }),
+			flags: serviceControlCommand(restartService, service.StopTimeout+service.StartTimeout, func(subject string) string { return "Restarted: the " + subject + " is running." }),
 		},
 		{name: "status", about: "says whether the service is running, and exits with 1 if not, or if its machine is retired; " +
 			"scomconnector status shows the delivery", flags: serviceStatus},
@@ -61,59 +61,63 @@ scomconnector gateway.`,
          sudo ./scomconnector service restart`,
 }
 
-func serviceName(fs *flag.FlagSet) (name *string, ofGateway *bool) {
+// serviceNameFlags defines --name and --gateway. --gateway also changes the default name to that of
+// the gateway's service.
+func serviceNameFlags(fs *flag.FlagSet) (name *string, isGateway *bool) {
 	name = new(string)
-	ofGateway = new(bool)
+	isGateway = new(bool)
 	fs.StringVar(name, "name", service.DefaultName, "`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+
 		service.NameOf("emea"))
 	fs.BoolFunc("gateway", "manage the SDK gateway's service, by default called "+service.GatewayName, func(value string) error {
 		if on, err := strconv.ParseBool(value); err == nil && !on {
 			return nil
 		}
-		*ofGateway = true
+		*isGateway = true
 		if *name == service.DefaultName {
 			*name = service.GatewayName
 		}
 		return nil
 	})
-	return name, ofGateway
+	return name, isGateway
 }
 
-func dryRun(fs *flag.FlagSet) *bool {
+func dryRunFlag(fs *flag.FlagSet) *bool {
 	return fs.Bool("dry-run", false, "print what would be done, on Linux as a shell script, and change nothing")
 }
 
-func installFlags(fs *flag.FlagSet) action {
-	var s service.Spec
-	f := settingsPathFlags(fs)
-	dry := dryRun(fs)
-	g := gatewayFlags(fs)
-	name, ofGateway := serviceName(fs)
-	fs.StringVar(&s.Account, "account", "", "`NAME` the account that runs it (default scomconnector, on Windows NT SERVICE\\scomconnector, which "+
+func serviceInstallFlags(fs *flag.FlagSet) action {
+	var spec service.Spec
+	paths := settingsPathFlags(fs)
+	dryRun := dryRunFlag(fs)
+	gatewayOpts := gatewayFlags(fs)
+	name, isGateway := serviceNameFlags(fs)
+	fs.StringVar(&spec.Account, "account", "", "`NAME` the account that runs it (default scomconnector, on Windows NT SERVICE\\scomconnector, which "+
 		"file servers and web consoles know as the machine's own account, DOMAIN\\MACHINE$)")
 	passwordFile := fs.String("password-file", "", "`FILE` the password of a Windows account that has one")
 	return func(t terminal, _ string) error {
-		if before, ok := service.PrePackageUnit(); ok && f.node == "" && *name == service.DefaultName {
-			f.node = before.NodeFile
-			f.cluster = cmp.Or(f.cluster, before.ConfigFile)
+		if oldUnit, ok := service.PrePackageUnit(); ok && paths.node == "" && *name == service.DefaultName {
+			paths.node = oldUnit.NodeFile
+			paths.cluster = cmp.Or(paths.cluster, oldUnit.ConfigFile)
 		}
-		f.node = cmp.Or(f.node, namedNodeFile(*name))
-		s.Name = *name
-		s.ConfigFile = f.cluster
-		f.applyDefaults()
-		fill := func() error { return describe(&s, *f) }
-		if *ofGateway {
-			fill = func() error { return describeGateway(&s, g) }
+		paths.node = cmp.Or(paths.node, nodeFileForService(*name))
+		spec.Name = *name
+		spec.ConfigFile = paths.cluster
+		paths.applyDefaults()
+
+		fill := func() error { return fillNodeSpec(&spec, *paths) }
+		if *isGateway {
+			fill = func() error { return fillGatewaySpec(&spec, gatewayOpts) }
 		}
 		if err := fill(); err != nil {
 			return err
 		}
-		return installService(t, s, *passwordFile, *dry)
+		return installService(t, spec, *passwordFile, *dryRun)
 	}
 }
 
-// namedNodeFile is the node.json that init --name has meant for a service; empty: there is none.
-func namedNodeFile(name string) string {
+// nodeFileForService returns the node.json that init --name wrote for the named service, or "" if
+// there is none.
+func nodeFileForService(name string) string {
 	connector, named := strings.CutPrefix(name, service.DefaultName+"-")
 	file := filepath.Join(service.HomeOf(connector), "node.json")
 	if _, err := os.Stat(file); !named || errors.Is(err, os.ErrNotExist) {
@@ -122,106 +126,109 @@ func namedNodeFile(name string) string {
 	return file
 }
 
-func installService(t terminal, s service.Spec, passwordFile string, dry bool) error {
-	account := cmp.Or(s.Account, service.DefaultAccount(s.Name))
+func installService(t terminal, spec service.Spec, passwordFile string, dryRun bool) error {
+	account := cmp.Or(spec.Account, service.DefaultAccount(spec.Name))
 	if passwordFile != "" {
 		var err error
-		s.Password, err = readSecretOnce(t, passwordFile, "Password of "+account)
+		spec.Password, err = readSecretOnce(t, passwordFile, "Password of "+account)
 		if err != nil {
 			return err
 		}
 	}
-	plan, err := service.HostManager().PlanInstall(s)
+	plan, err := service.HostManager().PlanInstall(spec)
 	if err != nil {
-		return placeHint(err)
+		return installPlanHint(err)
 	}
-	for _, file := range s.Readable {
+	for _, file := range spec.Readable {
 		fmt.Fprintf(t.err, "the service's account, %s, must be able to read %s\n", account, file)
 	}
-	return carry(t, plan, dry, "Installed. Start it: "+startCommand(typedProgram(), s.Name))
+	return executePlan(t, plan, dryRun, "Installed. Start it: "+startCommand(typedProgram(), spec.Name))
 }
 
-// startCommand calls the program as it was called now: on Windows
-// it is not in the PATH, and sudo may not look in /usr/local/bin.
+// startCommand returns the command that starts the named service. program includes its path,
+// because on Windows it is not in the PATH, and sudo may not search /usr/local/bin.
 func startCommand(program, name string) string {
 	return program + " service start" + service.NameFlag(name)
 }
 
-// describe fills in what node.json and this process say.
-func describe(s *service.Spec, f settingsPaths) error {
-	node, faults := settings.LoadNode(f.node)
+// fillNodeSpec fills in spec from node.json and this program's path.
+func fillNodeSpec(spec *service.Spec, paths settingsPaths) error {
+	node, faults := settings.LoadNode(paths.node)
 	if err := faults.Err(); err != nil {
 		return hintedError{
 			err:  fmt.Errorf("the settings are not usable:\n%w", err),
 			hint: "scomconnector check lists these errors and all warnings; --node names another file",
 		}
 	}
+
 	var err error
-	s.Program, err = thisProgram()
+	spec.Program, err = executablePath()
 	if err != nil {
 		return err
 	}
-	s.NeedsJIT = len(node.Sdk.Bridge) > 0
-	s.NodeFile = node.Path
-	s.Home = node.Dir
-	s.DataDir = node.DataDir
-	if s.ConfigFile != "" {
-		s.ConfigFile = f.cluster // made absolute
+	spec.NeedsJIT = len(node.Sdk.Bridge) > 0
+	spec.NodeFile = node.Path
+	spec.Home = node.Dir
+	spec.DataDir = node.DataDir
+	if spec.ConfigFile != "" {
+		spec.ConfigFile = paths.cluster // made absolute
 	}
 	if node.Log.File != "" {
-		s.LogFile = node.Log.File
-		s.Writable = append(s.Writable, filepath.Dir(node.Log.File))
+		spec.LogFile = node.Log.File
+		spec.Writable = append(spec.Writable, filepath.Dir(node.Log.File))
 	}
 	if node.ClaimDir != "" {
-		s.Shared = append(s.Shared, node.ClaimDir)
+		spec.Shared = append(spec.Shared, node.ClaimDir)
 	}
 	for _, address := range []string{node.ListenAddress, node.ClusterAddress} {
 		if _, port, err := net.SplitHostPort(address); err == nil {
-			s.Ports = append(s.Ports, port)
+			spec.Ports = append(spec.Ports, port)
 		}
 	}
 	return nil
 }
 
-// carryLimit bounds an installation, including the time to stop a running service.
-const carryLimit = 2 * time.Minute
+// installTimeout limits an installation, including the time to stop a running service.
+const installTimeout = 2 * time.Minute
 
-func carry(t terminal, plan service.Plan, dry bool, done string) error {
-	if dry {
+// executePlan executes the plan and prints its steps. For a dry run it only prints the plan.
+func executePlan(t terminal, plan service.Plan, dryRun bool, successText string) error {
+	if dryRun {
 		fmt.Fprint(t.out, plan)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), carryLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
 	defer cancel()
 	if err := service.HostManager().Execute(ctx, plan, func(step string) { fmt.Fprintln(t.out, step) }); err != nil {
 		return serviceHint(err)
 	}
-	fmt.Fprintln(t.out, done)
+	fmt.Fprintln(t.out, successText)
 	return nil
 }
 
-// controls starts or stops the service.
-func controls(do func(service.Manager, context.Context, string) error, limit time.Duration, done func(what string) string) func(*flag.FlagSet) action {
+// serviceControlCommand returns a subcommand that starts, stops or restarts the service by calling
+// do.
+func serviceControlCommand(do func(service.Manager, context.Context, string) error, timeout time.Duration, successText func(subject string) string) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
-		name, ofGateway := serviceName(fs)
+		name, isGateway := serviceNameFlags(fs)
 		return func(t terminal, _ string) error {
-			what := "node"
-			if *ofGateway {
-				what = "SDK gateway"
+			subject := "node"
+			if *isGateway {
+				subject = "SDK gateway"
 			}
-			ctx, cancel := context.WithTimeout(context.Background(), limit+10*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), timeout+10*time.Second)
 			defer cancel()
 			if err := do(service.HostManager(), ctx, *name); err != nil {
 				return serviceHint(err)
 			}
-			fmt.Fprintln(t.out, done(what))
-			printRetired(t, *name)
+			fmt.Fprintln(t.out, successText(subject))
+			printIfRetired(t, *name)
 			return nil
 		}
 	}
 }
 
-func restart(host service.Manager, ctx context.Context, name string) error {
+func restartService(host service.Manager, ctx context.Context, name string) error {
 	if err := host.Stop(ctx, name); err != nil {
 		return err
 	}
@@ -229,7 +236,7 @@ func restart(host service.Manager, ctx context.Context, name string) error {
 }
 
 func serviceStatus(fs *flag.FlagSet) action {
-	name, _ := serviceName(fs)
+	name, _ := serviceNameFlags(fs)
 	return func(t terminal, _ string) error {
 		ctx, cancel := context.WithTimeout(context.Background(), service.StopTimeout)
 		defer cancel()
@@ -237,11 +244,11 @@ func serviceStatus(fs *flag.FlagSet) action {
 		if err != nil {
 			return serviceHint(err)
 		}
-		if printRetired(t, *name) {
+		if printIfRetired(t, *name) {
 			return errReported
 		}
 		if !running {
-			fmt.Fprintf(t.out, "The service %s is not running. Start it: %s\n", *name, startCommand(sudo()+typedProgram(), *name))
+			fmt.Fprintf(t.out, "The service %s is not running. Start it: %s\n", *name, startCommand(sudoPrefix()+typedProgram(), *name))
 			return errReported
 		}
 		fmt.Fprintf(t.out, "The service %s is running.\n", *name)
@@ -249,25 +256,27 @@ func serviceStatus(fs *flag.FlagSet) action {
 	}
 }
 
-// printRetired says so if the service's node is retired. Its process runs all the same.
-func printRetired(t terminal, name string) (retired bool) {
+// printIfRetired prints a notice if the service's node is retired, and reports whether it is. The
+// process of a retired node still runs.
+func printIfRetired(t terminal, name string) (retired bool) {
 	file := service.NodeFileOf(name)
 	if name == service.DefaultName {
 		file = cmp.Or(file, defaultNodeFile())
 	}
-	own, faults := settings.LoadNode(file)
+	local, faults := settings.LoadNode(file)
 	if len(faults) > 0 {
 		return false
 	}
-	notice, retired := own.Retired()
+	notice, retired := local.Retired()
 	if retired {
 		fmt.Fprintln(t.out, notice)
 	}
 	return retired
 }
 
-// placeHint is for a wrong place of the node's files, and for a wrong name of the service.
-func placeHint(err error) error {
+// installPlanHint adds a remedy to the errors of PlanInstall, such as an invalid service name or
+// location.
+func installPlanHint(err error) error {
 	switch {
 	case errors.Is(err, service.ErrInvalidName):
 		return hintedError{err: err, hint: "--name gives the service another name; the default is " + service.DefaultName}

@@ -32,102 +32,111 @@ exit code: 0 once the node is the leader, also if it already was; 1 if it was re
 	},
 }
 
-// probeTime is how long to wait for another member's answer. A dead member takes all of it.
-const probeTime = 5 * time.Second
+// memberQueryTimeout is how long to wait for another member's response. A member that is down may
+// use all of it.
+const memberQueryTimeout = 5 * time.Second
 
 func takeOver(t terminal, n *nodeClient, force bool) error {
-	s, err := n.Status(context.Background())
+	status, err := n.Status(context.Background())
 	if err != nil {
 		return err
 	}
-	l := v1.Leadership{Leader: s.Leader, Maintenance: s.Maintenance}
-	if s.Leader != s.Node {
-		if err := n.mayTakeOver(t, s, force); err != nil {
+	leadership := v1.Leadership{Leader: status.Leader, Maintenance: status.Maintenance}
+	if status.Leader != status.Node {
+		if err := n.confirmTakeover(t, status, force); err != nil {
 			return err
 		}
-		if l, err = n.TakeOver(context.Background(), v1.TakeoverOrder{Force: force}); err != nil {
+		if leadership, err = n.TakeOver(context.Background(), v1.TakeoverOrder{Force: force}); err != nil {
 			return err
 		}
 	}
-	passedOn := s.Role == string(cluster.Witness) && l.Leader != "" // a witness only gives its data to a node that can lead
+
+	passedOn := status.Role == string(cluster.Witness) && leadership.Leader != "" // a witness cannot lead, and passes its data to a node that can
 	switch {
-	case l.Leader != s.Node && !passedOn:
+	case leadership.Leader != status.Node && !passedOn:
 		return hintedError{
-			err:  fmt.Errorf("the takeover has finished, but the leader is %s, not %s", orNone(l.Leader), s.Node),
+			err:  fmt.Errorf("the takeover has finished, but the leader is %s, not %s", orNone(leadership.Leader), status.Node),
 			hint: "scomconnector status shows more",
 		}
 	case n.json:
-		return printJSON(t, l)
-	case s.Leader == s.Node:
-		fmt.Fprintf(t.out, "%s is already the leader; there is nothing to take over.\n", v1.OneLine(s.Node))
+		return printJSON(t, leadership)
+	case status.Leader == status.Node:
+		fmt.Fprintf(t.out, "%s is already the leader; there is nothing to take over.\n", v1.OneLine(status.Node))
 	default:
-		fmt.Fprintln(t.out, leaderSentence(l.Leader))
+		fmt.Fprintln(t.out, leaderSentence(leadership.Leader))
 	}
 	return nil
 }
 
-// mayTakeOver asks the other nodes, shows what may be lost, and asks the person. nil: go on.
-func (n *nodeClient) mayTakeOver(t terminal, s v1.Status, force bool) error {
-	const instead = "there is nothing to take over: scomconnector transfer makes another node the leader, and maintenance prepares one for a stop"
-	if s.Leader != "" {
-		return hintedError{err: fmt.Errorf("the cluster has a leader: %s", s.Leader), hint: instead}
+// confirmTakeover checks that no member has a leader, prints what may be lost, and asks for
+// confirmation. It returns nil if the takeover may proceed.
+func (n *nodeClient) confirmTakeover(t terminal, status v1.Status, force bool) error {
+	const leaderExistsHint = "there is nothing to take over: scomconnector transfer makes another node the leader, and maintenance prepares one for a stop"
+	if status.Leader != "" {
+		return hintedError{err: fmt.Errorf("the cluster has a leader: %s", status.Leader), hint: leaderExistsHint}
 	}
-	if alive := leaderElsewhere(s); alive != "" {
-		return hintedError{err: fmt.Errorf("the cluster has a leader: %s", alive), hint: instead}
+	if leader := findLeaderAmongOthers(status); leader != "" {
+		return hintedError{err: fmt.Errorf("the cluster has a leader: %s", leader), hint: leaderExistsHint}
 	}
-	if !s.Takeover.Possible {
+	if !status.Takeover.Possible {
 		return hintedError{
-			err:  fmt.Errorf("%s cannot take over: %s", s.Node, v1.Harmless(s.Takeover.Refusal)),
+			err:  fmt.Errorf("%s cannot take over: %s", status.Node, v1.Harmless(status.Takeover.Refusal)),
 			hint: "scomconnector status shows what it waits for",
 		}
 	}
+
 	if !n.json {
-		printTakeover(t, s)
+		printTakeoverRisks(t, status)
 	}
-	if len(s.Takeover.Warnings) > 0 && !force {
+	if len(status.Takeover.Warnings) > 0 && !force {
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(s.Takeover.Warnings, "; "))),
+			err:  fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(status.Takeover.Warnings, "; "))),
 			hint: "start the other node if you can: then nothing is lost; if not, accept the loss with --force",
 		}
 	}
-	return n.confirm(t, "Take over on "+s.Node+"?")
+	return n.confirm(t, "Take over on "+status.Node+"?")
 }
 
-// leaderElsewhere asks every other member, at the address that this one knows, whether it leads or
-// knows who does. It sends no token: that is for the node that --url names.
-func leaderElsewhere(s v1.Status) string {
+// findLeaderAmongOthers queries the other members, and describes the leader if one of them leads or
+// reports a leader. Otherwise it returns "". It sends no token, because the token is meant only for
+// the node that the user connected to.
+func findLeaderAmongOthers(s v1.Status) string {
 	others := slices.DeleteFunc(slices.Clone(s.Members), func(m v1.Member) bool { return m.Node == s.Node })
-	return cmp.Or(queryMembers(context.Background(), others, leaderKnownTo)...)
+	return cmp.Or(queryMembers(context.Background(), others, queryLeader)...)
 }
 
-// queryMembers calls ask for all members at once, and returns the answers in their order. That of a member without a URL is empty.
-func queryMembers(ctx context.Context, members []v1.Member, ask func(context.Context, v1.Member) string) []string {
-	ctx, cancel := context.WithTimeout(ctx, probeTime)
+// queryMembers calls query for all members concurrently, and returns the results in the members'
+// order. The result for a member without a URL is empty.
+func queryMembers(ctx context.Context, members []v1.Member, query func(context.Context, v1.Member) string) []string {
+	ctx, cancel := context.WithTimeout(ctx, memberQueryTimeout)
 	defer cancel()
-	answers := make([]string, len(members))
+	results := make([]string, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
 		if m.URL != "" {
-			wg.Go(func() { answers[i] = ask(ctx, m) })
+			wg.Go(func() { results[i] = query(ctx, m) })
 		}
 	}
 	wg.Wait()
-	return answers
+	return results
 }
 
-// unproven is a client without a token that accepts any certificate: a member is alive also if its
-// authority is not known here. Its answers may only prevent an action, never permit one.
-func unproven(url string) *client.Client {
+// newUnverifiedClient returns a client that sends no token and accepts any certificate, so that it
+// can reach a member whose CA is unknown here. Use its responses only to prevent an action, never
+// to permit one.
+func newUnverifiedClient(url string) *client.Client {
 	c := client.New(url, "")
 	c.Trust(&tls.Config{InsecureSkipVerify: true})
 	return c
 }
 
-func leaderKnownTo(ctx context.Context, m v1.Member) string {
-	c := unproven(m.URL)
+// queryLeader describes the leader as m reports it. It returns "" if m has no leader or does not
+// respond.
+func queryLeader(ctx context.Context, m v1.Member) string {
+	c := newUnverifiedClient(m.URL)
 	leading, err := c.Leads(ctx)
 	switch {
-	case err != nil: // gone or unreachable, which is why somebody takes over
+	case err != nil: // expected, because a takeover follows an outage
 		return ""
 	case leading:
 		return m.Node
@@ -139,8 +148,7 @@ func leaderKnownTo(ctx context.Context, m v1.Member) string {
 	return v1.Harmless(s.Leader) + ", as " + m.Node + " says"
 }
 
-// printTakeover says what a takeover may cost.
-func printTakeover(t terminal, s v1.Status) {
+func printTakeoverRisks(t terminal, s v1.Status) {
 	fmt.Fprintf(t.out, "%s would become the leader without a majority. Make sure that the other nodes are really down.\n", v1.OneLine(s.Node))
 	if !s.Takeover.At.IsZero() {
 		fmt.Fprintf(t.out, "It takes over automatically at %s if nothing changes.\n", formatTime(s.Takeover.At))

@@ -36,28 +36,32 @@ exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it i
 				return usageError{errors.New("--to needs a version, as scomconnector version prints it")}
 			}
 			ctx := context.Background()
-			s, err := freshStatus(ctx, n.Client)
+			status, err := fetchFreshStatus(ctx, n.Client)
 			if err != nil {
 				return err
 			}
-			verdict, err := compatible(ctx, n.Client, s, *to)
+			compatibility, err := checkCompatibility(ctx, n.Client, status, *to)
 			if err != nil {
 				return err
 			}
-			u := nextUpgrade(s, unreadyMembers(ctx, s.Members), *to)
-			u.heed(verdict)
-			return printOutcome(t, n.json, u, u.Wait == "", func() { u.print(t, s) })
+			progress := nextUpgrade(status, queryUnreadyMembers(ctx, status.Members), *to)
+			progress.applyCompatibility(compatibility)
+			return printOutcome(t, n.json, progress, progress.Wait == "", func() { progress.print(t, status) })
 		})
 	},
 }
 
-// memberContactTimeout is how long the nodes may take to hear from each other; they ask three times a second.
+// memberContactTimeout is how long to wait for the nodes to contact each other, which they do three
+// times a second.
 const memberContactTimeout = 3 * time.Second
 
-// freshStatus asks until the node has heard from all others since the first question: otherwise a
-// node that was just restarted would show as it was before. One that is not heard from in time
-// keeps its old contact, which nextUpgrade sees. The leader's check of a restarted standby takes a moment, too.
-func freshStatus(ctx context.Context, c *client.Client) (v1.Status, error) {
+// fetchFreshStatus polls the status until the node has had contact with all other members since the
+// first poll, and none is marked NotReady. Otherwise a member that was just restarted would appear
+// in its earlier state. After memberContactTimeout it returns the status as it is.
+//
+// The result's Time is that of the first poll, so that lacksFreshContact can detect a silent
+// member.
+func fetchFreshStatus(ctx context.Context, c *client.Client) (v1.Status, error) {
 	first, err := c.Status(ctx)
 	if err != nil {
 		return first, err
@@ -69,7 +73,7 @@ func freshStatus(ctx context.Context, c *client.Client) (v1.Status, error) {
 			return s, err
 		}
 		s.Time = first.Time
-		if time.Now().After(deadline) || !slices.ContainsFunc(s.Members, func(m v1.Member) bool { return unheard(m, s) || m.NotReady != "" }) {
+		if time.Now().After(deadline) || !slices.ContainsFunc(s.Members, func(m v1.Member) bool { return lacksFreshContact(m, s) || m.NotReady != "" }) {
 			return s, nil
 		}
 		if !retry.Sleep(ctx, memberContactTimeout/15) {
@@ -78,64 +82,67 @@ func freshStatus(ctx context.Context, c *client.Client) (v1.Status, error) {
 	}
 }
 
-// unheard reports that the member was not heard from since the
-// status was asked for. The node that is asked knows itself.
-func unheard(m v1.Member, s v1.Status) bool {
+// lacksFreshContact reports whether m is another member that has no reported fault, but has had no
+// contact since s.Time.
+func lacksFreshContact(m v1.Member, s v1.Status) bool {
 	return m.Node != s.Node && m.Fault == "" && !m.LastContact.After(s.Time)
 }
 
-// upgrade is the progress of a rolling upgrade.
-type upgrade struct {
-	To   string   `json:"to"`
-	Done []string `json:"done"`
-	Left []string `json:"left"`
-	// Next may be stopped now; empty: none is left, or it is not time yet.
+// upgradeProgress is the state of a rolling upgrade, and the output of upgrade-check --json.
+type upgradeProgress struct {
+	To   string   `json:"to"`   // the target version
+	Done []string `json:"done"` // nodes that run the target version
+	Left []string `json:"left"` // nodes that do not
+	// Next is the node that may be stopped now. It is empty if no node is left, or if Wait is set.
 	Next string `json:"next"`
-	// Leads: Next is the leader, and hands over when it is stopped.
+	// Leads is true if Next is the leader, which fails over when it is stopped.
 	Leads bool `json:"leads"`
-	// Wait is why it is not time yet.
+	// Wait is the reason why no node may be stopped yet.
 	Wait          string        `json:"wait,omitempty"`
 	Compatibility compat.Result `json:"compatibility"`
 }
 
-// behindLimit is how many log entries a node may be behind:
-// in a storm the newest are always still on their way.
-const behindLimit = 2000
+// maxEntriesBehind is how many log entries a node may lag and still count as caught up. During an
+// alert storm, the newest entries are always in flight.
+const maxEntriesBehind = 2000
 
-// nextUpgrade decides which node to upgrade next.
-// unready has the reasons of members that are not ready.
-func nextUpgrade(s v1.Status, unready map[string]string, to string) upgrade {
-	u := upgrade{To: to, Done: []string{}, Left: []string{}}
+// nextUpgrade decides which node to upgrade next. unready holds, by node, the reason why a member
+// is not ready.
+func nextUpgrade(s v1.Status, unready map[string]string, to string) upgradeProgress {
+	progress := upgradeProgress{To: to, Done: []string{}, Left: []string{}}
 	var left []v1.Member
 	for _, m := range s.Members {
 		if compat.SameRelease(m.Version, to) {
-			u.Done = append(u.Done, m.Node)
+			progress.Done = append(progress.Done, m.Node)
 			continue
 		}
-		u.Left = append(u.Left, m.Node)
+		progress.Left = append(progress.Left, m.Node)
 		left = append(left, m)
 	}
-	u.Wait = notYet(s, unready)
-	if u.Wait != "" || len(left) == 0 {
-		return u
+
+	progress.Wait = reasonToWait(s, unready)
+	if progress.Wait != "" || len(left) == 0 {
+		return progress
 	}
+
 	next := slices.MinFunc(left, func(a, b v1.Member) int {
-		return cmp.Or(cmp.Compare(turn(a, s.Leader), turn(b, s.Leader)), cmp.Compare(a.Node, b.Node))
+		return cmp.Or(cmp.Compare(upgradeRank(a, s.Leader), upgradeRank(b, s.Leader)), cmp.Compare(a.Node, b.Node))
 	})
-	// The only node that can lead has to be stopped some time; print says what that means.
+	// A node without a successor has to be stopped at some point, so it is not held back. print
+	// explains the consequence.
 	_, replaceable := safety.Successor(&s, next.Node)
-	if obstacle := safety.CheckStop(&s, next); obstacle != nil && replaceable {
-		u.Wait = fmt.Sprintf("stopping %s would stop delivery: %s; %s", next.Node, obstacle.Reason, obstacle.Remedy)
-		return u
+	if blocker := safety.CheckStop(&s, next); blocker != nil && replaceable {
+		progress.Wait = fmt.Sprintf("stopping %s would stop delivery: %s; %s", next.Node, blocker.Reason, blocker.Remedy)
+		return progress
 	}
-	u.Next = next.Node
-	u.Leads = next.Node == s.Leader
-	return u
+	progress.Next = next.Node
+	progress.Leads = next.Node == s.Leader
+	return progress
 }
 
-// turn orders the nodes: the standby tries out the new version before alerts depend on it; the
-// leader comes last, since only its stop could delay alerts.
-func turn(m v1.Member, leader string) int {
+// upgradeRank orders the nodes for an upgrade. The standby comes first, to try the new version
+// before alerts depend on it. The leader comes last, because only its stop can delay alerts.
+func upgradeRank(m v1.Member, leader string) int {
 	switch {
 	case m.Node == leader:
 		return 2
@@ -145,18 +152,19 @@ func turn(m v1.Member, leader string) int {
 	return 0
 }
 
-// notYet is why the cluster is not whole, as after the restart of the previous node; empty: it is.
-func notYet(s v1.Status, unready map[string]string) string {
+// reasonToWait returns why the cluster cannot spare a node yet, for example because the previous
+// node is still restarting. It returns "" if all members are present and ready.
+func reasonToWait(s v1.Status, unready map[string]string) string {
 	if s.Leader == "" {
 		return "the cluster has no leader: " + s.Verdict.Text
 	}
 	for _, m := range s.Members {
 		switch absent := safety.CheckPresent(&s, m); {
-		case unheard(m, s):
+		case lacksFreshContact(m, s):
 			return fmt.Sprintf("%s has not responded since this command started: check that it is running", m.Label())
 		case absent != nil:
 			return absent.Reason + "; " + absent.Remedy
-		case m.Behind > behindLimit:
+		case m.Behind > maxEntriesBehind:
 			return fmt.Sprintf("%s is %d log entries behind: it is catching up", m.Node, m.Behind)
 		case unready[m.Node] != "":
 			return fmt.Sprintf("%s is not ready: %s", m.Node, unready[m.Node])
@@ -165,31 +173,33 @@ func notYet(s v1.Status, unready map[string]string) string {
 	return ""
 }
 
-// unreadyMembers asks each member itself. For one that cannot
-// be reached from here, only the cluster's report counts.
-func unreadyMembers(ctx context.Context, members []v1.Member) map[string]string {
-	answers := queryMembers(ctx, members, func(ctx context.Context, m v1.Member) string {
-		reasons, _ := unproven(m.URL).Unready(ctx) // none after an error
+// queryUnreadyMembers queries each member directly, and returns its reasons for not being ready, by
+// node. A member that cannot be reached from here has none, so only the cluster's status counts for
+// it.
+func queryUnreadyMembers(ctx context.Context, members []v1.Member) map[string]string {
+	results := queryMembers(ctx, members, func(ctx context.Context, m v1.Member) string {
+		reasons, _ := newUnverifiedClient(m.URL).Unready(ctx) // empty after an error
 		return strings.Join(reasons, "; ")
 	})
 	all := map[string]string{}
 	for i, m := range members {
-		all[m.Node] = answers[i]
+		all[m.Node] = results[i]
 	}
 	return all
 }
 
-func (u *upgrade) print(t terminal, s v1.Status) {
+func (u *upgradeProgress) print(t terminal, s v1.Status) {
 	for _, m := range s.Members {
-		mark := ""
+		suffix := ""
 		if r, known := compat.Find(m.Version); known {
-			mark = " (release " + r.Name + ")"
+			suffix = " (release " + r.Name + ")"
 		}
 		if m.Node == s.Leader {
-			mark += ", leader"
+			suffix += ", leader"
 		}
-		fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node), v1.OneLine(human.Join(", on ", cmp.Or(m.Version, "version unknown")+mark, m.Machine())))
+		fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node), v1.OneLine(human.Join(", on ", cmp.Or(m.Version, "version unknown")+suffix, m.Machine())))
 	}
+
 	u.printCompatibility(t)
 	switch {
 	case u.Wait != "":

@@ -20,8 +20,9 @@ func printParkedRequests(t terminal, requests []v1.ParkedRequest) error {
 	return w.Flush()
 }
 
-// requestLines are all fields of a close request.
-func requestLines(r *v1.ParkedRequest) [][2]string {
+// requestDetails returns the labels and values that describe a parked close request, or nil if r is
+// nil.
+func requestDetails(r *v1.ParkedRequest) [][2]string {
 	if r == nil {
 		return nil
 	}
@@ -36,17 +37,17 @@ func requestLines(r *v1.ParkedRequest) [][2]string {
 }
 
 func retryParked(t terminal, n *nodeClient, key string) error {
-	one, err := findParked(n, key)
+	item, err := findParked(n, key)
 	if err != nil {
 		return err
 	}
-	if one.event != nil {
-		return retryEvent(t, n, one.event)
+	if item.event != nil {
+		return retryEvent(t, n, item.event)
 	}
-	if err := n.RetryRequest(context.Background(), one.request.ID); err != nil {
+	if err := n.RetryRequest(context.Background(), item.request.ID); err != nil {
 		return err
 	}
-	return n.printResult(t, one.request, fmt.Sprintf("The close request %s is waiting for SCOM again; scomconnector outbox shows its progress.", one.request.ID))
+	return n.printResult(t, item.request, fmt.Sprintf("The close request %s is waiting for SCOM again; scomconnector outbox shows its progress.", item.request.ID))
 }
 
 func retryEvent(t terminal, n *nodeClient, e *v1.ParkedEntry) error {
@@ -54,16 +55,16 @@ func retryEvent(t terminal, n *nodeClient, e *v1.ParkedEntry) error {
 	if err != nil {
 		return err
 	}
-	end := "was sent again and accepted by " + e.Pipeline
+	outcome := "was sent again and accepted by " + e.Pipeline
 	if r.Status == v1.RetryOvertaken {
-		end = "was not sent: a newer state of its alert has been delivered since, or none is needed"
+		outcome = "was not sent: a newer state of its alert has been delivered since, or none is needed"
 	}
-	return n.printResult(t, r, e.Key+" "+end+". It is no longer parked.")
+	return n.printResult(t, r, e.Key+" "+outcome+". It is no longer parked.")
 }
 
-// retryAll retries all close requests, the oldest
-// first, so that those of one alert keep their order.
-func retryAll(t terminal, n *nodeClient) error {
+// retryAllRequests retries all parked close requests. It begins with the oldest, so that the
+// requests for one alert keep their order.
+func retryAllRequests(t terminal, n *nodeClient) error {
 	requests, err := n.ParkedRequests(context.Background())
 	if err != nil {
 		return err
@@ -79,11 +80,12 @@ func retryAll(t terminal, n *nodeClient) error {
 	if err := n.confirm(t, fmt.Sprintf("Retry all of them (%d)?", len(requests))); err != nil {
 		return err
 	}
+
 	slices.Reverse(requests)
 	for i, r := range requests {
 		err := n.RetryRequest(context.Background(), r.ID)
 		// Another operator may have retried or removed it already.
-		if notFound(err) {
+		if isNotFound(err) {
 			continue
 		}
 		if err != nil {

@@ -11,15 +11,17 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// mutedAlertsAdvice is for the night's reboot alerts, which would all page at the end of a mute.
+// mutedAlertsAdvice explains how to keep alerts of rules, such as those from a nightly reboot, from
+// paging when a mute ends.
 const mutedAlertsAdvice = "Alerts of rules do not close themselves. To keep an alert from being sent, close it in SCOM first. " +
 	"For a pager, acknowledging it is normally enough; with RemindMinutes, a rule that fails again after a pause still pages. " +
 	`Next time, --at-end monitors, or "AtEnd": "monitors" in a window, lets a rule page only at its next failure.`
 
-// allMutes warns if the list may be incomplete: a node that restarts gets the newest state only from a leader.
-func allMutes(t terminal, n *nodeClient) ([]v1.Mute, error) {
+// fetchMutes returns the mutes. It warns if there is no leader, because a restarted node gets the
+// newest state only from a leader.
+func fetchMutes(t terminal, n *nodeClient) ([]v1.Mute, error) {
 	all, err := n.Mutes(context.Background())
-	if notFound(err) {
+	if isNotFound(err) {
 		return nil, explainOldNode(n, err)
 	}
 	if s, statusErr := n.Status(context.Background()); statusErr == nil && s.Leader == "" {
@@ -29,7 +31,7 @@ func allMutes(t terminal, n *nodeClient) ([]v1.Mute, error) {
 }
 
 func listMutes(t terminal, n *nodeClient, _ string) error {
-	all, err := allMutes(t, n)
+	all, err := fetchMutes(t, n)
 	switch {
 	case err != nil:
 		return err
@@ -81,13 +83,13 @@ func muteListNotes(all []v1.Mute) []string {
 func mutesAlertsNow(m v1.Mute) bool { return m.Active && m.MutesAlerts() }
 
 // mayPageForRules reports whether the end of the mute is known to send alerts, and would page for
-// those of rules too.
+// the alerts of rules too.
 func mayPageForRules(m v1.Mute) bool {
 	return m.HeldBack != nil && *m.HeldBack > 0 && m.AtEnd != v1.AtEndMonitors
 }
 
 func removeMute(t terminal, n *nodeClient, id string) error {
-	all, err := allMutes(t, n)
+	all, err := fetchMutes(t, n)
 	if err != nil {
 		return err
 	}
@@ -98,17 +100,19 @@ func removeMute(t terminal, n *nodeClient, id string) error {
 			hint: "scomconnector mute list shows the mutes and their IDs",
 		}
 	}
-	m := all[i]
-	if m.Schedule == "" { // there is nothing to confirm about a window: the node refuses, and says where it is in the settings
+	mute := all[i]
+	// A weekly window needs no confirmation. The node rejects its removal, and names its place in
+	// the settings.
+	if mute.Schedule == "" {
 		if !n.json {
-			fmt.Fprintf(t.out, "Mute %s covers %s.\nIt lasts %s.\n", v1.OneLine(m.ID), m.MuteSelection, mutePeriod(m))
-			fmt.Fprintln(t.out, human.Wrap(endingEffect(m, all), 0, helpWidth))
+			fmt.Fprintf(t.out, "Mute %s covers %s.\nIt lasts %s.\n", v1.OneLine(mute.ID), mute.MuteSelection, mutePeriod(mute))
+			fmt.Fprintln(t.out, human.Wrap(describeEarlyEnd(mute, all), 0, helpWidth))
 		}
 		if err := n.confirm(t, "End it now?"); err != nil {
 			return err
 		}
 	}
-	ended, err := n.EndMute(context.Background(), m.ID)
+	ended, err := n.EndMute(context.Background(), mute.ID)
 	if err != nil {
 		return err
 	}
@@ -116,20 +120,20 @@ func removeMute(t terminal, n *nodeClient, id string) error {
 
 	text := "Mute " + ended.ID + " has ended."
 	if ended.HeldBack != nil && *ended.HeldBack > 0 {
-		text += " The leader now sends " + formatOpenAlerts(*ended.HeldBack) + exceptStillMuted(m, all) + "."
+		text += " The leader now sends " + formatOpenAlerts(*ended.HeldBack) + exceptStillMuted(mute, all) + "."
 	}
 	return n.printResult(t, ended, text)
 }
 
-// endingEffect says what is sent if the mute ends now.
-func endingEffect(m v1.Mute, all []v1.Mute) string {
+// describeEarlyEnd explains what is sent if the mute ends now.
+func describeEarlyEnd(m v1.Mute, all []v1.Mute) string {
 	if !m.Active {
 		return "It has not begun, so it holds back nothing."
 	}
 
 	var sentences []string
 	if m.MutesAlerts() {
-		sentences = append(sentences, releasedAlerts(m, all), v1.RemindersNote)
+		sentences = append(sentences, describeReleasedAlerts(m, all), v1.RemindersNote)
 		if m.AtEnd == v1.AtEndMonitors {
 			sentences = append(sentences, m.AtEnd.Effect())
 		} else if m.HeldBack == nil || *m.HeldBack > 0 {
@@ -142,7 +146,7 @@ func endingEffect(m v1.Mute, all []v1.Mute) string {
 	return strings.Join(sentences, " ")
 }
 
-func releasedAlerts(m v1.Mute, all []v1.Mute) string {
+func describeReleasedAlerts(m v1.Mute, all []v1.Mute) string {
 	switch {
 	case m.HeldBack == nil:
 		return "Ending it sends the open alerts that it holds back. This node does not know their number."
@@ -152,7 +156,8 @@ func releasedAlerts(m v1.Mute, all []v1.Mute) string {
 	return "Ending it sends " + formatOpenAlerts(*m.HeldBack) + exceptStillMuted(m, all) + "."
 }
 
-// exceptStillMuted qualifies the count of m, which includes the alerts that a shorter mute covers too.
+// exceptStillMuted returns a clause to append to the count of m's alerts if another active mute may
+// cover some of them. The count includes such alerts.
 func exceptStillMuted(m v1.Mute, all []v1.Mute) string {
 	mayOverlap := func(other v1.Mute) bool { return other.ID != m.ID && mutesAlertsNow(other) }
 	if slices.ContainsFunc(all, mayOverlap) {

@@ -11,8 +11,9 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// previewedWindows is for how many new windows a preview reads SCOM's alerts.
-const previewedWindows = 5
+// maxPreviewedWindows limits the number of new mute windows for which a preview reads SCOM's
+// alerts.
+const maxPreviewedWindows = 5
 
 type previewMuteFunc func(context.Context, v1.MuteOrder) (v1.MutePreview, error)
 
@@ -32,7 +33,7 @@ func printNewWindows(w io.Writer, inUse, next []settings.MuteWindow, preview pre
 		}
 		printEndOfPeriods(w, plan)
 
-		if preview != nil && previews < previewedWindows && hasMatchesToPreview(plan) {
+		if preview != nil && previews < maxPreviewedWindows && hasMatchesToPreview(plan) {
 			previews++
 			printMatches(w, plan, preview)
 		}
@@ -67,8 +68,9 @@ func printEndOfPeriods(w io.Writer, plan settings.MutePlan) {
 	fmt.Fprintln(w, human.Wrap(v1.OneLine(text), 0, helpWidth))
 }
 
-// hasMatchesToPreview is false for a host that a new mute cannot have. The node would refuse the
-// preview, and the settings' own warning has named the cause.
+// hasMatchesToPreview reports whether to preview the alerts that the plan matches. It is false if
+// the plan matches every alert, or if its host is invalid for a new mute. The node would reject the
+// preview for such a host, and a warning about the settings has already named the cause.
 func hasMatchesToPreview(plan settings.MutePlan) bool {
 	if plan.MatchesEveryAlert() {
 		return false
@@ -77,7 +79,7 @@ func hasMatchesToPreview(plan settings.MutePlan) bool {
 }
 
 func printMatches(w io.Writer, plan settings.MutePlan, preview previewMuteFunc) {
-	// The destination may be new too, and the length does not matter.
+	// Omit the destination, which may not exist yet. The mute's length does not affect the matches.
 	selection := v1.MuteSelection{Host: plan.Host, Alert: plan.Alert, Object: plan.Object}
 	p, err := preview(context.Background(), v1.MuteOrder{MuteSelection: selection, Seconds: 60})
 	if err != nil {

@@ -14,14 +14,15 @@ import (
 
 const muteTimeForms = `07:00 for the next 07:00, or "2026-01-02 07:00". It is in this machine's zone, unless UTC or an offset such as +01:00 follows`
 
-// timeRange matches two times of day, such as "22:00-06:00", whose second would pass for an offset.
-// A blank before the hyphen alone marks a real offset.
+// timeRange matches a range of two times of day, such as "22:00-06:00", whose end would otherwise
+// be parsed as a zone offset. A real offset has a blank before the hyphen and none after it.
 var timeRange = regexp.MustCompile(`^\d[\d:]*( ?[AP]M)?([-–—] *| +[-–—] +)\d\d?(:?\d\d)?( ?[AP]M)?( [A-Z]+)?$`)
 
 var errTimeRange = errors.New(`expected one time, not a range: give the start with --from, and the end with --until. ` +
 	`An offset needs a blank before it, as in "22:00 -06:00"`)
 
-// parseMuteTime reads a time in the zone of after. A time of day without a date is the first one that is later than after.
+// parseMuteTime parses a time, which is by default in the zone of after. A time of day without a
+// date means its first occurrence later than after.
 func parseMuteTime(text string, after time.Time) (time.Time, error) {
 	text = strings.ToUpper(strings.TrimSpace(text))
 	if timeRange.MatchString(text) {
@@ -58,7 +59,7 @@ func parseWallTime(text string, after time.Time) (_ time.Time, valid bool) {
 		}
 		for _, dateLayout := range dateLayouts {
 			t, err := time.ParseInLocation(dateLayout+clockLayout, text, after.Location())
-			if err == nil && t.Year() > 1 { // the zero time would mean none
+			if err == nil && t.Year() > 1 { // the zero time would mean "not set"
 				return t, true
 			}
 		}
@@ -66,7 +67,8 @@ func parseWallTime(text string, after time.Time) (_ time.Time, valid bool) {
 	return time.Time{}, false
 }
 
-// nextTimeOfDay counts by the calendar, since a day has 23 or 25 hours when summer time changes.
+// nextTimeOfDay returns the first time later than after that has clock's time of day. It counts
+// calendar days, because a day has 23 or 25 hours when summer time begins or ends.
 func nextTimeOfDay(clock, after time.Time) time.Time {
 	year, month, day := after.Date()
 	onDay := func(day int) time.Time {
@@ -98,7 +100,8 @@ func parseMuteSeconds(text string) (int64, error) {
 	return int64(length / time.Second), nil
 }
 
-// convertToSeconds rewrites a match of numberWithUnit, such as "2days", if it has one of lengthUnits.
+// convertToSeconds rewrites a match of numberWithUnit, such as "2days", in seconds. It leaves the
+// match unchanged if its unit is not in lengthUnits.
 func convertToSeconds(part string) string {
 	match := numberWithUnit.FindStringSubmatch(part)
 	unit, known := lengthUnits[strings.TrimSuffix(match[2], "s")]
@@ -109,10 +112,11 @@ func convertToSeconds(part string) string {
 	return fmt.Sprintf("%fs", number*unit.Seconds())
 }
 
-// muteStamp is in this machine's zone, in which the times were typed.
+// muteStamp formats t in this machine's zone, which is also the default for typed times.
 func muteStamp(t time.Time) string { return t.Local().Format("Mon 2006-01-02 15:04:05 MST") }
 
-// mutePeriod continues a sentence.
+// mutePeriod returns the mute's period as "until ..." or "from ... until ...", for use in a
+// sentence.
 func mutePeriod(m v1.Mute) string {
 	if m.Active {
 		return "until " + muteStamp(m.Until)
@@ -120,7 +124,8 @@ func mutePeriod(m v1.Mute) string {
 	return fmt.Sprintf("from %s until %s", muteStamp(m.From), muteStamp(m.Until))
 }
 
-// muteLength keeps the hours beside the days, which human.Duration drops.
+// muteLength formats the mute's length. Unlike human.Duration, it keeps the hours of a length of
+// several days.
 func muteLength(m v1.Mute) string {
 	const day = 24 * time.Hour
 	length := m.Until.Sub(m.From)

@@ -10,9 +10,10 @@ import (
 type typedZone struct {
 	location *time.Location
 
-	// For an abbreviation such as CET, location is its fixed offset.
+	// These fields are set if the zone is an abbreviation such as CET. location is then its fixed
+	// offset.
 	abbreviation string
-	region       *time.Location // uses the abbreviation for a part of the year
+	region       *time.Location // the zone that uses the abbreviation for part of the year
 }
 
 var (
@@ -29,7 +30,7 @@ var regionOfAbbreviation = map[string]string{
 	"EET": "Europe/Helsinki", "EEST": "Europe/Helsinki",
 }
 
-// cutZone splits a time in upper case from its zone. now is in this machine's zone.
+// cutZone splits the zone off a time that is written in upper case. now is in this machine's zone.
 func cutZone(text string, now time.Time) (rest string, zone typedZone, err error) {
 	if match := utcSuffix.FindStringSubmatch(text); match != nil {
 		return match[1], typedZone{location: time.UTC}, nil
@@ -50,7 +51,8 @@ func cutZone(text string, now time.Time) (rest string, zone typedZone, err error
 	return text, typedZone{location: now.Location()}, nil
 }
 
-// parseAbbreviation does not use package time's parser, which takes an unknown abbreviation for UTC.
+// parseAbbreviation resolves a zone abbreviation. It avoids the parser of package time, which
+// treats an unknown abbreviation as UTC.
 func parseAbbreviation(abbreviation string, now time.Time) (typedZone, error) {
 	regions := []*time.Location{now.Location()}
 	if name, known := regionOfAbbreviation[abbreviation]; known {
