@@ -100,7 +100,8 @@ func (g *gatewayOptions) run(ctx context.Context, t terminal, starter service.St
 	}
 	defer closeLog(t, log)
 
-	opts.Log, opts.Supervisor = log.Logger(), starter.Supervisor
+	opts.Log = log.Logger()
+	opts.Supervisor = starter.Supervisor
 	ctx, stop := untilSignal(ctx, opts.Log, starter.StopSignals...)
 	defer stop()
 	err = gateway.Run(ctx, opts)
@@ -163,7 +164,9 @@ func fillGatewaySpec(spec *service.Spec, flags *gatewayOptions) error {
 		}
 	}
 
-	spec.DataDir, spec.Home, spec.NeedsJIT = gatewayDir(), gatewayDir(), true
+	spec.DataDir = gatewayDir()
+	spec.Home = gatewayDir()
+	spec.NeedsJIT = true
 	for _, file := range []string{flags.cert, flags.key, flags.folder} {
 		if file != "" {
 			spec.Readable = append(spec.Readable, file)

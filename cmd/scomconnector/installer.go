@@ -71,7 +71,8 @@ func (s *nodeInstaller) selectConnector(t terminal, connector string) (err error
 	if *s.asJSON {
 		t.out = t.err
 	}
-	s.term, s.serviceName = t, service.NameOf(connector)
+	s.term = t
+	s.serviceName = service.NameOf(connector)
 	s.Printf = func(format string, args ...any) { fmt.Fprintln(t.out, v1.Harmless(fmt.Sprintf(format, args...))) }
 	s.Protect = func(path string) error { return service.Protect(s.serviceName, path) }
 	if s.customDir != "" {
@@ -166,25 +167,29 @@ const (
 func (s *nodeInstaller) runDoctor(fresh freshness) error {
 	progress := newProgressLine(s.term.err)
 	report := doctor.Run(context.Background(), doctor.Options{
-		NodeFile: s.NodeFile(), Version: version, NoLogOn: fresh != allCurrent, Progress: func(what string) { progress.show("testing: " + what) },
+		NodeFile: s.NodeFile(),
+		Version:  version,
+		NoLogOn:  fresh != allCurrent,
+		Progress: func(step string) { progress.show("testing: " + step) },
 	})
 	progress.finish()
-	report.Checks = slices.DeleteFunc(report.Checks, func(h doctor.Check) bool {
-		absent := h.Part == "peer" && (h.Step != "tls" && h.Step != "name" || h.Result != doctor.ResultFail)
-		early := strings.HasSuffix(h.Observed, settings.NoDestinationWarning) // init adds one later, after it has written the join files
-		return h.Result == doctor.ResultOK || h.Result == doctor.ResultNotTried && h.Remedy == "" || h.Part == "node" || absent || early
-	})
-	for i, h := range report.Checks {
-		if fresh == noneCurrent && slices.Contains([]string{"scom", "lam", "destination"}, h.Part) {
+
+	report.Checks = slices.DeleteFunc(report.Checks, isIrrelevantToInstall)
+	for i, check := range report.Checks {
+		if fresh == noneCurrent && slices.Contains([]string{"scom", "lam", "destination"}, check.Part) {
 			report.Checks[i].Result = doctor.ResultWarning
 		}
-		if h.Part == "peer" && h.Step == "name" { // a typing error, or a machine that does not exist yet
+		if check.Part == "peer" && check.Step == "name" { // a typo, or a machine that does not exist yet
 			report.Checks[i].Result = doctor.ResultWarning
-		} else if h.Part == "peer" {
+		} else if check.Part == "peer" {
 			report.Checks[i].Remedy += ". If the cluster's CA was replaced after this file was written, get a new file from members add"
 		}
 	}
-	failed := slices.ContainsFunc(report.Checks, func(h doctor.Check) bool { return h.Result == doctor.ResultFail && (!report.OK || h.Part == "peer") })
+	failed := slices.ContainsFunc(report.Checks, func(check doctor.Check) bool {
+		blocksInstall := !report.OK || check.Part == "peer"
+		return check.Result == doctor.ResultFail && blocksInstall
+	})
+
 	report.Text = "doctor has passed."
 	if failed {
 		report.Text = "doctor has failed."
@@ -199,6 +204,19 @@ func (s *nodeInstaller) runDoctor(fresh freshness) error {
 		return errDoctor
 	}
 	return nil
+}
+
+// isIrrelevantToInstall reports whether the installer omits a check from the doctor's report.
+func isIrrelevantToInstall(check doctor.Check) bool {
+	skippedWithoutRemedy := check.Result == doctor.ResultNotTried && check.Remedy == ""
+	// The other nodes may not be installed yet, so the cluster may have no leader, and only a peer's
+	// wrong name or certificate counts.
+	isNameOrTLS := check.Step == "tls" || check.Step == "name"
+	peerMisconfigured := isNameOrTLS && check.Result == doctor.ResultFail
+	ignoredPeer := check.Part == "peer" && !peerMisconfigured
+	// init adds the first destination later, after it has written the join files.
+	noDestinationYet := strings.HasSuffix(check.Observed, settings.NoDestinationWarning)
+	return check.Result == doctor.ResultOK || skippedWithoutRemedy || check.Part == "node" || ignoredPeer || noDestinationYet
 }
 
 // start starts the service. If that fails, it stops the service, because the service manager would

@@ -44,7 +44,9 @@ func listMutes(t terminal, n *nodeClient, _ string) error {
 
 	table := newTable(t.out, "ID\tMUTES\tBEGINS\tENDS\tAT END\tSENT AT END\tSET BY\tCOMMENT")
 	for _, m := range all {
-		begins, held, by := muteStamp(m.From), "unknown", m.By
+		begins := muteStamp(m.From)
+		held := "unknown"
+		by := m.By
 		if m.Active {
 			begins = "active"
 		}

@@ -29,7 +29,7 @@ rejects.`,
 			flags: func(fs *flag.FlagSet) action {
 				all := fs.Bool("all", false, "retry all parked close requests, after confirmation")
 				return changeCommand(fs, func(t terminal, n *nodeClient, key string) error {
-					if key == "" != *all {
+					if hasKey := key != ""; hasKey == *all {
 						return usageError{errors.New("parked retry needs KEY or --all")}
 					}
 					if *all {
@@ -255,7 +255,8 @@ func removeParked(t terminal, n *nodeClient, key string) error {
 
 	var result any = item.request
 	if item.event != nil {
-		result, message = item.event, fmt.Sprintf("Removed %s from %s.", item.event.Key, item.event.Pipeline)
+		result = item.event
+		message = fmt.Sprintf("Removed %s from %s.", item.event.Key, item.event.Pipeline)
 		err = n.RemoveParked(context.Background(), item.event.Pipeline, item.event.Key)
 	} else {
 		err = n.RemoveRequest(context.Background(), item.request.ID)

@@ -73,7 +73,8 @@ func fetchFreshStatus(ctx context.Context, c *client.Client) (v1.Status, error) 
 			return s, err
 		}
 		s.Time = first.Time
-		if time.Now().After(deadline) || !slices.ContainsFunc(s.Members, func(m v1.Member) bool { return lacksFreshContact(m, s) || m.NotReady != "" }) {
+		pending := slices.ContainsFunc(s.Members, func(m v1.Member) bool { return lacksFreshContact(m, s) || m.NotReady != "" })
+		if time.Now().After(deadline) || !pending {
 			return s, nil
 		}
 		if !retry.Sleep(ctx, memberContactTimeout/15) {
