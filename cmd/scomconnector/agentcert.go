@@ -24,7 +24,7 @@ restarts the agent. No network connection is needed.`,
 				out := outFlag(fs)
 				roots := fs.String("server-root", "",
 					"`FILE` the root CA certificate of SCOM's management servers, if another CA issued theirs; agents must trust it too")
-				return withCertHints(func(t terminal, _ string) error { return agentCA(t, *out, *roots) })
+				return withCertHints(func(t terminal, _ string) error { return createAgentCA(t, *out, *roots) })
 			},
 		},
 		{
@@ -32,20 +32,20 @@ restarts the agent. No network connection is needed.`,
 				"NAME is the machine's full name; in a workgroup, its computer name",
 			flags: func(fs *flag.FlagSet) action {
 				out := fs.String("out", ".", "`DIR` the folder for the file")
-				return withCertHints(func(t terminal, name string) error { return agentRequest(t, name, *out) })
+				return withCertHints(func(t terminal, name string) error { return writeAgentRequestINF(t, name, *out) })
 			},
 		},
 		{
 			name: "sign", about: "lists the requests in --in, asks which to sign, and writes an installer for each signed one to --out",
 			flags: func(fs *flag.FlagSet) action {
-				s := signing{}
+				s := agentSigner{}
 				ca := agentCAFlag(fs)
 				fs.StringVar(&s.in, "in", "", "`PATH` a request, or a folder with requests (.req, .csr, .p10)")
 				fs.StringVar(&s.out, "out", "", "`DIR` the folder for the installers; without it, that of the requests")
 				names := fs.String("names", "", "`FILE` expected names, one per line; these are signed without confirmation")
 				watch := fs.String("watch", "", "`DIR` keep signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
 				s.json = jsonFlag(fs)
-				return withCertHints(func(t terminal, _ string) error { return agentSign(t, &s, *ca, *names, *watch) })
+				return withCertHints(func(t terminal, _ string) error { return signAgentRequests(t, &s, *ca, *names, *watch) })
 			},
 		},
 		{
@@ -55,7 +55,7 @@ restarts the agent. No network connection is needed.`,
 				days := fs.Int("within", int(agentcert.RenewBefore/(24*time.Hour)), "`DAYS` exit code 1 if a certificate expires within this many days")
 				file := fs.String("metrics", "", "`FILE` also write the expiry dates for Prometheus' textfile collector, such as agentcert.prom in its folder")
 				asJSON := jsonFlag(fs)
-				return withCertHints(func(t terminal, _ string) error { return agentList(t, *ca, *days, *file, *asJSON) })
+				return withCertHints(func(t terminal, _ string) error { return listAgentCerts(t, *ca, *days, *file, *asJSON) })
 			},
 		},
 	},
@@ -82,18 +82,18 @@ func openAgentCA(dir string) (*agentcert.Authority, error) {
 	return a, nil
 }
 
-func agentCA(t terminal, out, roots string) error {
+func createAgentCA(t terminal, out, serverRootFile string) error {
 	if err := requireFlags("agentcert ca", "--out DIR", out); err != nil {
 		return err
 	}
-	var trust []byte
-	if roots != "" {
+	var serverRoots []byte
+	if serverRootFile != "" {
 		var err error
-		if trust, err = certfile.Read(roots); err != nil {
+		if serverRoots, err = certfile.Read(serverRootFile); err != nil {
 			return fmt.Errorf("--server-root: %w", err)
 		}
 	}
-	a, err := agentcert.Create(out, trust, time.Now())
+	authority, err := agentcert.Create(out, serverRoots, time.Now())
 	if err != nil {
 		return err
 	}
@@ -105,11 +105,11 @@ Next:
 1. Copy %s to each management server and SCOM gateway server, and run there: certutil -addstore -f Root %s
 2. Write the names of these servers into %s: requests for them are never signed automatically.
 3. For each agent: scomconnector agentcert request NAME
-`, out, formatDate(a.ExpiresAt()), root, agentcert.RootFile, filepath.Join(out, agentcert.ServersFile))
+`, out, formatDate(authority.ExpiresAt()), root, agentcert.RootFile, filepath.Join(out, agentcert.ServersFile))
 	return nil
 }
 
-func agentRequest(t terminal, name, out string) error {
+func writeAgentRequestINF(t terminal, name, out string) error {
 	name, err := agentcert.CheckName(name)
 	if err != nil {
 		return usageError{err}
@@ -125,62 +125,63 @@ Then bring %[2]s.req to the folder of the requests: scomconnector agentcert sign
 	return nil
 }
 
-func agentList(t terminal, ca string, days int, metrics string, asJSON bool) error {
+func listAgentCerts(t terminal, ca string, days int, metrics string, asJSON bool) error {
 	if err := requireFlags("agentcert list", "--ca DIR", ca); err != nil {
 		return err
 	}
-	a, err := openAgentCA(ca)
+	authority, err := openAgentCA(ca)
 	if err != nil {
 		return err
 	}
-	all, err := a.ListIssued()
+	all, err := authority.ListIssued()
 	if err != nil {
 		return err
 	}
 	all = agentcert.NewestPerMachine(all)
 	if metrics != "" {
-		if err := writeAgentMetrics(metrics, a.ExpiresAt(), all); err != nil {
+		if err := writeAgentMetrics(metrics, authority.ExpiresAt(), all); err != nil {
 			return err
 		}
 	}
+
 	soon := time.Now().AddDate(0, 0, days)
-	ending := a.ExpiresAt().Before(soon)
+	anyExpiresSoon := authority.ExpiresAt().Before(soon)
 	w := newTable(t.out, "NAME\tVALID UNTIL\t")
-	printRow(w, "(the CA)", formatDate(a.ExpiresAt()), expiryState(a.ExpiresAt(), soon))
-	for _, i := range all {
-		ending = ending || i.ExpiresAt.Before(soon)
-		printRow(w, i.Name, formatDate(i.ExpiresAt), expiryState(i.ExpiresAt, soon))
+	printRow(w, "(the CA)", formatDate(authority.ExpiresAt()), expiryState(authority.ExpiresAt(), soon))
+	for _, cert := range all {
+		anyExpiresSoon = anyExpiresSoon || cert.ExpiresAt.Before(soon)
+		printRow(w, cert.Name, formatDate(cert.ExpiresAt), expiryState(cert.ExpiresAt, soon))
 	}
 	if asJSON {
 		err = printJSON(t, all)
 	} else {
 		err = w.Flush()
 	}
-	if err == nil && ending {
+	if err == nil && anyExpiresSoon {
 		return errReported
 	}
 	return err
 }
 
-func expiryState(ends, soon time.Time) string {
+func expiryState(expiresAt, soon time.Time) string {
 	switch {
-	case ends.Before(time.Now()):
+	case expiresAt.Before(time.Now()):
 		return "EXPIRED"
-	case ends.Before(soon):
+	case expiresAt.Before(soon):
 		return "expires soon: renew"
 	}
 	return ""
 }
 
-func writeAgentMetrics(file string, authority time.Time, all []agentcert.IssuedCert) error {
-	ends := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "scomconnector_agentcert_expiry_timestamp_seconds", Help: "When the certificate of a SCOM agent expires."}, []string{"name"})
-	root := prometheus.NewGauge(prometheus.GaugeOpts{Name: "scomconnector_agentcert_authority_expiry_timestamp_seconds", Help: "When the CA certificate " +
+func writeAgentMetrics(file string, caExpiresAt time.Time, all []agentcert.IssuedCert) error {
+	certExpiry := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "scomconnector_agentcert_expiry_timestamp_seconds", Help: "When the certificate of a SCOM agent expires."}, []string{"name"})
+	caExpiry := prometheus.NewGauge(prometheus.GaugeOpts{Name: "scomconnector_agentcert_authority_expiry_timestamp_seconds", Help: "When the CA certificate " +
 		"for SCOM's agents expires."})
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(ends, root)
-	root.Set(float64(authority.Unix()))
-	for _, i := range all {
-		ends.WithLabelValues(i.Name).Set(float64(i.ExpiresAt.Unix()))
+	reg.MustRegister(certExpiry, caExpiry)
+	caExpiry.Set(float64(caExpiresAt.Unix()))
+	for _, cert := range all {
+		certExpiry.WithLabelValues(cert.Name).Set(float64(cert.ExpiresAt.Unix()))
 	}
 	return prometheus.WriteToTextfile(file, reg)
 }

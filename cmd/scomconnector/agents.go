@@ -36,9 +36,9 @@ SDK gateway (--url).`,
 		{
 			name: "list", about: "shows each agent with its servers and its health",
 			flags: func(fs *flag.FlagSet) action {
-				a := agentsAccess(fs)
+				conn := agentsConnectionFlags(fs)
 				metrics := fs.String("metrics", "", "`FILE` also write how many agents each server has for Prometheus' textfile collector, such as agents.prom in its folder")
-				return func(t terminal, _ string) error { return a.list(t, *metrics) }
+				return func(t terminal, _ string) error { return conn.list(t, *metrics) }
 			},
 		},
 		{
@@ -46,9 +46,9 @@ SDK gateway (--url).`,
 				"and stops if more than 2 lose their heartbeat. The first 50 of each server get 5 minutes to report there; after that, " +
 				"a batch follows every minute",
 			flags: func(fs *flag.FlagSet) action {
-				a := agentsAccess(fs)
+				conn := agentsConnectionFlags(fs)
 				var exclude listFlag
-				var sites, apart groups
+				var sites, apart nameGroupsFlag
 				fs.Var(&exclude, "exclude", "`SERVER` a server that gets no agents; may be repeated")
 				fs.Var(&sites, "site",
 					"`GATEWAY,GATEWAY` SCOM gateway servers that fail over to each other; may be repeated. Agents of other gateway servers stay where they are")
@@ -56,7 +56,7 @@ SDK gateway (--url).`,
 				file := fs.String("undo-file", "", "`FILE` the undo file, which --apply writes first (default agents-undo-TIME.json)")
 				run := applyFlags(fs)
 				return func(t terminal, _ string) error {
-					return a.balance(t, run, *file, agents.Options{Exclude: exclude, Sites: sites, KeepApart: apart})
+					return conn.balance(t, run, *file, agents.Options{Exclude: exclude, Sites: sites, KeepApart: apart})
 				}
 			},
 		},
@@ -64,9 +64,9 @@ SDK gateway (--url).`,
 			name: "undo", arg: "FILE",
 			about: "shows which agents of an undo file would return to their old servers; --apply moves them. Agents that were changed since are left alone",
 			flags: func(fs *flag.FlagSet) action {
-				a := agentsAccess(fs)
+				conn := agentsConnectionFlags(fs)
 				run := applyFlags(fs)
-				return func(t terminal, file string) error { return a.undo(t, run, file) }
+				return func(t terminal, file string) error { return conn.undo(t, run, file) }
 			},
 		},
 	},
@@ -78,29 +78,30 @@ example: scomconnector agents balance --scom ms1.contoso.com --exclude ms3.conto
 exit code: 0 success, 1 failure; with --apply, 1 also if it was stopped`,
 }
 
-// groups is a flag with names between commas, which may be repeated.
-type groups [][]string
+// nameGroupsFlag is a flag that may be repeated. Each value is a group of two or more
+// comma-separated names.
+type nameGroupsFlag [][]string
 
-func (g *groups) String() string { return fmt.Sprint([][]string(*g)) }
-func (g *groups) Set(s string) error {
-	var one listFlag
-	if err := one.Set(s); err != nil {
+func (g *nameGroupsFlag) String() string { return fmt.Sprint([][]string(*g)) }
+func (g *nameGroupsFlag) Set(s string) error {
+	var names listFlag
+	if err := names.Set(s); err != nil {
 		return err
 	}
-	if len(one) < 2 {
+	if len(names) < 2 {
 		return errors.New("two names or more are needed, with commas between them")
 	}
-	*g = append(*g, one)
+	*g = append(*g, names)
 	return nil
 }
 
-// applying is whether and how a plan is carried out.
-type applying struct {
-	apply, yes *bool
-	settle     *time.Duration
+// applyOptions holds the flags that say whether and how a plan for the agents is applied.
+type applyOptions struct {
+	apply, yes  *bool
+	settleDelay *time.Duration // how long agents have to report to their new server
 }
 
-func applyFlags(fs *flag.FlagSet) applying {
+func applyFlags(fs *flag.FlagSet) applyOptions {
 	settle := agents.DefaultSettleDelay
 	fs.Func("settle", "`TIME` how long agents have to report to their new server (default 5m, which is five of SCOM's heartbeats)", func(text string) (err error) {
 		if settle, err = time.ParseDuration(text); err != nil || settle < time.Second || settle > time.Hour {
@@ -108,17 +109,17 @@ func applyFlags(fs *flag.FlagSet) applying {
 		}
 		return nil
 	})
-	return applying{apply: fs.Bool("apply", false, "apply the plan"), yes: yesFlag(fs), settle: &settle}
+	return applyOptions{apply: fs.Bool("apply", false, "apply the plan"), yes: yesFlag(fs), settleDelay: &settle}
 }
 
-// access is how to reach SCOM.
-type access struct {
+// agentsConnection holds the flags that say how the agents command connects to SCOM.
+type agentsConnection struct {
 	scom, url, user, passwordFile, ca string
 	json                              *bool
 }
 
-func agentsAccess(fs *flag.FlagSet) *access {
-	var a access
+func agentsConnectionFlags(fs *flag.FlagSet) *agentsConnection {
+	var a agentsConnection
 	fs.StringVar(&a.scom, "scom", "", "`HOST` a management server; SCOM's console must be on this Windows machine")
 	fs.StringVar(&a.url, "url", "", "`URL` an SDK gateway (scomconnector gateway --help), from any machine")
 	fs.StringVar(&a.user, "user", "", "`DOMAIN\\USER` the account, in SCOM's role Administrators (default with --scom: your own)")
@@ -128,63 +129,64 @@ func agentsAccess(fs *flag.FlagSet) *access {
 	return &a
 }
 
-// open returns a client and what ends it.
-func (a *access) open(t terminal) (*agents.Client, func() error, error) {
-	end := func() error { return nil }
+// open checks the flags, and returns a client and a function that closes it.
+func (a *agentsConnection) open(t terminal) (*agents.Client, func() error, error) {
+	closeClient := func() error { return nil }
 	if (a.scom == "") == (a.url == "") {
-		return nil, end, usageError{errors.New("either --scom HOST or --url URL is needed")}
+		return nil, closeClient, usageError{errors.New("either --scom HOST or --url URL is needed")}
 	}
 	if (a.user == "") != (a.passwordFile == "") || a.url != "" && a.user == "" {
-		return nil, end, usageError{errors.New("--user and --password-file must be used together, and --url needs them")}
+		return nil, closeClient, usageError{errors.New("--user and --password-file must be used together, and --url needs them")}
 	}
-	to := agents.ClientConfig{URL: a.url, User: a.user}
+
+	cfg := agents.ClientConfig{URL: a.url, User: a.user}
 	if a.passwordFile != "" {
 		var err error
-		to.Password, err = readSecretOnce(t, a.passwordFile, "Password of "+a.user)
+		cfg.Password, err = readSecretOnce(t, a.passwordFile, "Password of "+a.user)
 		if err != nil {
-			return nil, end, fmt.Errorf("--password-file: %w", err)
+			return nil, closeClient, fmt.Errorf("--password-file: %w", err)
 		}
 	}
 	if a.scom != "" {
 		local := sdk.NewLocal(sdk.Config{Log: hclog.NewNullLogger()})
-		to.URL, to.Transport, end = "http://scom", agents.LocalTransport(local.Dial, a.scom), local.Close
+		cfg.URL, cfg.Transport, closeClient = "http://scom", agents.LocalTransport(local.Dial, a.scom), local.Close
 	} else {
 		config, err := (&nodeClient{ca: a.ca}).tlsConfig()
 		if err != nil {
-			return nil, end, err
+			return nil, closeClient, err
 		}
-		to.Transport = &http.Transport{TLSClientConfig: config}
+		cfg.Transport = &http.Transport{TLSClientConfig: config}
 	}
-	c, err := agents.NewClient(to)
-	return c, end, err
+	c, err := agents.NewClient(cfg)
+	return c, closeClient, err
 }
 
-// maxUndoBytes bounds an undo file: 15,000 agents take 6 MB.
+// maxUndoBytes limits the size of an undo file. 15,000 agents take 6 MB.
 const maxUndoBytes = 64 << 20
 
 // readText reads a file that an editor on Windows may have saved, as UTF-16 or with a byte order mark.
-func readText(path string, most int) ([]byte, error) {
-	text, err := settings.ReadBounded(path, most)
+func readText(path string, maxBytes int) ([]byte, error) {
+	text, err := settings.ReadBounded(path, maxBytes)
 	return certfile.Decode(text), err
 }
 
-// with runs do with a client and a context that ends with Ctrl-C.
-func (a *access) with(t terminal, do func(ctx context.Context, c *agents.Client) error) error {
-	c, end, err := a.open(t)
+// withClient calls do with a client, and with a context that Ctrl-C cancels.
+func (a *agentsConnection) withClient(t terminal, do func(ctx context.Context, c *agents.Client) error) error {
+	c, closeClient, err := a.open(t)
 	if err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return errors.Join(agentsHint(do(ctx, c)), end())
+	return errors.Join(agentsHint(do(ctx, c)), closeClient())
 }
 
 func agentsHint(err error) error {
-	refused, is := errors.AsType[*agents.RejectedError](err)
+	rejection, is := errors.AsType[*agents.RejectedError](err)
 	switch {
-	case is && refused.Status == http.StatusForbidden:
+	case is && rejection.Status == http.StatusForbidden:
 		return hintedError{err: err, hint: "the account needs SCOM's role Administrators, and the password must be correct"}
-	case is && refused.Status == http.StatusNotFound:
+	case is && rejection.Status == http.StatusNotFound:
 		return hintedError{
 			err:  err,
 			hint: "--url must name an SDK gateway of this release; a SCOM web console cannot manage agents",
@@ -195,50 +197,51 @@ func agentsHint(err error) error {
 	return err
 }
 
-// withFailover reads the agents' fail-over servers, which takes minutes in a large group. Without a terminal it
-// shows its progress as a line for each thousand agents.
-func withFailover(ctx context.Context, t terminal, c *agents.Client, all []agents.Agent) ([]agents.Agent, error) {
-	shown := newProgressLine(t.err)
-	defer shown.finish()
-	return agents.LoadFailover(ctx, c, all, func(done, of int) {
-		doing := fmt.Sprintf("read the failover servers of %d of %d agents", done, of)
-		shown.show(doing)
-		if shown.out == nil && done%1000 == 0 {
-			fmt.Fprintln(t.err, doing)
+// loadFailoverServers reads the agents' failover servers, which takes minutes in a large management
+// group. Without a terminal, it prints a progress line for every thousand agents.
+func loadFailoverServers(ctx context.Context, t terminal, c *agents.Client, all []agents.Agent) ([]agents.Agent, error) {
+	progress := newProgressLine(t.err)
+	defer progress.finish()
+	return agents.LoadFailover(ctx, c, all, func(done, total int) {
+		step := fmt.Sprintf("read the failover servers of %d of %d agents", done, total)
+		progress.show(step)
+		if progress.out == nil && done%1000 == 0 {
+			fmt.Fprintln(t.err, step)
 		}
 	})
 }
 
-func (a *access) list(t terminal, metrics string) error {
-	return a.with(t, func(ctx context.Context, c *agents.Client) error {
+func (a *agentsConnection) list(t terminal, metrics string) error {
+	return a.withClient(t, func(ctx context.Context, c *agents.Client) error {
 		servers, all, err := c.Read(ctx)
 		if err == nil && metrics != "" {
 			err = writeAgentCounts(metrics, servers, all)
 		}
 		if err == nil {
-			all, err = withFailover(ctx, t, c, all)
+			all, err = loadFailoverServers(ctx, t, c, all)
 		}
 		if err != nil {
 			return err
 		}
+
 		slices.SortFunc(all, func(a, b agents.Agent) int { return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)) })
 		if *a.json {
 			return printJSON(t, all)
 		}
 		w := newTable(t.out, "AGENT\tPRIMARY SERVER\tFAILOVER SERVERS\tHEALTH\t")
-		for _, a := range all {
-			health := a.Health
+		for _, agent := range all {
+			health := agent.Health
 			notes := []string{}
-			if a.Silent {
+			if agent.Silent {
 				health = "NO HEARTBEAT"
 			}
-			if a.Manual {
+			if agent.Manual {
 				notes = append(notes, "installed by hand")
 			}
-			if a.AssignedByAD {
+			if agent.AssignedByAD {
 				notes = append(notes, "assigned by Active Directory")
 			}
-			printRow(w, a.Name, a.Primary, strings.Join(a.Failover, ", "), health, strings.Join(notes, ", "))
+			printRow(w, agent.Name, agent.Primary, strings.Join(agent.Failover, ", "), health, strings.Join(notes, ", "))
 		}
 		return w.Flush()
 	})
@@ -249,7 +252,7 @@ func writeAgentCounts(file string, servers []agents.Server, all []agents.Agent) 
 	silent := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "scomconnector_agents_silent", Help: "Of them, those without a heartbeat."}, []string{"server"})
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(count, silent)
-	for _, s := range servers { // those without agents, too
+	for _, s := range servers { // export a zero for servers without agents
 		count.WithLabelValues(strings.ToLower(s.Name))
 		silent.WithLabelValues(strings.ToLower(s.Name))
 	}
@@ -262,73 +265,76 @@ func writeAgentCounts(file string, servers []agents.Server, all []agents.Agent) 
 	return prometheus.WriteToTextfile(file, reg)
 }
 
-func (a *access) balance(t terminal, run applying, file string, o agents.Options) error {
-	return a.with(t, func(ctx context.Context, c *agents.Client) error {
+func (a *agentsConnection) balance(t terminal, apply applyOptions, undoFile string, opts agents.Options) error {
+	return a.withClient(t, func(ctx context.Context, c *agents.Client) error {
 		servers, all, err := c.Read(ctx)
 		if err == nil {
-			all, err = withFailover(ctx, t, c, all)
+			all, err = loadFailoverServers(ctx, t, c, all)
 		}
 		if err != nil {
 			return err
 		}
-		p, err := agents.MakePlan(all, servers, o)
+		plan, err := agents.MakePlan(all, servers, opts)
 		if err != nil {
 			return err
 		}
-		file = cmp.Or(file, "agents-undo-"+time.Now().Format("20060102-150405")+".json")
-		return a.carryOut(ctx, t, c, p, run, file)
+		undoFile = cmp.Or(undoFile, "agents-undo-"+time.Now().Format("20060102-150405")+".json")
+		return a.showAndApply(ctx, t, c, plan, apply, undoFile)
 	})
 }
 
-func (a *access) undo(t terminal, run applying, file string) error {
+func (a *agentsConnection) undo(t terminal, apply applyOptions, file string) error {
 	text, err := readText(file, maxUndoBytes)
 	if err != nil {
 		return err
 	}
-	var done []agents.Move
-	if err := json.Unmarshal(text, &done); err != nil {
+	var moves []agents.Move
+	if err := json.Unmarshal(text, &moves); err != nil {
 		return hintedError{
 			err:  fmt.Errorf("%s: %w", file, err),
 			hint: "name a file that `scomconnector agents balance --apply` has written",
 		}
 	}
-	return a.with(t, func(ctx context.Context, c *agents.Client) error {
+
+	return a.withClient(t, func(ctx context.Context, c *agents.Client) error {
 		all, err := c.Agents(ctx)
 		if err != nil {
 			return err
 		}
 		moved := map[string]bool{}
-		for _, m := range done {
+		for _, m := range moves {
 			moved[m.ID] = true
 		}
-		if all, err = withFailover(ctx, t, c, slices.DeleteFunc(all, func(a agents.Agent) bool { return !moved[a.ID] })); err != nil {
+		if all, err = loadFailoverServers(ctx, t, c, slices.DeleteFunc(all, func(a agents.Agent) bool { return !moved[a.ID] })); err != nil {
 			return err
 		}
-		return a.carryOut(ctx, t, c, agents.PlanUndo(done, all), run, "")
+		return a.showAndApply(ctx, t, c, agents.PlanUndo(moves, all), apply, "")
 	})
 }
 
-// carryOut shows the plan, and does it if that is wanted. undoFile is on the disk before the first change.
-func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *agents.Plan, run applying, undoFile string) error {
-	if *a.json && (!*run.apply || len(p.Moves) == 0) {
-		return printJSON(t, p)
+// showAndApply prints the plan, and with --apply applies it after confirmation. Unless undoFile is
+// empty, it writes that file before the first change.
+func (a *agentsConnection) showAndApply(ctx context.Context, t terminal, c *agents.Client, plan *agents.Plan, apply applyOptions, undoFile string) error {
+	if *a.json && (!*apply.apply || len(plan.Moves) == 0) {
+		return printJSON(t, plan)
 	}
 	if !*a.json {
-		printPlan(t.out, p)
+		printAgentsPlan(t.out, plan)
 	}
-	if len(p.Moves) == 0 {
+	if len(plan.Moves) == 0 {
 		return nil
 	}
-	if !*run.apply {
+	if !*apply.apply {
 		fmt.Fprintln(t.out, "Nothing was changed. Add --apply to move the agents.")
 		return nil
 	}
-	confirm := nodeClient{yes: *run.yes, json: *a.json}
-	if err := confirm.confirm(t, fmt.Sprintf("Change the servers of %d agents?", len(p.Moves))); err != nil {
+
+	prompter := nodeClient{yes: *apply.yes, json: *a.json}
+	if err := prompter.confirm(t, fmt.Sprintf("Change the servers of %d agents?", len(plan.Moves))); err != nil {
 		return err
 	}
 	if undoFile != "" {
-		text, err := json.MarshalIndent(p.Moves, "", "  ")
+		text, err := json.MarshalIndent(plan.Moves, "", "  ")
 		if err != nil {
 			return err
 		}
@@ -337,57 +343,59 @@ func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *
 		}
 		fmt.Fprintf(t.err, "To undo it: scomconnector agents undo %s\n", typedPath(undoFile))
 	}
-	shown := newProgressLine(t.err)
-	defer shown.finish()
-	err := agents.Run(ctx, c, p.Moves, *run.settle, func(x agents.Progress) {
-		doing := fmt.Sprintf("%d of %d agents changed", x.Done, x.Total)
-		if x.Waiting {
-			doing += "; waiting until they report to their new server"
+
+	progress := newProgressLine(t.err)
+	defer progress.finish()
+	err := agents.Run(ctx, c, plan.Moves, *apply.settleDelay, func(state agents.Progress) {
+		step := fmt.Sprintf("%d of %d agents changed", state.Done, state.Total)
+		if state.Waiting {
+			step += "; waiting until they report to their new server"
 		}
-		shown.show(doing)
+		progress.show(step)
 	})
 	if err != nil {
 		return err
 	}
 	if *a.json {
-		return printJSON(t, p)
+		return printJSON(t, plan)
 	}
-	fmt.Fprintf(t.out, "Changed the servers of %d agents.\n", len(p.Moves))
+	fmt.Fprintf(t.out, "Changed the servers of %d agents.\n", len(plan.Moves))
 	return nil
 }
 
-func printPlan(out io.Writer, p *agents.Plan) {
-	const most = 20 // lines of moves; --json has all
+func printAgentsPlan(out io.Writer, plan *agents.Plan) {
+	const maxListedMoves = 20 // --json lists all moves
 	w := newTable(out, "")
-	if len(p.Loads) > 0 {
+	if len(plan.Loads) > 0 {
 		fmt.Fprintln(w, "SERVER\tAGENTS NOW\tAFTERWARDS")
 	}
-	for _, l := range p.Loads {
+	for _, l := range plan.Loads {
 		printRow(w, l.Server, strconv.Itoa(l.Before), strconv.Itoa(l.After))
 	}
-	fmt.Fprintf(w, "\n%d agents get other servers.\n", len(p.Moves))
-	for _, m := range p.Moves[:min(len(p.Moves), most)] {
+	fmt.Fprintf(w, "\n%d agents get other servers.\n", len(plan.Moves))
+	for _, m := range plan.Moves[:min(len(plan.Moves), maxListedMoves)] {
 		if strings.EqualFold(m.From, m.To) {
 			printRow(w, m.Name, "stays on "+m.To, "failover: "+strings.Join(m.ToFailover, ", "))
 		} else {
 			printRow(w, m.Name, "from "+m.From, "to "+m.To)
 		}
 	}
-	if more := len(p.Moves) - most; more > 0 {
+	if more := len(plan.Moves) - maxListedMoves; more > 0 {
 		fmt.Fprintf(w, "... and %d more: --json lists all\n", more)
 	}
-	why := map[string]int{}
-	for _, l := range p.Skipped {
-		why[l.Reason]++
+
+	skippedByReason := map[string]int{}
+	for _, skipped := range plan.Skipped {
+		skippedByReason[skipped.Reason]++
 	}
-	for _, l := range p.Skipped {
-		if n := why[l.Reason]; n > 0 {
-			fmt.Fprintf(w, "%d left as they are: %s\n", n, v1.OneLine(l.Reason))
-			delete(why, l.Reason)
+	for _, skipped := range plan.Skipped {
+		if n := skippedByReason[skipped.Reason]; n > 0 {
+			fmt.Fprintf(w, "%d left as they are: %s\n", n, v1.OneLine(skipped.Reason))
+			delete(skippedByReason, skipped.Reason)
 		}
 	}
-	if p.NeedsSecondPlan {
+	if plan.NeedsSecondPlan {
 		fmt.Fprintln(w, "Run it again afterwards: the excluded server is still a failover server of the agents that leave it.")
 	}
-	_ = w.Flush() // nobody reads it
+	_ = w.Flush() // fails only if nobody reads the output
 }

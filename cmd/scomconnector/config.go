@@ -197,7 +197,7 @@ func diffConfig(t terminal, n *nodeClient, file string) error {
 		}{p.current.Version, p.diff})
 	}
 	p.printDiff(t)
-	p.simulated(t)
+	p.previewDelivery(t)
 	return nil
 }
 
@@ -302,7 +302,7 @@ func (p *settingsChange) computeDiff() error {
 		d.Notes = append(d.Notes, "without the operator token, comments and secrets are not compared")
 	}
 	p.diff = d
-	if p.current.Version > 0 && p.touches([]string{"Destinations", "MoogServers"}) {
+	if p.current.Version > 0 && p.changesKey([]string{"Destinations", "MoogServers"}) {
 		preview, _ := p.node.PreviewSettings(context.Background(), p.text, p.rollbackVersion) // empty with only the read token
 		p.diff.Notes = slices.Insert(d.Notes, 0, preview.Notes...)
 	}
@@ -465,7 +465,7 @@ func (p *settingsChange) apply(t terminal) error {
 	if !p.node.json {
 		p.printDiff(t)
 	}
-	sendsNothing := p.simulated(t) && !p.force
+	sendsNothing := p.previewDelivery(t) && !p.force
 	p.printWarnings(t)
 	if sendsNothing && p.node.yes {
 		return hintedError{err: errSendsNothing, hint: "correct the Filter, or repeat with --force"}

@@ -64,7 +64,7 @@ type testedChange struct {
 }
 
 func (p *settingsChange) testAndApply(t terminal) (result testedChange, err error) {
-	if p.testsServers && p.touches(serverKeyPrefixes) {
+	if p.testsServers && p.changesKey(serverKeyPrefixes) {
 		result.Tests, err = p.node.testServers(t, p.text, p.force)
 		if err != nil {
 			return result, err

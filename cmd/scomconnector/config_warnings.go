@@ -46,7 +46,7 @@ func (p *settingsChange) printWarnings(t terminal) {
 	if p.shortened {
 		p.warnOnce(t, settings.ShortenedWarning)
 	}
-	if p.rollbackVersion > 0 || p.touches(serverKeyPrefixes) {
+	if p.rollbackVersion > 0 || p.changesKey(serverKeyPrefixes) {
 		p.warnOnce(t, p.newReceiverWarnings()...)
 	}
 }

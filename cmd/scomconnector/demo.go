@@ -19,18 +19,18 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// maxStorm is an hour of the worst storm that was ever
-// reported; the simulators keep it all in memory.
+// maxStorm is the limit of --storm, because the simulators keep all alerts in memory. It equals one
+// hour of the worst storm that has been reported.
 const maxStorm = 200_000
 
 // demoOptions are the flags of the demo.
 type demoOptions struct {
-	listen     netip.AddrPort // of the Primary's pages; zero: the usual one
-	length     time.Duration  // 0: until Ctrl-C
-	storm      int
-	fault      demoFault
-	azure      bool
-	simulators string // their address, if only they are to run
+	listen       netip.AddrPort // address of the Primary's pages; zero means the default
+	duration     time.Duration  // 0 means until Ctrl-C
+	storm        int            // number of alerts to raise at once
+	fault        demoFault
+	azure        bool
+	simulatorsIP string // if set, only the simulators run, at this address
 }
 
 var demoCommand = command{
@@ -44,111 +44,116 @@ folder that is removed at the end. Ctrl-C stops the demo.`,
          scomconnector demo --fault lam
          scomconnector demo --azure`,
 	flags: func(fs *flag.FlagSet) action {
-		var o demoOptions
-		fs.BoolVar(&o.azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as another destination")
-		fs.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+faultNames(), func(s string) (err error) {
-			o.fault, err = faultNamed(s)
+		var opts demoOptions
+		fs.BoolVar(&opts.azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as another destination")
+		fs.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+describeDemoFaults(), func(s string) (err error) {
+			opts.fault, err = findDemoFault(s)
 			return err
 		})
 		fs.Func("listen", "`IP:PORT` loopback address of the Primary's pages; by default 127.0.0.1:8085. If the port is in use, a free one is chosen",
 			func(s string) (err error) {
-				o.listen, err = netip.ParseAddrPort(s)
-				if err != nil || !o.listen.Addr().IsLoopback() {
+				opts.listen, err = netip.ParseAddrPort(s)
+				if err != nil || !opts.listen.Addr().IsLoopback() {
 					return errors.New("accepted is a loopback address with a port, such as 127.0.0.1:9000")
 				}
 				return nil
 			})
 		fs.Func("simulators", "`IP` run only the simulators, for nodes that run elsewhere, as in deploy/compose.yaml: at this address, SCOM has port 8080 and "+
 			"the LAM 8081; port 8082 shows which alerts have arrived and which are missing", func(s string) error {
-			o.simulators = s
+			opts.simulatorsIP = s
 			if net.ParseIP(s) == nil {
 				return errors.New("accepted is an IP address of this machine, such as 127.0.0.1 or 0.0.0.0")
 			}
 			return nil
 		})
 		fs.Func("storm", "`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty and Slack do not get them", func(s string) (err error) {
-			o.storm, err = strconv.Atoi(s)
-			if err != nil || o.storm < 0 || o.storm > maxStorm {
+			opts.storm, err = strconv.Atoi(s)
+			if err != nil || opts.storm < 0 || opts.storm > maxStorm {
 				return fmt.Errorf("accepted are 0 to %d", maxStorm)
 			}
 			return nil
 		})
 		fs.Func("for", "`TIME` stop after this time, such as 30s", func(s string) (err error) {
-			o.length, err = time.ParseDuration(s)
-			if err != nil || o.length <= 0 {
+			opts.duration, err = time.ParseDuration(s)
+			if err != nil || opts.duration <= 0 {
 				return errors.New("accepted is a time such as 30s, 5m or 1h")
 			}
 			return nil
 		})
-		return func(t terminal, _ string) error { return runDemo(t, o) }
+		return func(t terminal, _ string) error { return runDemo(t, opts) }
 	},
 }
 
-func runDemo(t terminal, o demoOptions) error {
+func runDemo(t terminal, opts demoOptions) error {
 	ctx, stop := untilSignal(context.Background(), hclog.NewNullLogger(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if o.length > 0 {
+	if opts.duration > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, o.length)
+		ctx, cancel = context.WithTimeout(ctx, opts.duration)
 		defer cancel()
 	}
-	if o.simulators != "" {
-		if o.storm > 0 || o.fault.name != "" || o.azure || o.listen.IsValid() {
+	if opts.simulatorsIP != "" {
+		if opts.storm > 0 || opts.fault.name != "" || opts.azure || opts.listen.IsValid() {
 			return usageError{errors.New("--storm, --fault, --azure and --listen are for the whole demo, not for --simulators")}
 		}
-		return simulators(ctx, t.out, o.simulators)
+		return runSimulators(ctx, t.out, opts.simulatorsIP)
 	}
-	return demo(ctx, t.out, o)
+	return runDemoCluster(ctx, t.out, opts)
 }
 
-// demo runs until ctx ends or something fails.
-func demo(ctx context.Context, to io.Writer, o demoOptions) (err error) {
+// runDemoCluster runs the simulators and three nodes, until ctx is done or something fails.
+func runDemoCluster(ctx context.Context, to io.Writer, opts demoOptions) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	signal.Ignore(syscall.SIGPIPE) // as from demo | head: it would end this process before it has removed its files
+	// Ignore SIGPIPE, as from "demo | head", which would end the process before it has removed its
+	// files.
+	signal.Ignore(syscall.SIGPIPE)
 	defer signal.Reset(syscall.SIGPIPE)
-	out := &demoScreen{to: to, terminal: isTerminal(to), closed: cancel}
+	out := &demoScreen{out: to, isTerminal: isTerminal(to), onWriteError: cancel}
+
 	dir, err := os.MkdirTemp("", "scomconnector-demo-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	others := []demoDestination{(*stage).openServiceNow}
-	if o.azure {
-		others = append(others, (*stage).openWorkspace)
+
+	destinations := []demoDestination{(*demoEnvironment).startServiceNow}
+	if opts.azure {
+		destinations = append(destinations, (*demoEnvironment).startAzureWorkspace)
 	}
-	others = append(others, (*stage).openPager, (*stage).openChat)
-	stage, err := newStage(dir, cmp.Or(o.listen, netip.MustParseAddrPort("127.0.0.1:8085")), others...)
+	destinations = append(destinations, (*demoEnvironment).startPagerDuty, (*demoEnvironment).startSlack)
+	env, err := newDemoEnvironment(dir, cmp.Or(opts.listen, netip.MustParseAddrPort("127.0.0.1:8085")), destinations...)
 	if err != nil {
 		return err
 	}
-	defer stage.Close()
-	stage.openPage()
-	out.line("Starting the demo. Its files and logs are in %s", dir)
+	defer env.Close()
+	env.createPage()
+	out.printLine("Starting the demo. Its files and logs are in %s", dir)
 
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	faults := make(chan error, len(stage.nodes)+1)
-	start := func(what string, run func(context.Context) error) {
+	failures := make(chan error, len(env.nodes)+1)
+	start := func(name string, run func(context.Context) error) {
 		wg.Go(func() {
 			if err := run(ctx); err != nil {
-				faults <- fmt.Errorf("%s: %w", what, err)
+				failures <- fmt.Errorf("%s: %w", name, err)
 				cancel()
 			}
 		})
 	}
-	for _, n := range stage.nodes {
+	for _, n := range env.nodes {
 		start("node "+n.id, n.run)
 	}
-	start("the demo's page", stage.servePage)
-	if err = stage.show(ctx, out, o); ctx.Err() != nil {
+	start("the demo's page", env.servePage)
+
+	if err = env.runScenario(ctx, out, opts); ctx.Err() != nil {
 		err = nil
 	}
 	select {
-	case err = <-faults:
+	case err = <-failures:
 	default:
 	}
 	cancel()
-	out.line("Stopping the demo.")
+	out.printLine("Stopping the demo.")
 	return err
 }

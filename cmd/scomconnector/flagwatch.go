@@ -40,7 +40,7 @@ func (w *watchedFlag) Set(value string) error {
 
 	label := w.name
 	switch w.Value.(type) {
-	case *listFlag, *groups, *repeatedFlag: // these flags keep every value
+	case *listFlag, *nameGroupsFlag, *repeatedFlag: // these flags keep every value
 		return nil
 	case pairsFlag:
 		key, _, _ := strings.Cut(value, "=")

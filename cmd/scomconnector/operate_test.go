@@ -20,10 +20,10 @@ import (
 )
 
 // live is a running cluster, with the demo's files and simulators. Its leader outlasts a pause of the machine.
-func live(t *testing.T) *stage {
+func live(t *testing.T) *demoEnvironment {
 	t.Helper()
 	t.Setenv(daemon.TestTimingVariable, "1")
-	s, err := newStage(t.TempDir(), netip.MustParseAddrPort("127.0.0.1:0"))
+	s, err := newDemoEnvironment(t.TempDir(), netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ func TestStatusNamesWhatWaitsForAPerson(t *testing.T) {
 // The simulators take one account, and say which.
 func TestTheSimulatorsNameTheirAccount(t *testing.T) {
 	var out bytes.Buffer
-	nameSimulators(&out, "127.0.0.1")
+	printSimulatorAddresses(&out, "127.0.0.1")
 	for _, want := range []string{"http://127.0.0.1:8080/OperationsManager", `CONTOSO\svc-moogsoft, password simulated`} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("it lacks %q:\n%s", want, out.String())

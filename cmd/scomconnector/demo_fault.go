@@ -9,38 +9,37 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// demoFault is a fault that the demo can simulate, so that people
-// know what the page, the log and the commands say about it.
+// demoFault is a fault that the demo can simulate, to show how the pages, the log and the commands
+// report it.
 type demoFault struct {
-	name, what string
-	begin      func(s *stage)
+	name, description string
+	inject            func(s *demoEnvironment)
 }
 
 var demoFaults = []demoFault{
-	{"lam", "Moogsoft's LAM returns HTTP 502", func(s *stage) { s.lam.SetFaults(publishertest.Faults{Status: 502}) }},
-	{"scom", "SCOM's web console returns HTTP 503", func(s *stage) { s.console.SetFaults(scomtest.Faults{Status: 503}) }},
-	{"logon", "authentication to SCOM fails", func(s *stage) {
+	{"lam", "Moogsoft's LAM returns HTTP 502", func(s *demoEnvironment) { s.lam.SetFaults(publishertest.Faults{Status: 502}) }},
+	{"scom", "SCOM's web console returns HTTP 503", func(s *demoEnvironment) { s.console.SetFaults(scomtest.Faults{Status: 503}) }},
+	{"logon", "authentication to SCOM fails", func(s *demoEnvironment) {
 		s.console.SetFaults(scomtest.Faults{WrongPassword: true})
 		s.console.DropSessions()
 	}},
-	{"alert", "the LAM rejects one alert and accepts all others", func(s *stage) {
+	{"alert", "the LAM rejects one alert and accepts all others", func(s *demoEnvironment) {
 		const name = "Report with a text that is rejected"
 		s.lam.SetFaults(publishertest.Faults{RejectIf: func(event []byte) bool { return bytes.Contains(event, []byte(name)) }})
 		s.group.Raise(scomtest.Alert{Name: name, Description: "DROP TABLE reports", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
 	}},
 }
 
-// faultNames lists them for --help.
-func faultNames() string {
+// describeDemoFaults lists the faults for --help.
+func describeDemoFaults() string {
 	var all []string
 	for _, f := range demoFaults {
-		all = append(all, f.name+" ("+f.what+")")
+		all = append(all, f.name+" ("+f.description+")")
 	}
 	return strings.Join(all, ", ")
 }
 
-// faultNamed is the fault of that name.
-func faultNamed(name string) (demoFault, error) {
+func findDemoFault(name string) (demoFault, error) {
 	var names []string
 	for _, f := range demoFaults {
 		if f.name == name {

@@ -30,14 +30,14 @@ func TestTheDemosFaults(t *testing.T) {
 		"logon": {200, 200, 401},
 		"alert": {200, 400, 200},
 	} {
-		f, err := faultNamed(name)
-		if err != nil || !strings.Contains(" "+faultNames(), " "+name+" (") {
+		f, err := findDemoFault(name)
+		if err != nil || !strings.Contains(" "+describeDemoFaults(), " "+name+" (") {
 			t.Errorf("%s: %v; the help must name it", name, err)
 			continue
 		}
-		s := &stage{group: scomtest.New(scomtest.Options{}), lam: publishertest.New(publishertest.Options{})}
+		s := &demoEnvironment{group: scomtest.New(scomtest.Options{}), lam: publishertest.New(publishertest.Options{})}
 		s.console = s.group.Console(scomtest.ConsoleOptions{})
-		f.begin(s)
+		f.inject(s)
 		got := [3]int{answers(s.lam, "POST", "/", fine), answers(s.lam, "POST", "/", refused), answers(s.console, "POST", "/OperationsManager/authenticate", logon)}
 		if got != want {
 			t.Errorf("%s: got %v, want %v", name, got, want)

@@ -27,27 +27,29 @@ const (
 // maxDemoEvents is how many events the LAM may keep with --simulators.
 const maxDemoEvents = 250_000
 
-// simulators runs only the simulators, for nodes that run elsewhere, until ctx ends.
-func simulators(ctx context.Context, out io.Writer, host string) error {
-	s := &stage{group: scomtest.New(scomtest.Options{Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoVersionLog: true})}
-	s.console = s.group.Console(scomtest.ConsoleOptions{})
-	s.lam = publishertest.New(publishertest.Options{})
-	defer s.Close()
-	moogsoft := publishertest.NewMoogsoft(s.lam, nil)
+// runSimulators runs only the simulators, for nodes that run elsewhere, until ctx is done.
+func runSimulators(ctx context.Context, out io.Writer, host string) error {
+	env := &demoEnvironment{group: scomtest.New(scomtest.Options{Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoVersionLog: true})}
+	env.console = env.group.Console(scomtest.ConsoleOptions{})
+	env.lam = publishertest.New(publishertest.Options{})
+	defer env.Close()
+
+	moogsoft := publishertest.NewMoogsoft(env.lam, nil)
 	tally := &http.Server{ReadHeaderTimeout: 5 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/graze/") {
 			moogsoft.ServeHTTP(w, r)
 			return
 		}
-		s.tally(w)
+		env.serveTally(w)
 	})}
+
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	failed := make(chan error, 1)
 	for port, serve := range map[string]func(net.Listener){
-		simScomPort: s.console.Serve, simLamPort: s.lam.Serve,
+		simScomPort: env.console.Serve, simLamPort: env.lam.Serve,
 		simTallyPort: func(ln net.Listener) {
 			wg.Go(func() {
 				if err := tally.Serve(ln); ctx.Err() == nil {
@@ -72,10 +74,11 @@ func simulators(ctx context.Context, out io.Writer, host string) error {
 		}
 		serve(ln)
 	}
-	s.group.Populate(40, 6*time.Hour)
-	nameSimulators(out, host)
-	wg.Go(func() { failed <- s.group.SimulateActivity(ctx, scomtest.ActivityOptions{PerMinute: 40}) })
-	err := s.until(ctx, failed)
+
+	env.group.Populate(40, 6*time.Hour)
+	printSimulatorAddresses(out, host)
+	wg.Go(func() { failed <- env.group.SimulateActivity(ctx, scomtest.ActivityOptions{PerMinute: 40}) })
+	err := env.waitForShutdown(ctx, failed)
 	cancel()
 	err = errors.Join(err, tally.Close())
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
@@ -84,8 +87,8 @@ func simulators(ctx context.Context, out io.Writer, host string) error {
 	return err
 }
 
-// nameSimulators says where they are, and who may log on.
-func nameSimulators(out io.Writer, host string) {
+// printSimulatorAddresses prints the simulators' addresses and credentials.
+func printSimulatorAddresses(out io.Writer, host string) {
 	at := func(port string) string { return "http://" + net.JoinHostPort(host, port) }
 	fmt.Fprintf(out, "Simulated SCOM:       %s/OperationsManager\n", at(simScomPort))
 	fmt.Fprintf(out, "                      account %s, password %s\n", scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
@@ -95,9 +98,9 @@ func nameSimulators(out io.Writer, host string) {
 	fmt.Fprintf(out, "Missing alerts:       %s/ (includes those that are filtered out)\n", at(simTallyPort))
 }
 
-// until returns when ctx ends, when something fails,
-// or when the LAM has as many events as it may keep.
-func (s *stage) until(ctx context.Context, failed <-chan error) error {
+// waitForShutdown returns when ctx is done, when a simulator fails, or when the LAM holds more than
+// maxDemoEvents events.
+func (s *demoEnvironment) waitForShutdown(ctx context.Context, failed <-chan error) error {
 	tick := time.NewTicker(10 * time.Second)
 	defer tick.Stop()
 	for {
@@ -114,31 +117,33 @@ func (s *stage) until(ctx context.Context, failed <-chan error) error {
 	}
 }
 
-// arrived compares what SCOM shows with what the LAM has.
-type arrived struct {
-	Alerts     int      `json:"alerts"`
-	Events     int      `json:"events"`     // that the LAM has taken
-	Duplicates int      `json:"duplicates"` // of them, that it had already
-	Missing    []string `json:"missing"`    // alerts whose last state has not arrived, or not yet
+// deliveryTally compares SCOM's alerts with the events that the LAM has received.
+type deliveryTally struct {
+	Alerts     int      `json:"alerts"`     // alerts in SCOM
+	Events     int      `json:"events"`     // events that the LAM has accepted
+	Duplicates int      `json:"duplicates"` // accepted events that the LAM already had
+	Missing    []string `json:"missing"`    // IDs of the alerts whose latest state has not arrived
 }
 
-// tally answers with that comparison. An alert that is still on its way, or that is filtered out, counts as missing.
-func (s *stage) tally(w http.ResponseWriter) {
+// serveTally responds with a deliveryTally. An alert that is still in flight, or is filtered out,
+// counts as missing.
+func (s *demoEnvironment) serveTally(w http.ResponseWriter) {
 	counts := s.lam.Counts()
-	a := arrived{Events: counts.Events, Duplicates: counts.Duplicates, Missing: []string{}}
-	for _, one := range s.group.Snapshot() {
-		a.Alerts++
-		id := strings.ToLower(one.ID)
+	tally := deliveryTally{Events: counts.Events, Duplicates: counts.Duplicates, Missing: []string{}}
+	for _, alert := range s.group.Snapshot() {
+		tally.Alerts++
+		id := strings.ToLower(alert.ID)
 		e, ok := s.lam.Latest(id)
 		at, err := time.Parse(time.RFC3339Nano, e.LastModified)
-		if !ok || e.ResolutionState != one.ResolutionState || err != nil || at.UnixMilli() != one.LastModified.UnixMilli() {
-			a.Missing = append(a.Missing, id)
+		if !ok || e.ResolutionState != alert.ResolutionState || err != nil || at.UnixMilli() != alert.LastModified.UnixMilli() {
+			tally.Missing = append(tally.Missing, id)
 		}
 	}
+
 	w.Header().Set("Content-Type", "application/json")
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
-	if err := enc.Encode(a); err != nil {
+	if err := enc.Encode(tally); err != nil {
 		return // the client has gone
 	}
 }

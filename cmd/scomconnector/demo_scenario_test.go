@@ -9,11 +9,11 @@ import (
 func TestTheDemosProgressScrollsNothingAway(t *testing.T) {
 	for terminal, want := range map[bool]string{true: "address\n\r1,000\r7    \r \rend\n", false: "address\nend\n"} {
 		var got strings.Builder
-		out := demoScreen{to: &got, terminal: terminal}
-		out.line("address")
-		out.progress("1,000")
-		out.progress("7")
-		out.line("end")
+		out := demoScreen{out: &got, isTerminal: terminal}
+		out.printLine("address")
+		out.showProgress("1,000")
+		out.showProgress("7")
+		out.printLine("end")
 		if got.String() != want {
 			t.Errorf("terminal %v: got %q, want %q", terminal, got.String(), want)
 		}

@@ -10,16 +10,18 @@ import (
 	"scomconnector/publisher/graze"
 )
 
-// consequences are what a difference in a field means at the cut-over.
-var consequences = map[string]string{
+// differenceConsequences explains, by field, what a difference from the old connector's alerts
+// causes at the cut-over.
+var differenceConsequences = map[string]string{
 	"signature": "DUPLICATES: Moogsoft will have each of these alerts twice, and the old one is never cleared. " +
 		"Make the signatures equal with Mapping, or clear the old alerts: see docs/migrate.md.",
 	"agent":             "The moobot closes alerts in SCOM only if their agent is SCOM.",
 	graze.CallbackField: "Closes of the old alerts are posted to the old address: see docs/migrate.md.",
 }
 
-// printCompared prints how our events differ from the old connector's alerts.
-func printCompared(t terminal, c *trial.ComparisonResult, s *simulation) {
+// printComparison prints how this connector's events differ from the alerts that Moogsoft's
+// connector has sent.
+func printComparison(t terminal, c *trial.ComparisonResult, s *simulation) {
 	fmt.Fprintf(t.out, "\nMoogsoft, compared with destination %s\n", v1.OneLine(c.Destination))
 	if c.IsSample {
 		fmt.Fprintln(t.out, "This is a sample: not all of Moogsoft's alerts were read. --moogsoft-limit reads more.")
@@ -54,29 +56,30 @@ func printDifferences(t terminal, c *trial.ComparisonResult) {
 		if d.Moogsoft == d.Ours {
 			fmt.Fprintln(t.out, "  They differ in a part that is not shown.")
 		}
-		if text := consequences[d.Field]; text != "" {
+		if text := differenceConsequences[d.Field]; text != "" {
 			fmt.Fprintf(t.out, "  %s\n", human.Wrap(text, 2, helpWidth))
 		}
 	}
 	fmt.Fprintln(t.out, "No other field differs. This assumes that the LAM stores our fields unchanged: doctor --probe-lam --moogsoft URL tests that.")
 }
 
-// printNotSent prints the alerts by reason, in which order they are.
-func printNotSent(t terminal, all []trial.UnsentAlert, each bool) {
-	const examples = 3
+// printNotSent prints the alerts that would not be sent, grouped by reason. They must be sorted by
+// reason.
+func printNotSent(t terminal, all []trial.UnsentAlert, listAll bool) {
+	const maxExamples = 3
 	for len(all) > 0 {
-		n := slices.IndexFunc(all, func(a trial.UnsentAlert) bool { return a.Reason != all[0].Reason })
-		if n < 0 {
-			n = len(all)
+		groupSize := slices.IndexFunc(all, func(a trial.UnsentAlert) bool { return a.Reason != all[0].Reason })
+		if groupSize < 0 {
+			groupSize = len(all)
 		}
-		fmt.Fprintf(t.out, "\n%d not sent: %s\n", n, v1.OneLine(all[0].Reason))
-		for i, a := range all[:n] {
-			if i == examples && !each {
-				fmt.Fprintf(t.out, "  and %d more, which --list shows\n", n-i)
+		fmt.Fprintf(t.out, "\n%d not sent: %s\n", groupSize, v1.OneLine(all[0].Reason))
+		for i, a := range all[:groupSize] {
+			if i == maxExamples && !listAll {
+				fmt.Fprintf(t.out, "  and %d more, which --list shows\n", groupSize-i)
 				break
 			}
 			fmt.Fprintf(t.out, "  alert %d  %s\n", a.AlertID, v1.OneLine(human.Join("  ", a.ExternalID, a.Source, clip(a.Description, 60))))
 		}
-		all = all[n:]
+		all = all[groupSize:]
 	}
 }
