@@ -134,7 +134,8 @@ func (s *agentSigner) approve(t terminal, request *agentcert.FoundRequest) bool 
 	question := fmt.Sprintf("Sign for %s? [y/N] ", request.Name)
 	accepted := []string{"y", "yes"}
 	if request.ConfirmReason != "" {
-		question, accepted = fmt.Sprintf("%q: %s: to sign, type the machine's name in full: ", request.File, request.ConfirmReason), []string{request.Name}
+		question = fmt.Sprintf("%q: %s: to sign, type the machine's name in full: ", request.File, request.ConfirmReason)
+		accepted = []string{request.Name}
 	}
 	fmt.Fprint(t.out, question)
 	line, _ := s.answers.ReadString('\n') // the end of the input counts as no

@@ -135,7 +135,9 @@ func (a *agentsConnection) open(t terminal) (*agents.Client, func() error, error
 	if (a.scom == "") == (a.url == "") {
 		return nil, closeClient, usageError{errors.New("either --scom HOST or --url URL is needed")}
 	}
-	if (a.user == "") != (a.passwordFile == "") || a.url != "" && a.user == "" {
+	onlyOneCredential := (a.user == "") != (a.passwordFile == "")
+	gatewayWithoutUser := a.url != "" && a.user == ""
+	if onlyOneCredential || gatewayWithoutUser {
 		return nil, closeClient, usageError{errors.New("--user and --password-file must be used together, and --url needs them")}
 	}
 
@@ -149,7 +151,9 @@ func (a *agentsConnection) open(t terminal) (*agents.Client, func() error, error
 	}
 	if a.scom != "" {
 		local := sdk.NewLocal(sdk.Config{Log: hclog.NewNullLogger()})
-		cfg.URL, cfg.Transport, closeClient = "http://scom", agents.LocalTransport(local.Dial, a.scom), local.Close
+		cfg.URL = "http://scom"
+		cfg.Transport = agents.LocalTransport(local.Dial, a.scom)
+		closeClient = local.Close
 	} else {
 		config, err := (&nodeClient{ca: a.ca}).tlsConfig()
 		if err != nil {
@@ -315,7 +319,8 @@ func (a *agentsConnection) undo(t terminal, apply applyOptions, file string) err
 // showAndApply prints the plan, and with --apply applies it after confirmation. Unless undoFile is
 // empty, it writes that file before the first change.
 func (a *agentsConnection) showAndApply(ctx context.Context, t terminal, c *agents.Client, plan *agents.Plan, apply applyOptions, undoFile string) error {
-	if *a.json && (!*apply.apply || len(plan.Moves) == 0) {
+	changesNothing := !*apply.apply || len(plan.Moves) == 0
+	if *a.json && changesNothing {
 		return printJSON(t, plan)
 	}
 	if !*a.json {

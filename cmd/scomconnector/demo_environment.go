@@ -193,7 +193,9 @@ func (n *demoNode) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	opts.Log, opts.Audit, opts.LogLevels = log.Logger(), log.Audit(), log
+	opts.Log = log.Logger()
+	opts.Audit = log.Audit()
+	opts.LogLevels = log
 	opts.Listener = n.apiListener
 	opts.ClusterListener = n.clusterListener
 	return errors.Join(daemon.Run(ctx, opts), log.Close())

@@ -88,15 +88,7 @@ func (s *simulation) runDirectly(t terminal, n *nodeClient, local *settings.Node
 	if n.json {
 		err = printJSON(t, result)
 	} else {
-		intro := "No node is running here, so this command has read SCOM itself"
-		if status != nil {
-			intro = "This command has read SCOM itself, not through the running node"
-		}
-		fmt.Fprintf(t.out, "%s, with %s. Nothing was sent or changed.\n", intro, settingsName)
-		if s.file != "" {
-			fmt.Fprintln(t.out, "Only a running node can count the open alerts that this change would send at once.")
-		}
-		s.print(t, result.Simulation)
+		s.printDirectResult(t, result, settingsName, status != nil)
 		diff, _ := settings.Diff(inUse.Text, proposed.Text) // both texts have already been parsed
 		printNotes(t, diff)
 		if result.Moogsoft != nil {
@@ -114,6 +106,19 @@ func (s *simulation) runDirectly(t terminal, n *nodeClient, local *settings.Node
 	return s.exitError(result.Simulation)
 }
 
+// printDirectResult prints a simulation for which this process has read SCOM, and says that it has.
+func (s *simulation) printDirectResult(t terminal, result directResult, settingsName string, nodeIsRunning bool) {
+	intro := "No node is running here, so this command has read SCOM itself"
+	if nodeIsRunning {
+		intro = "This command has read SCOM itself, not through the running node"
+	}
+	fmt.Fprintf(t.out, "%s, with %s. Nothing was sent or changed.\n", intro, settingsName)
+	if s.file != "" {
+		fmt.Fprintln(t.out, "Only a running node can count the open alerts that this change would send at once.")
+	}
+	s.print(t, result.Simulation)
+}
+
 // confirmLogon warns about each new receiver of a secret. It asks for confirmation if the
 // simulation itself would send a password to one: SCOM's password, or that of the proxy to
 // Moogsoft.
@@ -121,7 +126,9 @@ func (s *simulation) confirmLogon(t terminal, n *nodeClient, receivers []setting
 	sendsPassword := false
 	for _, r := range receivers {
 		fmt.Fprintln(t.err, "warning:", v1.OneLine(r.String()))
-		sendsPassword = sendsPassword || strings.HasPrefix(r.Key, "ScomServers") || s.graze.URL != nil && strings.HasSuffix(r.Key, ".ProxyPassword")
+		isSCOMPassword := strings.HasPrefix(r.Key, "ScomServers")
+		isGrazeProxyPassword := s.graze.URL != nil && strings.HasSuffix(r.Key, ".ProxyPassword")
+		sendsPassword = sendsPassword || isSCOMPassword || isGrazeProxyPassword
 	}
 	if !sendsPassword {
 		return nil

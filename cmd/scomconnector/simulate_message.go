@@ -26,7 +26,8 @@ func destinationsWithMessage(s v1.Simulation) []v1.SimulatedDestination {
 func printMessages(w io.Writer, s v1.Simulation) {
 	all := destinationsWithMessage(s)
 	for i, d := range all {
-		message, name := d.Message, v1.OneLine(d.Name)
+		message := d.Message
+		name := v1.OneLine(d.Name)
 		first := slices.IndexFunc(all, func(other v1.SimulatedDestination) bool { return reflect.DeepEqual(other.Message, message) })
 		if first < i {
 			fmt.Fprintf(w, "\nThe message to %s is the same as that to %s.\n", name, v1.OneLine(all[first].Name))

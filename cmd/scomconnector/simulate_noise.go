@@ -41,37 +41,42 @@ func printNoise(w io.Writer, report trial.NoiseReport, settingsName string) {
 	fmt.Fprintln(w, "ALERTS and ERRORS are what a line would remove. Lines overlap, so their counts do not add up.")
 	fmt.Fprintln(w, "Clauses are escaped for the settings file (config edit), and are not for --filter.")
 	for _, d := range report.Destinations {
-		fmt.Fprintf(w, "\nDestination %s: %s would be sent, including %s.\n",
-			v1.OneLine(d.Name), human.Count(d.Sent.Alerts, "alert", "alerts"), human.Count(d.Sent.Errors, "error", "errors"))
-		if d.InexactReason != "" {
-			fmt.Fprintln(w, "NOT EXACT:", v1.OneLine(d.InexactReason))
-		}
-		if d.HoldSeconds > 0 {
-			fmt.Fprintf(w, "Its HoldSeconds %g already removes %s more.\n", d.HoldSeconds, human.Number(d.Selected-d.Sent.Alerts))
-		}
-		if d.Selected == 0 {
-			continue
-		}
-		printClauses(w, "Most frequent alerts", d.Names)
-		printClauses(w, "Most frequent hosts", d.Hosts)
-		printClauses(w, fmt.Sprintf("Coming back: raised %d or more times for one object", trial.MinRecurrences), d.Recurring)
-		fmt.Fprintf(w, "\n"+noiseRowFormat, "ALERTS", "ERRORS", "Short-lived alerts")
-		for _, h := range d.Holds {
-			setting := fmt.Sprintf(`"HoldSeconds": %g`, h.HoldSeconds)
-			if h.HoldSeconds <= d.HoldSeconds {
-				setting = "(held already)"
-			}
-			share := 100 * float64(h.Closed) / float64(d.Selected)
-			printNoiseRow(w, h.Removes, fmt.Sprintf("%-18s  %5.1f%% closed within %g min", setting, share, h.HoldSeconds/60))
-		}
-		fmt.Fprintln(w, "\n  To silence alerts only at this destination, put this into its entry in Destinations:")
-		fmt.Fprintf(w, "  \"Filter\": \"%s\"\n", escapeJSON(d.FilterTemplate))
+		printDestinationNoise(w, d)
 	}
 	if slices.ContainsFunc(report.Destinations, func(d trial.DestinationNoise) bool { return d.Selected > 0 }) {
 		fmt.Fprintln(w, "\nTo silence alerts at every destination, put this at the top level of the settings:")
 		fmt.Fprintf(w, "  \"GlobalFilter\": \"%s\"\n", escapeJSON(report.GlobalTemplate))
 		fmt.Fprintln(w, "Replace CLAUSE by one or more clauses joined with \"and\" (docs/noise.md).")
 	}
+}
+
+func printDestinationNoise(w io.Writer, d trial.DestinationNoise) {
+	fmt.Fprintf(w, "\nDestination %s: %s would be sent, including %s.\n",
+		v1.OneLine(d.Name), human.Count(d.Sent.Alerts, "alert", "alerts"), human.Count(d.Sent.Errors, "error", "errors"))
+	if d.InexactReason != "" {
+		fmt.Fprintln(w, "NOT EXACT:", v1.OneLine(d.InexactReason))
+	}
+	if d.HoldSeconds > 0 {
+		fmt.Fprintf(w, "Its HoldSeconds %g already removes %s more.\n", d.HoldSeconds, human.Number(d.Selected-d.Sent.Alerts))
+	}
+	if d.Selected == 0 {
+		return
+	}
+
+	printClauses(w, "Most frequent alerts", d.Names)
+	printClauses(w, "Most frequent hosts", d.Hosts)
+	printClauses(w, fmt.Sprintf("Coming back: raised %d or more times for one object", trial.MinRecurrences), d.Recurring)
+	fmt.Fprintf(w, "\n"+noiseRowFormat, "ALERTS", "ERRORS", "Short-lived alerts")
+	for _, h := range d.Holds {
+		setting := fmt.Sprintf(`"HoldSeconds": %g`, h.HoldSeconds)
+		if h.HoldSeconds <= d.HoldSeconds {
+			setting = "(held already)"
+		}
+		share := 100 * float64(h.Closed) / float64(d.Selected)
+		printNoiseRow(w, h.Removes, fmt.Sprintf("%-18s  %5.1f%% closed within %g min", setting, share, h.HoldSeconds/60))
+	}
+	fmt.Fprintln(w, "\n  To silence alerts only at this destination, put this into its entry in Destinations:")
+	fmt.Fprintf(w, "  \"Filter\": \"%s\"\n", escapeJSON(d.FilterTemplate))
 }
 
 const noiseRowFormat = "%9s %7s  %s\n"
