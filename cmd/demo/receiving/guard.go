@@ -7,22 +7,24 @@ import (
 	"strings"
 )
 
-// maxForm is far more than a form with one id needs, in bytes.
-const maxForm = 1 << 10
+// maxFormBytes limits a request's body. A form holds only one alert ID.
+const maxFormBytes = 1 << 10
 
-const policy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; " +
+const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-// guarded keeps other sites out. Their pages could post a form here, or read and post under a name of theirs that resolves to this machine.
-func guarded(h http.Handler) http.Handler {
-	h = http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(h, maxForm))
+// protectFromOtherSites wraps h so that other web sites cannot use the page. They could otherwise
+// post a form to it, or read and post through a name of theirs that resolves to this machine (DNS
+// rebinding).
+func protectFromOtherSites(h http.Handler) http.Handler {
+	h = http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(h, maxFormBytes))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Security-Policy", policy)
+		w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Referrer-Policy", "same-origin")
 		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 		w.Header().Set("Cache-Control", "no-store")
-		if !namesThisMachine(r.Host) {
+		if !isLoopbackHost(r.Host) {
 			http.Error(w, "Open this page at the address that the demo has printed.", http.StatusForbidden)
 			return
 		}
@@ -30,8 +32,9 @@ func guarded(h http.Handler) http.Handler {
 	})
 }
 
-// namesThisMachine accepts any port, since a tunnel may have another.
-func namesThisMachine(host string) bool {
+// isLoopbackHost reports whether a Host header names localhost or a loopback address. It accepts
+// any port, because a tunnel may use a different one.
+func isLoopbackHost(host string) bool {
 	name := (&url.URL{Host: host}).Hostname()
 	if ip, err := netip.ParseAddr(name); err == nil {
 		return ip.IsLoopback()

@@ -7,28 +7,28 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// The length of a list. The open alerts of a storm are only counted.
+// Limits of a destination's list. Further open alerts, as in a storm, are only counted.
 const (
-	listedOpen   = 15
-	listedClosed = 5
+	maxListedOpen   = 15
+	maxListedClosed = 5
 )
 
 // entry is an alert in Moogsoft, or an incident in PagerDuty.
 type entry struct {
-	AlertID  string // in SCOM; empty for the connector's own alarms
-	Number   int
+	AlertID  string // the ID in SCOM; empty for the connector's own alarms
+	Number   int    // the destination's own number for the entry
 	Title    string
-	Place    string // if the title does not say it
+	Place    string // server and object, if the title does not name them
 	Text     string
 	Severity string
-	State    string // in the destination's words
+	State    string // the destination's term for the state
 	Closed   bool
 	Links    []link
 }
 
 type link struct{ Label, URL string }
 
-// Tone is the entry's colour in the style sheet.
+// Tone returns the entry's colour in the style sheet.
 func (e entry) Tone() string {
 	if e.Closed {
 		return "closed"
@@ -42,33 +42,35 @@ func (e entry) Tone() string {
 	return ""
 }
 
-// list is the newest entries of a destination.
-type list struct {
+// entryList holds the newest entries of a destination, for the template.
+type entryList struct {
 	Entries  []entry
-	Open     string // their number, with the unlisted ones
-	Unlisted string // the number of open ones that are left out; empty: none
+	Open     string // formatted count of all open entries, including unlisted ones
+	Unlisted string // formatted count of the open entries that are not listed; empty if there are none
 }
 
-// listOf keeps the order, so that an entry stays in its place when it is closed. Only what is listed is read.
-func listOf[T any](newestFirst iter.Seq2[int, T], isClosed func(T) bool, read func(T) entry) list {
-	var l list
+// newEntryList lists the newest open and closed items. It keeps their order, so that an entry stays
+// in its place when it is closed. It calls toEntry only for the listed items.
+func newEntryList[T any](newestFirst iter.Seq2[int, T], isClosed func(T) bool, toEntry func(T) entry) entryList {
+	var list entryList
 	var open, closed int
 	for _, item := range newestFirst {
 		var listed bool
 		if isClosed(item) {
 			closed++
-			listed = closed <= listedClosed
+			listed = closed <= maxListedClosed
 		} else {
 			open++
-			listed = open <= listedOpen
+			listed = open <= maxListedOpen
 		}
 		if listed {
-			l.Entries = append(l.Entries, read(item))
+			list.Entries = append(list.Entries, toEntry(item))
 		}
 	}
-	l.Open = human.Number(open)
-	if open > listedOpen {
-		l.Unlisted = human.Number(open - listedOpen)
+
+	list.Open = human.Number(open)
+	if open > maxListedOpen {
+		list.Unlisted = human.Number(open - maxListedOpen)
 	}
-	return l
+	return list
 }

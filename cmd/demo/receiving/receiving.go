@@ -1,7 +1,10 @@
-// Package receiving is the demo's page of what people would see in the simulated Moogsoft, PagerDuty and Slack.
+// Package receiving serves the demo's web page, which shows what people would see in the simulated
+// Moogsoft, PagerDuty and Slack. Only the demo command in cmd/scomconnector uses it. Read
+// receiving.go first.
 //
-// It shows only what the simulators have received. A visitor's close takes the real way back: Moogsoft sends the moobot's request, and
-// the leader finds a resolved incident by SyncBack. The page only reads SCOM, and no node imports it.
+// The page shows only what the simulators have received, and never changes SCOM itself. When a
+// visitor closes an alert, the close reaches SCOM as it does in production: Moogsoft sends a close
+// request to a node, or the leader polls PagerDuty and finds the resolved incident (SyncBack).
 package receiving
 
 import (
@@ -15,65 +18,68 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// ConsolePath stands in for SCOM's web console. With it in WebConsoleUrl, the link of a message leads to its alert on this page.
+// ConsolePath stands in for SCOM's web console. If WebConsoleUrl points to it, the link in a
+// message opens its alert on this page.
 const ConsolePath = "/scom"
 
 //go:embed page.html page.css page.js
-var files embed.FS
+var assets embed.FS
 
-// Options are the simulators, before they have received anything, and the connector.
+// Options holds the simulators that the page shows. They must not have received any events yet.
 type Options struct {
 	SCOM  *scomtest.Group
 	LAM   *publishertest.Receiver
 	Pager *publishertest.PagerDuty
 	Chat  *publishertest.Slack
-	Node  string // the address of a node, for close requests and for a link to its pages
+	Node  string // URL of a node, for close requests and for a link to its pages
 }
 
-// Page is the handler of the page. Its methods are safe for concurrent use.
+// Page is the HTTP handler of the page. It is safe for concurrent use.
 type Page struct {
 	http.Handler
 	Moogsoft *Moogsoft
 
 	scom     *scomtest.Group
 	pager    pager
-	channel  *channel
-	node     string
+	slack    *slackChannel
+	nodeURL  string
 	template *template.Template
 }
 
-// New begins to watch the simulators.
+// New returns a Page, which starts to observe the simulators.
 func New(o Options) *Page {
 	p := &Page{
-		Moogsoft: newMoogsoft(o.LAM, o.Node), scom: o.SCOM, pager: pager{account: o.Pager}, channel: newChannel(o.Chat), node: o.Node,
-		template: template.Must(template.ParseFS(files, "page.html")),
+		Moogsoft: newMoogsoft(o.LAM, o.Node), scom: o.SCOM, pager: pager{account: o.Pager}, slack: newSlackChannel(o.Chat), nodeURL: o.Node,
+		template: template.Must(template.ParseFS(assets, "page.html")),
 	}
+
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", p.servePage)
 	mux.HandleFunc("GET "+ConsolePath+"/{$}", p.servePage)
-	mux.Handle("GET /page.css", asset("page.css", "text/css"))
-	mux.Handle("GET /page.js", asset("page.js", "text/javascript"))
+	mux.Handle("GET /page.css", serveAsset("page.css", "text/css"))
+	mux.Handle("GET /page.js", serveAsset("page.js", "text/javascript"))
 	mux.HandleFunc("POST /moogsoft/close", p.closeInMoogsoft)
 	mux.HandleFunc("POST /pagerduty/resolve", p.resolveInPager)
-	p.Handler = guarded(mux)
+	p.Handler = protectFromOtherSites(mux)
 	return p
 }
 
-// asset names the type itself, because Windows' registry may have a wrong one for the extension.
-func asset(name, kind string) http.HandlerFunc {
+// serveAsset returns a handler for an embedded file. It sets the content type explicitly, because
+// the Windows registry may have a wrong type for the extension.
+func serveAsset(name, contentType string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", kind+"; charset=utf-8")
-		http.ServeFileFS(w, r, files, name)
+		w.Header().Set("Content-Type", contentType+"; charset=utf-8")
+		http.ServeFileFS(w, r, assets, name)
 	}
 }
 
-// view is what the template gets.
-type view struct {
-	Node      string
-	Problem   string
-	Followed  *followed
-	Moogsoft  list
-	PagerDuty list
+// pageData is the input of the page's template.
+type pageData struct {
+	Node      string       // URL of a node
+	Problem   string       // error message to display; may be empty
+	Followed  *alertDetail // the selected alert; nil if there is none
+	Moogsoft  entryList
+	PagerDuty entryList
 	Slack     []message
 }
 
@@ -82,9 +88,9 @@ func (p *Page) servePage(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Page) render(w http.ResponseWriter, status int, alertID, problem string) {
-	v := view{Node: p.node, Problem: problem, Moogsoft: p.Moogsoft.list(), PagerDuty: p.pager.list(), Slack: p.channel.newestFirst()}
+	v := pageData{Node: p.nodeURL, Problem: problem, Moogsoft: p.Moogsoft.list(), PagerDuty: p.pager.list(), Slack: p.slack.newestFirst()}
 	if id, err := alert.ParseID(alertID); err == nil {
-		v.Followed = p.follow(id.String())
+		v.Followed = p.detailOf(id.String())
 	}
 	var page bytes.Buffer
 	if err := p.template.Execute(&page, v); err != nil {
@@ -97,18 +103,19 @@ func (p *Page) render(w http.ResponseWriter, status int, alertID, problem string
 }
 
 func (p *Page) closeInMoogsoft(w http.ResponseWriter, r *http.Request) {
-	p.act(w, r, func(id string) error { return p.Moogsoft.Close(r.Context(), id) })
+	p.handleAlertForm(w, r, func(id string) error { return p.Moogsoft.Close(r.Context(), id) })
 }
 
 func (p *Page) resolveInPager(w http.ResponseWriter, r *http.Request) {
-	p.act(w, r, func(id string) error {
+	p.handleAlertForm(w, r, func(id string) error {
 		p.pager.resolve(id)
 		return nil
 	})
 }
 
-// act does something with the form's alert, and then shows how that spreads.
-func (p *Page) act(w http.ResponseWriter, r *http.Request, do func(id string) error) {
+// handleAlertForm calls do with the alert ID of the posted form. It then redirects to that alert,
+// so that the visitor sees the change reach the other systems.
+func (p *Page) handleAlertForm(w http.ResponseWriter, r *http.Request, do func(id string) error) {
 	id, err := alert.ParseID(r.PostFormValue("alert"))
 	if err != nil {
 		p.render(w, http.StatusBadRequest, "", "The form names no alert.")

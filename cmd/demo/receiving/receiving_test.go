@@ -93,7 +93,7 @@ func (s *scene) ask(method, url, form string, header http.Header) (status int, p
 
 func (s *scene) states(id string) string {
 	var texts []string
-	for _, st := range s.follow(id).States[:3] {
+	for _, st := range s.detailOf(id).States[:3] {
 		texts = append(texts, st.Text)
 	}
 	return strings.Join(texts, ", ")
@@ -147,7 +147,7 @@ func TestOtherSitesAndBadFormsChangeNothing(t *testing.T) {
 		"an older browser": {address: address, form: "alert=" + id, header: http.Header{"Origin": {"http://other.example"}}, want: 403},
 		"a foreign name":   {address: "http://other.example:9000", form: "alert=" + id, want: 403},
 		"no id":            {address: address, form: "alert=x", want: 400},
-		"too long":         {address: address, form: "alert=" + id + "&x=" + strings.Repeat("x", maxForm), want: 400},
+		"too long":         {address: address, form: "alert=" + id + "&x=" + strings.Repeat("x", maxFormBytes), want: 400},
 	} {
 		for _, path := range []string{"/moogsoft/close", "/pagerduty/resolve"} {
 			if status, _ := s.ask(http.MethodPost, c.address+path, c.form, c.header); status != c.want {
@@ -177,7 +177,7 @@ func TestAnAlertsTextStaysText(t *testing.T) {
 }
 
 func TestSlackShowsBlocksInPlaceOfTheText(t *testing.T) {
-	for post, want := range map[string][]part{
+	for post, want := range map[string][]messagePart{
 		`{"text": "🟡 a <http://s/1?x&amp;y|Open>\nb http://s/2"}`: {
 			{Sign: "warn", Spans: []span{{Text: "a "}, {Text: "Open", URL: "http://s/1?x&y"}, {}}},
 			{Spans: []span{{Text: "b "}, {Text: "http://s/2", URL: "http://s/2"}, {}}},
@@ -188,7 +188,7 @@ func TestSlackShowsBlocksInPlaceOfTheText(t *testing.T) {
 			{Spans: []span{{Text: "b & c"}}},
 		},
 	} {
-		if got := partsOf([]byte(post)); !reflect.DeepEqual(got, want) {
+		if got := parseParts([]byte(post)); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s:\ngot  %q\nwant %q", post, got, want)
 		}
 	}
@@ -196,18 +196,18 @@ func TestSlackShowsBlocksInPlaceOfTheText(t *testing.T) {
 
 func TestOnlyOpenAlertsAndTheLastOthersAreKept(t *testing.T) {
 	s := newScene(t)
-	for i := range 10 * keptClosed {
+	for i := range 10 * maxKeptClosed {
 		s.toMoogsoft(fmt.Sprint("alert ", i), 4, "text", "")
-		if i >= listedOpen+2 {
+		if i >= maxListedOpen+2 {
 			s.toMoogsoft(fmt.Sprint("alert ", i), 0, "text", "")
 		}
-		s.channel.onEvent(publishertest.Event{Body: []byte(`{"text": "text"}`)})
+		s.slack.onEvent(publishertest.Event{Body: []byte(`{"text": "text"}`)})
 	}
-	const want = listedOpen + 2 + keptClosed
-	if m := s.Moogsoft; len(m.alerts) != want || len(m.newest) != want || len(s.channel.messages) != keptMessages {
-		t.Errorf("it keeps %d alerts, %d ids and %d messages", len(m.alerts), len(m.newest), len(s.channel.messages))
+	const want = maxListedOpen + 2 + maxKeptClosed
+	if m := s.Moogsoft; len(m.alerts) != want || len(m.latestByID) != want || len(s.slack.messages) != maxKeptMessages {
+		t.Errorf("it keeps %d alerts, %d ids and %d messages", len(m.alerts), len(m.latestByID), len(s.slack.messages))
 	}
-	if l := s.Moogsoft.list(); len(l.Entries) != listedOpen+listedClosed || l.Unlisted != "2" {
+	if l := s.Moogsoft.list(); len(l.Entries) != maxListedOpen+maxListedClosed || l.Unlisted != "2" {
 		t.Errorf("it lists %d alerts, and counts %q more", len(l.Entries), l.Unlisted)
 	}
 }

@@ -11,58 +11,63 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// How many of the last messages are kept, so that an open alert's is still found, and how many of them are listed.
+// Limits of the channel. More messages are kept than listed, so that the message of an open alert
+// can still be found.
 const (
-	keptMessages   = 100
-	listedMessages = 20
+	maxKeptMessages   = 100
+	maxListedMessages = 20
 )
 
-// channel keeps the last messages of the simulated Slack.
-type channel struct {
+// slackChannel keeps the latest messages of the simulated Slack. It is safe for concurrent use.
+type slackChannel struct {
 	mu       sync.Mutex // guards messages
-	messages []message  // the newest first
+	messages []message  // newest first
 }
 
+// message is one post in the channel.
 type message struct {
 	At    time.Time
-	Parts []part // a divider separates them, or in a message without blocks a line break
+	Parts []messagePart // separated by dividers, or by line breaks in a message without blocks
 }
 
-// part is text, with links in it.
-type part struct {
-	Sign  string // the tone of the sign that it begins with, if any
+// messagePart is a section of a message, made of plain text and links.
+type messagePart struct {
+	Sign  string // colour of the emoji that the part begins with; empty if there is none
 	Spans []span
 }
 
-// signTones let the page draw the signs. Slack draws them too, so it needs no font that has them, which servers often lack.
-var signTones = map[string]string{"🔴": "bad", "🟡": "warn", "🔵": "info", "✅": "closed"}
+// emojiTones maps the status emojis to colours, so that the page can draw them as Slack does.
+// Servers often lack a font that has them.
+var emojiTones = map[string]string{"🔴": "bad", "🟡": "warn", "🔵": "info", "✅": "closed"}
 
+// span is a run of plain text, or a link.
 type span struct {
 	Text string
-	URL  string // empty: no link
+	URL  string // empty for plain text
 }
 
-func newChannel(chat *publishertest.Slack) *channel {
-	c := &channel{}
+func newSlackChannel(chat *publishertest.Slack) *slackChannel {
+	c := &slackChannel{}
 	chat.Watch(c.onEvent)
 	return c
 }
 
-func (c *channel) onEvent(e publishertest.Event) {
+func (c *slackChannel) onEvent(e publishertest.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.messages = slices.Insert(c.messages, 0, message{At: e.At, Parts: partsOf(e.Body)})
-	c.messages = c.messages[:min(len(c.messages), keptMessages)]
+	c.messages = slices.Insert(c.messages, 0, message{At: e.At, Parts: parseParts(e.Body)})
+	c.messages = c.messages[:min(len(c.messages), maxKeptMessages)]
 }
 
-func (c *channel) newestFirst() []message {
+func (c *slackChannel) newestFirst() []message {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.messages[:min(len(c.messages), listedMessages)])
+	return slices.Clone(c.messages[:min(len(c.messages), maxListedMessages)])
 }
 
-// stateOf is the first word of the last message that links to the alert, such as New or Closed.
-func (c *channel) stateOf(id string) state {
+// stateOf returns the alert's state in Slack: the label, such as New or Closed, of the latest
+// message that links to the alert.
+func (c *slackChannel) stateOf(id string) systemState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	linksToAlert := func(s span) bool { return strings.HasSuffix(s.URL, "/"+id) }
@@ -70,15 +75,16 @@ func (c *channel) stateOf(id string) state {
 		for _, p := range slices.Backward(m.Parts) {
 			if slices.ContainsFunc(p.Spans, linksToAlert) {
 				word, _, _ := strings.Cut(p.Spans[0].Text, ":")
-				return state{System: "Slack", Text: word + " at " + m.At.Format(time.TimeOnly), Tone: p.Sign}
+				return systemState{System: "Slack", Text: word + " at " + m.At.Format(time.TimeOnly), Tone: p.Sign}
 			}
 		}
 	}
-	return state{System: "Slack", Text: "No recent message"}
+	return systemState{System: "Slack", Text: "No recent message"}
 }
 
-// partsOf reads a post as Slack does: if it has blocks, its text is only the notification.
-func partsOf(body []byte) []part {
+// parseParts splits a post into its parts. As in Slack, the text of a post with blocks is only for
+// the notification, and is not displayed.
+func parseParts(body []byte) []messagePart {
 	type textObject struct{ Text string }
 	var post struct {
 		Text   string
@@ -88,7 +94,8 @@ func partsOf(body []byte) []part {
 			Elements []textObject
 		}
 	}
-	_ = json.Unmarshal(body, &post) // the simulator has accepted it
+	_ = json.Unmarshal(body, &post) // the simulator has already validated the body
+
 	texts := strings.Split(post.Text, "\n")
 	if len(post.Blocks) > 0 {
 		texts = []string{""}
@@ -103,24 +110,25 @@ func partsOf(body []byte) []part {
 			}
 		}
 	}
-	parts := make([]part, len(texts))
+
+	parts := make([]messagePart, len(texts))
 	for i, text := range texts {
-		if sign, rest, _ := strings.Cut(text, " "); signTones[sign] != "" {
-			parts[i].Sign = signTones[sign]
+		if sign, rest, _ := strings.Cut(text, " "); emojiTones[sign] != "" {
+			parts[i].Sign = emojiTones[sign]
 			text = rest
 		}
-		parts[i].Spans = spansOf(strings.TrimSuffix(text, "\n"))
+		parts[i].Spans = parseSpans(strings.TrimSuffix(text, "\n"))
 	}
 	return parts
 }
 
 var (
-	// slackLink is a link with a name, or a bare address.
+	// slackLink matches a link with a label, or a bare URL.
 	slackLink     = regexp.MustCompile(`<(https?://[^|>]+)\|([^>]+)>|https?://\S+`)
 	slackEntities = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
 )
 
-func spansOf(text string) []span {
+func parseSpans(text string) []span {
 	var spans []span
 	for {
 		found := slackLink.FindStringSubmatch(text)

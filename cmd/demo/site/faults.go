@@ -9,86 +9,89 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-// Fault is something that goes wrong on one of the site's servers, again and again.
+// Fault is a recurring problem on one of the site's servers, with the alert that SCOM raises for
+// it.
 type Fault struct {
-	server string // its full name
+	server string // the server's full name
 	rule   scomtest.Rule
 	alert  scomtest.Alert
 }
 
-// The faults that the demo's output names.
+// These faults are the examples that the demo's output refers to.
 var (
-	SalesOffline = database("sql07", "Sales")
-	DiskLow      = disk("web03", "D:", scomtest.Warning, 9)
-	BackupFailed = backup("app12")
+	SalesOffline = offlineDatabase("sql07", "Sales")
+	DiskLow      = lowDiskSpace("web03", "D:", scomtest.Warning, 9)
+	BackupFailed = failedBackup("app12")
 )
 
-// InitialFaults are the faults that the demo begins with. A chat shows at most five alerts in detail.
-var InitialFaults = []Fault{DiskLow, service("print01", "Print Spooler"), deadServer("file02"), database("sql07", "HR"), SalesOffline}
+// InitialFaults are the faults that the demo begins with. There are five, because a chat shows at
+// most five alerts in detail.
+var InitialFaults = []Fault{DiskLow, stoppedService("print01", "Print Spooler"), deadServer("file02"), offlineDatabase("sql07", "HR"), SalesOffline}
 
-// all are the site's faults, in the order of their first alerts.
-var all = slices.Concat(InitialFaults, []Fault{
+// allFaults lists the site's faults, in the order in which they are first raised.
+var allFaults = slices.Concat(InitialFaults, []Fault{
 	BackupFailed,
-	disk("sql07", "L:", scomtest.Error, 2),
-	service("web03", "World Wide Web Publishing Service"),
-	disk("file02", "E:", scomtest.Warning, 8),
-	backup("sql08"),
+	lowDiskSpace("sql07", "L:", scomtest.Error, 2),
+	stoppedService("web03", "World Wide Web Publishing Service"),
+	lowDiskSpace("file02", "E:", scomtest.Warning, 8),
+	failedBackup("sql08"),
 	deadServer("app14"),
-	database("sql08", "Orders"),
-	service("dc01", "DNS Server"),
-	disk("dc01", "C:", scomtest.Warning, 7),
+	offlineDatabase("sql08", "Orders"),
+	stoppedService("dc01", "DNS Server"),
+	lowDiskSpace("dc01", "C:", scomtest.Warning, 7),
 })
 
-// Servers are the full names of the site's servers.
+// Servers returns the full names of the site's servers, sorted.
 func Servers() []string {
 	var names []string
-	for _, f := range all {
+	for _, f := range allFaults {
 		names = append(names, f.server)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-func disk(host, drive string, severity, percentFree int) Fault {
-	f := onServer(host, drive, monitor("Disk space is low", "Logical Disk", "Delete old files, or extend the disk."))
+func lowDiskSpace(host, drive string, severity, percentFree int) Fault {
+	f := newFault(host, drive, newMonitor("Disk space is low", "Logical Disk", "Delete old files, or extend the disk."))
 	f.alert.Category = "PerformanceHealth"
 	f.alert.Severity = severity
 	f.alert.Description = fmt.Sprintf("Only %d %% of disk %s is free.", percentFree, drive)
 	return f
 }
 
-func database(host, name string) Fault {
-	f := onServer(host, name, monitor("Database is offline", "SQL Server Database", "Read the error log of the instance."))
+func offlineDatabase(host, name string) Fault {
+	f := newFault(host, name, newMonitor("Database is offline", "SQL Server Database", "Read the error log of the instance."))
 	f.alert.ObjectPath += ";MSSQLSERVER"
 	f.alert.Description = "The database does not accept connections. Its recovery is pending."
 	return f
 }
 
-func service(host, name string) Fault {
-	f := onServer(host, name, monitor("Service has stopped", "Windows Service", "Start the service."))
+func stoppedService(host, name string) Fault {
+	f := newFault(host, name, newMonitor("Service has stopped", "Windows Service", "Start the service."))
 	f.alert.Description = "The service should start automatically, but is not running."
 	return f
 }
 
-// deadServer is reported by the agent's watcher, whose alerts have no computer of their own.
+// deadServer returns the fault of an unreachable server. SCOM's agent watcher raises its alert,
+// which therefore names no computer.
 func deadServer(host string) Fault {
-	f := onServer(host, fullName(host), monitor("Failed to Connect to Computer", "Health Service Watcher", "Check power and network."))
+	f := newFault(host, fullName(host), newMonitor("Failed to Connect to Computer", "Health Service Watcher", "Check power and network."))
 	f.alert.ObjectPath = alert.WatchersPath
 	f.alert.PrincipalName = ""
 	f.alert.Description = "The server sends no heartbeat, and does not answer a ping."
 	return f
 }
 
-func backup(host string) Fault {
-	f := onServer(host, fullName(host), rule("Backup job failed", "Windows Computer", "Read the log of the job, and run it again."))
+func failedBackup(host string) Fault {
+	f := newFault(host, fullName(host), newRule("Backup job failed", "Windows Computer", "Read the log of the job, and run it again."))
 	f.alert.Category = "Alert"
 	f.alert.ObjectPath = ""
 	f.alert.Description = "The nightly job could not reach its storage."
 	return f
 }
 
-// onServer is an error of an object on that server.
-func onServer(host, object string, r scomtest.Rule) Fault {
+// newFault returns a fault of an object on the host, whose alert has the severity Error.
+func newFault(host, object string, r scomtest.Rule) Fault {
 	server := fullName(host)
 	return Fault{server: server, rule: r, alert: r.Alert(scomtest.Alert{
 		Category: "AvailabilityHealth", Severity: scomtest.Error, Priority: 1, Unhealthy: r.Monitor, PrincipalName: server,
@@ -98,15 +101,15 @@ func onServer(host, object string, r scomtest.Rule) Fault {
 
 func fullName(host string) string { return host + ".contoso.com" }
 
-func rule(name, target, advice string) scomtest.Rule {
+func newRule(name, target, advice string) scomtest.Rule {
 	return scomtest.Rule{
 		Name: "Contoso.Demo." + strings.ReplaceAll(name, " ", ""), DisplayName: name, Pack: "Contoso.Demo", Target: target, Unsealed: true,
 		Articles: []scomtest.Article{{Company: true, HTML: "<p>" + advice + "</p>"}},
 	}
 }
 
-func monitor(name, target, advice string) scomtest.Rule {
-	r := rule(name, target, advice)
+func newMonitor(name, target, advice string) scomtest.Rule {
+	r := newRule(name, target, advice)
 	r.Monitor = true
 	return r
 }

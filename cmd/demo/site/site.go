@@ -1,6 +1,8 @@
-// Package site raises and closes the demo's everyday alerts in a simulated SCOM.
+// Package site raises and closes the demo's everyday alerts in a simulated SCOM. Only the demo
+// command in cmd/scomconnector uses it. Read site.go first. faults.go defines the alerts.
 //
-// Unlike scomtest's Live, it has few servers and a slow pace, so that a visitor can read every alert, and a pager keeps up.
+// Unlike scomtest's SimulateActivity, it has few servers and a slow pace, so that a visitor can
+// read every alert, and a pager keeps up.
 package site
 
 import (
@@ -13,70 +15,76 @@ import (
 )
 
 const (
-	// pace is the time between two changes. An alert then stays open for about four minutes.
-	pace = 15 * time.Second
-	// maxOpen alerts fit on a screen or two.
+	// changeInterval is the time between two changes. An alert then stays open for about four
+	// minutes.
+	changeInterval = 15 * time.Second
+	// maxOpen limits the open alerts, so that they fit on a screen or two.
 	maxOpen = 9
 )
 
-// Site is a few servers that one management group watches. One goroutine at a time uses it.
+// Site simulates a few servers that one SCOM management group monitors. It is not safe for
+// concurrent use.
 type Site struct {
 	group *scomtest.Group
-	// Each fault is in one of the two lists. Both begin with the fault that has been there longest.
-	open    []raised
-	resting []Fault
+	// Each fault is either open or inactive. Both lists begin with their oldest entry.
+	open     []openFault
+	inactive []Fault
 }
 
-type raised struct {
+// openFault is a fault whose alert is open.
+type openFault struct {
 	Fault
-	id string // of its alert
+	alertID string
 }
 
 // New adds the site's rules and monitors to the group. It raises nothing yet.
 func New(group *scomtest.Group) *Site {
-	for _, f := range all {
+	for _, f := range allFaults {
 		group.SetRule(f.rule)
 	}
-	return &Site{group: group, resting: slices.Clone(all)}
+	return &Site{group: group, inactive: slices.Clone(allFaults)}
 }
 
-// Raise raises the alert of a fault that has no open one, and returns its id.
+// Raise raises the fault's alert, and returns its ID. The fault must not have an open alert.
 func (s *Site) Raise(f Fault) string {
 	id := s.group.Raise(f.alert)
-	s.resting = slices.DeleteFunc(s.resting, f.Equal)
-	s.open = append(s.open, raised{Fault: f, id: id})
+	s.inactive = slices.DeleteFunc(s.inactive, f.Equal)
+	s.open = append(s.open, openFault{Fault: f, alertID: id})
 	return id
 }
 
-// Equal reports whether both are the same fault.
+// Equal reports whether f and other are the same fault.
 func (f Fault) Equal(other Fault) bool { return f.alert == other.alert }
 
-// Run raises and closes alerts until ctx ends.
+// Run raises and closes alerts until ctx is done.
 func (s *Site) Run(ctx context.Context) {
-	for retry.Sleep(ctx, pace) {
-		s.observeCloses()
+	for retry.Sleep(ctx, changeInterval) {
+		s.retireClosedFaults()
 		if len(s.open) < maxOpen {
-			s.Raise(s.resting[0])
+			s.Raise(s.inactive[0])
 		} else {
-			s.heal(s.open[0].id)
+			s.closeAlert(s.open[0].alertID)
 		}
 	}
 }
 
-// observeCloses also finds the alerts that a visitor has closed.
-func (s *Site) observeCloses() {
-	var open []raised
+// retireClosedFaults moves the faults whose alerts are closed to the inactive list. That includes
+// alerts that a visitor has closed.
+func (s *Site) retireClosedFaults() {
+	var open []openFault
 	for _, r := range s.open {
-		if a, found := s.group.Get(r.id); found && a.ResolutionState != scomtest.Closed {
+		if a, found := s.group.Get(r.alertID); found && a.ResolutionState != scomtest.Closed {
 			open = append(open, r)
 		} else {
-			s.resting = append(s.resting, r.Fault)
+			s.inactive = append(s.inactive, r.Fault)
 		}
 	}
 	s.open = open
 }
 
-func (s *Site) heal(id string) {
+// closeAlert marks the alert's monitor as healthy, and closes the alert, as SCOM does after a
+// recovery.
+func (s *Site) closeAlert(id string) {
 	s.group.Update(id, "System", func(a *scomtest.Alert) { a.Unhealthy = false })
 	s.group.SetState(id, scomtest.Closed, "System")
 }

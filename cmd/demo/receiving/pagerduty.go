@@ -11,8 +11,8 @@ type pager struct{ account *publishertest.PagerDuty }
 
 var incidentStates = map[string]string{"triggered": "Triggered", "acknowledged": "Acknowledged", "resolved": "Resolved"}
 
-func (p pager) list() list {
-	return listOf(slices.Backward(p.account.Incidents()), isResolved, entryOfIncident)
+func (p pager) list() entryList {
+	return newEntryList(slices.Backward(p.account.Incidents()), isResolved, entryOfIncident)
 }
 
 func (p pager) find(id string) (entry, bool) {
@@ -20,17 +20,18 @@ func (p pager) find(id string) (entry, bool) {
 	return entryOfIncident(i), found
 }
 
-// resolve tells the connector nothing: it finds out by SyncBack.
+// resolve resolves the alert's incident, as a person would. The connector is not notified, and
+// finds the change when it polls PagerDuty (SyncBack).
 func (p pager) resolve(id string) {
 	if i, found := p.incidentOf(id); found {
 		p.account.Resolve(i.Key, "Demo Visitor")
 	}
 }
 
-// incidentOf is the newest incident of an alert.
+// incidentOf returns the newest incident of an alert.
 func (p pager) incidentOf(id string) (publishertest.Incident, bool) {
 	for _, i := range slices.Backward(p.account.Incidents()) {
-		if detail(i, "scomAlertId") == id {
+		if incidentDetail(i, "scomAlertId") == id {
 			return i, true
 		}
 	}
@@ -39,21 +40,21 @@ func (p pager) incidentOf(id string) (publishertest.Incident, bool) {
 
 func isResolved(i publishertest.Incident) bool { return i.Status == "resolved" }
 
-func detail(i publishertest.Incident, name string) string {
+func incidentDetail(i publishertest.Incident, name string) string {
 	text, _ := i.Details[name].(string)
 	return text
 }
 
-func entryOfIncident(i publishertest.Incident) entry {
+func entryOfIncident(incident publishertest.Incident) entry {
 	e := entry{
-		AlertID: detail(i, "scomAlertId"), Number: i.Number, Title: i.Summary, Text: detail(i, "description"),
-		Severity: i.Severity, State: incidentStates[i.Status], Closed: isResolved(i),
+		AlertID: incidentDetail(incident, "scomAlertId"), Number: incident.Number, Title: incident.Summary, Text: incidentDetail(incident, "description"),
+		Severity: incident.Severity, State: incidentStates[incident.Status], Closed: isResolved(incident),
 	}
 	label := "Open in SCOM"
 	if e.AlertID == "" {
 		label = "Open the status page"
 	}
-	for _, url := range i.Links {
+	for _, url := range incident.Links {
 		e.Links = append(e.Links, link{Label: label, URL: url})
 	}
 	return e
