@@ -164,8 +164,13 @@ func (a *moogAlert) entry() entry {
 	_ = json.Unmarshal(a.event, &event) // a field to which a Mapping gives another type stays empty
 	scom := event.CustomInfo.SCOM
 	e := entry{
-		Number: a.number, Title: event.Type, Place: event.Source, Text: event.Description,
-		Severity: moogsoftSeverities[a.severity], State: "Open", Closed: a.closed,
+		Number:   a.number,
+		Title:    event.Type,
+		Place:    event.Source,
+		Text:     event.Description,
+		Severity: moogsoftSeverities[a.severity],
+		State:    "Open",
+		Closed:   a.closed,
 	}
 	if scom.Object != event.Source {
 		e.Place = human.Join(" · ", event.Source, scom.Object)

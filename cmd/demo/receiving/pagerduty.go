@@ -47,8 +47,13 @@ func incidentDetail(i publishertest.Incident, name string) string {
 
 func entryOfIncident(incident publishertest.Incident) entry {
 	e := entry{
-		AlertID: incidentDetail(incident, "scomAlertId"), Number: incident.Number, Title: incident.Summary, Text: incidentDetail(incident, "description"),
-		Severity: incident.Severity, State: incidentStates[incident.Status], Closed: isResolved(incident),
+		AlertID:  incidentDetail(incident, "scomAlertId"),
+		Number:   incident.Number,
+		Title:    incident.Summary,
+		Text:     incidentDetail(incident, "description"),
+		Severity: incident.Severity,
+		State:    incidentStates[incident.Status],
+		Closed:   isResolved(incident),
 	}
 	label := "Open in SCOM"
 	if e.AlertID == "" {

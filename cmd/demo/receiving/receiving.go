@@ -49,7 +49,11 @@ type Page struct {
 // New returns a Page, which starts to observe the simulators.
 func New(o Options) *Page {
 	p := &Page{
-		Moogsoft: newMoogsoft(o.LAM, o.Node), scom: o.SCOM, pager: pager{account: o.Pager}, slack: newSlackChannel(o.Chat), nodeURL: o.Node,
+		Moogsoft: newMoogsoft(o.LAM, o.Node),
+		scom:     o.SCOM,
+		pager:    pager{account: o.Pager},
+		slack:    newSlackChannel(o.Chat),
+		nodeURL:  o.Node,
 		template: template.Must(template.ParseFS(assets, "page.html")),
 	}
 
