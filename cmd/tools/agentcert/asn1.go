@@ -22,93 +22,99 @@ var (
 	oidClient   = asn1.ObjectIdentifier{1, 3, 6, 1, 4, 1, 311, 21, 20}
 )
 
-// tagZero is the tag [0] of a constructed value.
+// tagZero is the context-specific tag [0] of a constructed value.
 const tagZero = der.Tag(0 | 0x80 | 0x20)
 
-// fromCMC returns the PKCS #10 request within a signed CMC request, which certreq writes under the
-// same PEM name. is reports whether the data is signed data at all.
-func fromCMC(data []byte) (request []byte, is bool, err error) {
-	var outer, signed, content, pki, asked, first cryptobyte.String
+// extractFromCMC returns the PKCS #10 request inside a signed CMC request, which certreq writes
+// under the same PEM label. isSignedData is false if data is not PKCS #7 signed data.
+func extractFromCMC(data []byte) (request []byte, isSignedData bool, err error) {
+	var outer, signed, content, pki, requests, first cryptobyte.String
 	var kind, inner asn1.ObjectIdentifier
 	s := cryptobyte.String(data)
 	if !s.ReadASN1(&outer, der.SEQUENCE) || !outer.ReadASN1ObjectIdentifier(&kind) || !kind.Equal(oidSignedData) {
 		return nil, false, nil
 	}
-	bad := errors.New("this is signed data without a certificate request in it")
+
+	errNoRequest := errors.New("this is signed data without a certificate request in it")
 	if !outer.ReadASN1(&signed, tagZero) || !signed.ReadASN1(&signed, der.SEQUENCE) ||
 		!signed.SkipASN1(der.INTEGER) || !signed.SkipASN1(der.SET) {
-		return nil, true, bad
+		return nil, true, errNoRequest
 	}
 	if !signed.ReadASN1(&content, der.SEQUENCE) || !content.ReadASN1ObjectIdentifier(&inner) || !inner.Equal(oidPKIData) {
-		return nil, true, bad
+		return nil, true, errNoRequest
 	}
 	if !content.ReadASN1(&content, tagZero) || !content.ReadASN1(&content, der.OCTET_STRING) ||
 		!content.ReadASN1(&pki, der.SEQUENCE) || !pki.SkipASN1(der.SEQUENCE) {
-		return nil, true, bad
+		return nil, true, errNoRequest
 	}
-	if !pki.ReadASN1(&asked, der.SEQUENCE) || !asked.ReadASN1(&first, tagZero) || !first.SkipASN1(der.INTEGER) ||
+	if !pki.ReadASN1(&requests, der.SEQUENCE) || !requests.ReadASN1(&first, tagZero) || !first.SkipASN1(der.INTEGER) ||
 		!first.ReadASN1Element(&first, der.SEQUENCE) {
-		return nil, true, bad
+		return nil, true, errNoRequest
 	}
 	return first, true, nil
 }
 
-// readAttributes reads what Windows says about the key and about who asks. Other programs say nothing.
+// readAttributes reads the attributes that Windows adds about the key and the requester. Other
+// programs do not add them. tbs is the signed part of the request.
 func (r *Request) readAttributes(tbs []byte) error {
-	var info, all cryptobyte.String
-	var has bool
+	var info, attributes cryptobyte.String
+	var hasAttributes bool
 	s := cryptobyte.String(tbs)
 	if !s.ReadASN1(&info, der.SEQUENCE) || !info.SkipASN1(der.INTEGER) || !info.SkipASN1(der.SEQUENCE) ||
-		!info.SkipASN1(der.SEQUENCE) || !info.ReadOptionalASN1(&all, &has, tagZero) {
+		!info.SkipASN1(der.SEQUENCE) || !info.ReadOptionalASN1(&attributes, &hasAttributes, tagZero) {
 		return errors.New("the request's attributes cannot be read")
 	}
-	provider := false
-	for !all.Empty() {
+
+	hasProvider := false
+	for !attributes.Empty() {
 		var attribute, value cryptobyte.String
 		var kind asn1.ObjectIdentifier
-		if !all.ReadASN1(&attribute, der.SEQUENCE) || !attribute.ReadASN1ObjectIdentifier(&kind) || !attribute.ReadASN1(&value, der.SET) {
+		if !attributes.ReadASN1(&attribute, der.SEQUENCE) || !attribute.ReadASN1ObjectIdentifier(&kind) || !attribute.ReadASN1(&value, der.SET) {
 			return errors.New("the request's attributes cannot be read")
 		}
 		switch {
 		case kind.Equal(oidProvider):
-			provider = true
+			hasProvider = true
 			if err := checkProvider(value); err != nil {
 				return err
 			}
 		case kind.Equal(oidClient):
-			r.readClient(value)
+			r.readClientInfo(value)
 		}
 	}
-	if !provider {
+
+	if !hasProvider {
 		r.Warnings = append(r.Warnings, "it does not say where its key is: SCOM finds only keys of an old provider, as certreq makes them with our file")
 	}
 	return nil
 }
 
-// checkProvider refuses a key that SCOM cannot use: it needs one for key exchange, kept by an old
-// cryptographic provider and not by a key storage provider.
+// checkProvider rejects a key that SCOM cannot use. SCOM needs a key for key exchange that is held
+// by a legacy cryptographic service provider, not by a key storage provider.
 func checkProvider(value cryptobyte.String) error {
 	const atKeyExchange = 1
 	var body cryptobyte.String
-	var spec int
+	var keySpec int
 	var name cryptobyte.String
-	if !value.ReadASN1(&body, der.SEQUENCE) || !body.ReadASN1Integer(&spec) || !body.ReadASN1(&name, der.Tag(asn1.TagBMPString)) {
+	if !value.ReadASN1(&body, der.SEQUENCE) || !body.ReadASN1Integer(&keySpec) || !body.ReadASN1(&name, der.Tag(asn1.TagBMPString)) {
 		return errors.New("the request's attribute about its key cannot be read")
 	}
-	if provider := printable(fromBMP(name)); spec != atKeyExchange {
-		return fmt.Errorf("the key is kept by %q with KeySpec %d, where SCOM does not find it: it needs KeySpec 1 and an old provider. %s", provider, spec, again)
+	if provider := sanitise(decodeBMPString(name)); keySpec != atKeyExchange {
+		return fmt.Errorf("the key is kept by %q with KeySpec %d, where SCOM does not find it: it needs KeySpec 1 and an old provider. %s", provider, keySpec, newRequestAdvice)
 	}
 	return nil
 }
 
-func (r *Request) readClient(value cryptobyte.String) {
+// readClientInfo sets Machine and User from Windows' client attribute. It ignores a malformed
+// attribute.
+func (r *Request) readClientInfo(value cryptobyte.String) {
 	var body, machine, user cryptobyte.String
 	if value.ReadASN1(&body, der.SEQUENCE) && body.SkipASN1(der.INTEGER) && body.ReadASN1(&machine, der.UTF8String) && body.ReadASN1(&user, der.UTF8String) {
-		r.Machine, r.User = printable(string(machine)), printable(string(user))
+		r.Machine, r.User = sanitise(string(machine)), sanitise(string(user))
 	}
 }
 
-func fromBMP(b []byte) string {
+func decodeBMPString(b []byte) string {
 	units := make([]uint16, 0, len(b)/2)
 	for i := 0; i+1 < len(b); i += 2 {
 		units = append(units, uint16(b[i])<<8|uint16(b[i+1]))
@@ -116,5 +122,5 @@ func fromBMP(b []byte) string {
 	return string(utf16.Decode(units))
 }
 
-// printable is a stranger's text for a terminal: one short line without control characters.
-func printable(s string) string { return human.Clip(v1.OneLine(strings.ToValidUTF8(s, "")), 80) }
+// sanitise turns untrusted text into one short line without control characters, for a terminal.
+func sanitise(s string) string { return human.Clip(v1.OneLine(strings.ToValidUTF8(s, "")), 80) }

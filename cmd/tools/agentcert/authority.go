@@ -19,20 +19,20 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-// The names of the files in the authority's folder.
+// The names of the files in the CA's folder.
 const (
-	RootFile    = "agent-ca.cer" // for SCOM's management servers and gateways; the installers bring it to the agents
+	RootFile    = "agent-ca.cer" // the CA certificate, for SCOM's servers; the installers include it
 	keyFile     = "agent-ca.key"
-	trustFile   = "server-roots.pem" // who vouches for the servers, where that is another authority
-	ServersFile = "servers.txt"      // names that only a person may sign for
-	issuedFile  = "issued.jsonl"
+	trustFile   = "server-roots.pem" // roots of the servers' certificates, if another CA issued those
+	ServersFile = "servers.txt"      // SCOM's own servers, whose requests a person must confirm
+	issuedFile  = "issued.jsonl"     // the issued certificates, one to a line
 )
 
 const (
 	rootYears = 10
-	rootBits  = 3072 // RSA: whether SCOM takes an ECDSA root is not known
-	certYears = 2    // SCOM's documentation: at most half the authority's life
-	// clockSlack is how long before now a certificate begins, for machines whose clock is slow.
+	rootBits  = 3072 // RSA, because it is not known whether SCOM accepts an ECDSA root
+	certYears = 2    // SCOM's documentation allows at most half of the CA's lifetime
+	// clockSlack is how far a certificate is backdated, for machines whose clock is slow.
 	clockSlack = 24 * time.Hour
 )
 
@@ -48,18 +48,19 @@ const serversNote = `# Management servers and SCOM gateway servers, one full nam
 # signed only after a person has typed the name; a list of expected names is not enough.
 `
 
-// Authority signs for agents. It lives in a folder of its own.
+// Authority is the CA that signs certificates for agents. Its files are in a folder of its own.
 type Authority struct {
-	dir   string
-	cert  *x509.Certificate
-	key   *rsa.PrivateKey
-	trust []*x509.Certificate // besides cert
+	dir         string
+	cert        *x509.Certificate
+	key         *rsa.PrivateKey
+	serverRoots []*x509.Certificate // further roots that agents must trust
 }
 
-// Create makes a new authority in dir, and overwrites nothing. serverRoots are certificates in PEM
-// that agents have to trust, too: those of the authority from which SCOM's servers have theirs.
+// Create creates a new CA in dir, and overwrites no file. serverRoots holds further root
+// certificates that agents must trust, if another CA issued the certificates of SCOM's servers. It
+// may be empty.
 func Create(dir string, serverRoots []byte, now time.Time) (*Authority, error) {
-	trust, err := parseAll(serverRoots)
+	trust, err := parseCertificates(serverRoots)
 	if err != nil {
 		return nil, fmt.Errorf("the servers' CA certificate: %w", err)
 	}
@@ -67,51 +68,54 @@ func Create(dir string, serverRoots []byte, now time.Time) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make the CA's key: %w", err)
 	}
+
 	now = now.UTC()
-	t := &x509.Certificate{
+	template := &x509.Certificate{
 		SerialNumber: newSerial(),
 		Subject:      pkix.Name{CommonName: "scomconnector SCOM agents, " + now.Format(time.DateOnly)},
 		NotBefore:    now.Add(-clockSlack), NotAfter: now.AddDate(rootYears, 0, 0),
 		BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign, ExtKeyUsage: clientAndServerUsage(),
 	}
-	cert, err := sign(t, t, &key.PublicKey, key)
+	cert, err := signCertificate(template, template, &key.PublicKey, key)
 	if err != nil {
 		return nil, err
 	}
-	secret, err := x509.MarshalPKCS8PrivateKey(key)
+
+	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return nil, fmt.Errorf("encode the key: %w", err)
 	}
 	files := []pki.File{
-		{Name: RootFile, Text: append(fmt.Appendf(nil, rootNote, cert.NotAfter.Format(time.DateOnly)), encode(cert)...)},
-		{Name: keyFile, Text: append([]byte(keyNote), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})...)},
+		{Name: RootFile, Text: append(fmt.Appendf(nil, rootNote, cert.NotAfter.Format(time.DateOnly)), encodePEM(cert)...)},
+		{Name: keyFile, Text: append([]byte(keyNote), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})...)},
 		{Name: ServersFile, Text: []byte(serversNote)},
 	}
 	if len(trust) > 0 {
-		files = append(files, pki.File{Name: trustFile, Text: encode(trust...)})
+		files = append(files, pki.File{Name: trustFile, Text: encodePEM(trust...)})
 	}
 	if err := pki.Write(dir, files); err != nil {
 		return nil, err
 	}
-	return &Authority{dir: dir, cert: cert, key: key, trust: trust}, nil
+	return &Authority{dir: dir, cert: cert, key: key, serverRoots: trust}, nil
 }
 
-// Open reads the authority in dir.
+// Open loads the CA from dir.
 func Open(dir string) (*Authority, error) {
 	root, err := certfile.Read(filepath.Join(dir, RootFile))
 	if err != nil {
 		return nil, fmt.Errorf("there is no CA for agents: %w", err)
 	}
-	certs, err := parseAll(root)
+	certs, err := parseCertificates(root)
 	if err != nil || len(certs) != 1 {
 		return nil, fmt.Errorf("%s has %d certificates, not one: %w", RootFile, len(certs), err)
 	}
-	secret, err := certfile.Read(filepath.Join(dir, keyFile))
+
+	keyPEM, err := certfile.Read(filepath.Join(dir, keyFile))
 	if err != nil {
 		return nil, fmt.Errorf("read the CA's key: %w", err)
 	}
-	block, _ := pem.Decode(secret)
+	block, _ := pem.Decode(keyPEM)
 	if block == nil {
 		return nil, fmt.Errorf("%s has no key in PEM form", keyFile)
 	}
@@ -119,25 +123,26 @@ func Open(dir string) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the CA's key: %w", err)
 	}
-	own, ok := key.(*rsa.PrivateKey)
-	if !ok || !own.PublicKey.Equal(certs[0].PublicKey) {
+	rsaKey, ok := key.(*rsa.PrivateKey)
+	if !ok || !rsaKey.PublicKey.Equal(certs[0].PublicKey) {
 		return nil, fmt.Errorf("%s does not belong to %s", keyFile, RootFile)
 	}
-	more, err := certfile.Read(filepath.Join(dir, trustFile))
+
+	rootsPEM, err := certfile.Read(filepath.Join(dir, trustFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	trust, err := parseAll(more)
+	trust, err := parseCertificates(rootsPEM)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", trustFile, err)
 	}
-	return &Authority{dir: dir, cert: certs[0], key: own, trust: trust}, nil
+	return &Authority{dir: dir, cert: certs[0], key: rsaKey, serverRoots: trust}, nil
 }
 
-// ExpiresAt is when the authority expires.
+// ExpiresAt returns when the CA certificate expires.
 func (a *Authority) ExpiresAt() time.Time { return a.cert.NotAfter.UTC() }
 
-// IsServer reports whether the name is one of SCOM's own servers, for which only a person may sign.
+// IsServer reports whether name is one of SCOM's own servers, whose requests a person must confirm.
 func (a *Authority) IsServer(name string) (bool, error) {
 	names, err := ReadNames(filepath.Join(a.dir, ServersFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -146,23 +151,24 @@ func (a *Authority) IsServer(name string) (bool, error) {
 	return names[name], err
 }
 
-// ReadNames reads a list of machines' names, one a line. Empty lines and those after # do not count.
+// ReadNames reads a file with one machine name on each line. It ignores empty lines, and text after
+// a #.
 func ReadNames(file string) (map[string]bool, error) {
 	text, err := certfile.Read(file)
 	if err != nil {
 		return nil, err
 	}
 	names := map[string]bool{}
-	n := 0
+	lineNumber := 0
 	for line := range strings.Lines(string(text)) {
-		n++
+		lineNumber++
 		line, _, _ = strings.Cut(line, "#")
 		if strings.TrimSpace(line) == "" {
 			continue
 		}
 		name, err := CheckName(line)
 		if err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w", file, n, err)
+			return nil, fmt.Errorf("%s, line %d: %w", file, lineNumber, err)
 		}
 		names[name] = true
 	}
@@ -173,8 +179,9 @@ func clientAndServerUsage() []x509.ExtKeyUsage {
 	return []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 }
 
-// newSerial is 16 random bytes, the first of them neither zero nor with the sign bit: programs that
-// compare it with the registry disagree about both.
+// newSerial returns a random serial number of 16 bytes. Its first byte is not zero and has no sign
+// bit, because programs that compare a serial number with the Windows registry disagree about both
+// cases.
 func newSerial() *big.Int {
 	b := make([]byte, 16)
 	rand.Read(b) // never fails
@@ -182,15 +189,15 @@ func newSerial() *big.Int {
 	return new(big.Int).SetBytes(b)
 }
 
-func sign(t, parent *x509.Certificate, public *rsa.PublicKey, key *rsa.PrivateKey) (*x509.Certificate, error) {
-	der, err := x509.CreateCertificate(rand.Reader, t, parent, public, key)
+func signCertificate(template, parent *x509.Certificate, public *rsa.PublicKey, key *rsa.PrivateKey) (*x509.Certificate, error) {
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, key)
 	if err != nil {
 		return nil, fmt.Errorf("make the certificate: %w", err)
 	}
 	return x509.ParseCertificate(der)
 }
 
-func encode(certs ...*x509.Certificate) []byte {
+func encodePEM(certs ...*x509.Certificate) []byte {
 	var out []byte
 	for _, c := range certs {
 		out = append(out, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
@@ -198,11 +205,11 @@ func encode(certs ...*x509.Certificate) []byte {
 	return out
 }
 
-// parseAll reads all certificates of a PEM file, or one in DER.
-func parseAll(data []byte) ([]*x509.Certificate, error) {
+// parseCertificates parses all certificates of a PEM file, or one certificate in DER.
+func parseCertificates(data []byte) ([]*x509.Certificate, error) {
 	data = certfile.Decode(data)
-	if one, err := x509.ParseCertificate(data); err == nil {
-		return []*x509.Certificate{one}, nil
+	if cert, err := x509.ParseCertificate(data); err == nil {
+		return []*x509.Certificate{cert}, nil
 	}
 	var all []*x509.Certificate
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
@@ -221,26 +228,27 @@ func parseAll(data []byte) ([]*x509.Certificate, error) {
 	return all, nil
 }
 
-// inside reports whether path is in the authority's folder, or the folder itself.
-func (a *Authority) inside(path string) bool {
-	own, err := resolved(a.dir)
-	other, otherErr := resolved(path)
-	if err != nil || otherErr != nil {
+// containsPath reports whether path is the CA's folder or lies inside it.
+func (a *Authority) containsPath(path string) bool {
+	caDir, err := resolvePath(a.dir)
+	target, targetErr := resolvePath(path)
+	if err != nil || targetErr != nil {
 		return false
 	}
-	rel, err := filepath.Rel(own, other)
+	rel, err := filepath.Rel(caDir, target)
 	return err == nil && rel != ".." && !strings.HasPrefix(rel, ".."+string(os.PathSeparator))
 }
 
-// resolved is path without links. Of one that does not exist yet, it is the nearest folder above it that does.
-func resolved(path string) (string, error) {
+// resolvePath returns the absolute path with its symbolic links resolved. If path does not exist,
+// it resolves the nearest ancestor that does.
+func resolvePath(path string) (string, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return "", err
 	}
-	is, err := filepath.EvalSymlinks(path)
-	if above := filepath.Dir(path); errors.Is(err, fs.ErrNotExist) && above != path {
-		return resolved(above)
+	resolved, err := filepath.EvalSymlinks(path)
+	if parent := filepath.Dir(path); errors.Is(err, fs.ErrNotExist) && parent != path {
+		return resolvePath(parent)
 	}
-	return is, err
+	return resolved, err
 }

@@ -9,11 +9,11 @@ import (
 
 // This test must not be parallel, because it replaces the installer's template.
 func TestEveryTemplateBranchIsRendered(t *testing.T) {
-	productInstaller := installer
-	t.Cleanup(func() { installer = productInstaller })
-	installer = template.Must(template.New("installer.cmd").Parse(installerText))
+	productInstaller := installerTemplate
+	t.Cleanup(func() { installerTemplate = productInstaller })
+	installerTemplate = template.Must(template.New("installer.cmd").Parse(installerText))
 	var coverage templatetest.Coverage
-	coverage.InstrumentText(installer)
+	coverage.InstrumentText(installerTemplate)
 
 	authority := someAuthority(t)
 	issued, _ := signFor(t, authority, plain)

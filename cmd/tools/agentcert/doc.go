@@ -1,12 +1,15 @@
-// Package agentcert gives certificates to SCOM's agents in domains that SCOM does not trust.
+// Package agentcert issues certificates to SCOM's agents in domains that SCOM does not trust. The
+// agentcert command in cmd/scomconnector uses it. Read authority.go first, and then scan.go.
 //
-// An agent's machine makes its key and a request with Windows' certreq. An Authority signs it, and
-// returns the certificate within an installer: a script that accepts the certificate, trusts the
-// roots, and sets what SCOM's MOMCertImport sets. The key never leaves its machine.
+// An agent's machine creates its key and a certificate request with Windows' certreq. An Authority
+// signs the request, and returns the certificate inside an installer. That script installs the
+// certificate, trusts the roots, and makes the settings that SCOM's MOMCertImport makes. The key
+// never leaves its machine.
 //
-// The authority is one of its own. Anyone with a certificate from the cluster's authority can join
-// the cluster, so that one must never sign for a stranger.
+// The agents have a CA of their own. Anyone with a certificate from the cluster's CA can join the
+// cluster, so that CA must never sign for an agent.
 //
-// Requests lie on a share that others can write to. So nothing of a request is copied but its public
-// key; a person, or a list of expected names, decides whether the name may have a certificate.
+// Requests are stored on a file share that others can write to. A certificate therefore takes only
+// the public key and the name from its request. A person, or a list of expected names, decides
+// whether that name gets a certificate.
 package agentcert

@@ -17,51 +17,54 @@ import (
 	"time"
 )
 
-// RenewBefore is how long before its end a certificate counts as ending soon, and a new key for its
-// machine needs no question.
+// RenewBefore is the period before a certificate's expiry in which it is due for renewal. In that
+// period, a new key for the same machine needs no special confirmation.
 const RenewBefore = 60 * 24 * time.Hour
 
-// IssuedCert is a certificate that was signed.
+// IssuedCert is a certificate that the Authority has signed, as recorded in its folder.
 type IssuedCert struct {
 	Name       string    `json:"name"`
 	Serial     string    `json:"serial"`     // in hex, as certutil shows it
-	Thumbprint string    `json:"thumbprint"` // SHA-1, by which Windows knows it
+	Thumbprint string    `json:"thumbprint"` // SHA-1 of the certificate, by which Windows identifies it
 	KeyHash    string    `json:"key"`        // SHA-256 of the public key
 	IssuedAt   time.Time `json:"at"`
 	ExpiresAt  time.Time `json:"ends"`
 	Cert       []byte    `json:"cert"` // DER
 }
 
-// Sign makes the certificate for a request. It takes over its public key and the approved name, and
-// nothing else: whatever the request wishes for besides is not looked at.
+// Sign issues a certificate for the request, and records it. It copies only the request's public
+// key and name, and ignores any extensions that the request asks for.
 func (a *Authority) Sign(r *Request, now time.Time) (IssuedCert, error) {
 	now = now.UTC()
-	ends := now.AddDate(certYears, 0, 0)
-	if ends.After(a.cert.NotAfter) {
-		ends = a.cert.NotAfter
+	expiresAt := now.AddDate(certYears, 0, 0)
+	if expiresAt.After(a.cert.NotAfter) {
+		expiresAt = a.cert.NotAfter
 	}
-	if !now.Before(ends) {
-		return IssuedCert{}, fmt.Errorf("the CA certificate expired on %s: make a new one with `scomconnector agentcert ca`", ends.Format(time.DateOnly))
+	if !now.Before(expiresAt) {
+		return IssuedCert{}, fmt.Errorf("the CA certificate expired on %s: make a new one with `scomconnector agentcert ca`", expiresAt.Format(time.DateOnly))
 	}
-	cert, err := sign(&x509.Certificate{
+
+	cert, err := signCertificate(&x509.Certificate{
 		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: r.Name}, DNSNames: []string{r.Name},
-		NotBefore: now.Add(-clockSlack), NotAfter: ends, BasicConstraintsValid: true,
+		NotBefore: now.Add(-clockSlack), NotAfter: expiresAt, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment, ExtKeyUsage: clientAndServerUsage(),
-	}, a.cert, r.public, a.key)
+	}, a.cert, r.publicKey, a.key)
 	if err != nil {
 		return IssuedCert{}, err
 	}
+
 	thumb := sha1.Sum(cert.Raw) //nolint:gosec // Windows names certificates by it
-	i := IssuedCert{
+	issued := IssuedCert{
 		Name: r.Name, Serial: hex.EncodeToString(cert.SerialNumber.Bytes()), Thumbprint: strings.ToUpper(hex.EncodeToString(thumb[:])),
 		KeyHash: r.KeyHash, IssuedAt: now.Truncate(time.Second), ExpiresAt: cert.NotAfter.UTC(), Cert: cert.Raw,
 	}
-	return i, a.remember(i)
+	return issued, a.recordIssued(issued)
 }
 
-// remember adds a line to the list of certificates, before anybody gets the certificate.
-func (a *Authority) remember(i IssuedCert) error {
-	line, err := json.Marshal(i)
+// recordIssued appends the certificate to the list of issued certificates, and syncs that file. It
+// must succeed before anybody gets the certificate.
+func (a *Authority) recordIssued(issued IssuedCert) error {
+	line, err := json.Marshal(issued)
 	if err != nil {
 		return err
 	}
@@ -69,14 +72,14 @@ func (a *Authority) remember(i IssuedCert) error {
 	if err != nil {
 		return fmt.Errorf("write the list of certificates: %w", err)
 	}
-	_, err = f.Write(append([]byte("\n"), line...)) // a line that was cut by a crash ends here
+	_, err = f.Write(append([]byte("\n"), line...)) // the leading newline ends a line that a crash has truncated
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write the list of certificates: %w", err)
 	}
 	return nil
 }
 
-// ListIssued lists all certificates, the first to end first.
+// ListIssued returns all issued certificates, sorted by expiry.
 func (a *Authority) ListIssued() ([]IssuedCert, error) {
 	data, err := os.ReadFile(filepath.Join(a.dir, issuedFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -85,7 +88,9 @@ func (a *Authority) ListIssued() ([]IssuedCert, error) {
 	all := []IssuedCert{}
 	for line := range bytes.Lines(data) {
 		var i IssuedCert
-		if json.Unmarshal(line, &i) == nil { // else empty, or cut by a crash: nobody has that certificate
+		// Skip empty lines, and lines that a crash has truncated. Nobody has received the
+		// certificate of such a line.
+		if json.Unmarshal(line, &i) == nil {
 			all = append(all, i)
 		}
 	}
@@ -93,7 +98,8 @@ func (a *Authority) ListIssued() ([]IssuedCert, error) {
 	return all, nil
 }
 
-// NewestPerMachine are the newest certificates of each machine, the first to end first.
+// NewestPerMachine returns, for each machine, the certificate that expires last. It keeps the order
+// of all.
 func NewestPerMachine(all []IssuedCert) []IssuedCert {
 	newest := map[string]time.Time{}
 	for _, i := range all {

@@ -16,71 +16,76 @@ import (
 )
 
 const (
-	// maxRequestBytes is the most bytes of a request: one with a key of 16,384 bits has 6 KB.
+	// maxRequestBytes limits the size of a request. A request with a key of 16,384 bits has 6 KB.
 	maxRequestBytes = 64 << 10
 	minKeyBits      = 2048
-	maxKeyBits      = 16384 // checking a signature takes longer with each bit
+	maxKeyBits      = 16384 // larger keys make checking a signature too slow
 )
 
-// Request is what a machine asks for.
+// Request is a parsed certificate request from an agent's machine.
 type Request struct {
-	Name    string // by which SCOM's servers find the machine
+	Name    string // the name by which SCOM's servers find the machine
 	KeyHash string // SHA-256 of the public key
 
-	// What certreq says of where the request was made. Hints, no proof; empty from other programs.
+	// Machine and User are where and by whom certreq claims that the request was made. They prove
+	// nothing, and are empty for requests from other programs.
 	Machine, User string
-	// Warnings are reasons to look twice, for a person.
+	// Warnings are reasons for a person to check the request before signing it.
 	Warnings []string
 
-	public *rsa.PublicKey
+	publicKey *rsa.PublicKey
 }
 
-// ErrTruncated reports a file that is still being written, or was cut.
+// ErrTruncated means that a request's file is incomplete, possibly because it is still being
+// written.
 var ErrTruncated = errors.New("the request has no END line: it is truncated, or is still being written")
 
-// readRequest reads a request as certreq, openssl and others write it: PEM or DER, UTF-16 too, and
-// PKCS #10 within CMC. The error says why SCOM could not use the certificate, and how to ask again.
-func readRequest(data []byte) (*Request, error) {
+// parseRequest parses a request as certreq, openssl and other programs write it: PEM (also in
+// UTF-16) or DER, and PKCS #10 alone or inside CMC. It rejects a request whose certificate SCOM
+// could not use.
+func parseRequest(data []byte) (*Request, error) {
 	if len(data) > maxRequestBytes {
 		return nil, fmt.Errorf("the request has more than %s", human.Size(maxRequestBytes))
 	}
-	der, err := unwrap(certfile.Decode(data))
+	der, err := extractPKCS10(certfile.Decode(data))
 	if err != nil {
 		return nil, err
 	}
-	asked, err := x509.ParseCertificateRequest(der)
+	csr, err := x509.ParseCertificateRequest(der)
 	if err != nil {
 		return nil, fmt.Errorf("this is not a certificate request: %w", err)
 	}
-	public, ok := asked.PublicKey.(*rsa.PublicKey)
+
+	public, ok := csr.PublicKey.(*rsa.PublicKey)
 	if !ok {
-		return nil, fmt.Errorf("the key is %s: SCOM needs an RSA key. %s", asked.PublicKeyAlgorithm, again)
+		return nil, fmt.Errorf("the key is %s: SCOM needs an RSA key. %s", csr.PublicKeyAlgorithm, newRequestAdvice)
 	}
 	if n := public.N.BitLen(); n < minKeyBits || n > maxKeyBits {
-		return nil, fmt.Errorf("the key has %d bits: SCOM needs 2048 or 4096. %s", n, again)
+		return nil, fmt.Errorf("the key has %d bits: SCOM needs 2048 or 4096. %s", n, newRequestAdvice)
 	}
-	if err := asked.CheckSignature(); err != nil {
+	if err := csr.CheckSignature(); err != nil {
 		return nil, fmt.Errorf("the request was changed after it was signed: %w", err)
 	}
-	r := &Request{KeyHash: keyID(asked.RawSubjectPublicKeyInfo), public: public}
-	r.Name, err = nameOf(asked)
+
+	r := &Request{KeyHash: hashPublicKey(csr.RawSubjectPublicKeyInfo), publicKey: public}
+	r.Name, err = commonNameOf(csr)
 	if err != nil {
 		return nil, err
 	}
-	return r, r.readAttributes(asked.RawTBSCertificateRequest)
+	return r, r.readAttributes(csr.RawTBSCertificateRequest)
 }
 
-// again is how to make a request that can be used.
-const again = "Make a new request, with the file for certreq that `scomconnector agentcert request NAME` writes"
+// newRequestAdvice ends the errors about a request that SCOM could not use.
+const newRequestAdvice = "Make a new request, with the file for certreq that `scomconnector agentcert request NAME` writes"
 
-// keyID names a public key.
-func keyID(spki []byte) string {
+// hashPublicKey returns the SHA-256 of a DER-encoded public key, in hex.
+func hashPublicKey(spki []byte) string {
 	sum := sha256.Sum256(spki)
 	return hex.EncodeToString(sum[:])
 }
 
-// unwrap returns the PKCS #10 request in DER.
-func unwrap(data []byte) ([]byte, error) {
+// extractPKCS10 removes any PEM and CMC wrapping, and returns the PKCS #10 request in DER.
+func extractPKCS10(data []byte) ([]byte, error) {
 	if begin := []byte("-----BEGIN"); bytes.HasPrefix(data, begin) || bytes.Contains(data, append([]byte("\n"), begin...)) {
 		block, _ := pem.Decode(data)
 		switch {
@@ -93,32 +98,32 @@ func unwrap(data []byte) ([]byte, error) {
 		}
 		data = block.Bytes
 	}
-	if inner, is, err := fromCMC(data); is {
+	if inner, isSignedData, err := extractFromCMC(data); isSignedData {
 		return inner, err
 	}
 	return data, nil
 }
 
-// nameOf is the request's one common name. SCOM compares it with the name by which it finds the
-// machine, so there can be no second one.
-func nameOf(asked *x509.CertificateRequest) (string, error) {
+// commonNameOf returns the request's common name. There must be exactly one, because SCOM compares
+// it with the name by which it finds the machine.
+func commonNameOf(csr *x509.CertificateRequest) (string, error) {
 	var names []string
-	for _, part := range asked.Subject.Names {
+	for _, part := range csr.Subject.Names {
 		if part.Type.String() == "2.5.4.3" {
 			names = append(names, fmt.Sprint(part.Value))
 		}
 	}
 	switch {
 	case len(names) == 0:
-		return "", fmt.Errorf("the subject has no common name (CN=). %s", again)
+		return "", fmt.Errorf("the subject has no common name (CN=). %s", newRequestAdvice)
 	case len(names) > 1:
-		return "", fmt.Errorf("the subject has %d common names (%q): it is undefined which one SCOM uses. %s", len(names), names, again)
+		return "", fmt.Errorf("the subject has %d common names (%q): it is undefined which one SCOM uses. %s", len(names), names, newRequestAdvice)
 	}
 	return CheckName(names[0])
 }
 
-// CheckName returns a machine's name in lower case, or says why no machine can have it. The name
-// becomes part of file names and of a script, so this is strict.
+// CheckName validates a machine's name, and returns it in lower case. It is strict, because the
+// name becomes part of file names and of a script.
 func CheckName(name string) (string, error) {
 	name = strings.ToLower(strings.TrimSuffix(strings.TrimSpace(name), "."))
 	if name == "" || len(name) > 253 {

@@ -27,7 +27,7 @@ func TestRequestsAsWindowsWritesThem(t *testing.T) {
 		"CMC":                    inCMC.text(t),
 		"CMC in DER":             inCMC.der(t),
 	} {
-		r, err := readRequest(data)
+		r, err := parseRequest(data)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -74,19 +74,19 @@ func TestRequestsThatSCOMCouldNotUseAreRefusedWithTheReason(t *testing.T) {
 		"damaged":          {bytes.Replace(good.text(t), []byte("M"), []byte("*"), 5), "damaged"},
 		"signed data else": {append([]byte{0x30, 11, 6, 9}, "\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02"...), "without a certificate request"},
 	} {
-		if _, err := readRequest(c.data); err == nil || !strings.Contains(err.Error(), c.says) {
+		if _, err := parseRequest(c.data); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want %q", name, err, c.says)
 		}
 	}
 	whole := good.text(t)
-	if _, err := readRequest(whole[:len(whole)/2]); !errors.Is(err, ErrTruncated) {
+	if _, err := parseRequest(whole[:len(whole)/2]); !errors.Is(err, ErrTruncated) {
 		t.Errorf("half a request: got %v", err)
 	}
 }
 
 // Other programs say nothing of where the key is: a person has to know.
 func TestARequestWithoutWindowsAttributesIsDoubted(t *testing.T) {
-	r, err := readRequest(certreq{names: []string{"a.example.com"}}.text(t))
+	r, err := parseRequest(certreq{names: []string{"a.example.com"}}.text(t))
 	if err != nil || len(r.Warnings) != 1 {
 		t.Errorf("got %+v, %v", r, err)
 	}
@@ -100,8 +100,8 @@ func FuzzReadRequest(f *testing.F) {
 	f.Add(asked.der(f))
 	f.Add(inUTF16(f, asked.text(f)))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		r, err := readRequest(data)
-		if (r == nil || r.public == nil) && err == nil {
+		r, err := parseRequest(data)
+		if (r == nil || r.publicKey == nil) && err == nil {
 			t.Error("neither a request nor an error")
 		}
 		if err == nil {

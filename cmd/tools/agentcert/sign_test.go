@@ -59,7 +59,7 @@ func someAuthority(t *testing.T) *Authority {
 
 func signFor(t *testing.T, a *Authority, c certreq) (IssuedCert, *x509.Certificate) {
 	t.Helper()
-	r, err := readRequest(c.text(t))
+	r, err := parseRequest(c.text(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestOpenSSLAcceptsTheCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "cert"), encode(cert), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "cert"), encodePEM(cert), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, purpose := range []string{"sslserver", "sslclient"} {
@@ -158,7 +158,7 @@ func TestOpenSSLAcceptsTheCertificate(t *testing.T) {
 // The installer has both values that MOMCertImport sets, the serial number in reverse order.
 func TestTheInstallerSetsWhatSCOMReads(t *testing.T) {
 	other := someAuthority(t)
-	a := newAuthority(t, encode(other.cert))
+	a := newAuthority(t, encodePEM(other.cert))
 	i, cert := signFor(t, a, plain)
 	script, err := a.Installer(i)
 	if err != nil {
