@@ -110,7 +110,8 @@ func checkProvider(value cryptobyte.String) error {
 func (r *Request) readClientInfo(value cryptobyte.String) {
 	var body, machine, user cryptobyte.String
 	if value.ReadASN1(&body, der.SEQUENCE) && body.SkipASN1(der.INTEGER) && body.ReadASN1(&machine, der.UTF8String) && body.ReadASN1(&user, der.UTF8String) {
-		r.Machine, r.User = sanitise(string(machine)), sanitise(string(user))
+		r.Machine = sanitise(string(machine))
+		r.User = sanitise(string(user))
 	}
 }
 

@@ -71,11 +71,15 @@ func Create(dir string, serverRoots []byte, now time.Time) (*Authority, error) {
 
 	now = now.UTC()
 	template := &x509.Certificate{
-		SerialNumber: newSerial(),
-		Subject:      pkix.Name{CommonName: "scomconnector SCOM agents, " + now.Format(time.DateOnly)},
-		NotBefore:    now.Add(-clockSlack), NotAfter: now.AddDate(rootYears, 0, 0),
-		BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true,
-		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign, ExtKeyUsage: clientAndServerUsage(),
+		SerialNumber:          newSerial(),
+		Subject:               pkix.Name{CommonName: "scomconnector SCOM agents, " + now.Format(time.DateOnly)},
+		NotBefore:             now.Add(-clockSlack),
+		NotAfter:              now.AddDate(rootYears, 0, 0),
+		BasicConstraintsValid: true,
+		IsCA:                  true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		ExtKeyUsage:           clientAndServerUsage(),
 	}
 	cert, err := signCertificate(template, template, &key.PublicKey, key)
 	if err != nil {

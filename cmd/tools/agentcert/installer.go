@@ -40,9 +40,13 @@ func (a *Authority) Installer(issued IssuedCert) ([]byte, error) {
 		Roots                                                    []root
 		Lines                                                    []string
 	}{
-		Name: issued.Name, Computer: strings.ToUpper(shortName[:min(len(shortName), 15)]), // Windows cuts names for this variable
-		Ends: issued.ExpiresAt.Format(time.DateOnly), Serial: issued.Serial, SerialReversed: hex.EncodeToString(serial), Thumbprint: issued.Thumbprint,
-		Lines: pemLines(cert),
+		Name:           issued.Name,
+		Computer:       strings.ToUpper(shortName[:min(len(shortName), 15)]), // Windows truncates %COMPUTERNAME%
+		Ends:           issued.ExpiresAt.Format(time.DateOnly),
+		Serial:         issued.Serial,
+		SerialReversed: hex.EncodeToString(serial),
+		Thumbprint:     issued.Thumbprint,
+		Lines:          pemLines(cert),
 	}
 	for n, r := range append([]*x509.Certificate{a.cert}, a.serverRoots...) {
 		sum := sha256.Sum256(r.Raw)

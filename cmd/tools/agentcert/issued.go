@@ -45,9 +45,14 @@ func (a *Authority) Sign(r *Request, now time.Time) (IssuedCert, error) {
 	}
 
 	cert, err := signCertificate(&x509.Certificate{
-		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: r.Name}, DNSNames: []string{r.Name},
-		NotBefore: now.Add(-clockSlack), NotAfter: expiresAt, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment, ExtKeyUsage: clientAndServerUsage(),
+		SerialNumber:          newSerial(),
+		Subject:               pkix.Name{CommonName: r.Name},
+		DNSNames:              []string{r.Name},
+		NotBefore:             now.Add(-clockSlack),
+		NotAfter:              expiresAt,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment,
+		ExtKeyUsage:           clientAndServerUsage(),
 	}, a.cert, r.publicKey, a.key)
 	if err != nil {
 		return IssuedCert{}, err
@@ -55,8 +60,13 @@ func (a *Authority) Sign(r *Request, now time.Time) (IssuedCert, error) {
 
 	thumb := sha1.Sum(cert.Raw) //nolint:gosec // Windows names certificates by it
 	issued := IssuedCert{
-		Name: r.Name, Serial: hex.EncodeToString(cert.SerialNumber.Bytes()), Thumbprint: strings.ToUpper(hex.EncodeToString(thumb[:])),
-		KeyHash: r.KeyHash, IssuedAt: now.Truncate(time.Second), ExpiresAt: cert.NotAfter.UTC(), Cert: cert.Raw,
+		Name:       r.Name,
+		Serial:     hex.EncodeToString(cert.SerialNumber.Bytes()),
+		Thumbprint: strings.ToUpper(hex.EncodeToString(thumb[:])),
+		KeyHash:    r.KeyHash,
+		IssuedAt:   now.Truncate(time.Second),
+		ExpiresAt:  cert.NotAfter.UTC(),
+		Cert:       cert.Raw,
 	}
 	return issued, a.recordIssued(issued)
 }

@@ -89,7 +89,8 @@ func (a *Authority) ScanRequests(path string, now time.Time) (found []FoundReque
 	for _, file := range files {
 		request, err := a.inspectFile(file, issued, now)
 		if info.IsDir() && !slices.Contains(requestExtensions, strings.ToLower(filepath.Ext(file))) {
-			if request.State != StateWaiting && (err == nil || !hasRequestHeader(file)) { // answered already, or no request
+			isMalformedRequest := request.State != StateWaiting && err != nil && hasRequestHeader(file)
+			if request.State != StateWaiting && !isMalformedRequest { // already signed, or not a request
 				skipped = append(skipped, filepath.Base(file))
 				continue
 			}
@@ -124,7 +125,8 @@ func flagDuplicateNames(found []FoundRequest) {
 			first[f.Name] = f
 		case other.request.KeyHash != f.request.KeyHash:
 			reason := fmt.Sprintf("there are requests with different keys for %s", f.Name)
-			f.ConfirmReason, other.ConfirmReason = cmp.Or(f.ConfirmReason, reason), cmp.Or(other.ConfirmReason, reason)
+			f.ConfirmReason = cmp.Or(f.ConfirmReason, reason)
+			other.ConfirmReason = cmp.Or(other.ConfirmReason, reason)
 		}
 	}
 }
