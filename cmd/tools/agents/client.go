@@ -17,49 +17,50 @@ import (
 	"scomconnector/poller/kit/netfault"
 )
 
-// Client asks SCOM through a gateway. It implements SCOM.
+// Client implements SCOM with requests to an SDK gateway. It is not safe for concurrent use.
 type Client struct {
-	http  http.Client
-	url   string // of /OperationsManager
-	logOn string // the body of a log-on: an account, or "Windows" for the process's own
-	on    bool
+	http        http.Client
+	baseURL     string // ends with /OperationsManager/
+	credentials string // body of the logon request: an account, or "Windows" for this process's account
+	loggedOn    bool
 }
 
-// ClientConfig is how a Client reaches SCOM.
+// ClientConfig configures how a Client connects to SCOM.
 type ClientConfig struct {
-	URL            string // the gateway's; without /OperationsManager, too
-	User, Password string // DOMAIN\user; empty: the account that this program runs under
+	URL            string // the SDK gateway's URL, with or without /OperationsManager
+	User, Password string // User is DOMAIN\user; if it is empty, this process's account is used
 	Transport      *http.Transport
 }
 
-// LocalTransport is the Transport for a gateway within this process.
+// LocalTransport returns the Transport for an SDK gateway that runs in this process.
 func LocalTransport(dial func(ctx context.Context, server string) (net.Conn, error), server string) *http.Transport {
 	return &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, server) }}
 }
 
-// NewClient asks nothing yet.
-func NewClient(a ClientConfig) (*Client, error) {
+// NewClient returns a Client. It logs on at its first request.
+func NewClient(cfg ClientConfig) (*Client, error) {
 	jar, err := cookiejar.New(nil)
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{url: strings.TrimSuffix(strings.TrimSuffix(a.URL, "/"), "/OperationsManager") + "/OperationsManager/", logOn: "Windows"}
-	if a.User != "" {
-		c.logOn = "(Network):" + a.User + ":" + a.Password
+	c := &Client{baseURL: strings.TrimSuffix(strings.TrimSuffix(cfg.URL, "/"), "/OperationsManager") + "/OperationsManager/", credentials: "Windows"}
+	if cfg.User != "" {
+		c.credentials = "(Network):" + cfg.User + ":" + cfg.Password
 	}
-	// The limit is for one request: the log-on, or the fail-over servers of some agents with a call to SCOM for each.
+	// The timeout is long, because a request may be a logon, or may read the failover servers of
+	// many agents, with one call to SCOM for each.
 	c.http = http.Client{
-		Jar: jar, Transport: explaining{a.Transport}, Timeout: 5 * time.Minute,
-		// A gateway never redirects, and no other server must get the password.
+		Jar: jar, Transport: tlsErrorTransport{cfg.Transport}, Timeout: 5 * time.Minute,
+		// A gateway never redirects, and the password must not be sent to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return c, nil
 }
 
-// explaining names the cause of a TLS failure, as a node does.
-type explaining struct{ *http.Transport }
+// tlsErrorTransport adds the cause to the error of a TLS failure, in the words that a node uses.
+type tlsErrorTransport struct{ *http.Transport }
 
-func (t explaining) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t tlsErrorTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	res, err := netfault.RoundTrip(t.Transport, req)
 	if err == nil {
 		return res, nil
@@ -70,16 +71,16 @@ func (t explaining) RoundTrip(req *http.Request) (*http.Response, error) {
 	return nil, err
 }
 
-// RejectedError is SCOM's or the gateway's refusal.
+// RejectedError is an error response from SCOM or the gateway.
 type RejectedError struct {
-	Status int
+	Status int // HTTP status code
 	Text   string
 }
 
 func (e *RejectedError) Error() string { return e.Text }
 
-// Servers and agents as the gateway shows them.
-type list struct {
+// agentStatesResponse is the gateway's list of servers and agents.
+type agentStatesResponse struct {
 	Servers []struct {
 		Name      string `json:"name"`
 		IsGateway bool   `json:"isgateway"`
@@ -87,17 +88,17 @@ type list struct {
 	Agents []Agent `json:"agents"`
 }
 
-// Read returns all servers and agents, without the agents' fail-over servers.
+// Read returns all servers and agents, without the agents' failover servers.
 func (c *Client) Read(ctx context.Context) ([]Server, []Agent, error) {
-	var l list
-	if err := c.call(ctx, http.MethodGet, "data/agentStates", nil, &l); err != nil {
+	var response agentStatesResponse
+	if err := c.call(ctx, http.MethodGet, "data/agentStates", nil, &response); err != nil {
 		return nil, nil, err
 	}
-	servers := make([]Server, len(l.Servers))
-	for i, s := range l.Servers {
+	servers := make([]Server, len(response.Servers))
+	for i, s := range response.Servers {
 		servers[i] = Server{Name: s.Name, Gateway: s.IsGateway}
 	}
-	return servers, l.Agents, nil
+	return servers, response.Agents, nil
 }
 
 // Agents implements SCOM.
@@ -123,56 +124,59 @@ func (c *Client) SetServers(ctx context.Context, ids []string, primary string, f
 	return c.call(ctx, http.MethodPost, "data/agentServers", body, nil)
 }
 
-// call logs on first if there is no session, and once more if it has ended: a refused log-on is not
-// repeated, since that would lock the account.
-func (c *Client) call(ctx context.Context, method, path string, body, into any) error {
-	fresh := !c.on
-	if fresh {
-		if err := c.do(ctx, http.MethodPost, "authenticate", base64.StdEncoding.EncodeToString([]byte(c.logOn)), nil); err != nil {
+// call sends a request. It logs on first if there is no session, and again if the session has
+// expired. It never repeats a rejected logon, because that could lock the account.
+func (c *Client) call(ctx context.Context, method, path string, body, result any) error {
+	isNewSession := !c.loggedOn
+	if isNewSession {
+		if err := c.send(ctx, http.MethodPost, "authenticate", base64.StdEncoding.EncodeToString([]byte(c.credentials)), nil); err != nil {
 			return fmt.Errorf("log on to SCOM: %w", err)
 		}
-		c.on = true
+		c.loggedOn = true
 	}
-	err := c.do(ctx, method, path, body, into)
-	const ended = 440 // how IIS and the gateway say that a session is over
-	if refused, is := errors.AsType[*RejectedError](err); is && !fresh && (refused.Status == ended || refused.Status == http.StatusUnauthorized) {
-		c.on = false
-		return c.call(ctx, method, path, body, into)
+
+	err := c.send(ctx, method, path, body, result)
+	const statusSessionExpired = 440 // used by IIS and the gateway
+	if refused, is := errors.AsType[*RejectedError](err); is && !isNewSession && (refused.Status == statusSessionExpired || refused.Status == http.StatusUnauthorized) {
+		c.loggedOn = false
+		return c.call(ctx, method, path, body, result)
 	}
 	return err
 }
 
-// maxResponseBytes bounds an answer: 15,000 agents take 6 MB.
+// maxResponseBytes limits the size of a response. 15,000 agents take 6 MB.
 const maxResponseBytes = 64 << 20
 
-func (c *Client) do(ctx context.Context, method, path string, body, into any) error {
+func (c *Client) send(ctx context.Context, method, path string, body, result any) error {
 	text, err := json.Marshal(body)
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(text))
+	req, err := http.NewRequestWithContext(ctx, method, c.baseURL+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
 	req.Header.Set("Content-Type", "application/json")
+
 	res, err := c.http.Do(req)
 	if err != nil {
 		return err
 	}
 	defer res.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes))
+	response, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes))
 	if err != nil {
 		return fmt.Errorf("the response was truncated: %w", err)
 	}
+
 	if res.StatusCode != http.StatusOK {
-		var said struct{ ErrorMessage string }
-		if json.Unmarshal(answer, &said) != nil || said.ErrorMessage == "" {
-			said.ErrorMessage = res.Status
+		var failure struct{ ErrorMessage string }
+		if json.Unmarshal(response, &failure) != nil || failure.ErrorMessage == "" {
+			failure.ErrorMessage = res.Status
 		}
-		return &RejectedError{Status: res.StatusCode, Text: said.ErrorMessage}
+		return &RejectedError{Status: res.StatusCode, Text: failure.ErrorMessage}
 	}
-	if into == nil {
+	if result == nil {
 		return nil
 	}
-	return json.Unmarshal(answer, into)
+	return json.Unmarshal(response, result)
 }

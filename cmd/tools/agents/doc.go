@@ -1,11 +1,12 @@
-// Package agents spreads SCOM's agents evenly over the management servers.
+// Package agents spreads SCOM's agents evenly over its management servers. The agents command in
+// cmd/scomconnector uses it. Read plan.go first, and then run.go.
 //
-// Make is the plan: pure, and the same for the same input. It moves as few agents as possible, and
-// none that would be moved back by something else. Run carries a plan out, some agents at a time,
-// and stops when agents fall silent. What it has changed can be undone from a file that is on the
-// disk before the first change.
+// MakePlan computes a plan. It does no I/O, and returns the same plan for the same input. The plan
+// moves as few agents as possible, and none that Active Directory would move back. Run applies a
+// plan in batches, and stops if moved agents lose their heartbeat. PlanUndo reverses a plan's
+// moves, which the command saves to a file before the first change.
 //
-// An agent is never without a server that it knows: the new list of servers always has the old
-// primary server in it. A server that is to be left out therefore takes two plans: the second one
-// removes it from the lists, once the agents have followed.
+// An agent always keeps a server that it can reach, because its new list of servers includes its
+// old primary server. Emptying a server therefore takes two plans. The second removes the server
+// from the failover lists, once the agents have moved.
 package agents

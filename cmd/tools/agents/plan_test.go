@@ -109,7 +109,7 @@ func TestPlansOfRandomGroups(t *testing.T) {
 		}
 		for i := range after {
 			touched := after[i].Primary != all[i].Primary || !slices.Equal(after[i].Failover, all[i].Failover)
-			if touched && untouchable(&all[i]) != "" {
+			if touched && reasonNotToMove(&all[i]) != "" {
 				t.Fatalf("seed %d: %+v was touched", seed, all[i])
 			}
 		}
@@ -128,7 +128,7 @@ func TestPlansOfRandomGroups(t *testing.T) {
 // movable is how many agents could leave the server.
 func movable(all []Agent, server string) (n int) {
 	for i := range all {
-		if all[i].Primary == server && untouchable(&all[i]) == "" {
+		if all[i].Primary == server && reasonNotToMove(&all[i]) == "" {
 			n++
 		}
 	}

@@ -11,60 +11,64 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// SCOM is what carries a plan out. Calls block until ctx ends.
+// SCOM reads and changes the agents' servers. A call may block until ctx is done.
 type SCOM interface {
-	// Agents are all agents, without their fail-over servers.
+	// Agents returns all agents, without their failover servers.
 	Agents(ctx context.Context) ([]Agent, error)
-	// Failover returns the fail-over servers of at most atOnce agents, by id. It costs SCOM a call for
-	// each. Agents that SCOM no longer has are left out.
+	// Failover returns the failover servers of at most batchSize agents, by ID. SCOM needs one call
+	// for each agent. Agents that SCOM no longer has are omitted.
 	Failover(ctx context.Context, ids []string) (map[string][]string, error)
-	// SetServers gives agents their servers. After an error some of them may have them, or all.
+	// SetServers sets the agents' primary and failover servers. After an error, some or all of the
+	// agents may have been changed.
 	SetServers(ctx context.Context, ids []string, primary string, failover []string) error
 }
 
 const (
-	atOnce    = 50 // agents that look for another server at the same time
-	maxSilent = 2  // of those that were moved at the same time; any site has a machine or two that restarts
+	batchSize = 50 // agents that are moved at the same time
+	maxSilent = 2  // agents of a batch that may lose their heartbeat; a machine or two may be restarting
 )
 
-// DefaultSettleDelay is how long agents have for their move, unless a site has other heartbeats: SCOM calls one silent
-// after four missed ones, one a minute. It has no sign for the opposite, that an agent has reached its new server.
+// DefaultSettleDelay is how long agents have to reach their new server. It suits SCOM's default,
+// which reports an agent as silent after four missed heartbeats, one a minute. Waiting is the only
+// test, because SCOM does not report that an agent has reached its new server.
 const DefaultSettleDelay = 5 * time.Minute
 
-// Progress is how far a plan was carried out.
+// Progress reports how many of a plan's moves Run has processed.
 type Progress struct {
 	Done, Total int
-	Waiting     bool // for the agents to report to their new servers
+	Waiting     bool // Run is waiting for agents to report to their new server
 }
 
-// Run carries out the moves, a few agents at a time, and stops if agents fall silent. It does not change
-// an agent that somebody else has changed since the plan was made.
+// Run applies the moves in batches, and stops if moved agents lose their heartbeat. It skips an
+// agent that somebody else has changed since the plan was made.
 //
-// The first agents of each server have the time settle to themselves. Once they have shown that it can be
-// reached, the others follow after a heartbeat, a fifth of that, and are watched all the same: if one cannot
-// reach the server, its old one is still in its list.
-func Run(ctx context.Context, scom SCOM, moves []Move, settle time.Duration, tell func(Progress)) error {
-	r := run{scom: scom, settle: settle, proven: map[string]bool{}}
+// After the first batch for each server, Run waits for settleDelay, to prove that the server is
+// reachable. After later batches it waits only one heartbeat, a fifth of settleDelay, but still
+// watches them for the full time. An agent that cannot reach its new server still has the old one
+// in its list.
+func Run(ctx context.Context, scom SCOM, moves []Move, settleDelay time.Duration, onProgress func(Progress)) error {
+	r := runner{scom: scom, settleDelay: settleDelay, reachable: map[string]bool{}}
 	done := 0
 	err := r.checkAgents(ctx)
-	for _, step := range stepsOf(moves) {
+	for _, batch := range splitIntoBatches(moves) {
 		if err != nil {
 			break
 		}
 		var moved bool
-		if moved, err = r.step(ctx, step); err != nil {
+		if moved, err = r.applyBatch(ctx, batch); err != nil {
 			break
 		}
-		done += len(step)
-		tell(Progress{Done: done, Total: len(moves), Waiting: moved})
+		done += len(batch)
+		onProgress(Progress{Done: done, Total: len(moves), Waiting: moved})
 		if moved {
-			err = r.wait(ctx, step[0].To)
+			err = r.waitAndCheck(ctx, batch[0].To)
 		} else {
 			err = r.checkAgents(ctx)
 		}
 	}
+
 	if err == nil && len(r.watched) > 0 {
-		err = r.checkAgentsAfter(ctx, time.Until(r.watched[len(r.watched)-1].at.Add(settle)))
+		err = r.checkAgentsAfter(ctx, time.Until(r.watched[len(r.watched)-1].movedAt.Add(settleDelay)))
 	}
 	if err != nil {
 		return fmt.Errorf("stopped after %d of %d agents: %w", done, len(moves), err)
@@ -72,78 +76,85 @@ func Run(ctx context.Context, scom SCOM, moves []Move, settle time.Duration, tel
 	return nil
 }
 
-// run is a plan that is being carried out.
-type run struct {
-	scom    SCOM
-	settle  time.Duration
-	proven  map[string]bool  // servers that agents were moved to and did not fall silent
-	watched []watched        // those moved lately, oldest first
-	now     map[string]Agent // as SCOM has them, without their fail-over servers
+// runner holds the state of one call of Run.
+type runner struct {
+	scom        SCOM
+	settleDelay time.Duration
+	reachable   map[string]bool  // servers whose first batch has kept its heartbeat, by lower-case name
+	watched     []watchedBatch   // recently moved batches, oldest first
+	agentsByID  map[string]Agent // as last read from SCOM, without failover servers
 }
 
-// watched are agents that have had no time yet to fall silent.
-type watched struct {
-	ids []string
-	at  time.Time
+// watchedBatch is a batch of agents that were moved so recently that a lost heartbeat may not show
+// yet.
+type watchedBatch struct {
+	ids     []string
+	movedAt time.Time
 }
 
-// step gives agents their new servers, and reports whether any has to look for another one.
-func (r *run) step(ctx context.Context, step []Move) (moved bool, err error) {
+// applyBatch sets the servers of a batch of agents, and reports whether their primary server has
+// changed.
+func (r *runner) applyBatch(ctx context.Context, step []Move) (moved bool, err error) {
 	var known []Agent
 	for _, m := range step {
-		if a, is := r.now[m.ID]; is {
+		if a, is := r.agentsByID[m.ID]; is {
 			known = append(known, a)
 		}
 	}
 	if known, err = LoadFailover(ctx, r.scom, known, func(int, int) {}); err != nil {
 		return false, err
 	}
+
 	ids := []string{}
-	now := byID(known)
+	current := byID(known)
 	for _, m := range step {
-		if a, is := now[m.ID]; is && a.has(m.From, m.FromFailover) {
+		if a, is := current[m.ID]; is && a.hasServers(m.From, m.FromFailover) {
 			ids = append(ids, m.ID)
 		}
 	}
 	if len(ids) == 0 {
 		return false, nil
 	}
-	if err := set(ctx, r.scom, ids, step[0]); err != nil {
+
+	if err := setServersVerified(ctx, r.scom, ids, step[0]); err != nil {
 		return false, err
 	}
-	if fold(step[0].To) == fold(step[0].From) { // only the lists have changed
+	if foldCase(step[0].To) == foldCase(step[0].From) { // only the failover lists have changed
 		return false, nil
 	}
-	ids = slices.DeleteFunc(ids, func(id string) bool { return r.now[id].Silent }) // before, and for another reason
-	r.watched = append(r.watched, watched{ids: ids, at: time.Now()})
+	// Do not watch agents that were already silent before the move.
+	ids = slices.DeleteFunc(ids, func(id string) bool { return r.agentsByID[id].Silent })
+	r.watched = append(r.watched, watchedBatch{ids: ids, movedAt: time.Now()})
 	return true, nil
 }
 
-// wait lets agents reach their new server, and looks whether they have fallen silent.
-func (r *run) wait(ctx context.Context, to string) error {
-	d := r.settle / 5
-	if !r.proven[fold(to)] {
-		d = r.settle
+// waitAndCheck gives the moved agents time to reach the server, and then checks their heartbeats.
+func (r *runner) waitAndCheck(ctx context.Context, server string) error {
+	delay := r.settleDelay / 5
+	if !r.reachable[foldCase(server)] {
+		delay = r.settleDelay
 	}
-	if err := r.checkAgentsAfter(ctx, d); err != nil {
+	if err := r.checkAgentsAfter(ctx, delay); err != nil {
 		return err
 	}
-	r.proven[fold(to)] = true
+	r.reachable[foldCase(server)] = true
 	return nil
 }
 
-// checkAgents reads the agents again. The error says that some have fallen silent.
-func (r *run) checkAgents(ctx context.Context) error {
-	now, err := r.scom.Agents(ctx)
+// checkAgents reads the agents again. It fails if more than maxSilent agents of a watched batch
+// have no heartbeat.
+func (r *runner) checkAgents(ctx context.Context) error {
+	current, err := r.scom.Agents(ctx)
 	if err != nil {
 		return err
 	}
-	r.now = byID(now)
+	r.agentsByID = byID(current)
+
 	for _, w := range r.watched {
 		var silent []string
 		for _, id := range w.ids {
-			if r.now[id].Silent {
-				silent = append(silent, r.now[id].Name)
+			if r.agentsByID[id].Silent {
+				silent = append(silent, r.agentsByID[id].Name)
 			}
 		}
 		if len(silent) > maxSilent {
@@ -151,52 +162,56 @@ func (r *run) checkAgents(ctx context.Context) error {
 				len(silent), len(w.ids), strings.Join(silent[:min(len(silent), 10)], ", "))
 		}
 	}
-	r.watched = slices.DeleteFunc(r.watched, func(w watched) bool { return time.Since(w.at) >= r.settle })
+	r.watched = slices.DeleteFunc(r.watched, func(w watchedBatch) bool { return time.Since(w.movedAt) >= r.settleDelay })
 	return nil
 }
 
-func (r *run) checkAgentsAfter(ctx context.Context, d time.Duration) error {
+func (r *runner) checkAgentsAfter(ctx context.Context, d time.Duration) error {
 	if !retry.Sleep(ctx, d) {
 		return ctx.Err()
 	}
 	return r.checkAgents(ctx)
 }
 
-// stepsOf cuts the moves into those that one call can make: the same servers before and after.
-func stepsOf(moves []Move) [][]Move {
-	var steps [][]Move
-	open := map[string]int{}
+// splitIntoBatches groups the moves into batches that one call can make. The moves of a batch have
+// the same old primary server and the same new servers.
+func splitIntoBatches(moves []Move) [][]Move {
+	var batches [][]Move
+	lastBatchByKey := map[string]int{}
 	for _, m := range moves {
-		key := fold(m.From) + "\n" + fold(m.To) + "\n" + fold(strings.Join(m.ToFailover, "\n"))
-		i, is := open[key]
-		if !is || len(steps[i]) == atOnce {
-			i = len(steps)
-			open[key] = i
-			steps = append(steps, nil)
+		key := foldCase(m.From) + "\n" + foldCase(m.To) + "\n" + foldCase(strings.Join(m.ToFailover, "\n"))
+		i, is := lastBatchByKey[key]
+		if !is || len(batches[i]) == batchSize {
+			i = len(batches)
+			lastBatchByKey[key] = i
+			batches = append(batches, nil)
 		}
-		steps[i] = append(steps[i], m)
+		batches[i] = append(batches[i], m)
 	}
-	return steps
+	return batches
 }
 
-// set makes one call. If it fails, nobody knows what was changed but SCOM itself, which is asked.
-func set(ctx context.Context, scom SCOM, ids []string, m Move) error {
+// setServersVerified gives the agents the new servers of m. If the call fails, its effect is
+// unknown, so it reads the agents again, and succeeds if all of them have the new servers.
+func setServersVerified(ctx context.Context, scom SCOM, ids []string, m Move) error {
 	err := scom.SetServers(ctx, ids, m.To, m.ToFailover)
 	if err == nil {
 		return nil
 	}
-	now, readErr := scom.Agents(ctx)
+
+	current, readErr := scom.Agents(ctx)
 	if readErr == nil {
-		now = slices.DeleteFunc(now, func(a Agent) bool { return !slices.Contains(ids, a.ID) })
-		now, readErr = LoadFailover(ctx, scom, now, func(int, int) {})
+		current = slices.DeleteFunc(current, func(a Agent) bool { return !slices.Contains(ids, a.ID) })
+		current, readErr = LoadFailover(ctx, scom, current, func(int, int) {})
 	}
 	if readErr != nil {
 		return errors.Join(err, fmt.Errorf("and whether it was done is not known: %w", readErr))
 	}
-	agents := byID(now)
+
+	agents := byID(current)
 	changed := 0
 	for _, id := range ids {
-		if a := agents[id]; a.has(m.To, m.ToFailover) {
+		if a := agents[id]; a.hasServers(m.To, m.ToFailover) {
 			changed++
 		}
 	}
@@ -206,30 +221,30 @@ func set(ctx context.Context, scom SCOM, ids []string, m Move) error {
 	return fmt.Errorf("%d of %d agents got their new servers: %w", changed, len(ids), err)
 }
 
-// LoadFailover returns the agents with their fail-over servers, and tells how many were read so far.
-// Agents that SCOM no longer has are left out.
-func LoadFailover(ctx context.Context, scom SCOM, agents []Agent, tell func(done, of int)) ([]Agent, error) {
-	whole := make([]Agent, 0, len(agents))
+// LoadFailover returns the agents with their failover servers filled in, and calls onProgress after
+// each batch. Agents that SCOM no longer has are omitted.
+func LoadFailover(ctx context.Context, scom SCOM, agents []Agent, onProgress func(done, total int)) ([]Agent, error) {
+	loaded := make([]Agent, 0, len(agents))
 	done := 0
-	for some := range slices.Chunk(agents, atOnce) {
-		ids := make([]string, len(some))
-		for i, a := range some {
+	for batch := range slices.Chunk(agents, batchSize) {
+		ids := make([]string, len(batch))
+		for i, a := range batch {
 			ids[i] = a.ID
 		}
 		lists, err := scom.Failover(ctx, ids)
 		if err != nil {
 			return nil, fmt.Errorf("read the failover servers after %d of %d agents: %w", done, len(agents), err)
 		}
-		for _, a := range some {
+		for _, a := range batch {
 			if list, is := lists[a.ID]; is {
 				a.Failover = list
-				whole = append(whole, a)
+				loaded = append(loaded, a)
 			}
 		}
-		done += len(some)
-		tell(done, len(agents))
+		done += len(batch)
+		onProgress(done, len(agents))
 	}
-	return whole, nil
+	return loaded, nil
 }
 
 func byID(all []Agent) map[string]Agent {
@@ -240,31 +255,32 @@ func byID(all []Agent) map[string]Agent {
 	return m
 }
 
-// has reports whether these are the agent's servers. SCOM may give the list in another order.
-func (a Agent) has(primary string, failover []string) bool {
-	return fold(a.Primary) == fold(primary) && slices.Equal(sorted(a.Failover), sorted(failover))
+// hasServers reports whether the agent has exactly these servers. It ignores letter case, and the
+// order of the failover servers, which SCOM may change.
+func (a Agent) hasServers(primary string, failover []string) bool {
+	return foldCase(a.Primary) == foldCase(primary) && slices.Equal(foldAndSort(a.Failover), foldAndSort(failover))
 }
 
-func sorted(names []string) []string {
+func foldAndSort(names []string) []string {
 	all := make([]string, len(names))
 	for i, n := range names {
-		all[i] = fold(n)
+		all[i] = foldCase(n)
 	}
 	slices.Sort(all)
 	return all
 }
 
-// PlanUndo plans the way back. Agents that somebody has changed since are left as they are.
-func PlanUndo(done []Move, now []Agent) *Plan {
+// PlanUndo returns a plan that reverses the moves. It skips agents that somebody has changed since.
+func PlanUndo(moves []Move, current []Agent) *Plan {
 	p := &Plan{Moves: []Move{}, Skipped: []SkippedAgent{}, Loads: []Load{}}
-	agents := byID(now)
-	for _, m := range done {
+	agents := byID(current)
+	for _, m := range moves {
 		a, is := agents[m.ID]
 		switch {
 		case !is:
 			p.Skipped = append(p.Skipped, SkippedAgent{Name: m.Name, Reason: "it is no longer in SCOM"})
-		case a.has(m.From, m.FromFailover): // never moved, or back already
-		case !a.has(m.To, m.ToFailover):
+		case a.hasServers(m.From, m.FromFailover): // never moved, or already moved back
+		case !a.hasServers(m.To, m.ToFailover):
 			p.Skipped = append(p.Skipped, SkippedAgent{Name: m.Name, Reason: "its servers were changed since"})
 		default:
 			p.Moves = append(p.Moves, Move{ID: m.ID, Name: m.Name, From: m.To, FromFailover: m.ToFailover, To: m.From, ToFailover: m.FromFailover})

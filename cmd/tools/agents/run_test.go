@@ -85,7 +85,7 @@ func TestAPlanIsCarriedOutInStepsAndUndone(t *testing.T) {
 		}
 		// The first have the whole time, the others follow after a heartbeat, and the last have the whole time again.
 		if took := DefaultSettleDelay + time.Duration(g.calls-2)*DefaultSettleDelay/5 + DefaultSettleDelay; told != 150 ||
-			g.most > atOnce || time.Since(start) != took {
+			g.most > batchSize || time.Since(start) != took {
 			t.Errorf("%d moved in %d calls of up to %d in %v", told, g.calls, g.most, time.Since(start))
 		}
 		if g.lists != 150 {
@@ -100,7 +100,7 @@ func TestAPlanIsCarriedOutInStepsAndUndone(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, a := range g.agents {
-			if a.ID != p.Moves[0].ID && !a.has(was[i].Primary, was[i].Failover) {
+			if a.ID != p.Moves[0].ID && !a.hasServers(was[i].Primary, was[i].Failover) {
 				t.Errorf("%+v was %+v", a, was[i])
 			}
 		}

@@ -6,94 +6,101 @@ import (
 	"strings"
 )
 
-// plan adds the changes for one pool.
-func (p *pool) plan(out *Plan, apart [][]string) error {
-	total := len(p.agents)
-	for _, n := range p.load {
+// addToPlan adds the pool's moves and loads to out. It fails if the pool could not carry its agents
+// after the loss of one server.
+func (p *pool) addToPlan(out *Plan, keepApart [][]string) error {
+	total := len(p.movable)
+	for _, n := range p.fixedLoad {
 		total += n
 	}
 	if total == 0 {
 		return nil
 	}
-	if len(p.names) < 2 {
+	if len(p.activeServers) < 2 {
 		return fmt.Errorf("%d agents would have one server or none: at least two have to take part", total)
 	}
-	if after := (total + len(p.names) - 2) / (len(p.names) - 1); after > p.maxAgents {
+	if after := (total + len(p.activeServers) - 2) / (len(p.activeServers) - 1); after > p.maxAgents {
 		return fmt.Errorf("after the loss of one of %d servers each other one would have %d agents; SCOM supports %d: exclude fewer servers, or add one",
-			len(p.names), after, p.maxAgents)
+			len(p.activeServers), after, p.maxAgents)
 	}
+
 	before := map[string]int{}
-	for _, a := range p.agents {
-		before[fold(a.Primary)]++
+	for _, a := range p.movable {
+		before[foldCase(a.Primary)]++
 	}
-	to := p.assign(before, apartOf(apart))
+	primaries := p.assignPrimaries(before, indexGroups(keepApart))
 	after := map[string]int{}
-	for i, a := range p.agents {
-		after[fold(to[i])]++
-		if m, is := p.move(a, to[i]); is {
+	for i, a := range p.movable {
+		after[foldCase(primaries[i])]++
+		if m, is := p.moveFor(a, primaries[i]); is {
 			out.Moves = append(out.Moves, m)
-			out.NeedsSecondPlan = out.NeedsSecondPlan || !p.takesPart(a.Primary)
+			out.NeedsSecondPlan = out.NeedsSecondPlan || !p.isActive(a.Primary)
 		}
 	}
-	for name := range p.member {
-		shown := name
-		if i := slices.IndexFunc(p.names, func(n string) bool { return fold(n) == name }); i >= 0 {
-			shown = p.names[i]
+
+	for name := range p.isMember {
+		displayName := name
+		if i := slices.IndexFunc(p.activeServers, func(n string) bool { return foldCase(n) == name }); i >= 0 {
+			displayName = p.activeServers[i]
 		}
-		out.Loads = append(out.Loads, Load{Server: shown, Before: before[name] + p.load[name], After: after[name] + p.load[name]})
+		out.Loads = append(out.Loads, Load{Server: displayName, Before: before[name] + p.fixedLoad[name], After: after[name] + p.fixedLoad[name]})
 	}
 	slices.SortFunc(out.Loads, func(a, b Load) int { return compareFold(a.Server, b.Server) })
 	return nil
 }
 
-func compareFold(a, b string) int { return strings.Compare(fold(a), fold(b)) }
+func compareFold(a, b string) int { return strings.Compare(foldCase(a), foldCase(b)) }
 
-func (p *pool) takesPart(server string) bool {
-	return slices.ContainsFunc(p.names, func(n string) bool { return fold(n) == fold(server) })
+// isActive reports whether the server belongs to the pool and is not excluded.
+func (p *pool) isActive(server string) bool {
+	return slices.ContainsFunc(p.activeServers, func(n string) bool { return foldCase(n) == foldCase(server) })
 }
 
-// assign chooses the primary server of each agent. Each server keeps what fits its share, those first by
-// name, so that the same agents give the same plan.
-func (p *pool) assign(before map[string]int, apart map[string]int) []string {
-	to := make([]string, len(p.agents))
-	share := p.shares(before)
-	has := map[string]int{}       // agents given to a server
-	group := map[[2]string]bool{} // the apart groups that a server has an agent of
-	key := func(server string, a *Agent) ([2]string, bool) {
-		g, is := apart[fold(a.Name)]
-		return [2]string{fold(server), fmt.Sprint(g)}, is
+// assignPrimaries returns the new primary server of each movable agent. Each server keeps as many
+// of its agents as fit its share. It keeps the first ones by name, so that the same agents give the
+// same plan.
+func (p *pool) assignPrimaries(before map[string]int, groupOf map[string]int) []string {
+	primaries := make([]string, len(p.movable))
+	share := p.targetShares(before)
+	assigned := map[string]int{}     // number of agents, by server
+	hasGroup := map[[2]string]bool{} // the pairs of server and keep-apart group that have an agent
+	groupKey := func(server string, a *Agent) ([2]string, bool) {
+		g, is := groupOf[foldCase(a.Name)]
+		return [2]string{foldCase(server), fmt.Sprint(g)}, is
 	}
-	give := func(i int, server string) {
-		to[i] = server
-		has[fold(server)]++
-		if k, is := key(server, &p.agents[i]); is {
-			group[k] = true
+	assign := func(i int, server string) {
+		primaries[i] = server
+		assigned[foldCase(server)]++
+		if k, is := groupKey(server, &p.movable[i]); is {
+			hasGroup[k] = true
 		}
 	}
-	free := func(i int, server string) bool {
-		k, is := key(server, &p.agents[i])
-		return !is || !group[k]
+	allowed := func(i int, server string) bool {
+		k, is := groupKey(server, &p.movable[i])
+		return !is || !hasGroup[k]
 	}
-	for i := range p.agents {
-		a := &p.agents[i]
-		if p.takesPart(a.Primary) && has[fold(a.Primary)] < share[fold(a.Primary)] && free(i, a.Primary) {
-			give(i, a.Primary)
+
+	for i := range p.movable {
+		a := &p.movable[i]
+		if p.isActive(a.Primary) && assigned[foldCase(a.Primary)] < share[foldCase(a.Primary)] && allowed(i, a.Primary) {
+			assign(i, a.Primary)
 		}
 	}
-	for i := range p.agents {
-		if to[i] == "" {
-			give(i, p.best(func(s string) int { return share[fold(s)] - has[fold(s)] }, func(s string) bool { return free(i, s) }))
+	for i := range p.movable {
+		if primaries[i] == "" {
+			assign(i, p.chooseServer(func(s string) int { return share[foldCase(s)] - assigned[foldCase(s)] }, func(s string) bool { return allowed(i, s) }))
 		}
 	}
-	return to
+	return primaries
 }
 
-// best is the server with the most room among those that may have the agent; among all, where none may.
-func (p *pool) best(room func(server string) int, may func(server string) bool) string {
-	best := p.names[0]
+// chooseServer returns the allowed server with the most free capacity. If no server is allowed, it
+// returns the first server.
+func (p *pool) chooseServer(capacity func(server string) int, allowed func(server string) bool) string {
+	best := p.activeServers[0]
 	found := false
-	for _, s := range p.names {
-		if may(s) && (!found || room(s) > room(best)) {
+	for _, s := range p.activeServers {
+		if allowed(s) && (!found || capacity(s) > capacity(best)) {
 			best = s
 			found = true
 		}
@@ -101,70 +108,77 @@ func (p *pool) best(room func(server string) int, may func(server string) bool) 
 	return best
 }
 
-// shares is how many of the agents that may be moved each server is to have. The load of agents that
-// stay counts, so the others go to where there are fewer of those. Servers that have more now get what
-// is left over: that moves fewest. Below the threshold each server keeps what it has.
-func (p *pool) shares(before map[string]int) map[string]int {
+// targetShares returns how many of the movable agents each server should have, by lower-case name.
+// It counts the fixed load, so servers with fewer unmovable agents get more movable ones. Ties go
+// to the servers that have more agents now, which needs the fewest moves.
+//
+// If all servers are within imbalanceThreshold of their share, and no agent has to leave an
+// excluded server, it returns before.
+func (p *pool) targetShares(before map[string]int) map[string]int {
 	share := map[string]int{}
-	for range p.agents {
+	for range p.movable {
 		least := ""
-		for _, s := range p.names {
-			a := share[fold(s)] + p.load[fold(s)]
+		for _, s := range p.activeServers {
+			a := share[foldCase(s)] + p.fixedLoad[foldCase(s)]
 			b := 0
 			if least != "" {
-				b = share[fold(least)] + p.load[fold(least)]
+				b = share[foldCase(least)] + p.fixedLoad[foldCase(least)]
 			}
-			if least == "" || a < b || a == b && before[fold(s)]-share[fold(s)] > before[fold(least)]-share[fold(least)] {
+			if least == "" || a < b || a == b && before[foldCase(s)]-share[foldCase(s)] > before[foldCase(least)]-share[foldCase(least)] {
 				least = s
 			}
 		}
-		share[fold(least)]++
+		share[foldCase(least)]++
 	}
-	for _, s := range p.names {
-		if off := before[fold(s)] - share[fold(s)]; float64(max(off, -off)) > imbalanceThreshold*float64(share[fold(s)]+p.load[fold(s)])+1 {
+
+	for _, s := range p.activeServers {
+		if off := before[foldCase(s)] - share[foldCase(s)]; float64(max(off, -off)) > imbalanceThreshold*float64(share[foldCase(s)]+p.fixedLoad[foldCase(s)])+1 {
 			return share
 		}
 	}
-	settled := 0
-	for _, s := range p.names {
-		settled += before[fold(s)]
+
+	onActiveServers := 0
+	for _, s := range p.activeServers {
+		onActiveServers += before[foldCase(s)]
 	}
-	if settled == len(p.agents) {
+	if onActiveServers == len(p.movable) {
 		return before
 	}
 	return share
 }
 
-// move is the change of one agent's servers; is reports whether there is any. All other servers of the
-// pool become its fail-over servers, and the old primary server, too, if it is excluded.
-func (p *pool) move(a Agent, to string) (m Move, is bool) {
-	if fold(to) == fold(a.Primary) && p.listIsGood(a) {
+// moveFor returns the move that gives the agent the primary server to. changed is false if the
+// agent needs no change. The pool's other active servers become its failover servers. So does its
+// old primary server, if that is excluded.
+func (p *pool) moveFor(a Agent, to string) (m Move, changed bool) {
+	if foldCase(to) == foldCase(a.Primary) && p.hasValidFailover(a) {
 		return Move{}, false
 	}
-	list := make([]string, 0, len(p.names))
-	for _, s := range p.names {
-		if fold(s) != fold(to) {
-			list = append(list, s)
+	failover := make([]string, 0, len(p.activeServers))
+	for _, s := range p.activeServers {
+		if foldCase(s) != foldCase(to) {
+			failover = append(failover, s)
 		}
 	}
-	if fold(to) != fold(a.Primary) && !p.takesPart(a.Primary) {
-		list = append(list, a.Primary)
+	if foldCase(to) != foldCase(a.Primary) && !p.isActive(a.Primary) {
+		failover = append(failover, a.Primary)
 	}
-	return Move{ID: a.ID, Name: a.Name, From: a.Primary, FromFailover: a.Failover, To: to, ToFailover: list}, true
+	return Move{ID: a.ID, Name: a.Name, From: a.Primary, FromFailover: a.Failover, To: to, ToFailover: failover}, true
 }
 
-// listIsGood reports whether the agent has a fail-over server, and no other than those that take part.
-func (p *pool) listIsGood(a Agent) bool {
-	return len(a.Failover) > 0 && !slices.ContainsFunc(a.Failover, func(s string) bool { return !p.takesPart(s) || fold(s) == fold(a.Primary) })
+// hasValidFailover reports whether the agent has failover servers, and each of them is an active
+// server other than its primary.
+func (p *pool) hasValidFailover(a Agent) bool {
+	return len(a.Failover) > 0 && !slices.ContainsFunc(a.Failover, func(s string) bool { return !p.isActive(s) || foldCase(s) == foldCase(a.Primary) })
 }
 
-// apartOf numbers the groups, by the folded names of their agents.
-func apartOf(groups [][]string) map[string]int {
-	of := map[string]int{}
+// indexGroups maps each agent's lower-case name to the index of its keep-apart group.
+func indexGroups(groups [][]string) map[string]int {
+	groupOf := map[string]int{}
 	for i, group := range groups {
 		for _, name := range group {
-			of[fold(name)] = i
+			groupOf[foldCase(name)] = i
 		}
 	}
-	return of
+	return groupOf
 }
