@@ -120,7 +120,7 @@ func (c *Client) SetServers(ctx context.Context, ids []string, primary string, f
 		IDs      []string `json:"ids"`
 		Primary  string   `json:"primary"`
 		Failover []string `json:"failover"`
-	}{ids, primary, failover}
+	}{IDs: ids, Primary: primary, Failover: failover}
 	return c.call(ctx, http.MethodPost, "data/agentServers", body, nil)
 }
 
@@ -137,7 +137,11 @@ func (c *Client) call(ctx context.Context, method, path string, body, result any
 
 	err := c.send(ctx, method, path, body, result)
 	const statusSessionExpired = 440 // used by IIS and the gateway
-	if refused, is := errors.AsType[*RejectedError](err); is && !isNewSession && (refused.Status == statusSessionExpired || refused.Status == http.StatusUnauthorized) {
+	rejection, isRejected := errors.AsType[*RejectedError](err)
+	if !isRejected || isNewSession {
+		return err
+	}
+	if rejection.Status == statusSessionExpired || rejection.Status == http.StatusUnauthorized {
 		c.loggedOn = false
 		return c.call(ctx, method, path, body, result)
 	}

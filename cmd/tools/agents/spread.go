@@ -100,7 +100,10 @@ func (p *pool) chooseServer(capacity func(server string) int, allowed func(serve
 	best := p.activeServers[0]
 	found := false
 	for _, s := range p.activeServers {
-		if allowed(s) && (!found || capacity(s) > capacity(best)) {
+		if !allowed(s) {
+			continue
+		}
+		if !found || capacity(s) > capacity(best) {
 			best = s
 			found = true
 		}
@@ -117,18 +120,7 @@ func (p *pool) chooseServer(capacity func(server string) int, allowed func(serve
 func (p *pool) targetShares(before map[string]int) map[string]int {
 	share := map[string]int{}
 	for range p.movable {
-		least := ""
-		for _, s := range p.activeServers {
-			a := share[foldCase(s)] + p.fixedLoad[foldCase(s)]
-			b := 0
-			if least != "" {
-				b = share[foldCase(least)] + p.fixedLoad[foldCase(least)]
-			}
-			if least == "" || a < b || a == b && before[foldCase(s)]-share[foldCase(s)] > before[foldCase(least)]-share[foldCase(least)] {
-				least = s
-			}
-		}
-		share[foldCase(least)]++
+		share[foldCase(p.leastLoaded(share, before))]++
 	}
 
 	for _, s := range p.activeServers {
@@ -145,6 +137,22 @@ func (p *pool) targetShares(before map[string]int) map[string]int {
 		return before
 	}
 	return share
+}
+
+// leastLoaded returns the server that should get the next agent, given the shares so far. Among
+// equally loaded servers, it prefers the one with the most current agents beyond its share.
+func (p *pool) leastLoaded(share, before map[string]int) string {
+	load := func(server string) int { return share[foldCase(server)] + p.fixedLoad[foldCase(server)] }
+	surplus := func(server string) int { return before[foldCase(server)] - share[foldCase(server)] }
+
+	least := ""
+	for _, s := range p.activeServers {
+		winsTie := load(s) == load(least) && surplus(s) > surplus(least)
+		if least == "" || load(s) < load(least) || winsTie {
+			least = s
+		}
+	}
+	return least
 }
 
 // moveFor returns the move that gives the agent the primary server to. changed is false if the
@@ -169,7 +177,8 @@ func (p *pool) moveFor(a Agent, to string) (m Move, changed bool) {
 // hasValidFailover reports whether the agent has failover servers, and each of them is an active
 // server other than its primary.
 func (p *pool) hasValidFailover(a Agent) bool {
-	return len(a.Failover) > 0 && !slices.ContainsFunc(a.Failover, func(s string) bool { return !p.isActive(s) || foldCase(s) == foldCase(a.Primary) })
+	isInvalid := func(s string) bool { return !p.isActive(s) || foldCase(s) == foldCase(a.Primary) }
+	return len(a.Failover) > 0 && !slices.ContainsFunc(a.Failover, isInvalid)
 }
 
 // indexGroups maps each agent's lower-case name to the index of its keep-apart group.
