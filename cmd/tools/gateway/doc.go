@@ -1,6 +1,7 @@
-// Package gateway serves SCOM's SDK to nodes on other machines, such as those on Linux, as if it were a
-// web console of SCOM.
+// Package gateway implements the SDK gateway, which offers SCOM's SDK to nodes on other machines,
+// such as Linux nodes, through the interface of a SCOM web console. The gateway command in
+// cmd/scomconnector runs it. Its code is in gateway.go.
 //
-// It runs on a machine that has the SDK: a management server, or one with SCOM's console. It keeps no
-// account of its own: SCOM is asked as the account that logs on to the gateway.
+// The gateway runs on a machine that has the SDK: a management server, or a machine with SCOM's
+// console. It stores no credentials, and queries SCOM with the account that the node logs on with.
 package gateway
