@@ -57,7 +57,8 @@ func (o *Options) Check() error {
 
 func isLoopbackHost(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || err == nil && ip.IsLoopback()
+	isLoopbackIP := err == nil && ip.IsLoopback()
+	return strings.EqualFold(host, "localhost") || isLoopbackIP
 }
 
 const (
@@ -83,9 +84,12 @@ func Run(ctx context.Context, opts Options) error {
 	}
 
 	server := &http.Server{
-		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: responseTimeout,
-		IdleTimeout:    2 * time.Minute, // longer than a node keeps an idle connection, as in IIS
-		MaxHeaderBytes: 16 << 10, ErrorLog: opts.Log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       30 * time.Second,
+		WriteTimeout:      responseTimeout,
+		IdleTimeout:       2 * time.Minute, // longer than a node keeps an idle connection, as in IIS
+		MaxHeaderBytes:    16 << 10,
+		ErrorLog:          opts.Log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 	}
 	scheme := "http"
 	if opts.Cert != "" {
@@ -164,18 +168,23 @@ func (o *Options) serve(ctx context.Context, server *http.Server, ln net.Listene
 			return fmt.Errorf("serve on %s: %w", o.Listen, err)
 		case <-beat.C:
 			o.Supervisor.Beat()
-			continue
 		case <-ctx.Done():
+			o.shutDown(ctx, server, serveErr)
+			return nil
 		}
-		o.Supervisor.Stopping()
-		shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
-		defer cancel()
-		if err := server.Shutdown(shutdownCtx); err != nil {
-			o.Log.Info("responses were interrupted; the nodes retry", "reason", errors.Join(err, server.Close()))
-		}
-		if err := <-serveErr; !errors.Is(err, http.ErrServerClosed) {
-			o.Log.Debug("the server has stopped", "reason", err)
-		}
-		return nil
+	}
+}
+
+// shutDown stops the server, and waits until its goroutine has sent its result to serveErr. It
+// interrupts the responses that take longer than shutdownTimeout.
+func (o *Options) shutDown(ctx context.Context, server *http.Server, serveErr <-chan error) {
+	o.Supervisor.Stopping()
+	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+	defer cancel()
+	if err := server.Shutdown(shutdownCtx); err != nil {
+		o.Log.Info("responses were interrupted; the nodes retry", "reason", errors.Join(err, server.Close()))
+	}
+	if err := <-serveErr; !errors.Is(err, http.ErrServerClosed) {
+		o.Log.Debug("the server has stopped", "reason", err)
 	}
 }
