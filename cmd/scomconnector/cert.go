@@ -282,5 +282,3 @@ func certShow(t terminal, file, nodeFile string, asJSON bool) error {
 	}
 	return nil
 }
-
-func formatDate(t time.Time) string { return t.Format(time.DateOnly) }

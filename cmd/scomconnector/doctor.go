@@ -4,13 +4,10 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
-	"sync"
 	"syscall"
 
-	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/alert"
 )
@@ -88,37 +85,4 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJ
 	report := doctor.Run(ctx, opt)
 	progress.finish()
 	return printOutcome(t, asJSON, &report, report.OK, func() { report.Print(t.out) })
-}
-
-// progressLine shows the current step on one terminal line, which each step overwrites. Without a
-// terminal it prints nothing.
-type progressLine struct {
-	out io.Writer // nil if the output is not a terminal
-
-	mu sync.Mutex // serialises show, because servers are tested concurrently
-}
-
-func newProgressLine(w io.Writer) *progressLine {
-	if isTerminal(w) {
-		return &progressLine{out: w}
-	}
-	return &progressLine{}
-}
-
-// clearLine returns to the start of the line and clears it, on every terminal since the VT100.
-const clearLine = "\r\x1b[K"
-
-func (p *progressLine) show(step string) {
-	if p.out == nil {
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	fmt.Fprint(p.out, clearLine+v1.OneLine(step))
-}
-
-func (p *progressLine) finish() {
-	if p.out != nil {
-		fmt.Fprint(p.out, clearLine)
-	}
 }

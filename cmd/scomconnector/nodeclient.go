@@ -1,16 +1,12 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -208,103 +204,6 @@ func withHint(err error) error {
 	return hintedError{err: err, hint: apiErr.Hint}
 }
 
-// confirm prompts the user to confirm a change. It returns nil if the change may proceed.
-func (n *nodeClient) confirm(t terminal, question string) error {
-	return n.confirmWith(t, question+" [y/N]", "y", "yes")
-}
-
-// confirmWith is like confirm, but accepts only the given answers.
-func (n *nodeClient) confirmWith(t terminal, question string, acceptedAnswers ...string) error {
-	if n.yes {
-		return nil
-	}
-	if n.json || !t.canPrompt() {
-		return hintedError{err: errors.New("nothing was changed: it was not confirmed"), hint: "add --yes to confirm it"}
-	}
-
-	fmt.Fprintf(t.out, "%s ", v1.OneLine(question))
-	line, err := bufio.NewReader(t.in).ReadString('\n')
-	if err != nil && line == "" {
-		return fmt.Errorf("read the answer: %w", err)
-	}
-	if !slices.Contains(acceptedAnswers, strings.ToLower(strings.TrimSpace(line))) {
-		fmt.Fprintln(t.out, "Nothing was changed.")
-		return errReported
-	}
-	return nil
-}
-
-// offerStep asks the user whether to take an optional step. It asks only at a terminal and without
-// --yes or --json, so that a script never gets a new prompt. Otherwise it returns false.
-func (n *nodeClient) offerStep(t terminal, question string, byDefault bool) bool {
-	if n.yes || n.json || !isTerminal(t.in) {
-		return false
-	}
-	return promptYesNo(t.in, t.err, question, byDefault)
-}
-
-// promptYesNo repeats the question until the answer is yes, no or empty. The end of the input
-// counts as no.
-func promptYesNo(in io.Reader, out io.Writer, question string, byDefault bool) bool {
-	for line := bufio.NewScanner(in); ; {
-		fmt.Fprint(out, question, map[bool]string{true: " [Y/n] ", false: " [y/N] "}[byDefault])
-		answered := line.Scan()
-		switch strings.ToLower(strings.TrimSpace(line.Text())) {
-		case "":
-			return answered && byDefault
-		case "y", "yes":
-			return true
-		case "n", "no":
-			return false
-		}
-	}
-}
-
-// printResult prints a command's result: v with --json, and otherwise text.
-func (n *nodeClient) printResult(t terminal, v any, text string) error {
-	if n.json {
-		return printJSON(t, v)
-	}
-	_, err := fmt.Fprintln(t.out, v1.OneLine(text))
-	return err
-}
-
-// printOutcome prints v as JSON, or calls printText. If ok is false, it returns errReported, so
-// that the command fails without a further message.
-func printOutcome(t terminal, asJSON bool, v any, ok bool, printText func()) error {
-	if !asJSON {
-		printText()
-	} else if err := printJSON(t, v); err != nil {
-		return err
-	}
-	if !ok {
-		return errReported
-	}
-	return nil
-}
-
-// printJSON prints v as indented JSON. It escapes characters that could control a terminal, which
-// does not change the value for a JSON parser.
-func printJSON(t terminal, v any) error {
-	var text bytes.Buffer
-	enc := json.NewEncoder(&text)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	if err := enc.Encode(v); err != nil {
-		return err
-	}
-
-	out := bufio.NewWriter(t.out)
-	for _, r := range text.String() {
-		if char := string(r); r >= 0x7f && v1.Harmless(char) != char {
-			fmt.Fprintf(out, `\u%04x`, r)
-			continue
-		}
-		_, _ = out.WriteRune(r) // Flush returns the error
-	}
-	return out.Flush()
-}
-
 // tlsHint returns the remedy for an error in which one side rejected the other's certificate, and
 // "" for any other error.
 func tlsHint(err error) string {
@@ -317,4 +216,11 @@ func tlsHint(err error) string {
 		return "the node requires a client certificate from a CA in its Tls.CaFile (Tls.RequireClientCert): name yours with --cert FILE and --key FILE"
 	}
 	return ""
+}
+
+// isNotFound reports whether err is an HTTP 404 from the node. An earlier release also returns that
+// for a route that it lacks.
+func isNotFound(err error) bool {
+	apiErr, is := errors.AsType[*client.Error](err)
+	return is && apiErr.Code == http.StatusNotFound
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -71,6 +70,3 @@ func printSettled(t terminal, settled []v1.SettledEntry) error {
 
 // requestedAction returns the change that a close request asks for, as a table cell.
 func requestedAction(e v1.OutboxEntry) string { return cell(page.RequestedChange(e), 80) }
-
-// cell formats untrusted text as a table cell. Empty text becomes "-".
-func cell(text string, maxLength int) string { return cmp.Or(clip(text, maxLength), "-") }

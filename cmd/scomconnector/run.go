@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -26,39 +25,6 @@ import (
 	"scomconnector/cmd/system/logging"
 	"scomconnector/cmd/system/service"
 )
-
-// defaultNodeFile returns the path of node.json that is used without --node.
-func defaultNodeFile() string { return filepath.Join(service.HomeOf(""), "node.json") }
-
-// nodeFileDefaultNote ends the usage text of the flag --node.
-const nodeFileDefaultNote = "(default /etc/scomconnector/node.json, on Windows %ProgramData%\\scomconnector\\node.json)"
-
-const nodeFileUsage = "`FILE` this node's settings " + nodeFileDefaultNote
-
-func nodeFileFlag(fs *flag.FlagSet) *string {
-	file := defaultNodeFile()
-	fs.StringVar(&file, "node", file, nodeFileUsage)
-	return &file
-}
-
-// settingsPaths holds the paths of node.json and of the cluster's settings file.
-type settingsPaths struct{ node, cluster string }
-
-func settingsPathFlags(fs *flag.FlagSet) *settingsPaths {
-	var f settingsPaths
-	fs.StringVar(&f.node, "node", "", nodeFileUsage)
-	fs.StringVar(&f.cluster, "config", "", "`FILE` the cluster's settings (default "+settings.ClusterFileName+" next to node.json)")
-	return &f
-}
-
-func (f *settingsPaths) applyDefaults() {
-	f.node = cmp.Or(f.node, defaultNodeFile())
-	f.cluster = cmp.Or(f.cluster, filepath.Join(filepath.Dir(f.node), settings.ClusterFileName))
-	// Use the absolute path, so that the file that a message names can be found from any folder.
-	if abs, err := filepath.Abs(f.cluster); err == nil {
-		f.cluster = abs
-	}
-}
 
 var runCommand = command{
 	group: runGroup, name: "run", short: "run this node until it is stopped",
@@ -223,17 +189,6 @@ func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
 		return opts, hintedError{err: fmt.Errorf("the settings are not usable:\n%s", strings.Join(problems, "\n")), hint: hint}
 	}
 	return opts, nil
-}
-
-// permissionDenied reports whether this account may not read one of the files.
-func (f settingsPaths) permissionDenied() bool {
-	return slices.ContainsFunc([]string{f.node, f.cluster}, func(path string) bool {
-		file, err := os.Open(path)
-		if err == nil {
-			file.Close()
-		}
-		return errors.Is(err, fs.ErrPermission)
-	})
 }
 
 // logConfig returns the log configuration that node.json specifies. The node's source in the

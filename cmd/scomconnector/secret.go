@@ -125,18 +125,3 @@ func loadRecipients(keyFile string, others listFlag) ([]age.Recipient, error) {
 	}
 	return append(recipients, keys[0].Recipient()), nil
 }
-
-// readNewSecret reads a secret for the settings. On a terminal it prompts twice, because the secret
-// cannot be viewed once it is encrypted.
-func readNewSecret(t terminal, key string) (string, error) {
-	return secretInput{key: key, prompt: "The secret", typeTwice: true}.readRequired(t)
-}
-
-// readRequired is like read, but fails if the secret is empty.
-func (in secretInput) readRequired(t terminal) (string, error) {
-	secret, err := in.read(t)
-	if err == nil && secret == "" {
-		err = hintedError{err: errors.New("no secret was given"), hint: "type it on the terminal, or pipe it into this command"}
-	}
-	return secret, err
-}

@@ -258,32 +258,3 @@ func printSecretPlan(t terminal, fields []settings.SecretField, nodes []string) 
 		fmt.Fprintf(t.out, "  %s\n", v1.OneLine(field.String()+previous))
 	}
 }
-
-// keepSecrets makes a rollback keep the secrets that "secret set" has changed since the old
-// version. It warns about each secret that cannot be kept.
-func (p *settingsChange) keepSecrets(t terminal) error {
-	rollback := settings.RollBackSecrets(append([][]byte{[]byte(p.current.Text)}, p.earlierTexts...))
-	notes := t.out
-	if p.node.json {
-		notes = t.err
-	}
-	for _, field := range rollback.Kept {
-		fmt.Fprintf(notes, "note: %s keeps the secret from secret set; --old-secrets undoes that too\n", v1.OneLine(field.String()))
-	}
-	for _, field := range rollback.Reverted {
-		fmt.Fprintf(notes, "warning: %s gets its secret of version %d, because destination, address or account differ from those in use; "+
-			"if it is outdated, run secret set for that key\n", v1.OneLine(field.String()), p.rollbackVersion)
-	}
-	for _, field := range rollback.Dropped {
-		fmt.Fprintf(notes, "warning: the secret from secret set in %s is dropped: version %d does not have that key for this address and account\n",
-			v1.OneLine(field.String()), p.rollbackVersion)
-	}
-
-	if len(rollback.Kept) == 0 {
-		return nil
-	}
-	p.keptSecrets = true
-	p.name += " with the new secrets"
-	p.text = settings.WithSecrets(p.text, rollback.Kept)
-	return p.computeDiff()
-}

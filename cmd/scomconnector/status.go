@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"scomconnector/api/page"
@@ -153,24 +152,6 @@ func printServers(w io.Writer, s *v1.Status) {
 	}
 }
 
-// newTable returns a writer that aligns its rows when it is flushed. headings is a tab-separated
-// list, and may be empty.
-func newTable(out io.Writer, headings string) *tabwriter.Writer {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	if headings != "" {
-		fmt.Fprintln(w, headings)
-	}
-	return w
-}
-
-// printRow prints one row of a table. It sanitises the cells, which may hold untrusted text.
-func printRow(w io.Writer, cells ...string) {
-	for i := range cells {
-		cells[i] = v1.OneLine(cells[i])
-	}
-	fmt.Fprintln(w, strings.Join(cells, "\t"))
-}
-
 // formatLastError prefixes a server's last error with its time, because the error is still shown
 // after the server has recovered.
 func formatLastError(text string, at time.Time) string {
@@ -284,15 +265,6 @@ func printWaitingAndParked(t terminal, s *v1.Status) {
 	}
 }
 
-func orNone(s string) string { return cmp.Or(v1.OneLine(s), "none") }
-
-func yesOrDash(b bool) string {
-	if b {
-		return "yes"
-	}
-	return "-"
-}
-
 // formatLastResponse formats the time of a server's last successful response. A node has that time
 // only for responses since it started.
 func formatLastResponse(t time.Time) string {
@@ -300,11 +272,4 @@ func formatLastResponse(t time.Time) string {
 		return "none known yet"
 	}
 	return formatTime(t)
-}
-
-func formatTime(t time.Time) string {
-	if t.IsZero() {
-		return "never"
-	}
-	return t.UTC().Format("2006-01-02 15:04:05Z")
 }

@@ -3,9 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -32,13 +30,6 @@ func checkCompatibility(ctx context.Context, c *client.Client, s v1.Status, targ
 		return compat.Result{}, err
 	}
 	return compat.Evaluate(info, target, version), nil
-}
-
-// isNotFound reports whether err is an HTTP 404 from the node. An earlier release also returns that
-// for a route that it lacks.
-func isNotFound(err error) bool {
-	apiErr, is := errors.AsType[*client.Error](err)
-	return is && apiErr.Code == http.StatusNotFound
 }
 
 // applyCompatibility records the result, and holds back the next node if the target version cannot

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+)
+
+// simulatedKeyPrefixes are the prefixes of the settings' keys that decide what is sent, and in
+// which form.
+var simulatedKeyPrefixes = []string{
+	"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping", "ManagementGroup", "ConnectorUrl", "WebConsoleUrl",
+	"IsActiveAlertPolling", "MuteWindows", "GlobalFilter",
+}
+
+// changesKey reports whether the change affects a key with one of these prefixes.
+func (p *settingsChange) changesKey(prefixes []string) bool {
+	return slices.ContainsFunc(p.diff.Keys(), func(key string) bool {
+		return slices.ContainsFunc(prefixes, func(s string) bool { return strings.HasPrefix(key, s) })
+	})
+}
+
+// previewDelivery simulates the change on the last day's alerts and prints the result, if the
+// change can affect delivery. It reports whether a destination would no longer receive anything.
+func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
+	if p.onlyRemoves {
+		return false
+	}
+
+	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{}) // masking does not hide the addresses
+	next, _ := settings.ParseCluster("", settings.Masked(p.text), settings.Options{})
+	origins := inUse.OriginsOf(next)
+	sameReceivers := len(origins.Moves(next)) == 0 && len(origins.Notes(inUse, next)) == 0
+	affectsDelivery := p.changesKey(simulatedKeyPrefixes) || p.generated || !sameReceivers
+	if !affectsDelivery || p.current.Version == 0 {
+		return false
+	}
+
+	result, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
+	if err != nil {
+		if !p.node.json {
+			printNewWindows(t.out, inUse.MuteWindows, next.MuteWindows, nil)
+			fmt.Fprintln(t.out, "No preview:", v1.OneLine(err.Error()))
+		}
+		return false
+	}
+	if p.generated { // show only the new destination
+		result.Destinations = slices.DeleteFunc(result.Destinations, func(d v1.SimulatedDestination) bool {
+			return slices.ContainsFunc(inUse.AlertPipelines(), func(old settings.Destination) bool { return old.Name == d.Name })
+		})
+	}
+	if !p.node.json {
+		printNewWindows(t.out, inUse.MuteWindows, next.MuteWindows, p.node.PreviewMute)
+		printEffects(t, result)
+		if result.Tried > 0 || result.Events != nil {
+			printSimulation(t, result, p.name, false)
+		}
+		p.printMessages(t, result, slices.ContainsFunc(next.AlertPipelines(), origins.HasNewMessages))
+		printMoves(t.out, result.Moves)
+		p.movesPrinted = true
+	}
+	return sendsNothing(result)
+}
