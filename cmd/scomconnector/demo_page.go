@@ -21,7 +21,7 @@ func (s *demoEnvironment) pageURL() string { return "http://" + s.pageListener.A
 // servePage serves the page of the destinations until ctx is done.
 func (s *demoEnvironment) servePage(ctx context.Context) error {
 	server := &http.Server{Handler: s.page, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute}
-	stop := context.AfterFunc(ctx, func() { _ = server.Close() }) // only its listener could fail to close
+	stop := context.AfterFunc(ctx, func() { _ = server.Close() }) // only closing the listener can fail, which is harmless
 	defer stop()
 	if err := server.Serve(s.pageListener); !errors.Is(err, http.ErrServerClosed) {
 		return err

@@ -12,7 +12,7 @@ func usualEditor() string { return "notepad.exe" }
 // path of a program, which may have spaces without quotes.
 func editorCommand(editor, file string) *exec.Cmd {
 	words, err := windows.DecomposeCommandLine(editor)
-	if _, notProgram := exec.LookPath(editor); err != nil || notProgram == nil {
+	if _, lookErr := exec.LookPath(editor); err != nil || lookErr == nil {
 		words = []string{editor}
 	}
 	return exec.Command(words[0], append(words[1:], file)...) //nolint:noctx // an edit has no time limit

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	_ "golang.org/x/crypto/x509roots/fallback" // the web's authorities, where the system has none
+	_ "golang.org/x/crypto/x509roots/fallback" // public root CAs, for systems that have none
 	"golang.org/x/term"
 
 	v1 "scomconnector/api/v1"

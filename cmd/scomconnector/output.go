@@ -90,8 +90,8 @@ func printRow(w io.Writer, cells ...string) {
 // cell formats untrusted text as a table cell. Empty text becomes "-".
 func cell(text string, maxLength int) string { return cmp.Or(clip(text, maxLength), "-") }
 
-// clip sanitises s into one line, and shortens it to about n characters.
-func clip(s string, n int) string { return human.Clip(v1.OneLine(s), n) }
+// clip sanitises s into one line, and shortens it to at most maxLength characters.
+func clip(s string, maxLength int) string { return human.Clip(v1.OneLine(s), maxLength) }
 
 func orNone(s string) string { return cmp.Or(v1.OneLine(s), "none") }
 

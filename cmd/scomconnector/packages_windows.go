@@ -16,11 +16,11 @@ import (
 func systemCommands() []command {
 	return []command{
 		{name: "package-installed", flags: packageAction(packageInstalled)},
-		{name: "package-removed", flags: packageAction(func(ctx context.Context, s service.Spec, tell func(string)) error {
-			return service.BeforePackageRemoval(ctx, s, false, tell)
+		{name: "package-removed", flags: packageAction(func(ctx context.Context, s service.Spec, report func(string)) error {
+			return service.BeforePackageRemoval(ctx, s, false, report)
 		})},
-		{name: "package-replaced", flags: packageAction(func(ctx context.Context, s service.Spec, tell func(string)) error {
-			return service.BeforePackageRemoval(ctx, s, true, tell)
+		{name: "package-replaced", flags: packageAction(func(ctx context.Context, s service.Spec, report func(string)) error {
+			return service.BeforePackageRemoval(ctx, s, true, report)
 		})},
 	}
 }
@@ -28,8 +28,8 @@ func systemCommands() []command {
 // packageInstalled completes the installation of the package, and repeats "service install" if the
 // node has settings. The node has worked without that step, so its failure is only reported, and
 // does not roll back the upgrade.
-func packageInstalled(ctx context.Context, s service.Spec, tell func(string)) error {
-	if err := service.AfterPackageInstall(ctx, s, tell); err != nil {
+func packageInstalled(ctx context.Context, s service.Spec, report func(string)) error {
+	if err := service.AfterPackageInstall(ctx, s, report); err != nil {
 		return err
 	}
 	nodeFile := cmp.Or(service.NodeFileOf(s.Name), s.NodeFile)
@@ -38,7 +38,7 @@ func packageInstalled(ctx context.Context, s service.Spec, tell func(string)) er
 	}
 	if err := repeatInstall(ctx, s.Name, nodeFile); err != nil {
 		err = fmt.Errorf("the access lists of the node's folders may not be set; correct this, and run scomconnector service install: %w", err)
-		tell(err.Error())
+		report(err.Error())
 		service.ReportToEventLog(s.Name, err) // Windows' installer shows no output
 	}
 	return nil

@@ -75,11 +75,11 @@ func listParked(t terminal, n *nodeClient, _ string) error {
 	if err != nil {
 		return err
 	}
-	now, err := n.Status(context.Background())
+	status, err := n.Status(context.Background())
 	if err != nil {
 		return err
 	}
-	all.Retrying = now.SetAside
+	all.Retrying = status.SetAside
 	if n.json {
 		return printJSON(t, all)
 	}
@@ -90,7 +90,7 @@ func listParked(t terminal, n *nodeClient, _ string) error {
 	printParkedEvents(t, all.Entries)
 	// Find the entries whose destination has been removed.
 	orphaned := slices.DeleteFunc(slices.Clone(all.Entries), func(e v1.ParkedEntry) bool {
-		return slices.ContainsFunc(now.Pipelines, func(p v1.Pipeline) bool { return p.Name == e.Pipeline })
+		return slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == e.Pipeline })
 	})
 	if len(orphaned) < len(all.Entries) {
 		fmt.Fprintln(t.out, "Once the cause is fixed: scomconnector parked retry KEY sends one again, scomconnector parked remove KEY drops it.")

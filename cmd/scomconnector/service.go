@@ -171,7 +171,7 @@ func fillNodeSpec(spec *service.Spec, paths settingsPaths) error {
 	spec.Home = node.Dir
 	spec.DataDir = node.DataDir
 	if spec.ConfigFile != "" {
-		spec.ConfigFile = paths.cluster // made absolute
+		spec.ConfigFile = paths.cluster // the same file, with an absolute path
 	}
 	if node.Log.File != "" {
 		spec.LogFile = node.Log.File

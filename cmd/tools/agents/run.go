@@ -94,9 +94,9 @@ type watchedBatch struct {
 
 // applyBatch sets the servers of a batch of agents, and reports whether their primary server has
 // changed.
-func (r *runner) applyBatch(ctx context.Context, step []Move) (moved bool, err error) {
+func (r *runner) applyBatch(ctx context.Context, batch []Move) (moved bool, err error) {
 	var known []Agent
-	for _, m := range step {
+	for _, m := range batch {
 		if a, is := r.agentsByID[m.ID]; is {
 			known = append(known, a)
 		}
@@ -107,7 +107,7 @@ func (r *runner) applyBatch(ctx context.Context, step []Move) (moved bool, err e
 
 	ids := []string{}
 	current := byID(known)
-	for _, m := range step {
+	for _, m := range batch {
 		if a, is := current[m.ID]; is && a.hasServers(m.From, m.FromFailover) {
 			ids = append(ids, m.ID)
 		}
@@ -116,10 +116,10 @@ func (r *runner) applyBatch(ctx context.Context, step []Move) (moved bool, err e
 		return false, nil
 	}
 
-	if err := setServersVerified(ctx, r.scom, ids, step[0]); err != nil {
+	if err := setServersVerified(ctx, r.scom, ids, batch[0]); err != nil {
 		return false, err
 	}
-	if foldCase(step[0].To) == foldCase(step[0].From) { // only the failover lists have changed
+	if foldCase(batch[0].To) == foldCase(batch[0].From) { // only the failover lists have changed
 		return false, nil
 	}
 	// Do not watch agents that were already silent before the move.
