@@ -21,39 +21,39 @@ import (
 )
 
 const (
-	// attemptTime limits one call to one endpoint, before the next one is tried: many times what a
-	// healthy etcd takes.
-	attemptTime = 1500 * time.Millisecond
-	// connectTime limits one attempt to connect, and redialMax the pause before the next: an etcd
-	// that comes back after a night is used again within a second, where gRPC would wait for up to
-	// two minutes.
-	connectTime = 3 * time.Second
-	redialMax   = time.Second
-	// healthEvery is how often each endpoint is asked how it is.
-	healthEvery = 3 * time.Second
+	// attemptTimeout limits one call to one endpoint, after which the next endpoint is tried. A
+	// healthy etcd responds many times faster.
+	attemptTimeout = 1500 * time.Millisecond
+	// connectTimeout limits one attempt to connect, and maxRedialDelay the pause before the next.
+	// After a long outage etcd is then used again within a second, whereas gRPC's default would
+	// wait for up to two minutes.
+	connectTimeout = 3 * time.Second
+	maxRedialDelay = time.Second
+	// healthCheckInterval is how often each endpoint's health is checked.
+	healthCheckInterval = 3 * time.Second
 )
 
-// client is an etcd of one or more endpoints. It has a connection to each and stays with the one
-// that worked last: the library's balancer would go on giving every third call to an endpoint whose
-// packets vanish, and notices that after ten seconds at the earliest.
+// client implements kv for a real etcd. It has a separate connection to each endpoint, and keeps
+// using the endpoint that last worked. The library's balancer would keep sending every third call
+// to an endpoint that drops packets, and takes at least ten seconds to notice the failure.
 type client struct {
-	cfg         Config
-	log         hclog.Logger
-	prefix      string
-	endpoints   []*endpoint
-	names       *resolve.Dialer
-	first       atomic.Int32 // index of the endpoint that is tried first
-	inspectOnly bool         // it only looks, also at an etcd that is too old
-	warned      sync.Map     // the warnings that were logged: most are about all endpoints alike
-	stop        context.CancelFunc
-	wg          sync.WaitGroup // the watch over the endpoints' health
+	cfg            Config
+	log            hclog.Logger
+	prefix         string
+	endpoints      []*endpoint
+	dialer         *resolve.Dialer
+	preferred      atomic.Int32 // index of the endpoint that is tried first
+	inspectOnly    bool         // used by Inspect; also connects to an etcd that is too old
+	loggedWarnings sync.Map     // each is logged once, because most apply to all endpoints
+	stop           context.CancelFunc
+	wg             sync.WaitGroup // the health checks of the endpoints
 }
 
 func newClient(cfg Config, log hclog.Logger) *client {
 	ctx, cancel := context.WithCancel(context.Background())
-	c := &client{cfg: cfg, log: log, prefix: cfg.Prefix, names: resolve.New(), stop: cancel}
+	c := &client{cfg: cfg, log: log, prefix: cfg.Prefix, dialer: resolve.New(), stop: cancel}
 	for _, u := range cfg.Endpoints {
-		c.endpoints = append(c.endpoints, &endpoint{url: u, last: cluster.EtcdEndpoint{URL: u, Fault: notChecked}})
+		c.endpoints = append(c.endpoints, &endpoint{url: u, health: cluster.EtcdEndpoint{URL: u, Fault: notChecked}})
 	}
 	for _, e := range c.endpoints {
 		c.wg.Go(func() { c.watchHealth(ctx, e) })
@@ -66,51 +66,55 @@ func (c *client) Close() error {
 	c.wg.Wait()
 	var errs []error
 	for _, e := range c.endpoints {
-		if cl := e.cl.Load(); cl != nil {
-			errs = append(errs, cl.Close())
+		if conn := e.cl.Load(); conn != nil {
+			errs = append(errs, conn.Close())
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// try calls f with one endpoint after the other, each for attemptTime, until one answers, even with
-// a refusal. once is for writes: one that was perhaps carried out must not be tried again.
-func try[T any](ctx context.Context, c *client, once bool, f func(context.Context, *clientv3.Client) (T, error)) (T, error) {
+// tryEndpoints calls call with one endpoint after another, until an endpoint responds, even with a
+// rejection. Each attempt takes at most attemptTimeout. Writes must set atMostOnce, because a write
+// that may have been applied must not be repeated.
+func tryEndpoints[T any](ctx context.Context, c *client, atMostOnce bool, call func(context.Context, *clientv3.Client) (T, error)) (T, error) {
 	var zero T
-	var last error
-	start := int(c.first.Load())
+	var lastErr error
+	start := int(c.preferred.Load())
 	for i := range c.endpoints {
-		at := (start + i) % len(c.endpoints)
-		e := c.endpoints[at]
-		each := attemptTime
-		if end, ok := ctx.Deadline(); ok && !once { // each has its turn
-			each = min(each, time.Until(end)/time.Duration(len(c.endpoints)-i))
+		index := (start + i) % len(c.endpoints)
+		target := c.endpoints[index]
+		timeout := attemptTimeout
+		if end, ok := ctx.Deadline(); ok && !atMostOnce { // leave time for the remaining endpoints
+			timeout = min(timeout, time.Until(end)/time.Duration(len(c.endpoints)-i))
 		}
-		actx, cancel := context.WithTimeout(ctx, each)
-		cl, err := c.open(actx, e)
+
+		attemptCtx, cancel := context.WithTimeout(ctx, timeout)
+		conn, err := c.connection(attemptCtx, target)
 		if err != nil {
 			cancel()
-			last = err
-			c.first.CompareAndSwap(int32(at), int32((at+1)%len(c.endpoints)))
+			lastErr = err
+			c.preferred.CompareAndSwap(int32(index), int32((index+1)%len(c.endpoints)))
 			continue
 		}
-		v, err := f(actx, cl)
+
+		v, err := call(attemptCtx, conn)
 		cancel()
-		e.recordResult(cl, err)
-		if err == nil || !isTransport(err) && !onlyHere(err) {
-			return v, translate(err)
+		target.recordResult(conn, err)
+		if err == nil || !isTransportError(err) && !isMemberUnavailable(err) {
+			return v, translateError(err)
 		}
-		last = err
-		c.first.CompareAndSwap(int32(at), int32((at+1)%len(c.endpoints)))
-		if ctx.Err() != nil || once {
+		lastErr = err
+		c.preferred.CompareAndSwap(int32(index), int32((index+1)%len(c.endpoints)))
+		if ctx.Err() != nil || atMostOnce {
 			break
 		}
 	}
-	return zero, translate(last)
+	return zero, translateError(lastErr)
 }
 
-// isTransport reports whether another endpoint may answer where this one did not.
-func isTransport(err error) bool {
+// isTransportError reports whether err means that the endpoint did not respond, so that another
+// endpoint might.
+func isTransportError(err error) bool {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return true
 	}
@@ -125,16 +129,17 @@ func isTransport(err error) bool {
 	return false
 }
 
-// errLearner is what a member answers that has no vote yet.
+// errLearner is the response of an etcd member that has no vote yet.
 var errLearner = rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)
 
-// onlyHere reports whether only this member cannot serve now, and not its etcd: it has no vote, has
-// just started, or is behind, as during a defragmentation.
-func onlyHere(err error) bool {
+// isMemberUnavailable reports whether err concerns only this etcd member. The member has no vote,
+// has just started, or lags behind, as during a defragmentation.
+func isMemberUnavailable(err error) bool {
 	return errors.Is(err, errLearner) || errors.Is(err, rpctypes.ErrNotCapable) || errors.Is(err, rpctypes.ErrTooManyRequests)
 }
 
-func translate(err error) error {
+// translateError maps the library's errors to the sentinel errors of kv.
+func translateError(err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -146,27 +151,28 @@ func translate(err error) error {
 	return err
 }
 
-func (c *client) Txn(ctx context.Context, when []cond, then, orElse []op) (txnResult, error) {
-	reads := len(then) == 0 || then[0].kind == opGet
-	r, err := try(ctx, c, !reads, func(ctx context.Context, cl *clientv3.Client) (*clientv3.TxnResponse, error) {
-		var ifs []clientv3.Cmp
-		for _, w := range when {
-			switch key := c.prefix + w.key; w.what {
+func (c *client) Txn(ctx context.Context, when []txnCondition, then, orElse []txnOp) (txnResult, error) {
+	isRead := len(then) == 0 || then[0].kind == opGet
+	resp, err := tryEndpoints(ctx, c, !isRead, func(ctx context.Context, conn *clientv3.Client) (*clientv3.TxnResponse, error) {
+		var comparisons []clientv3.Cmp
+		for _, condition := range when {
+			switch key := c.prefix + condition.key; condition.kind {
 			case condCreated:
-				ifs = append(ifs, clientv3.Compare(clientv3.CreateRevision(key), "=", w.is))
+				comparisons = append(comparisons, clientv3.Compare(clientv3.CreateRevision(key), "=", condition.want))
 			case condModified:
-				ifs = append(ifs, clientv3.Compare(clientv3.ModRevision(key), "=", w.is))
+				comparisons = append(comparisons, clientv3.Compare(clientv3.ModRevision(key), "=", condition.want))
 			case condLease:
-				ifs = append(ifs, clientv3.Compare(clientv3.LeaseValue(key), "=", w.is))
+				comparisons = append(comparisons, clientv3.Compare(clientv3.LeaseValue(key), "=", condition.want))
 			}
 		}
-		return cl.Txn(ctx).If(ifs...).Then(c.ops(then)...).Else(c.ops(orElse)...).Commit()
+		return conn.Txn(ctx).If(comparisons...).Then(c.etcdOps(then)...).Else(c.etcdOps(orElse)...).Commit()
 	})
 	if err != nil {
 		return txnResult{}, err
 	}
-	out := txnResult{OK: r.Succeeded, Revision: r.Header.Revision}
-	for _, res := range r.Responses {
+
+	out := txnResult{OK: resp.Succeeded, Revision: resp.Header.Revision}
+	for _, res := range resp.Responses {
 		rng := res.GetResponseRange()
 		if rng == nil {
 			continue
@@ -180,12 +186,12 @@ func (c *client) Txn(ctx context.Context, when []cond, then, orElse []op) (txnRe
 	return out, nil
 }
 
-// keyValue is the key without the prefix.
+// keyValue converts a key from etcd, and removes the cluster's prefix.
 func (c *client) keyValue(k *mvccpb.KeyValue) keyValue {
 	return keyValue{Key: strings.TrimPrefix(string(k.Key), c.prefix), Value: k.Value, Create: k.CreateRevision, Mod: k.ModRevision, Lease: k.Lease}
 }
 
-func (c *client) ops(list []op) []clientv3.Op {
+func (c *client) etcdOps(list []txnOp) []clientv3.Op {
 	var out []clientv3.Op
 	for _, o := range list {
 		key := c.prefix + o.key
@@ -196,17 +202,17 @@ func (c *client) ops(list []op) []clientv3.Op {
 			out = append(out, clientv3.OpGet(key))
 		case opDelete:
 			out = append(out, clientv3.OpDelete(key))
-		case opDeleteAll:
+		case opDeletePrefix:
 			out = append(out, clientv3.OpDelete(key, clientv3.WithPrefix()))
-		case opDeleteUpTo:
-			out = append(out, clientv3.OpDelete(key, clientv3.WithRange(c.prefix+o.to)))
+		case opDeleteRange:
+			out = append(out, clientv3.OpDelete(key, clientv3.WithRange(c.prefix+o.rangeEnd)))
 		}
 	}
 	return out
 }
 
 func (c *client) Page(ctx context.Context, prefix, after string, limit int, revision int64) (page, error) {
-	r, err := try(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.GetResponse, error) {
+	resp, err := tryEndpoints(ctx, c, false, func(ctx context.Context, conn *clientv3.Client) (*clientv3.GetResponse, error) {
 		from := c.prefix + prefix
 		opts := []clientv3.OpOption{
 			clientv3.WithRange(clientv3.GetPrefixRangeEnd(c.prefix + prefix)), clientv3.WithLimit(int64(limit)), clientv3.WithRev(revision),
@@ -215,13 +221,13 @@ func (c *client) Page(ctx context.Context, prefix, after string, limit int, revi
 		if after != "" {
 			from = c.prefix + after + "\x00"
 		}
-		return cl.Get(ctx, from, opts...)
+		return conn.Get(ctx, from, opts...)
 	})
 	if err != nil {
 		return page{}, err
 	}
-	p := page{More: r.More, Revision: r.Header.Revision}
-	for _, k := range r.Kvs {
+	p := page{More: resp.More, Revision: resp.Header.Revision}
+	for _, k := range resp.Kvs {
 		p.Items = append(p.Items, c.keyValue(k))
 	}
 	return p, nil
@@ -231,36 +237,38 @@ func (c *client) Watch(ctx context.Context, prefix string, from int64) <-chan wa
 	out := make(chan watchResponse)
 	go func() { // ends with ctx, or with the watch
 		defer close(out)
-		send := func(n watchResponse) bool {
+		send := func(resp watchResponse) bool {
 			select {
-			case out <- n:
+			case out <- resp:
 				return true
 			case <-ctx.Done():
 				return false
 			}
 		}
-		at := c.first.Load()
-		octx, cancel := context.WithTimeout(ctx, attemptTime)
-		cl, err := c.open(octx, c.endpoints[at])
+
+		index := c.preferred.Load()
+		connectCtx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		conn, err := c.connection(connectCtx, c.endpoints[index])
 		cancel()
 		if err != nil {
-			c.first.CompareAndSwap(at, (at+1)%int32(len(c.endpoints)))
-			send(watchResponse{Err: translate(err)})
+			c.preferred.CompareAndSwap(index, (index+1)%int32(len(c.endpoints)))
+			send(watchResponse{Err: translateError(err)})
 			return
 		}
-		wctx, stop := context.WithCancel(clientv3.WithRequireLeader(ctx))
+
+		watchCtx, stop := context.WithCancel(clientv3.WithRequireLeader(ctx))
 		defer stop()
-		go c.leaveWith(wctx, at, stop)
-		for r := range cl.Watch(wctx, c.prefix+prefix, clientv3.WithPrefix(), clientv3.WithRev(from)) {
+		go c.stopOnEndpointChange(watchCtx, index, stop)
+		for r := range conn.Watch(watchCtx, c.prefix+prefix, clientv3.WithPrefix(), clientv3.WithRev(from)) {
 			if err := r.Err(); err != nil {
-				send(watchResponse{Err: translate(err)})
+				send(watchResponse{Err: translateError(err)})
 				return
 			}
-			n := watchResponse{}
+			resp := watchResponse{}
 			for _, e := range r.Events {
-				n.Events = append(n.Events, event{keyValue: c.keyValue(e.Kv), Deleted: e.Type == clientv3.EventTypeDelete})
+				resp.Events = append(resp.Events, watchEvent{keyValue: c.keyValue(e.Kv), Deleted: e.Type == clientv3.EventTypeDelete})
 			}
-			if !send(n) {
+			if !send(resp) {
 				return
 			}
 		}
@@ -269,22 +277,22 @@ func (c *client) Watch(ctx context.Context, prefix string, from int64) <-chan wa
 	return out
 }
 
-// leaveWith ends a watch once calls go to another endpoint than its own: the library would wait for
-// that one for ever, in silence.
-func (c *client) leaveWith(ctx context.Context, at int32, stop func()) {
-	for retry.Sleep(ctx, leaveEvery) {
-		if c.first.Load() != at {
+// stopOnEndpointChange calls stop once the client prefers another endpoint than index. Otherwise
+// the library would silently wait forever for the watch's endpoint.
+func (c *client) stopOnEndpointChange(ctx context.Context, index int32, stop func()) {
+	for retry.Sleep(ctx, endpointChangePollInterval) {
+		if c.preferred.Load() != index {
 			stop()
 			return
 		}
 	}
 }
 
-// leaveEvery is how often that is looked at.
-const leaveEvery = 100 * time.Millisecond
+// endpointChangePollInterval is how often a watch checks whether its endpoint is still preferred.
+const endpointChangePollInterval = 100 * time.Millisecond
 
 func (c *client) Grant(ctx context.Context, ttl time.Duration) (int64, time.Duration, error) {
-	r, err := try(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseGrantResponse, error) {
+	r, err := tryEndpoints(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseGrantResponse, error) {
 		return cl.Grant(ctx, int64(ttl/time.Second))
 	})
 	if err != nil {
@@ -293,18 +301,18 @@ func (c *client) Grant(ctx context.Context, ttl time.Duration) (int64, time.Dura
 	return int64(r.ID), time.Duration(r.TTL) * time.Second, nil
 }
 
-// Renew reads the key first, through the same endpoint. A member that leads its etcd and hangs may
-// be deposed without knowing it, and go on renewing leases that another member counts; such a
-// member cannot read. After a read the lease lasts for its whole time from then on, whichever
-// member counts it: a new leader gives all leases their whole time again.
+// Renew first reads the leader key through the same endpoint. A hung etcd leader may have been
+// deposed without noticing, and keep renewing leases that another member now tracks. Such a member
+// cannot serve a read. After a successful read the lease lasts for its whole TTL, whichever member
+// tracks it, because a new etcd leader resets the TTLs of all leases.
 func (c *client) Renew(ctx context.Context, id int64) (time.Duration, error) {
 	type renewal struct{ lease, ttl int64 }
-	r, err := try(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (r renewal, err error) {
-		r.lease, err = c.leaderLease(ctx, cl)
+	r, err := tryEndpoints(ctx, c, false, func(ctx context.Context, conn *clientv3.Client) (r renewal, err error) {
+		r.lease, err = c.leaderLease(ctx, conn)
 		if err != nil || r.lease != id {
 			return r, err
 		}
-		k, err := cl.KeepAliveOnce(ctx, clientv3.LeaseID(id))
+		k, err := conn.KeepAliveOnce(ctx, clientv3.LeaseID(id))
 		if err != nil {
 			return r, err
 		}
@@ -315,25 +323,25 @@ func (c *client) Renew(ctx context.Context, id int64) (time.Duration, error) {
 	case err != nil:
 		return 0, err
 	case r.lease != id:
-		return 0, errNotOurs
+		return 0, errLeaderKeyLost
 	case r.ttl <= 0:
 		return 0, errNoLease
 	}
 	return time.Duration(r.ttl) * time.Second, nil
 }
 
-// leaderLease is the lease of the leader's key; 0: there is no such key.
-func (c *client) leaderLease(ctx context.Context, cl *clientv3.Client) (int64, error) {
-	r, err := cl.Get(ctx, c.prefix+keyLeader) // not WithKeysOnly: since 3.7 that leaves out the lease too
+// leaderLease returns the lease of the leader key, or 0 if the key does not exist.
+func (c *client) leaderLease(ctx context.Context, conn *clientv3.Client) (int64, error) {
+	r, err := conn.Get(ctx, c.prefix+keyLeader) // WithKeysOnly would omit the lease since etcd 3.7
 	if err != nil || len(r.Kvs) == 0 {
 		return 0, err
 	}
 	return r.Kvs[0].Lease, nil
 }
 
-// Left reads before it asks, as Renew does.
+// Left first reads the leader key, for the same reason as Renew.
 func (c *client) Left(ctx context.Context, id int64) (time.Duration, error) {
-	r, err := try(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseTimeToLiveResponse, error) {
+	r, err := tryEndpoints(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseTimeToLiveResponse, error) {
 		if _, err := c.leaderLease(ctx, cl); err != nil {
 			return nil, err
 		}
@@ -342,14 +350,14 @@ func (c *client) Left(ctx context.Context, id int64) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	if r.TTL < 0 { // 0: it ends within a second
+	if r.TTL < 0 { // 0 means that it expires within a second
 		return 0, errNoLease
 	}
 	return time.Duration(r.TTL) * time.Second, nil
 }
 
 func (c *client) Revoke(ctx context.Context, id int64) error {
-	_, err := try(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseRevokeResponse, error) {
+	_, err := tryEndpoints(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseRevokeResponse, error) {
 		return cl.Revoke(ctx, clientv3.LeaseID(id))
 	})
 	return err
@@ -360,7 +368,7 @@ func (c *client) Endpoints() []cluster.EtcdEndpoint {
 	var all []cluster.EtcdEndpoint
 	for _, e := range c.endpoints {
 		e.mu.Lock()
-		all = append(all, e.last)
+		all = append(all, e.health)
 		e.mu.Unlock()
 	}
 	return all

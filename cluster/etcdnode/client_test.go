@@ -25,20 +25,20 @@ func TestAnEtcdThatIsAwayIsTriedEachSecond(t *testing.T) {
 		var last atomic.Pointer[time.Time] // gRPC dials on goroutines of its own
 		refused := func(context.Context, string) (net.Conn, error) {
 			now := time.Now()
-			if before := last.Swap(&now); before != nil && now.Sub(*before) > redialMax*3/2 {
+			if before := last.Swap(&now); before != nil && now.Sub(*before) > maxRedialDelay*3/2 {
 				t.Errorf("%v passed without an attempt", now.Sub(*before))
 			}
 			return nil, syscall.ECONNREFUSED
 		}
-		conn, err := grpc.NewClient("passthrough:///etcd", redial(), grpc.WithContextDialer(refused), grpc.WithTransportCredentials(insecure.NewCredentials()))
+		conn, err := grpc.NewClient("passthrough:///etcd", redialOption(), grpc.WithContextDialer(refused), grpc.WithTransportCredentials(insecure.NewCredentials()))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); time.Sleep(pollEvery) { // as calls do
+		for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); time.Sleep(pollInterval) { // as calls do
 			conn.Connect()
 		}
-		if at := last.Load(); at == nil || time.Since(*at) > redialMax*3/2 {
+		if at := last.Load(); at == nil || time.Since(*at) > maxRedialDelay*3/2 {
 			t.Errorf("the last attempt was at %v", at)
 		}
 	})
@@ -57,7 +57,7 @@ func TestEndpointsWithOneFaultAreNamedTogether(t *testing.T) {
 		"etcd cannot be used: b: no":             all(notChecked, "no"),
 		"":                                       all("no", ""),
 	} {
-		if got := (&contact{endpoints: seenAs{list: list}.Endpoints}).faults(); got != want {
+		if got := (&etcdContact{endpoints: seenAs{list: list}.Endpoints}).describeEndpointFaults(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -73,9 +73,9 @@ func (s seenAs) Endpoints() []cluster.EtcdEndpoint { return s.list }
 
 // An etcd that is silent is named, and what to do does not say once more what the text says.
 func TestASilentEtcdIsNamed(t *testing.T) {
-	c := &contact{endpoints: seenAs{list: []cluster.EtcdEndpoint{{URL: "http://a"}, {URL: "http://b"}}}.Endpoints, log: hclog.NewNullLogger()}
-	c.failed(context.DeadlineExceeded)
-	if got := c.now(); got.text != "etcd does not respond at http://a, http://b" || got.advice.Impasse != cluster.ImpasseEtcdUnusable {
+	c := &etcdContact{endpoints: seenAs{list: []cluster.EtcdEndpoint{{URL: "http://a"}, {URL: "http://b"}}}.Endpoints, log: hclog.NewNullLogger()}
+	c.recordFailure(context.DeadlineExceeded)
+	if got := c.currentFault(); got.text != "etcd does not respond at http://a, http://b" || got.advice.Impasse != cluster.ImpasseEtcdUnusable {
 		t.Errorf("got %q, do %q", got.text, got.advice)
 	}
 }
@@ -96,7 +96,7 @@ func TestFilesThatCannotBeReadKeepNobody(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		c.Close() //nolint:errcheck // there is no connection
-		if took := time.Since(began); took > attemptTime {
+		if took := time.Since(began); took > attemptTimeout {
 			t.Errorf("it took %v", took)
 		}
 	})

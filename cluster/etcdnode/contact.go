@@ -17,125 +17,127 @@ import (
 )
 
 const (
-	// maxRejectionAge is how long a refused write counts for the next ones, if no other is tried.
+	// maxRejectionAge is how long a rejected write is taken to predict that further writes fail.
 	maxRejectionAge = 5 * time.Second
-	// stalledPause is the pause before leadership is contested again in an etcd that takes no writes.
-	stalledPause = time.Second
+	// stalledRetryDelay is the pause between campaigns while etcd rejects writes.
+	stalledRetryDelay = time.Second
 )
 
-// contact is how the etcd answers this node: whether it does, why it does not, and whether it takes writes.
-type contact struct {
-	cfg       Config
-	log       hclog.Logger
-	endpoints func() []cluster.EtcdEndpoint
-	applied   func() time.Time // when a commit was last seen, this node's own or another's
+// etcdContact tracks whether etcd responds to this node, why it does not, and whether it accepts
+// writes. It is safe for concurrent use.
+type etcdContact struct {
+	cfg        Config
+	log        hclog.Logger
+	endpoints  func() []cluster.EtcdEndpoint
+	lastCommit func() time.Time // when a commit of any node was last applied
 
-	mu         sync.Mutex   // guards what follows
-	last       time.Time    // last answer of a majority; zero: none yet
-	fault      contactFault // why there is none now; the zero value: there is one
-	logged     string       // what of it was logged last
-	rejections writeRejections
+	mu           sync.Mutex   // guards what follows
+	lastResponse time.Time    // when a quorum last responded; zero before the first response
+	fault        contactFault // why there is no contact; zero while there is
+	loggedFault  string       // text of the fault that was last logged
+	rejections   writeRejections
 }
 
-// writeRejections is what is known of refused writes; the zero value: writes are taken.
+// writeRejections tracks whether etcd rejects writes. The zero value means that it accepts them.
 type writeRejections struct {
-	last  cluster.Stall // by the last answer to a write
-	at    time.Time     // of that refusal
-	wrote time.Time     // when a write was taken last
-	full  time.Time     // since when an endpoint shows the alarm; zero: none does
+	stall      cluster.Stall // derived from the last rejection
+	rejectedAt time.Time
+	acceptedAt time.Time // when a write was last accepted
+	fullSince  time.Time // since when an endpoint reports a full database; zero while none does
 }
 
-// contactFault is what keeps this node from taking part, in one sentence for people.
+// contactFault explains to an operator why this node cannot take part in the cluster.
 type contactFault struct {
-	text    string
-	advice  cluster.Advice
-	lasting bool // only a person can fix it
+	text          string
+	advice        cluster.Advice
+	needsOperator bool // the fault does not end by itself
 }
 
-func (t *contactFault) Error() string { return t.text }
+func (f *contactFault) Error() string { return f.text }
 
-// recordSuccess: a majority of etcd has answered, and holds what it should.
-func (c *contact) recordSuccess() {
+// recordSuccess records that a quorum of etcd has responded with the expected content.
+func (c *etcdContact) recordSuccess() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.logged != "" {
+	if c.loggedFault != "" {
 		c.log.Info("etcd is reachable again")
-		c.logged = ""
+		c.loggedFault = ""
 	}
-	c.last = time.Now()
+	c.lastResponse = time.Now()
 	c.fault = contactFault{}
 }
 
-// heard: a majority of etcd has answered, with any content.
-func (c *contact) heard() {
+// recordResponse records that a quorum of etcd has responded, whatever the content.
+func (c *etcdContact) recordResponse() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.last = time.Now()
+	c.lastResponse = time.Now()
 }
 
-// within reports whether a majority of etcd has answered so lately.
-func (c *contact) within(d time.Duration) bool {
+// respondedWithin reports whether a quorum of etcd has responded within the last d.
+func (c *etcdContact) respondedWithin(d time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.last.IsZero() && time.Since(c.last) < d
+	return !c.lastResponse.IsZero() && time.Since(c.lastResponse) < d
 }
 
-// lately reports whether a majority has answered within a lease.
-func (c *contact) lately() bool { return c.within(c.cfg.TTL) }
+// isCurrent reports whether a quorum of etcd has responded within the lease's TTL.
+func (c *etcdContact) isCurrent() bool { return c.respondedWithin(c.cfg.TTL) }
 
-// lapsed reports whether there was an answer, and none within a lease.
-func (c *contact) lapsed() bool {
+// hasLapsed reports whether etcd has responded before, but not within the lease's TTL.
+func (c *etcdContact) hasLapsed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.last.IsZero() && time.Since(c.last) >= c.cfg.TTL
+	return !c.lastResponse.IsZero() && time.Since(c.lastResponse) >= c.cfg.TTL
 }
 
-// now is why there is no contact; the zero value: there is.
-func (c *contact) now() contactFault {
+// currentFault returns why there is no contact, or the zero value if there is contact.
+func (c *etcdContact) currentFault() contactFault {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.fault
 }
 
-// failed keeps why there is no contact, and logs it when it changes.
-func (c *contact) failed(err error) {
-	now := contactFault{text: "etcd cannot be used: " + err.Error()}
-	if t, ok := errors.AsType[*contactFault](err); ok {
-		now = *t
-	} else if words := c.faults(); words != "" {
-		now.text = words
+// recordFailure derives the current fault from err, and logs it if it has changed.
+func (c *etcdContact) recordFailure(err error) {
+	fault := contactFault{text: "etcd cannot be used: " + err.Error()}
+	if explained, ok := errors.AsType[*contactFault](err); ok {
+		fault = *explained
+	} else if text := c.describeEndpointFaults(); text != "" {
+		fault.text = text
 	} else if f, ok := errors.AsType[Fault](err); ok {
-		now.text = "etcd cannot be used: " + f.Text
-		now.advice.Detail = f.Remedy
+		fault.text = "etcd cannot be used: " + f.Text
+		fault.advice.Detail = f.Remedy
 	} else if f := c.cfg.explainResponse(err); !f.IsZero() {
-		now.text = "etcd cannot be used: " + f.Text
-		now.advice.Detail = f.Remedy
+		fault.text = "etcd cannot be used: " + f.Text
+		fault.advice.Detail = f.Remedy
 	} else if c.allUnchecked() {
-		now.text = noResponseYet
-	} else if isTransport(err) {
-		now.text = c.silent()
+		fault.text = noResponseYet
+	} else if isTransportError(err) {
+		fault.text = c.noResponseText()
 	}
-	now.advice.Impasse = cmp.Or(now.advice.Impasse, cluster.ImpasseEtcdUnusable)
+	fault.advice.Impasse = cmp.Or(fault.advice.Impasse, cluster.ImpasseEtcdUnusable)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.fault = now
-	if now.text != c.logged && now.text != noResponseYet {
-		c.logged = now.text
-		if now.lasting {
-			c.log.Error("this node cannot join the cluster", "reason", now.text, "do", now.advice.String())
+	c.fault = fault
+	if fault.text != c.loggedFault && fault.text != noResponseYet {
+		c.loggedFault = fault.text
+		if fault.needsOperator {
+			c.log.Error("this node cannot join the cluster", "reason", fault.text, "do", fault.advice.String())
 		} else {
-			c.log.Warn("this node cannot join the cluster yet", "reason", now.text, "do", now.advice.String())
+			c.log.Warn("this node cannot join the cluster yet", "reason", fault.text, "do", fault.advice.String())
 		}
 	}
 }
 
-// passing is the advice for a state that ends by itself; detail says when.
-func passing(detail string, args ...any) cluster.Advice {
+// transientAdvice returns the advice for a state that ends by itself. detail says when it ends.
+func transientAdvice(detail string, args ...any) cluster.Advice {
 	return cluster.Advice{Impasse: cluster.ImpasseTransient, Detail: fmt.Sprintf(detail, args...)}
 }
 
-// silent is said of an etcd that does not answer, before it is known what is wrong with its endpoints.
-func (c *contact) silent() string {
+// noResponseText describes an etcd that does not respond, before the cause is known.
+func (c *etcdContact) noResponseText() string {
 	var urls []string
 	for _, e := range c.endpoints() {
 		urls = append(urls, e.URL)
@@ -143,18 +145,19 @@ func (c *contact) silent() string {
 	return "etcd does not respond at " + strings.Join(urls, ", ")
 }
 
-// noResponseYet is said until it is known what is wrong.
+// noResponseYet is the fault's text until the first health check has finished.
 const noResponseYet = "etcd has not responded yet"
 
 // allUnchecked reports whether no endpoint's health is known.
-func (c *contact) allUnchecked() bool {
+func (c *etcdContact) allUnchecked() bool {
 	return !slices.ContainsFunc(c.endpoints(), func(e cluster.EtcdEndpoint) bool { return e.Fault != notChecked })
 }
 
-// faults is what is wrong with the endpoints; empty: at least one works.
-func (c *contact) faults() string {
-	var faults []string // each once, in the order of the first that has it
-	of := map[string][]string{}
+// describeEndpointFaults lists the faults of the endpoints. It returns "" if an endpoint works, or
+// none has been checked.
+func (c *etcdContact) describeEndpointFaults() string {
+	var faults []string // distinct faults, in the order of their first occurrence
+	urlsByFault := map[string][]string{}
 	for _, e := range c.endpoints() {
 		switch e.Fault {
 		case "":
@@ -162,32 +165,33 @@ func (c *contact) faults() string {
 		case notChecked:
 			continue
 		}
-		if of[e.Fault] == nil {
+		if urlsByFault[e.Fault] == nil {
 			faults = append(faults, e.Fault)
 		}
-		of[e.Fault] = append(of[e.Fault], e.URL)
+		urlsByFault[e.Fault] = append(urlsByFault[e.Fault], e.URL)
 	}
 	if len(faults) == 0 {
 		return ""
 	}
+
 	for i, f := range faults {
-		faults[i] = strings.Join(of[f], ", ") + ": " + f
+		faults[i] = strings.Join(urlsByFault[f], ", ") + ": " + f
 	}
 	return "etcd cannot be used: " + strings.Join(faults, "; ")
 }
 
-// rejectionRecorder is an etcd whose refusals of writes are recorded: a leader keeps its lease
-// without writing, and would commit nothing.
+// rejectionRecorder wraps a kv, and records rejected writes. Renewing a lease is no write, so a
+// leader that can commit nothing would otherwise seem healthy.
 type rejectionRecorder struct {
 	kv
-	contact *contact
+	contact *etcdContact
 }
 
-func (k rejectionRecorder) Txn(ctx context.Context, when []cond, then, orElse []op) (txnResult, error) {
+func (k rejectionRecorder) Txn(ctx context.Context, when []txnCondition, then, orElse []txnOp) (txnResult, error) {
 	out, err := k.kv.Txn(ctx, when, then, orElse)
 	for _, o := range then {
-		if o.kind == opPut { // a full etcd still deletes
-			k.contact.wrote(err)
+		if o.kind == opPut { // only a put counts, because a full etcd still accepts deletions
+			k.contact.recordWrite(err)
 			break
 		}
 	}
@@ -196,67 +200,71 @@ func (k rejectionRecorder) Txn(ctx context.Context, when []cond, then, orElse []
 
 func (k rejectionRecorder) Grant(ctx context.Context, ttl time.Duration) (int64, time.Duration, error) {
 	id, granted, err := k.kv.Grant(ctx, ttl)
-	if err != nil { // a user that may have a lease may still not write
-		k.contact.wrote(err)
+	if err != nil { // a granted lease does not prove that the user may write
+		k.contact.recordWrite(err)
 	}
 	return id, granted, err
 }
 
-// wrote keeps what a write was answered; other errors than refusals say nothing.
-func (c *contact) wrote(err error) {
-	s := stallOf(err, c.cfg)
+// recordWrite records the result of a write. It ignores errors that are not rejections.
+func (c *etcdContact) recordWrite(err error) {
+	stall := stallForError(err, c.cfg)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	r := &c.rejections
+	rejections := &c.rejections
 	switch {
 	case err == nil:
-		*r = writeRejections{wrote: now}
-	case s.Text == "":
+		*rejections = writeRejections{acceptedAt: now}
+	case stall.Text == "":
 	default:
-		s.Since = now.UTC()
-		if r.last.Text == s.Text && now.Sub(r.at) < maxRejectionAge {
-			s.Since = r.last.Since
+		stall.Since = now.UTC()
+		if rejections.stall.Text == stall.Text && now.Sub(rejections.rejectedAt) < maxRejectionAge {
+			stall.Since = rejections.stall.Since
 		}
-		r.last = s
-		r.at = now
+		rejections.stall = stall
+		rejections.rejectedAt = now
 	}
 }
 
-// stall is why nothing can be written now, whichever node leads. A node that does not write sees a full etcd by its alarm, which is looked
-// at every few seconds: a write that was taken since says more.
-func (c *contact) stall() cluster.Stall {
+// stall returns why no node can write at present, or the zero value. A node that does not write
+// detects a full etcd by its alarm. The alarm is only checked every few seconds, so a recently
+// accepted write overrides it.
+func (c *etcdContact) stall() cluster.Stall {
 	full := slices.ContainsFunc(c.endpoints(), cluster.EtcdEndpoint.IsFull)
-	applied := c.applied()
+	applied := c.lastCommit()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	now := time.Now()
-	r := &c.rejections
-	if !applied.Before(r.at) {
-		if applied.After(r.wrote) {
-			r.wrote = applied
+	rejections := &c.rejections
+	if !applied.Before(rejections.rejectedAt) {
+		if applied.After(rejections.acceptedAt) {
+			rejections.acceptedAt = applied
 		}
-		r.last = cluster.Stall{}
+		rejections.stall = cluster.Stall{}
 	}
 	switch {
 	case !full:
-		r.full = time.Time{}
-	case r.full.IsZero():
-		r.full = now
+		rejections.fullSince = time.Time{}
+	case rejections.fullSince.IsZero():
+		rejections.fullSince = now
 	}
-	if r.last.Text != "" && now.Sub(r.at) < maxRejectionAge {
-		return r.last
+
+	if rejections.stall.Text != "" && now.Sub(rejections.rejectedAt) < maxRejectionAge {
+		return rejections.stall
 	}
-	if full && now.Sub(r.wrote) > healthEvery+attemptTime {
-		s := stallOf(rpctypes.ErrNoSpace, c.cfg)
-		s.Since = r.full.UTC()
+	if full && now.Sub(rejections.acceptedAt) > healthCheckInterval+attemptTimeout {
+		s := stallForError(rpctypes.ErrNoSpace, c.cfg)
+		s.Since = rejections.fullSince.UTC()
 		return s
 	}
 	return cluster.Stall{}
 }
 
-// stallOf is for an answer that each write will get; the zero value: another may be taken.
-func stallOf(err error, cfg Config) cluster.Stall {
+// stallForError returns the Stall for an error that all further writes will get too, and the zero
+// value for any other.
+func stallForError(err error, cfg Config) cluster.Stall {
 	kind := cluster.ImpasseEtcdDenied
 	text := ""
 	switch {

@@ -1,49 +1,55 @@
-// Package etcdnode is the cluster backend for sites that run an etcd of three or more members: the
-// etcd decides which node leads, and holds the state.
+// Package etcdnode is the cluster backend for sites that run an etcd of three or more members. etcd
+// decides which node leads, and holds the state. cmd/daemon starts the node, and the settings check
+// and doctor use Inspect. Start with node.go, and then layout.go, which lists the keys.
 //
-// Open starts a node, Run then leads whenever this node can, Close ends it, as with raftnode. kv.go
-// is what the package needs from an etcd, and client.go asks it, through endpoints (endpoint.go,
-// explain.go). A node has these parts: its identity in the DataDir (identity.go); the contact with
-// the etcd, and why there is none (contact.go); the other members (members.go); a copy of
-// everything, read once and kept up to date by a watch (follower: follow.go, probe.go, copy.go,
-// apply.go), from which lost keys are written back (restore.go); and the term of a leader, by a
-// lease and guarded transactions (term.go, lease.go), in which one goroutine writes (draft.go,
-// write.go, fold.go). cluster/lead serves the terms and hands them over (transfer.go, propose.go).
-// layout.go lists the keys and says how later releases may change them; survey.go and check.go
-// report on an etcd for doctor and check; migrate.go carries the state from or to another backend.
+// As with raftnode, Open starts a node, Run leads whenever the node can, and Close stops it. The
+// parts of a node are:
 //
-// Why it is so:
+//   - the kv interface (kv.go) and its client for a real etcd (client.go, endpoint.go, explain.go);
+//   - the identity file in the DataDir (identity.go);
+//   - the state of the contact with etcd (contact.go) and with the other members (members.go);
+//   - a replica of all keys (replica*.go), which the follower loads, keeps up to date, and writes
+//     back if etcd loses it (follower*.go, upload.go);
+//   - the leader's term (term*.go), which rests on a lease and guarded transactions, and in which a
+//     single goroutine writes. Package lead runs the terms and hands them over (transfer.go,
+//     propose.go).
 //
-//   - There is no concurrency.Election: its Campaign can return success without a key or a lease.
-//     The leader's key is created by a transaction that requires that there is none. Its create
-//     revision is the term, and a condition of every write of the term.
-//   - A lease ends for others when etcd says so, and for the leader earlier: the leader counts on
-//     its own monotonic clock, from before the last renewal was sent, and stops a margin before
-//     the end, whether or not it can reach etcd then.
-//   - A lease may go on after its key was deleted by hand, and a key may be deleted while its
-//     leader cannot hear of it. So a renewal only counts if the key is there, and a node that sees
-//     the key vanish before the lease could have ended waits for a whole TTL. So does a node that
-//     starts, or comes back, and finds that the last term was not given away, unless it was a term
-//     of its own folder, whose lock shows that that process has ended.
-//   - A leader that does not learn whether it has given its key away ends its term: another node
-//     may lead already.
-//   - Revisions start again when an etcd is set up again or restored. So a term's token begins
-//     with an epoch, which is raised whenever the revision is not higher than one that was seen
-//     before. A node that still has a copy writes back what such an etcd has lost. A node
-//     that starts has none: it can only report that etcd is behind what its folder remembers
-//     (loss.go).
-//   - A leader applies a command to a draft, writes the parts that have changed, and applies them
-//     to its own copy once etcd has them: what others see of a leader's state is in etcd. After a
-//     transaction of unknown outcome it looks for its mark before it goes on.
-//   - Every such transaction also writes one key. Changes of parts without it were made by hand:
-//     no node applies them, and the leader puts back what it has.
-//   - Only close requests are written by any node, without a leader, each as a key of its own;
-//     their order is that of revisions. So the leader's copy may lack some, and each node writes
-//     back those that only it has (missing.go).
-//   - A retired machine (package peer) may reach etcd and no member. So it has a key, which tells it,
-//     and whose absence is a condition of the leader's key (retired.go).
-//   - Deltas are folded into the base between the commands, a few pieces at a time: they may be
-//     applied twice.
-//   - Nothing waits for the local disk: the state is in etcd. A disk that hangs when a term is to
-//     be recorded ends the process, one that refuses a write is an alarm.
+// inspect.go examines an etcd without changing it, and migrate.go moves the state from or to
+// another backend.
+//
+// Design decisions:
+//
+//   - concurrency.Election is not used, because its Campaign can succeed without a key or a lease.
+//     The leader key is created by a transaction that requires its absence. Its create revision is
+//     the term's number, and its lease is a condition of every write in the term.
+//   - The leader treats its lease as expired earlier than etcd does. It counts on its own monotonic
+//     clock from before it sent the last renewal, and stops a margin before the end, whether or not
+//     it can reach etcd.
+//   - A lease outlives a key that was deleted by hand, and the leader may be unable to learn of the
+//     deletion. A renewal therefore counts only if the key exists, and a node that sees the key
+//     vanish before the lease could have expired waits for a whole TTL. So does a node that starts
+//     or reconnects and finds that the last term was not released. The exception is a term from the
+//     node's own data folder, whose lock proves that the earlier process has ended.
+//   - A leader that cannot tell whether its resignation was applied ends its term, because another
+//     node may already lead.
+//   - Revisions start again when etcd is rebuilt or restored. A term's token therefore begins with
+//     an epoch, which is raised whenever the revision is not higher than one seen before. A running
+//     node writes its replica back to such an etcd. A node that has just started has no replica,
+//     and can only report that etcd is behind its identity file (loss.go).
+//   - A leader applies a command to a draft of the state, writes the changed parts, and applies
+//     them to its replica only once etcd has them. Readers therefore never see uncommitted state.
+//     After a transaction with an unknown outcome, the leader checks the commit key before it
+//     continues.
+//   - Each of the leader's transactions also writes the commit key. A change to a part without that
+//     key is external, that is, made by hand or by another program. No node applies it, and the
+//     leader reverts it.
+//   - Close requests are the exception: any node writes them without a leader, each as its own key,
+//     and their revisions give their order. The leader's replica may therefore lack some, so after
+//     a loss each node writes back the requests that only it has (missingrequests.go).
+//   - A retired machine (see package peer) may reach etcd but no member. It therefore gets a key
+//     that informs it, and whose absence is a condition for creating the leader key (retired.go).
+//   - Deltas are folded into the base between commands, a few shards at a time. That is safe,
+//     because a delta may be applied twice.
+//   - No commit waits for the local disk, since the state is in etcd. A disk that hangs while a
+//     term is recorded ends the process, and a disk that rejects the write raises an alarm.
 package etcdnode

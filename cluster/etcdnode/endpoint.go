@@ -25,56 +25,59 @@ import (
 // endpoint is one of Etcd.Endpoints.
 type endpoint struct {
 	url string
-	cl  atomic.Pointer[clientv3.Client] // nil until it could be made, which may take a log-on
-	// heard is when the connection was made, or has brought the last answer.
-	heard atomic.Pointer[time.Time]
+	cl  atomic.Pointer[clientv3.Client] // nil until connected, which may require a logon
+	// lastResponse is when the connection was made, or last delivered a response.
+	lastResponse atomic.Pointer[time.Time]
 
-	mu   sync.Mutex // guards what follows
-	last cluster.EtcdEndpoint
+	mu     sync.Mutex           // guards what follows
+	health cluster.EtcdEndpoint // result of the last health check
 }
 
-// open is the connection to an endpoint.
-func (c *client) open(ctx context.Context, e *endpoint) (*clientv3.Client, error) {
-	if cl := e.cl.Load(); cl != nil {
-		return cl, nil
+// connection returns the connection to an endpoint, and connects first if necessary.
+func (c *client) connection(ctx context.Context, e *endpoint) (*clientv3.Client, error) {
+	if conn := e.cl.Load(); conn != nil {
+		return conn, nil
 	}
+
 	now := time.Now()
-	cl, err := within(ctx, func() (*clientv3.Client, error) { return c.connect(e) }, func(late *clientv3.Client) { late.Close() }) //nolint:errcheck // nobody waits for it any more
+	conn, err := callWithContext(ctx, func() (*clientv3.Client, error) { return c.connect(e) }, func(late *clientv3.Client) { late.Close() }) //nolint:errcheck // nobody waits for it any more // //nolint:errcheck // nobody waits for it any more
 	if err != nil {
 		return nil, err
 	}
-	e.heard.Store(&now)
-	for !e.cl.CompareAndSwap(nil, cl) {
+
+	e.lastResponse.Store(&now)
+	for !e.cl.CompareAndSwap(nil, conn) {
 		if other := e.cl.Load(); other != nil { // another call was faster
-			cl.Close() //nolint:errcheck // it was never used
+			conn.Close() //nolint:errcheck // it was never used
 			return other, nil
 		}
 	}
-	return cl, nil
+	return conn, nil
 }
 
-// recordResult records whether the connection has brought an answer. A silent one is replaced at once:
-// behind one address there may be several members, and the library would stay with one that has
-// vanished for 13 seconds. Its watch may go on, since the member may only be slow.
-func (e *endpoint) recordResult(cl *clientv3.Client, err error) {
-	if !isTransport(err) {
+// recordResult records whether a call got a response. It discards a silent connection at once,
+// because one address may front several etcd members, and the library would stay with a dead member
+// for 13 seconds. The connection is closed later, so that its watch continues if the member is only
+// slow.
+func (e *endpoint) recordResult(conn *clientv3.Client, err error) {
+	if !isTransportError(err) {
 		now := time.Now()
-		e.heard.Store(&now)
+		e.lastResponse.Store(&now)
 		return
 	}
-	silent := errors.Is(err, context.DeadlineExceeded) && time.Since(*e.heard.Load()) >= attemptTime
-	if silent && e.cl.CompareAndSwap(cl, nil) {
-		time.AfterFunc(vanished, func() { cl.Close() }) //nolint:errcheck // nobody uses it any more
+	silent := errors.Is(err, context.DeadlineExceeded) && time.Since(*e.lastResponse.Load()) >= attemptTimeout
+	if silent && e.cl.CompareAndSwap(conn, nil) {
+		time.AfterFunc(deadConnTimeout, func() { conn.Close() }) //nolint:errcheck // nobody uses it any more
 	}
 }
 
-// vanished is how long the library may take to notice that a connection is dead.
-const vanished = 15 * time.Second
+// deadConnTimeout is how long the library may take to notice that a connection is dead.
+const deadConnTimeout = 15 * time.Second
 
-// within returns what f returns, if it does so before ctx ends. Neither reading files, from a disk
-// that may hang, nor a log-on respects a context. A later value is given to late; nil: it is
-// dropped.
-func within[T any](ctx context.Context, f func() (T, error), late func(T)) (T, error) {
+// callWithContext returns f's result, or ctx's error if ctx ends first. It is for calls that ignore
+// contexts, such as a logon, or a read from a disk that may hang. If f succeeds too late, its value
+// is passed to onLate, which may be nil.
+func callWithContext[T any](ctx context.Context, f func() (T, error), onLate func(T)) (T, error) {
 	type result struct {
 		value T
 		err   error
@@ -89,8 +92,8 @@ func within[T any](ctx context.Context, f func() (T, error), late func(T)) (T, e
 		return r.value, r.err
 	case <-ctx.Done():
 		go func() {
-			if r := <-done; r.err == nil && late != nil {
-				late(r.value)
+			if r := <-done; r.err == nil && onLate != nil {
+				onLate(r.value)
 			}
 		}()
 		var zero T
@@ -98,21 +101,21 @@ func within[T any](ctx context.Context, f func() (T, error), late func(T)) (T, e
 	}
 }
 
-// connect makes a connection, which logs on if there is a user, and refuses an etcd that is too
-// old.
+// connect makes a new connection, and logs on if a user is configured. It rejects an etcd that is
+// too old.
 func (c *client) connect(e *endpoint) (*clientv3.Client, error) {
 	cfg := clientv3.Config{
-		Endpoints: []string{e.url}, DialTimeout: attemptTime, DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 3 * time.Second,
+		Endpoints: []string{e.url}, DialTimeout: attemptTimeout, DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 3 * time.Second,
 		MaxCallSendMsgSize: 4 << 20, Logger: zap.NewNop(), Username: c.cfg.User, Context: context.Background(),
-		DialOptions: []grpc.DialOption{redial()},
+		DialOptions: []grpc.DialOption{redialOption()},
 	}
-	if !proxied(e.url) { // gRPC uses a proxy only with its own dialer
-		dial := func(ctx context.Context, addr string) (net.Conn, error) { return c.names.DialCached(ctx, "tcp", addr) }
+	if !usesProxy(e.url) { // gRPC uses a proxy only with its own dialer
+		dial := func(ctx context.Context, addr string) (net.Conn, error) { return c.dialer.DialCached(ctx, "tcp", addr) }
 		cfg.DialOptions = append(cfg.DialOptions, grpc.WithContextDialer(dial))
 	}
 	if strings.HasPrefix(e.url, "https:") {
 		var err error
-		cfg.TLS, err = c.tls()
+		cfg.TLS, err = c.tlsConfig()
 		if err != nil {
 			return nil, err
 		}
@@ -125,68 +128,74 @@ func (c *client) connect(e *endpoint) (*clientv3.Client, error) {
 		}
 		cfg.Password = password
 	}
-	cl, err := clientv3.New(cfg)
-	if err != nil || c.inspectOnly || e.fit() {
-		return cl, err
+
+	conn, err := clientv3.New(cfg)
+	if err != nil || c.inspectOnly || e.isKnownSupported() {
+		return conn, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), attemptTime)
+	ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
 	defer cancel()
-	if err := c.cfg.rejectOldVersion(ctx, cl, e.url); err != nil {
-		cl.Close() //nolint:errcheck // it is of no use
+	if err := c.cfg.rejectOldVersion(ctx, conn, e.url); err != nil {
+		conn.Close() //nolint:errcheck // it is of no use
 		return nil, err
 	}
-	return cl, nil
+	return conn, nil
 }
 
-// fit reports whether it is known to be new enough.
-func (e *endpoint) fit() bool {
+// isKnownSupported reports whether the last health check found a working endpoint with a supported
+// version.
+func (e *endpoint) isKnownSupported() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.last.Version != "" && e.last.Fault == ""
+	return e.health.Version != "" && e.health.Fault == ""
 }
 
-// proxied reports whether the environment names a proxy for the endpoint, by gRPC's rule: HTTPS_PROXY counts for either scheme.
-func proxied(endpoint string) bool {
+// usesProxy reports whether the environment names a proxy for the endpoint. As in gRPC, HTTPS_PROXY
+// applies to both schemes.
+func usesProxy(endpoint string) bool {
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: hostOf(endpoint)}})
 	return proxy != nil || err != nil
 }
 
-func redial() grpc.DialOption {
+func redialOption() grpc.DialOption {
 	return grpc.WithConnectParams(grpc.ConnectParams{
-		Backoff:           backoff.Config{BaseDelay: redialMax / 4, Multiplier: 1.6, Jitter: 0.2, MaxDelay: redialMax},
-		MinConnectTimeout: connectTime,
+		Backoff:           backoff.Config{BaseDelay: maxRedialDelay / 4, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxRedialDelay},
+		MinConnectTimeout: connectTimeout,
 	})
 }
 
-// forget ends the connection, so that the next one logs on again. The library logs on with the
-// token that etcd has forgotten, is refused, and repeats that until the call's time is over.
-func (e *endpoint) forget(cl *clientv3.Client) {
-	if e.cl.CompareAndSwap(cl, nil) {
-		go cl.Close() //nolint:errcheck // it is of no use any more
+// dropConnection closes conn, so that the next connection logs on afresh. The library would send a
+// token that etcd has forgotten, be rejected, and repeat that until the call times out.
+func (e *endpoint) dropConnection(conn *clientv3.Client) {
+	if e.cl.CompareAndSwap(conn, nil) {
+		go conn.Close() //nolint:errcheck // it is of no use any more
 	}
 }
 
-func (c *client) tls() (*tls.Config, error) {
+func (c *client) tlsConfig() (*tls.Config, error) {
 	if c.cfg.TLS == nil {
 		return &tls.Config{MinVersion: tls.VersionTLS12}, nil
 	}
 	return c.cfg.TLS()
 }
 
+// watchHealth checks the endpoint's health periodically, until ctx ends.
 func (c *client) watchHealth(ctx context.Context, e *endpoint) {
 	for {
-		seen := c.inspectEndpoint(ctx, e)
-		now := seen.EtcdEndpoint
+		report := c.inspectEndpoint(ctx, e)
+		health := report.EtcdEndpoint
 		if ctx.Err() != nil {
 			return
 		}
+
 		e.mu.Lock()
-		before := e.last
-		e.last = now
+		before := e.health
+		e.health = health
 		e.mu.Unlock()
-		c.logHealthChange(before, now)
-		wait := healthEvery
-		if seen.Unmet == RequireLogOn {
+		c.logHealthChange(before, health)
+
+		wait := healthCheckInterval
+		if report.Unmet == RequireLogOn {
 			wait = rejectedRetryDelay
 		}
 		if !retry.Sleep(ctx, wait) {
@@ -195,22 +204,22 @@ func (c *client) watchHealth(ctx context.Context, e *endpoint) {
 	}
 }
 
-// errPassword: the password cannot be read from its source.
+// errPassword wraps a failure to read the password from its source.
 var errPassword = errors.New("the password of Etcd.User")
 
 // logHealthChange logs when an endpoint gets worse, and when it works again.
-func (c *client) logHealthChange(before, now cluster.EtcdEndpoint) {
-	if now.Fault != "" && now.Fault != before.Fault {
-		c.log.Warn("an etcd endpoint is down", "endpoint", now.URL, "reason", now.Fault)
+func (c *client) logHealthChange(before, after cluster.EtcdEndpoint) {
+	if after.Fault != "" && after.Fault != before.Fault {
+		c.log.Warn("an etcd endpoint is down", "endpoint", after.URL, "reason", after.Fault)
 	}
-	if now.Fault == "" && before.Fault != "" && before.Fault != notChecked {
-		c.log.Info("an etcd endpoint is up again", "endpoint", now.URL)
+	if after.Fault == "" && before.Fault != "" && before.Fault != notChecked {
+		c.log.Info("an etcd endpoint is up again", "endpoint", after.URL)
 	}
-	if _, said := c.warned.LoadOrStore(now.Warning, true); now.Warning != "" && !said {
-		c.log.Warn("etcd needs attention", "endpoint", now.URL, "reason", now.Warning)
+	if _, logged := c.loggedWarnings.LoadOrStore(after.Warning, true); after.Warning != "" && !logged {
+		c.log.Warn("etcd needs attention", "endpoint", after.URL, "reason", after.Warning)
 	}
-	if now.Alarm != "" && now.Alarm != before.Alarm {
-		c.log.Warn("etcd raises an alarm", "endpoint", now.URL, "reason", now.Alarm)
+	if after.Alarm != "" && after.Alarm != before.Alarm {
+		c.log.Warn("etcd raises an alarm", "endpoint", after.URL, "reason", after.Alarm)
 	}
 }
 
@@ -221,5 +230,5 @@ func hostOf(endpoint string) string {
 	return endpoint
 }
 
-// notChecked is an endpoint's fault before its first answer.
+// notChecked is an endpoint's Fault until its first health check has finished.
 const notChecked = "not checked yet"

@@ -20,7 +20,7 @@ import (
 type fake struct {
 	mu       sync.Mutex
 	keys     map[string]keyValue
-	log      []event // all changes, oldest first
+	log      []watchEvent // all changes, oldest first
 	revision int64
 	compact  int64                         // changes up to it are not kept
 	past     map[int64]map[string]keyValue // all keys, as they were at revisions that somebody reads in pages
@@ -127,7 +127,7 @@ func (f *fake) bump() {
 }
 
 // hand changes keys as etcdctl does.
-func (f *fake) hand(ops ...op) {
+func (f *fake) hand(ops ...txnOp) {
 	f.change(func() { f.apply(ops) })
 }
 
@@ -145,26 +145,26 @@ func (f *fake) expire(id int64, force bool) {
 			return
 		}
 		if left := time.Until(l.until); (left > 0 || f.down) && !force {
-			l.timer.Reset(max(left, pollEvery))
+			l.timer.Reset(max(left, pollInterval))
 			return
 		}
 		l.timer.Stop()
 		delete(f.leases, id)
 		for _, k := range slices.Sorted(maps.Keys(f.keys)) {
 			if f.keys[k].Lease == id {
-				f.apply([]op{remove(k)})
+				f.apply([]txnOp{remove(k)})
 			}
 		}
 	})
 }
 
 // apply carries ops out as one revision, if they change anything. f.mu is held.
-func (f *fake) apply(ops []op) {
+func (f *fake) apply(ops []txnOp) {
 	rev, before := f.revision+1, len(f.log)
 	del := func(key string) {
 		if _, ok := f.keys[key]; ok {
 			delete(f.keys, key)
-			f.log = append(f.log, event{keyValue: keyValue{Key: key, Mod: rev}, Deleted: true})
+			f.log = append(f.log, watchEvent{keyValue: keyValue{Key: key, Mod: rev}, Deleted: true})
 		}
 	}
 	for _, o := range ops {
@@ -175,10 +175,10 @@ func (f *fake) apply(ops []op) {
 				kv.Create = old.Create
 			}
 			f.keys[o.key] = kv
-			f.log = append(f.log, event{keyValue: kv})
+			f.log = append(f.log, watchEvent{keyValue: kv})
 		case opDelete:
 			del(o.key)
-		case opDeleteAll, opDeleteUpTo:
+		case opDeletePrefix, opDeleteRange:
 			for _, k := range slices.Sorted(maps.Keys(f.keys)) {
 				if o.takes(k) {
 					del(k)
@@ -226,7 +226,7 @@ func (c *fakeClient) await(ctx context.Context) error {
 	}
 }
 
-func (c *fakeClient) Txn(ctx context.Context, when []cond, then, orElse []op) (txnResult, error) {
+func (c *fakeClient) Txn(ctx context.Context, when []txnCondition, then, orElse []txnOp) (txnResult, error) {
 	if err := c.await(ctx); err != nil {
 		return txnResult{}, err
 	}
@@ -257,11 +257,11 @@ func (c *fakeClient) Txn(ctx context.Context, when []cond, then, orElse []op) (t
 }
 
 // txn carries a transaction out. f.mu is held.
-func (c *fakeClient) txn(when []cond, then, orElse []op) (txnResult, error) {
+func (c *fakeClient) txn(when []txnCondition, then, orElse []txnOp) (txnResult, error) {
 	ok := true
 	for _, w := range when {
 		kv := c.keys[w.key]
-		ok = ok && w.is == map[condKind]int64{condCreated: kv.Create, condModified: kv.Mod, condLease: kv.Lease}[w.what]
+		ok = ok && w.want == map[condKind]int64{condCreated: kv.Create, condModified: kv.Mod, condLease: kv.Lease}[w.kind]
 	}
 	ops := then
 	if !ok {
@@ -304,12 +304,12 @@ func (c *fakeClient) txn(when []cond, then, orElse []op) (txnResult, error) {
 }
 
 // refuses says why a transaction with this branch is not carried out. f.mu is held.
-func (c *fake) refuses(ops []op) error {
+func (c *fake) refuses(ops []txnOp) error {
 	if len(ops) > 128 {
 		return rpctypes.ErrTooManyOps
 	}
 	size := 0
-	var gone []op
+	var gone []txnOp
 	for _, o := range ops {
 		if size += len(o.key) + len(o.value); o.kind != opPut && o.kind != opGet {
 			gone = append(gone, o)
@@ -326,7 +326,7 @@ func (c *fake) refuses(ops []op) error {
 		if c.locked != nil {
 			return c.locked
 		}
-		if written[o.key] || slices.ContainsFunc(gone, func(g op) bool { return g.takes(o.key) }) {
+		if written[o.key] || slices.ContainsFunc(gone, func(g txnOp) bool { return g.takes(o.key) }) {
 			return fmt.Errorf("%w: %s", rpctypes.ErrDuplicateKey, o.key)
 		}
 		written[o.key] = true
@@ -335,14 +335,14 @@ func (c *fake) refuses(ops []op) error {
 }
 
 // takes reports whether the operation deletes the key.
-func (o op) takes(key string) bool {
+func (o txnOp) takes(key string) bool {
 	switch o.kind {
 	case opDelete:
 		return key == o.key
-	case opDeleteAll:
+	case opDeletePrefix:
 		return strings.HasPrefix(key, o.key)
-	case opDeleteUpTo:
-		return key >= o.key && key < o.to
+	case opDeleteRange:
+		return key >= o.key && key < o.rangeEnd
 	}
 	return false
 }
@@ -437,7 +437,7 @@ func (c *fakeClient) Renew(ctx context.Context, id int64) (time.Duration, error)
 	}
 	defer c.mu.Unlock()
 	if c.keys[keyLeader].Lease != id {
-		return 0, errNotOurs
+		return 0, errLeaderKeyLost
 	}
 	return c.keepAlive(id)
 }

@@ -8,11 +8,12 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// Fault is why an endpoint, or the etcd behind it, cannot be used. The zero value is none.
+// Fault explains why an endpoint, or the etcd behind it, cannot be used. The zero value means that
+// there is no fault.
 type Fault struct {
 	Cause  alert.Cause
 	Text   string // what is wrong, in a clause
-	Remedy string // what a person can do
+	Remedy string // what an operator can do
 }
 
 func (f Fault) Error() string { return f.Text }
@@ -20,23 +21,24 @@ func (f Fault) Error() string { return f.Text }
 // IsZero reports whether there is no fault.
 func (f Fault) IsZero() bool { return f.Text == "" }
 
-// String is the fault with what to do.
+// String returns the fault's text, followed by its remedy.
 func (f Fault) String() string { return human.Join(": ", f.Text, f.Remedy) }
 
-// fault is a fault at the etcd of these settings.
-func (c Config) fault(cause alert.Cause, format string, args ...any) Fault {
-	do := cause.Wording().Action.Fill(wording.Facts{Prefix: c.Prefix, File: identityPath(c.DataDir)})
-	return Fault{Cause: cause, Text: fmt.Sprintf(format, args...), Remedy: do}
+// newFault returns a Fault with the remedy for cause, filled in from c.
+func (c Config) newFault(cause alert.Cause, format string, args ...any) Fault {
+	remedy := cause.Wording().Action.Fill(wording.Facts{Prefix: c.Prefix, File: identityPath(c.DataDir)})
+	return Fault{Cause: cause, Text: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
-// requirementByCause are what an endpoint does not give for a cause; for all others it is an answer by a majority.
+// requirementByCause maps a cause to the requirement that it violates. All other causes violate
+// RequireQuorum.
 var requirementByCause = map[alert.Cause]Requirement{
 	alert.CauseEtcdUserRequired: RequireLogOn, alert.CauseEtcdLogonRejected: RequireLogOn, alert.CauseEtcdPasswordUnreadable: RequireLogOn,
 	alert.CauseEtcdAuthDisabled: RequireLogOn, alert.CauseEtcdTokenLost: RequireLogOn, alert.CauseEtcdNeedsClientCert: RequireLogOn,
 	alert.CauseEtcdPermission: RequireReadAccess, alert.CauseEtcdOld: RequireRecentVersion,
 }
 
-// unmetRequirement is what the endpoint does not give.
+// unmetRequirement returns the requirement that the fault violates.
 func (f Fault) unmetRequirement() Requirement {
 	if need, ok := requirementByCause[f.Cause]; ok {
 		return need
@@ -44,14 +46,15 @@ func (f Fault) unmetRequirement() Requirement {
 	return RequireQuorum
 }
 
-// foreignKeysFault is the fault of keys that belong to another cluster; none: they are ours, or may be.
-func (c Config) foreignKeysFault(clusterID string, members []string, mine identity) Fault {
+// foreignKeysFault returns a Fault if the keys, which name this cluster ID and these members,
+// belong to another cluster. It returns the zero Fault if they may belong to this node's cluster.
+func (c Config) foreignKeysFault(clusterID string, members []string, local identity) Fault {
 	switch {
-	case mine.ClusterID != "" && clusterID != mine.ClusterID:
-		return c.fault(alert.CauseEtcdOtherCluster, "the keys that begin with %s belong to another cluster, %s, and this node to %s",
-			c.Prefix, clusterID, mine.ClusterID)
-	case mine.ClusterID == "" && c.foreign(members):
-		return c.fault(alert.CauseEtcdPrefixInUse, "the keys that begin with %s belong to another cluster, whose members are %v", c.Prefix, members)
+	case local.ClusterID != "" && clusterID != local.ClusterID:
+		return c.newFault(alert.CauseEtcdOtherCluster, "the keys that begin with %s belong to another cluster, %s, and this node to %s",
+			c.Prefix, clusterID, local.ClusterID)
+	case local.ClusterID == "" && c.sharesNoMember(members):
+		return c.newFault(alert.CauseEtcdPrefixInUse, "the keys that begin with %s belong to another cluster, whose members are %v", c.Prefix, members)
 	}
 	return Fault{}
 }

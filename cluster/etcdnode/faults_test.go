@@ -81,7 +81,7 @@ func TestLeaderStopsBeforeItsLeaseCanBeGivenAway(t *testing.T) {
 		if next != "secondary" || !old.Ended.Before(now.Began) || now.Began.Sub(cut) > 6*time.Second {
 			t.Errorf("%s leads %v after the cut, and the old lead ended %v after it", next, now.Began.Sub(cut), old.Ended.Sub(cut))
 		}
-		if gap := now.Began.Sub(old.Ended); gap < margin(5*time.Second)-50*time.Millisecond {
+		if gap := now.Began.Sub(old.Ended); gap < leaseMargin(5*time.Second)-50*time.Millisecond {
 			t.Errorf("between the two leads there are %v, want the margin", gap)
 		}
 		if v := n.View(); v.Leading || v.Leader != "" || v.WaitingFor == "" {
@@ -142,9 +142,9 @@ func TestWhatIsChangedByHandIsPutBack(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		all(t, c, 0, 300) // some are folded
 		must(t, c.Node("primary"), state.SetConfig{Text: []byte("{}"), Author: "alice", At: time.Now()})
-		for _, keys := range [][]op{
+		for _, keys := range [][]txnOp{
 			{remove("pipe/alerts/default")}, {remove("meta")}, {remove("config/1")}, {remove(keyCommit)}, {remove(keyEpoch)}, {remove(keyCluster)},
-			{{kind: opDeleteAll, key: dirBase}}, {{kind: opDeleteAll, key: dirDelta}}, {put("config/7", []byte("x"))}, {put("hologram", []byte("x"))},
+			{{kind: opDeletePrefix, key: dirBase}}, {{kind: opDeletePrefix, key: dirDelta}}, {put("config/7", []byte("x"))}, {put("hologram", []byte("x"))},
 		} {
 			r.etcd.hand(keys...)
 			time.Sleep(time.Second)
@@ -161,10 +161,10 @@ func TestWhatIsChangedByHandIsPutBack(t *testing.T) {
 			t.Errorf("beside %q it still says %q", v.WaitingFor, v.Notice)
 		}
 		r.etcd.setDown(false)
-		time.Sleep(handNotice)
+		time.Sleep(externalChangeNoticeAge)
 		c.AwaitLeader(time.Minute)
 		if v := c.Node("primary").View(); v.Notice != "" {
-			t.Errorf("after %v it still says %q", handNotice, v.Notice)
+			t.Errorf("after %v it still says %q", externalChangeNoticeAge, v.Notice)
 		}
 		for _, id := range []string{"primary", "secondary"} { // what etcd holds is complete
 			c.Crash(id)
@@ -255,7 +255,7 @@ func TestDeltasAreFolded(t *testing.T) {
 				}
 			}
 		})
-		if deltas > foldDeltas+2*state.ShardCount/foldShards || shards < 200 {
+		if deltas > foldAtDeltas+2*state.ShardCount/maxShardsPerFoldStep || shards < 200 {
 			t.Errorf("%d deltas and %d shards stand in etcd", deltas, shards)
 		}
 		must(t, c.Node("secondary"), state.Rewind{Pipeline: "alerts/default", To: 1500, At: time.Now()})

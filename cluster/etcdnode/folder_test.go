@@ -42,7 +42,7 @@ func TestADiskThatStallsDuringATermEndsNothing(t *testing.T) {
 		leads := len(c.Leads())
 		r.disks["primary"].set(nil, true)
 		all(t, c, 0, 5)
-		time.Sleep(3 * saveDeadline)
+		time.Sleep(3 * saveTimeout)
 		r.disks["primary"].set(nil, false)
 		if n := len(c.Leads()); n != leads || !c.Node("primary").View().Leading {
 			t.Errorf("%d more terms began, or the Primary leads no more", n-leads)
@@ -86,7 +86,7 @@ func TestANodeThatFailedEndsThoughItsWorkHangs(t *testing.T) {
 		c.SetWork(nil)
 		r.disks["secondary"].set(nil, true)
 		defer r.disks["secondary"].set(nil, false)
-		c.Node("secondary").(*Node).identityFile.change(func(id *identity) { id.Revision++ })
+		c.Node("secondary").(*Node).identityFile.update(func(id *identity) { id.Revision++ })
 		if err := c.AwaitExit("secondary", 30*time.Second); err == nil {
 			t.Error("it ended without an error")
 		}

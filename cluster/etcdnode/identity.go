@@ -19,29 +19,30 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// identity is what this node keeps in its DataDir: its name, and the newest of what it has seen in
-// etcd. By that it notices that etcd has lost its data or gone back to an older state. Its fields
-// are never renamed; an older program ignores those that it does not know.
+// identity is the content of the node's identity file: its name, and the newest positions that it
+// has seen in etcd. With these the node notices that etcd has lost its data or reverted to an older
+// state. The JSON names must not change. Older releases ignore unknown fields.
 type identity struct {
 	NodeID      string      `json:"NodeID"`
-	Incarnation string      `json:"Incarnation"` // random, made with the folder
-	StartCount  uint64      `json:"Start"`       // +1 at each start of the process
-	CleanStop   bool        `json:"Clean"`       // the process before ended as planned
+	Incarnation string      `json:"Incarnation"` // random; created with the folder
+	StartCount  uint64      `json:"Start"`       // incremented at each start of the process
+	CleanStop   bool        `json:"Clean"`       // the previous process ended as planned
 	ClusterID   string      `json:"ClusterID"`
-	Revision    int64       `json:"Revision"` // highest seen; kept now and then
-	Token       state.Token `json:"Token"`    // highest seen
-	// LastSeen is what the other members last said of themselves; replaced, never changed.
-	LastSeen map[string]lastSeen `json:"Seen,omitempty"`
-	// Progress is how far the state had come, about a second ago at most.
-	Progress progress `json:"Progress,omitzero"`
+	Revision    int64       `json:"Revision"` // the highest revision seen; saved only occasionally
+	Token       state.Token `json:"Token"`    // of the last term that this node led
+	// LastSeen holds what the other members last reported about themselves. The map is copied on
+	// write.
+	LastSeen map[string]memberVersion `json:"Seen,omitempty"`
+	// Progress is the state's progress. In the file it lags by about a second at most.
+	Progress stateProgress `json:"Progress,omitzero"`
 	// Restored is when this node last started on an etcd that was behind Progress.
 	Restored time.Time `json:"Restored,omitzero"`
 }
 
-// lastSeen is what is still needed of a member while it is away.
-type lastSeen struct {
+// memberVersion records a member's release, which is still needed while the member is down.
+type memberVersion struct {
 	Version string `json:"Version"`
-	MaxKind byte   `json:"Knows"` // the newest command that it can apply
+	MaxKind byte   `json:"Knows"` // the highest kind of command that it can apply
 }
 
 func identityPath(dir string) string { return filepath.Join(dir, "etcd.json") }
@@ -65,8 +66,8 @@ func loadIdentity(dir, nodeID string) (identity, error) {
 	return id, nil
 }
 
-// Owner reads which node the folder belongs to. It changes nothing and takes no lock: the node may
-// be running.
+// Owner returns the node and cluster that the folder belongs to. It changes nothing and takes no
+// lock, so the node may be running.
 func Owner(dir string) (datadir.Owner, error) {
 	data, err := os.ReadFile(identityPath(dir))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -82,59 +83,61 @@ func Owner(dir string) (datadir.Owner, error) {
 	return datadir.Owner{NodeID: id.NodeID, ClusterID: id.ClusterID}, nil
 }
 
-// identityFile is the file that holds the identity, and what it holds.
+// identityFile holds the identity in memory, and writes it to the DataDir in the background. It is
+// safe for concurrent use.
 type identityFile struct {
-	path    string
-	save    func(path string, data []byte) error
-	log     hclog.Logger
-	fail    func(error)   // ends the node
-	changed chan struct{} // one slot: the identity is to be written
-	moved   chan struct{} // one slot: its Progress is to be written
-	saving  chan struct{} // one slot, taken during a write; it guards written
-	written []byte        // the file, as this process wrote it last
+	path       string
+	save       func(path string, data []byte) error
+	log        hclog.Logger
+	fail       func(error)   // stops the node
+	changed    chan struct{} // capacity 1; wakes saveChanges
+	progressed chan struct{} // capacity 1; wakes saveProgress
+	writeLock  chan struct{} // capacity 1; held during a write, and guards written
+	written    []byte        // the content that this process last wrote
 
 	mu       sync.Mutex // guards what follows
 	identity identity
-	fault    string // why the file cannot be written; empty: it can
+	fault    string // why the file cannot be written, or empty
 }
 
-func (r *identityFile) now() identity {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.identity
+func (f *identityFile) current() identity {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.identity
 }
 
-// change changes the identity. The file follows, and nothing waits for it: a leader that did could commit nothing, and would renew its
-// lease all the same.
-func (r *identityFile) change(f func(*identity)) {
+// update changes the identity, without waiting for the disk. A leader that waited for a hung disk
+// could commit nothing, but would keep renewing its lease.
+func (r *identityFile) update(modify func(*identity)) {
 	r.mu.Lock()
-	f(&r.identity)
+	modify(&r.identity)
 	r.mu.Unlock()
 	retry.Wake(r.changed)
 }
 
-// advance changes the identity's Progress. The file follows, see trail.
-func (r *identityFile) advance(to progress) {
+// setProgress changes the identity's Progress, which saveProgress writes later.
+func (r *identityFile) setProgress(to stateProgress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.identity.Progress != to {
 		r.identity.Progress = to
-		retry.Wake(r.moved)
+		retry.Wake(r.progressed)
 	}
 }
 
 const (
-	// trailEvery is the least time between two writes for Progress alone, which changes with each commit.
-	trailEvery = time.Second
-	// saveDeadline is how long the disk may take to write the identity, as for every write to a DataDir.
-	saveDeadline = 5 * time.Second
-	// saveAgain is the pause after a write that was refused.
-	saveAgain = 10 * time.Second
+	// minProgressSaveInterval limits the writes for Progress alone, which changes with each commit.
+	minProgressSaveInterval = time.Second
+	// saveTimeout is how long the disk may take to write the identity, as for every write to a
+	// DataDir.
+	saveTimeout = 5 * time.Second
+	// saveRetryDelay is the pause after a failed write.
+	saveRetryDelay = 10 * time.Second
 )
 
-// keep writes the identity after each change, until ctx ends. A disk that refuses the write does not keep the node from leading, since the
-// state is in etcd; one that hangs ends the node.
-func (r *identityFile) keep(ctx context.Context) {
+// saveChanges writes the identity after each update, until ctx ends. A failed write does not keep
+// the node from leading, because the state is in etcd. A write that hangs stops the node.
+func (r *identityFile) saveChanges(ctx context.Context) {
 	for {
 		select {
 		case <-r.changed:
@@ -142,46 +145,48 @@ func (r *identityFile) keep(ctx context.Context) {
 			return
 		}
 		for err := r.write(); ; err = r.write() {
-			if errors.Is(err, errHangs) {
+			if errors.Is(err, errDiskHangs) {
 				r.fail(err)
 				return
 			}
 			r.recordWriteError(err)
-			if err == nil || !retry.Sleep(ctx, saveAgain) {
+			if err == nil || !retry.Sleep(ctx, saveRetryDelay) {
 				break
 			}
 		}
 	}
 }
 
-// trail writes the identity after its Progress has changed, until ctx ends. It has no deadline: a node whose disk stalls for a while
-// delivers on, unless keep has something to write meanwhile.
-func (r *identityFile) trail(ctx context.Context) {
+// saveProgress writes the identity after its Progress has changed, until ctx ends. Its writes have
+// no timeout, so a node whose disk stalls for a while keeps delivering, unless saveChanges must
+// write in the meantime.
+func (r *identityFile) saveProgress(ctx context.Context) {
 	for {
 		select {
-		case <-r.moved:
+		case <-r.progressed:
 		case <-ctx.Done():
 			return
 		}
 		select {
-		case err := <-r.begin():
+		case err := <-r.startWrite():
 			if err != nil {
-				retry.Wake(r.changed) // keep reports it, and tries again
+				retry.Wake(r.changed) // saveChanges retries the write, and reports a failure
 			}
 		case <-ctx.Done():
 		}
-		retry.Sleep(ctx, trailEvery)
+		retry.Sleep(ctx, minProgressSaveInterval)
 	}
 }
 
-// begin writes the identity if the file holds another one, after any write that is under way.
-func (r *identityFile) begin() <-chan error {
+// startWrite writes the identity in the background, after any write in progress. It skips the write
+// if the file is up to date. The channel receives the result.
+func (r *identityFile) startWrite() <-chan error {
 	done := make(chan error, 1)
-	go func() { // ends when the disk answers
-		r.saving <- struct{}{}
-		defer func() { <-r.saving }()
+	go func() { // ends when the disk responds
+		r.writeLock <- struct{}{}
+		defer func() { <-r.writeLock }()
 		var err error
-		if data := encodeJSON(r.now()); !bytes.Equal(data, r.written) {
+		if data := encodeJSON(r.current()); !bytes.Equal(data, r.written) {
 			if err = r.save(r.path, data); err == nil {
 				r.written = data
 			}
@@ -191,36 +196,38 @@ func (r *identityFile) begin() <-chan error {
 	return done
 }
 
-// errHangs: what was to be written may still be written later, over anything that follows it. So nothing may follow.
-var errHangs = errors.New("the disk has not responded")
+// errDiskHangs means that a write has timed out. No further write may be attempted, because the
+// hung write could complete later and overwrite it.
+var errDiskHangs = errors.New("the disk has not responded")
 
-// write is begin, and waits for the disk until saveDeadline.
+// write writes the identity, and waits for at most saveTimeout.
 func (r *identityFile) write() error {
-	if answered, err := datadir.AwaitWrite(r.begin(), saveDeadline); answered {
+	if finished, err := datadir.AwaitWrite(r.startWrite(), saveTimeout); finished {
 		return err
 	}
-	return fmt.Errorf("write %s: %w within %v", r.path, errHangs, saveDeadline)
+	return fmt.Errorf("write %s: %w within %v", r.path, errDiskHangs, saveTimeout)
 }
 
-// recordWriteError keeps why the identity could not be written; nil: it was.
+// recordWriteError records the result of a write, and logs when the result changes.
 func (r *identityFile) recordWriteError(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	was := r.fault
+	previous := r.fault
 	r.fault = ""
 	if err != nil {
 		r.fault = fmt.Sprintf("%s cannot be written, and this node could not start again: free some space there, or give the account that runs scomconnector "+
 			"full access (%v)", r.path, err)
 	}
+
 	switch {
-	case r.fault != "" && r.fault != was:
+	case r.fault != "" && r.fault != previous:
 		r.log.Error("the data folder cannot be written", "reason", r.fault)
-	case r.fault == "" && was != "":
+	case r.fault == "" && previous != "":
 		r.log.Info("the data folder can be written again")
 	}
 }
 
-// alarm is why the file cannot be written; empty: it can.
+// alarm returns why the file cannot be written, or "".
 func (r *identityFile) alarm() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

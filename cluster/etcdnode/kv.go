@@ -8,47 +8,53 @@ import (
 	"scomconnector/cluster"
 )
 
-// kv is what this package needs of an etcd: *client, or a fake in tests. Every call ends with its context; an error other than the
-// sentinels below says nothing about whether a write has happened.
+// kv is the subset of etcd that this package uses. It is implemented by *client, and by a fake in
+// tests. Every call ends with its context. After an error other than the sentinels below, a write
+// may or may not have been applied.
 type kv interface {
-	// Txn carries out then if all conditions hold, else orElse. Reads are linearizable.
-	Txn(ctx context.Context, when []cond, then, orElse []op) (txnResult, error)
-	// Page reads at most limit keys that begin with prefix and come after the key after, as they were at the revision, 0 for now.
+	// Txn executes then if all conditions hold, and otherwise orElse. Reads are linearizable.
+	Txn(ctx context.Context, when []txnCondition, then, orElse []txnOp) (txnResult, error)
+	// Page reads at most limit keys that begin with prefix and sort after the key after. It reads
+	// them at revision, or at the current revision if that is 0.
 	Page(ctx context.Context, prefix, after string, limit int, revision int64) (page, error)
-	// Watch reports all changes of keys that begin with prefix, from the revision on, until it
-	// fails or ctx ends: the last message has an error. It fails if the etcd loses its majority.
+	// Watch delivers all changes to the keys that begin with prefix, starting at revision from,
+	// until it fails or ctx ends. A failure is sent as the last message. The watch fails if etcd
+	// loses its quorum.
 	Watch(ctx context.Context, prefix string, from int64) <-chan watchResponse
+	// Grant creates a lease, and returns the TTL that etcd chose for it.
 	Grant(ctx context.Context, ttl time.Duration) (id int64, granted time.Duration, err error)
-	// Renew renews the lease of the leader's key; errNotOurs: the key is gone, or has another one.
+	// Renew renews the lease of the leader key. It returns errLeaderKeyLost if that key is gone or
+	// has another lease.
 	Renew(ctx context.Context, id int64) (ttl time.Duration, err error)
-	// Left is how long the lease lasts if it is not renewed again; errNoLease: it is over.
+	// Left returns the lease's remaining time, or errNoLease if it has expired.
 	Left(ctx context.Context, id int64) (time.Duration, error)
 	Revoke(ctx context.Context, id int64) error
-	// Endpoints is what is known of each, from its own measurements.
+	// Endpoints returns the result of each endpoint's last health check.
 	Endpoints() []cluster.EtcdEndpoint
 	Close() error
 }
 
 var (
-	// errCompacted: what was asked for is older than what etcd keeps.
-	errCompacted = errors.New("etcd has dropped that revision")
-	errNoLease   = errors.New("the lease is over")
-	errNotOurs   = errors.New("the leader's key no longer belongs to this term")
+	// errCompacted means that the requested revision is older than those that etcd keeps.
+	errCompacted     = errors.New("etcd has dropped that revision")
+	errNoLease       = errors.New("the lease is over")
+	errLeaderKeyLost = errors.New("the leader's key no longer belongs to this term")
 )
 
-// keyValue is one key as it is kept, without the prefix.
+// keyValue is one key in etcd, without the cluster's prefix.
 type keyValue struct {
 	Key         string
 	Value       []byte
-	Create, Mod int64 // revisions
+	Create, Mod int64 // the revisions of its creation and its last modification
 	Lease       int64
 }
 
-// cond is a condition of a transaction: the key's create revision, its last one, or its lease is this; 0: there is no such key.
-type cond struct {
+// txnCondition requires that the key's create revision, modification revision or lease equals want.
+// All three are 0 for a key that does not exist.
+type txnCondition struct {
 	key  string
-	what condKind
-	is   int64
+	kind condKind
+	want int64
 }
 
 type condKind int
@@ -59,21 +65,27 @@ const (
 	condLease
 )
 
-func created(key string, at int64) cond  { return cond{key: key, what: condCreated, is: at} }
-func modified(key string, at int64) cond { return cond{key: key, what: condModified, is: at} }
+func ifCreatedAt(key string, at int64) txnCondition {
+	return txnCondition{key: key, kind: condCreated, want: at}
+}
+func ifModifiedAt(key string, at int64) txnCondition {
+	return txnCondition{key: key, kind: condModified, want: at}
+}
 
-// leads: the leader's key was written with this lease. Its create revision would not show that: an
-// etcd that was set up again counts from the beginning, and may still get a request that was on its
-// way.
-func leads(lease int64) cond { return cond{key: keyLeader, what: condLease, is: lease} }
+// ifLeaderLease requires that the leader key has this lease. The key's create revision would not
+// prove ownership, because a rebuilt etcd counts from the beginning, and may still receive a
+// delayed request.
+func ifLeaderLease(lease int64) txnCondition {
+	return txnCondition{key: keyLeader, kind: condLease, want: lease}
+}
 
-// op is one operation of a transaction.
-type op struct {
-	kind  opKind
-	key   string // deleteAll: the prefix of keys
-	to    string // deleteUpTo: the first key that stays
-	value []byte
-	lease int64
+// txnOp is one operation of a transaction.
+type txnOp struct {
+	kind     opKind
+	key      string // for opDeletePrefix, the prefix
+	rangeEnd string // for opDeleteRange, the first key that is kept
+	value    []byte
+	lease    int64
 }
 
 type opKind int
@@ -82,35 +94,36 @@ const (
 	opPut opKind = iota
 	opGet
 	opDelete
-	opDeleteAll  // all keys that begin with key
-	opDeleteUpTo // from key, before to
+	opDeletePrefix // all keys that begin with key
+	opDeleteRange  // from key up to, but excluding, rangeEnd
 )
 
-func put(key string, value []byte) op { return op{kind: opPut, key: key, value: value} }
-func get(key string) op               { return op{kind: opGet, key: key} }
-func remove(key string) op            { return op{kind: opDelete, key: key} }
+func put(key string, value []byte) txnOp { return txnOp{kind: opPut, key: key, value: value} }
+func get(key string) txnOp               { return txnOp{kind: opGet, key: key} }
+func remove(key string) txnOp            { return txnOp{kind: opDelete, key: key} }
 
-// txnResult is the result of a transaction. Found has one entry for each get of the branch that was
-// taken, nil if there is no such key.
+// txnResult is the result of a transaction. Found has one entry for each get in the executed
+// branch. The entry is nil if the key does not exist.
 type txnResult struct {
-	OK       bool
+	OK       bool // all conditions held
 	Revision int64
 	Found    []*keyValue
 }
 
+// page is the result of kv.Page.
 type page struct {
 	Items    []keyValue
 	More     bool
-	Revision int64 // that was read
+	Revision int64 // etcd's current revision
 }
 
-// watchResponse are changes, whole revisions in their order.
+// watchResponse is one message of a watch. It holds the events of whole revisions, in order.
 type watchResponse struct {
-	Events []event
+	Events []watchEvent
 	Err    error
 }
 
-type event struct {
+type watchEvent struct {
 	keyValue
 	Deleted bool
 }

@@ -102,7 +102,7 @@ func TestNoLossIsReportedWhereThereIsNone(t *testing.T) {
 		"the other node has written back": func(t *testing.T, r *rig, c *clustertest.Cluster) {
 			restore, terms := r.etcd.backup(), len(c.Leads())
 			all(t, c, 50, 200)
-			time.Sleep(2 * trailEvery)
+			time.Sleep(2 * minProgressSaveInterval)
 			r.kill(c, "secondary")
 			restore()
 			c.Eventually(time.Minute, "a new term", func() bool { return len(c.Leads()) > terms })
@@ -116,7 +116,7 @@ func TestNoLossIsReportedWhereThereIsNone(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 				all(t, c, 0, 50)
 				acceptOne(t, c)
-				time.Sleep(2 * trailEvery)
+				time.Sleep(2 * minProgressSaveInterval)
 				happens(t, r, c)
 				c.AwaitLeader(time.Minute)
 				c.AwaitVoters(2, time.Minute)

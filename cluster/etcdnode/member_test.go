@@ -82,7 +82,7 @@ func withLeadersKey(t *testing.T, members ...*server) (c *client, lease int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Txn(t.Context(), nil, []op{{kind: opPut, key: keyLeader, lease: lease}}, nil); err != nil {
+	if _, err := c.Txn(t.Context(), nil, []txnOp{{kind: opPut, key: keyLeader, lease: lease}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	return c, lease
@@ -104,7 +104,7 @@ func TestARenewalByADeposedMemberIsNone(t *testing.T) {
 		}
 	})
 	f.hand(remove(keyLeader))
-	if _, err := c.Renew(t.Context(), lease); !errors.Is(err, errNotOurs) {
+	if _, err := c.Renew(t.Context(), lease); !errors.Is(err, errLeaderKeyLost) {
 		t.Errorf("without the key: %v", err)
 	}
 }
@@ -145,7 +145,7 @@ func TestASilentMemberBehindOneAddressIsLeft(t *testing.T) {
 	c := newClient(lone(t, etcdrig.StartLoadBalancer(t, urls...)), hclog.NewNullLogger())
 	defer c.Close()
 	read := func() error {
-		_, err := c.Txn(t.Context(), nil, []op{get(keyLeader)}, nil)
+		_, err := c.Txn(t.Context(), nil, []txnOp{get(keyLeader)}, nil)
 		return err
 	}
 	if err := read(); err != nil {

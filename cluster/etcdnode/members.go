@@ -16,20 +16,20 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// coordination is what a greeting says of this backend.
+// coordination names this backend in the greeting between nodes.
 const coordination = "etcd"
 
-// members are the other members of the cluster: how they are, and the way to them.
-type members struct {
+// memberSet holds the connections to the other members, and their last known status.
+type memberSet struct {
 	cfg          Config
 	port         *peer.Port
-	hash         string                   // of Members
+	hash         string                   // of Config.Members
 	others       map[string]*peer.Contact // by NodeID; never changed
 	identityFile *identityFile
 }
 
-func newMembers(cfg Config, log hclog.Logger, record *identityFile) *members {
-	m := &members{cfg: cfg, hash: peer.MembersHash(cfg.Members), others: map[string]*peer.Contact{}, identityFile: record}
+func newMemberSet(cfg Config, log hclog.Logger, file *identityFile) *memberSet {
+	m := &memberSet{cfg: cfg, hash: peer.MembersHash(cfg.Members), others: map[string]*peer.Contact{}, identityFile: file}
 	for _, o := range cfg.Members {
 		if o.NodeID != cfg.NodeID {
 			m.others[o.NodeID] = peer.NewContact(o, log)
@@ -38,70 +38,76 @@ func newMembers(cfg Config, log hclog.Logger, record *identityFile) *members {
 	return m
 }
 
-// tokenOf is the greatest that the member has seen.
-func tokenOf(k peer.MemberStatus) state.Token { return state.Token{Epoch: k.Epoch, Term: k.LastIndex} }
-
-// view is the member as it is known; one that is ready is in contact with etcd and has read what is there.
-func view(m cluster.Member, k peer.MemberStatus) cluster.MemberView {
-	if k.Ready {
-		return k.View(m, "candidate")
-	}
-	return k.View(m, "none")
+// tokenOf returns the greatest token that the member has seen.
+func tokenOf(status peer.MemberStatus) state.Token {
+	return state.Token{Epoch: status.Epoch, Term: status.LastIndex}
 }
 
-// replaced compares the process that has the leader's key, since then, with the one that answers at the member's address. If that is
-// another one, the process that led is gone; if its lease does not end, there are two of that name.
-func replaced(k peer.MemberStatus, by leaderValue, since time.Time, ttl time.Duration) (gone, cloned bool) {
-	if !k.IsReachable() || k.Process == "" || k.Process == by.Process || !k.LastSeen.After(since) {
+// memberView returns the view of a member. A member is a candidate if it is ready, that is, in
+// contact with etcd and up to date.
+func memberView(m cluster.Member, status peer.MemberStatus) cluster.MemberView {
+	if status.Ready {
+		return status.View(m, "candidate")
+	}
+	return status.View(m, "none")
+}
+
+// checkLeaderProcess compares holder, the process that has held the leader key since the given
+// time, with the process that responds at the member's address. If they differ, the holder is gone.
+// If its lease still does not expire, two processes use the same name, and cloned is true instead.
+func checkLeaderProcess(status peer.MemberStatus, holder leaderValue, since time.Time, ttl time.Duration) (gone, cloned bool) {
+	if !status.IsReachable() || status.Process == "" || status.Process == holder.Process || !status.LastSeen.After(since) {
 		return false, false
 	}
-	cloned = min(time.Since(k.FirstSeen), time.Since(since)) > by.over(ttl)
+	cloned = min(time.Since(status.FirstSeen), time.Since(since)) > holder.certainExpiry(ttl)
 	return !cloned, cloned
 }
 
-// greeted notes what the member says of itself.
-func (m *members) greeted(p *peer.Contact, g peer.Greeting) {
+// recordGreeting records a member's greeting, and saves its release in the identity file.
+func (m *memberSet) recordGreeting(p *peer.Contact, g peer.Greeting) {
 	p.RecordGreeting(g)
-	now := lastSeen{Version: g.Version, MaxKind: g.MaxKind}
-	if m.identityFile.now().LastSeen[p.NodeID] == now {
+	version := memberVersion{Version: g.Version, MaxKind: g.MaxKind}
+	if m.identityFile.current().LastSeen[p.NodeID] == version {
 		return
 	}
-	m.identityFile.change(func(id *identity) {
+
+	m.identityFile.update(func(id *identity) {
 		seen := maps.Clone(id.LastSeen)
 		if seen == nil {
-			seen = map[string]lastSeen{}
+			seen = map[string]memberVersion{}
 		}
-		seen[p.NodeID] = now
+		seen[p.NodeID] = version
 		id.LastSeen = seen
 	})
 }
 
-// checkCaller says why a caller goes no further, in words for the operator of the other node; empty: it may.
-func (m *members) checkCaller(kind byte, theirs peer.Greeting) string {
-	_, member := cluster.FindMember(m.cfg.Members, theirs.NodeID)
-	if refusal := (peer.Greeting{NodeID: m.cfg.NodeID, Coordination: coordination}).RejectionOf(theirs, member); refusal != "" {
-		return refusal
+// checkCaller returns the reason to reject a caller, worded for the calling node's operator, or ""
+// to accept it.
+func (m *memberSet) checkCaller(kind byte, theirs peer.Greeting) string {
+	_, isMember := cluster.FindMember(m.cfg.Members, theirs.NodeID)
+	if rejection := (peer.Greeting{NodeID: m.cfg.NodeID, Coordination: coordination}).RejectionOf(theirs, isMember); rejection != "" {
+		return rejection
 	}
-	switch own := m.identityFile.now().ClusterID; {
-	case own != "" && theirs.ClusterID != "" && own != theirs.ClusterID:
-		return fmt.Sprintf("it belongs to another cluster, %s: give both the same Etcd.Endpoints and Etcd.Prefix", own)
+	switch clusterID := m.identityFile.current().ClusterID; {
+	case clusterID != "" && theirs.ClusterID != "" && clusterID != theirs.ClusterID:
+		return fmt.Sprintf("it belongs to another cluster, %s: give both the same Etcd.Endpoints and Etcd.Prefix", clusterID)
 	case kind != peer.KindCall:
 		return fmt.Sprintf("it knows no connections of kind %q", kind)
 	}
 	return ""
 }
 
-// watch asks the member for its status until ctx ends.
-func (m *members) watch(ctx context.Context, p *peer.Contact) {
-	p.Watch(ctx, m.port, func() bool { return retry.Sleep(ctx, peer.StatusInterval) }, func(g peer.Greeting, refused bool) {
-		if !refused {
-			m.greeted(p, g)
+// watch polls the member's status until ctx ends.
+func (m *memberSet) watch(ctx context.Context, p *peer.Contact) {
+	p.Watch(ctx, m.port, func() bool { return retry.Sleep(ctx, peer.StatusInterval) }, func(g peer.Greeting, rejected bool) {
+		if !rejected {
+			m.recordGreeting(p, g)
 		}
 	})
 }
 
-// call sends one request.
-func (m *members) call(ctx context.Context, nodeID string, r peer.Request) (peer.Response, error) {
+// call sends one request to a member.
+func (m *memberSet) call(ctx context.Context, nodeID string, r peer.Request) (peer.Response, error) {
 	p := m.others[nodeID]
 	if p == nil {
 		return peer.Response{}, errors.Join(peer.ErrNotSent, peer.ErrNoMember)
@@ -109,7 +115,7 @@ func (m *members) call(ctx context.Context, nodeID string, r peer.Request) (peer
 	connect := func() (net.Conn, error) {
 		conn, theirs, err := m.port.Call(ctx, peer.KindCall, p.Member)
 		if err == nil {
-			m.greeted(p, theirs)
+			m.recordGreeting(p, theirs)
 		}
 		return conn, err
 	}
@@ -119,20 +125,21 @@ func (m *members) call(ctx context.Context, nodeID string, r peer.Request) (peer
 	})
 }
 
-// allKnow refuses a command with parts that a member could not read: that member would have to stop. For one that this process has not
-// heard from, what an earlier process has heard counts.
-func (m *members) allKnow(op state.Op) error {
+// checkAllSupport rejects an op that a member does not support, because that member would have to
+// stop. For a member that this process has not reached, it uses the release in the identity file.
+func (m *memberSet) checkAllSupport(op state.Op) error {
 	for id := range m.others {
-		if err := m.knows(id, op); err != nil {
+		if err := m.checkSupports(id, op); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// knows is allKnow for one member. One that was removed does not return.
-func (m *members) knows(nodeID string, op state.Op) error {
-	s, seen := m.identityFile.now().LastSeen[nodeID]
+// checkSupports is checkAllSupport for one member. It ignores a removed member, which will not
+// return.
+func (m *memberSet) checkSupports(nodeID string, op state.Op) error {
+	s, seen := m.identityFile.current().LastSeen[nodeID]
 	if !seen || s.MaxKind >= state.KindOf(op) {
 		return nil
 	}
@@ -142,8 +149,8 @@ func (m *members) knows(nodeID string, op state.Op) error {
 	return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first", cluster.ErrOldMember, nodeID, s.Version)
 }
 
-// highest is the greatest token that one of them has seen.
-func (m *members) highest() (top state.Token) {
+// highestToken returns the greatest token that any other member has seen.
+func (m *memberSet) highestToken() (top state.Token) {
 	for _, p := range m.others {
 		if t := tokenOf(p.Status()); t.Compare(top) > 0 {
 			top = t
@@ -152,10 +159,11 @@ func (m *members) highest() (top state.Token) {
 	return top
 }
 
-// noneNewer reports whether all are in contact, and none has seen a greater token.
-func (m *members) noneNewer(than state.Token) bool {
+// confirmNoneNewer reports whether all other members are reachable, and none has seen a greater
+// token.
+func (m *memberSet) confirmNoneNewer(token state.Token) bool {
 	for _, p := range m.others {
-		if k := p.Status(); !k.IsReachable() || tokenOf(k).Compare(than) > 0 {
+		if k := p.Status(); !k.IsReachable() || tokenOf(k).Compare(token) > 0 {
 			return false
 		}
 	}

@@ -20,7 +20,7 @@ import (
 func bystanders(t *testing.T, f *fake) Config {
 	return Config{
 		NodeID: "primary", Role: clustertest.One[0].Role, Members: clustertest.One, DataDir: filepath.Join(t.TempDir(), "data"), TTL: 5 * time.Second,
-		store: f.client("primary"),
+		testKV: f.client("primary"),
 	}
 }
 
@@ -58,7 +58,7 @@ func TestWhatWasImportedIsExportedToTheByte(t *testing.T) {
 	if _, err := Export(t.Context(), cfg, log); err == nil || !strings.Contains(err.Error(), "the leader's lease") {
 		t.Errorf("while one leads: got %v", err)
 	}
-	f.hand(remove(keyLeader), op{kind: opDeleteAll, key: dirBase + "second/"})
+	f.hand(remove(keyLeader), txnOp{kind: opDeletePrefix, key: dirBase + "second/"})
 	if c, err = Export(t.Context(), cfg, log); err != nil || len(c.Warnings) != 1 {
 		t.Errorf("some keys were deleted: got %v, %v", c.Warnings, err)
 	}
@@ -72,7 +72,7 @@ func TestImportCutShortLeavesNoCluster(t *testing.T) {
 		for cut := 0; ; cut++ {
 			f := newFake()
 			cfg := bystanders(t, f)
-			cfg.store = &cutShort{kv: cfg.store, left: cut}
+			cfg.testKV = &cutShort{kv: cfg.testKV, left: cut}
 			err := Import(t.Context(), cfg, log, st, second, nil)
 			if err == nil {
 				if cut < 8 {
@@ -80,7 +80,7 @@ func TestImportCutShortLeavesNoCluster(t *testing.T) {
 				}
 				return
 			}
-			cfg.store = f.client("primary")
+			cfg.testKV = f.client("primary")
 			if _, err := Export(t.Context(), cfg, log); err == nil {
 				t.Fatalf("cut short before transaction %d, there is a cluster", cut)
 			}
@@ -132,7 +132,7 @@ type cutShort struct {
 	left int
 }
 
-func (c *cutShort) Txn(ctx context.Context, when []cond, then, orElse []op) (txnResult, error) {
+func (c *cutShort) Txn(ctx context.Context, when []txnCondition, then, orElse []txnOp) (txnResult, error) {
 	if c.left == 0 {
 		return txnResult{}, errors.New("the machine is gone")
 	}

@@ -43,7 +43,7 @@ func TestManyLongMutesFitIntoEtcd(t *testing.T) {
 func TestTheLeadersCopyHasAllStepsOfALongWrite(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		n, now := c.Node("primary"), time.Now()
-		for i := range maxOps + 50 {
+		for i := range maxTxnOps + 50 {
 			must(t, n, state.SetMute{Mute: state.Mute{ID: fmt.Sprint(i), Until: now}})
 		}
 		synctest.Wait()
@@ -76,7 +76,7 @@ func TestWithAnOldMemberAMuteCanEndButNotBegin(t *testing.T) {
 		g := p.Status().Greeting
 		g.MaxKind = state.KindOf(state.Downgrade{})
 		g.Version = "0.5.0"
-		n.members.greeted(p, g)
+		n.members.recordGreeting(p, g)
 
 		_, err := n.Propose(t.Context(), state.SetMute{Mute: state.Mute{ID: "b", Until: now.Add(time.Hour)}})
 		if !errors.Is(err, cluster.ErrOldMember) || !strings.Contains(err.Error(), "secondary runs 0.5.0") {
@@ -101,7 +101,7 @@ func TestAMemberOfTheSixthReleasePreventsOnlyAnExtendedMute(t *testing.T) {
 		member := n.members.others["secondary"]
 		greeting := member.Status().Greeting
 		greeting.MaxKind = state.KindOf(state.SetMute{})
-		n.members.greeted(member, greeting)
+		n.members.recordGreeting(member, greeting)
 
 		_, err := n.Propose(t.Context(), state.SetMute{Mute: state.Mute{ID: "extended", Until: until, Object: "Sales"}})
 		if !errors.Is(err, cluster.ErrOldMember) {

@@ -22,7 +22,7 @@ func TestNewCommandsWaitForOldMembers(t *testing.T) {
 			p := n.members.others[of]
 			g := p.Status().Greeting
 			g.MaxKind, g.Version = state.KindOf(op)-1, "0.9"
-			n.members.greeted(p, g)
+			n.members.recordGreeting(p, g)
 		}
 		refused := func(when string) {
 			t.Helper()

@@ -32,7 +32,7 @@ func TestOrdersOutliveAPipelineThatIsWrittenAnew(t *testing.T) {
 		}
 		must(t, c.Node("primary"), state.Rewind{Pipeline: "alerts/default", To: 1010, At: time.Now()})
 		stays("a rewind")
-		r.etcd.hand(op{kind: opDeleteAll, key: dirBase}, op{kind: opDeleteAll, key: dirDelta})
+		r.etcd.hand(txnOp{kind: opDeletePrefix, key: dirBase}, txnOp{kind: opDeletePrefix, key: dirDelta})
 		time.Sleep(time.Second)
 		stays("a change by hand")
 		pipeline = "alerts/prod"

@@ -13,13 +13,13 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// retryPropose is the pause before a call that found no leader, or got no answer, is tried again.
-const retryPropose = 20 * time.Millisecond
+// txnRetryDelay is the pause before a transaction that got no response is retried.
+const txnRetryDelay = 20 * time.Millisecond
 
-// Propose has op committed, from any node; see cluster.Coordinator.
+// Propose commits op, from any node; see cluster.Coordinator.
 func (n *Node) Propose(ctx context.Context, op state.Op) (state.Result, error) {
-	leader, _ := n.terms.Backend.Leader() // an old one could not even read op
-	if err := cmp.Or(n.copy.readable(op), n.members.knows(leader, op)); err != nil {
+	leader, _ := n.terms.Backend.Leader() // a leader of an older release could not even decode op
+	if err := cmp.Or(n.follower.checkReadableByAll(op), n.members.checkSupports(leader, op)); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
 	if a, ok := op.(state.Accept); ok {
@@ -28,12 +28,12 @@ func (n *Node) Propose(ctx context.Context, op state.Op) (state.Result, error) {
 	return n.terms.Propose(ctx, op)
 }
 
-// readable refuses an op that would write what a member cannot read.
-func (f *follower) readable(op state.Op) error {
+// checkReadableByAll rejects an op that would write data that a member cannot read.
+func (f *follower) checkReadableByAll(op state.Op) error {
 	if f.replica.state.OnlyEndsMutes(op) {
 		return nil
 	}
-	return f.members.allKnow(op)
+	return f.members.checkAllSupport(op)
 }
 
 // Transfer hands leadership to the named node, from any node; see cluster.Coordinator.
@@ -41,49 +41,53 @@ func (n *Node) Transfer(ctx context.Context, nodeID string, why cluster.Reason) 
 	return n.terms.Transfer(ctx, nodeID, why)
 }
 
-// accept accepts a close request without a leader: it is a key of its own. Two nodes may accept the
-// same one at the same time; it is then carried out twice, and the second time changes nothing,
-// since SCOM's state is read first.
+// accept stores a close request as its own key, which needs no leader. Two nodes may accept the
+// same request at once. It is then carried out twice, but the second time changes nothing, because
+// the alert's state in SCOM is read first.
 func (n *Node) accept(ctx context.Context, q state.Accept) (state.Result, error) {
 	res, err := n.putRequest(ctx, q)
 	if err == nil && res.ID == q.Request.ID {
-		n.copy.missing.unseen(q.Request)
+		n.follower.missingRequests.addAccepted(q.Request)
 	}
 	return res, err
 }
 
-// putRequest writes the request's key, unless the request is known.
-func (n *Node) putRequest(ctx context.Context, q state.Accept) (state.Result, error) {
-	part := state.StoredRequest(q.Request)
-	id := q.Request.ID
-	under := false // a transaction was sent whose outcome is not known
+// putRequest writes the request's key, unless the request is a duplicate. It retries until ctx
+// ends.
+func (n *Node) putRequest(ctx context.Context, accept state.Accept) (state.Result, error) {
+	part := state.StoredRequest(accept.Request)
+	id := accept.Request.ID
+	inDoubt := false // a transaction with an unknown outcome was sent
 	for {
-		if known, ok, full := n.replica.state.CheckAccept(q); ok {
+		if known, ok, full := n.replica.state.CheckAccept(accept); ok {
 			return state.Result{ID: known}, nil
-		} else if full && !under {
+		} else if full && !inDoubt {
 			return state.Result{Err: state.ErrOutboxFull}, nil
 		}
-		if k := n.replica.keys(); k.synced && k.cluster != nil && n.contact.lately() { // else it would only have an unknown outcome
-			settled := state.Part{Kind: state.PartCompleted, Request: id}.String()
-			refused := state.Part{Kind: state.PartParkedRequest, Request: id}.String()
+
+		// Without contact, a transaction would only have an unknown outcome.
+		if k := n.replica.controlKeys(); k.synced && k.cluster != nil && n.contact.isCurrent() {
+			completedKey := state.Part{Kind: state.PartCompleted, Request: id}.String()
+			parkedKey := state.Part{Kind: state.PartParkedRequest, Request: id}.String()
 			key := part.Part.String()
-			out, err := n.kv.Txn(ctx, []cond{modified(keyCluster, k.cluster.Mod), created(key, 0), created(settled, 0), created(refused, 0)},
-				[]op{put(key, part.Content)}, []op{get(keyCluster)})
+			out, err := n.kv.Txn(ctx, []txnCondition{ifModifiedAt(keyCluster, k.cluster.Mod), ifCreatedAt(key, 0), ifCreatedAt(completedKey, 0), ifCreatedAt(parkedKey, 0)},
+				[]txnOp{put(key, part.Content)}, []txnOp{get(keyCluster)})
 			switch {
-			case err == nil && (out.OK || modOf(out.Found[0]) == k.cluster.Mod): // the latter: an earlier try was carried out
+			case err == nil && (out.OK || modRevision(out.Found[0]) == k.cluster.Mod): // the latter: an earlier try was carried out
 				if out.OK {
-					n.replica.awaitSeen(ctx, out.Revision)
+					n.replica.awaitRevision(ctx, out.Revision)
 				}
 				return state.Result{ID: id}, nil
 			case err != nil:
-				under = under || stallOf(err, n.cfg).Text == ""
+				inDoubt = inDoubt || stallForError(err, n.cfg).Text == ""
 			}
 		}
-		if s := n.contact.stall(); s.Text != "" && !under {
+
+		if s := n.contact.stall(); s.Text != "" && !inDoubt {
 			return state.Result{}, s
 		}
 		if err := n.terms.WaitToRetry(ctx); err != nil {
-			if under {
+			if inDoubt {
 				return state.Result{}, fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, err)
 			}
 			return state.Result{}, fmt.Errorf("%w: %w", cluster.ErrNoLeader, err)
@@ -91,31 +95,31 @@ func (n *Node) putRequest(ctx context.Context, q state.Accept) (state.Result, er
 	}
 }
 
-// seenWithin is how long this node may take to see what etcd has accepted.
-const seenWithin = 2 * time.Second
+// awaitRevisionTimeout limits the wait for the watch to deliver a write that etcd has accepted.
+const awaitRevisionTimeout = 2 * time.Second
 
-// awaitSeen waits until this node has seen the revision, so that the next question to it is
-// answered with what it has just accepted.
-func (r *replica) awaitSeen(ctx context.Context, rev int64) {
-	ctx, cancel := context.WithTimeout(ctx, seenWithin)
+// awaitRevision waits briefly until the replica includes rev, so that the next read on this node
+// returns the request that it has just accepted.
+func (r *replica) awaitRevision(ctx context.Context, rev int64) {
+	ctx, cancel := context.WithTimeout(ctx, awaitRevisionTimeout)
 	defer cancel()
-	for r.keys().revision < rev && retry.Sleep(ctx, 2*time.Millisecond) {
+	for r.controlKeys().revision < rev && retry.Sleep(ctx, 2*time.Millisecond) {
 	}
 }
 
-// propose has op committed under this term's token.
+// propose commits op under this term's token.
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
-	if err := t.copy.readable(op); err != nil {
+	if err := t.follower.checkReadableByAll(op); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
 	var res state.Result
-	for i, piece := range pieces(op) {
+	for i, piece := range splitOp(op) {
 		r, err := t.proposeOne(ctx, piece)
 		if err != nil {
 			return r, err
 		}
-		// The pieces name entries that may be gone already: one piece that finds something is
-		// enough.
+		// Some pieces may name only entries that are already gone. ErrNotFound is reported only if
+		// no piece found any.
 		if i == 0 || r.Err == nil || errors.Is(res.Err, state.ErrNotFound) {
 			if i == 0 || !errors.Is(r.Err, state.ErrNotFound) {
 				res = r
@@ -131,25 +135,26 @@ func (t *term) proposeOne(ctx context.Context, op state.Op) (state.Result, error
 		return state.Result{}, err
 	}
 	select {
-	case t.queue <- p:
+	case t.proposals <- p:
 	case <-t.deadline.ctx.Done():
 		return state.Result{}, cluster.ErrTermOver
 	case <-ctx.Done():
 		return state.Result{}, fmt.Errorf("propose: %w", ctx.Err())
 	}
 	select {
-	case a := <-p.reply:
-		return a.res, a.err
+	case reply := <-p.reply:
+		return reply.result, reply.err
 	case <-ctx.Done():
 		return state.Result{}, fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, ctx.Err())
 	}
 }
 
-// maxNamesPerCommand is how many requests or entries one command may name, so that what it changes fits into one transaction.
+// maxNamesPerCommand limits the requests or entries that one command names, so that its changes fit
+// into one transaction.
 const maxNamesPerCommand = 25
 
-// pieces divides an op that names many requests or entries; the pieces do not depend on each other.
-func pieces(op state.Op) []state.Op {
+// splitOp splits an op that names many requests or entries into independent pieces.
+func splitOp(op state.Op) []state.Op {
 	var out []state.Op
 	switch op := op.(type) {
 	case state.Settle:

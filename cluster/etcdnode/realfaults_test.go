@@ -109,11 +109,11 @@ func (w *world) committed(c state.Commit) bool {
 func (w *world) wholeInEtcd() bool {
 	rev, items, err := readAll(w.t.Context(), w.Node("secondary").(*Node).kv)
 	fresh := newReplica()
-	if err != nil || fresh.loaded(rev, items) != nil {
+	if err != nil || fresh.load(rev, items) != nil {
 		return false
 	}
 	p, _ := fresh.state.Pipeline("alerts/default")
-	return fresh.damaged == "" && p.Remembered == w.sent
+	return fresh.damageText == "" && p.Remembered == w.sent
 }
 
 // newTerm waits until somebody leads in a term after the first ones.
@@ -131,7 +131,7 @@ func (w *world) stopsInTime(from time.Time) {
 		return !leads[len(leads)-1].Ended.IsZero() || leads[len(leads)-1].Began.After(from)
 	})
 	for _, l := range w.Leads() {
-		if l.Began.Before(from) && l.Ended.After(from.Add(w.rig.ttl-margin(w.rig.ttl)/2)) {
+		if l.Began.Before(from) && l.Ended.After(from.Add(w.rig.ttl-leaseMargin(w.rig.ttl)/2)) {
 			w.t.Errorf("%s has stopped only %v after its etcd fell silent, and its lease can be given away after %v", l.Node, l.Ended.Sub(from), w.rig.ttl)
 		}
 	}

@@ -75,14 +75,14 @@ func eachRelease(t *testing.T, f func(t *testing.T, k kept)) {
 func TestKeysOfEachReleaseOpenWhole(t *testing.T) {
 	eachRelease(t, func(t *testing.T, k kept) {
 		r, want := newReplica(), state.New()
-		if err := r.loaded(k.Revision, k.items()); err != nil {
+		if err := r.load(k.Revision, k.items()); err != nil {
 			t.Fatal(err)
 		}
 		if err := want.Restore(bytes.NewReader(k.Snapshot)); err != nil {
 			t.Fatal(err)
 		}
-		if r.damaged != "" || r.later != "" || !bytes.Equal(clustertest.SnapshotBytes(t, r.state), clustertest.SnapshotBytes(t, want)) {
-			t.Errorf("it is another state; damaged %q, later %q", r.damaged, r.later)
+		if r.damageText != "" || r.unknownKey != "" || !bytes.Equal(clustertest.SnapshotBytes(t, r.state), clustertest.SnapshotBytes(t, want)) {
+			t.Errorf("it is another state; damaged %q, later %q", r.damageText, r.unknownKey)
 		}
 	})
 }
@@ -114,7 +114,7 @@ func TestAMachineThatAReleaseHasRetiredFindsItsKey(t *testing.T) {
 func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 	eachRelease(t, func(t *testing.T, k kept) {
 		r := newReplica()
-		if err := r.loaded(k.Revision, k.items()); err != nil {
+		if err := r.load(k.Revision, k.items()); err != nil {
 			t.Fatal(err)
 		}
 		pipes := map[string]string{} // store -> pipeline
@@ -131,7 +131,7 @@ func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 			case dirRetired: // no part of the state
 				now = encodeJSON(keptRetired)
 			case dirBase:
-				store, shard, err := splitStored(dirBase, it.Key)
+				store, shard, err := parseStoreKey(dirBase, it.Key)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -140,7 +140,7 @@ func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 				}
 				now = r.state.EncodeShard(pipes[store], uint8(shard))
 			case dirDelta: // the last ones are those of the commits 300 to 304
-				store, seq, err := splitStored(dirDelta, it.Key)
+				store, seq, err := parseStoreKey(dirDelta, it.Key)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -153,14 +153,14 @@ func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 				}
 				now = state.EncodeDelta(sent(304 - int(last-seq)))
 			default:
-				st, err := r.stored(it, pipes)
+				st, err := r.toStoredPart(it, pipes)
 				if err != nil {
 					t.Fatal(err)
 				}
 				now = r.state.ExportPart(st.Part).Content
 				if st.Part.Kind == state.PartPipeline {
 					info, _ := r.state.Pipeline(st.Part.Pipeline)
-					now = pipeValue{store: r.stores[st.Part.Pipeline], remembered: info.Remembered, content: now}.encode()
+					now = pipelineValue{store: r.stores[st.Part.Pipeline], deliveredCount: info.Remembered, content: now}.encode()
 				}
 			}
 			compared[dir]++
@@ -180,9 +180,9 @@ func TestWhatALaterReleaseAddsIsPassedOver(t *testing.T) {
 		all(t, c, 0, 5)
 		r.etcd.change(func() { // as the leader does
 			commit := r.etcd.keys[keyCommit]
-			m := decodeValue[mark](&commit)
+			m := decodeValue[commitValue](&commit)
 			m.Count++
-			r.etcd.apply([]op{put("pace/alerts/default", []byte{1}), put(keyCommit, encodeJSON(m))})
+			r.etcd.apply([]txnOp{put("pace/alerts/default", []byte{1}), put(keyCommit, encodeJSON(m))})
 		})
 		handed(t, c, "secondary")
 		all(t, c, 5, 300) // some are folded
@@ -339,11 +339,11 @@ func TestAFullPrefixIsReadBack(t *testing.T) {
 		}
 		k.Snapshot = snapshot.Bytes()
 		read := newReplica()
-		if err := read.loaded(k.Revision, k.items()); err != nil {
+		if err := read.load(k.Revision, k.items()); err != nil {
 			t.Fatal(err)
 		}
-		if read.damaged != "" || !bytes.Equal(clustertest.SnapshotBytes(t, read.state), clustertest.SnapshotBytes(t, c.Node("primary").View().State)) {
-			t.Errorf("it is another state; damaged %q", read.damaged)
+		if read.damageText != "" || !bytes.Equal(clustertest.SnapshotBytes(t, read.state), clustertest.SnapshotBytes(t, c.Node("primary").View().State)) {
+			t.Errorf("it is another state; damaged %q", read.damageText)
 		}
 		for name, id := range map[string]string{"alerts/d1": "0000000000100000", "alerts/e2": "0000000000200000"} {
 			if got := read.state.Severity(name, alert.ID([]byte(id))); got != alert.Error {

@@ -13,7 +13,7 @@ import (
 func TestAnEtcdThatHasLostEverythingGetsItBack(t *testing.T) {
 	for name, lose := range map[string]func(r *rig){
 		"new data folder": func(r *rig) { r.etcd.wipe() },
-		"prefix deleted":  func(r *rig) { r.etcd.hand(op{kind: opDeleteAll}) },
+		"prefix deleted":  func(r *rig) { r.etcd.hand(txnOp{kind: opDeletePrefix}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
@@ -220,7 +220,7 @@ func TestARequestFromAnEarlierHistoryLeavesTheLeaderAlone(t *testing.T) {
 		if key().Create != before.Create {
 			t.Fatal("its key has another revision: this tests nothing")
 		}
-		if err := c.Node("primary").(*Node).dropKey(t.Context(), before.Lease); err != nil {
+		if err := c.Node("primary").(*Node).deleteLeaderKey(t.Context(), before.Lease); err != nil {
 			t.Fatal(err)
 		}
 		if key().Lease == 0 {
@@ -254,7 +254,7 @@ func TestLateNewsOfARestoreDoesNotHoldUpTheStandby(t *testing.T) {
 		standby := c.Node("secondary").(*Node)
 		r.etcd.wipe()
 		c.Eventually(time.Minute, "a term of the next epoch", func() bool { return standby.View().Token.Epoch.Number == 2 })
-		standby.copy.recordOlderState(1)
+		standby.follower.recordRollback(1)
 		time.Sleep(2 * time.Second)
 		c.AwaitVoters(2, time.Second)
 	})

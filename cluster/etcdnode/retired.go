@@ -8,10 +8,12 @@ import (
 	"scomconnector/cluster/peer"
 )
 
-// Remove retires the member's machine; see cluster.Members.
-// A copy of a machine on which a member was removed retires the real member if that copy becomes leader in the real etcd.
+// Remove retires the member's machine; see cluster.MemberAdmin.
+//
+// If a member is removed on a cloned machine, and that clone becomes leader in the real etcd, the
+// real member is retired.
 func (n *Node) Remove(_ context.Context, nodeID string) error {
-	leader, ok := n.copy.leader()
+	leader, ok := n.follower.leader()
 	switch k := n.members.others[leader].Status(); {
 	case !ok:
 		return cluster.ErrNoLeader
@@ -26,20 +28,22 @@ func (n *Node) Remove(_ context.Context, nodeID string) error {
 	return n.cfg.Machines.Remove(nodeID, n.cfg.Members)
 }
 
-// retiredKey exists once this machine is retired. It cannot take the leadership then.
+// retiredKey returns the key that exists once this machine is retired, and then keeps it from
+// becoming leader.
 func (c Config) retiredKey() string { return dirRetired + c.Machines.ID() }
 
-// writeRetired writes a key for each retired machine. The channel is closed when there may be more. Only a leader's commit may write
-// them: the nodes take any other write for a change by hand, and undo it.
+// writeRetired writes a key for each retired machine, and returns a channel that is closed when
+// there may be more. Only the leader may write these keys, because the nodes treat any other write
+// as an external change, and revert it.
 func (t *term) writeRetired() <-chan struct{} {
-	retired, changed := t.copy.cfg.Machines.Retired()
+	retired, changed := t.follower.cfg.Machines.Retired()
 	if len(retired) > 0 {
 		t.write(nil, putRetired(retired...))
 	}
 	return changed
 }
 
-func putRetired(retired ...peer.Machine) (ops []op) {
+func putRetired(retired ...peer.Machine) (ops []txnOp) {
 	for _, m := range retired {
 		ops = append(ops, put(dirRetired+m.ID, encodeJSON(m)))
 	}

@@ -41,7 +41,7 @@ func TestRunningLeaderIsReplaced(t *testing.T) {
 func TestRetiredMachineThatReachesNoMemberNeverLeads(t *testing.T) {
 	for name, fault := range map[string]func(*fake){
 		"as written":          func(*fake) {},
-		"key deleted by hand": func(f *fake) { f.hand(op{kind: opDeleteAll, key: dirRetired}) },
+		"key deleted by hand": func(f *fake) { f.hand(txnOp{kind: opDeletePrefix, key: dirRetired}) },
 		"etcd wiped":          (*fake).wipe,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestCopyOfTheLeaderCannotRemoveTheSecondary(t *testing.T) {
 
 func TestSecondaryFormsAClusterWithoutAPrimary(t *testing.T) {
 	onSite(t, clustertest.Pair.Without("primary"), func(t *testing.T, s *clustertest.Site, _ *rig) {
-		if waited := s.Leads()[0].Began.Sub(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)); waited >= primaryFirst/2 {
+		if waited := s.Leads()[0].Began.Sub(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)); waited >= bootstrapDelay/2 {
 			t.Errorf("it has waited %v for a Primary", waited)
 		}
 	})

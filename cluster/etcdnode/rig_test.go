@@ -116,7 +116,7 @@ func (r *rig) OpenOn(s clustertest.Setup) (clustertest.Node, error) {
 	n, err := Open(Config{
 		WallClock: wall, Machines: s.Machines,
 		NodeID: s.NodeID, Role: s.Role, Members: s.Members, DataDir: s.DataDir, Version: "test", TTL: cmp.Or(r.ttl[s.Host], 5*time.Second),
-		Listener: s.Listener, Dial: s.Dial, Serve: clustertest.EchoHandler(s.NodeID), store: r.etcd.client(s.Host), save: r.disks[s.Host].save,
+		Listener: s.Listener, Dial: s.Dial, Serve: clustertest.EchoHandler(s.NodeID), testKV: r.etcd.client(s.Host), saveFile: r.disks[s.Host].save,
 	}, r.log.Named(s.Host), prometheus.NewRegistry())
 	if err != nil {
 		s.Listener.Close()

@@ -126,7 +126,7 @@ var gentle = []fault{
 var rough = append(append([]fault{}, gentle...),
 	fault{"wipe", func(s *schedule, _ string) { s.loses((*fake).wipe) }},
 	fault{"backup", (*schedule).backup}, fault{"backup restored", (*schedule).restoreBackup},
-	fault{"keys deleted", func(s *schedule, _ string) { s.loses(func(f *fake) { f.hand(op{kind: opDeleteAll}) }) }},
+	fault{"keys deleted", func(s *schedule, _ string) { s.loses(func(f *fake) { f.hand(txnOp{kind: opDeletePrefix}) }) }},
 	fault{"retire", (*schedule).retire}, fault{"an old machine boots", (*schedule).bootOld}, fault{"an old machine boots", (*schedule).bootOld},
 	fault{"another DataDir", (*schedule).swapDataDir},
 )
@@ -158,7 +158,7 @@ func (s *schedule) crash(id string) { s.ends(id, func() { s.c.Crash(id) }) }
 
 func (s *schedule) stop(id string) {
 	s.ends(id, func() {
-		if err := s.c.Stop(id); err != nil && !errors.Is(err, errHangs) {
+		if err := s.c.Stop(id); err != nil && !errors.Is(err, errDiskHangs) {
 			s.t.Errorf("stop %s: %v", id, err)
 		}
 	})
@@ -297,7 +297,7 @@ func (s *schedule) agree() {
 	s.c.Eventually(time.Minute, "every node has seen all that etcd holds", func() bool {
 		newest := int64(0)
 		s.r.etcd.change(func() { newest = s.r.etcd.revision })
-		return !slices.ContainsFunc(s.ids, func(id string) bool { return s.c.Node(id).(*Node).replica.keys().revision < newest })
+		return !slices.ContainsFunc(s.ids, func(id string) bool { return s.c.Node(id).(*Node).replica.controlKeys().revision < newest })
 	})
 	s.c.AwaitSameState(time.Minute)
 }

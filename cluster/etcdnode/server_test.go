@@ -150,15 +150,15 @@ func (s *server) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, er
 			}
 		}
 	}
-	var when []cond
+	var when []txnCondition
 	for _, c := range r.Compare {
 		switch key := string(c.Key); c.Target {
 		case pb.Compare_CREATE:
-			when = append(when, created(key, c.GetCreateRevision()))
+			when = append(when, ifCreatedAt(key, c.GetCreateRevision()))
 		case pb.Compare_MOD:
-			when = append(when, modified(key, c.GetModRevision()))
+			when = append(when, ifModifiedAt(key, c.GetModRevision()))
 		case pb.Compare_LEASE:
-			when = append(when, cond{key, condLease, c.GetLease()})
+			when = append(when, txnCondition{key, condLease, c.GetLease()})
 		}
 	}
 	then := operations(r.Success)
@@ -192,14 +192,14 @@ func (s *server) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, er
 	return resp, nil
 }
 
-func operations(list []*pb.RequestOp) (out []op) {
+func operations(list []*pb.RequestOp) (out []txnOp) {
 	for _, o := range list {
 		if p := o.GetRequestPut(); p != nil {
-			out = append(out, op{kind: opPut, key: string(p.Key), value: p.Value, lease: p.Lease})
+			out = append(out, txnOp{kind: opPut, key: string(p.Key), value: p.Value, lease: p.Lease})
 		} else if g := o.GetRequestRange(); g != nil {
 			out = append(out, get(string(g.Key)))
 		} else if d := o.GetRequestDeleteRange(); len(d.RangeEnd) > 0 {
-			out = append(out, op{kind: opDeleteUpTo, key: string(d.Key), to: string(d.RangeEnd)})
+			out = append(out, txnOp{kind: opDeleteRange, key: string(d.Key), rangeEnd: string(d.RangeEnd)})
 		} else {
 			out = append(out, remove(string(d.Key)))
 		}

@@ -135,7 +135,7 @@ func TestARestartedLeaderIsNotTakenForTheOneThatLed(t *testing.T) {
 		r.etcd.setCut("primary", false)
 		c.Start("primary")
 		time.Sleep(time.Second)
-		if k := c.Node("secondary").(*Node).replica.keys(); k.leader == nil {
+		if k := c.Node("secondary").(*Node).replica.controlKeys(); k.leader == nil {
 			t.Fatal("the key is gone: this tests nothing")
 		}
 		for id, says := range map[string]string{"secondary": "the process of primary that was the leader has stopped", "primary": "this node's previous process"} {

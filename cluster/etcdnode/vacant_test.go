@@ -111,9 +111,9 @@ func TestWhoFindsNoLeaderWaitsForTheLeadersTTL(t *testing.T) {
 func awaitLook(c *clustertest.Cluster, id string) {
 	n := c.Node(id).(*Node)
 	looked := func() time.Time {
-		n.copy.mu.Lock()
-		defer n.copy.mu.Unlock()
-		return n.copy.leaseCheck.requestedAt
+		n.follower.mu.Lock()
+		defer n.follower.mu.Unlock()
+		return n.follower.leaseCheck.requestedAt
 	}
 	before := looked()
 	c.Eventually(time.Minute, id+" looks at the lease", func() bool { return looked().After(before) })
@@ -225,7 +225,7 @@ func TestAClonedNodeIsTold(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.etcd.revokeLeaders()
-		r.etcd.hand(op{kind: opPut, key: keyLeader, value: encodeJSON(leaderValue{Node: "primary", Process: "another", TTL: 5}), lease: lease})
+		r.etcd.hand(txnOp{kind: opPut, key: keyLeader, value: encodeJSON(leaderValue{Node: "primary", Process: "another", TTL: 5}), lease: lease})
 		for _, id := range []string{"primary", "secondary"} {
 			c.Eventually(time.Minute, id+" names the clone", func() bool {
 				v := c.Node(id).View()

@@ -7,14 +7,14 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Finding is one thing that a Survey shows to be fixed, in an operator's words.
+// Finding is a problem that an Inspection has found, worded for an operator.
 type Finding struct {
-	Endpoint string // empty: it is about the etcd as a whole
+	Endpoint string // empty if the finding is about etcd as a whole
 	Text     string
-	Fatal    bool // it must be fixed first
+	Fatal    bool // the problem must be fixed before a node can work
 }
 
-// Findings are what is to be fixed; none: all is well. working names each endpoint that works.
+// Findings returns the problems that were found, and a description of each endpoint that works.
 func (s Inspection) Findings() (findings []Finding, working []string) {
 	add := func(endpoint string, fatal bool, format string, args ...any) {
 		findings = append(findings, Finding{Endpoint: endpoint, Text: fmt.Sprintf(format, args...), Fatal: fatal})
@@ -23,6 +23,7 @@ func (s Inspection) Findings() (findings []Finding, working []string) {
 		add("", true, "%v", s.Fault)
 		return findings, nil
 	}
+
 	for _, e := range s.Endpoints {
 		if e.Fault != "" {
 			add(e.URL, !s.Works(), "%s", e.Fault)
@@ -41,6 +42,7 @@ func (s Inspection) Findings() (findings []Finding, working []string) {
 				e.QuotaText())
 		}
 	}
+
 	if !s.Works() {
 		return findings, nil
 	}
@@ -51,25 +53,26 @@ func (s Inspection) Findings() (findings []Finding, working []string) {
 		add("", false, "%s", hiddenStatusText)
 	}
 	if s.Keys.Compaction == CompactionMissing {
-		add("", false, "%s", notCompacted)
+		add("", false, "%s", notCompactedText)
 	}
 	if s.Keys.HasTooFewMembers() {
-		add("", false, "%s", s.Keys.fewWords())
+		add("", false, "%s", s.Keys.tooFewMembersText())
 	}
 	return findings, working
 }
 
-// HasTooFewMembers reports whether the etcd stops when one of its machines does.
+// HasTooFewMembers reports whether the loss of one machine would stop etcd.
 func (k KeysReport) HasTooFewMembers() bool { return k.EtcdMemberCount > 0 && k.EtcdMemberCount < 3 }
 
-func (k KeysReport) fewWords() string {
+func (k KeysReport) tooFewMembersText() string {
 	return "it has " + human.Count(k.EtcdMemberCount, "member", "members") + ": with fewer than three, the loss of one machine stops etcd and this cluster"
 }
 
-// IsLarge reports whether more than half of the quota is used, beyond which the etcd takes no writes at all.
+// IsLarge reports whether the database uses more than half of its quota. At the quota, etcd rejects
+// writes.
 func (s EndpointReport) IsLarge() bool { return s.SizeBytes > s.quota()/2 }
 
-// QuotaText is the quota in words.
+// QuotaText describes the quota for an operator.
 func (s EndpointReport) QuotaText() string {
 	if s.QuotaBytes == 0 {
 		return "2 GB unless set"
@@ -77,7 +80,7 @@ func (s EndpointReport) QuotaText() string {
 	return human.Size(s.QuotaBytes)
 }
 
-// defaultQuota is etcd's own.
+// defaultQuota is etcd's default limit for its database.
 const defaultQuota = 2 << 30
 
 func (s EndpointReport) quota() int64 {
@@ -87,8 +90,9 @@ func (s EndpointReport) quota() int64 {
 	return s.QuotaBytes
 }
 
-// notCompacted: clients are not shown the setting, only that nothing was ever dropped.
-const notCompacted = "it has never been compacted, and its database has grown large: " +
+// notCompactedText is the warning for an etcd that seems to lack auto-compaction. Clients cannot
+// read that setting. They only see that no revision was ever dropped.
+const notCompactedText = "it has never been compacted, and its database has grown large: " +
 	"turn on auto-compaction (--auto-compaction-mode=periodic --auto-compaction-retention=1h), or the database grows until it accepts no writes; " +
 	"if auto-compaction is on, shorten its retention"
 

@@ -46,7 +46,7 @@ func TestRequestsThatTheLeaderNeverSawOutliveALossOfEtcd(t *testing.T) {
 		"recent backup":   func(_ *fake, _, recent func()) { recent() }, // the leader misses nothing in it, and goes on
 		"new data folder": func(f *fake, _, _ func()) { f.wipe() },
 		"prefix deleted": func(f *fake, _, _ func()) {
-			f.hand(op{kind: opDeleteAll})
+			f.hand(txnOp{kind: opDeletePrefix})
 			f.drop()
 		},
 		"higher revisions": func(f *fake, old, _ func()) {

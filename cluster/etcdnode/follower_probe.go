@@ -1,0 +1,174 @@
+package etcdnode
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"scomconnector/cluster/peer"
+	"scomconnector/poller/kit/retry"
+)
+
+// probe polls etcd until ctx ends, because the watch can hang silently. It checks that a quorum
+// responds, that the keys still belong to this cluster, and that the watch keeps up. It also
+// measures the remaining time of the leader's lease.
+func (f *follower) probe(ctx context.Context) {
+	var behindSince time.Time // since when the watch lags behind the probes
+	interval := f.cfg.TTL / 3
+	for wait := interval; retry.Sleep(ctx, wait); {
+		before := f.replica.controlKeys()
+		attemptCtx, cancel := context.WithTimeout(ctx, interval)
+		out, err := f.kv.Txn(attemptCtx, nil, []txnOp{get(keyCluster), get(keyLeader), get(keyCommit), get(keyEpoch), get(f.cfg.retiredKey())}, nil)
+		wait = f.cfg.retryDelay(interval, err)
+		if err != nil {
+			cancel()
+			if ctx.Err() == nil && !f.contact.respondedWithin(f.cfg.TTL/2) {
+				f.contact.recordFailure(err)
+			}
+			continue
+		}
+		if retired := out.Found[4]; retired != nil { // this machine may reach no member that could tell it
+			f.cfg.Machines.AddRetired(decodeValue[peer.Machine](retired))
+		}
+		if f.checkLease(attemptCtx, out.Found[1]) < f.cfg.TTL/2 {
+			wait = leaseCheckInterval
+		}
+		cancel()
+		if !before.synced {
+			continue // follow is reading
+		}
+		if out.Revision < before.revision || out.Found[2] != nil && out.Found[2].Mod < modRevision(before.commit) {
+			f.recordRollback(decodeValue[epochValue](before.epoch).Number)
+			continue
+		}
+		if modRevision(out.Found[0]) != modRevision(before.cluster) || modRevision(out.Found[3]) <= before.revision && !sameKeyVersion(out.Found[3], before.epoch) {
+			f.log.Warn("etcd does not hold what this node has read there: reading everything again", "revision", out.Revision, "seen", before.revision)
+			f.requestReload()
+			continue
+		}
+		f.recordRevision(out.Revision)
+		switch now := f.replica.controlKeys(); {
+		case modRevision(out.Found[2]) <= now.revision && (modRevision(out.Found[1]) == modRevision(now.leader) || now.revision > out.Revision):
+			behindSince = time.Time{}
+		case behindSince.IsZero():
+			behindSince = time.Now()
+		case time.Since(behindSince) > f.cfg.TTL/2:
+			f.log.Warn("the watch on etcd misses changes: reading everything again")
+			behindSince = time.Time{}
+			f.requestReload()
+		}
+	}
+}
+
+// A lease that is close to expiry is checked every leaseCheckInterval. A check older than
+// maxLeaseCheckAge cannot predict the expiry, because the leader may have renewed the lease since.
+const (
+	leaseCheckInterval = 200 * time.Millisecond
+	maxLeaseCheckAge   = time.Second
+)
+
+// checkLease records and returns the remaining time of the leader's lease. It returns the maximum
+// duration if that is unknown. If the leader key vanishes before this time, it was deleted, and the
+// leader may not have noticed yet.
+func (f *follower) checkLease(ctx context.Context, leader *keyValue) time.Duration {
+	if leader == nil || leader.Lease == 0 {
+		return math.MaxInt64
+	}
+	requestedAt := time.Now()
+	left, err := f.kv.Left(ctx, leader.Lease)
+	if err != nil {
+		return math.MaxInt64
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.leaseCheck = leaseCheck{lease: leader.Lease, requestedAt: requestedAt, respondedAt: time.Now(), left: left}
+	return left
+}
+
+// leaseCheck is the result of a check of the leader's lease.
+type leaseCheck struct {
+	lease                    int64
+	requestedAt, respondedAt time.Time
+	left                     time.Duration
+}
+
+// mayStillLead reports whether another process may still act as leader, although its key is gone.
+func (f *follower) mayStillLead(v leaderVacancy) bool {
+	return !v.resigned && v.lastLeader.Process != f.process && time.Now().Before(f.formerLeaderDeadline(v))
+}
+
+// formerLeaderDeadline returns until when a leader whose key is gone may still act as leader.
+//
+// If the last term was that of this data folder, it is over, because this process holds the
+// folder's lock.
+//
+// If the key vanished before the lease could have expired, or the lease was not checked just
+// before, the key may have been deleted or the lease revoked right after a renewal. The leader then
+// has a whole TTL. The same applies if a starting node finds that the last term was not released.
+//
+// Otherwise the lease has expired without a renewal, and the leader stops a margin before its end.
+// etcd reports the remaining time in whole seconds, so one second is added.
+func (f *follower) formerLeaderDeadline(v leaderVacancy) time.Time {
+	f.mu.Lock()
+	check := f.leaseCheck
+	f.mu.Unlock()
+	switch {
+	case f.identityFile.current().Token == f.replica.state.Token():
+		return time.Time{}
+	case v.lease == 0, check.lease != v.lease, v.since.Before(check.requestedAt.Add(check.left)), v.since.Sub(check.requestedAt) > maxLeaseCheckAge:
+		return v.since.Add(v.lastLeader.ttl(f.cfg.TTL))
+	}
+	return check.respondedAt.Add(check.left + time.Second - leaseMargin(v.lastLeader.ttl(f.cfg.TTL)))
+}
+
+// requestReload makes run read all keys again.
+func (f *follower) requestReload() {
+	retry.Wake(f.reload)
+}
+
+// recordRevision records that a quorum of etcd has responded at rev with the expected content.
+func (f *follower) recordRevision(rev int64) {
+	f.contact.recordSuccess()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.seenRevision = max(f.seenRevision, rev)
+	f.lossNoticedAt = time.Time{}
+}
+
+// setLeaseEnd records until when this node's last term kept others from leading. until is zero if
+// the node resigned.
+func (f *follower) setLeaseEnd(until time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.leaseEnd = until
+}
+
+// revisions are three measures of etcd's progress. They only decrease if etcd is restored or
+// rebuilt.
+type revisions struct {
+	revision     int64 // etcd's own revision
+	commit       int64 // the last modification of the commit key
+	partRevision int64 // the newest change of a part
+}
+
+// knownRevisions returns the highest revisions that this node has seen. Call it before the read
+// that is compared with them, because the leader keeps writing during the read.
+func (f *follower) knownRevisions() revisions {
+	k := f.replica.controlKeys()
+	return revisions{revision: f.highestRevision(), commit: modRevision(k.commit), partRevision: k.partRevision}
+}
+
+// isAheadOf reports whether a later read is behind h, which shows that etcd was restored from a
+// backup or rebuilt. etcd's revision alone is not enough, because other programs may raise it, and
+// a restore may bump it. The other two measures say nothing if the commit key was deleted.
+func (h revisions) isAheadOf(read revisions) bool {
+	return read.revision < h.revision || read.commit != 0 && (read.commit < h.commit || read.partRevision < h.partRevision)
+}
+
+// highestRevision returns the highest revision of etcd that this node has seen.
+func (f *follower) highestRevision() int64 {
+	watched, saved := f.replica.controlKeys().revision, f.identityFile.current().Revision
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return max(watched, f.seenRevision, saved)
+}
