@@ -100,7 +100,10 @@ func tryEndpoints[T any](ctx context.Context, c *client, atMostOnce bool, call f
 		v, err := call(attemptCtx, conn)
 		cancel()
 		target.recordResult(conn, err)
-		if err == nil || !isTransportError(err) && !isMemberUnavailable(err) {
+		if err == nil {
+			return v, nil
+		}
+		if !isTransportError(err) && !isMemberUnavailable(err) {
 			return v, translateError(err)
 		}
 		lastErr = err

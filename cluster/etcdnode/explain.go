@@ -261,5 +261,11 @@ func isTooOld(version string) bool {
 	}
 	major, err1 := strconv.Atoi(parts[0])
 	minor, err2 := strconv.Atoi(parts[1])
-	return err1 == nil && err2 == nil && (major < 3 || major == 3 && minor < 4)
+	if err1 != nil || err2 != nil {
+		return false
+	}
+	if major == 3 {
+		return minor < 4
+	}
+	return major < 3
 }

@@ -27,28 +27,41 @@ func (f *follower) probe(ctx context.Context) {
 			}
 			continue
 		}
-		if retired := out.Found[4]; retired != nil { // this machine may reach no member that could tell it
+
+		clusterKey := out.Found[0]
+		leaderKey := out.Found[1]
+		commitKey := out.Found[2]
+		epochKey := out.Found[3]
+		// A retired machine may reach no member that could inform it.
+		if retired := out.Found[4]; retired != nil {
 			f.cfg.Machines.AddRetired(decodeValue[peer.Machine](retired))
 		}
-		if f.checkLease(attemptCtx, out.Found[1]) < f.cfg.TTL/2 {
+		if f.checkLease(attemptCtx, leaderKey) < f.cfg.TTL/2 {
 			wait = leaseCheckInterval
 		}
 		cancel()
 		if !before.synced {
-			continue // follow is reading
+			continue // run is reading all keys
 		}
-		if out.Revision < before.revision || out.Found[2] != nil && out.Found[2].Mod < modRevision(before.commit) {
+
+		commitWentBack := commitKey != nil && commitKey.Mod < modRevision(before.commit)
+		if out.Revision < before.revision || commitWentBack {
 			f.recordRollback(decodeValue[epochValue](before.epoch).Number)
 			continue
 		}
-		if modRevision(out.Found[0]) != modRevision(before.cluster) || modRevision(out.Found[3]) <= before.revision && !sameKeyVersion(out.Found[3], before.epoch) {
+		epochDiffers := modRevision(epochKey) <= before.revision && !sameKeyVersion(epochKey, before.epoch)
+		if modRevision(clusterKey) != modRevision(before.cluster) || epochDiffers {
 			f.log.Warn("etcd does not hold what this node has read there: reading everything again", "revision", out.Revision, "seen", before.revision)
 			f.requestReload()
 			continue
 		}
 		f.recordRevision(out.Revision)
-		switch now := f.replica.controlKeys(); {
-		case modRevision(out.Found[2]) <= now.revision && (modRevision(out.Found[1]) == modRevision(now.leader) || now.revision > out.Revision):
+
+		now := f.replica.controlKeys()
+		hasCommit := modRevision(commitKey) <= now.revision
+		hasLeader := modRevision(leaderKey) == modRevision(now.leader) || now.revision > out.Revision
+		switch {
+		case hasCommit && hasLeader:
 			behindSince = time.Time{}
 		case behindSince.IsZero():
 			behindSince = time.Now()
@@ -162,12 +175,15 @@ func (f *follower) knownRevisions() revisions {
 // backup or rebuilt. etcd's revision alone is not enough, because other programs may raise it, and
 // a restore may bump it. The other two measures say nothing if the commit key was deleted.
 func (h revisions) isAheadOf(read revisions) bool {
-	return read.revision < h.revision || read.commit != 0 && (read.commit < h.commit || read.partRevision < h.partRevision)
+	stateIsOlder := read.commit < h.commit || read.partRevision < h.partRevision
+	stateWentBack := read.commit != 0 && stateIsOlder
+	return read.revision < h.revision || stateWentBack
 }
 
 // highestRevision returns the highest revision of etcd that this node has seen.
 func (f *follower) highestRevision() int64 {
-	watched, saved := f.replica.controlKeys().revision, f.identityFile.current().Revision
+	watched := f.replica.controlKeys().revision
+	saved := f.identityFile.current().Revision
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return max(watched, f.seenRevision, saved)

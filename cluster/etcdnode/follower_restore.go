@@ -81,7 +81,9 @@ func (f *follower) handleRollback(ctx context.Context, rev int64, clusterID stri
 	control := f.replica.controlKeys()
 	token := f.replica.state.Token()
 	f.mu.Lock()
-	writtenBack := epoch.Number > token.Epoch.Number || f.rolledBack && f.rollbackEpoch > 0 && epoch.Number > f.rollbackEpoch && epoch.Number == token.Epoch.Number
+	// The watch may have delivered the new epoch already.
+	hasLeftRollbackEpoch := f.rolledBack && f.rollbackEpoch > 0 && epoch.Number > f.rollbackEpoch && epoch.Number == token.Epoch.Number
+	writtenBack := epoch.Number > token.Epoch.Number || hasLeftRollbackEpoch
 	f.mu.Unlock()
 	if !f.replica.hasState() || writtenBack || f.leaderContinues(found, control, token) {
 		f.log.Warn("etcd counts from an earlier revision: it was restored from a backup, or set up again", "revision", rev, "seen", f.highestRevision())
@@ -151,7 +153,10 @@ func (f *follower) mayWriteBack() bool {
 	led := f.ledAtLoss
 	f.mu.Unlock()
 	if last := f.replica.state.Token(); f.replica.state.Leader() == f.cfg.NodeID {
-		if led || waited >= newerTermTimeout && f.members.confirmNoneNewer(last) {
+		if led {
+			return true
+		}
+		if waited >= newerTermTimeout && f.members.confirmNoneNewer(last) {
 			return true
 		}
 	}
@@ -176,8 +181,13 @@ func (f *follower) leaderContinues(found *replica, control controlKeys, token st
 	f.mu.Lock()
 	since := f.lossNoticedAt
 	f.mu.Unlock()
-	return token.Term != 0 && found.leader != nil && uint64(found.leader.Create) == token.Term && decodeValue[leaderValue](found.leader).Process != f.process &&
-		modRevision(found.commit) >= modRevision(control.commit) && !since.IsZero() && time.Since(since) > writeBackDelay+f.cfg.TTL
+
+	if token.Term == 0 || found.leader == nil || since.IsZero() {
+		return false
+	}
+	otherHoldsTerm := uint64(found.leader.Create) == token.Term && decodeValue[leaderValue](found.leader).Process != f.process
+	hasAllCommits := modRevision(found.commit) >= modRevision(control.commit)
+	return otherHoldsTerm && hasAllCommits && time.Since(since) > writeBackDelay+f.cfg.TTL
 }
 
 // recordRollback records that etcd has reverted to an older state, and requests a reload. The

@@ -168,7 +168,9 @@ func (c *client) inspectEndpoint(ctx context.Context, e *endpoint) EndpointRepor
 }
 
 func (s *EndpointReport) setFailure(why Fault) {
-	s.Failure, s.Fault, s.Unmet = why, why.String(), why.unmetRequirement()
+	s.Failure = why
+	s.Fault = why.String()
+	s.Unmet = why.unmetRequirement()
 }
 
 // inspectKeys examines the cluster's keys, and the etcd as a whole, through a working endpoint.
@@ -214,7 +216,9 @@ func (c *client) foreignKeysFault(v clusterValue) Fault {
 }
 
 func (c *client) detectCompaction(ctx context.Context, conn *clientv3.Client, revision int64, report EndpointReport) Compaction {
-	large := report.SizeBytes >= report.quota()/4 && revision >= manyRevisions || report.HidesStatus && revision >= veryManyRevisions
+	largeBySize := report.SizeBytes >= report.quota()/4 && revision >= manyRevisions
+	largeByRevisions := report.HidesStatus && revision >= veryManyRevisions
+	large := largeBySize || largeByRevisions
 	if !large && !c.inspectOnly { // a running node only needs the result for its warning
 		return CompactionUnknown
 	}

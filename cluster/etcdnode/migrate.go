@@ -135,8 +135,13 @@ func awaitNoLeader(ctx context.Context, cfg Config, kv kv) (txnResult, error) {
 			out, err = kv.Txn(ctx, nil, []txnOp{get(keyCluster), get(keyLeader)}, nil)
 			return err
 		})
-		if err != nil || out.Found[0] != nil || out.Found[1] == nil || time.Since(began) > max(cfg.TTL, importTTL)+time.Second || !retry.Sleep(ctx, etcdRetryDelay) {
+		if err != nil {
 			return out, err
+		}
+		hasOnlyLeaderKey := out.Found[0] == nil && out.Found[1] != nil
+		timedOut := time.Since(began) > max(cfg.TTL, importTTL)+time.Second
+		if !hasOnlyLeaderKey || timedOut || !retry.Sleep(ctx, etcdRetryDelay) {
+			return out, nil
 		}
 	}
 }
@@ -168,8 +173,11 @@ func retryWhileSlow(ctx context.Context, kv kv, call func() error) error {
 	for began := time.Now(); ; {
 		err := call()
 		c, isReal := kv.(*client)
-		if err == nil || !isReal || !isTransportError(err) || time.Since(began) > migrationTimeout || !c.explainDial(ctx, c.endpoints[c.preferred.Load()].url).IsZero() ||
-			!retry.Sleep(ctx, etcdRetryDelay) {
+		if err == nil || !isReal || !isTransportError(err) || time.Since(began) > migrationTimeout {
+			return err
+		}
+		canConnect := c.explainDial(ctx, c.endpoints[c.preferred.Load()].url).IsZero()
+		if !canConnect || !retry.Sleep(ctx, etcdRetryDelay) {
 			return err
 		}
 	}

@@ -72,14 +72,13 @@ func (n *Node) putRequest(ctx context.Context, accept state.Accept) (state.Resul
 			key := part.Part.String()
 			out, err := n.kv.Txn(ctx, []txnCondition{ifModifiedAt(keyCluster, k.cluster.Mod), ifCreatedAt(key, 0), ifCreatedAt(completedKey, 0), ifCreatedAt(parkedKey, 0)},
 				[]txnOp{put(key, part.Content)}, []txnOp{get(keyCluster)})
-			switch {
-			case err == nil && (out.OK || modRevision(out.Found[0]) == k.cluster.Mod): // the latter: an earlier try was carried out
-				if out.OK {
-					n.replica.awaitRevision(ctx, out.Revision)
-				}
-				return state.Result{ID: id}, nil
-			case err != nil:
+			if err != nil {
 				inDoubt = inDoubt || stallForError(err, n.cfg).Text == ""
+			} else if out.OK {
+				n.replica.awaitRevision(ctx, out.Revision)
+				return state.Result{ID: id}, nil
+			} else if modRevision(out.Found[0]) == k.cluster.Mod { // an earlier attempt was applied
+				return state.Result{ID: id}, nil
 			}
 		}
 
@@ -120,10 +119,10 @@ func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
 		}
 		// Some pieces may name only entries that are already gone. ErrNotFound is reported only if
 		// no piece found any.
-		if i == 0 || r.Err == nil || errors.Is(res.Err, state.ErrNotFound) {
-			if i == 0 || !errors.Is(r.Err, state.ErrNotFound) {
-				res = r
-			}
+		overrides := r.Err == nil || errors.Is(res.Err, state.ErrNotFound)
+		improvesResult := overrides && !errors.Is(r.Err, state.ErrNotFound)
+		if i == 0 || improvesResult {
+			res = r
 		}
 	}
 	return res, nil

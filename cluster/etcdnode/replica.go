@@ -132,7 +132,8 @@ func (r *replica) load(revision int64, items []keyValue) error {
 	r.orphanStores = fresh.orphanStores
 	r.damageText = fresh.damageText
 	r.unknownKey = fresh.unknownKey
-	r.localRevisions, r.partRevision = map[int64]bool{}, newestPartRevision(items)
+	r.localRevisions = map[int64]bool{}
+	r.partRevision = newestPartRevision(items)
 	r.vacancy = vacancy
 	r.notify()
 	return nil
@@ -179,8 +180,13 @@ func (r *replica) vacancyAfterLoad(fresh *replica) leaderVacancy {
 	}
 
 	v := leaderVacancy{since: time.Now(), resigned: fresh.lastTermReleased()}
-	if oldKey := r.leader; oldKey != nil && (sameTerm || uint64(oldKey.Create) == lastToken.Term) {
-		v.lastLeader, v.lease = decodeValue[leaderValue](oldKey), oldKey.Lease
+	oldKey := r.leader
+	if oldKey == nil {
+		return v
+	}
+	if sameTerm || uint64(oldKey.Create) == lastToken.Term {
+		v.lastLeader = decodeValue[leaderValue](oldKey)
+		v.lease = oldKey.Lease
 	}
 	return v
 }

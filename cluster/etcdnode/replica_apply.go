@@ -41,7 +41,8 @@ func (r *replica) applyRevision(events []watchEvent) (reload bool, err error) {
 
 	for i := range events {
 		e := &events[i]
-		if !byLeader && (e.Key == keyCluster || e.Key == keyEpoch) {
+		isClusterOrEpoch := e.Key == keyCluster || e.Key == keyEpoch
+		if !byLeader && isClusterOrEpoch {
 			continue // an external change
 		}
 		if e.Key == keyCommit && e.Mod < modRevision(r.commit) {
@@ -82,7 +83,8 @@ func (r *replica) applyParts(events []watchEvent, byLeader bool) (reload bool, e
 	var externalKeys []string
 	for i := range events {
 		e := &events[i]
-		if isControlKey(e.Key) && (byLeader || e.Key != keyCluster && e.Key != keyEpoch) {
+		isExternalControlKey := !byLeader && (e.Key == keyCluster || e.Key == keyEpoch)
+		if isControlKey(e.Key) && !isExternalControlKey {
 			continue
 		}
 		isNewRequest := strings.HasPrefix(e.Key, dirOutbox) && !e.Deleted && e.Create == e.Mod
@@ -200,7 +202,10 @@ func pipelineOf(stores map[string]string, store string) string {
 
 // recordLeader updates leaderSince if the leader key belongs to a new term.
 func (r *replica) recordLeader(before, after *keyValue) {
-	if after != nil && (before == nil || before.Create != after.Create || !bytes.Equal(before.Value, after.Value)) {
+	if after == nil {
+		return
+	}
+	if before == nil || before.Create != after.Create || !bytes.Equal(before.Value, after.Value) {
 		r.leaderSince = time.Now()
 	}
 }

@@ -14,12 +14,18 @@ import (
 // real member is retired.
 func (n *Node) Remove(_ context.Context, nodeID string) error {
 	leader, ok := n.follower.leader()
-	switch k := n.members.others[leader].Status(); {
+	status := n.members.others[leader].Status()
+	// Only the leader writes the key of a retired machine.
+	leaderCanRetire := leader == n.cfg.NodeID
+	if !leaderCanRetire {
+		leaderCanRetire = status.IsReachable() && status.Machine != ""
+	}
+	switch {
 	case !ok:
 		return cluster.ErrNoLeader
 	case leader == nodeID:
 		return fmt.Errorf("%s is the leader", nodeID)
-	case leader != n.cfg.NodeID && (!k.IsReachable() || k.Machine == ""): // it would not write the key
+	case !leaderCanRetire:
 		return fmt.Errorf("%s, the leader, runs an older version or is unreachable", leader)
 	}
 	if err := n.cfg.Machines.CheckRemoval(n.members.others[nodeID].Status()); err != nil {

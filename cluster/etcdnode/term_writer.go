@@ -296,7 +296,8 @@ func (w *writeBatch) buildOps(stores map[string]string, oldStores []string) (ear
 // writeOrder sorts the pipeline keys and deltas last, because they make the other writes take
 // effect.
 func writeOrder(o txnOp) int {
-	if o.kind == opPut && (strings.HasPrefix(o.key, dirPipeline) || strings.HasPrefix(o.key, dirDelta)) {
+	isPipelineOrDelta := strings.HasPrefix(o.key, dirPipeline) || strings.HasPrefix(o.key, dirDelta)
+	if o.kind == opPut && isPipelineOrDelta {
 		return 1
 	}
 	return 0
@@ -472,15 +473,16 @@ func (t *term) writeResignation(handover handoverValue) error {
 	defer cancel()
 	for {
 		out, err := f.kv.Txn(ctx, []txnCondition{ifLeaderLease(t.lease)}, []txnOp{remove(keyLeader), put(keyHandover, value)}, []txnOp{get(keyHandover)})
-		switch {
-		case err != nil:
+		if err != nil {
 			if !retry.Sleep(ctx, txnRetryDelay) {
 				t.deadline.stop(err)
 				return fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, err)
 			}
 			continue
-		case out.OK, out.Found[0] != nil && string(out.Found[0].Value) == string(value):
-		default:
+		}
+
+		appliedEarlier := !out.OK && out.Found[0] != nil && string(out.Found[0].Value) == string(value)
+		if !out.OK && !appliedEarlier {
 			t.deadline.stop(errLeaderKeyLost)
 			return cluster.ErrTermOver
 		}
