@@ -21,22 +21,24 @@ import (
 // Node is an open node of any backend.
 type Node interface {
 	cluster.Coordinator
-	Close() error // at once, as a crash
+	Close() error // stops the node at once, like a crash
 }
 
-// Backend opens the nodes of one cluster and cuts their network.
+// Backend opens the nodes of one cluster, and injects network faults.
 type Backend interface {
-	// Open starts the node on the data that earlier ones of that name have left.
+	// Open starts the node, with the data that earlier processes of that node have left.
 	Open(nodeID string) (Node, error)
-	// Crashed is called when the node's process is to look dead from outside, before it is closed.
+	// Crashed makes the node's process look dead to the others. For a crash, it is called before
+	// the node is closed.
 	Crashed(nodeID string)
-	// Isolate cuts the node off from all others until Heal; false: this backend cannot.
+	// Isolate cuts the node off from all others until Heal. It returns false if the backend cannot
+	// do that.
 	Isolate(nodeID string) bool
 	Heal(nodeID string)
 }
 
-// pauser is a Backend that can suspend a process. In a bubble the node's goroutines go on all the
-// same: what cannot be seen from outside does not count, and the watch must ignore what lead does.
+// pauser is a Backend that can suspend a process. The node's goroutines keep running in a synctest
+// bubble, but have no outside effect, so leadMonitor ignores the node meanwhile.
 type pauser interface {
 	Pause(nodeID string)
 	Resume(nodeID string)
@@ -45,7 +47,7 @@ type pauser interface {
 // Shape is the list of members of a cluster.
 type Shape []cluster.Member
 
-// The shapes that are run.
+// The shapes that the tests use.
 var (
 	One   = Shape{member("primary", cluster.Primary)}
 	Pair  = Shape{member("primary", cluster.Primary), member("secondary", cluster.Secondary)}
@@ -56,43 +58,45 @@ func member(id string, role cluster.Role) cluster.Member {
 	return cluster.Member{NodeID: id, Role: role, ClusterAddress: id + ":8086", Url: "http://" + id + ":8085"}
 }
 
-// Memory is the Backend of raftnode nodes in memory.
+// Memory is a Backend of raftnode nodes whose network and disks are in memory.
 type Memory struct {
 	Net    *pipenet.Net
 	Shape  Shape
 	Timing string
-	// Host, if set, is the machine that every node runs on, which is not where its ClusterAddress leads: a clone.
+	// Host, if set, is the machine on which every node runs instead of the one in its
+	// ClusterAddress. It simulates a clone.
 	Host string
-	// Log gets every node's lines; nil: none.
+	// Log receives the log of every node. It may be nil.
 	Log hclog.Logger
-	// WriteDeadline is each store's; zero: raftnode's own.
+	// WriteDeadline is passed to each node. Zero selects raftnode's default.
 	WriteDeadline time.Duration
-	// PairTakeover is each node's; empty: raftnode's own.
+	// PairTakeover is passed to each node. Empty selects raftnode's default.
 	PairTakeover string
-	// MayTakeOver is each node's; nil: it may. It may be set again while nodes run.
+	// MayTakeOver decides whether a node may take over; nil allows it. It may be replaced while
+	// nodes run.
 	MayTakeOver func(nodeID string) error
-	// Claims is the arbiter where PairTakeover is claim.
+	// Claims is the arbiter if PairTakeover is "claim".
 	Claims *Claims
 
 	disks map[string]*Disk
 
-	mu    sync.Mutex // guards ahead
-	ahead map[string]time.Duration
+	mu           sync.Mutex               // guards clockOffsets
+	clockOffsets map[string]time.Duration // each node's wall clock, relative to the test's
 }
 
-// NewMemory is a Backend whose nodes have never run.
+// NewMemory returns a backend whose nodes have empty disks.
 func NewMemory(shape Shape) *Memory {
-	b := &Memory{Net: pipenet.New(), Shape: shape, Claims: newClaims(), disks: map[string]*Disk{}, ahead: map[string]time.Duration{}}
+	b := &Memory{Net: pipenet.New(), Shape: shape, Claims: newClaims(), disks: map[string]*Disk{}, clockOffsets: map[string]time.Duration{}}
 	for _, m := range shape {
 		b.disks[m.NodeID] = newDisk()
 	}
 	return b
 }
 
-// Disk is the node's disk; Wipe replaces it.
+// Disk returns the node's current disk, which Wipe replaces.
 func (b *Memory) Disk(nodeID string) *Disk { return b.disks[nodeID] }
 
-// SetDisk puts another disk into the node. It must not be running.
+// SetDisk replaces the node's disk. The node must not be running.
 func (b *Memory) SetDisk(nodeID string, d *Disk) { b.disks[nodeID] = d }
 
 // CopyDisk gives a host a copy of another's disk. Neither may be running.
@@ -123,34 +127,35 @@ func (b *Memory) Open(nodeID string) (Node, error) {
 // OpenOn starts a node on the host's disk.
 func (b *Memory) OpenOn(s Setup) (Node, error) {
 	log := cmp.Or(b.Log, hclog.NewNullLogger())
-	b.disks[s.Host].begin()
+	b.disks[s.Host].startProcess()
 	n, err := raftnode.Open(b.config(s), log.Named(s.Host), prometheus.NewRegistry())
 	if err != nil {
 		s.Listener.Close()
-		b.disks[s.Host].stop() // a write may hang
+		b.disks[s.Host].endProcess() // releases a write that hangs
 		return nil, err
 	}
 	return n, nil
 }
 
-func (b *Memory) config(m Setup) raftnode.Config {
-	disk := b.disks[m.Host]
+func (b *Memory) config(setup Setup) raftnode.Config {
+	disk := b.disks[setup.Host]
 	return raftnode.Config{
-		NodeID: m.NodeID, Role: m.Role, Members: m.Members, Timing: b.Timing, Version: "test",
-		Listener: m.Listener, Dial: m.Dial, Machines: m.Machines, Medium: disk.data,
+		NodeID: setup.NodeID, Role: setup.Role, Members: setup.Members, Timing: b.Timing, Version: "test",
+		Listener: setup.Listener, Dial: setup.Dial, Machines: setup.Machines, Medium: disk.data,
 		BeforeWrite: disk.beforeWrite, DiskSpace: disk.space, WriteDeadline: b.WriteDeadline,
-		PairTakeover: b.PairTakeover, Claims: b.Claims.of(m.NodeID),
-		WallClock: func() time.Time { return b.wall(m.NodeID) }, Serve: EchoHandler(m.NodeID),
+		PairTakeover: b.PairTakeover, Claims: b.Claims.arbiterFor(setup.NodeID),
+		WallClock: func() time.Time { return b.wallClock(setup.NodeID) }, Serve: EchoHandler(setup.NodeID),
 		MayTakeOver: func(context.Context, state.ConfigVersion) error {
 			if b.MayTakeOver == nil {
 				return nil
 			}
-			return b.MayTakeOver(m.NodeID)
+			return b.MayTakeOver(setup.NodeID)
 		},
 	}
 }
 
-// EchoHandler is what each node of a Backend must answer requests with: who it is, who asks, and what was asked.
+// EchoHandler returns the request handler that each node of a Backend must use. It responds with
+// the node's name, the caller's name and the request, and rejects an empty request.
 func EchoHandler(nodeID string) func(ctx context.Context, from string, request []byte) ([]byte, error) {
 	return func(_ context.Context, from string, request []byte) ([]byte, error) {
 		if len(request) == 0 {
@@ -160,21 +165,21 @@ func EchoHandler(nodeID string) func(ctx context.Context, from string, request [
 	}
 }
 
-func (b *Memory) wall(nodeID string) time.Time {
+func (b *Memory) wallClock(nodeID string) time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return time.Now().Round(0).Add(b.ahead[nodeID])
+	return time.Now().Round(0).Add(b.clockOffsets[nodeID])
 }
 
 // JumpClock moves the node's wall clock, and no other clock.
 func (b *Memory) JumpClock(nodeID string, by time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.ahead[nodeID] += by
+	b.clockOffsets[nodeID] += by
 }
 
-// Pause suspends the node's process, as far as others can see it: no packet goes in or out and no
-// write ends until Resume.
+// Pause makes the node's process look suspended. Until Resume, no packet goes in or out, and no
+// write completes.
 func (b *Memory) Pause(nodeID string) {
 	b.Net.Freeze(nodeID)
 	b.disks[nodeID].suspend()
@@ -182,17 +187,17 @@ func (b *Memory) Pause(nodeID string) {
 
 // Resume ends Pause.
 func (b *Memory) Resume(nodeID string) {
-	b.disks[nodeID].release()
+	b.disks[nodeID].resume()
 	b.Net.Thaw(nodeID)
 }
 
 // Crashed closes the node's connections, as the end of a process does.
 func (b *Memory) Crashed(nodeID string) {
 	b.Net.Crash(cmp.Or(b.Host, nodeID))
-	b.disks[nodeID].stop()
+	b.disks[nodeID].endProcess()
 }
 
-// Isolate unplugs the node's cable.
+// Isolate cuts the links between the node and all other members.
 func (b *Memory) Isolate(nodeID string) bool {
 	for _, m := range b.Shape {
 		if m.NodeID != nodeID {
@@ -202,7 +207,7 @@ func (b *Memory) Isolate(nodeID string) bool {
 	return true
 }
 
-// Heal plugs it in again.
+// Heal restores the links that Isolate has cut.
 func (b *Memory) Heal(nodeID string) {
 	for _, m := range b.Shape {
 		if m.NodeID != nodeID {
@@ -211,13 +216,14 @@ func (b *Memory) Heal(nodeID string) {
 	}
 }
 
-// eventually waits until cond holds; the time is the bubble's if there is one. There the nanosecond keeps it off the instants of the
-// nodes' timers, when it would see a step half done.
-func eventually(t testing.TB, within time.Duration, what string, cond func() bool) {
+// eventually polls until cond holds, and fails the test after the timeout. The extra nanosecond
+// matters in a synctest bubble. It keeps the poll from coinciding with the nodes' timers, when it
+// could see a half-finished step.
+func eventually(t testing.TB, timeout time.Duration, description string, cond func() bool) {
 	t.Helper()
-	for end := time.Now().Add(within); !cond(); time.Sleep(5*time.Millisecond + time.Nanosecond) {
+	for end := time.Now().Add(timeout); !cond(); time.Sleep(5*time.Millisecond + time.Nanosecond) {
 		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", within, what)
+			t.Fatalf("not within %v: %s", timeout, description)
 		}
 	}
 }

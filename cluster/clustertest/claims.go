@@ -9,112 +9,120 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 )
 
-// Claims is an arbiter in memory, with a fault switch for each node's way to it.
+// Claims is an in-memory arbiter, with injectable faults for each node's access. It is safe for
+// concurrent use.
 type Claims struct {
-	mu   sync.Mutex // guards all below
-	made map[uint64]claims.Claim
-	ways map[string]way
+	mu      sync.Mutex // guards all below
+	byEpoch map[uint64]claims.Claim
+	faults  map[string]shareFaults // by NodeID
 }
 
-// way is what a node's accesses meet.
-type way struct {
-	unreachable bool
-	mute        bool
-	slow        time.Duration
+// shareFaults are the faults injected into one node's access to the claims.
+type shareFaults struct {
+	unreachable    bool
+	losesResponses bool
+	delay          time.Duration
 }
 
-func newClaims() *Claims { return &Claims{made: map[uint64]claims.Claim{}, ways: map[string]way{}} }
+func newClaims() *Claims {
+	return &Claims{byEpoch: map[uint64]claims.Claim{}, faults: map[string]shareFaults{}}
+}
 
-// SetUnreachable has the node's accesses hang until their deadline, and do nothing.
+// SetUnreachable makes the node's accesses hang until their deadline, without any effect.
 func (c *Claims) SetUnreachable(nodeID string, on bool) {
-	c.change(nodeID, func(w *way) { w.unreachable = on })
+	c.updateFaults(nodeID, func(f *shareFaults) { f.unreachable = on })
 }
 
-// LoseResponses has the node's claims be made, and their answers be lost. Reading is not affected.
+// LoseResponses makes the node's claims take effect, but loses their responses. Reads are not
+// affected.
 func (c *Claims) LoseResponses(nodeID string, on bool) {
-	c.change(nodeID, func(w *way) { w.mute = on })
+	c.updateFaults(nodeID, func(f *shareFaults) { f.losesResponses = on })
 }
 
-// SetDelay makes each access of the node take that long; what has missed its deadline is done all the same.
+// SetDelay delays each of the node's accesses. A claim that misses its deadline still takes effect.
 func (c *Claims) SetDelay(nodeID string, by time.Duration) {
-	c.change(nodeID, func(w *way) { w.slow = by })
+	c.updateFaults(nodeID, func(f *shareFaults) { f.delay = by })
 }
 
-func (c *Claims) change(nodeID string, f func(*way)) {
+func (c *Claims) updateFaults(nodeID string, update func(*shareFaults)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := c.ways[nodeID]
-	f(&w)
-	c.ways[nodeID] = w
+	faults := c.faults[nodeID]
+	update(&faults)
+	c.faults[nodeID] = faults
 }
 
-func (c *Claims) way(nodeID string) way {
+func (c *Claims) faultsOf(nodeID string) shareFaults {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.ways[nodeID]
+	return c.faults[nodeID]
 }
 
-func (c *Claims) of(nodeID string) claims.Arbiter { return nodeClaims{Claims: c, nodeID: nodeID} }
+func (c *Claims) arbiterFor(nodeID string) claims.Arbiter {
+	return nodeClaims{Claims: c, nodeID: nodeID}
+}
 
-// nodeClaims is one node's way to the claims.
+// nodeClaims is the claims.Arbiter of one node.
 type nodeClaims struct {
 	*Claims
 	nodeID string
 }
 
-var errShare = errors.New("the share does not answer")
+var errShareTimeout = errors.New("the share does not answer")
 
-// Claim makes the claim if there is none.
+// Claim claims the epoch unless it has an owner, and returns the owner.
 func (c nodeClaims) Claim(ctx context.Context, epoch uint64, by claims.Claim) (claims.Claim, error) {
-	w := c.way(c.nodeID)
-	if err := w.reach(ctx, func() { c.make(epoch, by) }); err != nil {
+	faults := c.faultsOf(c.nodeID)
+	if err := faults.awaitShare(ctx, func() { c.claimIfFree(epoch, by) }); err != nil {
 		return claims.Claim{}, err
 	}
-	owner := c.make(epoch, by)
-	if w.mute {
+	owner := c.claimIfFree(epoch, by)
+	if faults.losesResponses {
 		<-ctx.Done()
-		return claims.Claim{}, errShare
+		return claims.Claim{}, errShareTimeout
 	}
 	return owner, nil
 }
 
-// Owner reads the claim.
+// Owner returns the claim for the epoch, if there is one.
 func (c nodeClaims) Owner(ctx context.Context, epoch uint64) (claims.Claim, bool, error) {
-	if err := c.way(c.nodeID).reach(ctx, func() {}); err != nil {
+	if err := c.faultsOf(c.nodeID).awaitShare(ctx, func() {}); err != nil {
 		return claims.Claim{}, false, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	owner, found := c.made[epoch]
+	owner, found := c.byEpoch[epoch]
 	return owner, found, nil
 }
 
-func (c *Claims) make(epoch uint64, by claims.Claim) claims.Claim {
+func (c *Claims) claimIfFree(epoch uint64, by claims.Claim) claims.Claim {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, found := c.made[epoch]; !found {
-		c.made[epoch] = by
+	if _, found := c.byEpoch[epoch]; !found {
+		c.byEpoch[epoch] = by
 	}
-	return c.made[epoch]
+	return c.byEpoch[epoch]
 }
 
-// reach waits for the share. late happens when the share gets to an access whose caller has gone.
-func (w way) reach(ctx context.Context, late func()) error {
-	if w.unreachable {
+// awaitShare simulates the time that an access takes. If ctx ends during the delay, onLate runs
+// when the delay is over.
+func (f shareFaults) awaitShare(ctx context.Context, onLate func()) error {
+	if f.unreachable {
 		<-ctx.Done()
-		return errShare
+		return errShareTimeout
 	}
-	if w.slow == 0 {
+	if f.delay == 0 {
 		return ctx.Err()
 	}
+
 	start := time.Now()
-	timer := time.NewTimer(w.slow)
+	timer := time.NewTimer(f.delay)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 		return nil
 	case <-ctx.Done():
-		time.AfterFunc(w.slow-time.Since(start), late)
-		return errShare
+		time.AfterFunc(f.delay-time.Since(start), onLate)
+		return errShareTimeout
 	}
 }

@@ -15,43 +15,45 @@ import (
 
 // Cluster is a running cluster under test.
 type Cluster struct {
-	t       testing.TB
-	shape   Shape
-	backend Backend
-	nodes   map[string]*running
-	paused  map[string]bool
-	real    bool // time is not simulated
-	watch   watch
-	site    *Site // opens the nodes; nil: the backend does
+	t            testing.TB
+	shape        Shape
+	backend      Backend
+	nodes        map[string]*runningNode
+	paused       map[string]bool
+	usesRealTime bool
+	monitor      leadMonitor
+	site         *Site // opens the nodes; if it is nil, backend does
 }
 
-// running is one process.
-type running struct {
+// runningNode is the simulated process of one node.
+type runningNode struct {
 	Node
-	stop func()        // ends Run's context
-	done chan struct{} // Run has returned
-	err  error         // of Run; set before done is closed
+	stop func()        // cancels Run's context
+	done chan struct{} // closed when Run has returned
+	err  error         // Run's result; set before done is closed
 
-	closing chan struct{} // one slot
+	closeLock chan struct{} // capacity 1
 }
 
-// Close waits for another call on a channel: the node's own mutex would keep a bubble's time from going on.
-func (r *running) Close() error {
-	r.closing <- struct{}{}
-	defer func() { <-r.closing }()
+// Close closes the node. Concurrent calls wait on a channel, because waiting on the node's own
+// mutex would stop the clock of a synctest bubble.
+func (r *runningNode) Close() error {
+	r.closeLock <- struct{}{}
+	defer func() { <-r.closeLock }()
 	return r.Node.Close()
 }
 
-// New is a cluster of raftnode nodes in memory; Start starts them. When the test ends all are closed.
+// New returns a cluster of in-memory raftnode nodes, and its backend. Start starts the nodes. They
+// are closed when the test ends.
 func New(t testing.TB, shape Shape) (*Cluster, *Memory) {
 	b := NewMemory(shape)
 	return NewWithBackend(t, shape, b), b
 }
 
-// NewWithBackend is a cluster over any backend.
+// NewWithBackend is like New, for any backend.
 func NewWithBackend(t testing.TB, shape Shape, b Backend) *Cluster {
-	c := &Cluster{t: t, shape: shape, backend: b, nodes: map[string]*running{}, paused: map[string]bool{}}
-	c.watch = watch{t: t, asleep: map[string]bool{}, nap: map[string]int{}}
+	c := &Cluster{t: t, shape: shape, backend: b, nodes: map[string]*runningNode{}, paused: map[string]bool{}}
+	c.monitor = leadMonitor{t: t, exempt: map[string]bool{}, lastPause: map[string]int{}}
 	t.Cleanup(func() {
 		for _, m := range shape {
 			c.backend.Heal(m.NodeID)
@@ -64,7 +66,7 @@ func NewWithBackend(t testing.TB, shape Shape, b Backend) *Cluster {
 	return c
 }
 
-// Start starts the named nodes, all if none is named.
+// Start starts the named nodes, or all nodes if none is named.
 func (c *Cluster) Start(nodeIDs ...string) {
 	c.t.Helper()
 	if len(nodeIDs) == 0 {
@@ -75,10 +77,10 @@ func (c *Cluster) Start(nodeIDs ...string) {
 	for _, id := range nodeIDs {
 		n := c.open(id)
 		ctx, stop := context.WithCancel(context.Background())
-		r := &running{Node: n, stop: stop, done: make(chan struct{}), closing: make(chan struct{}, 1)}
+		r := &runningNode{Node: n, stop: stop, done: make(chan struct{}), closeLock: make(chan struct{}, 1)}
 		c.nodes[id] = r
 		go func() {
-			r.err = n.Run(ctx, func(ctx context.Context, term cluster.Term) error { return c.watch.lead(ctx, id, term) })
+			r.err = n.Run(ctx, func(ctx context.Context, term cluster.Term) error { return c.monitor.lead(ctx, id, term) })
 			close(r.done)
 		}()
 		if c.site != nil {
@@ -87,7 +89,8 @@ func (c *Cluster) Start(nodeIDs ...string) {
 	}
 }
 
-// open waits for the node's port. A child process of any test keeps a closed listener alive between its fork and its exec.
+// open opens a node, and retries while its port is in use. A child process of any test keeps a
+// closed listener alive between its fork and its exec.
 func (c *Cluster) open(nodeID string) Node {
 	c.t.Helper()
 	open := c.backend.Open
@@ -107,7 +110,7 @@ func (c *Cluster) open(nodeID string) Node {
 	return n
 }
 
-// Node is the running node of that name, nil if it does not run.
+// Node returns the running node of that name, or nil.
 func (c *Cluster) Node(nodeID string) Node {
 	if r := c.nodes[nodeID]; r != nil {
 		return r.Node
@@ -120,9 +123,9 @@ func (c *Cluster) Crash(nodeID string) {
 	c.t.Helper()
 	r := c.nodes[nodeID]
 	delete(c.nodes, nodeID)
-	c.watch.dead(nodeID)
+	c.monitor.recordCrash(nodeID)
 	c.backend.Crashed(nodeID)
-	c.awake(nodeID)
+	c.resumeInBackend(nodeID)
 	if err := r.Close(); err != nil {
 		c.t.Logf("close %s: %v", nodeID, err)
 	}
@@ -130,7 +133,7 @@ func (c *Cluster) Crash(nodeID string) {
 	r.stop()
 }
 
-// Stop ends the node as an operator does, and returns Run's error.
+// Stop shuts the node down in an orderly way, and returns Run's error.
 func (c *Cluster) Stop(nodeID string) error {
 	c.Resume(nodeID)
 	r := c.nodes[nodeID]
@@ -140,11 +143,12 @@ func (c *Cluster) Stop(nodeID string) error {
 	if err := r.Close(); err != nil {
 		c.t.Logf("close %s: %v", nodeID, err)
 	}
-	c.backend.Crashed(nodeID) // its process has ended, with all that still hung
+	c.backend.Crashed(nodeID) // the end of the process also ends whatever still hung
 	return r.err
 }
 
-// AwaitExit waits until the node's Run has returned by itself, and returns its error. The node is closed.
+// AwaitExit waits until the node's Run has returned by itself, closes the node, and returns Run's
+// error.
 func (c *Cluster) AwaitExit(nodeID string, within time.Duration) error {
 	c.t.Helper()
 	r := c.nodes[nodeID]
@@ -155,8 +159,8 @@ func (c *Cluster) AwaitExit(nodeID string, within time.Duration) error {
 	}
 	delete(c.nodes, nodeID)
 	c.backend.Crashed(nodeID)
-	c.awake(nodeID)
-	r.Close() //nolint:errcheck // its Run has said what is wrong
+	c.resumeInBackend(nodeID)
+	r.Close() //nolint:errcheck // its Run has said what is wrong // //nolint:errcheck // Run's error is the one that matters
 	r.stop()
 	return r.err
 }
@@ -175,33 +179,33 @@ func (c *Cluster) HasExited(nodeID string) bool {
 	}
 }
 
-// Isolate cuts the node off; false: the backend cannot.
+// Isolate cuts the node off from the network. It returns false if the backend cannot do that.
 func (c *Cluster) Isolate(nodeID string) bool { return c.backend.Isolate(nodeID) }
 
-// Heal joins it again.
+// Heal ends Isolate.
 func (c *Cluster) Heal(nodeID string) { c.backend.Heal(nodeID) }
 
-// Pause suspends the node's process until Resume; false: the backend cannot. What its lead does
-// until then does not count.
+// Pause suspends the node's process until Resume. It returns false if the backend cannot do that.
+// The node is exempt from the check for overlapping leaders while it is suspended.
 func (c *Cluster) Pause(nodeID string) bool {
 	p, ok := c.backend.(pauser)
 	if ok && !c.paused[nodeID] {
 		c.paused[nodeID] = true
-		c.watch.sleep(nodeID)
+		c.monitor.recordPause(nodeID)
 		p.Pause(nodeID)
 	}
 	return ok
 }
 
-// Resume ends Pause. If the node has lost its term, its lead must notice at once.
+// Resume ends Pause. If the node has lost its term, its lead must end within stepDownTimeout.
 func (c *Cluster) Resume(nodeID string) {
-	if c.awake(nodeID) {
-		c.watch.wake(nodeID)
+	if c.resumeInBackend(nodeID) {
+		c.monitor.recordResume(nodeID)
 	}
 }
 
-// awake resumes the node in the backend; false: it was not suspended.
-func (c *Cluster) awake(nodeID string) bool {
+// resumeInBackend resumes the node in the backend, and reports whether it was suspended.
+func (c *Cluster) resumeInBackend(nodeID string) bool {
 	if !c.paused[nodeID] {
 		return false
 	}
@@ -219,22 +223,25 @@ func (c *Cluster) TakeOver(ctx context.Context, nodeID, by string, force bool) e
 	return m.TakeOver(ctx, by, force)
 }
 
-// AllowOverlap says whether leads of different epochs may overlap from now on, as after a takeover by force while the old leader
-// lives. A token has one owner all the same, and no node leads twice at once.
-func (c *Cluster) AllowOverlap(may bool) { c.watch.allow(may) }
+// AllowOverlap sets whether leads of different epochs may overlap from now on, as they do after a
+// forced takeover while the old leader still runs. A token must still have only one owner, and no
+// node may lead twice at once.
+func (c *Cluster) AllowOverlap(allowed bool) { c.monitor.setOverlapAllowed(allowed) }
 
-// AwaitLeader waits until one of the running nodes leads, other than those excepted, and names it. Its term is in Leads then.
+// AwaitLeader waits until a running node that is not in except leads, and returns its name. By
+// then, Leads includes its term.
 func (c *Cluster) AwaitLeader(within time.Duration, except ...string) string {
 	c.t.Helper()
 	var leader string
 	c.Eventually(within, fmt.Sprintf("a leader other than %v", except), func() bool {
-		leader = c.leading(except...)
-		return leader != "" && c.watch.began(leader, c.nodes[leader].View().Token)
+		leader = c.currentLeader(except...)
+		return leader != "" && c.monitor.hasBegun(leader, c.nodes[leader].View().Token)
 	})
 	return leader
 }
 
-func (c *Cluster) leading(except ...string) string {
+// currentLeader returns a running node that leads and is not in except, or "".
+func (c *Cluster) currentLeader(except ...string) string {
 next:
 	for id, r := range c.nodes {
 		for _, e := range except {
@@ -249,13 +256,13 @@ next:
 	return ""
 }
 
-// Eventually waits until cond holds.
-func (c *Cluster) Eventually(within time.Duration, what string, cond func() bool) {
+// Eventually waits until cond holds, and fails the test if that takes longer than within.
+func (c *Cluster) Eventually(within time.Duration, description string, cond func() bool) {
 	c.t.Helper()
-	eventually(c.t, within, what, cond)
+	eventually(c.t, within, description, cond)
 }
 
-// AwaitVoters waits until all running nodes see that many voters.
+// AwaitVoters waits until every running node reports n voters.
 func (c *Cluster) AwaitVoters(n int, within time.Duration) {
 	c.t.Helper()
 	c.Eventually(within, fmt.Sprintf("%d voters everywhere", n), func() bool {

@@ -18,91 +18,93 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Suite says how a backend is run through Conformance.
+// Suite configures RunConformance for one backend.
 type Suite struct {
 	Shape Shape
 	// New makes a Backend for one test.
 	New func(t *testing.T) Backend
 	// Bubble runs each test inside synctest: time is simulated, and faults can be injected.
 	Bubble bool
-	// HasArbiter: something outside the nodes decides which one leads, so that a node that is left
-	// alone goes on, or takes over.
+	// HasArbiter means that something outside the nodes decides which one leads, so that a lone
+	// node can continue or take over.
 	HasArbiter bool
-	// Timeout is how long anything may take; zero: a minute.
+	// Timeout limits each wait. Zero means one minute.
 	Timeout time.Duration
 }
 
-// RunConformance runs what every backend of cluster.Coordinator must keep.
+// RunConformance runs the tests that every implementation of cluster.Coordinator must pass.
 func RunConformance(t *testing.T, s Suite) {
 	s.Timeout = cmp.Or(s.Timeout, time.Minute)
-	for _, c := range []struct {
+	for _, tc := range []struct {
 		name string
 		test func(*testing.T, Suite, *Cluster)
 	}{
-		{"OneLeaderWhoseTermIsCommitted", oneLeader},
-		{"ProposalsFromEveryNodeReachAll", proposalsReachAll},
-		{"MutesReachAllAndAWitnessOnlyEndsThem", mutesReachAll},
-		{"CommittedStateSurvivesCrashOfAll", crashOfAll},
-		{"SameNodeLeadsAgainWithGreaterToken", leadsAgain},
-		{"ProposalOfAnEarlierTermChangesNothing", staleProposal},
-		{"LeadThatReturnsIsReplacedOrStartedAgain", leadReturns},
-		{"ProposeWithoutLeaderSaysSo", noLeader},
-		{"TooLargeACommandIsAnError", tooLarge},
-		{"StopHandsOver", stopHandsOver},
-		{"TransferReturnsOnceTheTermIsCommitted", transfer},
-		{"CutOffLeaderEndsBeforeTheNextBegins", cutOffLeader},
-		{"ReasonOfAHandoverIsKept", reasonIsKept},
-		{"PlannedHandoverLetsLeadFinish", leadFinishes},
-		{"LeadThatLosesItsTermIsNotToldToFinish", lossIsNotPlanned},
-		{"NodeInMaintenanceLeadsNotWhileAnotherCan", maintenance},
-		{"MembersAnswerEachOther", requestsBetweenMembers},
-		{"LostFollowerStopsNobody", lostFollower},
+		{"OneLeaderWhoseTermIsCommitted", testOneLeader},
+		{"ProposalsFromEveryNodeReachAll", testProposalsReachAll},
+		{"MutesReachAllAndAWitnessOnlyEndsThem", testMutesReachAll},
+		{"CommittedStateSurvivesCrashOfAll", testCrashOfAll},
+		{"SameNodeLeadsAgainWithGreaterToken", testLeadsAgain},
+		{"ProposalOfAnEarlierTermChangesNothing", testStaleProposal},
+		{"LeadThatReturnsIsReplacedOrStartedAgain", testLeadReturns},
+		{"ProposeWithoutLeaderSaysSo", testNoLeader},
+		{"TooLargeACommandIsAnError", testOversizedCommand},
+		{"StopHandsOver", testStopHandsOver},
+		{"TransferReturnsOnceTheTermIsCommitted", testTransfer},
+		{"CutOffLeaderEndsBeforeTheNextBegins", testCutOffLeader},
+		{"ReasonOfAHandoverIsKept", testHandoverReasonIsKept},
+		{"PlannedHandoverLetsLeadFinish", testLeadFinishes},
+		{"LeadThatLosesItsTermIsNotToldToFinish", testLossIsNotPlanned},
+		{"NodeInMaintenanceLeadsNotWhileAnotherCan", testMaintenance},
+		{"MembersAnswerEachOther", testRequestsBetweenMembers},
+		{"LostFollowerStopsNobody", testLostFollower},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		t.Run(tc.name, func(t *testing.T) {
 			body := func(t *testing.T) {
 				cl := NewWithBackend(t, s.Shape, s.New(t))
-				cl.real = !s.Bubble
+				cl.usesRealTime = !s.Bubble
 				cl.Start()
 				cl.AwaitLeader(s.Timeout)
 				cl.AwaitVoters(len(s.Shape), s.Timeout)
-				c.test(t, s, cl)
+				tc.test(t, s, cl)
 			}
 			if s.Bubble {
 				synctest.Test(t, body)
 				return
 			}
-			t.Parallel() // it waits more than it works
+			t.Parallel() // these tests mostly wait
 			body(t)
 		})
 	}
 }
 
-// propose commits the nth entry of the test's pipeline, through the node.
-func propose(ctx context.Context, n cluster.Coordinator, i int) error {
-	res, err := n.Propose(ctx, entry(i))
+// proposeEntry commits test entry i through the node.
+func proposeEntry(ctx context.Context, n cluster.Coordinator, i int) error {
+	res, err := n.Propose(ctx, entryCommit(i))
 	return errors.Join(err, res.Err)
 }
 
-func entry(i int) state.Op {
+// entryCommit returns a Commit that records test entry i in the pipeline "test".
+func entryCommit(i int) state.Op {
 	id := alert.ID{byte(i >> 16), byte(i >> 8), byte(i)}
 	return state.Commit{Pipeline: "test", Sent: []alert.Version{{ID: id, LastModified: alert.Millis(i + 1)}}}
 }
 
-// has reports whether the node's copy holds the nth entry.
-func has(n cluster.Coordinator, i int) bool {
+// hasEntry reports whether the node's state holds test entry i.
+func hasEntry(n cluster.Coordinator, i int) bool {
 	_, ok := n.View().State.Sent("test", alert.ID{byte(i >> 16), byte(i >> 8), byte(i)})
 	return ok
 }
 
-// must commits the nth entry. If time is real, a busy machine may cost a leader its lease while an
-// entry is under way; the outcome is then unknown, and committing it twice changes nothing.
-func (c *Cluster) must(within time.Duration, i int, nodeID string) {
+// mustCommit commits test entry i through the node, or fails the test. In real time it retries
+// after an unknown outcome, because a busy machine may cost the leader its lease. Committing an
+// entry twice changes nothing.
+func (c *Cluster) mustCommit(within time.Duration, i int, nodeID string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
-	err := propose(ctx, c.nodes[nodeID], i)
-	for c.real && errors.Is(err, cluster.ErrUnknownOutcome) && ctx.Err() == nil {
-		err = propose(ctx, c.nodes[nodeID], i)
+	err := proposeEntry(ctx, c.nodes[nodeID], i)
+	for c.usesRealTime && errors.Is(err, cluster.ErrUnknownOutcome) && ctx.Err() == nil {
+		err = proposeEntry(ctx, c.nodes[nodeID], i)
 	}
 	if err != nil {
 		c.t.Fatalf("propose entry %d through %s: %v", i, nodeID, err)
@@ -112,20 +114,21 @@ func (c *Cluster) must(within time.Duration, i int, nodeID string) {
 // AwaitSameState waits until all running nodes have the same state, byte for byte.
 func (c *Cluster) AwaitSameState(within time.Duration) {
 	c.t.Helper()
-	what := ""
+	difference := ""
 	defer func() {
-		if what != "" {
-			c.t.Logf("the states differ: %s", what)
+		if difference != "" {
+			c.t.Logf("the states differ: %s", difference)
 		}
 	}()
 	c.Eventually(within, "the same state on every node", func() bool {
-		what = c.differing()
-		return what == ""
+		difference = c.describeStateDifference()
+		return difference == ""
 	})
 }
 
-// level reports whether all running nodes have applied as much, which is cheaper to ask than whether it is the same.
-func (c *Cluster) level() bool {
+// haveSameAppliedIndex reports whether all running nodes have applied the same number of commands.
+// That is cheaper than comparing their states.
+func (c *Cluster) haveSameAppliedIndex() bool {
 	var applied []uint64
 	for _, r := range c.nodes {
 		applied = append(applied, r.Health().Applied)
@@ -133,14 +136,16 @@ func (c *Cluster) level() bool {
 	return len(applied) == 0 || slices.Min(applied) == slices.Max(applied)
 }
 
-// differing says what each running node has; empty: all have the same.
-func (c *Cluster) differing() string {
-	if !c.level() {
+// describeStateDifference describes the running nodes' states if they differ, and otherwise returns
+// "".
+func (c *Cluster) describeStateDifference() string {
+	if !c.haveSameAppliedIndex() {
 		return "not all have applied as much"
 	}
+
 	var first []byte
 	same := true
-	what := ""
+	description := ""
 	for id, r := range c.nodes {
 		var b bytes.Buffer
 		if _, err := r.View().State.Snapshot().WriteTo(&b); err != nil {
@@ -151,17 +156,17 @@ func (c *Cluster) differing() string {
 		}
 		same = same && bytes.Equal(first, b.Bytes())
 		h := r.Health()
-		what += fmt.Sprintf("; %s: %d bytes, sum %08x, entry %d of %d committed, token %v", id, b.Len(), crc32.ChecksumIEEE(b.Bytes()), h.Applied, h.CommitIndex, r.View().Token)
+		description += fmt.Sprintf("; %s: %d bytes, sum %08x, entry %d of %d committed, token %v", id, b.Len(), crc32.ChecksumIEEE(b.Bytes()), h.Applied, h.CommitIndex, r.View().Token)
 	}
 	if same {
 		return ""
 	}
-	return strings.TrimPrefix(what, "; ")
+	return strings.TrimPrefix(description, "; ")
 }
 
-// follower is a node that does not lead, and could.
+// follower returns a running node that is neither the leader nor a witness, or "".
 func (c *Cluster) follower() string {
-	leader := c.leading()
+	leader := c.currentLeader()
 	for _, m := range c.shape {
 		if m.NodeID != leader && m.Role != cluster.Witness && c.nodes[m.NodeID] != nil {
 			return m.NodeID
@@ -170,10 +175,10 @@ func (c *Cluster) follower() string {
 	return ""
 }
 
-// testHandoverReason is the reason of every handover that a test asks for.
-var testHandoverReason = cluster.Reason{Cause: cluster.CauseTransfer, Text: "asked for by the test"}
+// handoverReason is the usual reason for a handover in these tests.
+var handoverReason = cluster.Reason{Cause: cluster.CauseTransfer, Text: "asked for by the test"}
 
-func oneLeader(t *testing.T, s Suite, c *Cluster) {
+func testOneLeader(t *testing.T, s Suite, c *Cluster) {
 	leader := c.AwaitLeader(s.Timeout)
 	if leader != c.shape[0].NodeID {
 		t.Errorf("the first leader is %s, want the Primary", leader)
@@ -201,11 +206,11 @@ func oneLeader(t *testing.T, s Suite, c *Cluster) {
 	}
 }
 
-func proposalsReachAll(t *testing.T, s Suite, c *Cluster) {
+func testProposalsReachAll(t *testing.T, s Suite, c *Cluster) {
 	for i, m := range c.shape {
-		c.must(s.Timeout, i, m.NodeID)
+		c.mustCommit(s.Timeout, i, m.NodeID)
 	}
-	// A refusal comes back as itself, also over the wire.
+	// A rejection must keep its identity when it crosses the network.
 	for _, m := range c.shape {
 		want := state.ErrStale
 		if m.Role == cluster.Witness {
@@ -228,16 +233,16 @@ func proposalsReachAll(t *testing.T, s Suite, c *Cluster) {
 	c.AwaitSameState(s.Timeout)
 	for i := range c.shape {
 		for _, m := range c.shape {
-			if !has(c.Node(m.NodeID), i) {
+			if !hasEntry(c.Node(m.NodeID), i) {
 				t.Errorf("%s lacks entry %d", m.NodeID, i)
 			}
 		}
 	}
 }
 
-func crashOfAll(t *testing.T, s Suite, c *Cluster) {
+func testCrashOfAll(t *testing.T, s Suite, c *Cluster) {
 	for i := range 20 {
-		c.must(s.Timeout, i, c.shape[0].NodeID)
+		c.mustCommit(s.Timeout, i, c.shape[0].NodeID)
 	}
 	before := c.Node(c.shape[0].NodeID).View().State.ClusterID()
 	for _, m := range c.shape {
@@ -248,7 +253,7 @@ func crashOfAll(t *testing.T, s Suite, c *Cluster) {
 	for _, m := range c.shape {
 		c.Eventually(s.Timeout, "all entries on "+m.NodeID, func() bool {
 			for i := range 20 {
-				if !has(c.Node(m.NodeID), i) {
+				if !hasEntry(c.Node(m.NodeID), i) {
 					return false
 				}
 			}
@@ -260,9 +265,9 @@ func crashOfAll(t *testing.T, s Suite, c *Cluster) {
 	}
 }
 
-func leadsAgain(t *testing.T, s Suite, c *Cluster) {
+func testLeadsAgain(t *testing.T, s Suite, c *Cluster) {
 	leader := c.AwaitLeader(s.Timeout)
-	for _, m := range c.shape { // nobody else may take over
+	for _, m := range c.shape { // so that no other node can take over
 		if m.NodeID != leader {
 			c.Crash(m.NodeID)
 		}
@@ -285,10 +290,10 @@ func leadsAgain(t *testing.T, s Suite, c *Cluster) {
 	}
 }
 
-func staleProposal(t *testing.T, s Suite, c *Cluster) {
+func testStaleProposal(t *testing.T, s Suite, c *Cluster) {
 	leader := c.AwaitLeader(s.Timeout)
 	old := c.Leads()[len(c.Leads())-1].Term
-	res, err := old.Propose(t.Context(), entry(0))
+	res, err := old.Propose(t.Context(), entryCommit(0))
 	if err != nil || res.Err != nil {
 		t.Fatalf("propose in the term: %v, %v", err, res.Err)
 	}
@@ -297,17 +302,17 @@ func staleProposal(t *testing.T, s Suite, c *Cluster) {
 	c.AwaitLeader(s.Timeout)
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	if res, err := old.Propose(ctx, entry(1)); !errors.Is(err, cluster.ErrTermOver) && !errors.Is(res.Err, cluster.ErrTermOver) {
+	if res, err := old.Propose(ctx, entryCommit(1)); !errors.Is(err, cluster.ErrTermOver) && !errors.Is(res.Err, cluster.ErrTermOver) {
 		t.Errorf("propose after the term: got %v, %v, want ErrTermOver", err, res.Err)
 	}
-	c.must(s.Timeout, 2, leader)
+	c.mustCommit(s.Timeout, 2, leader)
 	c.AwaitSameState(s.Timeout)
-	if has(c.Node(leader), 1) {
+	if hasEntry(c.Node(leader), 1) {
 		t.Error("the late proposal changed the state")
 	}
 }
 
-func leadReturns(t *testing.T, s Suite, c *Cluster) {
+func testLeadReturns(t *testing.T, s Suite, c *Cluster) {
 	leader := c.AwaitLeader(s.Timeout)
 	c.SetWork(func(context.Context, string, cluster.Term) error { return errors.New("a fault in the work") })
 	c.Crash(leader)
@@ -316,40 +321,40 @@ func leadReturns(t *testing.T, s Suite, c *Cluster) {
 	c.Eventually(s.Timeout, "lead is called again and again", func() bool { return len(c.Leads()) >= before+3 })
 	c.SetWork(nil)
 	c.AwaitLeader(s.Timeout)
-	c.must(s.Timeout, 1, leader)
+	c.mustCommit(s.Timeout, 1, leader)
 }
 
-func noLeader(t *testing.T, s Suite, c *Cluster) {
+func testNoLeader(t *testing.T, s Suite, c *Cluster) {
 	if len(c.shape) < 2 {
 		t.Log("a single node always leads")
 		return
 	}
-	left := c.follower()
+	survivor := c.follower()
 	for _, m := range c.shape {
-		if m.NodeID != left {
+		if m.NodeID != survivor {
 			c.Crash(m.NodeID)
 		}
 	}
-	if s.HasArbiter && !c.Isolate(left) { // else it would lead itself
+	if s.HasArbiter && !c.Isolate(survivor) { // otherwise it would become the leader
 		t.Log("this takes a network that can be cut")
 		return
 	}
 	c.Eventually(s.Timeout, "the last node knows no leader", func() bool {
-		leader := c.Node(left).View().Leader
-		return leader == "" || len(c.shape) == 2 && leader == left // a pair by claim may go on between two looks
+		leader := c.Node(survivor).View().Leader
+		return leader == "" || len(c.shape) == 2 && leader == survivor // a pair by claim may go on between two looks
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond) // before a pair by claim goes on
+	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond) // ends before the survivor of a pair can claim the leadership
 	defer cancel()
-	err := propose(ctx, c.Node(left), 1)
-	if len(c.shape) == 2 && c.Node(left).View().Leader != "" {
-		return // a pair by claim has just gone on
+	err := proposeEntry(ctx, c.Node(survivor), 1)
+	if len(c.shape) == 2 && c.Node(survivor).View().Leader != "" {
+		return // the survivor of a pair has just claimed the leadership
 	}
 	if !errors.Is(err, cluster.ErrNoLeader) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("propose without a leader: got %v, want ErrNoLeader and a deadline", err)
 	}
 }
 
-func tooLarge(t *testing.T, s Suite, c *Cluster) {
+func testOversizedCommand(t *testing.T, s Suite, c *Cluster) {
 	op := state.Commit{Pipeline: "test"}
 	for i := range 5000 {
 		op.Sent = append(op.Sent, alert.Version{ID: alert.ID{byte(i >> 8), byte(i)}})
@@ -362,10 +367,10 @@ func tooLarge(t *testing.T, s Suite, c *Cluster) {
 	if _, err := c.Leads()[0].Term.Propose(t.Context(), op); err == nil {
 		t.Error("a command above the limit in the term: got no error")
 	}
-	c.must(s.Timeout, 1, c.shape[0].NodeID)
+	c.mustCommit(s.Timeout, 1, c.shape[0].NodeID)
 }
 
-func stopHandsOver(t *testing.T, s Suite, c *Cluster) {
+func testStopHandsOver(t *testing.T, s Suite, c *Cluster) {
 	leader := c.AwaitLeader(s.Timeout)
 	if err := c.Stop(leader); err != nil {
 		t.Errorf("Run after its context ended: got %v, want nil", err)
@@ -373,7 +378,7 @@ func stopHandsOver(t *testing.T, s Suite, c *Cluster) {
 	stopped := time.Now()
 	if len(c.shape) > 1 {
 		next := c.AwaitLeader(s.Timeout)
-		c.must(s.Timeout, 0, next)
+		c.mustCommit(s.Timeout, 0, next)
 		leads := c.Leads()
 		if took := leads[len(leads)-1].Began.Sub(leads[len(leads)-2].Ended); s.Bubble && took > 100*time.Millisecond {
 			t.Errorf("%s began %v after %s ended, %v after it was gone", next, took, leader, time.Since(stopped))
@@ -381,56 +386,56 @@ func stopHandsOver(t *testing.T, s Suite, c *Cluster) {
 	}
 	c.Start(leader)
 	c.AwaitLeader(s.Timeout)
-	c.must(s.Timeout, 1, leader)
+	c.mustCommit(s.Timeout, 1, leader)
 	c.AwaitSameState(s.Timeout)
 }
 
-func transfer(t *testing.T, s Suite, c *Cluster) {
+func testTransfer(t *testing.T, s Suite, c *Cluster) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	if err := c.Node(c.shape[0].NodeID).Transfer(ctx, "nobody", testHandoverReason); err == nil {
+	if err := c.Node(c.shape[0].NodeID).Transfer(ctx, "nobody", handoverReason); err == nil {
 		t.Error("transfer to nobody: got no error")
 	}
 	if len(c.shape) < 2 {
-		if err := c.Node(c.shape[0].NodeID).Transfer(ctx, c.shape[0].NodeID, testHandoverReason); err != nil {
+		if err := c.Node(c.shape[0].NodeID).Transfer(ctx, c.shape[0].NodeID, handoverReason); err != nil {
 			t.Errorf("transfer to the leader itself: %v", err)
 		}
 		return
 	}
-	for i := range 4 { // to and fro, asked of either node
+	for i := range 4 { // back and forth, requested through each node
 		to := c.shape[(i+1)%2].NodeID
 		via := c.shape[i/2].NodeID
-		if err := c.Node(via).Transfer(ctx, to, testHandoverReason); err != nil {
+		if err := c.Node(via).Transfer(ctx, to, handoverReason); err != nil {
 			t.Fatalf("transfer to %s, asked of %s: %v", to, via, err)
 		}
 		if got := c.Node(via).View().State.Leader(); got != to {
 			t.Errorf("after the transfer to %s the state's leader is %s", to, got)
 		}
-		c.must(s.Timeout, i, via)
+		c.mustCommit(s.Timeout, i, via)
 	}
 	for _, m := range c.shape {
 		if m.Role != cluster.Witness {
 			continue
 		}
-		if err := c.Node(c.shape[0].NodeID).Transfer(ctx, m.NodeID, testHandoverReason); err == nil {
+		if err := c.Node(c.shape[0].NodeID).Transfer(ctx, m.NodeID, handoverReason); err == nil {
 			t.Error("transfer to the witness: got no error")
 		}
 	}
 }
 
-func cutOffLeader(t *testing.T, s Suite, c *Cluster) {
+func testCutOffLeader(t *testing.T, s Suite, c *Cluster) {
 	if len(c.shape) < 3 && !s.HasArbiter || len(c.shape) < 2 || !c.Isolate(c.AwaitLeader(s.Timeout)) {
 		t.Log("this takes three nodes and a network that can be cut")
 		return
 	}
-	old := c.leading()
+	old := c.currentLeader()
 	next := c.AwaitLeader(s.Timeout, old)
-	c.must(s.Timeout, 1, next)
+	c.mustCommit(s.Timeout, 1, next)
 	c.Heal(old)
-	c.must(s.Timeout, 2, old)
+	c.mustCommit(s.Timeout, 2, old)
 	c.AwaitSameState(s.Timeout)
-	leads := c.Leads() // the watch has failed the test if they overlap
-	if c.toldToFinish(old) {
+	leads := c.Leads() // the monitor has already failed the test if they overlap
+	if c.wasSignalledToFinish(old) {
 		t.Errorf("%s was told to finish its work as for a planned handover, though it was cut off", old)
 	}
 	if fmt.Sprint(leads[len(leads)-1].Node) == old {

@@ -12,19 +12,19 @@ import (
 	"scomconnector/test/memdisk"
 )
 
-// Disk is a disk in memory with a fault switch.
+// Disk is an in-memory disk with injectable faults.
 type Disk struct {
 	data *memdisk.Disk
 
-	mu      sync.Mutex // guards all below
-	scant   bool
-	delay   time.Duration
-	err     error
-	stopped chan struct{} // closed and replaced when writes under way must end
-	resumed chan struct{} // closed when writes may go on; nil: they may
+	mu         sync.Mutex // guards all below
+	nearlyFull bool
+	delay      time.Duration // added to each write
+	err        error         // returned by each write
+	stopped    chan struct{} // closed when the process ends, which fails its writes; replaced at each start
+	resumed    chan struct{} // closed when suspended writes may continue; nil unless suspended
 }
 
-// errFull is what a full disk answers.
+// errFull is the error of a full disk.
 var errFull = fmt.Errorf("write: %w", diskFull())
 
 func diskFull() syscall.Errno {
@@ -34,42 +34,44 @@ func diskFull() syscall.Errno {
 	return syscall.ENOSPC
 }
 
-// errBroken is what a broken disk answers, and one whose process has ended.
+// errBroken is the error of a broken disk. It is also returned after the process has ended.
 var errBroken = errors.New("write: input/output error")
 
 func newDisk() *Disk { return &Disk{data: memdisk.New(), stopped: make(chan struct{})} }
 
-// SetBootstrapMark puts the one-time bootstrap mark there; Marked reports whether it still is.
+// SetBootstrapMark writes the one-time bootstrap mark to the disk.
 func (d *Disk) SetBootstrapMark() { d.data.Mark() }
+
+// HasBootstrapMark reports whether the bootstrap mark is still on the disk.
 func (d *Disk) HasBootstrapMark() bool {
 	marked, _ := d.data.HasBootstrapMark() //nolint:errcheck // it never fails
 	return marked
 }
 
-// Heal makes it a good disk again.
+// Heal removes the write error and the delay.
 func (d *Disk) Heal() { d.set(0, nil) }
 
-// SetFull refuses each write after the given time.
+// SetFull makes each write fail as on a full disk, after a delay of after.
 func (d *Disk) SetFull(after time.Duration) { d.set(after, errFull) }
 
 // SetNearlyFull makes the disk report that little space is left. Writes succeed.
 func (d *Disk) SetNearlyFull(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.scant = on
+	d.nearlyFull = on
 }
 
-// space is what a node asks for.
+// space reports the free space to the node.
 func (d *Disk) space() (folder.Space, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.scant {
+	if d.nearlyFull {
 		return folder.Space{Free: 10 << 20, Total: 1 << 30}, nil
 	}
 	return folder.Space{Free: 1 << 29, Total: 1 << 30}, nil
 }
 
-// Break fails each write with an error that leaves open what was written.
+// Break makes each write fail with an error that leaves its outcome unknown.
 func (d *Disk) Break() { d.set(0, errBroken) }
 
 // SetDelay makes each write take that much longer.
@@ -82,16 +84,15 @@ func (d *Disk) set(delay time.Duration, err error) {
 	d.err = err
 }
 
-// begin is the start of a process on the disk.
-func (d *Disk) begin() {
+// startProcess records that a process has started on the disk.
+func (d *Disk) startProcess() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.stopped = make(chan struct{})
 }
 
-// stop makes the writes fail that are under way, and those that the process still begins: it has
-// ended.
-func (d *Disk) stop() {
+// endProcess fails the process's writes in progress, and any that it still begins.
+func (d *Disk) endProcess() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	select {
@@ -101,7 +102,7 @@ func (d *Disk) stop() {
 	}
 }
 
-// suspend makes every write wait until the next release: the process is suspended.
+// suspend blocks all writes until resume.
 func (d *Disk) suspend() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -110,7 +111,7 @@ func (d *Disk) suspend() {
 	}
 }
 
-func (d *Disk) release() {
+func (d *Disk) resume() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.resumed != nil {
@@ -119,19 +120,22 @@ func (d *Disk) release() {
 	}
 }
 
-// Clone is a good disk with a copy of what is on this one. Its node must not be running.
+// Clone returns a disk without faults that has a copy of this disk's data. The disk's node must not
+// be running.
 func (d *Disk) Clone() *Disk { return &Disk{data: d.data.Clone(), stopped: make(chan struct{})} }
 
+// beforeWrite applies the injected faults to one write.
 func (d *Disk) beforeWrite(string) error {
 	d.mu.Lock()
 	delay := d.delay
 	err := d.err
 	ended := d.stopped
-	held := d.resumed
+	resumed := d.resumed
 	d.mu.Unlock()
-	if held != nil {
+
+	if resumed != nil {
 		select {
-		case <-held:
+		case <-resumed:
 		case <-ended:
 			return errBroken
 		}

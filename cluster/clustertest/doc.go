@@ -1,18 +1,20 @@
-// Package clustertest runs a cluster of N nodes in one test, breaks it, and checks what its callers have seen.
+// Package clustertest runs a whole cluster inside one test, injects faults, and checks the
+// guarantees of cluster.Coordinator. The tests of raftnode, etcdnode and pki use it. Start with
+// cluster.go.
 //
-// New gives a cluster of raftnode nodes in memory, on a network in memory, for use inside a
-// testing/synctest bubble, where hours of failovers take a second. NewWithBackend does the same with
-// another Backend. The Cluster runs every node's Run with a lead that records its spans, and fails
-// the test by itself if two of them ever overlap or a token goes backwards; AllowOverlap lets leads
-// of different epochs overlap if that was chosen.
+// New returns a cluster of in-memory raftnode nodes for use inside a testing/synctest bubble, where
+// hours of failovers take a second. NewWithBackend does the same for another Backend. The Cluster
+// records each lead, that is, each call of the function that it passes to a node's Run. It fails
+// the test if two leads overlap or a token goes backwards. AllowOverlap permits overlaps between
+// different epochs.
 //
-// A node may be killed, stopped, cut off, wiped or replaced by an older copy; its disk may fail,
-// its way to the claims be cut, its clock jump, and its process be suspended (Pause). A bubble
-// cannot stop the goroutines of a suspended process, but no packet and no write gets out, and its
-// lead does not count.
+// A node can be killed, stopped, cut off, wiped, or replaced by an older copy. Its disk can fail,
+// its access to the claims can be cut, its clock can jump, and its process can be suspended
+// (Pause). A bubble cannot stop the goroutines of a suspended process, but none of its packets or
+// writes get through, and its lead is ignored.
 //
-// In a Site, machines keep their IDs, and can be copied, removed and replaced; a false retirement
-// fails the test. Turnover does that at random.
+// In a Site, machines keep their IDs, and can be copied, removed and replaced. A false retirement
+// fails the test. Turnover makes such changes at random.
 //
-// Conformance and Retirement are the suites that each backend of cluster.Coordinator passes.
+// RunConformance and RunRetirement are the suites that each backend must pass.
 package clustertest

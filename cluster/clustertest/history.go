@@ -16,19 +16,20 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// BrokenCoordinators are coordinators whose histories a checker must refuse: one that has never refused anything proves nothing.
+// BrokenCoordinators wrap a coordinator so that History.Check must reject its history. They prove
+// that the check can fail.
 var BrokenCoordinators = map[string]func(cluster.Coordinator) cluster.Coordinator{
-	"answers before the commit": func(n cluster.Coordinator) cluster.Coordinator { return hasty{n} },
-	"forgets what it committed": func(n cluster.Coordinator) cluster.Coordinator { return forgetful{n} },
+	"answers before the commit": func(n cluster.Coordinator) cluster.Coordinator { return earlyReplier{n} },
+	"forgets what it committed": func(n cluster.Coordinator) cluster.Coordinator { return falseRejecter{n} },
 }
 
-// hasty answers before the commit.
-type hasty struct{ cluster.Coordinator }
+// earlyReplier reports success before it commits.
+type earlyReplier struct{ cluster.Coordinator }
 
-func (h hasty) Propose(ctx context.Context, op state.Op) (state.Result, error) {
+func (e earlyReplier) Propose(ctx context.Context, op state.Op) (state.Result, error) {
 	go func() {
-		if pause(ctx, 300*time.Millisecond) {
-			h.Coordinator.Propose(ctx, op) //nolint:errcheck // that is what is wrong with it
+		if sleep(ctx, 300*time.Millisecond) {
+			e.Coordinator.Propose(ctx, op) //nolint:errcheck // that is what is wrong with it // //nolint:errcheck // ignoring the outcome is the injected fault
 		}
 	}()
 	if op, ok := op.(state.SetConfig); ok {
@@ -37,10 +38,11 @@ func (h hasty) Propose(ctx context.Context, op state.Op) (state.Result, error) {
 	return state.Result{}, nil
 }
 
-// forgetful says that the outcome of every fourth command is certain: it was refused.
-type forgetful struct{ cluster.Coordinator }
+// falseRejecter reports every fourth version of the settings as rejected, although it was
+// committed.
+type falseRejecter struct{ cluster.Coordinator }
 
-func (f forgetful) Propose(ctx context.Context, op state.Op) (state.Result, error) {
+func (f falseRejecter) Propose(ctx context.Context, op state.Op) (state.Result, error) {
 	res, err := f.Coordinator.Propose(ctx, op)
 	if res.Version%4 == 3 && res.Err == nil {
 		return state.Result{Err: state.ErrStale, Version: res.Version - 1}, err
@@ -48,53 +50,59 @@ func (f forgetful) Propose(ctx context.Context, op state.Op) (state.Result, erro
 	return res, err
 }
 
-// History is what callers have asked for and seen. The zero value is empty.
+// History records the operations of concurrent clients, for a check of linearizability. It is safe
+// for concurrent use, and the zero value is empty.
 type History struct {
-	clock atomic.Int64 // orders calls and returns
-	mu    sync.Mutex   // guards done
-	done  []porcupine.Operation
+	clock      atomic.Int64 // orders calls and returns
+	mu         sync.Mutex   // guards operations
+	operations []porcupine.Operation
 }
 
-// call is one operation: on the settings, a register that is compared and set; or on the management group, one that is only set.
-type call struct {
+// registerCall is a read or write of one of two registers. "settings" is written by
+// compare-and-set, and "group", the management group, by a plain set.
+type registerCall struct {
 	register string
 	read     bool
-	expect   uint64 // set the settings
+	expect   uint64 // the expected version, for a write of the settings
 	value    string
 }
 
-// callResult is what came of it.
+// callResult is the outcome of a registerCall.
 type callResult struct {
-	unknown bool
-	stale   bool
+	unknown bool   // the write may or may not have been committed
+	stale   bool   // the write was rejected with ErrStale
 	version uint64 // of the settings
-	value   string // read
+	value   string // the value that was read
 }
 
-// register is the model's state.
+// register is the model's state of one register.
 type register struct {
 	version uint64
 	value   string
 }
 
-// never is the return of an operation whose outcome is unknown: it may still happen, or not at all.
-const never = math.MaxInt64
+// neverReturned is the return time of an operation with an unknown outcome, which may take effect
+// at any later time, or never.
+const neverReturned = math.MaxInt64
 
-// registers is what one node that does one thing after the other would do.
-var registers = porcupine.Model{
+// registerModel is the sequential specification of the registers.
+var registerModel = porcupine.Model{
 	Partition: func(all []porcupine.Operation) [][]porcupine.Operation {
 		parts := map[string][]porcupine.Operation{}
 		for _, op := range all {
-			name := op.Input.(call).register
+			name := op.Input.(registerCall).register
 			parts[name] = append(parts[name], op)
 		}
 		return [][]porcupine.Operation{parts["settings"], parts["group"]}
 	},
 	Init: func() any { return register{} },
-	Step: func(before, in, out any) (bool, any) { return before.(register).step(in.(call), out.(callResult)) },
+	Step: func(before, in, out any) (bool, any) {
+		return before.(register).step(in.(registerCall), out.(callResult))
+	},
 }
 
-func (r register) step(c call, o callResult) (bool, register) {
+// step reports whether c may have the result o in state r, and returns the next state.
+func (r register) step(c registerCall, o callResult) (bool, register) {
 	switch {
 	case c.read:
 		return r == register{version: o.version, value: o.value}, r
@@ -106,66 +114,69 @@ func (r register) step(c call, o callResult) (bool, register) {
 	return o.unknown || !o.stale && o.version == r.version+1, register{version: r.version + 1, value: c.value}
 }
 
-// checkTime bounds a check; one that takes longer is porcupine.Unknown.
-const checkTime = time.Minute
+// checkTimeout limits Check, which returns porcupine.Unknown if it takes longer.
+const checkTimeout = time.Minute
 
-// Check says whether one node that does one thing after the other could have answered so.
+// Check reports whether the history is linearizable.
 func (h *History) Check() porcupine.CheckResult {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return porcupine.CheckOperationsTimeout(registers, h.done, checkTime)
+	return porcupine.CheckOperationsTimeout(registerModel, h.operations, checkTimeout)
 }
 
-// Text is one line for each operation.
+// Text returns the history with one line for each operation.
 func (h *History) Text() (s string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, op := range h.done {
+	for _, op := range h.operations {
 		s += fmt.Sprintf("%d-%d %+v -> %+v\n", op.Call, op.Return, op.Input, op.Output)
 	}
 	return s
 }
 
-// Len is how many operations have had, or may have had, an effect.
+// Len returns the number of recorded operations.
 func (h *History) Len() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.done)
+	return len(h.operations)
 }
 
-// RunClient asks one node after the other for one thing after the other, until ctx ends: node chooses which, nil for none at this moment. A caller
-// that keeps off the settings uses the other register alone. Several may call at the same time; client tells them apart.
-func (h *History) RunClient(ctx context.Context, client int, rng *rand.Rand, settings bool, node func() cluster.Coordinator) {
-	for n := 0; pause(ctx, time.Duration(rng.IntN(600))*time.Millisecond) && n < 60; n++ {
-		node := node()
+// RunClient runs up to 60 random operations one after another, until ctx ends. pickNode chooses the
+// node for each, and may return nil to skip it. Without useSettings, the client uses only the
+// management group. Several clients may run concurrently, each with its own number.
+func (h *History) RunClient(ctx context.Context, client int, rng *rand.Rand, useSettings bool, pickNode func() cluster.Coordinator) {
+	for n := 0; sleep(ctx, time.Duration(rng.IntN(600))*time.Millisecond) && n < 60; n++ {
+		node := pickNode()
 		if node == nil {
 			continue
 		}
-		try, cancel := context.WithTimeout(ctx, 2*time.Second)
-		h.one(try, node, client, settings, rng)
+		callCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		h.runOperation(callCtx, node, client, useSettings, rng)
 		cancel()
 	}
 }
 
-func (h *History) one(ctx context.Context, n cluster.Coordinator, client int, settings bool, rng *rand.Rand) {
-	c := call{register: "group", value: fmt.Sprintf("%d.%d", client, h.clock.Load())}
-	if settings && rng.IntN(2) == 0 {
+func (h *History) runOperation(ctx context.Context, n cluster.Coordinator, client int, useSettings bool, rng *rand.Rand) {
+	c := registerCall{register: "group", value: fmt.Sprintf("%d.%d", client, h.clock.Load())}
+	if useSettings && rng.IntN(2) == 0 {
 		c.register, c.expect = "settings", n.View().State.Config().Version
 	}
+
 	op := porcupine.Operation{ClientId: client, Call: h.clock.Add(1)}
 	var out callResult
 	var err error
 	if rng.IntN(3) == 0 {
-		c = call{register: c.register, read: true}
-		out, err = read(ctx, n, c.register)
+		c = registerCall{register: c.register, read: true}
+		out, err = readRegister(ctx, n, c.register)
 	} else {
-		out, err = write(ctx, n, c)
+		out, err = writeRegister(ctx, n, c)
 	}
 	op.Return = h.clock.Add(1)
+
 	switch {
 	case errors.Is(err, cluster.ErrUnknownOutcome) && !c.read:
 		out = callResult{unknown: true}
-		op.Return = never
+		op.Return = neverReturned
 	case err != nil:
 		return // it had no effect
 	}
@@ -173,10 +184,10 @@ func (h *History) one(ctx context.Context, n cluster.Coordinator, client int, se
 	op.Output = out
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.done = append(h.done, op)
+	h.operations = append(h.operations, op)
 }
 
-func write(ctx context.Context, n cluster.Coordinator, c call) (callResult, error) {
+func writeRegister(ctx context.Context, n cluster.Coordinator, c registerCall) (callResult, error) {
 	var op state.Op = state.SetManagementGroup{Name: c.value, Force: true}
 	if c.register == "settings" {
 		op = state.SetConfig{ExpectedVersion: c.expect, Text: []byte(c.value), At: time.Now().UTC()}
@@ -188,14 +199,14 @@ func write(ctx context.Context, n cluster.Coordinator, c call) (callResult, erro
 	return callResult{version: res.Version}, errors.Join(err, res.Err)
 }
 
-var errNoLead = errors.New("the node did not lead all the time")
+var errNotLeading = errors.New("the node did not lead all the time")
 
-// read reads the leader's own copy, which is as new as a command that the leader has just
-// committed.
-func read(ctx context.Context, n cluster.Coordinator, register string) (callResult, error) {
+// readRegister reads a register from the leader's state. It first commits a command, so that the
+// state includes all earlier commits.
+func readRegister(ctx context.Context, n cluster.Coordinator, register string) (callResult, error) {
 	before := n.View()
 	if !before.Leading {
-		return callResult{}, errNoLead
+		return callResult{}, errNotLeading
 	}
 	res, err := n.Propose(ctx, state.Commit{Pipeline: "bound"})
 	if err = errors.Join(err, res.Err); err != nil {
@@ -207,13 +218,13 @@ func read(ctx context.Context, n cluster.Coordinator, register string) (callResu
 		out = callResult{version: c.Version, value: string(c.Text)}
 	}
 	if after := n.View(); !after.Leading || after.Token != before.Token {
-		return callResult{}, errNoLead
+		return callResult{}, errNotLeading
 	}
 	return out, nil
 }
 
-// pause waits; false: ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true

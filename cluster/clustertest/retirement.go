@@ -10,18 +10,19 @@ import (
 	"scomconnector/cluster/peer"
 )
 
-// RunRetirement runs what every backend must keep when machines leave. onPair calls test in a bubble, with a healthy Site of the shape Pair.
+// RunRetirement runs the tests of retiring machines that every backend must pass. onPair must call
+// test in a synctest bubble, with a healthy Site of the shape Pair.
 func RunRetirement(t *testing.T, onPair func(t *testing.T, test func(*testing.T, *Site))) {
 	for name, test := range map[string]func(*testing.T, *Site){
-		"ReplacedMachineStopsAtItsBoot":         replacedMachineBoots,
-		"MachineWithNobodyToAskIsCalled":        bothReplaced,
-		"RemovedMachineReturnsOnlyAsANewOne":    removedAndAddedAgain,
-		"NothingIsRetiredBeforeTheJoin":         addedWithoutJoin,
-		"RemovalAfterAnUnfinishedReplacement":   removedWithoutJoin,
-		"LeaderIsRemovedAfterItsHandover":       leaderRemoved,
-		"RestoresAndSnapshotsRetireNothing":     restoredInPlace,
-		"DataDirAtANewAddressIsTheSameMachine":  dataDirMoved,
-		"DeletedMachineFileUndoesTheRetirement": machineFileDeleted,
+		"ReplacedMachineStopsAtItsBoot":         testReplacedMachineBoots,
+		"MachineWithNobodyToAskIsCalled":        testBothReplaced,
+		"RemovedMachineReturnsOnlyAsANewOne":    testRemovedAndAddedAgain,
+		"NothingIsRetiredBeforeTheJoin":         testAddedWithoutJoin,
+		"RemovalAfterAnUnfinishedReplacement":   testRemovedWithoutJoin,
+		"LeaderIsRemovedAfterItsHandover":       testLeaderRemoved,
+		"RestoresAndSnapshotsRetireNothing":     testRestoredInPlace,
+		"DataDirAtANewAddressIsTheSameMachine":  testDataDirMoved,
+		"DeletedMachineFileUndoesTheRetirement": testMachineFileDeleted,
 	} {
 		t.Run(name, func(t *testing.T) {
 			onPair(t, test)
@@ -29,14 +30,15 @@ func RunRetirement(t *testing.T, onPair func(t *testing.T, test func(*testing.T,
 	}
 }
 
-// AwaitHealthy waits until the running nodes are one cluster that commits, has met each other, and reports no fault.
+// AwaitHealthy waits until the running nodes form one cluster and have all been in contact. It then
+// requires that each can commit, and reports no alarm and no retired member.
 func (c *Cluster) AwaitHealthy() {
 	c.t.Helper()
 	c.AwaitLeader(2 * time.Minute)
 	c.AwaitVoters(len(c.nodes), 2*time.Minute)
 	time.Sleep(6 * time.Second) // a follower opens a new connection to its leader every 5 s
 	for id, r := range c.nodes {
-		c.must(time.Minute, 0, id)
+		c.mustCommit(time.Minute, 0, id)
 		v := r.View()
 		if v.Alarm != "" || c.HasExited(id) {
 			c.t.Errorf("%s: got alarm %q, ended %v", id, v.Alarm, c.HasExited(id))
@@ -49,19 +51,19 @@ func (c *Cluster) AwaitHealthy() {
 	}
 }
 
-// Snapshot copies a running host, which restarts for that.
+// Snapshot stops a running host, copies it to the host to, and starts it again.
 func (s *Site) Snapshot(host, to string) {
 	s.t.Helper()
-	s.check(s.Stop(host))
+	s.requireNoError(s.Stop(host))
 	s.Copy(host, to)
 	s.Start(host)
 	s.AwaitHealthy()
 }
 
-// Replace stops a host of a pair, and has a new one join its partner under the same NodeID.
+// Replace stops one host of a pair, and lets a new host join the partner under the same NodeID.
 func (s *Site) Replace(old, next, partner string) {
 	s.t.Helper()
-	s.check(s.Stop(old))
+	s.requireNoError(s.Stop(old))
 	time.Sleep(5 * time.Second)
 	s.AllowRetirement(old)
 	s.AddAt(s.hosts[old].nodeID, next, partner)
@@ -88,7 +90,8 @@ func (s *Site) RequireStaysOut(host string, within time.Duration) {
 	}
 }
 
-// RequireRetiredInView requires that a node's view has the member as retired in that way.
+// RequireRetiredInView requires that the view of the node on shows the member nodeID with this
+// Retirement.
 func (c *Cluster) RequireRetiredInView(on, nodeID string, want cluster.Retirement) {
 	c.t.Helper()
 	c.Eventually(5*time.Second, on+" shows "+nodeID+" as retired: "+string(want), func() bool {
@@ -97,7 +100,7 @@ func (c *Cluster) RequireRetiredInView(on, nodeID string, want cluster.Retiremen
 	})
 }
 
-func replacedMachineBoots(t *testing.T, s *Site) {
+func testReplacedMachineBoots(t *testing.T, s *Site) {
 	s.Snapshot("primary", "snapshot")
 	s.Replace("primary", "new", "secondary")
 	terms := len(s.Leads())
@@ -110,11 +113,11 @@ func replacedMachineBoots(t *testing.T, s *Site) {
 	}
 }
 
-func bothReplaced(_ *testing.T, s *Site) {
+func testBothReplaced(_ *testing.T, s *Site) {
 	s.Replace("primary", "new1", "secondary")
 	s.Copy("primary", "snapshot")
 	s.Replace("secondary", "new2", "new1")
-	for _, pause := range []time.Duration{0, 70 * time.Second} { // after a minute it no longer counts as running
+	for _, pause := range []time.Duration{0, 70 * time.Second} { // after a minute, the old machine no longer counts as running
 		time.Sleep(pause)
 		s.Copy("snapshot", "primary")
 		s.RequireStaysOut("primary", 7*time.Second)
@@ -122,11 +125,11 @@ func bothReplaced(_ *testing.T, s *Site) {
 	s.AwaitHealthy()
 }
 
-func removedAndAddedAgain(_ *testing.T, s *Site) {
+func testRemovedAndAddedAgain(_ *testing.T, s *Site) {
 	s.Crash("secondary")
 	time.Sleep(5 * time.Second)
 	s.AllowRetirement("secondary")
-	s.check(s.Remove("primary", "secondary"))
+	s.requireNoError(s.Remove("primary", "secondary"))
 	s.Restart(One, "primary")
 	s.AwaitHealthy()
 	s.Restart(Pair, "primary")
@@ -140,7 +143,7 @@ func removedAndAddedAgain(_ *testing.T, s *Site) {
 	s.RequireRetiredInView("primary", "secondary", "")
 }
 
-func addedWithoutJoin(_ *testing.T, s *Site) {
+func testAddedWithoutJoin(_ *testing.T, s *Site) {
 	s.Restart(Pair.WithHost("secondary", "new"), "primary")
 	time.Sleep(20 * time.Second)
 	s.RequireRetiredInView("primary", "secondary", "")
@@ -148,34 +151,34 @@ func addedWithoutJoin(_ *testing.T, s *Site) {
 	s.AwaitHealthy()
 }
 
-func removedWithoutJoin(_ *testing.T, s *Site) {
+func testRemovedWithoutJoin(_ *testing.T, s *Site) {
 	s.Crash("secondary")
 	time.Sleep(5 * time.Second)
 	s.Restart(Pair.WithHost("secondary", "new"), "primary")
 	s.AwaitLeader(time.Minute)
 	s.AllowRetirement("secondary")
-	s.check(s.Remove("primary", "secondary"))
+	s.requireNoError(s.Remove("primary", "secondary"))
 	s.RequireRetiredInView("primary", "secondary", cluster.Removed)
 	s.RequireStaysOut("secondary", time.Second)
 }
 
-func leaderRemoved(t *testing.T, s *Site) {
+func testLeaderRemoved(t *testing.T, s *Site) {
 	for _, through := range []string{"primary", "secondary"} {
 		if s.Remove(through, "primary") == nil {
 			t.Fatalf("%s has removed the leader", through)
 		}
 	}
-	s.check(s.Node("secondary").Transfer(t.Context(), "secondary", cluster.Reason{Cause: cluster.CauseTransfer}))
+	s.requireNoError(s.Node("secondary").Transfer(t.Context(), "secondary", cluster.Reason{Cause: cluster.CauseTransfer}))
 	s.AllowRetirement("primary")
-	s.check(s.Remove("secondary", "primary"))
+	s.requireNoError(s.Remove("secondary", "primary"))
 	s.AwaitRetirement("primary", time.Second)
-	s.check(s.Remove("secondary", "primary"))
+	s.requireNoError(s.Remove("secondary", "primary"))
 	s.RequireRetiredInView("secondary", "primary", cluster.Removed)
 	s.Restart(Pair.Without("primary"), "secondary")
 	s.AwaitHealthy()
 }
 
-func restoredInPlace(_ *testing.T, s *Site) {
+func testRestoredInPlace(_ *testing.T, s *Site) {
 	s.Snapshot("secondary", "snapshot")
 	for _, restore := range []func(){
 		func() { s.Copy("snapshot", "secondary") },
@@ -190,26 +193,26 @@ func restoredInPlace(_ *testing.T, s *Site) {
 	}
 }
 
-func dataDirMoved(_ *testing.T, s *Site) {
+func testDataDirMoved(_ *testing.T, s *Site) {
 	members := Pair.WithHost("secondary", "new")
-	s.check(s.Stop("secondary"))
+	s.requireNoError(s.Stop("secondary"))
 	s.Copy("secondary", "new")
 	s.Configure(members, "new")
 	s.Restart(members, "primary")
 	s.Start("new")
 	s.AwaitHealthy()
-	s.check(s.Stop("new"))
+	s.requireNoError(s.Stop("new"))
 	time.Sleep(5 * time.Second)
 	s.Install("new", "secondary", members) // its address is the new one now, so this is a restore in place
 	s.Start("new")
 	s.AwaitHealthy()
 }
 
-func machineFileDeleted(_ *testing.T, s *Site) {
+func testMachineFileDeleted(_ *testing.T, s *Site) {
 	s.AllowRetirement("secondary")
-	s.check(s.Remove("primary", "secondary"))
+	s.requireNoError(s.Remove("primary", "secondary"))
 	s.AwaitRetirement("secondary", time.Second)
-	s.check(os.Remove(filepath.Join(s.dataDir("secondary"), peer.MachineFile)))
+	s.requireNoError(os.Remove(filepath.Join(s.dataDir("secondary"), peer.MachineFile)))
 	s.Start("secondary")
 	s.AwaitHealthy()
 }

@@ -16,16 +16,17 @@ import (
 	"scomconnector/test/pipenet"
 )
 
-// HostBackend is a Backend whose nodes can run on any host. Its methods take the host's name for a NodeID.
+// HostBackend is a Backend whose nodes can run on any host. Its methods take a host's name in place
+// of a NodeID.
 type HostBackend interface {
 	Backend
 	OpenOn(Setup) (Node, error)
-	// CopyDisk and Wipe are for the data that is not in Setup.DataDir.
+	// CopyDisk and Wipe handle the node's data that is not in Setup.DataDir.
 	CopyDisk(from, to string)
 	Wipe(host string)
 }
 
-// Setup is what a node is started with.
+// Setup holds the parameters with which a node starts on a host.
 type Setup struct {
 	cluster.Member
 	Host     string
@@ -36,33 +37,35 @@ type Setup struct {
 	Dial     func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Site is a Cluster whose machines come and go. Its methods name hosts, which at first have the names of their nodes. A node stops once it
-// knows that it is retired, as in the daemon. The test fails if any node retires a machine for which Leaves was not called.
+// Site is a Cluster whose machines can be added, copied and retired. Its methods take the names of
+// hosts, which initially equal those of their nodes. As in the daemon, a node stops once it learns
+// that it is retired. The test fails if a machine is retired without a call of AllowRetirement.
 type Site struct {
 	*Cluster
-	net   *pipenet.Net
-	dir   string
-	disks HostBackend
-	hosts map[string]*host
-	lists map[*peer.Machines]string // of every process so far, with its host
-	ranOn map[string]string         // the last host of each machine, by ID
-	left  map[string]bool           // by ID
+	net               *pipenet.Net
+	dir               string // holds a DataDir for each host
+	disks             HostBackend
+	hosts             map[string]*host
+	hostByMachineList map[*peer.Machines]string // the machine list of every process so far
+	hostByMachineID   map[string]string         // the host on which each machine last ran
+	mayRetire         map[string]bool           // by machine ID
 
 	mu     sync.Mutex        // guards routes
-	routes map[string]string // where a ClusterAddress leads, if not to the host of that name
+	routes map[string]string // redirects a ClusterAddress to another host
 }
 
+// host is one simulated machine, with the settings of its node.json.
 type host struct {
 	nodeID   string
 	members  Shape
 	machines *peer.Machines // of its last process
 }
 
-// NewSite has a host for each member; Start starts them.
+// NewSite returns a Site with one host for each member. Start starts their nodes.
 func NewSite(t testing.TB, shape Shape, network *pipenet.Net, b HostBackend) *Site {
 	s := &Site{
-		net: network, dir: MemoryDir(t), disks: b, hosts: map[string]*host{}, lists: map[*peer.Machines]string{},
-		ranOn: map[string]string{}, left: map[string]bool{}, routes: map[string]string{},
+		net: network, dir: MemoryDir(t), disks: b, hosts: map[string]*host{}, hostByMachineList: map[*peer.Machines]string{},
+		hostByMachineID: map[string]string{}, mayRetire: map[string]bool{}, routes: map[string]string{},
 	}
 	t.Cleanup(s.checkRetirements)
 	s.Cluster = NewWithBackend(t, shape, b)
@@ -73,25 +76,26 @@ func NewSite(t testing.TB, shape Shape, network *pipenet.Net, b HostBackend) *Si
 	return s
 }
 
-// MemoryDir is a folder whose synced writes a test does not wait for.
+// MemoryDir returns a temporary folder, in memory if possible, so that synced writes do not slow a
+// test down.
 func MemoryDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "clustertest")
 	if err != nil {
-		return t.TempDir() // there is none on this system
+		return t.TempDir() // this system has no /dev/shm
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
 }
 
-// WithHost is the shape with that member on another host.
+// WithHost returns a copy of the shape with that member on another host.
 func (s Shape) WithHost(nodeID, host string) Shape {
 	s = slices.Clone(s)
 	s[slices.IndexFunc(s, func(m cluster.Member) bool { return m.NodeID == nodeID })].ClusterAddress = host + ":8086"
 	return s
 }
 
-// Without is the shape without that member.
+// Without returns a copy of the shape without that member.
 func (s Shape) Without(nodeID string) Shape {
 	return slices.DeleteFunc(slices.Clone(s), func(m cluster.Member) bool { return m.NodeID == nodeID })
 }
@@ -102,7 +106,7 @@ func (s *Site) openOn(name string) (_ Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.lists[h.machines], s.ranOn[h.machines.ID()] = name, name
+	s.hostByMachineList[h.machines], s.hostByMachineID[h.machines.ID()] = name, name
 	ln, err := s.net.Listen(name + ":8086")
 	if err != nil {
 		return nil, err
@@ -119,18 +123,18 @@ func (s *Site) openOn(name string) (_ Node, err error) {
 
 func (s *Site) dataDir(host string) string { return filepath.Join(s.dir, host) }
 
-func (s *Site) check(err error) {
+func (s *Site) requireNoError(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// stopWhenRetired does what the daemon does.
-func (r *running) stopWhenRetired(ms *peer.Machines) {
+// stopWhenRetired stops the node once its machine is retired, as the daemon does.
+func (r *runningNode) stopWhenRetired(machines *peer.Machines) {
 	for {
-		_, changed := ms.Retired()
-		if ms.IsRetired(ms.ID()) {
+		_, changed := machines.Retired()
+		if machines.IsRetired(machines.ID()) {
 			r.stop()
 			<-r.done
 			r.Close()
@@ -147,19 +151,20 @@ func (r *running) stopWhenRetired(ms *peer.Machines) {
 // Install gives the host a node.json and an empty DataDir.
 func (s *Site) Install(name, nodeID string, members Shape) {
 	s.hosts[name] = &host{nodeID: nodeID, members: members}
-	s.check(os.RemoveAll(s.dataDir(name)))
-	s.check(os.Mkdir(s.dataDir(name), 0o700))
+	s.requireNoError(os.RemoveAll(s.dataDir(name)))
+	s.requireNoError(os.Mkdir(s.dataDir(name), 0o700))
 	s.disks.Wipe(name)
 }
 
 // Wipe empties the DataDir of a host that does not run.
 func (s *Site) Wipe(host string) { s.Install(host, s.hosts[host].nodeID, s.hosts[host].members) }
 
-// Copy copies a host's node.json and DataDir over another's: it takes a snapshot, or puts one back. Neither may be running.
+// Copy copies one host's node.json and DataDir over another's, to take or restore a snapshot.
+// Neither host may be running.
 func (s *Site) Copy(from, to string) {
 	s.Install(to, s.hosts[from].nodeID, s.hosts[from].members)
 	s.hosts[to].machines = s.hosts[from].machines
-	s.check(os.CopyFS(s.dataDir(to), os.DirFS(s.dataDir(from))))
+	s.requireNoError(os.CopyFS(s.dataDir(to), os.DirFS(s.dataDir(from))))
 	s.disks.CopyDisk(from, to)
 }
 
@@ -175,23 +180,24 @@ func (s *Site) Restart(members Shape, hosts ...string) {
 	s.t.Helper()
 	s.Configure(members, hosts...)
 	for _, name := range hosts {
-		s.check(s.Stop(name))
+		s.requireNoError(s.Stop(name))
 		s.Start(name)
 		time.Sleep(3 * time.Second)
 	}
 }
 
-// SeparateCluster is a Cluster on the same hosts, whose leads are not compared with this one's.
+// SeparateCluster returns a Cluster on the same hosts, whose leads are not compared with those of
+// s.
 func (s *Site) SeparateCluster() *Cluster {
 	c := NewWithBackend(s.t, nil, s.disks)
 	c.site = s
 	return c
 }
 
-// Machines belongs to the host's last process.
+// Machines returns the machine list of the host's last process.
 func (s *Site) Machines(host string) *peer.Machines { return s.hosts[host].machines }
 
-// KnowsRetired reports whether a host knows the other one's machine as retired.
+// KnowsRetired reports whether host lists the machine of the host retired as retired.
 func (s *Site) KnowsRetired(host, retired string) bool {
 	return s.Machines(host).IsRetired(s.Machines(retired).ID())
 }
@@ -199,13 +205,13 @@ func (s *Site) KnowsRetired(host, retired string) bool {
 // AllowRetirement allows the retirement of the host's machine from now on.
 func (s *Site) AllowRetirement(host string) {
 	s.checkRetirements()
-	s.left[s.Machines(host).ID()] = true
+	s.mayRetire[s.Machines(host).ID()] = true
 }
 
 func (s *Site) checkRetirements() {
-	for list, by := range s.lists {
-		for id, host := range s.ranOn {
-			if m, retired := list.FindRetired(id); retired && !s.left[id] {
+	for list, by := range s.hostByMachineList {
+		for id, host := range s.hostByMachineID {
+			if m, retired := list.FindRetired(id); retired && !s.mayRetire[id] {
 				s.t.Errorf("false retirement: %s has it that the machine on %s was %s at %v", by, host, m.Retired, m.RetiredAt)
 			}
 		}
@@ -223,15 +229,15 @@ func (c *Cluster) Remove(through, nodeID string) error {
 func (c *Cluster) AwaitRetirement(host string, within time.Duration) {
 	c.t.Helper()
 	s := c.site
-	s.check(c.AwaitExit(host, within))
+	s.requireNoError(c.AwaitExit(host, within))
 	stored, err := peer.LoadMachines(s.dataDir(host), s.hosts[host].nodeID)
-	s.check(err)
+	s.requireNoError(err)
 	if !stored.IsRetired(stored.ID()) {
 		c.t.Errorf("%s has stopped, but its DataDir does not say that it is retired", host)
 	}
 }
 
-// HasLedSince reports whether the node has begun a lead since then.
+// HasLedSince reports whether the node has begun a lead at or after since.
 func (c *Cluster) HasLedSince(nodeID string, since time.Time) bool {
 	return slices.ContainsFunc(c.Leads(), func(l Lead) bool { return l.Node == nodeID && !l.Began.Before(since) })
 }

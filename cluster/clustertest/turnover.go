@@ -9,58 +9,66 @@ import (
 	"scomconnector/cluster"
 )
 
-// Turnover removes, replaces and boots machines for a random fault schedule. A member's host keeps the member's name, so that the other
-// faults find it. The machine that leaves is copied to another host, and takes its ClusterAddress along.
+// Turnover removes, replaces and boots machines for a random fault schedule. A member's current
+// host keeps the member's name, so that the schedule's other faults can find it. The departing
+// machine is copied to another host, and takes its ClusterAddress along.
 type Turnover struct {
 	Site *Site
 	Rand *rand.Rand
-	// NeverLeads is that an old machine must not lead even if it reaches no member.
+	// NeverLeads requires that an old machine does not lead, even if it reaches no member.
 	NeverLeads bool
 	// Restart restarts a member's node, or starts it.
 	Restart func(nodeID string)
 
+	// Removed, Replaced and Booted count the operations so far.
 	Removed, Replaced, Booted int
 
-	old     []string // hosts
-	booted  string   // the one of them that runs
-	outside *Cluster // runs it
+	oldHosts      []string // the hosts of the retired machines
+	bootedHost    string   // the old host that is running, or empty
+	bootedCluster *Cluster // runs bootedHost
 }
 
-// Remove removes a member, running or not, through any node that may, and then adds a new machine under its name. The cluster has no
-// fault, and another leader. ended is called once the member does not run.
-func (o *Turnover) Remove(nodeID string, ended func()) {
+// Remove removes a member, running or not, through a random other node that is no witness, and then
+// adds a new machine under its name. The cluster must have no fault, and another leader. onStopped
+// is called once the member has stopped.
+func (o *Turnover) Remove(nodeID string, onStopped func()) {
 	s := o.Site
-	old := o.leave(nodeID)
-	stay := s.hosts[nodeID].members.Without(nodeID)
-	through := stay[o.Rand.IntN(len(stay))]
+	old := o.snapshotDeparting(nodeID)
+	remaining := s.hosts[nodeID].members.Without(nodeID)
+	through := remaining[o.Rand.IntN(len(remaining))]
 	if through.Role == cluster.Witness {
-		through = stay[0]
+		through = remaining[0]
 	}
+
 	running := o.Rand.IntN(2) == 0
 	if running {
 		o.Restart(nodeID)
-		s.AwaitVoters(len(stay)+1, 3*time.Minute)
+		s.AwaitVoters(len(remaining)+1, 3*time.Minute)
 	}
+
 	s.Eventually(time.Minute, "a leader other than "+nodeID, func() bool {
 		leader := s.Node(through.NodeID).View().Leader
 		return leader != "" && leader != nodeID
 	})
-	s.check(s.Remove(through.NodeID, nodeID))
+	s.requireNoError(s.Remove(through.NodeID, nodeID))
 	if running {
 		s.AwaitRetirement(nodeID, 10*time.Second)
 	}
-	ended()
+	onStopped()
+
 	o.Removed++
-	o.succeed(nodeID, old)
+	o.installSuccessor(nodeID, old)
 }
 
-// Replace gives a member that does not run a new machine at a new address. The cluster has no other fault.
+// Replace gives a stopped member a new machine at a new address. The cluster must have no other
+// fault.
 func (o *Turnover) Replace(nodeID string) {
 	o.Replaced++
-	o.succeed(nodeID, o.leave(nodeID))
+	o.installSuccessor(nodeID, o.snapshotDeparting(nodeID))
 }
 
-// IsKnownToAll reports whether all other members know the member's present machine. Otherwise they cannot retire it.
+// IsKnownToAll reports whether all other members have seen the member's current machine. Otherwise
+// they cannot retire it.
 func (o *Turnover) IsKnownToAll(nodeID string) bool {
 	s := o.Site
 	for _, m := range s.hosts[nodeID].members.Without(nodeID) {
@@ -71,73 +79,81 @@ func (o *Turnover) IsKnownToAll(nodeID string) bool {
 	return true
 }
 
-// leave takes a snapshot of the member's machine, and names the host on which that boots.
-func (o *Turnover) leave(nodeID string) (old string) {
-	o.stopBooted(o.outside.Crash) // it may have only this member to ask
-	old = fmt.Sprint("old", len(o.old))
+// snapshotDeparting takes a snapshot of the member's machine, and returns the name of the host on
+// which that snapshot may boot later.
+func (o *Turnover) snapshotDeparting(nodeID string) (old string) {
+	o.stopBooted(o.bootedCluster.Crash) // this member may be the only one that could tell the booted machine of its retirement
+	old = fmt.Sprint("old", len(o.oldHosts))
 	o.Site.AllowRetirement(nodeID)
 	o.Site.Copy(nodeID, old+"-snapshot")
 	return old
 }
 
-func (o *Turnover) succeed(nodeID, old string) {
+// installSuccessor gives the member a new machine at a new address, restarts all members, and waits
+// until they have recorded the retirement.
+func (o *Turnover) installSuccessor(nodeID, old string) {
 	s := o.Site
 	before, _ := cluster.FindMember(s.hosts[nodeID].members, nodeID)
-	name := fmt.Sprint("new", len(o.old))
+	name := fmt.Sprint("new", len(o.oldHosts))
 	members := s.hosts[nodeID].members.WithHost(nodeID, name)
 	s.mu.Lock()
 	s.routes[before.ClusterAddress] = old + ":8086"
 	s.routes[name+":8086"] = nodeID + ":8086"
 	s.mu.Unlock()
+
 	s.Install(nodeID, nodeID, members)
 	for _, i := range o.Rand.Perm(len(members)) {
 		s.Configure(members, members[i].NodeID)
 		o.Restart(members[i].NodeID)
 		time.Sleep(time.Duration(o.Rand.Int64N(int64(2 * time.Second))))
 	}
+
 	s.AwaitVoters(len(members), 3*time.Minute)
-	o.old = append(o.old, old)
+	o.oldHosts = append(o.oldHosts, old)
 	o.AwaitRetirementLists()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	s.Eventually(time.Minute, "a commit", func() bool { return propose(ctx, s.Node(nodeID), 0) == nil }) // etcd has the list then
+	s.Eventually(time.Minute, "a commit", func() bool { return proposeEntry(ctx, s.Node(nodeID), 0) == nil }) // after a commit, etcd has the retired machines
 }
 
-// AwaitRetirementLists requires that each member learns of all retirements. All members run.
+// AwaitRetirementLists requires that each member learns of all retirements. All members must be
+// running.
 func (o *Turnover) AwaitRetirementLists() {
 	s := o.Site
 	for _, m := range s.shape {
-		for _, old := range o.old {
+		for _, old := range o.oldHosts {
 			s.Eventually(time.Minute, m.NodeID+" knows that "+old+" is retired", func() bool { return s.KnowsRetired(m.NodeID, old+"-snapshot") })
 		}
 	}
 }
 
-// BootOldMachine boots an old machine from a snapshot that knows nothing of its retirement. The one before it is switched off: two old machines
-// that are partners believe nobody else.
+// BootOldMachine boots a retired machine from a snapshot that predates its retirement. It first
+// switches the previous one off, because two old machines that are partners would trust only each
+// other.
 func (o *Turnover) BootOldMachine() {
-	if len(o.old) == 0 {
+	if len(o.oldHosts) == 0 {
 		return
 	}
-	o.stopBooted(o.outside.Crash)
-	o.booted, o.outside = o.old[o.Rand.IntN(len(o.old))], o.Site.SeparateCluster()
-	o.Site.Copy(o.booted+"-snapshot", o.booted)
-	o.outside.Start(o.booted)
+	o.stopBooted(o.bootedCluster.Crash)
+	o.bootedHost, o.bootedCluster = o.oldHosts[o.Rand.IntN(len(o.oldHosts))], o.Site.SeparateCluster()
+	o.Site.Copy(o.bootedHost+"-snapshot", o.bootedHost)
+	o.bootedCluster.Start(o.bootedHost)
 	o.Booted++
 }
 
-// AwaitOldMachineStop requires that the booted machine stops. All members run, and have no fault.
+// AwaitOldMachineStop requires that the booted machine stops by itself. All members must be
+// running, without a fault.
 func (o *Turnover) AwaitOldMachineStop() {
-	o.stopBooted(func(host string) { o.outside.AwaitRetirement(host, 20*time.Second) })
+	o.stopBooted(func(host string) { o.bootedCluster.AwaitRetirement(host, 20*time.Second) })
 }
 
-func (o *Turnover) stopBooted(how func(host string)) {
-	if o.booted == "" {
+func (o *Turnover) stopBooted(stop func(host string)) {
+	if o.bootedHost == "" {
 		return
 	}
-	how(o.booted)
-	if o.NeverLeads && len(o.outside.Leads()) > 0 {
-		o.Site.t.Errorf("the retired machine on %s has led", o.booted)
+	stop(o.bootedHost)
+	if o.NeverLeads && len(o.bootedCluster.Leads()) > 0 {
+		o.Site.t.Errorf("the retired machine on %s has led", o.bootedHost)
 	}
-	o.booted = ""
+	o.bootedHost = ""
 }

@@ -13,10 +13,10 @@ import (
 	"scomconnector/cluster/state"
 )
 
-func reasonIsKept(t *testing.T, s Suite, c *Cluster) {
+func testHandoverReasonIsKept(t *testing.T, s Suite, c *Cluster) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	if got := c.newest(); got.Cause != string(cluster.CauseFormed) || got.Node != c.shape[0].NodeID || got.Reason == "" {
+	if got := c.lastLeaderChange(); got.Cause != string(cluster.CauseFormed) || got.Node != c.shape[0].NodeID || got.Reason == "" {
 		t.Errorf("the first change: got %+v, want that %s formed the cluster", got, c.shape[0].NodeID)
 	}
 	if len(c.shape) < 2 {
@@ -27,7 +27,7 @@ func reasonIsKept(t *testing.T, s Suite, c *Cluster) {
 	if err := c.Node(to).Transfer(ctx, to, why); err != nil {
 		t.Fatal(err)
 	}
-	got := c.newest()
+	got := c.lastLeaderChange()
 	if got.Cause != string(why.Cause) || got.Reason != why.Text || got.Node != to || got.Token != c.Node(to).View().State.Token() {
 		t.Errorf("after the handover: got %+v, want %+v", got, why)
 	}
@@ -35,7 +35,7 @@ func reasonIsKept(t *testing.T, s Suite, c *Cluster) {
 		t.Errorf("stop: %v", err)
 	}
 	next := c.AwaitLeader(s.Timeout)
-	for _, ch := range c.Node(next).View().State.LeaderChanges() { // a pair's next leader may have begun an epoch since
+	for _, ch := range c.Node(next).View().State.LeaderChanges() { // in a pair, the next leader may have begun another epoch since
 		if ch.Node == to {
 			break
 		}
@@ -46,13 +46,14 @@ func reasonIsKept(t *testing.T, s Suite, c *Cluster) {
 	}
 }
 
-// newest is the newest change of leader as the leader keeps it.
-func (c *Cluster) newest() state.LeaderChange {
-	return c.Node(c.leading()).View().State.LeaderChanges()[0]
+// lastLeaderChange returns the newest leader change in the leader's state.
+func (c *Cluster) lastLeaderChange() state.LeaderChange {
+	return c.Node(c.currentLeader()).View().State.LeaderChanges()[0]
 }
 
-// leadFinishes: what lead commits while it finishes is under its own term, and the next term begins after it.
-func leadFinishes(t *testing.T, s Suite, c *Cluster) {
+// testLeadFinishes checks that a lead can still commit in its own term while it finishes, and that
+// the next term begins only afterwards.
+func testLeadFinishes(t *testing.T, s Suite, c *Cluster) {
 	if len(c.shape) < 2 {
 		t.Log("this takes another node")
 		return
@@ -69,7 +70,7 @@ func leadFinishes(t *testing.T, s Suite, c *Cluster) {
 			failed.Add(1)
 			return ctx.Err()
 		}
-		if res, err := term.Propose(ctx, entry(int(1000+finished.Load()))); err != nil || res.Err != nil {
+		if res, err := term.Propose(ctx, entryCommit(int(1000+finished.Load()))); err != nil || res.Err != nil {
 			t.Errorf("propose while finishing: %v, %v", err, res.Err)
 			failed.Add(1)
 			return err
@@ -77,41 +78,45 @@ func leadFinishes(t *testing.T, s Suite, c *Cluster) {
 		finished.Add(1)
 		return nil
 	})
+
 	old := c.AwaitLeader(s.Timeout)
 	c.Crash(old)
-	c.Start(old) // lead is called again, with the work
+	c.Start(old) // the new lead runs the work set above
 	c.AwaitLeader(s.Timeout)
 	c.AwaitVoters(len(c.shape), s.Timeout)
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	for range 3 { // where time is real, a busy machine may have moved leadership by itself
-		if c.leading() == to {
+	for range 3 { // in real time, a busy machine may have moved the leadership already
+		if c.currentLeader() == to {
 			to = c.follower()
 		}
-		c.Eventually(s.Timeout, to+" takes over", func() bool { return c.Node(to).Transfer(ctx, to, testHandoverReason) == nil })
+		c.Eventually(s.Timeout, to+" takes over", func() bool { return c.Node(to).Transfer(ctx, to, handoverReason) == nil })
 		if s.Bubble || finished.Load()+failed.Load() > 0 {
 			break
 		}
 	}
+
 	if finished.Load() != 1 || failed.Load() != 0 {
 		t.Errorf("lead finished %d times and could not %d times, want once", finished.Load(), failed.Load())
 	}
-	if !has(c.Node(to), 1000) {
+	if !hasEntry(c.Node(to), 1000) {
 		t.Error("the next term began without what the last one had finished")
 	}
 }
 
-// lossIsNotPlanned: what lead would finish in a term that is over could not be committed.
-func lossIsNotPlanned(t *testing.T, s Suite, c *Cluster) {
+// testLossIsNotPlanned checks that a lead whose term is lost is not signalled to finish, because it
+// could commit nothing.
+func testLossIsNotPlanned(t *testing.T, s Suite, c *Cluster) {
 	leader := c.AwaitLeader(s.Timeout)
 	c.Crash(leader)
-	if c.toldToFinish(leader) {
+	if c.wasSignalledToFinish(leader) {
 		t.Errorf("%s was told to finish its work as for a planned handover, though it was killed", leader)
 	}
 }
 
-// toldToFinish reports whether the node's newest lead was; it has returned.
-func (c *Cluster) toldToFinish(nodeID string) bool {
+// wasSignalledToFinish reports whether Term.Finish is closed for the node's newest lead, which must
+// have returned.
+func (c *Cluster) wasSignalledToFinish(nodeID string) bool {
 	var newest Lead
 	for _, l := range c.Leads() {
 		if l.Node == nodeID {
@@ -126,9 +131,9 @@ func (c *Cluster) toldToFinish(nodeID string) bool {
 	}
 }
 
-func maintenance(t *testing.T, s Suite, c *Cluster) {
+func testMaintenance(t *testing.T, s Suite, c *Cluster) {
 	leader := c.AwaitLeader(s.Timeout)
-	flag := func(node string, on bool) {
+	setMaintenance := func(node string, on bool) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 		defer cancel()
@@ -138,39 +143,41 @@ func maintenance(t *testing.T, s Suite, c *Cluster) {
 		}
 	}
 	if len(c.shape) < 2 {
-		flag(leader, true)
+		setMaintenance(leader, true)
 		c.Eventually(s.Timeout, "the node in maintenance stops leading", func() bool { return !c.Node(leader).View().Leading })
-		flag(leader, false)
+		setMaintenance(leader, false)
 		c.AwaitLeader(s.Timeout)
 		return
 	}
+
 	other := c.follower()
-	flag(other, true)
+	setMaintenance(other, true)
 	c.AwaitSameState(s.Timeout)
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	if err := c.Node(other).Transfer(ctx, other, testHandoverReason); err == nil || !strings.Contains(err.Error(), "maintenance") {
+	if err := c.Node(other).Transfer(ctx, other, handoverReason); err == nil || !strings.Contains(err.Error(), "maintenance") {
 		t.Errorf("transfer to a node in maintenance: got %v, want the reason", err)
 	}
 	if got := c.AwaitLeader(s.Timeout); got != leader {
 		t.Errorf("leader: got %s, want %s still", got, leader)
 	}
-	flag(other, false)
-	flag(leader, true)
+
+	setMaintenance(other, false)
+	setMaintenance(leader, true)
 	if got := c.AwaitLeader(s.Timeout, leader); got != other {
 		t.Errorf("leader once %s is in maintenance: got %s, want %s", leader, got, other)
 	}
-	c.must(s.Timeout, 1, leader)
+	c.mustCommit(s.Timeout, 1, leader)
 	c.Crash(other)
 	c.Start(other)
 	if got := c.AwaitLeader(s.Timeout); got != other {
 		t.Errorf("leader once %s has returned: got %s, since %s is in maintenance", other, got, leader)
 	}
-	flag(leader, false)
+	setMaintenance(leader, false)
 	c.AwaitSameState(s.Timeout)
 }
 
-func requestsBetweenMembers(t *testing.T, s Suite, c *Cluster) {
+func testRequestsBetweenMembers(t *testing.T, s Suite, c *Cluster) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
 	for _, from := range c.shape {
@@ -195,11 +202,12 @@ func requestsBetweenMembers(t *testing.T, s Suite, c *Cluster) {
 			}
 		}
 	}
+
 	if len(c.shape) < 2 {
 		return
 	}
 	gone := c.follower()
-	from := c.leading()
+	from := c.currentLeader()
 	c.Crash(gone)
 	short, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -208,8 +216,9 @@ func requestsBetweenMembers(t *testing.T, s Suite, c *Cluster) {
 	}
 }
 
-// lostFollower: one of two or three is lost, and the same leader goes on, and takes it back.
-func lostFollower(t *testing.T, s Suite, c *Cluster) {
+// testLostFollower checks that the same leader continues while a follower is down, and takes the
+// follower back.
+func testLostFollower(t *testing.T, s Suite, c *Cluster) {
 	if len(c.shape) < 2 {
 		t.Log("this takes another node")
 		return
@@ -218,11 +227,11 @@ func lostFollower(t *testing.T, s Suite, c *Cluster) {
 	lost := c.follower()
 	leads := len(c.Leads())
 	c.Crash(lost)
-	c.must(s.Timeout, 1, leader)
+	c.mustCommit(s.Timeout, 1, leader)
 	c.Start(lost)
 	c.AwaitVoters(len(c.shape), s.Timeout)
 	c.AwaitSameState(s.Timeout)
-	for _, l := range c.Leads()[leads:] { // a claim begins an epoch
+	for _, l := range c.Leads()[leads:] { // a claim begins a new epoch, and so a new lead
 		if l.Node != leader {
 			t.Errorf("%s led term %v, want %s to go on", l.Node, l.Token, leader)
 		}

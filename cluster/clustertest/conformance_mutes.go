@@ -10,7 +10,7 @@ import (
 	"scomconnector/cluster/state"
 )
 
-func mutesReachAll(t *testing.T, s Suite, c *Cluster) {
+func testMutesReachAll(t *testing.T, s Suite, c *Cluster) {
 	now := time.Now().UTC().Truncate(time.Second)
 	propose := func(m cluster.Member, op state.SetMute, want error) {
 		t.Helper()
@@ -18,12 +18,13 @@ func mutesReachAll(t *testing.T, s Suite, c *Cluster) {
 			t.Fatalf("%+v through %s: got %v, %v, want %v", op, m.NodeID, res.Err, err, want)
 		}
 	}
-	allHave := func(what string, want ...state.Mute) {
+	awaitMutes := func(description string, want ...state.Mute) {
 		t.Helper()
 		for _, m := range c.shape {
-			c.Eventually(s.Timeout, m.NodeID+" has "+what, func() bool { return slices.Equal(c.Node(m.NodeID).View().State.Mutes(), want) })
+			c.Eventually(s.Timeout, m.NodeID+" has "+description, func() bool { return slices.Equal(c.Node(m.NodeID).View().State.Mutes(), want) })
 		}
 	}
+
 	first := c.shape[0]
 	last := c.shape[len(c.shape)-1]
 	mute := state.Mute{ID: "a", From: now, Until: now.Add(time.Hour), Host: "web01"}
@@ -34,10 +35,11 @@ func mutesReachAll(t *testing.T, s Suite, c *Cluster) {
 		all.ID = mute.ID
 		propose(last, state.SetMute{Mute: all, ForgetBefore: now.Add(2 * time.Hour)}, nil)
 	}
-	allHave("the mute", mute)
+	awaitMutes("the mute", mute)
+
 	mute.Until = now
 	propose(last, state.SetMute{Mute: mute}, nil)
-	allHave("its earlier end", mute)
+	awaitMutes("its earlier end", mute)
 	propose(last, state.SetMute{ForgetBefore: now.Add(time.Second)}, nil)
-	allHave("no mute")
+	awaitMutes("no mute")
 }
