@@ -242,14 +242,8 @@ func (c *Cluster) AwaitLeader(within time.Duration, except ...string) string {
 
 // currentLeader returns a running node that leads and is not in except, or "".
 func (c *Cluster) currentLeader(except ...string) string {
-next:
 	for id, r := range c.nodes {
-		for _, e := range except {
-			if id == e {
-				continue next
-			}
-		}
-		if r.View().Leading {
+		if !slices.Contains(except, id) && r.View().Leading {
 			return id
 		}
 	}

@@ -285,7 +285,10 @@ func testLeadsAgain(t *testing.T, s Suite, c *Cluster) {
 	leads := c.Leads()
 	first := leads[0]
 	last := leads[len(leads)-1]
-	if (len(c.shape) == 1 || len(c.shape) == 2 && !s.HasArbiter) && last.Node != leader || last.Token.Compare(first.Token) <= 0 {
+	isPairWithoutArbiter := len(c.shape) == 2 && !s.HasArbiter
+	wantSameNode := len(c.shape) == 1 || isPairWithoutArbiter
+	isWrongNode := wantSameNode && last.Node != leader
+	if isWrongNode || last.Token.Compare(first.Token) <= 0 {
 		t.Errorf("the later term is %v of %s, the first was %v of %s", last.Token, last.Node, first.Token, leader)
 	}
 }
@@ -341,7 +344,8 @@ func testNoLeader(t *testing.T, s Suite, c *Cluster) {
 	}
 	c.Eventually(s.Timeout, "the last node knows no leader", func() bool {
 		leader := c.Node(survivor).View().Leader
-		return leader == "" || len(c.shape) == 2 && leader == survivor // a pair by claim may go on between two looks
+		continuesAlone := len(c.shape) == 2 && leader == survivor // a pair with claims may do so between two polls
+		return leader == "" || continuesAlone
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond) // ends before the survivor of a pair can claim the leadership
 	defer cancel()
@@ -424,7 +428,11 @@ func testTransfer(t *testing.T, s Suite, c *Cluster) {
 }
 
 func testCutOffLeader(t *testing.T, s Suite, c *Cluster) {
-	if len(c.shape) < 3 && !s.HasArbiter || len(c.shape) < 2 || !c.Isolate(c.AwaitLeader(s.Timeout)) {
+	canFailOver := len(c.shape) >= 3
+	if s.HasArbiter {
+		canFailOver = len(c.shape) >= 2
+	}
+	if !canFailOver || !c.Isolate(c.AwaitLeader(s.Timeout)) {
 		t.Log("this takes three nodes and a network that can be cut")
 		return
 	}

@@ -109,9 +109,11 @@ func (r register) step(c registerCall, o callResult) (bool, register) {
 	case c.register == "group":
 		return true, register{version: 0, value: c.value}
 	case r.version != c.expect:
-		return o.unknown || o.stale && o.version == r.version, r
+		rejectedAsStale := o.stale && o.version == r.version
+		return o.unknown || rejectedAsStale, r
 	}
-	return o.unknown || !o.stale && o.version == r.version+1, register{version: r.version + 1, value: c.value}
+	accepted := !o.stale && o.version == r.version+1
+	return o.unknown || accepted, register{version: r.version + 1, value: c.value}
 }
 
 // checkTimeout limits Check, which returns porcupine.Unknown if it takes longer.
@@ -159,7 +161,8 @@ func (h *History) RunClient(ctx context.Context, client int, rng *rand.Rand, use
 func (h *History) runOperation(ctx context.Context, n cluster.Coordinator, client int, useSettings bool, rng *rand.Rand) {
 	c := registerCall{register: "group", value: fmt.Sprintf("%d.%d", client, h.clock.Load())}
 	if useSettings && rng.IntN(2) == 0 {
-		c.register, c.expect = "settings", n.View().State.Config().Version
+		c.register = "settings"
+		c.expect = n.View().State.Config().Version
 	}
 
 	op := porcupine.Operation{ClientId: client, Call: h.clock.Add(1)}

@@ -97,12 +97,13 @@ func (w *leadMonitor) hasBegun(nodeID string, token state.Token) bool {
 func (w *leadMonitor) checkTokenOrder(l *Lead) {
 	for _, earlier := range w.leads {
 		diff := earlier.Token.Compare(l.Token)
+		mustBeOrdered := earlier.Token.Epoch == l.Token.Epoch || !w.overlapAllowed
 		switch {
 		case diff == 0 && earlier.Node != l.Node:
 			w.t.Errorf("%s leads term %v, which was %s's", l.Node, l.Token, earlier.Node)
 		case earlier.Ended.IsZero() && earlier.Node == l.Node:
 			w.t.Errorf("%s leads term %v while it still leads term %v", l.Node, l.Token, earlier.Token)
-		case diff > 0 && !w.exempt[l.Node] && (earlier.Token.Epoch == l.Token.Epoch || !w.overlapAllowed):
+		case diff > 0 && !w.exempt[l.Node] && mustBeOrdered:
 			w.t.Errorf("%s leads term %v after %s led term %v", l.Node, l.Token, earlier.Node, earlier.Token)
 		}
 	}

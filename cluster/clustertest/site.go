@@ -106,7 +106,9 @@ func (s *Site) openOn(name string) (_ Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.hostByMachineList[h.machines], s.hostByMachineID[h.machines.ID()] = name, name
+	s.hostByMachineList[h.machines] = name
+	s.hostByMachineID[h.machines.ID()] = name
+
 	ln, err := s.net.Listen(name + ":8086")
 	if err != nil {
 		return nil, err

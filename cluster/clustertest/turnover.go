@@ -135,7 +135,8 @@ func (o *Turnover) BootOldMachine() {
 		return
 	}
 	o.stopBooted(o.bootedCluster.Crash)
-	o.bootedHost, o.bootedCluster = o.oldHosts[o.Rand.IntN(len(o.oldHosts))], o.Site.SeparateCluster()
+	o.bootedHost = o.oldHosts[o.Rand.IntN(len(o.oldHosts))]
+	o.bootedCluster = o.Site.SeparateCluster()
 	o.Site.Copy(o.bootedHost+"-snapshot", o.bootedHost)
 	o.bootedCluster.Start(o.bootedHost)
 	o.Booted++
