@@ -77,40 +77,6 @@ func RunConformance(t *testing.T, s Suite) {
 	}
 }
 
-// proposeEntry commits test entry i through the node.
-func proposeEntry(ctx context.Context, n cluster.Coordinator, i int) error {
-	res, err := n.Propose(ctx, entryCommit(i))
-	return errors.Join(err, res.Err)
-}
-
-// entryCommit returns a Commit that records test entry i in the pipeline "test".
-func entryCommit(i int) state.Op {
-	id := alert.ID{byte(i >> 16), byte(i >> 8), byte(i)}
-	return state.Commit{Pipeline: "test", Sent: []alert.Version{{ID: id, LastModified: alert.Millis(i + 1)}}}
-}
-
-// hasEntry reports whether the node's state holds test entry i.
-func hasEntry(n cluster.Coordinator, i int) bool {
-	_, ok := n.View().State.Sent("test", alert.ID{byte(i >> 16), byte(i >> 8), byte(i)})
-	return ok
-}
-
-// mustCommit commits test entry i through the node, or fails the test. In real time it retries
-// after an unknown outcome, because a busy machine may cost the leader its lease. Committing an
-// entry twice changes nothing.
-func (c *Cluster) mustCommit(within time.Duration, i int, nodeID string) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), within)
-	defer cancel()
-	err := proposeEntry(ctx, c.nodes[nodeID], i)
-	for c.usesRealTime && errors.Is(err, cluster.ErrUnknownOutcome) && ctx.Err() == nil {
-		err = proposeEntry(ctx, c.nodes[nodeID], i)
-	}
-	if err != nil {
-		c.t.Fatalf("propose entry %d through %s: %v", i, nodeID, err)
-	}
-}
-
 // AwaitSameState waits until all running nodes have the same state, byte for byte.
 func (c *Cluster) AwaitSameState(within time.Duration) {
 	c.t.Helper()
