@@ -339,7 +339,7 @@ func (f *codec) position(x *position, version byte) {
 		f.number(&x.rewinds)
 	}
 	f.number(&x.accepted, &x.parkedEver)
-	f.strings(&x.updateRaised)
+	f.strings(&x.raised)
 	f.time(&x.removedAt)
 	if version > withSendRequests {
 		f.bool(&x.amended)

@@ -31,7 +31,7 @@ func (ps pipelines) commit(c *Commit) (Result, Parts) {
 	if len(p.sendRequests) > 0 {
 		parts = append(parts, p.completeSendRequests(c.Pipeline, c.sentOrParked())...)
 	}
-	p.updateRaised = raised(p.updateRaised, c.Raised, c.Cleared)
+	p.raised = updateRaised(p.raised, c.Raised, c.Cleared)
 	p.advance(c)
 	return Result{}, partsOf(parts...)
 }
@@ -46,7 +46,7 @@ func (p *pipeline) checkCommit(c *Commit) error {
 	if !p.delivered.fits(c.Forget, c.Sent, c.Handled) {
 		return ErrFull
 	}
-	if len(c.Raised) > 0 && len(raised(p.updateRaised, c.Raised, c.Cleared)) > maxAlarmKinds {
+	if len(c.Raised) > 0 && len(updateRaised(p.raised, c.Raised, c.Cleared)) > maxAlarmKinds {
 		return ErrFull
 	}
 	return p.checkParked(c.Parked)
@@ -130,7 +130,7 @@ func (p *pipeline) advance(c *Commit) {
 }
 
 // updateRaised returns the sorted set of kinds, with raise added and then cleared removed.
-func raised(kinds, raise, cleared []string) []string {
+func updateRaised(kinds, raise, cleared []string) []string {
 	if len(raise)+len(cleared) == 0 {
 		return kinds
 	}

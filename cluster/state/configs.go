@@ -23,7 +23,7 @@ func (c ConfigVersion) Sum() uint64 { return crc64.Checksum(c.Text, sumTable) }
 
 func (c ConfigVersion) sum() ConfigSum { return ConfigSum{Version: c.Version, Sum: c.Sum()} }
 
-// configs holds the history of the settings, oldest first and without gaps. It has at most
+// configHistory holds the history of the settings, oldest first and without gaps. It has at most
 // MaxConfigVersions entries.
 type configHistory []ConfigVersion
 

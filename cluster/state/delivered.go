@@ -9,7 +9,7 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// delivered is a pipeline's delivered map: the newest version that was sent of each alert. The zero
+// deliveredMap is a pipeline's delivered map: the newest version that was sent of each alert. The zero
 // value is empty.
 //
 // Its entries take 24 bytes, contain no pointers, and are kept in slices sorted by ID. Compared
@@ -60,7 +60,7 @@ func (a *shards) all(yield func(int, []deliveredEntry) bool) {
 	}
 }
 
-// entry is an alert's version and the severity that was sent, packed to save memory.
+// deliveredEntry is an alert's version and the severity that was sent, packed to save memory.
 type deliveredEntry struct {
 	id     alert.ID
 	packed int64 // Millis << 10 | severity << 8 | state

@@ -26,7 +26,7 @@ const (
 	maxAlarmKindBytes = 64
 	maxRequestIDBytes = 64      // the ID is part of a comment in SCOM
 	maxRequestFields  = 32      // SCOM has twelve fields that may be changed
-	maxMuteTextBytes  = 4 << 10 // host, alert, object, author and comment together; the CLI allows less
+	maxMuteTextBytes  = 4 << 10 // host, alert, object, author and comment together; operator commands allow less
 )
 
 // Limits that apply when a command is applied. They must never change, because nodes of all

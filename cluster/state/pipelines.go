@@ -38,7 +38,7 @@ type position struct {
 	rewinds      uint64 // number of rewinds
 	accepted     uint64 // versions that the destination has ever accepted
 	parkedEver   uint64
-	updateRaised []string  // kinds of the raised alarms, sorted
+	raised       []string  // kinds of the raised alarms, sorted
 	removedAt    time.Time // zero while the settings define the pipeline
 	sendRequests sendRequestList
 	amended      bool // an Amend was applied since the last Downgrade; only then may entries have a severity
@@ -163,7 +163,7 @@ func (p *pipeline) absorb(blank *pipeline) bool {
 			fresh = append(fresh, *e)
 		}
 	}
-	kinds := raised(p.updateRaised, blank.updateRaised, nil)
+	kinds := updateRaised(p.raised, blank.raised, nil)
 	if p.checkParked(fresh) != nil || len(kinds) > maxAlarmKinds {
 		return false
 	}
@@ -173,7 +173,7 @@ func (p *pipeline) absorb(blank *pipeline) bool {
 		p.park(&fresh[i])
 	}
 	p.parkedEver = parkedEver
-	p.updateRaised = kinds
+	p.raised = kinds
 	for _, request := range blank.sendRequests {
 		p.sendRequests.put(request)
 	}
@@ -204,7 +204,7 @@ func (ps pipelines) adopt(op *AdoptPipeline) (Result, Parts) {
 		p = newPipeline()
 	}
 
-	kinds := raised(p.updateRaised, op.Raised, nil)
+	kinds := updateRaised(p.raised, op.Raised, nil)
 	if len(kinds) > maxAlarmKinds {
 		return reject(ErrFull)
 	}
@@ -212,12 +212,12 @@ func (ps pipelines) adopt(op *AdoptPipeline) (Result, Parts) {
 	if err := p.checkParked(fresh); err != nil {
 		return reject(err)
 	}
-	if known && len(fresh) == 0 && len(kinds) == len(p.updateRaised) {
+	if known && len(fresh) == 0 && len(kinds) == len(p.raised) {
 		return Result{}, nil
 	}
 
 	ps[op.Pipeline] = p
-	p.updateRaised = kinds
+	p.raised = kinds
 	parts := []Part{{Kind: PartPipeline, Pipeline: op.Pipeline}}
 	for i := range fresh {
 		p.park(&fresh[i])

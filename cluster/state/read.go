@@ -127,7 +127,7 @@ func (p *pipeline) info(name string) PipelineInfo {
 	return PipelineInfo{
 		Name: name, Started: p.started, Cursor: p.cursor, Floor: p.floor, Rewinds: p.rewinds,
 		Accepted: p.accepted, ParkedEver: p.parkedEver, ParkedNow: len(p.parked),
-		Remembered: p.delivered.count, Raised: slices.Clone(p.updateRaised), RemovedAt: p.removedAt,
+		Remembered: p.delivered.count, Raised: slices.Clone(p.raised), RemovedAt: p.removedAt,
 	}
 }
 
@@ -177,7 +177,7 @@ func (s *State) RemainingCapacity(pipeline string) int {
 func (s *State) IsRaised(pipeline, kind string) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return slices.Contains(s.pipelines.get(pipeline).updateRaised, kind)
+	return slices.Contains(s.pipelines.get(pipeline).raised, kind)
 }
 
 // HasParked reports whether the pipeline has a parked entry with this key.

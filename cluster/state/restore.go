@@ -138,8 +138,8 @@ func (in *recordReader) readPipeline() (name string, p *pipeline, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	for i := 1; i < len(p.updateRaised); i++ {
-		if p.updateRaised[i] <= p.updateRaised[i-1] {
+	for i := 1; i < len(p.raised); i++ {
+		if p.raised[i] <= p.raised[i-1] {
 			return "", nil, errOrder
 		}
 	}

@@ -82,7 +82,7 @@ func (s *State) Snapshot() *Snapshot {
 
 func (p *pipeline) snapshot(name string) pipelineSnapshot {
 	s := pipelineSnapshot{position: p.position, name: name, versionCount: p.delivered.count, shards: p.delivered.share()}
-	s.updateRaised = slices.Clone(p.updateRaised)
+	s.raised = slices.Clone(p.raised)
 	s.parked = slices.SortedFunc(maps.Values(p.parked), func(a, b *Parked) int { return compareIDs(a.Key, b.Key) })
 	return s
 }
