@@ -15,7 +15,7 @@ import (
 
 // Cluster is a running cluster under test.
 type Cluster struct {
-	t            testing.TB
+	tb           testing.TB
 	shape        Shape
 	backend      Backend
 	nodes        map[string]*runningNode
@@ -52,8 +52,8 @@ func New(t testing.TB, shape Shape) (*Cluster, *Memory) {
 
 // NewWithBackend is like New, for any backend.
 func NewWithBackend(t testing.TB, shape Shape, b Backend) *Cluster {
-	c := &Cluster{t: t, shape: shape, backend: b, nodes: map[string]*runningNode{}, paused: map[string]bool{}}
-	c.monitor = leadMonitor{t: t, exempt: map[string]bool{}, lastPause: map[string]int{}}
+	c := &Cluster{tb: t, shape: shape, backend: b, nodes: map[string]*runningNode{}, paused: map[string]bool{}}
+	c.monitor = leadMonitor{tb: t, exempt: map[string]bool{}, lastPause: map[string]int{}}
 	t.Cleanup(func() {
 		for _, m := range shape {
 			c.backend.Heal(m.NodeID)
@@ -68,7 +68,7 @@ func NewWithBackend(t testing.TB, shape Shape, b Backend) *Cluster {
 
 // Start starts the named nodes, or all nodes if none is named.
 func (c *Cluster) Start(nodeIDs ...string) {
-	c.t.Helper()
+	c.tb.Helper()
 	if len(nodeIDs) == 0 {
 		for _, m := range c.shape {
 			nodeIDs = append(nodeIDs, m.NodeID)
@@ -92,7 +92,7 @@ func (c *Cluster) Start(nodeIDs ...string) {
 // open opens a node, and retries while its port is in use. A child process of any test keeps a
 // closed listener alive between its fork and its exec.
 func (c *Cluster) open(nodeID string) Node {
-	c.t.Helper()
+	c.tb.Helper()
 	open := c.backend.Open
 	if c.site != nil {
 		open = c.site.openOn
@@ -105,7 +105,7 @@ func (c *Cluster) open(nodeID string) Node {
 		})
 	}
 	if err != nil {
-		c.t.Fatalf("start %s: %v", nodeID, err)
+		c.tb.Fatalf("start %s: %v", nodeID, err)
 	}
 	return n
 }
@@ -120,14 +120,14 @@ func (c *Cluster) Node(nodeID string) Node {
 
 // Crash ends the node as kill -9 does.
 func (c *Cluster) Crash(nodeID string) {
-	c.t.Helper()
+	c.tb.Helper()
 	r := c.nodes[nodeID]
 	delete(c.nodes, nodeID)
 	c.monitor.recordCrash(nodeID)
 	c.backend.Crashed(nodeID)
 	c.resumeInBackend(nodeID)
 	if err := r.Close(); err != nil {
-		c.t.Logf("close %s: %v", nodeID, err)
+		c.tb.Logf("close %s: %v", nodeID, err)
 	}
 	<-r.done
 	r.stop()
@@ -141,7 +141,7 @@ func (c *Cluster) Stop(nodeID string) error {
 	r.stop()
 	<-r.done
 	if err := r.Close(); err != nil {
-		c.t.Logf("close %s: %v", nodeID, err)
+		c.tb.Logf("close %s: %v", nodeID, err)
 	}
 	c.backend.Crashed(nodeID) // the end of the process also ends whatever still hung
 	return r.err
@@ -150,17 +150,17 @@ func (c *Cluster) Stop(nodeID string) error {
 // AwaitExit waits until the node's Run has returned by itself, closes the node, and returns Run's
 // error.
 func (c *Cluster) AwaitExit(nodeID string, within time.Duration) error {
-	c.t.Helper()
+	c.tb.Helper()
 	r := c.nodes[nodeID]
 	select {
 	case <-r.done:
 	case <-time.After(within):
-		c.t.Fatalf("%s still runs after %v", nodeID, within)
+		c.tb.Fatalf("%s still runs after %v", nodeID, within)
 	}
 	delete(c.nodes, nodeID)
 	c.backend.Crashed(nodeID)
 	c.resumeInBackend(nodeID)
-	r.Close() //nolint:errcheck // its Run has said what is wrong // //nolint:errcheck // Run's error is the one that matters
+	r.Close() //nolint:errcheck // Run's error is the one that matters
 	r.stop()
 	return r.err
 }
@@ -231,7 +231,7 @@ func (c *Cluster) AllowOverlap(allowed bool) { c.monitor.setOverlapAllowed(allow
 // AwaitLeader waits until a running node that is not in except leads, and returns its name. By
 // then, Leads includes its term.
 func (c *Cluster) AwaitLeader(within time.Duration, except ...string) string {
-	c.t.Helper()
+	c.tb.Helper()
 	var leader string
 	c.Eventually(within, fmt.Sprintf("a leader other than %v", except), func() bool {
 		leader = c.currentLeader(except...)
@@ -252,13 +252,13 @@ func (c *Cluster) currentLeader(except ...string) string {
 
 // Eventually waits until cond holds, and fails the test if that takes longer than within.
 func (c *Cluster) Eventually(within time.Duration, description string, cond func() bool) {
-	c.t.Helper()
-	eventually(c.t, within, description, cond)
+	c.tb.Helper()
+	eventually(c.tb, within, description, cond)
 }
 
 // AwaitVoters waits until every running node reports n voters.
 func (c *Cluster) AwaitVoters(n int, within time.Duration) {
-	c.t.Helper()
+	c.tb.Helper()
 	c.Eventually(within, fmt.Sprintf("%d voters everywhere", n), func() bool {
 		for _, r := range c.nodes {
 			if r.Health().Voters != n {

@@ -79,11 +79,11 @@ func RunConformance(t *testing.T, s Suite) {
 
 // AwaitSameState waits until all running nodes have the same state, byte for byte.
 func (c *Cluster) AwaitSameState(within time.Duration) {
-	c.t.Helper()
+	c.tb.Helper()
 	difference := ""
 	defer func() {
 		if difference != "" {
-			c.t.Logf("the states differ: %s", difference)
+			c.tb.Logf("the states differ: %s", difference)
 		}
 	}()
 	c.Eventually(within, "the same state on every node", func() bool {
@@ -115,7 +115,7 @@ func (c *Cluster) describeStateDifference() string {
 	for id, r := range c.nodes {
 		var b bytes.Buffer
 		if _, err := r.View().State.Snapshot().WriteTo(&b); err != nil {
-			c.t.Fatal(err)
+			c.tb.Fatal(err)
 		}
 		if first == nil {
 			first = b.Bytes()

@@ -32,7 +32,7 @@ func hasEntry(n cluster.Coordinator, i int) bool {
 // after an unknown outcome, because a busy machine may cost the leader its lease. Committing an
 // entry twice changes nothing.
 func (c *Cluster) mustCommit(within time.Duration, i int, nodeID string) {
-	c.t.Helper()
+	c.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	err := proposeEntry(ctx, c.nodes[nodeID], i)
@@ -40,6 +40,6 @@ func (c *Cluster) mustCommit(within time.Duration, i int, nodeID string) {
 		err = proposeEntry(ctx, c.nodes[nodeID], i)
 	}
 	if err != nil {
-		c.t.Fatalf("propose entry %d through %s: %v", i, nodeID, err)
+		c.tb.Fatalf("propose entry %d through %s: %v", i, nodeID, err)
 	}
 }

@@ -29,7 +29,7 @@ type earlyReplier struct{ cluster.Coordinator }
 func (e earlyReplier) Propose(ctx context.Context, op state.Op) (state.Result, error) {
 	go func() {
 		if sleep(ctx, 300*time.Millisecond) {
-			e.Coordinator.Propose(ctx, op) //nolint:errcheck // that is what is wrong with it // //nolint:errcheck // ignoring the outcome is the injected fault
+			e.Coordinator.Propose(ctx, op) //nolint:errcheck // ignoring the outcome is the injected fault
 		}
 	}()
 	if op, ok := op.(state.SetConfig); ok {

@@ -27,7 +27,7 @@ const stepDownTimeout = 100 * time.Millisecond
 // leadMonitor checks the guarantees of Run. There is one lead at a time in the whole cluster, and
 // each has a greater token than all before, unless the same node continues its own term.
 type leadMonitor struct {
-	t              testing.TB
+	tb             testing.TB
 	mu             sync.Mutex // guards all below
 	leads          []*Lead
 	overlapAllowed bool            // leads of different epochs may overlap
@@ -100,11 +100,11 @@ func (w *leadMonitor) checkTokenOrder(l *Lead) {
 		mustBeOrdered := earlier.Token.Epoch == l.Token.Epoch || !w.overlapAllowed
 		switch {
 		case diff == 0 && earlier.Node != l.Node:
-			w.t.Errorf("%s leads term %v, which was %s's", l.Node, l.Token, earlier.Node)
+			w.tb.Errorf("%s leads term %v, which was %s's", l.Node, l.Token, earlier.Node)
 		case earlier.Ended.IsZero() && earlier.Node == l.Node:
-			w.t.Errorf("%s leads term %v while it still leads term %v", l.Node, l.Token, earlier.Token)
+			w.tb.Errorf("%s leads term %v while it still leads term %v", l.Node, l.Token, earlier.Token)
 		case diff > 0 && !w.exempt[l.Node] && mustBeOrdered:
-			w.t.Errorf("%s leads term %v after %s led term %v", l.Node, l.Token, earlier.Node, earlier.Token)
+			w.tb.Errorf("%s leads term %v after %s led term %v", l.Node, l.Token, earlier.Node, earlier.Token)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (w *leadMonitor) checkNoOverlap() {
 		}
 		for _, o := range live {
 			if !w.overlapAllowed || o.Token.Epoch == l.Token.Epoch {
-				w.t.Errorf("%s leads term %v while %s still leads term %v", l.Node, l.Token, o.Node, o.Token)
+				w.tb.Errorf("%s leads term %v while %s still leads term %v", l.Node, l.Token, o.Node, o.Token)
 			}
 		}
 		live = append(live, l)

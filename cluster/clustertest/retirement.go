@@ -33,7 +33,7 @@ func RunRetirement(t *testing.T, onPair func(t *testing.T, test func(*testing.T,
 // AwaitHealthy waits until the running nodes form one cluster and have all been in contact. It then
 // requires that each can commit, and reports no alarm and no retired member.
 func (c *Cluster) AwaitHealthy() {
-	c.t.Helper()
+	c.tb.Helper()
 	c.AwaitLeader(2 * time.Minute)
 	c.AwaitVoters(len(c.nodes), 2*time.Minute)
 	time.Sleep(6 * time.Second) // a follower opens a new connection to its leader every 5 s
@@ -41,11 +41,11 @@ func (c *Cluster) AwaitHealthy() {
 		c.mustCommit(time.Minute, 0, id)
 		v := r.View()
 		if v.Alarm != "" || c.HasExited(id) {
-			c.t.Errorf("%s: got alarm %q, ended %v", id, v.Alarm, c.HasExited(id))
+			c.tb.Errorf("%s: got alarm %q, ended %v", id, v.Alarm, c.HasExited(id))
 		}
 		for _, m := range v.Members {
 			if m.Retired != "" {
-				c.t.Errorf("%s shows %s as %s", id, m.NodeID, m.Retired)
+				c.tb.Errorf("%s shows %s as %s", id, m.NodeID, m.Retired)
 			}
 		}
 	}
@@ -53,7 +53,7 @@ func (c *Cluster) AwaitHealthy() {
 
 // Snapshot stops a running host, copies it to the host to, and starts it again.
 func (s *Site) Snapshot(host, to string) {
-	s.t.Helper()
+	s.tb.Helper()
 	s.requireNoError(s.Stop(host))
 	s.Copy(host, to)
 	s.Start(host)
@@ -62,7 +62,7 @@ func (s *Site) Snapshot(host, to string) {
 
 // Replace stops one host of a pair, and lets a new host join the partner under the same NodeID.
 func (s *Site) Replace(old, next, partner string) {
-	s.t.Helper()
+	s.tb.Helper()
 	s.requireNoError(s.Stop(old))
 	time.Sleep(5 * time.Second)
 	s.AllowRetirement(old)
@@ -72,7 +72,7 @@ func (s *Site) Replace(old, next, partner string) {
 
 // AddAt gives a member of a pair a new host: it restarts the partner with that address, and starts the new machine.
 func (s *Site) AddAt(nodeID, host, partner string) {
-	s.t.Helper()
+	s.tb.Helper()
 	members := s.hosts[partner].members.WithHost(nodeID, host)
 	s.Restart(members, partner)
 	s.Install(host, nodeID, members)
@@ -81,19 +81,19 @@ func (s *Site) AddAt(nodeID, host, partner string) {
 
 // RequireStaysOut boots a retired machine, which must stop without having led.
 func (s *Site) RequireStaysOut(host string, within time.Duration) {
-	s.t.Helper()
+	s.tb.Helper()
 	booted := time.Now()
 	s.Start(host)
 	s.AwaitRetirement(host, within)
 	if s.HasLedSince(host, booted) {
-		s.t.Errorf("%s has led", host)
+		s.tb.Errorf("%s has led", host)
 	}
 }
 
 // RequireRetiredInView requires that the view of the node on shows the member nodeID with this
 // Retirement.
 func (c *Cluster) RequireRetiredInView(on, nodeID string, want cluster.Retirement) {
-	c.t.Helper()
+	c.tb.Helper()
 	c.Eventually(5*time.Second, on+" shows "+nodeID+" as retired: "+string(want), func() bool {
 		m, listed := c.Node(on).View().Member(nodeID)
 		return listed && m.Retired == want

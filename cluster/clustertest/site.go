@@ -126,9 +126,9 @@ func (s *Site) openOn(name string) (_ Node, err error) {
 func (s *Site) dataDir(host string) string { return filepath.Join(s.dir, host) }
 
 func (s *Site) requireNoError(err error) {
-	s.t.Helper()
+	s.tb.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		s.tb.Fatal(err)
 	}
 }
 
@@ -179,7 +179,7 @@ func (s *Site) Configure(members Shape, hosts ...string) {
 
 // Restart restarts the hosts with these Members, one at a time.
 func (s *Site) Restart(members Shape, hosts ...string) {
-	s.t.Helper()
+	s.tb.Helper()
 	s.Configure(members, hosts...)
 	for _, name := range hosts {
 		s.requireNoError(s.Stop(name))
@@ -191,7 +191,7 @@ func (s *Site) Restart(members Shape, hosts ...string) {
 // SeparateCluster returns a Cluster on the same hosts, whose leads are not compared with those of
 // s.
 func (s *Site) SeparateCluster() *Cluster {
-	c := NewWithBackend(s.t, nil, s.disks)
+	c := NewWithBackend(s.tb, nil, s.disks)
 	c.site = s
 	return c
 }
@@ -214,7 +214,7 @@ func (s *Site) checkRetirements() {
 	for list, by := range s.hostByMachineList {
 		for id, host := range s.hostByMachineID {
 			if m, retired := list.FindRetired(id); retired && !s.mayRetire[id] {
-				s.t.Errorf("false retirement: %s has it that the machine on %s was %s at %v", by, host, m.Retired, m.RetiredAt)
+				s.tb.Errorf("false retirement: %s has it that the machine on %s was %s at %v", by, host, m.Retired, m.RetiredAt)
 			}
 		}
 	}
@@ -229,13 +229,13 @@ func (c *Cluster) Remove(through, nodeID string) error {
 
 // AwaitRetirement waits until the node on a Site's host has stopped as planned, and has recorded its retirement.
 func (c *Cluster) AwaitRetirement(host string, within time.Duration) {
-	c.t.Helper()
+	c.tb.Helper()
 	s := c.site
 	s.requireNoError(c.AwaitExit(host, within))
 	stored, err := peer.LoadMachines(s.dataDir(host), s.hosts[host].nodeID)
 	s.requireNoError(err)
 	if !stored.IsRetired(stored.ID()) {
-		c.t.Errorf("%s has stopped, but its DataDir does not say that it is retired", host)
+		c.tb.Errorf("%s has stopped, but its DataDir does not say that it is retired", host)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // leaderLineCounter counts the log lines about changes of leadership.
 type leaderLineCounter struct {
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	total, marked int        // all such lines, and those with a milestone label
 }
 

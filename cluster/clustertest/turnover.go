@@ -154,7 +154,7 @@ func (o *Turnover) stopBooted(stop func(host string)) {
 	}
 	stop(o.bootedHost)
 	if o.NeverLeads && len(o.bootedCluster.Leads()) > 0 {
-		o.Site.t.Errorf("the retired machine on %s has led", o.bootedHost)
+		o.Site.tb.Errorf("the retired machine on %s has led", o.bootedHost)
 	}
 	o.bootedHost = ""
 }

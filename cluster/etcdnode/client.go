@@ -342,8 +342,8 @@ func (c *client) leaderLease(ctx context.Context, conn *clientv3.Client) (int64,
 	return r.Kvs[0].Lease, nil
 }
 
-// Left first reads the leader key, for the same reason as Renew.
-func (c *client) Left(ctx context.Context, id int64) (time.Duration, error) {
+// TimeToLive first reads the leader key, for the same reason as Renew.
+func (c *client) TimeToLive(ctx context.Context, id int64) (time.Duration, error) {
 	r, err := tryEndpoints(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseTimeToLiveResponse, error) {
 		if _, err := c.leaderLease(ctx, cl); err != nil {
 			return nil, err

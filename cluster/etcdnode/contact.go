@@ -31,7 +31,7 @@ type etcdContact struct {
 	endpoints  func() []cluster.EtcdEndpoint
 	lastCommit func() time.Time // when a commit of any node was last applied
 
-	mu           sync.Mutex   // guards what follows
+	mu           sync.Mutex   // guards the fields below
 	lastResponse time.Time    // when a quorum last responded; zero before the first response
 	fault        contactFault // why there is no contact; zero while there is
 	loggedFault  string       // text of the fault that was last logged

@@ -29,7 +29,7 @@ type endpoint struct {
 	// lastResponse is when the connection was made, or last delivered a response.
 	lastResponse atomic.Pointer[time.Time]
 
-	mu     sync.Mutex           // guards what follows
+	mu     sync.Mutex           // guards the fields below
 	health cluster.EtcdEndpoint // result of the last health check
 }
 
@@ -40,7 +40,7 @@ func (c *client) connection(ctx context.Context, e *endpoint) (*clientv3.Client,
 	}
 
 	now := time.Now()
-	conn, err := callWithContext(ctx, func() (*clientv3.Client, error) { return c.connect(e) }, func(late *clientv3.Client) { late.Close() }) //nolint:errcheck // nobody waits for it any more // //nolint:errcheck // nobody waits for it any more
+	conn, err := callWithContext(ctx, func() (*clientv3.Client, error) { return c.connect(e) }, func(late *clientv3.Client) { late.Close() }) //nolint:errcheck // nobody waits for it any more
 	if err != nil {
 		return nil, err
 	}

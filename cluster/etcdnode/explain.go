@@ -123,7 +123,7 @@ func (c *client) explainDial(ctx context.Context, endpoint string) Fault {
 	}
 	// A server that requires a client certificate reports that only at the first read after the
 	// handshake.
-	tlsConn.SetDeadline(time.Now().Add(300 * time.Millisecond)) //nolint:errcheck // the read says what happened
+	tlsConn.SetDeadline(time.Now().Add(300 * time.Millisecond)) //nolint:errcheck // a failure shows in the read
 	if _, err := tlsConn.Read(make([]byte, 1)); err != nil {
 		if a, ok := errors.AsType[tls.AlertError](err); ok {
 			return c.cfg.explainHandshake(a, cfg.Certificates)
@@ -158,7 +158,7 @@ func speaksHTTP1(ctx context.Context, host string) bool {
 	}
 	defer conn.Close()
 	if end, ok := ctx.Deadline(); ok {
-		conn.SetDeadline(end) //nolint:errcheck // the read says what happened
+		conn.SetDeadline(end) //nolint:errcheck // a failure shows in the read
 	}
 	// Send the preface of RFC 9113, section 3.4, which an HTTP/1 server must reject, and an empty
 	// SETTINGS frame.

@@ -452,7 +452,7 @@ func (c *fake) keepAlive(id int64) (time.Duration, error) {
 	return l.ttl, nil
 }
 
-func (c *fakeClient) Left(ctx context.Context, id int64) (time.Duration, error) {
+func (c *fakeClient) TimeToLive(ctx context.Context, id int64) (time.Duration, error) {
 	if err := c.await(ctx); err != nil {
 		return 0, err
 	}

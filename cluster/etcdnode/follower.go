@@ -52,7 +52,7 @@ type follower struct {
 	// since. loadLock guards it.
 	loadedEpoch epochValue
 
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	seenRevision int64      // the highest revision that etcd has reported
 	// rolledBack means that etcd has reverted to an older state, and no node has repaired that yet.
 	// It must be remembered, because etcd's revision may pass the old one in the meantime.

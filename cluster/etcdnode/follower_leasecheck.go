@@ -21,7 +21,7 @@ func (f *follower) checkLease(ctx context.Context, leader *keyValue) time.Durati
 		return math.MaxInt64
 	}
 	requestedAt := time.Now()
-	left, err := f.kv.Left(ctx, leader.Lease)
+	left, err := f.kv.TimeToLive(ctx, leader.Lease)
 	if err != nil {
 		return math.MaxInt64
 	}

@@ -95,7 +95,7 @@ type identityFile struct {
 	writeLock  chan struct{} // capacity 1; held during a write, and guards written
 	written    []byte        // the content that this process last wrote
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	identity identity
 	fault    string // why the file cannot be written, or empty
 }

@@ -94,7 +94,7 @@ func Inspect(ctx context.Context, cfg Config) Inspection {
 		return Inspection{Fault: err}
 	}
 	c := &client{cfg: cfg, prefix: cfg.Prefix, dialer: resolve.New(), inspectOnly: true, stop: func() {}}
-	defer c.Close() //nolint:errcheck // it was asked what there was to ask // //nolint:errcheck // the inspection is complete
+	defer c.Close() //nolint:errcheck // the inspection is complete
 
 	result := Inspection{Endpoints: make([]EndpointReport, len(cfg.Endpoints))}
 	var wg sync.WaitGroup

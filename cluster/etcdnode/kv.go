@@ -26,8 +26,8 @@ type kv interface {
 	// Renew renews the lease of the leader key. It returns errLeaderKeyLost if that key is gone or
 	// has another lease.
 	Renew(ctx context.Context, id int64) (ttl time.Duration, err error)
-	// Left returns the lease's remaining time, or errNoLease if it has expired.
-	Left(ctx context.Context, id int64) (time.Duration, error)
+	// TimeToLive returns the lease's remaining time, or errNoLease if it has expired.
+	TimeToLive(ctx context.Context, id int64) (time.Duration, error)
 	Revoke(ctx context.Context, id int64) error
 	// Endpoints returns the result of each endpoint's last health check.
 	Endpoints() []cluster.EtcdEndpoint

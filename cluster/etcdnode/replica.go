@@ -168,7 +168,7 @@ func (r *replica) recordDelta(store string, seq uint64, size int) {
 // decodeValue decodes the JSON value of k, which may be nil.
 func decodeValue[T any](k *keyValue) (v T) {
 	if k != nil {
-		json.Unmarshal(k.Value, &v) //nolint:errcheck // a value that is none reads as the zero value, which fits nobody // //nolint:errcheck // an invalid value reads as the zero value, which matches no node
+		json.Unmarshal(k.Value, &v) //nolint:errcheck // an invalid value reads as the zero value, which matches no node
 	}
 	return v
 }

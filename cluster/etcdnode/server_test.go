@@ -251,7 +251,7 @@ func (s *server) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveReque
 	if err := s.allows(ctx); err != nil {
 		return nil, err
 	}
-	left, err := s.etcd.Left(ctx, r.ID)
+	left, err := s.etcd.TimeToLive(ctx, r.ID)
 	if err != nil {
 		left = -time.Second
 	}

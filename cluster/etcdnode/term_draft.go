@@ -43,7 +43,7 @@ type draft struct {
 	stores map[string]string // pipeline -> store
 	commit *keyValue         // the commit key, as of the last transaction
 
-	mu     sync.Mutex     // guards what follows
+	mu     sync.Mutex     // guards the fields below
 	queued []state.Stored // close requests from the watch, not yet in state
 }
 

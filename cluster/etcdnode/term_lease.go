@@ -17,7 +17,7 @@ type leaseDeadline struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	deadline time.Time
 	timer    *time.Timer
 	ttl      time.Duration

@@ -70,7 +70,7 @@ func (u stateUpload) write(ctx context.Context, cfg Config, kv kv, process strin
 		out, err := kv.Txn(ctx, guard, ops, nil)
 		// Repeating the transaction is harmless.
 		for began := time.Now(); err != nil && time.Since(began) < ttl/2 && retry.Sleep(ctx, txnRetryDelay); {
-			kv.Renew(ctx, lease) //nolint:errcheck // the guard tells // //nolint:errcheck // the guard detects a lost lease
+			kv.Renew(ctx, lease) //nolint:errcheck // the guard detects a lost lease
 			out, err = kv.Txn(ctx, guard, ops, nil)
 		}
 		if err != nil {
