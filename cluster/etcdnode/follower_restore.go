@@ -84,20 +84,7 @@ func (f *follower) handleRollback(ctx context.Context, rev int64, clusterID stri
 	writtenBack := epoch.Number > token.Epoch.Number || hasLeftRollbackEpoch
 	f.mu.Unlock()
 	if !f.replica.hasState() || writtenBack || f.leaderContinues(found, control, token) {
-		f.log.Warn("etcd counts from an earlier revision: it was restored from a backup, or set up again", "revision", rev, "seen", f.highestRevision())
-		f.mu.Lock()
-		f.seenRevision = 0
-		f.rolledBack = false
-		f.lossNoticedAt = time.Time{}
-		if f.replica.hasState() {
-			f.repairedAt = time.Now()
-		}
-		f.mu.Unlock()
-		f.loadedEpoch = epochValue{}
-		f.identityFile.update(func(id *identity) {
-			id.ClusterID = clusterID
-			id.Revision = rev
-		})
+		f.acceptRollback(rev, clusterID)
 		return nil
 	}
 
@@ -125,6 +112,25 @@ func (f *follower) handleRollback(ctx context.Context, rev int64, clusterID stri
 	f.log.Error("etcd has reverted to an older state, as after a restore from a backup; writing back what this node has; "+
 		"close requests that no running node has seen may be lost", "revision", rev, "seen", f.highestRevision())
 	return f.writeBack(ctx, found.cluster, localLease)
+}
+
+// acceptRollback forgets the revisions that this node has seen, and continues from etcd's revision
+// rev. The caller holds loadLock.
+func (f *follower) acceptRollback(rev int64, clusterID string) {
+	f.log.Warn("etcd counts from an earlier revision: it was restored from a backup, or set up again", "revision", rev, "seen", f.highestRevision())
+	f.mu.Lock()
+	f.seenRevision = 0
+	f.rolledBack = false
+	f.lossNoticedAt = time.Time{}
+	if f.replica.hasState() {
+		f.repairedAt = time.Now()
+	}
+	f.mu.Unlock()
+	f.loadedEpoch = epochValue{}
+	f.identityFile.update(func(id *identity) {
+		id.ClusterID = clusterID
+		id.Revision = rev
+	})
 }
 
 // recordLossNoticed records that etcd lacks data, and returns when that was first noticed.

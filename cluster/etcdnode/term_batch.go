@@ -48,18 +48,7 @@ func (w *writeBatch) write() error {
 		return nil // the commands were rejected, or changed nothing
 	}
 
-	stores := maps.Clone(t.draft.stores)
-	var oldStores []string
-	for _, name := range w.rewrites {
-		if old := stores[name]; old != "" {
-			oldStores = append(oldStores, old)
-			delete(stores, name)
-		}
-		if _, known := t.draft.state.Pipeline(name); known {
-			t.txnCount++
-			stores[name] = storeName(name, t.createRevision, t.txnCount)
-		}
-	}
+	stores, oldStores := w.assignStores()
 	for _, name := range w.rewrites {
 		if stores[name] != "" {
 			if err := t.writeStore(name, stores[name]); err != nil {
@@ -101,6 +90,24 @@ func (w *writeBatch) write() error {
 		}
 		return nil
 	})
+}
+
+// assignStores returns each pipeline's store after the batch, and the stores that the batch
+// replaces. A rewritten pipeline that still exists gets a new store.
+func (w *writeBatch) assignStores() (stores map[string]string, oldStores []string) {
+	t := w.term
+	stores = maps.Clone(t.draft.stores)
+	for _, name := range w.rewrites {
+		if old := stores[name]; old != "" {
+			oldStores = append(oldStores, old)
+			delete(stores, name)
+		}
+		if _, known := t.draft.state.Pipeline(name); known {
+			t.txnCount++
+			stores[name] = storeName(name, t.createRevision, t.txnCount)
+		}
+	}
+	return stores, oldStores
 }
 
 // buildOps returns the operations for the earlier transactions and for the last one, and the parts

@@ -156,6 +156,11 @@ func (n *Node) campaignAndLead(ctx context.Context, work func(context.Context, c
 		n.handOverBeforeStop(t)
 	}
 
+	n.endTerm(t, &watchers)
+}
+
+// endTerm waits for the term's goroutines, and releases the leader key.
+func (n *Node) endTerm(t *term, watchers *sync.WaitGroup) {
 	n.term.Store(nil)
 	leaseEnd := time.Time{}
 	if t.deadline.ctx.Err() != nil && !errors.Is(context.Cause(t.deadline.ctx), errResigned) {

@@ -81,6 +81,11 @@ func (u stateUpload) write(ctx context.Context, cfg Config, kv kv, process strin
 		}
 	}
 
+	return u.finish(ctx, cfg, kv, guard, leaderRevision)
+}
+
+// finish writes the control keys, which makes the upload take effect, and deletes the leader key.
+func (u stateUpload) finish(ctx context.Context, cfg Config, kv kv, guard []txnCondition, leaderRevision int64) error {
 	finalOps := []txnOp{
 		put(keyEpoch, encodeJSON(epochValue{Number: u.epoch.Number, Node: u.epoch.Node})),
 		put(keyCluster, encodeJSON(clusterValue{ID: u.clusterID, Format: layoutVersion, Members: cfg.memberLines()})),
@@ -90,7 +95,7 @@ func (u stateUpload) write(ctx context.Context, cfg Config, kv kv, process strin
 	if u.offline { // spares the first node the wait for a possible former leader
 		finalOps[3] = put(keyHandover, encodeJSON(handoverValue{}))
 	}
-	out, err = kv.Txn(ctx, guard, finalOps, nil)
+	out, err := kv.Txn(ctx, guard, finalOps, nil)
 	if err != nil { // the transaction may have been applied nevertheless
 		var found txnResult
 		if found, err = kv.Txn(ctx, nil, []txnOp{get(keyCluster)}, nil); err == nil {
