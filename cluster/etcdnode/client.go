@@ -66,7 +66,7 @@ func (c *client) Close() error {
 	c.wg.Wait()
 	var errs []error
 	for _, e := range c.endpoints {
-		if conn := e.cl.Load(); conn != nil {
+		if conn := e.conn.Load(); conn != nil {
 			errs = append(errs, conn.Close())
 		}
 	}

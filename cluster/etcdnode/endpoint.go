@@ -24,8 +24,8 @@ import (
 
 // endpoint is one of Etcd.Endpoints.
 type endpoint struct {
-	url string
-	cl  atomic.Pointer[clientv3.Client] // nil until connected, which may require a logon
+	url  string
+	conn atomic.Pointer[clientv3.Client] // nil until connected, which may require a logon
 	// lastResponse is when the connection was made, or last delivered a response.
 	lastResponse atomic.Pointer[time.Time]
 
@@ -35,7 +35,7 @@ type endpoint struct {
 
 // connection returns the connection to an endpoint, and connects first if necessary.
 func (c *client) connection(ctx context.Context, e *endpoint) (*clientv3.Client, error) {
-	if conn := e.cl.Load(); conn != nil {
+	if conn := e.conn.Load(); conn != nil {
 		return conn, nil
 	}
 
@@ -46,8 +46,8 @@ func (c *client) connection(ctx context.Context, e *endpoint) (*clientv3.Client,
 	}
 
 	e.lastResponse.Store(&now)
-	for !e.cl.CompareAndSwap(nil, conn) {
-		if other := e.cl.Load(); other != nil { // another call was faster
+	for !e.conn.CompareAndSwap(nil, conn) {
+		if other := e.conn.Load(); other != nil { // another call was faster
 			conn.Close() //nolint:errcheck // it was never used
 			return other, nil
 		}
@@ -66,7 +66,7 @@ func (e *endpoint) recordResult(conn *clientv3.Client, err error) {
 		return
 	}
 	silent := errors.Is(err, context.DeadlineExceeded) && time.Since(*e.lastResponse.Load()) >= attemptTimeout
-	if silent && e.cl.CompareAndSwap(conn, nil) {
+	if silent && e.conn.CompareAndSwap(conn, nil) {
 		time.AfterFunc(deadConnTimeout, func() { conn.Close() }) //nolint:errcheck // nobody uses it any more
 	}
 }
@@ -167,7 +167,7 @@ func redialOption() grpc.DialOption {
 // dropConnection closes conn, so that the next connection logs on afresh. The library would send a
 // token that etcd has forgotten, be rejected, and repeat that until the call times out.
 func (e *endpoint) dropConnection(conn *clientv3.Client) {
-	if e.cl.CompareAndSwap(conn, nil) {
+	if e.conn.CompareAndSwap(conn, nil) {
 		go conn.Close() //nolint:errcheck // it is of no use any more
 	}
 }

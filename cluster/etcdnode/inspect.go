@@ -107,7 +107,7 @@ func Inspect(ctx context.Context, cfg Config) Inspection {
 
 	for i, e := range result.Endpoints {
 		if e.Fault == "" {
-			result.Keys = c.inspectKeys(ctx, c.endpoints[i].cl.Load(), e)
+			result.Keys = c.inspectKeys(ctx, c.endpoints[i].conn.Load(), e)
 			break
 		}
 	}
