@@ -35,20 +35,20 @@ func (b backend) Stall() error { return nil }
 // proposals for ever.
 func (b backend) CheckSuccessor(nodeID string) error {
 	t := b.node.term.Load()
-	k := b.node.peers[nodeID].Status()
+	peerStatus := b.node.peers[nodeID].Status()
 	switch {
 	case t == nil:
 		return cluster.ErrTermOver
-	case !k.IsReachable(): // checked before the vote, which a pair takes from an unreachable member
+	case !peerStatus.IsReachable(): // checked before the vote, which a pair takes from an unreachable member
 		return fmt.Errorf("%s is unreachable: start it, or fix the network", nodeID)
 	case !b.node.raft.isVoter(nodeID):
 		return fmt.Errorf("%s has no vote yet: wait until it has caught up", nodeID)
-	case k.Empty || !k.Ready: // Raft has not yet noticed that a wiped voter lacks everything
+	case peerStatus.Empty || !peerStatus.Ready: // Raft has not yet noticed that a wiped voter lacks everything
 		return fmt.Errorf("%s has lost its data: wait until it has caught up", nodeID)
 	}
 
-	if applied := t.inst.raft.AppliedIndex(); k.Applied+maxLagEntries < applied {
-		return fmt.Errorf("%s has applied entry %d of %d: %w", nodeID, k.Applied, applied, lead.ErrBehind)
+	if applied := t.inst.raft.AppliedIndex(); peerStatus.Applied+maxLagEntries < applied {
+		return fmt.Errorf("%s has applied entry %d of %d: %w", nodeID, peerStatus.Applied, applied, lead.ErrBehind)
 	}
 	return nil
 }

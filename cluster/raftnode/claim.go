@@ -22,29 +22,29 @@ func claimOf(id folder.Identity) claims.Claim {
 // claim tries to win the right to continue alone in the epoch. It returns errClaimLost if another
 // folder has that right. Writing the claim may take timeout, and reading it back after an error as
 // long again.
-func (o *takeover) claim(ctx context.Context, epoch uint64, timeout time.Duration) error {
+func (tk *takeover) claim(ctx context.Context, epoch uint64, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	writeCtx, cancelWrite := context.WithTimeout(ctx, timeout)
 	defer cancelWrite()
 
-	err := o.folder.UpdateIdentity(func(id *folder.Identity) {
+	err := tk.folder.UpdateIdentity(func(id *folder.Identity) {
 		if id.ClaimEpoch != epoch || id.ClaimID == "" {
 			id.ClaimEpoch, id.ClaimID = epoch, datadir.RandomID()
 		}
 	})
 	if err != nil {
-		o.fail(err)
+		tk.fail(err)
 		return err
 	}
 
-	o.claimResolved.Store(false)
-	id := o.identity()
-	owner, err := o.claims.Claim(writeCtx, epoch, claimOf(id))
+	tk.claimResolved.Store(false)
+	id := tk.identity()
+	owner, err := tk.claims.Claim(writeCtx, epoch, claimOf(id))
 	if err != nil { // the claim may have been written anyway
 		var found bool
 		var readErr error
-		owner, found, readErr = o.claims.Owner(ctx, epoch)
+		owner, found, readErr = tk.claims.Owner(ctx, epoch)
 		if readErr != nil {
 			return fmt.Errorf("claim epoch %d: %w; read whose it is: %w", epoch, err, readErr)
 		}
@@ -53,7 +53,7 @@ func (o *takeover) claim(ctx context.Context, epoch uint64, timeout time.Duratio
 		}
 	}
 
-	o.claimResolved.Store(true)
+	tk.claimResolved.Store(true)
 	if err := owner.CheckCluster(id.ClusterID); err != nil {
 		return err
 	}
@@ -65,76 +65,76 @@ func (o *takeover) claim(ctx context.Context, epoch uint64, timeout time.Duratio
 
 // claimAndBegin claims the epoch after the one in this node's own log, and begins it. Because the
 // number comes from its own log, a node that was left behind cannot win.
-func (o *takeover) claimAndBegin(ctx context.Context, w observation, why cluster.Reason) error {
-	next, err := o.nextEpoch()
+func (tk *takeover) claimAndBegin(ctx context.Context, observed observation, why cluster.Reason) error {
+	next, err := tk.nextEpoch()
 	if err != nil {
 		return err
 	}
-	if w.wonEpoch == 0 {
-		if err := o.claim(ctx, next, time.Second); err != nil {
+	if observed.wonEpoch == 0 {
+		if err := tk.claim(ctx, next, time.Second); err != nil {
 			return err
 		}
-		o.setWonEpoch(next)
-	} else if w.wonEpoch != next {
-		o.setWonEpoch(0)
-		return fmt.Errorf("the claim of epoch %d can no longer be used: the cluster is past it", w.wonEpoch)
+		tk.setWonEpoch(next)
+	} else if observed.wonEpoch != next {
+		tk.setWonEpoch(0)
+		return fmt.Errorf("the claim of epoch %d can no longer be used: the cluster is past it", observed.wonEpoch)
 	}
 
 	// While the share or the disk was slow, this node may have been elected, and have used the same
 	// claim in continueAlone.
-	if id := o.identity(); id.Forced.Pending() || id.Epoch.Number >= next {
-		o.setWonEpoch(0)
+	if id := tk.identity(); id.Forced.Pending() || id.Epoch.Number >= next {
+		tk.setWonEpoch(0)
 		return nil
 	}
-	return o.beginEpoch(next, why)
+	return tk.beginEpoch(next, why)
 }
 
 // setWonEpoch records the epoch whose claim this node has won, so that the supervisor begins it. 0
 // means none.
-func (o *takeover) setWonEpoch(epoch uint64) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.watching.wonEpoch = epoch
+func (tk *takeover) setWonEpoch(epoch uint64) {
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	tk.watching.wonEpoch = epoch
 }
 
 // nextEpoch returns the number after that of the epoch in this node's log. The applied state can be
 // far behind the log: after Raft has started, it is only the last snapshot.
-func (o *takeover) nextEpoch() (uint64, error) {
-	epoch, err := o.storedEpoch()
+func (tk *takeover) nextEpoch() (uint64, error) {
+	epoch, err := tk.storedEpoch()
 	return epoch.Number + 1, err
 }
 
-func (o *takeover) storedEpoch() (state.Epoch, error) {
-	content, err := o.folder.Read()
+func (tk *takeover) storedEpoch() (state.Epoch, error) {
+	content, err := tk.folder.Read()
 	if err != nil {
 		return state.Epoch{}, err
 	}
-	return o.folder.Epoch(content), nil
+	return tk.folder.Epoch(content), nil
 }
 
 // resolvePendingClaim finds out whether this node has won a claim whose outcome is unknown, because
 // the process ended or the share did not respond. If it has, no other node can continue alone, so
 // this node must. A missing claim stays pending, because a slow share may still write it.
-func (o *takeover) resolvePendingClaim(ctx context.Context) error {
-	id := o.identity()
-	if o.claims == nil || o.claimResolved.Load() || id.ClaimEpoch <= id.Epoch.Number {
+func (tk *takeover) resolvePendingClaim(ctx context.Context) error {
+	id := tk.identity()
+	if tk.claims == nil || tk.claimResolved.Load() || id.ClaimEpoch <= id.Epoch.Number {
 		return nil
 	}
-	if time.Since(o.claimCheckedAt) < claimCheckInterval {
+	if time.Since(tk.claimCheckedAt) < claimCheckInterval {
 		return errClaimsJustRead
 	}
 
-	o.claimCheckedAt = time.Now()
+	tk.claimCheckedAt = time.Now()
 	readCtx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	owner, found, err := o.claims.Owner(readCtx, id.ClaimEpoch)
+	owner, found, err := tk.claims.Owner(readCtx, id.ClaimEpoch)
 	if err != nil || !found {
 		return err
 	}
 
-	o.claimResolved.Store(true)
+	tk.claimResolved.Store(true)
 	if owner.SameOwner(claimOf(id)) {
-		o.setWonEpoch(id.ClaimEpoch)
+		tk.setWonEpoch(id.ClaimEpoch)
 	}
 	return nil
 }
@@ -147,28 +147,28 @@ var errClaimsJustRead = errors.New("the claims were read a moment ago")
 // given one. A forced takeover can put both nodes into epochs of the same number. The node that
 // would rejoin must then use its claim, because the other node waits for that and no node would
 // lead.
-func (o *takeover) mayOwnClaimAfter(ctx context.Context, epoch state.Epoch) bool {
-	if o.claims == nil || o.identity().ClaimEpoch <= epoch.Number {
+func (tk *takeover) mayOwnClaimAfter(ctx context.Context, epoch state.Epoch) bool {
+	if tk.claims == nil || tk.identity().ClaimEpoch <= epoch.Number {
 		return false
 	}
-	if o.resolvePendingClaim(ctx) != nil {
+	if tk.resolvePendingClaim(ctx) != nil {
 		return true
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.watching.wonEpoch > epoch.Number
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	return tk.watching.wonEpoch > epoch.Number
 }
 
 // awaitLeaseEnd waits until any leader that the stopped instance acknowledged or voted for must
 // have stepped down. It waits only with claims, which promise that two nodes never lead. A claim
 // can be won long after it was requested, and such a leader may lead by then.
-func (o *takeover) awaitLeaseEnd(stopped *instance) error {
-	if o.claims == nil {
+func (tk *takeover) awaitLeaseEnd(stopped *instance) error {
+	if tk.claims == nil {
 		return nil
 	}
 	expired := make(chan error, 1)
-	time.AfterFunc(time.Until(stopped.lastAckOrVote().Add(o.timing.lease+claimDelay)), func() { expired <- nil })
-	return o.Await(context.Background(), expired)
+	time.AfterFunc(time.Until(stopped.lastAckOrVote().Add(tk.timing.lease+claimDelay)), func() { expired <- nil })
+	return tk.Await(context.Background(), expired)
 }
 
 // maxSkippedClaims limits how many claims of other nodes a forced takeover skips.
@@ -177,19 +177,19 @@ const maxSkippedClaims = 16
 // claimForOperator makes the claim for an operator's takeover, if claims are in use, and returns
 // the epoch to begin. With force it skips epochs that another node has claimed, and needs no claim
 // if the share is unreachable, since the operator guarantees that the other node is down.
-func (o *takeover) claimForOperator(ctx context.Context, epoch uint64, force bool) (uint64, error) {
-	if o.claims == nil {
+func (tk *takeover) claimForOperator(ctx context.Context, epoch uint64, force bool) (uint64, error) {
+	if tk.claims == nil {
 		return epoch, nil
 	}
 	for range maxSkippedClaims {
-		err := o.claim(ctx, epoch, time.Second)
+		err := tk.claim(ctx, epoch, time.Second)
 		switch {
 		case err == nil:
 			return epoch, nil
 		case !force:
 			return 0, fmt.Errorf("%w: %w; with force this node takes over anyway: make sure that the other one is shut down", cluster.ErrForceRequired, err)
 		case !errors.Is(err, errClaimLost):
-			o.log.Warn("taking over by force, although the claim could not be made", "epoch", epoch, "error", err)
+			tk.log.Warn("taking over by force, although the claim could not be made", "epoch", epoch, "error", err)
 			return epoch, nil
 		}
 		epoch++
@@ -199,33 +199,33 @@ func (o *takeover) claimForOperator(ctx context.Context, epoch uint64, force boo
 
 // awaitClaimsAllowLeading keeps a sole voter from leading until it has read that no other folder
 // has claimed the next epoch. It returns false if ctx ends or a higher epoch appears.
-func (o *takeover) awaitClaimsAllowLeading(ctx context.Context) bool {
-	if o.claims == nil {
+func (tk *takeover) awaitClaimsAllowLeading(ctx context.Context) bool {
+	if tk.claims == nil {
 		return true
 	}
-	self, _ := cluster.FindMember(o.cfg.Members, o.cfg.NodeID)
+	self, _ := cluster.FindMember(tk.cfg.Members, tk.cfg.NodeID)
 	reportWaiting := func(kind cluster.Impasse, text string) {
-		o.status.setPending(text, cluster.Advice{Impasse: kind, DownNodes: []string{o.peers[o.partnerName()].Label()}, ActOn: self})
+		tk.status.setPending(text, cluster.Advice{Impasse: kind, DownNodes: []string{tk.peers[tk.partnerName()].Label()}, ActOn: self})
 	}
 
 	for {
 		var owner claims.Claim
 		var found bool
-		next, err := o.nextEpoch()
+		next, err := tk.nextEpoch()
 		if err == nil {
 			readCtx, cancel := context.WithTimeout(ctx, time.Second)
-			owner, found, err = o.claims.Owner(readCtx, next)
+			owner, found, err = tk.claims.Owner(readCtx, next)
 			cancel()
 		}
 
 		switch {
 		case err != nil:
 			reportWaiting(cluster.ImpasseClaimsUnreadable, "this node cannot become leader until it has read the claims: "+err.Error())
-		case found && owner.CheckCluster(o.identity().ClusterID) != nil:
-			reportWaiting(cluster.ImpasseClaimsForeign, "this node cannot become leader: "+owner.CheckCluster(o.identity().ClusterID).Error())
-		case found && owner.NodeID == o.cfg.NodeID && !owner.SameOwner(claimOf(o.identity())):
+		case found && owner.CheckCluster(tk.identity().ClusterID) != nil:
+			reportWaiting(cluster.ImpasseClaimsForeign, "this node cannot become leader: "+owner.CheckCluster(tk.identity().ClusterID).Error())
+		case found && owner.NodeID == tk.cfg.NodeID && !owner.SameOwner(claimOf(tk.identity())):
 			reportWaiting(cluster.ImpasseClaimOutdated, "this node's claim is newer than its data: its data folder is an older copy, or was wiped")
-		case found && !owner.SameOwner(claimOf(o.identity())):
+		case found && !owner.SameOwner(claimOf(tk.identity())):
 			reportWaiting(cluster.ImpasseClaimLost, owner.NodeID+" holds the claim to continue alone: waiting for it")
 		default:
 			return true
@@ -234,7 +234,7 @@ func (o *takeover) awaitClaimsAllowLeading(ctx context.Context) bool {
 		if !retry.Sleep(ctx, rejoinRetryInterval) {
 			return false
 		}
-		if _, lost := o.others.higherEpoch(); lost {
+		if _, lost := tk.others.higherEpoch(); lost {
 			return false
 		}
 	}

@@ -31,11 +31,11 @@ func (n *Node) Formats(ctx context.Context) (state.Formats, error) {
 // Compact implements cluster.Log. A snapshot alone is not enough: Raft keeps trailingEntries, which
 // a leader of an earlier release would send to a lagging member.
 func (n *Node) Compact(ctx context.Context, maxKind byte) error {
-	i := n.raft.inst.Load()
-	if i == nil {
+	inst := n.raft.inst.Load()
+	if inst == nil {
 		return nil // the folder is empty, or is being replaced
 	}
-	if err := n.raft.awaitFuture(ctx, i.raft.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+	if err := n.raft.awaitFuture(ctx, inst.raft.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return fmt.Errorf("take a snapshot: %w", err)
 	}
 	return n.supervisor.submit(ctx, func() error { return n.folder.DropNewerCommands(maxKind) })

@@ -39,11 +39,11 @@ func (c *contacts) watch(ctx context.Context, p *remote) {
 // isFullMember reports whether the member is a working voter in this node's epoch, so that it can
 // be polled less often.
 func (c *contacts) isFullMember(p *remote) bool {
-	k := p.Status()
-	if k.Fault != "" || k.Empty || !k.Ready {
+	peerStatus := p.Status()
+	if peerStatus.Fault != "" || peerStatus.Empty || !peerStatus.Ready {
 		return false
 	}
-	return k.Epoch == c.identity().Epoch && c.raft.isVoter(p.NodeID)
+	return peerStatus.Epoch == c.identity().Epoch && c.raft.isVoter(p.NodeID)
 }
 
 // call sends one request to the member, and records the greeting in the response.
@@ -189,7 +189,7 @@ func (c *contacts) alarms() []string {
 func (c *contacts) unreachableMembers() (ids []string) {
 	for _, m := range c.cfg.Members {
 		if p := c.peers[m.NodeID]; p != nil {
-			if k := p.Status(); k.Fault != "" || k.Unreachable.Cause != "" {
+			if peerStatus := p.Status(); peerStatus.Fault != "" || peerStatus.Unreachable.Cause != "" {
 				ids = append(ids, m.NodeID)
 			}
 		}
@@ -206,11 +206,11 @@ func (c *contacts) checkMembersSupport(op state.Op) error {
 	}
 	lastSeen := c.identity().LastSeen
 	for _, p := range c.peers {
-		k := p.Status()
+		peerStatus := p.Status()
 		stored := lastSeen[p.NodeID]
-		maxKind := k.MaxKind
-		version := k.Version
-		if k.Protocol == 0 {
+		maxKind := peerStatus.MaxKind
+		version := peerStatus.Version
+		if peerStatus.Protocol == 0 {
 			maxKind = stored.MaxKind
 			version = stored.Version
 		}
@@ -243,8 +243,8 @@ func (c *contacts) higherEpoch() (*remote, bool) {
 		return nil, false // begin this node's own epoch first, and compare afterwards
 	}
 	for _, p := range c.peers {
-		k := p.Status()
-		if k.IsFresh() && !k.Empty && k.ClusterID == id.ClusterID && k.Epoch.Compare(id.Epoch) > 0 {
+		peerStatus := p.Status()
+		if peerStatus.IsFresh() && !peerStatus.Empty && peerStatus.ClusterID == id.ClusterID && peerStatus.Epoch.Compare(id.Epoch) > 0 {
 			return p, true
 		}
 	}

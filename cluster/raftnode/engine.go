@@ -52,50 +52,50 @@ type engine struct {
 
 // start starts Raft on the store. It turns a panic of Raft's about the stored data into an error.
 func (e *engine) start() error {
-	i := e.newInstance()
-	i.catchingUp.Store(e.identity().CatchUpIndex > 0)
+	inst := e.newInstance()
+	inst.catchingUp.Store(e.identity().CatchUpIndex > 0)
 	store := e.folder.Store
 	store.MarkRunning()
 
 	err := e.folder.RunGuarded(func() error {
-		r, err := raft.NewRaft(e.raftConfig(i), e.fsm, guardedLog{
+		r, err := raft.NewRaft(e.raftConfig(inst), e.fsm, guardedLog{
 			Store:    store,
 			fsm:      e.fsm,
 			diverged: &e.diverged,
-		}, store, e.folder.Snapshots(), i.transport)
-		i.raft = r
+		}, store, e.folder.Snapshots(), inst.transport)
+		inst.raft = r
 		return err
 	})
 	if err == nil && e.Failure() != nil {
 		err = e.Failure()
 	}
 	if err != nil {
-		close(i.transport.done)
-		i.transport.Close() //nolint:errcheck // it was not used
-		if i.raft != nil {
-			i.raft.Shutdown() // its goroutines end by themselves
+		close(inst.transport.done)
+		inst.transport.Close() //nolint:errcheck // it was not used
+		if inst.raft != nil {
+			inst.raft.Shutdown() // its goroutines end by themselves
 		}
 		return fmt.Errorf("start from the data folder: %w", err)
 	}
 
-	go e.leadership.watch(i)
-	e.inst.Store(i)
+	go e.leadership.watch(inst)
+	e.inst.Store(inst)
 	if len(e.cfg.Members) > 2 {
-		i.silenceWatcher.Go(func() { e.watchLeaderSilence(i) })
+		inst.silenceWatcher.Go(func() { e.watchLeaderSilence(inst) })
 	}
-	e.electAlone(i)
+	e.electAlone(inst)
 	return nil
 }
 
 // electAlone makes a sole voter start an election at once, since no other node could lead.
-func (e *engine) electAlone(i *instance) {
-	if !e.isSoleVoter() || i.catchingUp.Load() {
+func (e *engine) electAlone(inst *instance) {
+	if !e.isSoleVoter() || inst.catchingUp.Load() {
 		return
 	}
 	id := raft.ServerID(e.cfg.NodeID)
 	address := raft.ServerAddress(e.cfg.ClusterAddress)
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: i.transport.EncodePeer(id, address)}
-	if err := i.transport.NetworkTransport.TimeoutNow(id, address, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{}); err != nil {
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: inst.transport.EncodePeer(id, address)}
+	if err := inst.transport.NetworkTransport.TimeoutNow(id, address, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{}); err != nil {
 		e.log.Debug("the only voter waits for its election", "error", err)
 	}
 }
@@ -103,18 +103,18 @@ func (e *engine) electAlone(i *instance) {
 // stop shuts Raft down within a bounded time. The caller must have closed all connections, because
 // Raft waits for reads that have no deadline.
 func (e *engine) stop() error {
-	i := e.inst.Load()
-	if i == nil || !i.stopping.CompareAndSwap(false, true) {
+	inst := e.inst.Load()
+	if inst == nil || !inst.stopping.CompareAndSwap(false, true) {
 		return nil
 	}
 
-	close(i.transport.done)
-	i.transport.CloseStreams()
-	i.transport.Close() //nolint:errcheck // never fails
+	close(inst.transport.done)
+	inst.transport.CloseStreams()
+	inst.transport.Close() //nolint:errcheck // never fails
 	e.drain()
 
 	stopped := make(chan error, 1)
-	go func() { stopped <- i.raft.Shutdown().Error() }()
+	go func() { stopped <- inst.raft.Shutdown().Error() }()
 	var err error
 	select {
 	case err = <-stopped:
@@ -122,9 +122,9 @@ func (e *engine) stop() error {
 		err = errors.New("raft has not ended in time and was left behind")
 	}
 
-	close(i.done)
-	<-i.watcherDone
-	i.silenceWatcher.Wait()
+	close(inst.done)
+	<-inst.watcherDone
+	inst.silenceWatcher.Wait()
 	return err
 }
 
@@ -153,16 +153,16 @@ func (e *engine) awaitFuture(ctx context.Context, f raft.Future) error {
 // leader returns the member that Raft considers the leader. It does not return this node while its
 // phase is phasePending.
 func (e *engine) leader() (cluster.Member, bool) {
-	i := e.inst.Load()
-	if i == nil {
+	inst := e.inst.Load()
+	if inst == nil {
 		return cluster.Member{}, false
 	}
-	address, id := i.raft.LeaderWithID()
+	address, id := inst.raft.LeaderWithID()
 	if id == "" {
 		return cluster.Member{}, false
 	}
 	// A node that is catching up has no heartbeat timeout, so Raft never forgets its leader.
-	if i.catchingUp.Load() && time.Since(i.raft.LastContact()) > 2*e.timing.heartbeat {
+	if inst.catchingUp.Load() && time.Since(inst.raft.LastContact()) > 2*e.timing.heartbeat {
 		return cluster.Member{}, false
 	}
 	if string(id) == e.cfg.NodeID && e.status.isPending() {
@@ -177,11 +177,11 @@ func (e *engine) leader() (cluster.Member, bool) {
 
 // servers returns Raft's latest configuration, or nil if Raft does not run.
 func (e *engine) servers() []raft.Server {
-	i := e.inst.Load()
-	if i == nil {
+	inst := e.inst.Load()
+	if inst == nil {
 		return nil
 	}
-	return i.raft.GetConfiguration().Configuration().Servers
+	return inst.raft.GetConfiguration().Configuration().Servers
 }
 
 // allMembers returns the configured members, followed by those that only Raft's configuration
@@ -255,8 +255,8 @@ func (e *engine) unlistedVoter() string {
 // isCatchingUp reports whether this node has joined but does not yet hold all that was committed by
 // then.
 func (e *engine) isCatchingUp() bool {
-	i := e.inst.Load()
-	return i != nil && i.catchingUp.Load()
+	inst := e.inst.Load()
+	return inst != nil && inst.catchingUp.Load()
 }
 
 // lastIndex returns the last index of the log, whether or not Raft runs. It is 0 for an empty
@@ -285,36 +285,36 @@ type instance struct {
 }
 
 func (e *engine) newInstance() *instance {
-	i := &instance{started: time.Now(), notify: make(chan bool, 8), watcherDone: make(chan struct{}), done: make(chan struct{})}
-	i.stream = newStream(e.cfg.ClusterAddress, func(ctx context.Context, address string) (net.Conn, error) { return e.dial(ctx, i, address) })
+	inst := &instance{started: time.Now(), notify: make(chan bool, 8), watcherDone: make(chan struct{}), done: make(chan struct{})}
+	inst.stream = newStream(e.cfg.ClusterAddress, func(ctx context.Context, address string) (net.Conn, error) { return e.dial(ctx, inst, address) })
 	log := newRaftLog(e.log.Named("raft"))
-	i.transport = &transport{
+	inst.transport = &transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addressProvider{e.cfg},
 			Logger:                log,
-			Stream:                i.stream,
+			Stream:                inst.stream,
 			MaxPool:               2,
 			MaxRPCsInFlight:       1, // see the package comment
 			Timeout:               e.rpcTimeout(),
 		}),
-		skipsCampaign: func() bool { return e.skipsCampaign(i) },
+		skipsCampaign: func() bool { return e.skipsCampaign(inst) },
 		peers:         e.peers,
 		beforeAppend:  func() { e.checkClock() },
 		triggerSnapshot: func() {
-			go i.raft.Snapshot() // an error only means that there is nothing new
+			go inst.raft.Snapshot() // an error only means that there is nothing new
 		},
 		triggerHeartbeats: func() {
-			if e.inst.Load() == i { // Raft has started
-				e.triggerHeartbeatTimer(i)
+			if e.inst.Load() == inst { // Raft has started
+				e.triggerHeartbeatTimer(inst)
 			}
 		},
 		done: make(chan struct{}),
 	}
 	if len(e.cfg.Members) > 2 {
-		i.transport.intercept = func(rpc raft.RPC) (forRaft bool) { return e.filterVoteRequest(i, rpc) }
+		inst.transport.intercept = func(rpc raft.RPC) (forRaft bool) { return e.filterVoteRequest(inst, rpc) }
 	}
-	i.transport.TimeoutScale = snapshotScale
-	return i
+	inst.transport.TimeoutScale = snapshotScale
+	return inst
 }
 
 // rpcTimeout returns the timeout of one Raft message. A pair must notice a silent link within the
@@ -326,7 +326,7 @@ func (e *engine) rpcTimeout() time.Duration {
 	return max(rpcTimeout, e.timing.election)
 }
 
-func (e *engine) raftConfig(i *instance) *raft.Config {
+func (e *engine) raftConfig(inst *instance) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(e.cfg.NodeID)
 	c.HeartbeatTimeout = e.timing.heartbeat
@@ -338,21 +338,21 @@ func (e *engine) raftConfig(i *instance) *raft.Config {
 	c.TrailingLogs = trailingEntries
 	c.SnapshotInterval = snapshotInterval
 	c.SnapshotThreshold = snapshotEntries
-	if i.catchingUp.Load() {
+	if inst.catchingUp.Load() {
 		c.HeartbeatTimeout = noElectionTimeout
 		c.ElectionTimeout = noElectionTimeout
 	}
-	c.NotifyCh = i.notify
+	c.NotifyCh = inst.notify
 	c.NoLegacyTelemetry = true
 	c.Logger = newRaftLog(e.log.Named("raft"))
 	return c
 }
 
 // dial opens a Raft connection to the member with the address, which may be this node.
-func (e *engine) dial(ctx context.Context, i *instance, address string) (net.Conn, error) {
+func (e *engine) dial(ctx context.Context, inst *instance, address string) (net.Conn, error) {
 	if address == e.cfg.ClusterAddress {
 		near, far := net.Pipe()
-		go i.stream.deliver(far) // ends with the stream
+		go inst.stream.deliver(far) // ends with the stream
 		return near, nil
 	}
 	for _, m := range e.allMembers() {
@@ -396,13 +396,13 @@ type leadership struct {
 
 // watch is the only reader of an instance's notifications. It returns when the instance has
 // stopped.
-func (l *leadership) watch(i *instance) {
-	defer close(i.watcherDone)
+func (l *leadership) watch(inst *instance) {
+	defer close(inst.watcherDone)
 	for {
 		select {
-		case leads := <-i.notify:
-			l.set(i, leads)
-		case <-i.done:
+		case leads := <-inst.notify:
+			l.set(inst, leads)
+		case <-inst.done:
 			l.stop()
 			return
 		}
@@ -411,13 +411,13 @@ func (l *leadership) watch(i *instance) {
 
 // set ends the previous leadership, also if leadership was lost and regained in between. If leads
 // is true, it begins a new one.
-func (l *leadership) set(i *instance, leads bool) {
+func (l *leadership) set(inst *instance, leads bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stopLocked()
 	if leads {
 		l.ctx, l.cancel = context.WithCancel(context.Background())
-		l.inst = i
+		l.inst = inst
 	}
 	retry.Wake(l.changed)
 }

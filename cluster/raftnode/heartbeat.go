@@ -20,7 +20,7 @@ const timerSlack = 50 * time.Millisecond
 //
 // No election starts before the heartbeat timeout, so the leader survives the same pauses as with
 // plain Raft.
-func (e *engine) watchLeaderSilence(i *instance) {
+func (e *engine) watchLeaderSilence(inst *instance) {
 	timeout := e.timing.heartbeat
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
@@ -28,26 +28,26 @@ func (e *engine) watchLeaderSilence(i *instance) {
 	pacedAsLeader := false
 	for {
 		select {
-		case <-i.done:
+		case <-inst.done:
 			return
 		case <-timer.C:
 		}
-		if leads := i.raft.State() == raft.Leader; leads != pacedAsLeader {
-			e.paceHeartbeats(i, leads)
+		if leads := inst.raft.State() == raft.Leader; leads != pacedAsLeader {
+			e.paceHeartbeats(inst, leads)
 			pacedAsLeader = leads
 		}
 
 		now := time.Now()
-		silence := now.Sub(i.raft.LastContact())
+		silence := now.Sub(inst.raft.LastContact())
 		next := timeout
 		switch {
-		case i.raft.State() != raft.Follower || i.catchingUp.Load():
+		case inst.raft.State() != raft.Follower || inst.catchingUp.Load():
 		case silence < timeout:
 			next = timeout - silence
 		case now.Sub(due) > timerSlack:
 			next = timerSlack // a heartbeat may have arrived while this process was paused
 		default:
-			e.triggerHeartbeatTimer(i)
+			e.triggerHeartbeatTimer(inst)
 		}
 		due = now.Add(next)
 		timer.Reset(next)
@@ -69,14 +69,14 @@ func (t *term) keepHeartbeats(ctx context.Context) {
 
 // triggerHeartbeatTimer makes a leader send heartbeats at once, and a follower check its leader's
 // silence at once. Raft does both when its heartbeat timeout is shortened.
-func (e *engine) triggerHeartbeatTimer(i *instance) {
-	i.reloadMu.Lock()
-	defer i.reloadMu.Unlock()
-	c := i.raft.ReloadableConfig()
+func (e *engine) triggerHeartbeatTimer(inst *instance) {
+	inst.reloadMu.Lock()
+	defer inst.reloadMu.Unlock()
+	c := inst.raft.ReloadableConfig()
 	longer := c
 	longer.HeartbeatTimeout = c.HeartbeatTimeout + time.Microsecond
 	longer.ElectionTimeout = c.ElectionTimeout + time.Microsecond
-	if err := errors.Join(i.raft.ReloadConfig(longer), i.raft.ReloadConfig(c)); err != nil {
+	if err := errors.Join(inst.raft.ReloadConfig(longer), inst.raft.ReloadConfig(c)); err != nil {
 		e.log.Debug("raft keeps to its own timers", "error", err)
 	}
 }
@@ -84,20 +84,20 @@ func (e *engine) triggerHeartbeatTimer(i *instance) {
 // paceHeartbeats lengthens a leader's timeouts so that it sends no more heartbeats than
 // heartbeatInterval needs, and restores them on a follower. Raft sends five to ten heartbeats per
 // timeout, which is most of an idle node's cost. The followers' timeouts are not affected.
-func (e *engine) paceHeartbeats(i *instance, leads bool) {
-	if i.catchingUp.Load() {
+func (e *engine) paceHeartbeats(inst *instance, leads bool) {
+	if inst.catchingUp.Load() {
 		return
 	}
-	i.reloadMu.Lock()
-	defer i.reloadMu.Unlock()
-	c := i.raft.ReloadableConfig()
+	inst.reloadMu.Lock()
+	defer inst.reloadMu.Unlock()
+	c := inst.raft.ReloadableConfig()
 	c.HeartbeatTimeout = e.timing.heartbeat
 	c.ElectionTimeout = e.timing.election
 	if leads {
 		c.HeartbeatTimeout = max(c.HeartbeatTimeout, 5*e.timing.heartbeatInterval)
 		c.ElectionTimeout = max(c.ElectionTimeout, 5*e.timing.heartbeatInterval)
 	}
-	if err := i.raft.ReloadConfig(c); err != nil {
+	if err := inst.raft.ReloadConfig(c); err != nil {
 		e.log.Debug("raft keeps its pace", "error", err)
 	}
 }

@@ -50,17 +50,17 @@ func (t *term) reconcileMember(ctx context.Context, p *remote) error {
 	t.reconfiguring <- struct{}{}
 	defer func() { <-t.reconfiguring }()
 
-	k := p.Status()
-	if t.cfg.Machines.IsRetired(k.Machine) {
+	peerStatus := p.Status()
+	if t.cfg.Machines.IsRetired(peerStatus.Machine) {
 		return nil
 	}
 	if g, ok := p.olderCopy(); ok {
 		return t.replaceOlderCopy(ctx, p, g)
 	}
-	if !k.IsReachable() {
+	if !peerStatus.IsReachable() {
 		return nil // the view reports that it is unreachable
 	}
-	if !k.Empty && k.Epoch != t.token.Epoch {
+	if !peerStatus.Empty && peerStatus.Epoch != t.token.Epoch {
 		return nil // one of the two nodes must rejoin first
 	}
 
@@ -70,14 +70,14 @@ func (t *term) reconcileMember(ctx context.Context, p *remote) error {
 	currentAddress := addressOf(t.raft.servers(), p.NodeID)
 	r := t.inst.raft
 	switch {
-	case currentSuffrage == "voter" && !k.Empty && currentAddress == address:
+	case currentSuffrage == "voter" && !peerStatus.Empty && currentAddress == address:
 		return nil
-	case t.others.isForeign(k.Greeting):
+	case t.others.isForeign(peerStatus.Greeting):
 		return errForeign
 	case currentSuffrage == "none":
 		t.log.Info("adding a member", "member", p.NodeID)
 		return t.awaitMembershipChange(ctx, r.AddNonvoter(id, address, 0, changeTimeout), "add")
-	case currentSuffrage == "voter" && !k.Empty && !t.demoting.Load():
+	case currentSuffrage == "voter" && !peerStatus.Empty && !t.demoting.Load():
 		t.log.Info("a member has another address", "member", p.NodeID, "address", address, "before", currentAddress)
 		return t.awaitMembershipChange(ctx, r.AddVoter(id, address, 0, changeTimeout), "move")
 	}

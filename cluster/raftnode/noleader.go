@@ -76,8 +76,8 @@ func (n *Node) twoClustersReason() peer.NoLeaderReason {
 func (n *Node) othersNoLeaderReason() peer.NoLeaderReason {
 	for _, m := range n.cfg.Members {
 		if p := n.peers[m.NodeID]; p != nil {
-			if k := p.Status(); k.IsFresh() && k.NoLeader.Text != "" {
-				return k.NoLeader
+			if peerStatus := p.Status(); peerStatus.IsFresh() && peerStatus.NoLeader.Text != "" {
+				return peerStatus.NoLeader
 			}
 		}
 	}
@@ -95,9 +95,9 @@ func (n *Node) candidacies(local greeting) (all []candidacy, away []string, hasL
 		if p := n.peers[m.NodeID]; p != nil {
 			g, inContact = p.olderCopy()
 			if !inContact {
-				k := p.Status()
-				g = k.Greeting
-				inContact = k.IsFresh()
+				peerStatus := p.Status()
+				g = peerStatus.Greeting
+				inContact = peerStatus.IsFresh()
 			}
 		}
 		if !inContact {

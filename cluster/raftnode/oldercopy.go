@@ -47,10 +47,10 @@ const olderCopyGracePeriod = 10 * time.Second
 // and have all of this node's log. Under another leader, a log of the same length may hold another
 // history.
 func (c *contacts) hasCaughtUp(p *remote, g greeting) bool {
-	i := c.raft.inst.Load()
+	inst := c.raft.inst.Load()
 	leader, hasLeader := c.raft.leader()
 	suspectedFor := p.markSuspected()
-	if suspectedFor < olderCopyGracePeriod || !hasLeader || g.Leader != leader.NodeID || i == nil || g.Applied < i.raft.LastIndex() {
+	if suspectedFor < olderCopyGracePeriod || !hasLeader || g.Leader != leader.NodeID || inst == nil || g.Applied < inst.raft.LastIndex() {
 		return false
 	}
 	p.Log.Info("a member that seemed to have an older copy of its data has caught up: accepting it again")
@@ -106,8 +106,8 @@ func (c *contacts) isDuplicate(g greeting) bool {
 	if p == nil {
 		return false
 	}
-	k := p.Status()
-	return k.IsReachable() && k.Process != "" && g.Process != k.Process
+	peerStatus := p.Status()
+	return peerStatus.IsReachable() && peerStatus.Process != "" && g.Process != peerStatus.Process
 }
 
 // olderCopies lists the members that have recently responded from an older copy of their data

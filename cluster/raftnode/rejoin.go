@@ -29,60 +29,60 @@ const (
 // an older copy that leads. rejoin stops Raft, archives the state, sends the winner what it lacks,
 // and wipes the folder so that the node can join again. After an interruption all steps are
 // repeated, which is safe because the merge is idempotent.
-func (k *supervisor) rejoin(ctx context.Context, winner greeting) error {
-	localEpoch := k.identity().Epoch
+func (s *supervisor) rejoin(ctx context.Context, winner greeting) error {
+	localEpoch := s.identity().Epoch
 	winnerEpoch := winner.Epoch
-	k.log.Warn("another node has continued as leader without this one; archiving local state and rejoining",
+	s.log.Warn("another node has continued as leader without this one; archiving local state and rejoining",
 		"member", winner.NodeID, "epoch", winnerEpoch.Number, "own", localEpoch.Number)
-	k.status.setSupervisor(phaseRejoining, fmt.Sprintf("rejoining %s, the leader of epoch %d", winner.NodeID, winnerEpoch.Number), transientRemedy)
+	s.status.setSupervisor(phaseRejoining, fmt.Sprintf("rejoining %s, the leader of epoch %d", winner.NodeID, winnerEpoch.Number), transientRemedy)
 
-	if err := k.stopRaft(); err != nil {
+	if err := s.stopRaft(); err != nil {
 		return err
 	}
-	content, err := k.folder.Read()
+	content, err := s.folder.Read()
 	if err != nil {
 		return err
 	}
 
 	local := content.State
-	if k.identity().CatchUpIndex == 0 { // a node that was still catching up has nothing of its own
-		spare, err := k.folder.Archive(local)
+	if s.identity().CatchUpIndex == 0 { // a node that was still catching up has nothing of its own
+		spare, err := s.folder.Archive(local)
 		if err != nil {
 			return err
 		}
-		if local.Leader() != winnerEpoch.Node || !k.continuedWithLog(ctx, winnerEpoch.Node, local.Token().Epoch, content.Index) {
+		if local.Leader() != winnerEpoch.Node || !s.continuedWithLog(ctx, winnerEpoch.Node, local.Token().Epoch, content.Index) {
 			spare = ""
-			err = k.sendUnreplicated(ctx, local, winner.Settings, k.unsharedAlerts(ctx, winnerEpoch.Node, content))
+			err = s.sendUnreplicated(ctx, local, winner.Settings, s.unsharedAlerts(ctx, winnerEpoch.Node, content))
 		}
 		if errors.Is(err, errWinnerGone) {
-			k.log.Warn("the node of the newer epoch is unreachable: continuing in the old epoch until it is reachable again", "member", winner.NodeID)
-			return k.raft.start()
+			s.log.Warn("the node of the newer epoch is unreachable: continuing in the old epoch until it is reachable again", "member", winner.NodeID)
+			return s.raft.start()
 		}
 		if err == nil && spare != "" {
-			err = k.folder.UpdateIdentity(func(id *folder.Identity) { id.SpareArchive = spare })
+			err = s.folder.UpdateIdentity(func(id *folder.Identity) { id.SpareArchive = spare })
 		}
 		if err != nil {
 			return err
 		}
 	}
 
-	if err := k.wipe(); err != nil {
+	if err := s.wipe(); err != nil {
 		return err
 	}
-	for _, p := range k.peers { // accept older copies now, while empty; this node may join before they respond again
+	for _, p := range s.peers { // accept older copies now, while empty; this node may join before they respond again
 		if g, older := p.olderCopy(); older {
-			k.others.recordGreeting(g)
+			s.others.recordGreeting(g)
 		}
 	}
-	k.log.Info("local state is archived; waiting to join", "member", winner.NodeID)
+	s.log.Info("local state is archived; waiting to join", "member", winner.NodeID)
 	return nil
 }
 
 // continuedWithLog reports whether nodeID confirms that it held the log up to lastIndex when it
 // left the epoch from. It returns false if that node does not respond, does not know, or runs on an
 // older copy. Raft must not be running.
-func (k *supervisor) continuedWithLog(ctx context.Context, nodeID string, from state.Epoch, lastIndex uint64) bool {
-	p := k.peers[nodeID]
+func (s *supervisor) continuedWithLog(ctx context.Context, nodeID string, from state.Epoch, lastIndex uint64) bool {
+	p := s.peers[nodeID]
 	if p == nil {
 		return false
 	}
@@ -91,7 +91,7 @@ func (k *supervisor) continuedWithLog(ctx context.Context, nodeID string, from s
 	ctx, cancel := context.WithTimeout(ctx, lead.HandoverTimeout)
 	defer cancel()
 	for {
-		resp, err := k.others.call(ctx, p.Member, request{Op: opReached, Epoch: from, Last: lastIndex})
+		resp, err := s.others.call(ctx, p.Member, request{Op: opReached, Epoch: from, Last: lastIndex})
 		if err == nil {
 			return resp.Fault == ""
 		}
@@ -105,11 +105,11 @@ func (k *supervisor) continuedWithLog(ctx context.Context, nodeID string, from s
 // pair, the winner's log is a prefix of this node's, so these are the alerts in the later entries.
 // It matches all alerts if those entries are gone or the logs may differ. It also does if this node
 // continued alone, because it may have repeated any alert, which leaves no entry.
-func (k *supervisor) unsharedAlerts(ctx context.Context, winner string, local folder.Content) func(alert.ID) bool {
+func (s *supervisor) unsharedAlerts(ctx context.Context, winner string, local folder.Content) func(alert.ID) bool {
 	all := func(alert.ID) bool { return true }
-	winnerHas := func(last uint64) bool { return k.continuedWithLog(ctx, winner, local.State.Token().Epoch, last) }
-	first, err := k.folder.Store.FirstIndex()
-	if err != nil || first == 0 || k.pair == nil || !winnerHas(first-1) {
+	winnerHas := func(last uint64) bool { return s.continuedWithLog(ctx, winner, local.State.Token().Epoch, last) }
+	first, err := s.folder.Store.FirstIndex()
+	if err != nil || first == 0 || s.pair == nil || !winnerHas(first-1) {
 		return all
 	}
 
@@ -123,9 +123,9 @@ func (k *supervisor) unsharedAlerts(ctx context.Context, winner string, local fo
 		}
 	}
 
-	ids, alone, err := k.folder.AlertsIn(shared+1, local.Index)
+	ids, alone, err := s.folder.AlertsIn(shared+1, local.Index)
 	if err != nil {
-		k.log.Debug("the end of the log cannot be read: passing all open alerts to the leader", "error", err)
+		s.log.Debug("the end of the log cannot be read: passing all open alerts to the leader", "error", err)
 		return all
 	}
 	return func(id alert.ID) bool { return alone || ids[id] }
@@ -133,47 +133,47 @@ func (k *supervisor) unsharedAlerts(ctx context.Context, winner string, local fo
 
 // sendUnreplicated makes the winner's cluster commit the data that only this node has. It retries
 // until ctx ends, and returns errWinnerGone if the winner stays out of contact.
-func (k *supervisor) sendUnreplicated(ctx context.Context, local *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool) error {
+func (s *supervisor) sendUnreplicated(ctx context.Context, local *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool) error {
 	// Send the alerts first: the settings may rename their pipelines, and the notes make the winner
 	// reconcile.
 	var ops []state.Op
 	for _, c := range state.MergeSentAlerts(local, unshared) {
 		ops = append(ops, c)
 	}
-	ops = append(ops, state.MergeEarlierSettings(k.cfg.NodeID, local, theirSettings)...)
+	ops = append(ops, state.MergeEarlierSettings(s.cfg.NodeID, local, theirSettings)...)
 
 	loggedErr := ""
 	winnerSeenAt := time.Now()
-	for _, op := range append(ops, state.Merge(k.cfg.NodeID, local, time.Now().UTC())...) {
+	for _, op := range append(ops, state.Merge(s.cfg.NodeID, local, time.Now().UTC())...) {
 		data, err := state.Encode(state.Command{Op: op})
 		if err != nil {
 			return fmt.Errorf("send what only this node has: %w", err)
 		}
 		r := request{Command: data}
 		if pipeline := state.PipelineOf(op); pipeline != "" {
-			r.Names = k.cfg.OtherPipelineNames(local.ConfigHistory(), pipeline)
+			r.Names = s.cfg.OtherPipelineNames(local.ConfigHistory(), pipeline)
 		}
 
 		for {
-			err := k.sendMergePart(ctx, r, op)
+			err := s.sendMergePart(ctx, r, op)
 			if err == nil {
 				break
 			}
 			if mute, ok := op.(state.SetMute); ok && rejectsMutes(err) {
-				k.log.Warn("a mute was not passed to the leader: set it again if it is missing", "mute", mute.ID, "reason", err)
+				s.log.Warn("a mute was not passed to the leader: set it again if it is missing", "mute", mute.ID, "reason", err)
 				break
 			}
 
-			_, higher := k.others.higherEpoch()
-			if _, older := k.others.olderLeader(); higher || older {
+			_, higher := s.others.higherEpoch()
+			if _, older := s.others.olderLeader(); higher || older {
 				winnerSeenAt = time.Now()
 			} else if time.Since(winnerSeenAt) > winnerGracePeriod {
 				return errWinnerGone
 			}
 			if err.Error() != loggedErr {
 				loggedErr = err.Error()
-				k.status.setSupervisor(phaseRejoining, "sending what only this node has: "+loggedErr, k.capacityRemedy(err))
-				k.log.Warn("what only this node has cannot be sent yet; it stays here until then", "reason", err)
+				s.status.setSupervisor(phaseRejoining, "sending what only this node has: "+loggedErr, s.capacityRemedy(err))
+				s.log.Warn("what only this node has cannot be sent yet; it stays here until then", "reason", err)
 			}
 			if !retry.Sleep(ctx, rejoinRetryInterval) {
 				return ctx.Err()
@@ -194,7 +194,7 @@ var transientRemedy = cluster.Advice{Impasse: cluster.ImpasseTransient}.String()
 
 // capacityRemedy returns what an operator can do if the winner rejects a part of the merge with
 // err.
-func (k *supervisor) capacityRemedy(err error) string {
+func (s *supervisor) capacityRemedy(err error) string {
 	switch {
 	case errors.Is(err, state.ErrParkedFull):
 		return "retry or remove parked alerts on the leader's Destinations page: there is no room for this node's"
@@ -214,12 +214,12 @@ var errWinnerHasNoLeader = errors.New("the higher epoch has no leader at the mom
 
 // sendMergePart offers op to each member of a higher epoch, one of which leads, and to an older
 // copy that leads. A release without opAdopt would apply op unadapted, so it is sent no alerts.
-func (k *supervisor) sendMergePart(ctx context.Context, r request, op state.Op) error {
+func (s *supervisor) sendMergePart(ctx context.Context, r request, op state.Op) error {
 	_, carriesAlerts := op.(state.Commit)
 	lastErr := errWinnerHasNoLeader
-	localEpoch := k.identity().Epoch
-	older, _ := k.others.olderLeader()
-	for _, p := range k.peers {
+	localEpoch := s.identity().Epoch
+	older, _ := s.others.olderLeader()
+	for _, p := range s.peers {
 		theirs := p.Status()
 		if p.NodeID == older.NodeID {
 			theirs.Greeting = older
@@ -242,7 +242,7 @@ func (k *supervisor) sendMergePart(ctx context.Context, r request, op state.Op) 
 		}
 
 		callCtx, cancel := context.WithTimeout(ctx, lead.HandoverTimeout)
-		resp, err := k.others.call(callCtx, p.Member, r)
+		resp, err := s.others.call(callCtx, p.Member, r)
 		cancel()
 		switch {
 		case err != nil:
@@ -299,31 +299,31 @@ func (n *Node) adoptMute(ctx context.Context, t *term, op state.SetMute) (state.
 }
 
 // archiveAndWipe stops Raft, archives data that cannot be used, and empties the folder.
-func (k *supervisor) archiveAndWipe() error {
-	if err := k.stopRaft(); err != nil {
+func (s *supervisor) archiveAndWipe() error {
+	if err := s.stopRaft(); err != nil {
 		return err
 	}
-	content, err := k.folder.Read()
+	content, err := s.folder.Read()
 	if err == nil {
-		_, err = k.folder.Archive(content.State)
+		_, err = s.folder.Archive(content.State)
 	}
 	if err == nil { // its records of the other members' folders are just as outdated
-		err = k.folder.UpdateIdentity(func(id *folder.Identity) { id.LastSeen = nil })
+		err = s.folder.UpdateIdentity(func(id *folder.Identity) { id.LastSeen = nil })
 	}
 	if err == nil {
-		err = k.wipe()
+		err = s.wipe()
 	}
 	return err
 }
 
 // wipe empties this node and gives it a new incarnation. Raft must not be running.
-func (k *supervisor) wipe() error {
-	if err := k.folder.Wipe(); err != nil {
+func (s *supervisor) wipe() error {
+	if err := s.folder.Wipe(); err != nil {
 		return err
 	}
-	k.status.setSupervisor(phaseEmpty, "", "")
-	k.takeover.reset()
-	k.raft.fsm.reset()
-	k.raft.diverged.Store(false)
+	s.status.setSupervisor(phaseEmpty, "", "")
+	s.takeover.reset()
+	s.raft.fsm.reset()
+	s.raft.diverged.Store(false)
 	return nil
 }

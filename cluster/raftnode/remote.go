@@ -96,11 +96,11 @@ func (p *remote) recordAppendFailure() {
 // Raft connections. It also returns when done is closed.
 func (p *remote) awaitReady(done <-chan struct{}) {
 	for {
-		k, changed := p.StatusAndChange()
+		peerStatus, changed := p.StatusAndChange()
 		p.mu.Lock()
 		failedAt := p.appendFailedAt
 		p.mu.Unlock()
-		if k.Fault == "" && k.Ready && k.LastSeen.After(failedAt) {
+		if peerStatus.Fault == "" && peerStatus.Ready && peerStatus.LastSeen.After(failedAt) {
 			return
 		}
 		select {
@@ -202,11 +202,11 @@ func (p *remote) recordDuplicate(g greeting) {
 func (p *remote) runningDuplicate() (from string, bothRun bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	k := p.Status()
+	peerStatus := p.Status()
 	// A restarted process can look like its own duplicate, because its first response may overtake
 	// its call.
 	calledRecently := !p.duplicateAt.IsZero() && time.Since(p.duplicateAt) < duplicateAlarmAge && p.duplicate.Process != p.original
-	return p.duplicate.RemoteAddress, calledRecently && k.Process == p.original && k.LastSeen.After(p.duplicateSince.Add(peer.StatusTimeout))
+	return p.duplicate.RemoteAddress, calledRecently && peerStatus.Process == p.original && peerStatus.LastSeen.After(p.duplicateSince.Add(peer.StatusTimeout))
 }
 
 func (p *remote) duplicateMachine() string {
@@ -221,6 +221,6 @@ func (p *remote) lacksUsableData() bool {
 	if g, older := p.olderCopy(); older {
 		return g.Leader == ""
 	}
-	k := p.Status()
-	return k.IsFresh() && k.Empty
+	peerStatus := p.Status()
+	return peerStatus.IsFresh() && peerStatus.Empty
 }

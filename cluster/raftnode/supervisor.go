@@ -32,25 +32,25 @@ type supervisor struct {
 
 // run is the supervisor's goroutine. It forms or joins a cluster, rejoins a newer epoch, takes
 // over, and runs the tasks from submit.
-func (k *supervisor) run(ctx context.Context) {
+func (s *supervisor) run(ctx context.Context) {
 	daily := time.NewTicker(24 * time.Hour)
 	defer daily.Stop()
-	for ctx.Err() == nil && k.Failure() == nil { // after a failure, a half-wiped folder must not pass for an empty one
-		if err := k.runDue(ctx); err != nil {
+	for ctx.Err() == nil && s.Failure() == nil { // after a failure, a half-wiped folder must not pass for an empty one
+		if err := s.runDue(ctx); err != nil {
 			if ctx.Err() == nil {
-				k.fail(err)
+				s.fail(err)
 			}
 			return
 		}
 
 		select {
-		case c := <-k.tasks:
+		case c := <-s.tasks:
 			c.done <- c.do()
-		case why := <-k.restarts:
-			k.restartRaft(why) //nolint:errcheck // it has ended the node
-		case <-time.After(k.untilTick(k.checkInterval())):
+		case why := <-s.restarts:
+			s.restartRaft(why) //nolint:errcheck // it has ended the node
+		case <-time.After(s.untilTick(s.checkInterval())):
 		case now := <-daily.C:
-			k.folder.PruneArchives(now)
+			s.folder.PruneArchives(now)
 		case <-ctx.Done():
 		}
 	}
@@ -58,125 +58,125 @@ func (k *supervisor) run(ctx context.Context) {
 
 // checkInterval returns the pause between the supervisor's checks. It is shortest while Raft does
 // not run, and longest on a single node.
-func (k *supervisor) checkInterval() time.Duration {
+func (s *supervisor) checkInterval() time.Duration {
 	switch {
-	case k.raft.inst.Load() == nil:
+	case s.raft.inst.Load() == nil:
 		return joinCheckInterval
-	case len(k.peers) > 0:
+	case len(s.peers) > 0:
 		return checkInterval
 	}
 	return idleInterval
 }
 
 // runDue runs the supervisor's periodic checks once. An error is fatal to the node.
-func (k *supervisor) runDue(ctx context.Context) error {
-	if k.raft.inst.Load() == nil {
-		return k.formOrWait()
+func (s *supervisor) runDue(ctx context.Context) error {
+	if s.raft.inst.Load() == nil {
+		return s.formOrWait()
 	}
-	if k.raft.diverged.Load() {
-		k.log.Error("this node has applied what its leader does not have; archiving it and rejoining",
+	if s.raft.diverged.Load() {
+		s.log.Error("this node has applied what its leader does not have; archiving it and rejoining",
 			"do", "nothing if nodes were restored from snapshots; otherwise report this as a bug")
-		return k.archiveAndWipe()
+		return s.archiveAndWipe()
 	}
-	if k.isAbandoned() {
-		k.log.Info("the leader that added this node is unreachable and has sent nothing; waiting to be added again")
-		return k.stopRaft()
+	if s.isAbandoned() {
+		s.log.Info("the leader that added this node is unreachable and has sent nothing; waiting to be added again")
+		return s.stopRaft()
 	}
 
-	if k.raft.isCatchingUp() {
-		k.status.setSupervisor(phaseCatchingUp, "", "")
+	if s.raft.isCatchingUp() {
+		s.status.setSupervisor(phaseCatchingUp, "", "")
 	} else {
-		k.status.setSupervisor(phaseFollowing, "", "")
+		s.status.setSupervisor(phaseFollowing, "", "")
 	}
-	if err := k.finishCatchUp(); err != nil {
+	if err := s.finishCatchUp(); err != nil {
 		return err
 	}
 
-	if winner, ok := k.others.higherEpoch(); ok && !k.takeover.mayOwnClaimAfter(ctx, winner.Status().Epoch) {
-		return k.rejoin(ctx, winner.Status().Greeting)
+	if winner, ok := s.others.higherEpoch(); ok && !s.takeover.mayOwnClaimAfter(ctx, winner.Status().Epoch) {
+		return s.rejoin(ctx, winner.Status().Greeting)
 	}
-	if winner, ok := k.others.olderLeader(); ok && k.isLeaderless() {
-		return k.rejoin(ctx, winner)
+	if winner, ok := s.others.olderLeader(); ok && s.isLeaderless() {
+		return s.rejoin(ctx, winner)
 	}
-	k.takeover.takeOverIfDue(ctx)
+	s.takeover.takeOverIfDue(ctx)
 	return nil
 }
 
 // isLeaderless reports whether this node has had no leader for a while, and cannot elect itself. A
 // leader would replace an older copy instead of rejoining it.
-func (k *supervisor) isLeaderless() bool {
-	_, hasLeader := k.raft.leader()
-	return !hasLeader && !k.raft.isSoleVoter() && time.Since(k.takeover.lastObservation().lastContact) >= olderCopyGracePeriod
+func (s *supervisor) isLeaderless() bool {
+	_, hasLeader := s.raft.leader()
+	return !hasLeader && !s.raft.isSoleVoter() && time.Since(s.takeover.lastObservation().lastContact) >= olderCopyGracePeriod
 }
 
 // submit runs do on the supervisor's goroutine, and returns its error.
-func (k *supervisor) submit(ctx context.Context, do func() error) error {
+func (s *supervisor) submit(ctx context.Context, do func() error) error {
 	c := task{do: do, done: make(chan error, 1)}
 	select {
-	case k.tasks <- c:
+	case s.tasks <- c:
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-k.Failed:
-		return k.Failure()
-	case <-k.Closed:
+	case <-s.Failed:
+		return s.Failure()
+	case <-s.Closed:
 		return errClosed
 	}
-	return k.Await(ctx, c.done)
+	return s.Await(ctx, c.done)
 }
 
 // dropTerm ends the term, if there is one, and requests a restart of Raft. It never blocks.
-func (k *supervisor) dropTerm(why string) {
-	k.raft.leadership.stop()
+func (s *supervisor) dropTerm(why string) {
+	s.raft.leadership.stop()
 	select {
-	case k.restarts <- why:
+	case s.restarts <- why:
 	default:
 	}
 }
 
 // restartRaft replaces the Raft instance with a new one on the same store, which starts as a
 // follower. If it returns an error, the node has failed or is closed.
-func (k *supervisor) restartRaft(why string) error {
-	k.status.setSupervisor(phaseRestarting, "", "")
-	k.log.Warn("restarting raft", "reason", why)
-	return k.withRaftStopped(func() error { return nil })
+func (s *supervisor) restartRaft(why string) error {
+	s.status.setSupervisor(phaseRestarting, "", "")
+	s.log.Warn("restarting raft", "reason", why)
+	return s.withRaftStopped(func() error { return nil })
 }
 
 // withRaftStopped stops Raft, runs f while nothing uses the store, and restarts Raft unless the
 // store is then empty. An error fails the node, unless the node was closed.
-func (k *supervisor) withRaftStopped(f func() error) error {
-	err := k.stopRaft()
+func (s *supervisor) withRaftStopped(f func() error) error {
+	err := s.stopRaft()
 	if err == nil {
 		err = f()
 	}
 	if err == nil {
 		var lastIndex uint64
-		if lastIndex, err = k.folder.LastIndex(); err == nil && lastIndex > 0 {
-			err = k.raft.start()
+		if lastIndex, err = s.folder.LastIndex(); err == nil && lastIndex > 0 {
+			err = s.raft.start()
 		}
 	}
 	if err != nil && !errors.Is(err, errClosed) {
-		k.fail(err)
+		s.fail(err)
 	}
 	return err
 }
 
 // stopRaft ends the term and stops Raft, and waits until neither uses the store or the state.
-func (k *supervisor) stopRaft() error {
-	k.raft.leadership.stop()
+func (s *supervisor) stopRaft() error {
+	s.raft.leadership.stop()
 	select {
-	case k.serving <- struct{}{}: // the term and its work have ended
-		<-k.serving
-	case <-k.Closed:
+	case s.serving <- struct{}{}: // the term and its work have ended
+		<-s.serving
+	case <-s.Closed:
 		return errClosed
 	}
 
-	if i := k.raft.inst.Load(); i != nil {
-		k.folder.CacheLastIndex(i.raft.LastIndex())
+	if i := s.raft.inst.Load(); i != nil {
+		s.folder.CacheLastIndex(i.raft.LastIndex())
 	}
-	k.port.CloseRaft()
-	if err := k.raft.stop(); err != nil {
+	s.port.CloseRaft()
+	if err := s.raft.stop(); err != nil {
 		return fmt.Errorf("end raft: %w", err)
 	}
-	k.raft.inst.Store(nil)
-	return k.folder.Store.FatalFault()
+	s.raft.inst.Store(nil)
+	return s.folder.Store.FatalFault()
 }

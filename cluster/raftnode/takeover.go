@@ -84,40 +84,40 @@ type takeover struct {
 }
 
 // reset drops all observations. It is called when the folder is wiped.
-func (o *takeover) reset() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.watching = takeoverWatch{}
+func (tk *takeover) reset() {
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	tk.watching = takeoverWatch{}
 }
 
 // takeOverIfDue updates the observations, and attempts an automatic takeover if one is due.
-func (o *takeover) takeOverIfDue(ctx context.Context) {
-	o.resolvePendingClaim(ctx) //nolint:errcheck // it is tried again
-	w := o.observeLeader()
-	if o.cfg.Role == cluster.Witness || !o.cfg.isPair() || o.cfg.PairTakeover == takeoverOperator || o.identity().Forced.Pending() {
+func (tk *takeover) takeOverIfDue(ctx context.Context) {
+	tk.resolvePendingClaim(ctx) //nolint:errcheck // it is tried again
+	observed := tk.observeLeader()
+	if tk.cfg.Role == cluster.Witness || !tk.cfg.isPair() || tk.cfg.PairTakeover == takeoverOperator || tk.identity().Forced.Pending() {
 		return
 	}
-	if o.cfg.PairTakeover == takeoverAvailability && !w.hasLeader && !o.raft.isSoleVoter() {
-		w.stored = o.readStored(w.stored)
+	if tk.cfg.PairTakeover == takeoverAvailability && !observed.hasLeader && !tk.raft.isSoleVoter() {
+		observed.stored = tk.readStored(observed.stored)
 	}
 
 	now := time.Now()
-	due := !w.hasLeader && o.mayContinueAlone(w) && !now.Before(o.takeoverAt(w).Add(-o.checkLeadTime()))
-	mustWait := !due || now.Sub(w.triedAt) < takeoverRetryInterval
-	if w.wonEpoch == 0 && mustWait {
+	due := !observed.hasLeader && tk.mayContinueAlone(observed) && !now.Before(tk.takeoverAt(observed).Add(-tk.checkLeadTime()))
+	mustWait := !due || now.Sub(observed.triedAt) < takeoverRetryInterval
+	if observed.wonEpoch == 0 && mustWait {
 		return
 	}
 
-	o.mu.Lock()
-	o.watching.triedAt = now
-	o.mu.Unlock()
-	if err := o.tryTakeOver(ctx, w); err != nil && ctx.Err() == nil {
-		o.mu.Lock()
-		alreadyLogged := o.watching.skipReason == err.Error()
-		o.watching.skipReason = err.Error()
-		o.mu.Unlock()
+	tk.mu.Lock()
+	tk.watching.triedAt = now
+	tk.mu.Unlock()
+	if err := tk.tryTakeOver(ctx, observed); err != nil && ctx.Err() == nil {
+		tk.mu.Lock()
+		alreadyLogged := tk.watching.skipReason == err.Error()
+		tk.watching.skipReason = err.Error()
+		tk.mu.Unlock()
 		if !alreadyLogged {
-			o.log.Warn("not taking over", "reason", err)
+			tk.log.Warn("not taking over", "reason", err)
 		}
 	}
 }
@@ -130,21 +130,21 @@ type observation struct {
 }
 
 // observeLeader updates the takeoverWatch from Raft, and returns a copy.
-func (o *takeover) observeLeader() observation {
+func (tk *takeover) observeLeader() observation {
 	now := time.Now()
-	i := o.raft.inst.Load()
-	_, id := i.raft.LeaderWithID()
-	leads := o.leads()
-	voter := o.raft.isVoter(o.cfg.NodeID)
+	inst := tk.raft.inst.Load()
+	_, id := inst.raft.LeaderWithID()
+	leads := tk.leads()
+	voter := tk.raft.isVoter(tk.cfg.NodeID)
 	contact := now
 	if !leads {
-		contact = i.raft.LastContact()
+		contact = inst.raft.LastContact()
 	}
 
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	w := &o.watching
-	hasLeader := id != "" && (leads || string(id) != o.cfg.NodeID)
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	w := &tk.watching
+	hasLeader := id != "" && (leads || string(id) != tk.cfg.NodeID)
 	if hasLeader && !contact.Before(w.lastContact) { // also if equal: the last check may have missed a vote that came with this contact
 		w.lastContact = contact
 		w.firstContact = cmp.Or(w.firstContact, contact)
@@ -155,24 +155,24 @@ func (o *takeover) observeLeader() observation {
 			w.skipReason = ""
 		}
 	}
-	return observation{takeoverWatch: *w, hasLeader: hasLeader, pausedAt: o.pausedAt()}
+	return observation{takeoverWatch: *w, hasLeader: hasLeader, pausedAt: tk.pausedAt()}
 }
 
 // readStored rereads the data folder if the log has changed since old was read.
-func (o *takeover) readStored(old storedState) storedState {
-	index := o.raft.lastIndex()
+func (tk *takeover) readStored(old storedState) storedState {
+	index := tk.raft.lastIndex()
 	if old.index == index {
 		return old
 	}
-	content, err := o.folder.Read()
+	content, err := tk.folder.Read()
 	if err != nil { // Raft may just have compacted the log; the next check retries
-		o.log.Debug("the data folder was not read", "error", err)
+		tk.log.Debug("the data folder was not read", "error", err)
 		return old
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.watching.stored = storedState{index: index, settings: content.State.Config(), maintenance: content.State.Maintenance()}
-	return o.watching.stored
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	tk.watching.stored = storedState{index: index, settings: content.State.Config(), maintenance: content.State.Maintenance()}
+	return tk.watching.stored
 }
 
 // mayContinueAlone reports whether this node's data and role allow an automatic takeover.
@@ -180,98 +180,100 @@ func (o *takeover) readStored(old storedState) storedState {
 // With claims, the node's data must be complete: it is a voter in its own log, and this process was
 // a voter at its last contact with a leader, or led itself. With "availability" older data is
 // accepted, because the partner sends the rest when it returns.
-func (o *takeover) mayContinueAlone(w observation) bool {
-	if o.raft.isCatchingUp() || o.raft.unlistedVoter() != "" {
+func (tk *takeover) mayContinueAlone(observed observation) bool {
+	if tk.raft.isCatchingUp() || tk.raft.unlistedVoter() != "" {
 		return false
 	}
-	if o.cfg.PairTakeover == takeoverClaim {
-		return o.raft.isVoter(o.cfg.NodeID) && !w.lastContactAsVoter.IsZero() && w.lastContactAsVoter.Equal(w.lastContact) && !o.state.InMaintenance(o.cfg.NodeID)
+	if tk.cfg.PairTakeover == takeoverClaim {
+		return tk.raft.isVoter(tk.cfg.NodeID) && !observed.lastContactAsVoter.IsZero() && observed.lastContactAsVoter.Equal(observed.lastContact) && !tk.state.InMaintenance(tk.cfg.NodeID)
 	}
 	// A third member without a vote may have been given one since. A sole voter leads without a
 	// takeover.
-	return o.isCurrent(w.stored) && !o.inMaintenance(w.stored) && len(o.raft.allMembers()) == 2 && !o.raft.isSoleVoter()
+	return tk.isCurrent(observed.stored) && !tk.inMaintenance(observed.stored) && len(tk.raft.allMembers()) == 2 && !tk.raft.isSoleVoter()
 }
 
 // isCurrent reports whether s was read, and the log has not changed since.
-func (o *takeover) isCurrent(s storedState) bool { return s.index > 0 && s.index == o.raft.lastIndex() }
+func (tk *takeover) isCurrent(s storedState) bool {
+	return s.index > 0 && s.index == tk.raft.lastIndex()
+}
 
 // inMaintenance reports whether s has this node in maintenance, and the node's restart has not
 // ended that.
-func (o *takeover) inMaintenance(s storedState) bool {
+func (tk *takeover) inMaintenance(s storedState) bool {
 	return slices.ContainsFunc(s.maintenance, func(m state.Maintenance) bool {
-		return m.Node == o.cfg.NodeID && !m.ClearedByRestart(o.identity().StartCount, o.cleanStart, time.Since(o.opened))
+		return m.Node == tk.cfg.NodeID && !m.ClearedByRestart(tk.identity().StartCount, tk.cleanStart, time.Since(tk.opened))
 	})
 }
 
 // takeoverAt returns when the wait for a lost leader ends. The wait restarts after a pause, because
 // the network may recover later than the process.
-func (o *takeover) takeoverAt(w observation) time.Time {
-	from := later(w.lastContact, w.pausedAt)
-	if o.cfg.PairTakeover == takeoverClaim {
-		return from.Add(o.timing.lease + claimDelay)
+func (tk *takeover) takeoverAt(observed observation) time.Time {
+	from := later(observed.lastContact, observed.pausedAt)
+	if tk.cfg.PairTakeover == takeoverClaim {
+		return from.Add(tk.timing.lease + claimDelay)
 	}
-	if w.lastContact.IsZero() {
-		from = later(from, o.opened)
-		if len(o.others.olderCopies()) == 0 { // an older copy that responds has finished booting
-			return later(o.opened.Add(bootFactor*o.cfg.TakeoverAfter), from.Add(o.cfg.TakeoverAfter))
+	if observed.lastContact.IsZero() {
+		from = later(from, tk.opened)
+		if len(tk.others.olderCopies()) == 0 { // an older copy that responds has finished booting
+			return later(tk.opened.Add(bootFactor*tk.cfg.TakeoverAfter), from.Add(tk.cfg.TakeoverAfter))
 		}
 	}
-	return from.Add(o.cfg.TakeoverAfter)
+	return from.Add(tk.cfg.TakeoverAfter)
 }
 
 // takeoverReason returns the reason for an automatic takeover that begins now.
-func (o *takeover) takeoverReason(w observation) cluster.Reason {
-	text := fmt.Sprintf("%s was lost for %v", o.partnerName(), time.Since(w.lastContact).Round(time.Second))
-	if w.lastContact.IsZero() {
-		text = fmt.Sprintf("%s did not become leader within %v of the start of %s", o.partnerName(), time.Since(o.opened).Round(time.Second), o.cfg.NodeID)
+func (tk *takeover) takeoverReason(observed observation) cluster.Reason {
+	text := fmt.Sprintf("%s was lost for %v", tk.partnerName(), time.Since(observed.lastContact).Round(time.Second))
+	if observed.lastContact.IsZero() {
+		text = fmt.Sprintf("%s did not become leader within %v of the start of %s", tk.partnerName(), time.Since(tk.opened).Round(time.Second), tk.cfg.NodeID)
 	}
-	return cluster.Reason{Cause: cluster.CauseTakeover, Text: fmt.Sprintf("%s (%s)", text, o.cfg.PairTakeover)}
+	return cluster.Reason{Cause: cluster.CauseTakeover, Text: fmt.Sprintf("%s (%s)", text, tk.cfg.PairTakeover)}
 }
 
 // tryTakeOver attempts an automatic takeover, and returns why it did not take over.
-func (o *takeover) tryTakeOver(ctx context.Context, w observation) error {
-	next := o.others.highestEpoch() + 1
-	if o.cfg.PairTakeover == takeoverClaim {
-		return o.claimAndBegin(ctx, w, o.takeoverReason(w))
+func (tk *takeover) tryTakeOver(ctx context.Context, observed observation) error {
+	next := tk.others.highestEpoch() + 1
+	if tk.cfg.PairTakeover == takeoverClaim {
+		return tk.claimAndBegin(ctx, observed, tk.takeoverReason(observed))
 	}
 
-	if err := o.checkStillLost(w); err != nil {
+	if err := tk.checkStillLost(observed); err != nil {
 		return err
 	}
 
 	// A partner that responds without its data cannot lead without this node. It then does not
 	// matter whether this node can deliver.
-	if !o.peers[o.partnerName()].lacksUsableData() && o.cfg.MayTakeOver != nil {
+	if !tk.peers[tk.partnerName()].lacksUsableData() && tk.cfg.MayTakeOver != nil {
 		checkCtx, cancel := context.WithTimeout(ctx, takeoverCheckTimeout)
 		defer cancel()
-		if err := o.cfg.MayTakeOver(checkCtx, w.stored.settings); err != nil {
+		if err := tk.cfg.MayTakeOver(checkCtx, observed.stored.settings); err != nil {
 			return err
 		}
 	}
 
 	// The check began early, and may have been quick. Wait for the rest of the time.
-	if err := o.checkStillLost(w); err != nil {
+	if err := tk.checkStillLost(observed); err != nil {
 		return err
 	}
-	if !retry.Sleep(ctx, time.Until(o.takeoverAt(w))) {
+	if !retry.Sleep(ctx, time.Until(tk.takeoverAt(observed))) {
 		return ctx.Err()
 	}
-	if err := o.checkStillLost(w); err != nil {
+	if err := tk.checkStillLost(observed); err != nil {
 		return err
 	}
-	return o.beginEpoch(next, o.takeoverReason(w))
+	return tk.beginEpoch(next, tk.takeoverReason(observed))
 }
 
 // checkStillLost returns nil if the leader is still lost, and otherwise why the takeover is called
 // off.
-func (o *takeover) checkStillLost(before observation) error {
-	switch now := o.observeLeader(); {
+func (tk *takeover) checkStillLost(before observation) error {
+	switch now := tk.observeLeader(); {
 	case now.hasLeader || now.lastContact.After(before.lastContact):
 		return errors.New("there is a leader again")
 	case now.pausedAt.After(before.pausedAt):
 		return errors.New("this process was suspended; TakeoverAfter restarts")
 	}
-	if p := o.peers[o.partnerName()]; p.Status().IsFresh() && !p.lacksUsableData() {
+	if p := tk.peers[tk.partnerName()]; p.Status().IsFresh() && !p.lacksUsableData() {
 		return fmt.Errorf("%s responds on its ClusterAddress", p.NodeID)
 	}
 	return nil
@@ -279,19 +281,19 @@ func (o *takeover) checkStillLost(before observation) error {
 
 // checkLeadTime returns how long before takeoverAt Config.MayTakeOver is called. That check takes a
 // few seconds if an address is silent.
-func (o *takeover) checkLeadTime() time.Duration {
-	if o.cfg.PairTakeover != takeoverAvailability || o.cfg.MayTakeOver == nil {
+func (tk *takeover) checkLeadTime() time.Duration {
+	if tk.cfg.PairTakeover != takeoverAvailability || tk.cfg.MayTakeOver == nil {
 		return 0
 	}
-	return min(typicalCheckDuration, o.cfg.TakeoverAfter/2)
+	return min(typicalCheckDuration, tk.cfg.TakeoverAfter/2)
 }
 
 // partnerName returns the NodeID of the other member of a pair. In a larger cluster it lists all
 // other members.
-func (o *takeover) partnerName() string {
+func (tk *takeover) partnerName() string {
 	var ids []string
-	for _, m := range o.cfg.Members {
-		if m.NodeID != o.cfg.NodeID {
+	for _, m := range tk.cfg.Members {
+		if m.NodeID != tk.cfg.NodeID {
 			ids = append(ids, m.NodeID)
 		}
 	}
@@ -300,47 +302,47 @@ func (o *takeover) partnerName() string {
 
 // beginEpoch makes this node the only voter of a new epoch. The decision is saved before it is
 // carried out, so that the next start can finish it after a crash.
-func (o *takeover) beginEpoch(number uint64, why cluster.Reason) error {
-	i := o.raft.inst.Load()
-	if i == nil || i.raft.LastIndex() == 0 {
+func (tk *takeover) beginEpoch(number uint64, why cluster.Reason) error {
+	inst := tk.raft.inst.Load()
+	if inst == nil || inst.raft.LastIndex() == 0 {
 		return errors.New("this node has no data to continue with")
 	}
 
-	epoch := state.Epoch{Number: number, Node: o.cfg.NodeID}
-	o.status.setSupervisor(phaseTakingOver, "", "")
-	o.log.Warn("taking over: this node is the only voter of a new epoch", "epoch", number, "reason", why.Text)
-	err := o.withRaftStopped(func() error {
-		if err := o.awaitLeaseEnd(i); err != nil {
+	epoch := state.Epoch{Number: number, Node: tk.cfg.NodeID}
+	tk.status.setSupervisor(phaseTakingOver, "", "")
+	tk.log.Warn("taking over: this node is the only voter of a new epoch", "epoch", number, "reason", why.Text)
+	err := tk.withRaftStopped(func() error {
+		if err := tk.awaitLeaseEnd(inst); err != nil {
 			return err
 		}
-		content, err := o.folder.Read()
+		content, err := tk.folder.Read()
 		if err != nil {
 			return err
 		}
-		if err := o.folder.SaveForcedEpoch(folder.ForcedEpoch{Epoch: epoch, Reason: why, Recover: true}, o.folder.Epoch(content), content.Index); err != nil {
+		if err := tk.folder.SaveForcedEpoch(folder.ForcedEpoch{Epoch: epoch, Reason: why, Recover: true}, tk.folder.Epoch(content), content.Index); err != nil {
 			return err
 		}
-		return o.folder.Recover()
+		return tk.folder.Recover()
 	})
 	if err != nil {
 		return err
 	}
-	o.setWonEpoch(0)
+	tk.setWonEpoch(0)
 	return nil
 }
 
 // lastObservation returns the observations from the supervisor's last check.
-func (o *takeover) lastObservation() observation {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return observation{takeoverWatch: o.watching, pausedAt: o.pausedAt()}
+func (tk *takeover) lastObservation() observation {
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	return observation{takeoverWatch: tk.watching, pausedAt: tk.pausedAt()}
 }
 
 // automaticTakeoverAt returns when this node will take over by itself if nothing changes, or zero
 // if it will not.
-func (o *takeover) automaticTakeoverAt(w observation) time.Time {
-	if !o.cfg.isPair() || o.cfg.PairTakeover == takeoverOperator || o.cfg.Role == cluster.Witness || !o.mayContinueAlone(w) {
+func (tk *takeover) automaticTakeoverAt(observed observation) time.Time {
+	if !tk.cfg.isPair() || tk.cfg.PairTakeover == takeoverOperator || tk.cfg.Role == cluster.Witness || !tk.mayContinueAlone(observed) {
 		return time.Time{}
 	}
-	return o.takeoverAt(w).UTC()
+	return tk.takeoverAt(observed).UTC()
 }

@@ -87,11 +87,11 @@ func (n *Node) memberView(m cluster.Member, suffrage string) cluster.MemberView 
 	if p == nil {
 		return mv
 	}
-	k := p.Status()
-	mv = k.View(m, suffrage)
-	if k.IsFresh() {
-		mv.SpaceWarning = k.SpaceWarning
-		mv.Slowness = k.Slowness
+	peerStatus := p.Status()
+	mv = peerStatus.View(m, suffrage)
+	if peerStatus.IsFresh() {
+		mv.SpaceWarning = peerStatus.SpaceWarning
+		mv.Slowness = peerStatus.Slowness
 	}
 	return mv
 }
@@ -122,7 +122,7 @@ func (n *Node) shareAlarms() (alarms []string) {
 	}
 	dirID := n.share.DirID()
 	for _, p := range n.peers {
-		if k := p.Status(); dirID != "" && k.IsFresh() && k.ClaimDirID != "" && k.ClaimDirID != dirID {
+		if peerStatus := p.Status(); dirID != "" && peerStatus.IsFresh() && peerStatus.ClaimDirID != "" && peerStatus.ClaimDirID != dirID {
 			alarms = append(alarms, fmt.Sprintf("%s and this node see different folders as ClaimDir, so both could become leader if they lose contact: "+
 				"mount the same share on both, and empty the folder that was not the share", p.NodeID))
 		}
@@ -132,14 +132,14 @@ func (n *Node) shareAlarms() (alarms []string) {
 
 // takeoverPreview returns whether this node could take over by force, and at what risk.
 func (n *Node) takeoverPreview() cluster.TakeoverPreview {
-	i := n.raft.inst.Load()
-	if i == nil || i.raft.LastIndex() == 0 { // it has not joined, or has received nothing yet
+	inst := n.raft.inst.Load()
+	if inst == nil || inst.raft.LastIndex() == 0 { // it has not joined, or has received nothing yet
 		return cluster.TakeoverPreview{Rejection: "this node belongs to no cluster yet: it has no data to continue with"}
 	}
 
-	w := n.takeover.lastObservation()
-	preview := cluster.TakeoverPreview{LastLeaderContact: w.lastContact.UTC()}
-	if w.lastContact.IsZero() {
+	observed := n.takeover.lastObservation()
+	preview := cluster.TakeoverPreview{LastLeaderContact: observed.lastContact.UTC()}
+	if observed.lastContact.IsZero() {
 		preview.LastLeaderContact = time.Time{}
 	}
 	if m, ok := n.raft.leader(); ok {
@@ -163,19 +163,19 @@ func (n *Node) takeoverPreview() cluster.TakeoverPreview {
 		return preview
 	}
 
-	preview.Warnings = n.takeoverWarnings(w)
-	preview.AutomaticAt = n.takeover.automaticTakeoverAt(w)
-	preview.InMaintenance = n.takeover.isCurrent(w.stored) && n.takeover.inMaintenance(w.stored)
+	preview.Warnings = n.takeoverWarnings(observed)
+	preview.AutomaticAt = n.takeover.automaticTakeoverAt(observed)
+	preview.InMaintenance = n.takeover.isCurrent(observed.stored) && n.takeover.inMaintenance(observed.stored)
 	return preview
 }
 
 // takeoverWarnings returns the reasons why a takeover needs force.
-func (n *Node) takeoverWarnings(w observation) (warnings []string) {
+func (n *Node) takeoverWarnings(observed observation) (warnings []string) {
 	switch {
-	case w.lastContact.IsZero():
+	case observed.lastContact.IsZero():
 		warnings = append(warnings, "this node has not heard from a leader since it was started: its copy may be old")
-	case time.Since(w.lastContact) > maxCopyAge && !w.lastContactAsVoter.Equal(w.lastContact):
-		warnings = append(warnings, fmt.Sprintf("this node's copy is %v old", time.Since(w.lastContact).Round(time.Second)))
+	case time.Since(observed.lastContact) > maxCopyAge && !observed.lastContactAsVoter.Equal(observed.lastContact):
+		warnings = append(warnings, fmt.Sprintf("this node's copy is %v old", time.Since(observed.lastContact).Round(time.Second)))
 	}
 	if n.raft.isCatchingUp() {
 		warnings = append(warnings, "this node was still receiving its first copy, and holds only part of the data")

@@ -21,11 +21,11 @@ import (
 // previous process may just have renewed the lease of a leader that the candidate cannot reach, and
 // two nodes would lead. The voter therefore denies votes until such a lease must have ended, except
 // to the target of a leadership transfer.
-func (e *engine) filterVoteRequest(i *instance, rpc raft.RPC) (forRaft bool) {
-	if e.cfg.Role == cluster.Witness && e.inst.Load() == i { // Raft has started
-		i.observeVote(rpc)
+func (e *engine) filterVoteRequest(inst *instance, rpc raft.RPC) (forRaft bool) {
+	if e.cfg.Role == cluster.Witness && e.inst.Load() == inst { // Raft has started
+		inst.observeVote(rpc)
 	}
-	if time.Since(i.started) >= e.cfg.minSilenceBeforeVote() {
+	if time.Since(inst.started) >= e.cfg.minSilenceBeforeVote() {
 		return true
 	}
 	switch r := rpc.Command.(type) {
@@ -68,14 +68,14 @@ func (i *instance) observeVote(rpc raft.RPC) {
 // skipsCampaign is called before each outbound vote request, and reports whether to drop it. A
 // witness delays its request for as long as the election lasts instead. If the witness turns out to
 // be needed, the next election would be up to two timeouts away.
-func (e *engine) skipsCampaign(i *instance) bool {
-	for deadline := time.Now().Add(2 * e.timing.election); e.avoidsLeading(i); {
-		if e.cfg.Role != cluster.Witness || e.inst.Load() != i || i.raft.State() != raft.Candidate || time.Now().After(deadline) {
+func (e *engine) skipsCampaign(inst *instance) bool {
+	for deadline := time.Now().Add(2 * e.timing.election); e.avoidsLeading(inst); {
+		if e.cfg.Role != cluster.Witness || e.inst.Load() != inst || inst.raft.State() != raft.Candidate || time.Now().After(deadline) {
 			return true
 		}
 		select {
 		case <-time.After(timerSlack):
-		case <-i.transport.done:
+		case <-inst.transport.done:
 			return true
 		}
 	}
@@ -85,22 +85,22 @@ func (e *engine) skipsCampaign(i *instance) bool {
 // avoidsLeading reports whether this node should not request votes now. A node that is stopping or
 // has a failing store never should. A witness or a node in maintenance waits until it is clear that
 // no other node leads.
-func (e *engine) avoidsLeading(i *instance) bool {
+func (e *engine) avoidsLeading(inst *instance) bool {
 	// A vote is small, and may fit on a full disk where the TermStart does not. Such a node would
 	// be elected again and again, and never lead.
 	if e.leaving.Load() || e.folder.Store.CurrentFault() != nil {
 		return true
 	}
-	if e.mayLead() || i.raft == nil {
+	if e.mayLead() || inst.raft == nil {
 		return false
 	}
 
-	if time.Since(time.Unix(0, i.neededAt.Load())) < 6*e.timing.election {
-		return time.Since(i.raft.LastContact()) < timings[e.cfg.Timing].heartbeat+timerSlack // the others deny their votes until they miss the leader too
+	if time.Since(time.Unix(0, inst.neededAt.Load())) < 6*e.timing.election {
+		return time.Since(inst.raft.LastContact()) < timings[e.cfg.Timing].heartbeat+timerSlack // the others deny their votes until they miss the leader too
 	}
-	lastContact := i.raft.LastContact()
+	lastContact := inst.raft.LastContact()
 	if lastContact.IsZero() {
-		lastContact = i.started
+		lastContact = inst.started
 	}
 	return time.Since(lastContact) < 6*e.timing.election
 }
@@ -111,16 +111,16 @@ func (e *engine) avoidsLeading(i *instance) bool {
 func (e *engine) awaitFollowing(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, timings["relaxed"].heartbeat) // the leader may have any Timing
 	defer cancel()
-	i := e.inst.Load()
-	if i == nil {
+	inst := e.inst.Load()
+	if inst == nil {
 		return true // the greeting shows the leader that this node has no data
 	}
-	for i.raft.State() == raft.Candidate {
+	for inst.raft.State() == raft.Candidate {
 		if !retry.Sleep(ctx, minSleep) {
 			return false
 		}
 	}
 	// A heartbeat changes the state from another goroutine. Raft's main goroutine leaves its
 	// candidate loop only after it has received a request.
-	return errors.Is(e.awaitFuture(ctx, i.raft.VerifyLeader()), raft.ErrNotLeader)
+	return errors.Is(e.awaitFuture(ctx, inst.raft.VerifyLeader()), raft.ErrNotLeader)
 }
