@@ -1,5 +1,6 @@
-// Package claims decides which node of a pair goes on alone: the one that has claimed the next
-// epoch, in a place that both reach.
+// Package claims decides which node of a pair continues alone: the node that first claims the next
+// epoch, in a place that both can reach. raftnode uses it if PairTakeover is "claim". Start with
+// Arbiter in claims.go; share.go implements it on a shared folder.
 package claims
 
 import (
@@ -8,35 +9,36 @@ import (
 	"time"
 )
 
-// Claim is the content of a claim: which node goes on alone in an epoch.
+// Claim records which node continues alone in an epoch.
 type Claim struct {
 	ClusterID string `json:"ClusterID"`
 	NodeID    string `json:"NodeID"`
-	// Incarnation of the data folder that made it: a node that was wiped since does not own it.
+	// Incarnation identifies the data folder that made the claim. A node that was wiped since does
+	// not own it.
 	Incarnation string `json:"Incarnation"`
-	// ID is random: an older copy of that folder does not know it, and does not own the claim either.
+	// ID is random. An older copy of that folder does not have it, and so does not own the claim.
 	ID string    `json:"ID"`
 	At time.Time `json:"At"`
 }
 
-// Arbiter is a place that both nodes reach, where a claim is made once and never changes. There is
-// no time to live, no clock, and nothing is ever deleted. Calls may overlap.
+// Arbiter stores one claim per epoch, in a place that both nodes can reach. A claim never changes,
+// expires or is deleted. The methods may be called concurrently.
 type Arbiter interface {
-	// Claim makes the claim of the epoch's number if there is none, and returns whose it is then. An error leaves
-	// open whether it was made: read the owner.
+	// Claim stores by unless the epoch is already claimed, and returns the epoch's claim. After an
+	// error the claim may or may not have been stored, so call Owner.
 	Claim(ctx context.Context, epoch uint64, by Claim) (owner Claim, err error)
-	// Owner is whose the claim is; found is false if no node has made it.
+	// Owner returns the epoch's claim. found is false if no node has made one.
 	Owner(ctx context.Context, epoch uint64) (owner Claim, found bool, err error)
 }
 
-// SameOwner reports whether the same data folder made both claims, at any time, and knows of it.
-func (c Claim) SameOwner(o Claim) bool {
+// SameOwner reports whether the two claims are equal except for their time.
+func (c Claim) SameOwner(other Claim) bool {
 	c.At = time.Time{}
-	o.At = time.Time{}
-	return c == o
+	other.At = time.Time{}
+	return c == other
 }
 
-// CheckCluster is an error if another cluster has made the claim.
+// CheckCluster returns an error if a node of another cluster made the claim.
 func (c Claim) CheckCluster(clusterID string) error {
 	if c.ClusterID == clusterID {
 		return nil

@@ -18,113 +18,118 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// Share keeps claims as files of a folder on a share that both nodes reach, one "claim-EPOCH" each.
-// The file is made with O_CREATE|O_EXCL, the one thing that every file server does for one caller
-// only, and its content is written under its final name: a rename could replace what another node
-// has made. So a file whose content is not complete belongs to some node, but it is not known
-// which.
+// Share is an Arbiter that keeps each claim in a file "claim-EPOCH" on a shared folder.
 //
-// A share that is out of reach answers nothing, and nothing ends the call: each access runs in a
-// goroutine of its own, and only one at a time, so that at most one is stuck.
+// The file is created with O_CREATE|O_EXCL, the one operation that every file server grants to a
+// single caller. It is written under its final name, because a rename could replace another node's
+// claim. An incomplete file therefore belongs to an unknown node.
+//
+// A call to an unreachable share hangs and cannot be cancelled. Each access therefore runs in its
+// own goroutine, one at a time, so that at most one is stuck.
 type Share struct {
-	dir      string
-	slot     chan struct{} // taken while an access to the share is under way, even if its caller has gone
-	checking chan struct{} // taken while somebody looks whether the share is there, see place
+	dir        string
+	accessLock chan struct{} // has one slot; held during an access, even if its caller has given up
+	checkLock  chan struct{} // has one slot; held while dirID checks the share
 }
 
-// NewShare is the arbiter in a folder. People make the folder: one that this node made itself,
-// because the share was not mounted, would be an arbiter for one.
+// NewShare returns the arbiter in dir, which an operator must create. If the node created it while
+// the share was not mounted, the other node would never see its claims.
 func NewShare(dir string) *Share {
-	return &Share{dir: dir, slot: make(chan struct{}, 1), checking: make(chan struct{}, 1)}
+	return &Share{dir: dir, accessLock: make(chan struct{}, 1), checkLock: make(chan struct{}, 1)}
 }
 
-// claimReread is the pause before a claim that is not completely written is read again.
-const claimReread = 20 * time.Millisecond
+// rereadInterval is the pause before an incompletely written file is read again.
+const rereadInterval = 20 * time.Millisecond
 
-// maxClaim bounds what is read: ours have 200 bytes.
-const maxClaim = 4 << 10
+// maxClaimBytes limits how much of a file is read. A claim has about 200 bytes.
+const maxClaimBytes = 4 << 10
 
-func (f *Share) path(epoch uint64) string {
-	return filepath.Join(f.dir, fmt.Sprintf("claim-%d", epoch))
+func (s *Share) path(epoch uint64) string {
+	return filepath.Join(s.dir, fmt.Sprintf("claim-%d", epoch))
 }
 
-// Claim makes the claim; see Arbiter.
-func (f *Share) Claim(ctx context.Context, epoch uint64, by Claim) (Claim, error) {
+// Claim implements Arbiter.
+func (s *Share) Claim(ctx context.Context, epoch uint64, by Claim) (Claim, error) {
 	text, err := json.Marshal(by)
 	if err != nil {
 		return Claim{}, err
 	}
-	err = f.access(ctx, func() error { return writeClaim(f.path(epoch), text) })
+	err = s.access(ctx, func() error { return writeClaim(s.path(epoch), text) })
 	switch {
 	case err == nil:
 		return by, nil
 	case !errors.Is(err, fs.ErrExist):
-		return Claim{}, fmt.Errorf("make %s: %w", f.path(epoch), err)
+		return Claim{}, fmt.Errorf("make %s: %w", s.path(epoch), err)
 	}
-	owner, found, err := f.Owner(ctx, epoch)
+
+	owner, found, err := s.Owner(ctx, epoch)
 	switch {
 	case err != nil:
 		return Claim{}, err
 	case !found:
-		return Claim{}, fmt.Errorf("%s has disappeared: nothing in this folder may be deleted", f.path(epoch))
+		return Claim{}, fmt.Errorf("%s has disappeared: nothing in this folder may be deleted", s.path(epoch))
 	}
 	return owner, owner.CheckCluster(by.ClusterID)
 }
 
-// Owner reads the claim; see Arbiter.
-func (f *Share) Owner(ctx context.Context, epoch uint64) (owner Claim, found bool, err error) {
-	for seen := false; ; seen = true {
+// Owner implements Arbiter. It rereads an incomplete file until ctx ends.
+func (s *Share) Owner(ctx context.Context, epoch uint64) (owner Claim, found bool, err error) {
+	for sawIncomplete := false; ; sawIncomplete = true {
 		var text []byte
-		err := f.access(ctx, func() error {
+		err := s.access(ctx, func() error {
 			var err error
-			text, err = readClaim(f.path(epoch))
+			text, err = readClaim(s.path(epoch))
 			return err
 		})
 		if errors.Is(err, fs.ErrNotExist) {
-			return f.none(ctx)
+			return s.confirmUnclaimed(ctx)
 		}
-		over := ctx.Err() != nil
-		if err != nil && (!seen || !over) {
-			return Claim{}, false, fmt.Errorf("read %s: %w", f.path(epoch), err)
+
+		timedOut := ctx.Err() != nil
+		if err != nil && (!sawIncomplete || !timedOut) {
+			return Claim{}, false, fmt.Errorf("read %s: %w", s.path(epoch), err)
 		}
 		if err == nil && json.Unmarshal(text, &owner) == nil && owner.ClusterID != "" && owner.NodeID != "" {
 			return owner, true, nil
 		}
-		if over {
+		if timedOut {
 			return Claim{}, false, fmt.Errorf("%s is incomplete, because the node that wrote it was interrupted; "+
-				"you may delete it while neither node is the leader or is writing it", f.path(epoch))
+				"you may delete it while neither node is the leader or is writing it", s.path(epoch))
 		}
-		retry.Sleep(ctx, claimReread)
+		retry.Sleep(ctx, rereadInterval)
 	}
 }
 
-// none: there is no such file. Without its folder that says nothing: the share may not be mounted.
-func (f *Share) none(ctx context.Context) (Claim, bool, error) {
-	err := f.access(ctx, func() error { return isFolder(f.dir) })
+// confirmUnclaimed returns Owner's result for a missing file. That is an error if the folder is
+// missing too, because the share may not be mounted.
+func (s *Share) confirmUnclaimed(ctx context.Context) (Claim, bool, error) {
+	err := s.access(ctx, func() error { return checkFolder(s.dir) })
 	return Claim{}, false, err
 }
 
-// access does one thing on the share, and returns when it is done or ctx has ended: then it may still happen.
-func (f *Share) access(ctx context.Context, do func() error) error {
+// access runs do, after any earlier access has finished. If ctx ends first it returns, but do may
+// still take effect.
+func (s *Share) access(ctx context.Context, do func() error) error {
 	select {
-	case f.slot <- struct{}{}:
+	case s.accessLock <- struct{}{}:
 	case <-ctx.Done():
-		return fmt.Errorf("the share of %s hangs: an earlier access has not ended: %w", f.dir, ctx.Err())
+		return fmt.Errorf("the share of %s hangs: an earlier access has not ended: %w", s.dir, ctx.Err())
 	}
 	if err := ctx.Err(); err != nil {
-		<-f.slot
+		<-s.accessLock
 		return err
 	}
-	return awaitShare(ctx, f.dir, func() error {
-		defer func() { <-f.slot }()
+	return awaitShare(ctx, s.dir, func() error {
+		defer func() { <-s.accessLock }()
 		return do()
 	})
 }
 
-// awaitShare runs do, which may hang, and waits no longer than ctx. What do sets may be read only after a return of its own error.
+// awaitShare runs do, which may hang, and waits for it until ctx ends. The caller may read
+// variables that do sets only if do's own result was returned.
 func awaitShare(ctx context.Context, dir string, do func() error) error {
 	done := make(chan error, 1)
-	go func() { done <- do() }() // ends when the share answers
+	go func() { done <- do() }() // ends when the share responds
 	select {
 	case err := <-done:
 		return err
@@ -133,7 +138,8 @@ func awaitShare(ctx context.Context, dir string, do func() error) error {
 	}
 }
 
-// writeClaim makes the file if there is none. An error that is not fs.ErrExist leaves open what is there.
+// writeClaim creates the file, or fails with fs.ErrExist. After any other error the file may or may
+// not exist.
 func writeClaim(path string, text []byte) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644) // the other node may run under another account
 	if err != nil {
@@ -156,22 +162,21 @@ func readClaim(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	text, _ := io.ReadAll(io.LimitReader(file, maxClaim)) // an error only means that the rest is missing
+	text, _ := io.ReadAll(io.LimitReader(file, maxClaimBytes)) // an error only means that the rest is missing
 	return text, nil
 }
 
-// Check says what is wrong with a ClaimDir, in an operator's words. It writes a small file there
-// and removes it.
+// Check tests a ClaimDir by writing and removing a small file. The error is worded for an operator.
 func Check(ctx context.Context, dir string) error {
 	return awaitShare(ctx, dir, func() error {
-		if err := isFolder(dir); err != nil {
+		if err := checkFolder(dir); err != nil {
 			return err
 		}
 		path := filepath.Join(dir, "check-"+rand.Text())
 		err := writeClaim(path, []byte("scomconnector may write here\n"))
 		if err != nil {
 			os.Remove(path) //nolint:errcheck // the first error is the one to report
-			return unwritable(dir, err)
+			return explainUnwritable(dir, err)
 		}
 		if err := os.Remove(path); err != nil {
 			return fmt.Errorf("remove the file %s, which was only a trial: %w", path, err)
@@ -180,17 +185,18 @@ func Check(ctx context.Context, dir string) error {
 	})
 }
 
-// unwritable says what to do about a folder in which no file can be made.
-func unwritable(dir string, err error) error {
+// explainUnwritable adds a remedy to the error of a failed write to dir.
+func explainUnwritable(dir string, err error) error {
 	if !errors.Is(err, fs.ErrPermission) && !errors.Is(err, datadir.ErrReadOnly) {
 		return fmt.Errorf("write to %s: %w", dir, err)
 	}
 	host, _ := os.Hostname() //nolint:errcheck // the sentence does without
-	return fmt.Errorf("%s cannot be written to: give the account that runs scomconnector the right to make files there%s: %w", dir, accountOn(runtime.GOOS, dir, host), err)
+	return fmt.Errorf("%s cannot be written to: give the account that runs scomconnector the right to make files there%s: %w", dir, accountHint(runtime.GOOS, dir, host), err)
 }
 
-// accountOn says under which name a file server knows a Windows service. Its share's dialog finds no other.
-func accountOn(goos, dir, host string) string {
+// accountHint names the account under which a file server sees a Windows service, since the share's
+// permissions dialog finds no other name. It is empty unless dir is a UNC path on Windows.
+func accountHint(goos, dir, host string) string {
 	if goos != "windows" || !strings.HasPrefix(dir, `\\`) {
 		return ""
 	}
@@ -198,7 +204,8 @@ func accountOn(goos, dir, host string) string {
 	return fmt.Sprintf(` (on a share, a service under a virtual account, LocalSystem or NetworkService is its computer, DOMAIN\%s$)`, name[:min(len(name), 15)])
 }
 
-// driveHint: a drive letter that a person has mapped is there for that person alone.
+// driveHint warns, for a Windows path with a drive letter, that a service does not see a user's
+// mapped drives.
 func driveHint(goos, dir string) string {
 	if goos != "windows" || len(dir) < 2 || dir[1] != ':' {
 		return ""
@@ -206,7 +213,7 @@ func driveHint(goos, dir string) string {
 	return fmt.Sprintf(`; a service does not see the drive letters that people have mapped: if %s is one, name the share itself, \\SERVER\SHARE`, dir[:2])
 }
 
-func isFolder(dir string) error {
+func checkFolder(dir string) error {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -214,14 +214,14 @@ func TestCheckOfAClaimDirSaysWhatIsWrongAndLeavesNothing(t *testing.T) {
 // The claims must not wait for a look at the share that hangs, nor the next look.
 func TestALookAtTheShareThatHangsDelaysNothing(t *testing.T) {
 	f := NewShare(t.TempDir())
-	f.checking <- struct{}{} // as one that hangs
+	f.checkLock <- struct{}{} // as one that hangs
 	if _, err := f.dirID(t.Context()); err == nil || !strings.Contains(err.Error(), "hangs") {
 		t.Errorf("look: got %v", err)
 	}
 	if owner, err := f.Claim(t.Context(), 2, claimBy("primary")); err != nil || owner.NodeID != "primary" {
 		t.Errorf("claim: got %+v, %v", owner, err)
 	}
-	<-f.checking
+	<-f.checkLock
 	first, err := f.dirID(t.Context())
 	if err != nil || first == "" {
 		t.Fatalf("look: %q, %v", first, err)
@@ -243,7 +243,7 @@ func TestAWindowsServiceIsNamedAsTheFileServerKnowsIt(t *testing.T) {
 		{"linux", "/mnt/claims", "scomc1", "", ""},
 		{"linux", `\\fs1\claims`, "scomc1", "", ""},
 	} {
-		for got, want := range map[string]string{accountOn(c.goos, c.dir, c.host): c.account, driveHint(c.goos, c.dir): c.drive} {
+		for got, want := range map[string]string{accountHint(c.goos, c.dir, c.host): c.account, driveHint(c.goos, c.dir): c.drive} {
 			if !strings.Contains(got, want) || want == "" && got != "" {
 				t.Errorf("%s, %s: got %q, want %q", c.goos, c.dir, got, want)
 			}

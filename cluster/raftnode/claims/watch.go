@@ -16,44 +16,45 @@ import (
 )
 
 const (
-	// WatchInterval is how often a Watch is to look, and shareTime how long the share may take to
-	// answer.
+	// WatchInterval is how often Watch.Check should be called.
 	WatchInterval = 10 * time.Second
-	shareTime     = 3 * time.Second
-	// dirIDFile tells one folder from another: the node that looks first makes it, with random
-	// content.
+	// checkTimeout is how long the share may take to respond to that check.
+	checkTimeout = 3 * time.Second
+	// dirIDFile holds a random ID that distinguishes the folder from others. The first node to
+	// check the folder creates it.
 	dirIDFile = "scomconnector-claims"
-	// dirIDWriteTimeout is how long the other node may take to write that content. It is less than shareTime,
-	// so that an incomplete file is not reported as a share that does not respond.
+	// dirIDWriteTimeout is how long the other node may take to write that ID. It is less than
+	// checkTimeout, so that an incomplete file is not reported as an unresponsive share.
 	dirIDWriteTimeout = time.Second
 )
 
-// Watch tells people early that the claims' folder is unusable: it is out of reach, or not the one
-// that the other node sees. The latter is what an unmounted share whose mount point exists looks
-// like: each node would be given every claim.
+// Watch detects an unusable ClaimDir before a failover needs it. It also reads the folder's ID, so
+// that the nodes can check that they see the same folder. With an unmounted share whose mount point
+// exists they do not, and each node would win every claim. It is safe for concurrent use.
 type Watch struct {
-	Share *Share // nil: there is nothing to watch
+	Share *Share // nil if claims are not in use
 	Log   hclog.Logger
 
-	mu          sync.Mutex // guards both
-	fault, name string
+	mu           sync.Mutex // guards fault and dirID
+	fault, dirID string
 }
 
-// Check looks at the folder.
+// Check reads the folder's ID, and updates DirID and Fault.
 func (w *Watch) Check(ctx context.Context) {
 	if w.Share == nil {
 		return
 	}
-	look, cancel := context.WithTimeout(ctx, shareTime)
-	name, err := w.Share.dirID(look)
+	checkCtx, cancel := context.WithTimeout(ctx, checkTimeout)
+	dirID, err := w.Share.dirID(checkCtx)
 	cancel()
 	if ctx.Err() != nil {
 		return
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err == nil {
-		w.name = name
+		w.dirID = dirID
 		w.fault = ""
 		return
 	}
@@ -64,34 +65,34 @@ func (w *Watch) Check(ctx context.Context) {
 	w.fault = fmt.Sprintf("ClaimDir is unusable: %v; if the other node fails now, there is no automatic failover", err)
 }
 
-// DirID is the random name of the folder that this node sees as ClaimDir; empty: it has seen none.
+// DirID returns the ID of the folder that this node sees as ClaimDir, or "" if it has not read one.
 func (w *Watch) DirID() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.name
+	return w.dirID
 }
 
-// Fault is what is wrong with the folder, in a sentence; empty: nothing.
+// Fault returns a sentence on why the folder is unusable, or "".
 func (w *Watch) Fault() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.fault
 }
 
-// dirID is the random name of the folder. The node that looks first makes it up. A look does not
-// use the slot of the claims, which must not wait for it; while one hangs, the next ones fail at
-// once.
-func (f *Share) dirID(ctx context.Context) (name string, err error) {
+// dirID returns the folder's random ID, and creates it if needed. It does not take accessLock,
+// because claims must not wait for a check. While one check hangs, further checks fail at once.
+func (s *Share) dirID(ctx context.Context) (id string, err error) {
 	select {
-	case f.checking <- struct{}{}:
+	case s.checkLock <- struct{}{}:
 	default:
-		return "", fmt.Errorf("the share of %s hangs: an earlier check has not finished", f.dir)
+		return "", fmt.Errorf("the share of %s hangs: an earlier check has not finished", s.dir)
 	}
+
 	found := make(chan string, 1)
-	err = awaitShare(ctx, f.dir, func() error {
-		defer func() { <-f.checking }()
-		name, err := f.findDirID(ctx)
-		found <- name
+	err = awaitShare(ctx, s.dir, func() error {
+		defer func() { <-s.checkLock }()
+		id, err := s.ensureDirID(ctx)
+		found <- id
 		return err
 	})
 	if err != nil {
@@ -100,22 +101,23 @@ func (f *Share) dirID(ctx context.Context) (name string, err error) {
 	return <-found, nil
 }
 
-func (f *Share) findDirID(ctx context.Context) (string, error) {
-	if err := isFolder(f.dir); err != nil {
+func (s *Share) ensureDirID(ctx context.Context) (string, error) {
+	if err := checkFolder(s.dir); err != nil {
 		return "", err
 	}
-	path := filepath.Join(f.dir, dirIDFile)
+	path := filepath.Join(s.dir, dirIDFile)
 	if err := writeClaim(path, []byte(rand.Text())); err != nil && !errors.Is(err, fs.ErrExist) {
-		return "", unwritable(f.dir, err)
+		return "", explainUnwritable(s.dir, err)
 	}
-	name, err := readDirID(ctx, path)
+	id, err := readDirID(ctx, path)
 	if err != nil {
 		return "", fmt.Errorf("read %s: %w", path, err)
 	}
-	return name, nil
+	return id, nil
 }
 
-// readDirID waits for the file's content: if both nodes start together, the other one may still be writing it.
+// readDirID waits until the file is complete. If both nodes start together, the other node may
+// still be writing it.
 func readDirID(ctx context.Context, path string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, dirIDWriteTimeout)
 	defer cancel()
@@ -124,7 +126,7 @@ func readDirID(ctx context.Context, path string) (string, error) {
 		if err != nil || len(text) >= len(rand.Text()) {
 			return string(text), err
 		}
-		if !retry.Sleep(ctx, claimReread) {
+		if !retry.Sleep(ctx, rereadInterval) {
 			return "", errors.New("it is not completely written: while neither node writes it, it may be deleted")
 		}
 	}
