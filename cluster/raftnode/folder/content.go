@@ -11,17 +11,17 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Content is what the store holds, applied or not.
+// Content is the state that results from everything in the store, whether or not the node has
+// applied it.
 type Content struct {
 	State *state.State
-	Index uint64 // of the last entry; 0: the store is empty
-	Term  uint64 // of that entry
+	Index uint64 // the index of the last entry; 0 if the store is empty
+	Term  uint64 // the Raft term of that entry
 }
 
-// Read reads the state after everything in the store. What a node has applied may be far less: a
-// node that was just started applies nothing of its log before it has heard from a leader, or
-// leads. Entries that were never committed are included: one too many costs a person a look, one
-// too few is lost.
+// Read replays the newest snapshot and the whole log. The node may have applied far less, because
+// after a start it applies nothing until there is a leader. Uncommitted entries are included: an
+// extra entry only needs an operator's attention, but a missing one is lost.
 func (f *Folder) Read() (c Content, err error) {
 	err = f.RunGuarded(func() (err error) {
 		c, err = f.read()
@@ -51,43 +51,44 @@ func (f *Folder) read() (Content, error) {
 	return c, err
 }
 
-// replay applies the entries after Index.
+// replay applies the log entries after c.Index.
 func (c *Content) replay(s *Store) error {
 	last, err := s.LastIndex()
 	if err != nil {
 		return err
 	}
 	for i := c.Index + 1; i <= last; i++ {
-		var l raft.Log
-		if err := s.GetLog(i, &l); err != nil {
+		var entry raft.Log
+		if err := s.GetLog(i, &entry); err != nil {
 			return err
 		}
-		if l.Type == raft.LogCommand {
-			if _, _, err := c.State.Apply(l.Term, l.Index, l.Data); err != nil {
+		if entry.Type == raft.LogCommand {
+			if _, _, err := c.State.Apply(entry.Term, entry.Index, entry.Data); err != nil {
 				return err
 			}
 		}
-		c.Index = l.Index
-		c.Term = l.Term
+		c.Index = entry.Index
+		c.Term = entry.Term
 	}
 	return nil
 }
 
-// AlertsIn returns the alerts whose delivery the entries from first to last record. It fails if the log no longer has all of these.
-// alone reports whether a term or a change of the voters is among them.
+// AlertsIn returns the alerts whose delivery is recorded in the entries from first to last. It
+// fails if the log lacks any of them. alone reports whether they include a new Raft term or a
+// change of the configuration, which suggests that this node continued alone.
 func (f *Folder) AlertsIn(first, last uint64) (ids map[alert.ID]bool, alone bool, err error) {
 	ids = map[alert.ID]bool{}
 	err = f.RunGuarded(func() error {
 		for i := first; i <= last; i++ {
-			var l raft.Log
-			if err := f.Store.GetLog(i, &l); err != nil {
+			var entry raft.Log
+			if err := f.Store.GetLog(i, &entry); err != nil {
 				return fmt.Errorf("entry %d: %w", i, err)
 			}
-			if l.Type != raft.LogCommand {
-				alone = alone || l.Type == raft.LogConfiguration || l.Type == raft.LogNoop
+			if entry.Type != raft.LogCommand {
+				alone = alone || entry.Type == raft.LogConfiguration || entry.Type == raft.LogNoop
 				continue
 			}
-			command, err := state.Decode(l.Data)
+			command, err := state.Decode(entry.Data)
 			if err != nil {
 				return fmt.Errorf("entry %d: %w", i, err)
 			}

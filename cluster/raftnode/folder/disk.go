@@ -17,7 +17,7 @@ import (
 	"scomconnector/cluster/datadir"
 )
 
-// disk is a DataDir.
+// disk is the Medium of a real DataDir.
 type disk struct {
 	dir  string
 	log  hclog.Logger
@@ -31,7 +31,7 @@ func (d *disk) raftPath() string     { return filepath.Join(d.dir, "raft") }
 func (d *disk) boltPath() string     { return filepath.Join(d.dir, "raft", "raft.db") }
 func (d *disk) snapshotPath() string { return filepath.Join(d.dir, "raft", "snapshots") }
 
-// openDisk makes the folder if there is none, and locks it.
+// openDisk creates the folder if needed, and locks it.
 func openDisk(dir string, log hclog.Logger) (*disk, error) {
 	lock, err := datadir.Lock(dir)
 	if err != nil {
@@ -40,12 +40,12 @@ func openDisk(dir string, log hclog.Logger) (*disk, error) {
 	d := &disk{dir: dir, log: log, lock: lock}
 	if err := os.MkdirAll(d.raftPath(), 0o700); err != nil {
 		lock.Close()
-		return nil, d.unusable(err)
+		return nil, d.explainUnusable(err)
 	}
 	return d, nil
 }
 
-func (d *disk) unusable(err error) error { return datadir.ExplainUnusable(d.dir, err) }
+func (d *disk) explainUnusable(err error) error { return datadir.ExplainUnusable(d.dir, err) }
 
 func (d *disk) Load() (Identity, bool, error) {
 	data, err := os.ReadFile(d.identityPath())
@@ -53,23 +53,23 @@ func (d *disk) Load() (Identity, bool, error) {
 		return Identity{}, false, nil
 	}
 	if err != nil {
-		return Identity{}, false, d.unusable(err)
+		return Identity{}, false, d.explainUnusable(err)
 	}
 	id, err := decodeIdentity(data)
 	if err != nil {
-		return Identity{}, false, damaged(d.identityPath(), err)
+		return Identity{}, false, asDamage(d.identityPath(), err)
 	}
 	return id, true, nil
 }
 
-// save replaces the file in one step: a reader finds the old one or the new one.
+// Save replaces identity.json atomically.
 func (d *disk) Save(id Identity) error {
 	data, err := id.encode()
 	if err != nil {
 		return err
 	}
 	if err := datadir.Replace(d.identityPath(), data); err != nil {
-		return d.unusable(err)
+		return d.explainUnusable(err)
 	}
 	return nil
 }
@@ -91,32 +91,33 @@ func (d *disk) RemoveBootstrapMark() error {
 	return datadir.SyncDir(d.dir)
 }
 
-// open opens the store for writing. The folder must have been checked.
+// Open opens the store for writing, and creates it if needed. The folder must have been verified.
 func (d *disk) Open() (raft.LogStore, raft.StableStore, raft.SnapshotStore, error) {
 	if _, err := os.Stat(d.boltPath()); errors.Is(err, fs.ErrNotExist) {
-		if err := d.create(); err != nil {
-			return nil, nil, nil, d.unusable(err)
+		if err := d.createStore(); err != nil {
+			return nil, nil, nil, d.explainUnusable(err)
 		}
 	}
-	b, err := openBolt(d.boltPath(), false)
+
+	store, err := openBolt(d.boltPath(), false)
 	if err != nil {
-		return nil, nil, nil, d.unusable(err)
+		return nil, nil, nil, d.explainUnusable(err)
 	}
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(d.raftPath(), 2, d.log)
 	if err != nil {
-		b.Close() //nolint:errcheck // nothing was written
-		return nil, nil, nil, d.unusable(err)
+		store.Close() //nolint:errcheck // nothing was written
+		return nil, nil, nil, d.explainUnusable(err)
 	}
-	if err := d.dropUnfinished(); err != nil { // one may be open in another program, and only costs space
+	if err := d.dropUnfinished(); err != nil { // not fatal: leftovers only cost space, and may be open elsewhere
 		d.log.Error("unfinished snapshots or archives were not removed", "error", err)
 	}
-	d.bolt = b
-	return b, b, fileSnapshots{FileSnapshotStore: snaps, dir: d.snapshotPath()}, nil
+	d.bolt = store
+	return store, store, fileSnapshots{FileSnapshotStore: snaps, dir: d.snapshotPath()}, nil
 }
 
-// create makes the store under another name first, so that a kill leaves nothing that looks like a
-// damaged one.
-func (d *disk) create() error {
+// createStore creates an empty store under a temporary name and renames it, so that a crash leaves
+// nothing that looks like a damaged store.
+func (d *disk) createStore() error {
 	tmp := d.boltPath() + ".new"
 	os.Remove(tmp)
 	b, err := openBolt(tmp, false)
@@ -146,11 +147,11 @@ func (d *disk) Close() error {
 	return err
 }
 
-// wipe writes first that the store is to go, so that a start which finds half of it knows why.
+// Wipe first saves id with Wiping set, so that the next start can finish an interrupted wipe.
 func (d *disk) Wipe(id Identity) error {
-	doing := id
-	doing.Wiping = true
-	if err := d.Save(doing); err != nil {
+	wiping := id
+	wiping.Wiping = true
+	if err := d.Save(wiping); err != nil {
 		return err
 	}
 	if d.bolt != nil {
@@ -162,23 +163,24 @@ func (d *disk) Wipe(id Identity) error {
 	return d.finishWipe()
 }
 
-// finishWipe finishes a wipe that was interrupted.
+// finishWipe replaces the store with an empty one if the identity has Wiping set.
 func (d *disk) finishWipe() error {
 	id, found, err := d.Load()
 	if err != nil || !found || !id.Wiping {
 		return nil //nolint:nilerr // verify says what is wrong with it
 	}
+
 	if err := os.RemoveAll(d.raftPath()); err != nil {
-		return d.unusable(err)
+		return d.explainUnusable(err)
 	}
 	if err := os.MkdirAll(d.raftPath(), 0o700); err != nil {
-		return d.unusable(err)
+		return d.explainUnusable(err)
 	}
 	if err := datadir.SyncDir(d.dir); err != nil {
-		return d.unusable(err)
+		return d.explainUnusable(err)
 	}
-	if err := d.create(); err != nil {
-		return d.unusable(err)
+	if err := d.createStore(); err != nil {
+		return d.explainUnusable(err)
 	}
 	id.Wiping = false
 	return d.Save(id)

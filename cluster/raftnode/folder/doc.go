@@ -1,12 +1,12 @@
-// Package folder is a node's data folder: its identity, raft's log and snapshots, and archives of
-// earlier states.
+// Package folder manages the data folder of a Raft node: its identity, Raft's log and snapshots,
+// and archives of earlier states. raftnode uses it, and some commands inspect the folder of a
+// stopped node. Start with Folder in folder.go, and then read store.go.
 //
-// Open locks the folder and reads all of it before anything is opened for writing, since a wrong
-// copy is worse than none: a node that finds damage refuses to start and changes nothing. The store
-// in front of raft's log seals what it writes with a checksum, and is given up when a write hangs.
-// What a node decides is in identity.json before it is done, and the next start finishes it.
+// Open locks the folder and verifies all of it before anything is opened for writing, because wrong
+// data is worse than none. A node that finds damage changes nothing and does not start. Store adds
+// a checksum to everything that Raft writes, and fails for good when a write hangs. A node saves
+// each decision in identity.json before acting on it, so that the next start can finish it.
 //
-// bbolt checks no page but its two meta pages, and panics or faults on a damaged file, so the file
-// is first read by a reader of our own (bolt.go). While no node runs, a folder's state goes to
-// another backend, or comes from one (migrate.go).
+// bbolt checks only its two meta pages, and crashes on a damaged file, so boltcheck.go verifies the
+// file first. migrate.go moves the state of a stopped node to or from another backend.
 package folder

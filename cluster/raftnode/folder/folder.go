@@ -18,45 +18,44 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Folder is an open data folder. Its methods may be called concurrently, but for those that say
-// that raft must not run.
+// Folder is an open data folder. Its methods may be called concurrently, except those that require
+// Raft to be stopped.
 type Folder struct {
 	Store *Store
 
-	opts      Options
-	medium    Medium
-	snapshots raft.SnapshotStore
-	saving    chan struct{} // one slot, held while the identity is changed; nobody holds mu while the disk is waited for
+	opts         Options
+	medium       Medium
+	snapshots    raft.SnapshotStore
+	identityLock chan struct{} // has one slot; held while the identity is saved, so that mu is never held during I/O
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	identity        Identity
-	cachedLastIndex uint64            // see Hold
+	cachedLastIndex uint64            // see CacheLastIndex
 	archives        []cluster.Archive // newest first
 }
 
-// Options are what a folder needs to know.
+// Options configure a Folder.
 type Options struct {
 	Dir    string
-	Medium Medium // if not nil, it takes the place of Dir
+	Medium Medium // if not nil, replaces Dir
 	NodeID string
-	// Address is where the other nodes reach this one, and Members how many nodes there are, with
-	// this one.
+	// Address is where the other nodes reach this node. MemberCount includes this node.
 	Address     string
 	MemberCount int
-	// WriteDeadline is how long a small write may take. The store is given up after that, and
-	// OnFault is called once.
+	// WriteDeadline is how long a small write may take before the store fails for good. OnFault is
+	// called once when the store fails.
 	WriteDeadline time.Duration
 	OnFault       func(error)
-	// OnWrite is told how long each small write took, or has taken when it was given up; nil: nobody
-	// is.
+	// OnWrite, if not nil, is called with the duration of each small write, unless the store has
+	// failed.
 	OnWrite func(time.Duration)
-	// BeforeWrite, if not nil, is called before each write: see raftnode.Config.
+	// BeforeWrite, if not nil, is called before each write. See raftnode.Config.
 	BeforeWrite func(op string) error
 	Log         hclog.Logger
 	RaftLog     hclog.Logger
 }
 
-// Medium is where a folder is kept: on a disk, or in a test's memory.
+// Medium is the storage of a Folder: a disk, or memory in tests.
 type Medium interface {
 	Load() (id Identity, found bool, err error)
 	Save(Identity) error
@@ -64,23 +63,23 @@ type Medium interface {
 	RemoveBootstrapMark() error
 	Open() (raft.LogStore, raft.StableStore, raft.SnapshotStore, error)
 	Close() error
-	// Wipe closes the store and removes everything but the archives; id is the identity after that.
-	// The next start finishes a wipe that was interrupted.
+	// Wipe closes the store, removes everything but the archives, and saves id as the new identity.
+	// The next start finishes an interrupted wipe.
 	Wipe(id Identity) error
 	Archive(name string, write func(io.Writer) error) error
 	Archives() (names []string, err error)
 	DropArchive(name string) error
 }
 
-// Open locks the folder and checks it. It fails, having changed nothing, if the folder is damaged,
-// in use, not writable or another node's; the error says what to do. The store can be used after
-// OpenStore.
+// Open locks and verifies the folder. It fails without changing anything if the folder is damaged,
+// in use, not writable or another node's. The error says what to do. Call OpenStore before using
+// the store.
 func Open(o Options) (*Folder, error) {
-	f := &Folder{opts: o, saving: make(chan struct{}, 1)}
+	f := &Folder{opts: o, identityLock: make(chan struct{}, 1)}
 	if f.opts.OnWrite == nil {
 		f.opts.OnWrite = func(time.Duration) {}
 	}
-	f.Store = &Store{deadline: o.WriteDeadline, before: o.BeforeWrite, onFault: o.OnFault, wrote: f.opts.OnWrite, SnapshotDue: make(chan struct{}, 1)}
+	f.Store = &Store{deadline: o.WriteDeadline, beforeWrite: o.BeforeWrite, onFault: o.OnFault, onWrite: f.opts.OnWrite, SnapshotDue: make(chan struct{}, 1)}
 	if err := f.open(); err != nil {
 		if f.medium != nil {
 			f.medium.Close() //nolint:errcheck // the first error is the one to report
@@ -102,9 +101,10 @@ func (f *Folder) open() error {
 			return err
 		}
 		if err := d.verify(); err != nil {
-			return explain(err, f.opts.Dir, f.opts.MemberCount)
+			return explainDamage(err, f.opts.Dir, f.opts.MemberCount)
 		}
 	}
+
 	id, found, err := f.medium.Load()
 	switch {
 	case err != nil:
@@ -126,51 +126,52 @@ func (f *Folder) OpenStore() error {
 	}
 	f.Store.logs = logs
 	f.Store.stable = stable
-	f.snapshots = sealedSnapshots{SnapshotStore: snaps, store: f.Store}
+	f.snapshots = checksummedSnapshots{SnapshotStore: snaps, store: f.Store}
 	f.archives, err = f.listArchives()
 	return err
 }
 
-// Close waits for a write that hangs no longer than patience: the lock ends with the process.
-func (f *Folder) Close(patience time.Duration) error {
+// Close closes the folder. It gives up after timeout if a write hangs; the lock is then released
+// when the process exits.
+func (f *Folder) Close(timeout time.Duration) error {
 	f.Store.close()
 	done := make(chan error, 1)
 	go func() { done <- f.medium.Close() }()
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		return errors.New("the data folder was not closed: a write to it hangs")
 	}
 }
 
-// Snapshots is the store for raft's snapshots. Wipe replaces it.
+// Snapshots returns the store for Raft's snapshots. Wipe replaces it.
 func (f *Folder) Snapshots() raft.SnapshotStore { return f.snapshots }
 
-// Identity is what the folder says about itself now. Its map must not be changed.
+// Identity returns the folder's current identity. The caller must not change its map.
 func (f *Folder) Identity() Identity {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.identity
 }
 
-// UpdateIdentity writes what change makes of the identity. It waits for the disk, no longer than a write
-// may take.
+// UpdateIdentity applies change to a copy of the identity, and saves it if it differs. The write is
+// limited by the write deadline.
 func (f *Folder) UpdateIdentity(change func(*Identity)) error {
-	f.saving <- struct{}{}
-	defer func() { <-f.saving }()
+	f.identityLock <- struct{}{}
+	defer func() { <-f.identityLock }()
 	before := f.Identity()
 	id := before.Clone()
 	change(&id)
 	if reflect.DeepEqual(id, before) {
 		return nil
 	}
-	return f.save(id)
+	return f.saveIdentity(id)
 }
 
-// save writes the identity. A write that hangs ends the node, as one to the store does.
-func (f *Folder) save(id Identity) error {
-	if err := f.Store.within("identity", func() error { return f.medium.Save(id) }); err != nil {
+// saveIdentity writes the identity. A write that hangs fails the store, like a write to the log.
+func (f *Folder) saveIdentity(id Identity) error {
+	if err := f.Store.runSmallWrite("identity", func() error { return f.medium.Save(id) }); err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -179,8 +180,8 @@ func (f *Folder) save(id Identity) error {
 	return nil
 }
 
-// RecordStart counts this start of the process, and reports whether the process before ended as planned.
-// It is called after OpenStore: an identity without a store looks like a loss.
+// RecordStart counts this start, and reports whether the previous process stopped as planned. Call
+// it after OpenStore, because an identity without a store looks like lost data.
 func (f *Folder) RecordStart() (clean bool, err error) {
 	err = f.UpdateIdentity(func(id *Identity) {
 		clean = id.CleanStop
@@ -190,13 +191,13 @@ func (f *Folder) RecordStart() (clean bool, err error) {
 	return clean, err
 }
 
-// SaveEpoch writes cluster id and epoch where a restarted node finds them before it replays its log.
-// It reports whether an epoch that this node had decided on has begun with that.
+// SaveEpoch stores the cluster ID and the epoch where a restarted node finds them before it replays
+// its log. It reports whether this completes the pending forced epoch.
 func (f *Folder) SaveEpoch(clusterID string, epoch state.Epoch) (begun bool, err error) {
-	var mixed error
+	var mismatch error
 	err = f.UpdateIdentity(func(id *Identity) {
 		if clusterID != "" && id.ClusterID != "" && clusterID != id.ClusterID {
-			mixed = fmt.Errorf("the data folder is of cluster %s, but its log is of cluster %s: parts of two folders were mixed", id.ClusterID, clusterID)
+			mismatch = fmt.Errorf("the data folder is of cluster %s, but its log is of cluster %s: parts of two folders were mixed", id.ClusterID, clusterID)
 			return
 		}
 		if clusterID != "" {
@@ -210,22 +211,22 @@ func (f *Folder) SaveEpoch(clusterID string, epoch state.Epoch) (begun bool, err
 			id.Forced = ForcedEpoch{}
 		}
 	})
-	return begun, errors.Join(mixed, err)
+	return begun, errors.Join(mismatch, err)
 }
 
-// SaveForcedEpoch writes down the epoch that this node is about to begin: after the epoch before, and on the
-// log up to last.
-func (f *Folder) SaveForcedEpoch(next ForcedEpoch, before state.Epoch, last uint64) error {
+// SaveForcedEpoch records the epoch that this node is about to begin. before is the previous epoch,
+// and lastIndex is the end of the log in it.
+func (f *Folder) SaveForcedEpoch(next ForcedEpoch, before state.Epoch, lastIndex uint64) error {
 	return f.UpdateIdentity(func(id *Identity) {
 		if next.Recover {
 			id.CatchUpIndex = 0
 		}
 		id.Forced = next
-		id.fork(fork{Epoch: next.Epoch, Before: before, Last: last})
+		id.addFork(fork{Epoch: next.Epoch, Before: before, Last: lastIndex})
 	})
 }
 
-// RecordLastSeen writes down what a member says of its own data folder.
+// RecordLastSeen stores what a member's greeting says about its data folder.
 func (f *Folder) RecordLastSeen(nodeID string, g peer.Greeting) error {
 	return f.UpdateIdentity(func(id *Identity) {
 		if id.LastSeen == nil {
@@ -235,41 +236,43 @@ func (f *Folder) RecordLastSeen(nodeID string, g peer.Greeting) error {
 	})
 }
 
-// HasBootstrapMark reports whether the one-time bootstrap mark is there.
+// HasBootstrapMark reports whether the file "bootstrap" exists. It allows a node to form a cluster
+// once, although some members are unreachable.
 func (f *Folder) HasBootstrapMark() (bool, error) { return f.medium.HasBootstrapMark() }
 
-// RemoveBootstrapMark deletes the one-time bootstrap mark, used or not.
+// RemoveBootstrapMark deletes the bootstrap mark, if there is one.
 func (f *Folder) RemoveBootstrapMark() error {
 	marked, err := f.medium.HasBootstrapMark()
 	if err != nil || !marked {
 		return err
 	}
-	return f.Store.within("mark", f.medium.RemoveBootstrapMark)
+	return f.Store.runSmallWrite("mark", f.medium.RemoveBootstrapMark)
 }
 
-// CacheLastIndex remembers the last index of the log while raft does not run, 0: nothing is known. It is of
-// the present incarnation.
+// CacheLastIndex remembers the last index of the log for the time when Raft does not run. Wipe
+// resets it.
 func (f *Folder) CacheLastIndex(last uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.cachedLastIndex = last
 }
 
-// CachedLastIndex is what Hold remembers.
+// CachedLastIndex returns the value from CacheLastIndex, or 0.
 func (f *Folder) CachedLastIndex() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.cachedLastIndex
 }
 
-// Wipe makes the folder empty but for its archives, with a new incarnation. raft must not run.
+// Wipe empties the folder except for its archives, and gives it a new incarnation. Raft must not be
+// running.
 func (f *Folder) Wipe() error {
-	f.saving <- struct{}{}
-	defer func() { <-f.saving }()
+	f.identityLock <- struct{}{}
+	defer func() { <-f.identityLock }()
 	id := f.Identity().Clone().wiped()
 	var snaps raft.SnapshotStore
 	err := f.Store.replace(func() (logs raft.LogStore, stable raft.StableStore, err error) {
-		if err = f.Store.within("wipe", func() error { return f.medium.Wipe(id) }); err == nil {
+		if err = f.Store.runSmallWrite("wipe", func() error { return f.medium.Wipe(id) }); err == nil {
 			logs, stable, snaps, err = f.medium.Open()
 		}
 		return logs, stable, err
@@ -277,16 +280,17 @@ func (f *Folder) Wipe() error {
 	if err != nil {
 		return fmt.Errorf("start from nothing: %w", err)
 	}
-	f.snapshots = sealedSnapshots{SnapshotStore: snaps, store: f.Store}
+
+	f.snapshots = checksummedSnapshots{SnapshotStore: snaps, store: f.Store}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	// at once: a greeting has both
+	// Change both under one lock, because a greeting reports both.
 	f.identity = id
 	f.cachedLastIndex = 0
 	return nil
 }
 
-// Epoch is the newest one that the content or the identity names.
+// Epoch returns the higher of the epochs in the content and in the identity.
 func (f *Folder) Epoch(c Content) state.Epoch {
 	epoch := c.State.Token().Epoch
 	if id := f.Identity(); id.Epoch.Compare(epoch) > 0 {
@@ -295,7 +299,7 @@ func (f *Folder) Epoch(c Content) state.Epoch {
 	return epoch
 }
 
-// LastIndex is the last index of the log, or of the newest snapshot. 0: the store is empty.
+// LastIndex returns the last index in the log or the newest snapshot, or 0 if the store is empty.
 func (f *Folder) LastIndex() (last uint64, err error) {
 	err = f.RunGuarded(func() error {
 		if last, err = f.Store.LastIndex(); err != nil {
@@ -310,12 +314,12 @@ func (f *Folder) LastIndex() (last uint64, err error) {
 	return last, err
 }
 
-// errNotEmpty: there is something in a store that should have nothing.
+// errNotEmpty means that Bootstrap found data in the store.
 var errNotEmpty = errors.New("the data folder holds the rest of another cluster; move it away and start again")
 
-// Bootstrap makes the empty folder that of a new cluster of this node alone. The cluster id is
-// written before anything else, and the mark is deleted last: after a kill in between, the next
-// start repeats it or finds it done.
+// Bootstrap initializes the empty folder as a new cluster of this node alone. It writes the cluster
+// ID first and deletes the bootstrap mark last. After a crash in between, the next start either
+// repeats it or finds it done.
 func (f *Folder) Bootstrap() error {
 	if last, err := f.LastIndex(); err != nil || last > 0 {
 		return errors.Join(err, errNotEmpty)
@@ -326,10 +330,11 @@ func (f *Folder) Bootstrap() error {
 	}); err != nil {
 		return err
 	}
+
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = raft.ServerID(f.opts.NodeID)
 	err := f.RunGuarded(func() error {
-		return raft.BootstrapCluster(cfg, f.Store, f.Store, f.snapshots, f.transport(), f.alone())
+		return raft.BootstrapCluster(cfg, f.Store, f.Store, f.snapshots, f.encodingTransport(), f.soloConfiguration())
 	})
 	if errors.Is(err, raft.ErrCantBootstrap) {
 		return errNotEmpty
@@ -340,11 +345,11 @@ func (f *Folder) Bootstrap() error {
 	return f.RemoveBootstrapMark()
 }
 
-// Recover makes this node the only voter of what it has. Everything in its log counts as committed
-// then. raft must not run.
+// Recover makes this node the only voter. Everything in its log then counts as committed. Raft must
+// not be running.
 func (f *Folder) Recover() error {
 	err := f.RunGuarded(func() error {
-		c, err := f.read()
+		content, err := f.read()
 		if err != nil {
 			return err
 		}
@@ -356,10 +361,11 @@ func (f *Folder) Recover() error {
 		if err != nil {
 			return err
 		}
-		if err := f.writeSnapshot(c); err != nil {
+
+		if err := f.writeSnapshot(content); err != nil {
 			return err
 		}
-		return f.Store.DeleteRange(first, last) // its entries have other members
+		return f.Store.DeleteRange(first, last) // the log's configurations list other members
 	})
 	if err != nil {
 		return fmt.Errorf("make this node the only voter: %w", err)
@@ -367,36 +373,36 @@ func (f *Folder) Recover() error {
 	return nil
 }
 
-// writeSnapshot writes a snapshot that has this node as the only member.
+// writeSnapshot writes c as a snapshot in which this node is the only member.
 func (f *Folder) writeSnapshot(c Content) error {
-	sink, err := f.snapshots.Create(raft.SnapshotVersionMax, c.Index, c.Term, f.alone(), 1, f.transport())
+	sink, err := f.snapshots.Create(raft.SnapshotVersionMax, c.Index, c.Term, f.soloConfiguration(), 1, f.encodingTransport())
 	if err != nil {
 		return err
 	}
 	return Persist(c.State.Snapshot(), sink)
 }
 
-// alone has this node as the only member.
-func (f *Folder) alone() raft.Configuration {
+// soloConfiguration returns a Raft configuration with this node as the only member.
+func (f *Folder) soloConfiguration() raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(f.opts.NodeID), Address: raft.ServerAddress(f.opts.Address)}}}
 }
 
-// transport only writes addresses the way raft does.
-func (f *Folder) transport() raft.Transport {
+// encodingTransport returns a transport that Raft needs only to encode addresses.
+func (f *Folder) encodingTransport() raft.Transport {
 	_, t := raft.NewInmemTransport(raft.ServerAddress(f.opts.Address))
 	return t
 }
 
-// errGivenUp: the store has ended the goroutine, and has said why.
-var errGivenUp = errors.New("it was given up")
+// errGoroutineExited means that the store has ended the goroutine. Store.FatalFault has the reason.
+var errGoroutineExited = errors.New("it was given up")
 
-// RunGuarded runs do, which reads or writes the store, and returns its error, or why the store was given
-// up. raft panics on some of what it finds, and the store ends the goroutine of a caller that
-// cannot live with a fault: do has a goroutine of its own.
+// RunGuarded runs do, which uses the store, in a goroutine of its own. It returns do's error, a
+// panic as an error, or the store's fatal fault. The guard is needed because Raft panics on some
+// bad data, and a failed Store ends its caller's goroutine.
 func (f *Folder) RunGuarded(do func() error) error {
 	done := make(chan error, 1)
 	go func() {
-		err := errGivenUp
+		err := errGoroutineExited
 		defer func() {
 			if p := recover(); p != nil {
 				err = fmt.Errorf("raft: %v", p)
@@ -406,13 +412,13 @@ func (f *Folder) RunGuarded(do func() error) error {
 		err = do()
 	}()
 	err := <-done
-	if fault := f.Store.FatalFault(); fault != nil && errors.Is(err, errGivenUp) {
+	if fault := f.Store.FatalFault(); fault != nil && errors.Is(err, errGoroutineExited) {
 		return fault
 	}
 	return err
 }
 
-// Archives lists the earlier states, newest first.
+// Archives lists the archived states, newest first.
 func (f *Folder) Archives() []cluster.Archive {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Formats are those of the newest snapshot and of the whole log. raft may run.
+// Formats returns the format of the newest snapshot, and the highest kind of command in the log.
+// Raft may be running.
 func (f *Folder) Formats() (found state.Formats, err error) {
 	err = f.RunGuarded(func() error {
 		if err := f.eachCommand(func(_ uint64, kind byte) { found.Command = max(found.Command, kind) }); err != nil {
@@ -29,22 +30,25 @@ func (f *Folder) Formats() (found state.Formats, err error) {
 	return found, err
 }
 
-// DropNewerCommands drops the log up to the last command of a kind above known that the newest snapshot covers. raft may run.
-func (f *Folder) DropNewerCommands(known byte) error {
+// DropNewerCommands drops the log up to the last command whose kind is above maxKind, as far as the
+// newest snapshot covers it. Raft may be running.
+func (f *Folder) DropNewerCommands(maxKind byte) error {
 	return f.RunGuarded(func() error {
 		list, err := f.snapshots.List()
 		if err != nil || len(list) == 0 {
 			return err
 		}
+
 		var last uint64
 		err = f.eachCommand(func(index uint64, kind byte) {
-			if kind > known && index <= list[0].Index {
+			if kind > maxKind && index <= list[0].Index {
 				last = index
 			}
 		})
 		if err != nil {
 			return err
 		}
+
 		first, err := f.Store.FirstIndex()
 		if err != nil || first == 0 || first > last {
 			return err
@@ -63,13 +67,13 @@ func (f *Folder) eachCommand(do func(index uint64, kind byte)) error {
 		return err
 	}
 	for i := first; i <= last; i++ {
-		var l raft.Log
-		switch err := f.Store.GetLog(i, &l); {
+		var entry raft.Log
+		switch err := f.Store.GetLog(i, &entry); {
 		case errors.Is(err, raft.ErrLogNotFound): // a snapshot has replaced it
 		case err != nil:
 			return err
-		case l.Type == raft.LogCommand:
-			do(i, state.KindOfEncoded(l.Data))
+		case entry.Type == raft.LogCommand:
+			do(i, state.KindOfEncoded(entry.Data))
 		}
 	}
 	return nil

@@ -13,78 +13,80 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Identity is what a data folder says about itself, in identity.json. Its field names are those of
-// the file.
+// Identity is the content of identity.json: whose data the folder holds, and the decisions that
+// must survive a crash.
 type Identity struct {
 	NodeID      string `json:"NodeID"`
-	Incarnation string `json:"Incarnation"` // random, made with the folder: tells a wiped node from a restarted one
-	StartCount  uint64 `json:"Start"`       // +1 at each start of the process: tells a restored copy from the original
-	// ClusterID and Epoch are here as well as in the state, since a restarted node must refuse a
-	// foreign cluster before it has replayed its log. ClusterID is set before the node's first
-	// contact with raft and never changes.
+	Incarnation string `json:"Incarnation"` // random; renewed by a wipe or a join, but not by a restart
+	StartCount  uint64 `json:"Start"`       // incremented at each start; reveals a restored copy
+	// ClusterID and Epoch duplicate the replicated state, because a restarted node must reject a
+	// foreign cluster before it has replayed its log. ClusterID is set before Raft first starts.
 	ClusterID string      `json:"ClusterID"`
 	Epoch     state.Epoch `json:"Epoch"`
-	// CleanStop: the process before ended as planned.
+	// CleanStop is true if the last process stopped as planned.
 	CleanStop bool `json:"Clean"`
 	// Forced is an epoch that this node has decided to begin, until its first term is committed. It
-	// is written before anything else is done, and the next start does what is left.
+	// is saved first, so that the next start can finish the job.
 	Forced ForcedEpoch `json:"Forced"`
-	// ClaimEpoch is the epoch that this node last set out to claim, and ClaimID the content of its
-	// claim. Both are written before the claim is made, so that a claim that was won is not
-	// forgotten. An older copy of this folder does not have them, and cannot use the claim.
+	// ClaimEpoch is the epoch that this node last tried to claim, and ClaimID is the ID in that
+	// claim. Both are saved before the claim is made, so that a won claim is not forgotten. An
+	// older copy of the folder lacks them, and so cannot use the claim.
 	ClaimEpoch uint64 `json:"Claiming"`
 	ClaimID    string `json:"ClaimID"`
-	// CatchUpIndex is the log index up to which this folder must be filled before it counts: what the
-	// leader had committed when it took this node in. Until then it has only the beginning of the
-	// log, with members as they once were. 0: it was reached.
+	// CatchUpIndex is the leader's commit index at the time this node joined, or 0 once the log has
+	// reached it. Until then the log is incomplete, and may name only former members.
 	CatchUpIndex uint64 `json:"Arrival"`
-	// Wiping: the store is being replaced by an empty one; a start finishes it.
+	// Wiping is true while the store is being replaced with an empty one. The next start finishes
+	// that.
 	Wiping bool `json:"Wiping"`
-	// LastSeen is what this node last knew of the other members' data folders.
+	// LastSeen describes the other members' data folders, by NodeID.
 	LastSeen map[string]LastSeen `json:"Seen"`
-	// Forks are the epochs that were begun on this folder, newest last. See Reached.
+	// Forks are the epochs that were begun on this folder, newest last. See ContinuedFrom.
 	Forks []fork `json:"Forks,omitempty"`
-	// SpareArchive is the archive that is dropped once this node has joined again: until then it is the
-	// only copy that this node has.
+	// SpareArchive names an archive that is dropped once this node has joined again. Until then it
+	// is the node's only copy of the data.
 	SpareArchive string `json:"Spare,omitempty"`
 }
 
-// fork is where a folder's log ended when an epoch was begun on it.
+// fork records that Epoch was begun on this folder, after the epoch Before, with the log up to the
+// index Last.
 type fork struct {
 	Epoch  state.Epoch `json:"Epoch"`
 	Before state.Epoch `json:"Before"`
 	Last   uint64      `json:"Last"`
 }
 
-// maxForks bounds Forks. A node that was away for more epochs than that sends more than it must.
+// maxForks limits Identity.Forks. A node that was away for more epochs than this sends more than
+// necessary when it rejoins.
 const maxForks = 32
 
-// fork adds f. It replaces an earlier decision for the same epoch, whose first term was not committed. Raft may have run alone since such a
-// decision, and the entries that it wrote are not those of the epoch before: the earliest parting counts.
-func (id *Identity) fork(f fork) {
-	for _, o := range id.Forks {
-		if o.Before == f.Before {
-			f.Last = min(f.Last, o.Last)
+// addFork appends f, and replaces an earlier attempt at the same epoch whose first term was not
+// committed. Raft may have run alone since such an attempt, and its entries do not belong to the
+// previous epoch. So the lowest Last counts.
+func (id *Identity) addFork(f fork) {
+	for _, earlier := range id.Forks {
+		if earlier.Before == f.Before {
+			f.Last = min(f.Last, earlier.Last)
 		}
 	}
 	id.Forks = append(slices.DeleteFunc(slices.Clone(id.Forks), func(o fork) bool { return o.Epoch == f.Epoch }), f)
 	id.Forks = id.Forks[max(0, len(id.Forks)-maxForks):]
 }
 
-// ContinuedFrom reports whether this folder went on from the given epoch with no less than the log up to
-// last.
-func (id Identity) ContinuedFrom(epoch state.Epoch, last uint64) bool {
-	at := id.Epoch
+// ContinuedFrom reports whether this folder held the log at least up to lastIndex when it left the
+// given epoch.
+func (id Identity) ContinuedFrom(epoch state.Epoch, lastIndex uint64) bool {
+	current := id.Epoch
 	for _, f := range slices.Backward(id.Forks) {
 		switch {
-		case f.Epoch != at:
+		case f.Epoch != current:
 			continue
-		case f.Last < last:
+		case f.Last < lastIndex:
 			return false
 		case f.Before == epoch:
 			return true
 		}
-		at = f.Before
+		current = f.Before
 	}
 	return false
 }
@@ -93,21 +95,21 @@ func (id Identity) ContinuedFrom(epoch state.Epoch, last uint64) bool {
 type ForcedEpoch struct {
 	Epoch   state.Epoch    `json:"Epoch"`
 	Reason  cluster.Reason `json:"Why"`
-	Recover bool           `json:"Recover"` // raft's configuration is to be replaced by this node alone
+	Recover bool           `json:"Recover"` // Raft's configuration must be replaced with this node alone
 }
 
 // Pending reports whether there is an epoch to begin.
 func (f ForcedEpoch) Pending() bool { return f.Epoch != state.Epoch{} }
 
-// Clone has its own map.
+// Clone returns a copy with its own LastSeen map.
 func (id Identity) Clone() Identity {
 	id.LastSeen = maps.Clone(id.LastSeen)
 	return id
 }
 
-// wiped is the identity of the folder once it is empty. What is known of other nodes stays. The
-// start number never goes back: a maintenance flag contains it, and would be taken for one that was
-// set by this process or an earlier one.
+// wiped returns the identity of the folder after a wipe. It keeps LastSeen and SpareArchive. It
+// also keeps StartCount, which must never decrease because maintenance entries are compared with
+// it.
 func (id Identity) wiped() Identity {
 	fresh := newIdentity(id.NodeID)
 	fresh.LastSeen = id.LastSeen
@@ -120,15 +122,16 @@ func newIdentity(nodeID string) Identity {
 	return Identity{NodeID: nodeID, Incarnation: datadir.RandomID()}
 }
 
-// format is the version of a data folder as a whole. An older program that finds a higher one says
-// so and changes nothing. It is raised only for what an older program would get wrong: a field that
-// it does not know is dropped when it writes identity.json again.
-const format = 1
+// folderFormat is the version of the data folder as a whole. A release that finds a higher one
+// reports that and changes nothing. Raise it only for a change that an older release would get
+// wrong. An older release drops unknown fields when it rewrites identity.json.
+const folderFormat = 1
 
+// identityFile is the envelope of identity.json.
 type identityFile struct {
 	Identity json.RawMessage `json:"Identity"`
-	Sum      uint32          `json:"Sum"`    // of Identity's bytes
-	Format   int             `json:"Format"` // missing in the first folders, which are of format 1
+	Sum      uint32          `json:"Sum"`    // the CRC-32 of Identity
+	Format   int             `json:"Format"` // missing in the earliest folders, which have format 1
 }
 
 func (id Identity) encode() ([]byte, error) {
@@ -136,7 +139,7 @@ func (id Identity) encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(identityFile{Identity: body, Sum: crc32.Checksum(body, castagnoli), Format: format})
+	return json.Marshal(identityFile{Identity: body, Sum: crc32.Checksum(body, castagnoli), Format: folderFormat})
 }
 
 func decodeIdentity(data []byte) (Identity, error) {
@@ -144,7 +147,7 @@ func decodeIdentity(data []byte) (Identity, error) {
 	if err := json.Unmarshal(data, &f); err != nil {
 		return Identity{}, fmt.Errorf("it cannot be read: %w", err)
 	}
-	if f.Format > format {
+	if f.Format > folderFormat {
 		return Identity{}, ErrNewerFormat
 	}
 	if crc32.Checksum(f.Identity, castagnoli) != f.Sum {

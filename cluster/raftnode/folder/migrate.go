@@ -9,37 +9,38 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// This file moves the state of a cluster that does not run to another backend, and from one.
+// This file moves the state of a stopped cluster to or from another backend.
 
-// ExportedState is the state in the folder of a node that is stopped.
+// ExportedState is the state in the folder of a stopped node.
 type ExportedState struct {
 	State *state.State
-	Epoch state.Epoch // the highest that the folder knows
-	// Warnings are the reasons, for people, for which another node may have a newer copy.
+	Epoch state.Epoch // the highest epoch in the folder
+	// Warnings tell an operator why another node may have newer data.
 	Warnings []string
 }
 
 // Export reads the state. It changes nothing.
 func (f *Folder) Export() (ExportedState, error) {
-	c, err := f.Read()
+	content, err := f.Read()
 	id := f.Identity()
 	switch {
 	case err != nil:
 		return ExportedState{}, fmt.Errorf("read the data folder %s: %w", f.opts.Dir, err)
-	case c.Index == 0:
+	case content.Index == 0:
 		return ExportedState{}, fmt.Errorf("the data folder %s holds no state: this node never belonged to a cluster", f.opts.Dir)
 	case id.CatchUpIndex > 0:
 		return ExportedState{}, fmt.Errorf("the data folder %s holds only the beginning of what the cluster has: use another node's", f.opts.Dir)
 	case id.Forced.Pending():
 		return ExportedState{}, errors.New("this node was stopped during a takeover: start it, wait until it is the leader, and stop it again")
-	case c.State.ClusterID() == "":
+	case content.State.ClusterID() == "":
 		return ExportedState{}, fmt.Errorf("the data folder %s holds no state: the cluster has never had a leader", f.opts.Dir)
 	}
-	out := ExportedState{State: c.State, Epoch: f.Epoch(c)}
+
+	out := ExportedState{State: content.State, Epoch: f.Epoch(content)}
 	if f.opts.MemberCount == 1 {
 		return out, nil
 	}
-	if leader := c.State.Leader(); leader != f.opts.NodeID {
+	if leader := content.State.Leader(); leader != f.opts.NodeID {
 		out.Warnings = append(out.Warnings,
 			fmt.Sprintf("as far as this node knows, %s was the last leader and not %s: %s may have what is missing here", leader, f.opts.NodeID, leader))
 	}
@@ -49,8 +50,8 @@ func (f *Folder) Export() (ExportedState, error) {
 	return out, nil
 }
 
-// Import makes the empty folder that of a cluster of this node alone, which begins the given epoch
-// at its first start.
+// Import writes st into the empty folder, as a cluster of this node alone. The node begins the
+// given epoch at its first start.
 func (f *Folder) Import(st *state.State, epoch state.Epoch) error {
 	id := f.Identity()
 	if last, err := f.LastIndex(); err != nil {
@@ -58,8 +59,9 @@ func (f *Folder) Import(st *state.State, epoch state.Epoch) error {
 	} else if last > 0 || id.ClusterID != "" {
 		return fmt.Errorf("the data folder %s holds the state of a cluster already, and nothing is written over it: move its identity.json and its folder raft away", f.opts.Dir)
 	}
-	id.Wiping = true // a start that finds half of it empties the folder
-	if err := f.save(id); err != nil {
+
+	id.Wiping = true // after an interruption, the next start empties the folder
+	if err := f.saveIdentity(id); err != nil {
 		return err
 	}
 	err := f.RunGuarded(func() error {
@@ -71,16 +73,18 @@ func (f *Folder) Import(st *state.State, epoch state.Epoch) error {
 	if err != nil {
 		return fmt.Errorf("write the state into %s: %w", f.opts.Dir, err)
 	}
+
 	id.Wiping = false
 	id.ClusterID, id.Epoch, id.CleanStop = st.ClusterID(), st.Token().Epoch, true
 	id.Forced = ForcedEpoch{Epoch: epoch, Reason: cluster.Reason{Cause: cluster.CauseFormed, Text: "the state was brought from an etcd"}}
-	return f.save(id)
+	return f.saveIdentity(id)
 }
 
 // HasState reports whether the folder was ever used by a node of this backend. It changes nothing.
 func HasState(dir string) (bool, error) { return exists((&disk{dir: dir}).identityPath()) }
 
-// Owner reads whose data the folder holds. It changes nothing and takes no lock: the node may be running.
+// Owner returns whose data the folder holds. It changes nothing and takes no lock, so the node may
+// be running.
 func Owner(dir string) (datadir.Owner, error) {
 	id, _, err := (&disk{dir: dir}).Load()
 	return datadir.Owner{NodeID: id.NodeID, ClusterID: id.ClusterID}, err

@@ -8,7 +8,8 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Peek reads the state in the folder of a node that is stopped. Unlike Open it neither writes nor repairs anything.
+// Peek reads the state in the folder of a stopped node. Unlike Open, it neither writes nor repairs
+// anything.
 func Peek(dir string) (_ *state.State, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // see readLog
 	defer func() {
@@ -16,6 +17,7 @@ func Peek(dir string) (_ *state.State, err error) {
 			err = fmt.Errorf("read the data folder %s: %v", dir, p)
 		}
 	}()
+
 	d := &disk{dir: dir}
 	snaps, err := d.verifySnapshots()
 	if err != nil {
@@ -24,21 +26,22 @@ func Peek(dir string) (_ *state.State, err error) {
 	if _, err := d.verifyLog(snaps); err != nil {
 		return nil, err
 	}
-	c := Content{State: state.New(), Index: snaps.newest}
-	if snaps.newest > 0 {
-		if err := restore(c.State, snaps.newestPath); err != nil {
+
+	c := Content{State: state.New(), Index: snaps.newestIndex}
+	if snaps.newestIndex > 0 {
+		if err := restoreSnapshot(c.State, snaps.newestPath); err != nil {
 			return nil, err
 		}
 	}
-	b, err := openBolt(d.boltPath(), true)
+	store, err := openBolt(d.boltPath(), true)
 	if err != nil {
 		return nil, err
 	}
-	err = c.replay(&Store{logs: b, stable: b, onFault: func(error) {}})
-	return c.State, errors.Join(err, b.Close())
+	err = c.replay(&Store{logs: store, stable: store, onFault: func(error) {}})
+	return c.State, errors.Join(err, store.Close())
 }
 
-// CatchingUp reports whether the node has been admitted without data, and has not yet received all of its cluster's log.
+// CatchingUp reports whether the node has joined but has not yet received all of its cluster's log.
 func CatchingUp(dir string) bool {
 	id, _, _ := (&disk{dir: dir}).Load() // zero without an identity
 	return id.CatchUpIndex > 0

@@ -19,9 +19,9 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Persist writes the snapshot of a state for raft.
+// Persist writes a snapshot of the state to sink, and closes or cancels sink.
 func Persist(s *state.Snapshot, sink raft.SnapshotSink) error {
-	w := bufio.NewWriterSize(sink, 256<<10) // each write to the sink has its price
+	w := bufio.NewWriterSize(sink, 256<<10) // each write to the sink is costly
 	_, err := s.WriteTo(w)
 	if err == nil {
 		err = w.Flush()
@@ -33,19 +33,20 @@ func Persist(s *state.Snapshot, sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// sealedSnapshots puts a header before each snapshot, with a checksum of what raft writes next to
-// it without one: a wrong digit in an index or a member would otherwise be believed. It also has
-// the store remember the newest index before the log behind it is dropped.
-type sealedSnapshots struct {
+// checksummedSnapshots starts each snapshot with a checksum of its metadata, which Raft stores
+// unprotected. A wrong digit in an index or a member would otherwise go unnoticed. It also records
+// the newest snapshot's index in the store before the log behind it is dropped.
+type checksummedSnapshots struct {
 	raft.SnapshotStore
 	store *Store
 }
 
+// headerBytes is the size of the checksum at the start of a snapshot.
 const headerBytes = 8
 
-var errSnapshot = errors.New("the snapshot's description does not belong to its content")
+var errSnapshotMismatch = errors.New("the snapshot's description does not belong to its content")
 
-func sealOfSnapshot(index, term uint64, conf raft.Configuration, confIndex uint64) []byte {
+func metadataChecksum(index, term uint64, conf raft.Configuration, confIndex uint64) []byte {
 	var b []byte
 	for _, v := range []uint64{index, term, confIndex} {
 		b = binary.BigEndian.AppendUint64(b, v)
@@ -56,24 +57,24 @@ func sealOfSnapshot(index, term uint64, conf raft.Configuration, confIndex uint6
 	return binary.BigEndian.AppendUint64(nil, crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)))
 }
 
-func (s sealedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+func (s checksummedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
 	var inner raft.SnapshotSink
-	err := s.store.large("snapshot", 0, func() (err error) {
+	err := s.store.runLargeWrite("snapshot", 0, func() (err error) {
 		inner, err = s.SnapshotStore.Create(version, index, term, conf, confIndex, trans)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	sink := &sealedSink{SnapshotSink: inner, store: s.store, index: index}
-	if _, err := sink.Write(sealOfSnapshot(index, term, conf, confIndex)); err != nil {
+	sink := &deadlineSink{SnapshotSink: inner, store: s.store, index: index}
+	if _, err := sink.Write(metadataChecksum(index, term, conf, confIndex)); err != nil {
 		sink.Cancel() //nolint:errcheck // the write's error is the one to report
 		return nil, err
 	}
 	return sink, nil
 }
 
-func (s sealedSnapshots) List() ([]*raft.SnapshotMeta, error) {
+func (s checksummedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	list, err := s.SnapshotStore.List()
 	for _, m := range list {
 		m.Size -= headerBytes
@@ -81,7 +82,7 @@ func (s sealedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	return list, err
 }
 
-func (s sealedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s checksummedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, r, err := s.SnapshotStore.Open(id)
 	if err != nil {
 		return nil, nil, err
@@ -89,30 +90,30 @@ func (s sealedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, err
 	var got [headerBytes]byte
 	if _, err := io.ReadFull(r, got[:]); err != nil {
 		r.Close()
-		return nil, nil, fmt.Errorf("%w: %w", errSnapshot, err)
+		return nil, nil, fmt.Errorf("%w: %w", errSnapshotMismatch, err)
 	}
-	if string(got[:]) != string(sealOfSnapshot(meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex)) {
+	if string(got[:]) != string(metadataChecksum(meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex)) {
 		r.Close()
-		return nil, nil, errSnapshot
+		return nil, nil, errSnapshotMismatch
 	}
 	m := *meta
 	m.Size -= headerBytes
 	return &m, r, nil
 }
 
-// sealedSink gives each write a deadline. A follower that receives a snapshot does nothing else
-// until that is written: on a disk that hangs it would fall silent while its process goes on.
-type sealedSink struct {
+// deadlineSink gives each write of a snapshot a deadline. A follower does nothing else while it
+// receives a snapshot, so a hung disk would silence it while its process keeps running.
+type deadlineSink struct {
 	raft.SnapshotSink
 	store *Store
 	index uint64
 	size  int64
 }
 
-func (s *sealedSink) Write(b []byte) (int, error) {
-	kept := bytes.Clone(b) // for a write that outlasts its time
-	err := s.store.large("snapshot", int64(len(b)), func() error {
-		_, err := s.SnapshotSink.Write(kept)
+func (s *deadlineSink) Write(b []byte) (int, error) {
+	data := bytes.Clone(b) // the write may outlive this call
+	err := s.store.runLargeWrite("snapshot", int64(len(b)), func() error {
+		_, err := s.SnapshotSink.Write(data)
 		return err
 	})
 	if err != nil {
@@ -122,22 +123,24 @@ func (s *sealedSink) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (s *sealedSink) Cancel() error { return s.store.large("snapshot", s.size, s.SnapshotSink.Cancel) }
+func (s *deadlineSink) Cancel() error {
+	return s.store.runLargeWrite("snapshot", s.size, s.SnapshotSink.Cancel)
+}
 
-func (s *sealedSink) Close() error {
-	if err := s.store.large("snapshot", s.size, s.SnapshotSink.Close); err != nil {
+func (s *deadlineSink) Close() error {
+	if err := s.store.runLargeWrite("snapshot", s.size, s.SnapshotSink.Close); err != nil {
 		return err
 	}
-	s.store.appended.Store(0)
+	s.store.appendedBytes.Store(0)
 	return s.store.SetUint64([]byte(KeySnapshot), s.index)
 }
 
-// unfinishedSuffix ends the name of a snapshot while raft writes it. At a start raft skips
-// unfinished ones, and does not remove them.
+// unfinishedSuffix ends the name of a snapshot while Raft writes it. At a start, Raft skips such
+// snapshots but does not remove them.
 const unfinishedSuffix = ".tmp"
 
-// dropUnfinished removes snapshots and archives that a kill, a power cut or a full disk has left
-// unfinished. This process holds the folder's lock, and raft does not run yet.
+// dropUnfinished removes the snapshots and archives that a crash or a full disk has left
+// unfinished. The folder must be locked, and Raft must not be running.
 func (d *disk) dropUnfinished() error {
 	return errors.Join(removeBySuffix(d.snapshotPath(), unfinishedSuffix), removeBySuffix(d.archivePath(), datadir.UnfinishedSuffix))
 }
@@ -155,7 +158,7 @@ func removeBySuffix(dir, suffix string) error {
 	return err
 }
 
-// fileSnapshots are raft's own, but none stays unfinished while the process runs.
+// fileSnapshots wraps Raft's snapshot store so that a failed snapshot leaves no files behind.
 type fileSnapshots struct {
 	*raft.FileSnapshotStore
 	dir string
@@ -169,14 +172,15 @@ func (s fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64, 
 	return &fileSink{SnapshotSink: sink, path: filepath.Join(s.dir, sink.ID())}, nil
 }
 
+// fileSink is the sink of fileSnapshots.
 type fileSink struct {
 	raft.SnapshotSink
-	path string // of the finished snapshot
+	path string // the final path of the snapshot
 }
 
 func (s *fileSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
-		return s.finish(err)
+		return s.recoverFailedClose(err)
 	}
 	return nil
 }
@@ -185,15 +189,16 @@ func (s *fileSink) Cancel() error {
 	return errors.Join(s.SnapshotSink.Cancel(), os.RemoveAll(s.path+unfinishedSuffix))
 }
 
-// finish gives a snapshot its name that is complete but for that: on Windows raft cannot rename a folder while a virus scanner has one of its
-// files open, and tries only once. Anything else is removed, since the next snapshot begins from nothing.
-func (s *fileSink) finish(failed error) error {
+// recoverFailedClose renames a snapshot that is complete except for its name. On Windows, Raft's
+// single attempt at the rename fails while a virus scanner has one of the files open. An incomplete
+// snapshot is removed, since the next one starts from scratch.
+func (s *fileSink) recoverFailedClose(closeErr error) error {
 	unfinished := s.path + unfinishedSuffix
 	if _, err := os.Stat(unfinished); err != nil {
-		return failed // it has its name: what failed came after that
+		return closeErr // the rename succeeded, and a later step failed
 	}
 	if meta, err := verifySnapshot(unfinished); err != nil || meta.ID != filepath.Base(s.path) {
-		return errors.Join(failed, os.RemoveAll(unfinished))
+		return errors.Join(closeErr, os.RemoveAll(unfinished))
 	}
 	if err := datadir.Rename(unfinished, s.path); err != nil {
 		return errors.Join(err, os.RemoveAll(unfinished))

@@ -55,7 +55,7 @@ func TestSnapshotThatFailsLeavesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, trans := raft.NewInmemTransport("")
-			sealed := sealedSnapshots{snaps, &Store{stable: stable, onFault: func(error) {}, wrote: func(time.Duration) {}, deadline: 5 * time.Second}}
+			sealed := checksummedSnapshots{snaps, &Store{stable: stable, onFault: func(error) {}, onWrite: func(time.Duration) {}, deadline: 5 * time.Second}}
 			sink, err := sealed.Create(1, 7, 2, raft.Configuration{}, 1, trans)
 			if err != nil {
 				t.Fatal(err)
@@ -63,7 +63,7 @@ func TestSnapshotThatFailsLeavesNothing(t *testing.T) {
 			if _, err := sink.Write(make([]byte, 100)); err != nil {
 				t.Fatal(err)
 			}
-			file := sink.(*sealedSink).SnapshotSink.(*fileSink)
+			file := sink.(*deadlineSink).SnapshotSink.(*fileSink)
 			file.SnapshotSink = faultySink{file.SnapshotSink, file.path, c.rename}
 			if err := c.end(sink); (err == nil) != (c.kept > 0) {
 				t.Errorf("got %v", err)

@@ -8,67 +8,71 @@ import (
 )
 
 const (
-	// lowSpace is what must be free on the disk of DataDir: the log's file may still grow by some tens of megabytes, and a snapshot is
-	// written before the previous one is removed. On a small disk, one part in lowPart is enough.
-	lowSpace = 64 << 20
-	lowPart  = 16
+	// minFreeBytes must be free on the disk of DataDir. The log's file may still grow by tens of
+	// megabytes, and a snapshot is written before the previous one is removed. On a small disk, its
+	// size divided by minFreeDivisor is enough.
+	minFreeBytes   = 64 << 20
+	minFreeDivisor = 16
 )
 
-// Space is the room on a disk, in bytes.
+// Space is the free and the total size of a disk, in bytes.
 type Space struct{ Free, Total uint64 }
 
-// low reports whether the disk is nearly full. Once it is, that lasts until a quarter more is free:
-// the answer must not change with each file that is written and deleted.
-func (s Space) low(was bool) bool {
-	limit := min(lowSpace, s.Total/lowPart)
-	if was {
+// isLow reports whether the disk is nearly full. If it was, the limit is a quarter higher, so that
+// the result does not flap with each file that is written and deleted.
+func (s Space) isLow(wasLow bool) bool {
+	limit := min(minFreeBytes, s.Total/minFreeDivisor)
+	if wasLow {
 		limit += limit / 4
 	}
 	return s.Free < limit
 }
 
-// SpaceWatch notices that the disk is nearly full, while there is still room to hand over. On a
-// full one the leader of a pair can commit nothing more, its own successor's election included.
+// SpaceWatch detects a nearly full disk while there is still room for a handover. On a full disk,
+// the leader of a pair can commit nothing, not even its successor's election. It is safe for
+// concurrent use.
 type SpaceWatch struct {
 	Space func() (Space, error)
 	Log   hclog.Logger
 
-	mu   sync.Mutex // guards text
-	text string     // empty: there is room
+	mu      sync.Mutex // guards warning
+	warning string     // empty while there is enough space
 }
 
-// Check asks for the space.
+// Check measures the free space, updates Warning, and logs a change.
 func (w *SpaceWatch) Check() {
-	s, err := w.Space()
-	if err != nil { // a disk that cannot be asked shows its trouble by itself
+	space, err := w.Space()
+	if err != nil { // a broken disk is reported when a write fails
 		return
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	was := w.text != ""
-	switch now := s.low(was); {
-	case now:
-		w.text = fmt.Sprintf("the disk that holds DataDir has only %d MB left", s.Free>>20)
-		if !was {
-			w.Log.Error("the disk is nearly full: this node stops when it is full", "free_mb", s.Free>>20, "do", "free space on the disk that holds DataDir")
+	wasLow := w.warning != ""
+	switch isLow := space.isLow(wasLow); {
+	case isLow:
+		w.warning = fmt.Sprintf("the disk that holds DataDir has only %d MB left", space.Free>>20)
+		if !wasLow {
+			w.Log.Error("the disk is nearly full: this node stops when it is full", "free_mb", space.Free>>20, "do", "free space on the disk that holds DataDir")
 		}
-	case was:
-		w.text = ""
-		w.Log.Info("the disk has enough free space again", "free_mb", s.Free>>20)
+	case wasLow:
+		w.warning = ""
+		w.Log.Info("the disk has enough free space again", "free_mb", space.Free>>20)
 	}
 }
 
-// Warning says that the disk is nearly full; empty: there is room.
+// Warning returns a text for the operator if the disk is nearly full, and otherwise "".
 func (w *SpaceWatch) Warning() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.text
+	return w.warning
 }
 
-// SpaceOf is the room on the disk that holds the folder. Memory is never full.
+// SpaceOf returns the space on the disk that holds dir. If m is not nil, the folder is in memory
+// and is never full.
 func SpaceOf(dir string, m Medium) (Space, error) {
 	if m != nil {
-		return Space{Free: lowSpace, Total: lowSpace}, nil
+		return Space{Free: minFreeBytes, Total: minFreeBytes}, nil
 	}
 	return spaceOf(dir)
 }

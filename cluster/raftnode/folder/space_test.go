@@ -20,7 +20,7 @@ func TestWhenADiskIsNearlyFull(t *testing.T) {
 		"a file system without a size":  {Space{0, 0}, false, false},
 		"nothing left of a small quota": {Space{0, 64 * mb}, false, true},
 	} {
-		if got := c.s.low(c.was); got != c.want {
+		if got := c.s.isLow(c.was); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

@@ -4,7 +4,7 @@ package folder
 
 import "golang.org/x/sys/unix"
 
-// spaceOf is the room for this process, which need not be root's.
+// spaceOf returns the disk's space. Free excludes the blocks that are reserved for root.
 func spaceOf(dir string) (Space, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {

@@ -2,7 +2,7 @@ package folder
 
 import "golang.org/x/sys/windows"
 
-// spaceOf is the room for this process's account.
+// spaceOf returns the disk's space that is available to this process's account.
 func spaceOf(dir string) (Space, error) {
 	path, err := windows.UTF16PtrFromString(dir)
 	if err != nil {

@@ -18,275 +18,282 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// KeySnapshot is where the store remembers the newest snapshot it has had, so that a snapshot folder
-// that has gone is noticed.
+// KeySnapshot is the key under which the store records the index of its newest snapshot, so that a
+// missing snapshot is detected.
 const KeySnapshot = "SnapshotIndex"
 
-// Store is in front of raft's log and its few facts. It seals what is written with a checksum,
-// gives each write a deadline, and measures.
+// Store wraps Raft's log store and stable store. It adds a checksum to everything that is written,
+// and gives each write a deadline and measures it.
 //
-// Once a write has missed its deadline, or has failed for any reason but a full disk, the store is
-// poisoned: the write may still land, or half of it may be there, so nothing more is read or
-// written through it. raft panics on some of these failures, in a goroutine of its own where nobody
-// can catch it. So a call that raft would not survive ends its goroutine instead (see give), and
-// onFault has Run return the reason.
+// The store fails for good once a write misses its deadline, or fails for any reason but a full
+// disk. That write may still complete or be half done, so nothing more is read or written. Raft
+// panics on some of these failures, in goroutines where nothing can recover. A call that Raft would
+// not survive therefore ends its goroutine instead (see exitIfRunning), and onFault makes the
+// node's Run return the reason.
 type Store struct {
-	// swap is held by each read, and while logs and stable are replaced: raft has a goroutine that
-	// reads the log for its metrics, and that outlives raft by a moment.
-	swap     sync.RWMutex
-	closed   bool // nothing is read any more; guarded by swap
-	logs     raft.LogStore
-	stable   raft.StableStore
-	deadline time.Duration
-	before   func(op string) error // may be nil
-	onFault  func(error)           // called once, when poisoned
-	wrote    func(time.Duration)   // told how long each small write took
+	// swapMu is held during reads of the log, and while logs and stable are replaced. Raft reads
+	// the log for its metrics in a goroutine that briefly outlives it.
+	swapMu      sync.RWMutex
+	closed      bool // the log can no longer be read; guarded by swapMu
+	logs        raft.LogStore
+	stable      raft.StableStore
+	deadline    time.Duration
+	beforeWrite func(op string) error // may be nil
+	onFault     func(error)           // called once, when the store fails for good
+	onWrite     func(time.Duration)   // called with the duration of each small write
 
-	// SnapshotDue has one slot: it is filled when a snapshot is due.
+	// SnapshotDue signals that the log has grown enough for a snapshot. It has one slot.
 	SnapshotDue chan struct{}
 
-	poison    atomic.Pointer[error]
-	full      atomic.Pointer[error] // why the last append failed while the disk was full; nil once one succeeds
-	running   atomic.Bool           // raft has run on it; before, errors are simply returned
-	appended  atomic.Int64          // bytes of log since the last snapshot
-	lastWrite atomic.Int64          // nanoseconds the last write took
+	fatalErr      atomic.Pointer[error] // why the store has failed for good
+	diskFullErr   atomic.Pointer[error] // set when an append finds the disk full; nil once one succeeds
+	running       atomic.Bool           // Raft has been started on the store; see exitIfRunning
+	appendedBytes atomic.Int64          // growth of the log since the last snapshot
+	lastWrite     atomic.Int64          // duration of the last small write, in nanoseconds
 }
 
-// snapshotBytes of log are followed by a snapshot: raft itself looks only at the number of entries,
+// snapshotBytes is the growth of the log that triggers a snapshot. Raft itself counts only entries,
 // and only every few seconds.
 const snapshotBytes = 4 << 20
 
-// MarkRunning is called before raft starts. A goroutine of raft's may outlive its instance, in a write that
-// hangs, so there is no way back.
+// MarkRunning must be called before Raft starts. It cannot be undone, because a goroutine of Raft's
+// can outlive its instance in a hung write.
 func (s *Store) MarkRunning() { s.running.Store(true) }
 
-// LastWriteLatency is how long the last small write took.
+// LastWriteLatency returns how long the last small write took.
 func (s *Store) LastWriteLatency() time.Duration { return time.Duration(s.lastWrite.Load()) }
 
-// replace puts the store in front of what open returns. raft must not run.
+// replace swaps the underlying stores for those that open returns. Raft must not be running.
 func (s *Store) replace(open func() (raft.LogStore, raft.StableStore, error)) error {
-	s.swap.Lock()
-	defer s.swap.Unlock()
+	s.swapMu.Lock()
+	defer s.swapMu.Unlock()
 	logs, stable, err := open()
 	if err != nil {
 		return err
 	}
 	s.logs = logs
 	s.stable = stable
-	s.appended.Store(0)
+	s.appendedBytes.Store(0)
 	return nil
 }
 
-// close has late readers find nothing, before logs and stable are closed.
+// close makes later reads of the log fail with raft.ErrLogNotFound. Call it before the underlying
+// stores are closed.
 func (s *Store) close() {
-	s.swap.Lock()
-	defer s.swap.Unlock()
+	s.swapMu.Lock()
+	defer s.swapMu.Unlock()
 	s.closed = true
 }
 
-// diskFullGracePeriod is how long a full disk is waited for. raft survives a failed append, and an
-// operator who frees space within this time need do nothing else; a node that stays longer without
-// a store only looks alive.
+// diskFullGracePeriod is how long the disk may be full before the store fails. Raft survives a
+// failed append, so an operator who frees space in time need do nothing else. A node that stayed up
+// for longer would only look alive.
 const diskFullGracePeriod = 10 * time.Second
 
-// recordDiskFull remembers a full disk from its first failed append until an append succeeds. A node that
-// cannot append is not asked to again, so that a timer has to look.
+// recordDiskFull takes the result of an append, and tracks a full disk until an append succeeds. It
+// uses a timer for the grace period, because a node that cannot append may get no further appends.
 func (s *Store) recordDiskFull(err error) {
 	if err == nil {
-		s.full.Store(nil)
+		s.diskFullErr.Store(nil)
 		return
 	}
-	mine := &err
-	if !datadir.IsDiskFull(err) || !s.full.CompareAndSwap(nil, mine) {
+	thisErr := &err
+	if !datadir.IsDiskFull(err) || !s.diskFullErr.CompareAndSwap(nil, thisErr) {
 		return
 	}
 	time.AfterFunc(diskFullGracePeriod, func() {
-		if p := s.full.Load(); p == mine {
-			s.giveUp(fmt.Errorf("%w: the disk that holds DataDir has been full for %v; free space there and start this node again", *p, diskFullGracePeriod))
+		if p := s.diskFullErr.Load(); p == thisErr {
+			s.fail(fmt.Errorf("%w: the disk that holds DataDir has been full for %v; free space there and start this node again", *p, diskFullGracePeriod))
 		}
 	})
 }
 
-// CurrentFault is why the store was given up, or what keeps it from working now; nil while it works.
+// CurrentFault returns the fatal fault, or the error of a full disk, or nil.
 func (s *Store) CurrentFault() error {
 	if err := s.FatalFault(); err != nil {
 		return err
 	}
-	if p := s.full.Load(); p != nil {
+	if p := s.diskFullErr.Load(); p != nil {
 		return *p
 	}
 	return nil
 }
 
-// FatalFault is why the store was given up, or nil.
+// FatalFault returns why the store has failed for good, or nil.
 func (s *Store) FatalFault() error {
-	if p := s.poison.Load(); p != nil {
+	if p := s.fatalErr.Load(); p != nil {
 		return *p
 	}
 	return nil
 }
 
-func (s *Store) giveUp(err error) {
-	if s.poison.CompareAndSwap(nil, &err) {
+func (s *Store) fail(err error) {
+	if s.fatalErr.CompareAndSwap(nil, &err) {
 		s.onFault(err)
 	}
 }
 
-// give returns err to a caller that can live with it; raft cannot, so its goroutine ends here.
-func (s *Store) give(err error) error {
+// exitIfRunning ends the calling goroutine once Raft has been started, because Raft would panic on
+// err. Before that it returns err.
+func (s *Store) exitIfRunning(err error) error {
 	if s.running.Load() {
 		runtime.Goexit()
 	}
 	return err
 }
 
-// write is a write of raft's. The store is given up if it fails, unless the disk is full.
+// write runs one of Raft's writes. Any error except a full disk fails the store.
 func (s *Store) write(op string, f func() error) error {
-	err := s.within(op, f)
+	err := s.runSmallWrite(op, f)
 	if err == nil || s.FatalFault() != nil {
 		return err
 	}
 	err = fmt.Errorf("write to the store (%s): %w", op, err)
 	if !datadir.IsDiskFull(err) {
-		s.giveUp(err)
+		s.fail(err)
 	}
 	return err
 }
 
-// within runs f, a small write to the data folder, within the deadline. f may still run after
-// within has returned.
-func (s *Store) within(op string, f func() error) error {
+// runSmallWrite runs f with the write deadline, and measures it. f may still be running when it
+// returns.
+func (s *Store) runSmallWrite(op string, f func() error) error {
 	if err := s.FatalFault(); err != nil {
 		return err
 	}
+
 	start := time.Now()
-	err := s.await(op, s.deadline, f)
+	err := s.runWithTimeout(op, s.deadline, f)
 	if s.FatalFault() != nil {
 		s.lastWrite.Store(int64(s.deadline))
 		return err
 	}
 	took := time.Since(start)
 	s.lastWrite.Store(int64(took))
-	s.wrote(took)
+	s.onWrite(took)
 	return err
 }
 
-// minBytesPerSecond is what a disk writes in a second at the least: a snapshot or an archive has that much more time.
+// minBytesPerSecond is the lowest write speed expected of a disk. It sets the extra time for a
+// snapshot or an archive.
 const minBytesPerSecond = 1 << 20
 
-// large is within for a write of that many bytes. How long it takes says little of the disk, and is not measured.
-func (s *Store) large(op string, bytes int64, f func() error) error {
+// runLargeWrite runs f with a deadline that grows with its size. It is not measured, because its
+// duration says little about the disk.
+func (s *Store) runLargeWrite(op string, bytes int64, f func() error) error {
 	if err := s.FatalFault(); err != nil {
 		return err
 	}
-	return s.await(op, s.deadline+time.Duration(bytes/minBytesPerSecond)*time.Second, f)
+	return s.runWithTimeout(op, s.deadline+time.Duration(bytes/minBytesPerSecond)*time.Second, f)
 }
 
-// await runs f and waits for the disk until the limit; the store is given up after that, and never
-// used again.
-func (s *Store) await(op string, limit time.Duration, f func() error) error {
+// runWithTimeout runs f in a goroutine. If f takes longer than limit, the store fails for good.
+func (s *Store) runWithTimeout(op string, limit time.Duration, f func() error) error {
 	done := make(chan error, 1)
-	go func() { // ends when the disk answers
-		if s.before != nil {
-			if err := s.before(op); err != nil {
+	go func() { // ends when the disk responds
+		if s.beforeWrite != nil {
+			if err := s.beforeWrite(op); err != nil {
 				done <- err
 				return
 			}
 		}
 		done <- f()
 	}()
-	if answered, err := datadir.AwaitWrite(done, limit); answered {
+	if finished, err := datadir.AwaitWrite(done, limit); finished {
 		return err
 	}
-	s.giveUp(fmt.Errorf("a write to the store (%s) has not ended within %v: the disk hangs or is far too slow", op, limit))
+	s.fail(fmt.Errorf("a write to the store (%s) has not ended within %v: the disk hangs or is far too slow", op, limit))
 	return s.FatalFault()
 }
 
 func (s *Store) FirstIndex() (uint64, error) {
-	return s.index(func() (uint64, error) { return s.logs.FirstIndex() })
+	return s.readBound(func() (uint64, error) { return s.logs.FirstIndex() })
 }
 
 func (s *Store) LastIndex() (uint64, error) {
-	return s.index(func() (uint64, error) { return s.logs.LastIndex() })
+	return s.readBound(func() (uint64, error) { return s.logs.LastIndex() })
 }
 
-func (s *Store) index(f func() (uint64, error)) (uint64, error) {
+// readBound reads the first or last index of the log with f. An error fails the store.
+func (s *Store) readBound(f func() (uint64, error)) (uint64, error) {
 	if err := s.FatalFault(); err != nil {
-		return 0, s.give(err)
+		return 0, s.exitIfRunning(err)
 	}
-	s.swap.RLock()
-	defer s.swap.RUnlock()
+	s.swapMu.RLock()
+	defer s.swapMu.RUnlock()
 	if s.closed {
 		return 0, raft.ErrLogNotFound
 	}
 	i, err := f()
 	if err != nil {
 		err = fmt.Errorf("read the log's bounds: %w", err)
-		s.giveUp(err)
-		return 0, s.give(err)
+		s.fail(err)
+		return 0, s.exitIfRunning(err)
 	}
 	return i, nil
 }
 
-// GetLog reads one entry and opens its seal.
+// GetLog reads one entry, and verifies and removes its checksum.
 func (s *Store) GetLog(index uint64, log *raft.Log) error {
 	if err := s.FatalFault(); err != nil {
-		return s.give(err)
+		return s.exitIfRunning(err)
 	}
-	s.swap.RLock()
-	defer s.swap.RUnlock()
+	s.swapMu.RLock()
+	defer s.swapMu.RUnlock()
 	if s.closed {
 		return raft.ErrLogNotFound
 	}
+
 	*log = raft.Log{}
 	err := s.logs.GetLog(index, log)
 	if errors.Is(err, raft.ErrLogNotFound) {
-		return raft.ErrLogNotFound // raft compares
+		return raft.ErrLogNotFound // unwrapped, because Raft compares with ==
 	}
 	if err == nil {
-		err = unseal(index, log)
+		err = stripChecksum(index, log)
 	}
 	if err != nil {
 		err = fmt.Errorf("read log entry %d: %w", index, err)
-		s.giveUp(err)
-		return s.give(err)
+		s.fail(err)
+		return s.exitIfRunning(err)
 	}
 	return nil
 }
 
 func (s *Store) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs appends. raft survives its failure: a leader steps down, a follower refuses.
+// StoreLogs appends the entries with checksums. Raft survives its failure: a leader steps down, and
+// a follower rejects the entries.
 func (s *Store) StoreLogs(logs []*raft.Log) error {
-	sealed := make([]*raft.Log, len(logs))
+	checksummed := make([]*raft.Log, len(logs))
 	size := int64(0)
 	for i, l := range logs {
-		sealed[i] = seal(l)
+		checksummed[i] = addChecksum(l)
 		size += int64(len(l.Data)) + 64
 	}
-	err := s.write("append", func() error { return s.logs.StoreLogs(sealed) })
+	err := s.write("append", func() error { return s.logs.StoreLogs(checksummed) })
 	s.recordDiskFull(err)
-	if err == nil && s.appended.Add(size) > snapshotBytes {
+	if err == nil && s.appendedBytes.Add(size) > snapshotBytes {
 		retry.Wake(s.SnapshotDue)
 	}
 	return err
 }
 
 func (s *Store) DeleteRange(first, last uint64) error {
-	if last == 0 { // raft deletes an empty log, too, when it is recovered twice
+	if last == 0 { // a second recovery deletes from an empty log
 		return nil
 	}
 	return s.write("compact", func() error { return s.logs.DeleteRange(first, last) })
 }
 
-// Set keeps one of raft's facts. raft panics when it cannot store its term, so there a failure ends
-// the goroutine, also when the disk is merely full.
+// Set stores a value of Raft's with a checksum. Raft panics if it cannot store its term, so that
+// failure ends the goroutine, even if the disk is merely full.
 func (s *Store) Set(key, value []byte) error {
-	sealed := binary.BigEndian.AppendUint32(append([]byte(nil), value...), crcOf(key, value))
-	err := s.write("set", func() error { return s.stable.Set(key, sealed) })
+	checksummed := binary.BigEndian.AppendUint32(append([]byte(nil), value...), crcOf(key, value))
+	err := s.write("set", func() error { return s.stable.Set(key, checksummed) })
 	if err != nil && string(key) == "CurrentTerm" {
-		s.giveUp(err)
-		return s.give(err)
+		s.fail(err)
+		return s.exitIfRunning(err)
 	}
 	return err
 }
@@ -295,24 +302,24 @@ func (s *Store) SetUint64(key []byte, v uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, v))
 }
 
-// errNotFound is told apart by raft by its text.
+// errNotFound must keep its text, by which Raft recognizes it.
 var errNotFound = errors.New("not found")
 
 func (s *Store) Get(key []byte) ([]byte, error) {
 	if err := s.FatalFault(); err != nil {
-		return nil, s.give(err)
+		return nil, s.exitIfRunning(err)
 	}
-	sealed, err := s.stable.Get(key)
+	checksummed, err := s.stable.Get(key)
 	if err != nil {
-		if err.Error() == errNotFound.Error() { // each store has its own, and raft itself asks by text
+		if err.Error() == errNotFound.Error() { // each kind of store has its own error with this text
 			return nil, errNotFound
 		}
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
-	if len(sealed) < 4 || binary.BigEndian.Uint32(sealed[len(sealed)-4:]) != crcOf(key, sealed[:len(sealed)-4]) {
+	if len(checksummed) < 4 || binary.BigEndian.Uint32(checksummed[len(checksummed)-4:]) != crcOf(key, checksummed[:len(checksummed)-4]) {
 		return nil, fmt.Errorf("read %s: its checksum is wrong", key)
 	}
-	return sealed[:len(sealed)-4], nil
+	return checksummed[:len(checksummed)-4], nil
 }
 
 func (s *Store) GetUint64(key []byte) (uint64, error) {
@@ -330,25 +337,25 @@ func crcOf(key, value []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
-// seal returns a copy of l that carries the checksum of what matters in it.
-func seal(l *raft.Log) *raft.Log {
+// addChecksum returns a copy of l with a checksum appended to its Extensions.
+func addChecksum(l *raft.Log) *raft.Log {
 	c := *l
 	c.Extensions = binary.BigEndian.AppendUint32(append([]byte(nil), l.Extensions...), crcOfLog(l))
 	return &c
 }
 
-// unseal checks the entry that was stored at index, and takes the checksum off.
-func unseal(index uint64, l *raft.Log) error {
-	n := len(l.Extensions) - 4
-	if n < 0 || l.Index != index {
+// stripChecksum verifies the entry that was stored at index, and removes its checksum.
+func stripChecksum(index uint64, entry *raft.Log) error {
+	n := len(entry.Extensions) - 4
+	if n < 0 || entry.Index != index {
 		return errors.New("it is damaged")
 	}
-	sum := binary.BigEndian.Uint32(l.Extensions[n:])
-	l.Extensions = l.Extensions[:n]
+	sum := binary.BigEndian.Uint32(entry.Extensions[n:])
+	entry.Extensions = entry.Extensions[:n]
 	if n == 0 {
-		l.Extensions = nil
+		entry.Extensions = nil
 	}
-	if sum != crcOfLog(l) {
+	if sum != crcOfLog(entry) {
 		return errors.New("its checksum is wrong")
 	}
 	return nil

@@ -19,30 +19,31 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// ErrNewerFormat: a node that went on without understanding what it reads would have a copy that differs
-// from the others.
+// ErrNewerFormat stops a node that reads data from a newer release. If it continued, its state
+// would differ from the other nodes'.
 var ErrNewerFormat = errors.New("this log was written by a newer scomconnector: upgrade this node")
 
-// damage is found before a start; nothing was changed.
-type damage struct {
+// damageError reports a damaged file that was found before the start.
+type damageError struct {
 	path string
 	err  error
 }
 
-func (d *damage) Error() string { return fmt.Sprintf("%s is damaged: %v", d.path, d.err) }
-func (d *damage) Unwrap() error { return d.err }
+func (d *damageError) Error() string { return fmt.Sprintf("%s is damaged: %v", d.path, d.err) }
+func (d *damageError) Unwrap() error { return d.err }
 
-// damaged is a damage, unless what was found is merely newer than this program.
-func damaged(path string, err error) error {
+// asDamage wraps err in a damageError, unless the data is merely from a newer release.
+func asDamage(path string, err error) error {
 	if errors.Is(err, ErrNewerFormat) {
 		return err
 	}
-	return &damage{path: path, err: err}
+	return &damageError{path: path, err: err}
 }
 
-// explain adds to a damage what to do about it, which depends on whether others have the data, too.
-func explain(err error, dir string, members int) error {
-	var d *damage
+// explainDamage adds the remedy to a damageError. The remedy depends on whether other members have
+// the data too.
+func explainDamage(err error, dir string, members int) error {
+	var d *damageError
 	if !errors.As(err, &d) {
 		return err
 	}
@@ -54,20 +55,22 @@ func explain(err error, dir string, members int) error {
 		"pagers and chats skip the alerts of the outage until you run scomconnector cursors rewind", err, dir)
 }
 
-// CheckDamage is what Open would find wrong with the store in dir. It changes nothing, and is nil for a store that is in use or may not be read.
+// CheckDamage returns the damage that Open would find in dir, and changes nothing. It returns nil
+// if the store is in use or may not be read.
 func CheckDamage(dir string, members int) error {
 	d := &disk{dir: dir}
 	if id, _, err := d.Load(); err != nil || id.Wiping {
 		return nil //nolint:nilerr // Owner reports the identity, and Open finishes a wipe
 	}
 	err := d.verify()
-	if err == nil || errors.Is(err, fs.ErrPermission) || d.inUse() { // the store of a running node looks damaged
+	if err == nil || errors.Is(err, fs.ErrPermission) || d.inUse() { // a running node's store looks damaged
 		return nil
 	}
-	return explain(err, dir, members)
+	return explainDamage(err, dir, members)
 }
 
-// inUse creates no lock file, which the node's account could not open if it were root's.
+// inUse reports whether the folder cannot be locked. It creates no lock file, because the node's
+// account could not open a file that root has created.
 func (d *disk) inUse() bool {
 	if _, err := os.Stat(filepath.Join(d.dir, "lock")); err != nil {
 		return false
@@ -79,10 +82,10 @@ func (d *disk) inUse() bool {
 	return err != nil
 }
 
-// verify reads the whole folder without changing it. It finds what a copy that was cut short, a flipped
-// bit, or a well-meant deletion leaves behind.
+// verify reads the whole folder without changing it. It detects a truncated copy, a flipped bit,
+// and deleted files.
 func (d *disk) verify() error {
-	_, found, err := d.Load()
+	_, hasIdentity, err := d.Load()
 	if err != nil {
 		return err
 	}
@@ -90,24 +93,25 @@ func (d *disk) verify() error {
 	if err != nil {
 		return err
 	}
-	used, err := d.verifyLog(snaps)
+
+	hasEntries, err := d.verifyLog(snaps)
 	if errors.Is(err, fs.ErrNotExist) {
-		if found || snaps != (snapshots{}) {
-			return &damage{path: d.boltPath(), err: errors.New("it is missing")}
+		if hasIdentity || snaps != (snapshotScan{}) {
+			return &damageError{path: d.boltPath(), err: errors.New("it is missing")}
 		}
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if !found && (used || snaps != (snapshots{})) {
-		return &damage{path: d.identityPath(), err: errors.New("it is missing")}
+	if !hasIdentity && (hasEntries || snaps != (snapshotScan{})) {
+		return &damageError{path: d.identityPath(), err: errors.New("it is missing")}
 	}
 	return nil
 }
 
-// verifyLog checks the store and that no entry after the snapshot is missing; used: it has entries.
-func (d *disk) verifyLog(snaps snapshots) (used bool, err error) {
+// verifyLog checks the store's file, and that no entry after the newest snapshot is missing.
+func (d *disk) verifyLog(snaps snapshotScan) (hasEntries bool, err error) {
 	f, err := os.Open(d.boltPath())
 	if err != nil {
 		return false, err
@@ -118,21 +122,22 @@ func (d *disk) verifyLog(snaps snapshots) (used bool, err error) {
 		return false, err
 	}
 	if err := checkBolt(f, info.Size()); err != nil {
-		return false, damaged(d.boltPath(), err)
+		return false, asDamage(d.boltPath(), err)
 	}
-	used, err = d.readLog(snaps.newest)
+
+	hasEntries, err = d.readLog(snaps.newestIndex)
 	if err != nil && snaps.broken != nil {
 		return false, fmt.Errorf("%w, and %w", snaps.broken, err)
 	}
 	if err != nil {
-		return false, &damage{path: d.boltPath(), err: err}
+		return false, &damageError{path: d.boltPath(), err: err}
 	}
-	return used, nil
+	return hasEntries, nil
 }
 
-// readLog reads every entry through the store's own seals. bbolt maps the file, and a disk that
-// cannot read a page then kills the process, unless it is asked to panic.
-func (d *disk) readLog(newest uint64) (used bool, err error) {
+// readLog runs checkLog on the store. bbolt maps the file into memory, so an unreadable page would
+// kill the process without SetPanicOnFault.
+func (d *disk) readLog(snapshotIndex uint64) (hasEntries bool, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
@@ -145,23 +150,25 @@ func (d *disk) readLog(newest uint64) (used bool, err error) {
 	}
 	defer b.Close() //nolint:errcheck // only read
 	s := &Store{logs: b, stable: b, onFault: func(error) {}}
-	return checkLog(s, newest)
+	return checkLog(s, snapshotIndex)
 }
 
-// checkLog reads all that raft would. newest is the index of the newest whole snapshot.
-func checkLog(s *Store, newest uint64) (used bool, err error) {
-	term, err := optional(s, "CurrentTerm")
-	_, voteErr := optional(s, "LastVoteTerm")
-	had, snapshotErr := optional(s, KeySnapshot)
+// checkLog reads and verifies everything that Raft would read. snapshotIndex is the index of the
+// newest intact snapshot.
+func checkLog(s *Store, snapshotIndex uint64) (hasEntries bool, err error) {
+	term, err := getOptionalUint64(s, "CurrentTerm")
+	_, voteErr := getOptionalUint64(s, "LastVoteTerm")
+	recordedIndex, snapshotErr := getOptionalUint64(s, KeySnapshot)
 	if _, e := s.Get([]byte("LastVoteCand")); e != nil && !errors.Is(e, errNotFound) {
 		err = errors.Join(err, e)
 	}
 	if err := errors.Join(err, voteErr, snapshotErr); err != nil {
 		return false, err
 	}
-	if had > newest {
-		return false, fmt.Errorf("the snapshot up to entry %d is missing, the newest one there ends at %d", had, newest)
+	if recordedIndex > snapshotIndex {
+		return false, fmt.Errorf("the snapshot up to entry %d is missing, the newest one there ends at %d", recordedIndex, snapshotIndex)
 	}
+
 	first, err := s.FirstIndex()
 	if err != nil {
 		return false, err
@@ -171,25 +178,25 @@ func checkLog(s *Store, newest uint64) (used bool, err error) {
 		return false, err
 	}
 	for i := first; i <= last && last > 0; i++ {
-		var l raft.Log
-		err := s.GetLog(i, &l)
-		if errors.Is(err, raft.ErrLogNotFound) && i <= newest {
+		var entry raft.Log
+		err := s.GetLog(i, &entry)
+		if errors.Is(err, raft.ErrLogNotFound) && i <= snapshotIndex {
 			continue // a snapshot was installed over older entries
 		}
 		if err != nil {
 			return false, fmt.Errorf("entry %d: %w", i, err)
 		}
-		if l.Term > term {
-			return false, fmt.Errorf("entry %d is of term %d, but the newest term is %d", i, l.Term, term)
+		if entry.Term > term {
+			return false, fmt.Errorf("entry %d is of term %d, but the newest term is %d", i, entry.Term, term)
 		}
 	}
-	if last > newest && first > newest+1 {
-		return false, fmt.Errorf("entries %d to %d are missing", newest+1, first-1)
+	if last > snapshotIndex && first > snapshotIndex+1 {
+		return false, fmt.Errorf("entries %d to %d are missing", snapshotIndex+1, first-1)
 	}
 	return last > 0, nil
 }
 
-func optional(s *Store, key string) (uint64, error) {
+func getOptionalUint64(s *Store, key string) (uint64, error) {
 	v, err := s.GetUint64([]byte(key))
 	if errors.Is(err, errNotFound) {
 		return 0, nil
@@ -197,25 +204,26 @@ func optional(s *Store, key string) (uint64, error) {
 	return v, err
 }
 
-// snapshots is what verifySnapshots found.
-type snapshots struct {
-	newest     uint64 // index of the newest whole one, 0 without any
-	newestPath string
-	broken     error // of one that is not whole
+// snapshotScan is the result of verifySnapshots.
+type snapshotScan struct {
+	newestIndex uint64 // the index of the newest intact snapshot, or 0
+	newestPath  string
+	broken      error // the damage of a broken snapshot, if there is one
 }
 
-// verifySnapshots looks at every finished snapshot. A broken one is no damage by itself: a kill while
-// raft removes an old one leaves half of it. It is damage if the store knows of a newer one than
-// the newest whole one, or if the log does not reach back to that (checkLog). raft itself would pass
-// over a broken one, and go on with an older state.
-func (d *disk) verifySnapshots() (found snapshots, err error) {
+// verifySnapshots checks every finished snapshot. A broken one is not an error by itself, because a
+// crash while Raft removes an old snapshot leaves half of it. checkLog decides whether the newest
+// intact snapshot is new enough. Raft itself would skip a broken snapshot and continue with an
+// older state.
+func (d *disk) verifySnapshots() (found snapshotScan, err error) {
 	entries, err := os.ReadDir(d.snapshotPath())
 	if errors.Is(err, fs.ErrNotExist) {
 		return found, nil
 	}
 	if err != nil {
-		return found, d.unusable(err)
+		return found, d.explainUnusable(err)
 	}
+
 	for _, e := range entries {
 		if !e.IsDir() || strings.HasSuffix(e.Name(), unfinishedSuffix) {
 			continue // see dropUnfinished
@@ -229,26 +237,28 @@ func (d *disk) verifySnapshots() (found snapshots, err error) {
 			return found, err
 		}
 		if err != nil {
-			found.broken = &damage{path: path, err: err}
+			found.broken = &damageError{path: path, err: err}
 			continue
 		}
-		if meta.Index > found.newest {
-			found.newest = meta.Index
+		if meta.Index > found.newestIndex {
+			found.newestIndex = meta.Index
 			found.newestPath = path
 		}
 	}
-	if found.newest == 0 {
+
+	if found.newestIndex == 0 {
 		return found, nil
 	}
-	if err := restore(state.New(), found.newestPath); err != nil {
+	if err := restoreSnapshot(state.New(), found.newestPath); err != nil {
 		if errors.Is(err, state.ErrUnknownCommand) {
 			return found, ErrNewerFormat
 		}
-		return found, &damage{path: found.newestPath, err: err}
+		return found, &damageError{path: found.newestPath, err: err}
 	}
 	return found, nil
 }
 
+// verifySnapshot checks the version and both checksums of the snapshot in the folder path.
 func verifySnapshot(path string) (raft.SnapshotMeta, error) {
 	var meta struct {
 		raft.SnapshotMeta
@@ -267,6 +277,7 @@ func verifySnapshot(path string) (raft.SnapshotMeta, error) {
 	if meta.Version < raft.SnapshotVersionMin {
 		return meta.SnapshotMeta, fmt.Errorf("its format %d is unknown", meta.Version)
 	}
+
 	f, err := os.Open(filepath.Join(path, "state.bin"))
 	if err != nil {
 		return meta.SnapshotMeta, err
@@ -285,14 +296,14 @@ func verifySnapshot(path string) (raft.SnapshotMeta, error) {
 		return meta.SnapshotMeta, err
 	}
 	m := meta.SnapshotMeta
-	if string(head) != string(sealOfSnapshot(m.Index, m.Term, m.Configuration, m.ConfigurationIndex)) {
-		return m, errSnapshot
+	if string(head) != string(metadataChecksum(m.Index, m.Term, m.Configuration, m.ConfigurationIndex)) {
+		return m, errSnapshotMismatch
 	}
 	return m, nil
 }
 
-// restore reads the snapshot in that folder into a state.
-func restore(s *state.State, path string) error {
+// restoreSnapshot reads the snapshot in the folder path into s.
+func restoreSnapshot(s *state.State, path string) error {
 	f, err := os.Open(filepath.Join(path, "state.bin"))
 	if err != nil {
 		return err
