@@ -180,8 +180,10 @@ func (w *boltWalk) checkElements(page, low, high []byte, depth int) error {
 		if i == 0 && isBranch {
 			lower = low
 		}
-		below := (!isBranch || i > 0) && low != nil && bytes.Compare(e.key, low) < 0
-		if below || upper != nil && bytes.Compare(e.key, upper) >= 0 {
+		hasLowerBound := low != nil && (!isBranch || i > 0)
+		tooLow := hasLowerBound && bytes.Compare(e.key, low) < 0
+		tooHigh := upper != nil && bytes.Compare(e.key, upper) >= 0
+		if tooLow || tooHigh {
 			return errors.New("its keys are out of order")
 		}
 		switch {
@@ -221,7 +223,8 @@ func parseElements(page []byte) (list []element, isBranch bool, err error) {
 	}
 	isBranch = flags == boltBranch
 	next := boltHeaderSize + count*boltElementSize
-	if next > len(page) || isBranch && count == 0 {
+	emptyBranch := isBranch && count == 0
+	if next > len(page) || emptyBranch {
 		return nil, false, errors.New("its number of entries is wrong")
 	}
 

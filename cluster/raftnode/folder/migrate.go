@@ -75,7 +75,9 @@ func (f *Folder) Import(st *state.State, epoch state.Epoch) error {
 	}
 
 	id.Wiping = false
-	id.ClusterID, id.Epoch, id.CleanStop = st.ClusterID(), st.Token().Epoch, true
+	id.ClusterID = st.ClusterID()
+	id.Epoch = st.Token().Epoch
+	id.CleanStop = true
 	id.Forced = ForcedEpoch{Epoch: epoch, Reason: cluster.Reason{Cause: cluster.CauseFormed, Text: "the state was brought from an etcd"}}
 	return f.saveIdentity(id)
 }

@@ -104,7 +104,8 @@ func (d *disk) verify() error {
 	if err != nil {
 		return err
 	}
-	if !hasIdentity && (hasEntries || snaps != (snapshotScan{})) {
+	hasData := hasEntries || snaps != (snapshotScan{})
+	if !hasIdentity && hasData {
 		return &damageError{path: d.identityPath(), err: errors.New("it is missing")}
 	}
 	return nil
