@@ -14,13 +14,13 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-// File is one file to be written, for its owner only.
+// File is the name and content of a file that only its owner may read.
 type File struct {
 	Name string
 	Text []byte
 }
 
-// The text above the PEM blocks; readers of PEM skip it.
+// These notes precede the PEM blocks in the files. PEM parsers skip them.
 const (
 	authorityCertNote = "The CA certificate of this cluster's nodes, valid until %s. This file is not secret.\n" +
 		"Every node has the same one. While the CA is being replaced, it holds both certificates, one below the other.\n"
@@ -40,7 +40,7 @@ func certPEM(note string, cert *x509.Certificate) []byte {
 }
 
 func nodePEM(nodeID string, cert *x509.Certificate) []byte {
-	return certPEM(fmt.Sprintf(nodeCertNote, nodeID, day(cert.NotAfter), strings.Join(certfile.Names(cert), ", ")), cert)
+	return certPEM(fmt.Sprintf(nodeCertNote, nodeID, formatDate(cert.NotAfter), strings.Join(certfile.Names(cert), ", ")), cert)
 }
 
 func privatePEM(note string, key crypto.Signer) ([]byte, error) {
@@ -54,9 +54,9 @@ func privatePEM(note string, key crypto.Signer) ([]byte, error) {
 // ErrExists reports a file that would have been overwritten.
 var ErrExists = errors.New("is there already")
 
-// Write writes new files into dir, which is created for its owner only if it does not exist.
-// Nothing is overwritten, and if a later file cannot be written, the earlier ones are removed: half
-// of a key pair is worse than none.
+// Write creates the files in dir, and creates dir for its owner only if needed. It overwrites
+// nothing. If a file cannot be written, it removes the earlier ones, because half of a key pair is
+// worse than none.
 func Write(dir string, files []File) (err error) {
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name)
@@ -67,6 +67,7 @@ func Write(dir string, files []File) (err error) {
 	if err := datadir.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("make the folder: %w", err)
 	}
+
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name)
 		out, err := datadir.Create(path, 0o600)
@@ -85,7 +86,7 @@ func Write(dir string, files []File) (err error) {
 	return nil
 }
 
-// removeWritten removes the files before the named one.
+// removeWritten removes the files that precede the one named until.
 func removeWritten(dir string, files []File, until string) {
 	for _, f := range files {
 		if f.Name == until {
@@ -95,8 +96,8 @@ func removeWritten(dir string, files []File, until string) {
 	}
 }
 
-// Replace replaces the file's text in one step: a reader gets the old text or the new one, never a
-// part. The new file has the owner and permissions of the old one: root renews what a service account has to read.
+// Replace replaces a file's content atomically. The file keeps its owner and permissions, because
+// root may renew a file that a service account must read.
 func Replace(path string, text []byte) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {

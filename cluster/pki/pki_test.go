@@ -49,7 +49,7 @@ func issue(t testing.TB, a *Authority, nodeID, host string, now time.Time) strin
 
 func leaf(t testing.TB, dir, name string) *x509.Certificate {
 	t.Helper()
-	all, err := read(filepath.Join(dir, name))
+	all, err := readCertificates(filepath.Join(dir, name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -286,7 +286,7 @@ func TestFilesThatPowerShellHasWritten(t *testing.T) {
 	}{
 		"written with >":  {append([]byte{0xff, 0xfe}, wide...), 1, ""},
 		"added with >>":   {append(text, wide...), 0, "is UTF-16 text in part"},
-		"not certificate": {bytes.Repeat([]byte("x"), maxPEM+1), 0, "has more than 1024 KiB"},
+		"not certificate": {bytes.Repeat([]byte("x"), maxPEMBytes+1), 0, "has more than 1024 KiB"},
 	} {
 		file := filepath.Join(t.TempDir(), "ca.crt")
 		if err := os.WriteFile(file, c.text, 0o600); err != nil {

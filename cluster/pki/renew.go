@@ -15,17 +15,20 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-// ErrNotTrusted is about a certificate that the node's authorities do not vouch for.
+// ErrNotTrusted means that none of a node's CAs has signed a certificate, or that the certificate
+// is not valid.
 var ErrNotTrusted = errors.New("is not trusted")
 
-// Renewal tells what a renewal did.
+// Renewal holds the expiry of the old and the new certificate.
 type Renewal struct{ OldNotAfter, NotAfter time.Time }
 
-// Renew puts a new certificate for the same key in place of certFile's. A running node uses it from its next connection on.
-// caFile is what the nodes believe: it must vouch for the old certificate, so that no stranger's key gets a new one, and for the new
-// one, since the node would else be cut off from the others. The old one may have ended.
+// Renew replaces certFile with a new certificate for the same key. A running node uses it from its
+// next connection. The old certificate may have expired.
+//
+// caFile holds the CAs that the nodes trust. It must cover the old certificate, so that an unknown
+// key is not certified, and the new one, so that the node is not cut off.
 func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) (Renewal, error) {
-	all, err := read(certFile)
+	all, err := readCertificates(certFile)
 	if err != nil {
 		return Renewal{}, err
 	}
@@ -33,22 +36,24 @@ func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) 
 	if err := old.VerifyHostname(nodeID); err != nil {
 		return Renewal{}, fmt.Errorf("%s does not belong to node %s: %w", certFile, nodeID, err)
 	}
-	believed, err := read(caFile)
+
+	trusted, err := readCertificates(caFile)
 	if err != nil {
 		return Renewal{}, err
 	}
-	then := now
-	if then.After(old.NotAfter) {
-		then = old.NotAfter
+	checkAt := now
+	if checkAt.After(old.NotAfter) {
+		checkAt = old.NotAfter
 	}
-	if err := verifyAt(old, believed, then); err != nil {
+	if err := verifyAt(old, trusted, checkAt); err != nil {
 		return Renewal{}, fmt.Errorf("%s %w by %s: %w", certFile, ErrNotTrusted, caFile, err)
 	}
+
 	cert, err := a.signNodeKey(nodeID, host, old.PublicKey, now)
 	if err != nil {
 		return Renewal{}, err
 	}
-	if err := verifyAt(cert, believed, now); err != nil {
+	if err := verifyAt(cert, trusted, now); err != nil {
 		return Renewal{}, fmt.Errorf("a certificate from this CA %w by %s, so the other nodes would reject it: %w", ErrNotTrusted, caFile, err)
 	}
 	if err := Replace(certFile, nodePEM(nodeID, cert)); err != nil {
@@ -57,9 +62,9 @@ func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) 
 	return Renewal{OldNotAfter: old.NotAfter.UTC(), NotAfter: cert.NotAfter.UTC()}, nil
 }
 
-// Verify checks that a node with this CaFile accepts the certificate, which is PEM text. If it does not, the error is ErrNotTrusted.
+// Verify returns ErrNotTrusted unless a node with this caFile would accept the PEM certificate.
 func Verify(certificate []byte, caFile string) error {
-	trusted, err := read(caFile)
+	trusted, err := readCertificates(caFile)
 	if err != nil {
 		return err
 	}
@@ -71,42 +76,45 @@ func Verify(certificate []byte, caFile string) error {
 	return fmt.Errorf("the certificate %w by %s", ErrNotTrusted, caFile)
 }
 
-// verifyAt looks at the certificate as the other nodes will, at the time then.
-func verifyAt(cert *x509.Certificate, believed []*x509.Certificate, then time.Time) error {
+// verifyAt verifies cert as the other nodes would at the given time, for both client and server
+// use.
+func verifyAt(cert *x509.Certificate, trusted []*x509.Certificate, at time.Time) error {
 	roots := x509.NewCertPool()
-	for _, c := range believed {
+	for _, c := range trusted {
 		roots.AddCert(c)
 	}
-	for _, end := range clientAndServerUsage() {
-		o := x509.VerifyOptions{Roots: roots, CurrentTime: then, KeyUsages: []x509.ExtKeyUsage{end}}
-		if _, err := cert.Verify(o); err != nil {
+	for _, usage := range clientAndServerUsage() {
+		opts := x509.VerifyOptions{Roots: roots, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{usage}}
+		if _, err := cert.Verify(opts); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// maxPEM bounds a file of certificates; one has about a kilobyte.
-const maxPEM = 1 << 20
+// maxPEMBytes limits a file of certificates. One certificate has about a kilobyte.
+const maxPEMBytes = 1 << 20
 
-// read returns the certificates of a PEM file, at least one.
-func read(file string) ([]*x509.Certificate, error) {
+// readCertificates returns the certificates in a PEM file. It fails if there are none.
+func readCertificates(file string) ([]*x509.Certificate, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the certificate: %w", err)
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxPEM+1))
+	text, err := io.ReadAll(io.LimitReader(f, maxPEMBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("read the certificate: %w", err)
 	}
-	if len(text) > maxPEM {
-		return nil, fmt.Errorf("%s has more than %d KiB: is it another file?", file, maxPEM>>10)
+	if len(text) > maxPEMBytes {
+		return nil, fmt.Errorf("%s has more than %d KiB: is it another file?", file, maxPEMBytes>>10)
 	}
+
 	text = certfile.Decode(text)
 	if bytes.Contains(text, []byte("-----BEGIN")) && bytes.IndexByte(text, 0) >= 0 {
 		return nil, fmt.Errorf("%s is UTF-16 text in part, as PowerShell's >> adds it: save it all as ASCII", file)
 	}
+
 	var all []*x509.Certificate
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
@@ -124,22 +132,22 @@ func read(file string) ([]*x509.Certificate, error) {
 	return all, nil
 }
 
-// Print prints what a file of certificates holds, for a person.
+// Print describes the certificates in a file for a person.
 func Print(w io.Writer, file string, now time.Time) error {
-	all, err := read(file)
+	all, err := readCertificates(file)
 	if err != nil {
 		return err
 	}
 	for _, c := range all {
-		what := "a node's certificate"
+		kind := "a node's certificate"
 		if c.IsCA {
-			what = "a CA certificate"
+			kind = "a CA certificate"
 		}
-		fmt.Fprintf(w, "%s: %s\n", c.Subject.CommonName, what)
+		fmt.Fprintf(w, "%s: %s\n", c.Subject.CommonName, kind)
 		if n := certfile.Names(c); len(n) > 0 {
 			fmt.Fprintf(w, "  names      %s\n", strings.Join(n, ", "))
 		}
-		fmt.Fprintf(w, "  valid      %s to %s, %s\n", day(c.NotBefore), day(c.NotAfter), left(c, now))
+		fmt.Fprintf(w, "  valid      %s to %s, %s\n", formatDate(c.NotBefore), formatDate(c.NotAfter), describeTimeLeft(c, now))
 		fmt.Fprintf(w, "  signed by  %s\n", c.Issuer.CommonName)
 		fmt.Fprintf(w, "  serial     %x\n", c.SerialNumber)
 		fmt.Fprintf(w, "  SHA-256    %x\n", sha256.Sum256(c.Raw))
@@ -147,7 +155,7 @@ func Print(w io.Writer, file string, now time.Time) error {
 	return nil
 }
 
-// CertificateInfo is a certificate as programs read it.
+// CertificateInfo describes a certificate for JSON output.
 type CertificateInfo struct {
 	File        string    `json:"file"`
 	Subject     string    `json:"subject"`
@@ -160,9 +168,9 @@ type CertificateInfo struct {
 	SHA256      string    `json:"sha256"` // of the whole certificate, hexadecimal
 }
 
-// Describe is what Show prints.
+// Describe returns the facts that Print shows, for JSON output.
 func Describe(file string) ([]CertificateInfo, error) {
-	all, err := read(file)
+	all, err := readCertificates(file)
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +185,7 @@ func Describe(file string) ([]CertificateInfo, error) {
 	return out, nil
 }
 
-func left(c *x509.Certificate, now time.Time) string {
+func describeTimeLeft(c *x509.Certificate, now time.Time) string {
 	const aDay = 24 * time.Hour
 	switch d := c.NotAfter.Sub(now); {
 	case d < 0:

@@ -150,7 +150,7 @@ func FuzzRead(f *testing.F) {
 		if err := os.WriteFile(file, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if all, err := read(file); (err == nil) != (len(all) > 0) {
+		if all, err := readCertificates(file); (err == nil) != (len(all) > 0) {
 			t.Errorf("got %d certificates, %v", len(all), err)
 		}
 	})
