@@ -125,7 +125,7 @@ func (a *Authority) Files() ([]File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return []File{a.certFile(), {AuthorityKeyFile, key}}, nil
+	return []File{a.certFile(), {Name: AuthorityKeyFile, Text: key}}, nil
 }
 
 func (a *Authority) certFile() File {
@@ -155,7 +155,7 @@ func (a *Authority) Issue(nodeID, host string, now time.Time) (*NodeFiles, error
 		return nil, err
 	}
 	return &NodeFiles{
-		Files:    []File{{NodeCertFile, nodePEM(nodeID, cert)}, {NodeKeyFile, private}, a.certFile()},
+		Files:    []File{{Name: NodeCertFile, Text: nodePEM(nodeID, cert)}, {Name: NodeKeyFile, Text: private}, a.certFile()},
 		NotAfter: cert.NotAfter.UTC(),
 	}, nil
 }
@@ -169,7 +169,8 @@ func (a *Authority) signNodeKey(nodeID, host string, public crypto.PublicKey, no
 	if !idPattern.MatchString(nodeID) {
 		return nil, fmt.Errorf("%q is not a valid NodeID: use 1 to 64 of the characters A-Z a-z 0-9 . _ -", nodeID)
 	}
-	if host != "" && net.ParseIP(host) == nil && (len(host) > maxHostLength || !hostPattern.MatchString(host)) {
+	isHostName := len(host) <= maxHostLength && hostPattern.MatchString(host)
+	if host != "" && net.ParseIP(host) == nil && !isHostName {
 		return nil, fmt.Errorf("%q is not a host name: give the name or the IP address alone, without port", host)
 	}
 	now = now.UTC()
