@@ -1,6 +1,7 @@
-// Package datadir holds what every backend needs for a node's data folder: a lock, so that one
-// process at a time uses it, files that are replaced in one step, and messages about a folder that
-// cannot be used. It also creates the files and folders that hold secrets, wherever they are.
+// Package datadir provides the file operations for a node's data folder: a lock against a second
+// process, atomic replacement of files, and messages about an unusable folder. Both cluster
+// backends use it. The setup commands also use it to create files and folders for secrets. Start
+// with datadir.go; the private_*.go files handle the secrets.
 package datadir
 
 import (
@@ -16,33 +17,33 @@ import (
 	"time"
 )
 
-// lockWait is how long a process that is just ending may still hold the lock.
-const lockWait = time.Second
+// lockTimeout is how long Lock waits for an exiting process to release the lock.
+const lockTimeout = time.Second
 
-// ErrInUse is returned by Lock if another process has the folder.
+// ErrInUse is returned by Lock if another process holds the lock.
 var ErrInUse = errors.New("is in use by another process")
 
-// Owner is the node whose data a folder holds, as the folder says. NodeID is empty if it has no
-// node yet, ClusterID if that node has not joined a cluster.
+// Owner names the node whose data a folder holds. NodeID is empty if the folder is unused, and
+// ClusterID is empty if the node has not joined a cluster.
 type Owner struct{ NodeID, ClusterID string }
 
-// RandomID is 128 random bits: the id of a cluster, of a data folder or of a process.
+// RandomID returns 128 random bits in hex, for use as the ID of a cluster, a data folder or a
+// process.
 func RandomID() string {
 	var b [16]byte
 	rand.Read(b[:]) //nolint:errcheck // never fails
 	return hex.EncodeToString(b[:])
 }
 
-// ForeignError is a folder that belongs to another node than the one that would use it.
+// ForeignError means that the folder Dir belongs to the node Owner, and not to NodeID.
 type ForeignError struct{ Dir, Owner, NodeID string }
 
 func (f *ForeignError) Error() string {
 	return fmt.Sprintf("the data folder %s belongs to node %q, not to %q: correct NodeID or DataDir", f.Dir, f.Owner, f.NodeID)
 }
 
-// Lock creates the folder if it does not exist, and locks it for this process until the result is
-// closed or the process ends. The error says what to do. All backends use the same lock, so that
-// two of them never use one folder.
+// Lock creates the folder if needed, and locks it until the result is closed or the process exits.
+// The error says what to do. All backends use this lock, so that two of them never share a folder.
 func Lock(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, ExplainUnusable(dir, err)
@@ -51,12 +52,13 @@ func Lock(dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, ExplainUnusable(dir, err)
 	}
-	for end := time.Now().Add(lockWait); ; time.Sleep(50 * time.Millisecond) {
-		held, err := lockFile(f)
-		if err == nil && held {
+
+	for deadline := time.Now().Add(lockTimeout); ; time.Sleep(50 * time.Millisecond) {
+		locked, err := lockFile(f)
+		if err == nil && locked {
 			return fileLock{f}, nil
 		}
-		if err != nil || time.Now().After(end) {
+		if err != nil || time.Now().After(deadline) {
 			f.Close()
 			if err != nil {
 				return nil, fmt.Errorf("lock the data folder %s: %w", dir, err)
@@ -68,10 +70,11 @@ func Lock(dir string) (io.Closer, error) {
 
 type fileLock struct{ file *os.File }
 
-// Close unlocks first. Closing alone would leave the lock with any child process that is between its fork and its exec.
+// Close unlocks the file before closing it. Closing alone would leave the lock with any child
+// process that is between its fork and its exec.
 func (l fileLock) Close() error { return errors.Join(unlockFile(l.file), l.file.Close()) }
 
-// ExplainUnusable says what to do about a folder that cannot be written to.
+// ExplainUnusable adds a remedy to an error from using the data folder.
 func ExplainUnusable(dir string, err error) error {
 	switch {
 	case IsDiskFull(err):
@@ -82,16 +85,18 @@ func ExplainUnusable(dir string, err error) error {
 	return fmt.Errorf("use the data folder %s: %w", dir, err)
 }
 
+// hasNode reports whether dir holds a node.json.
 func hasNode(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "node.json"))
 	return err == nil
 }
 
-// UnfinishedSuffix ends the name of a file while Replace writes it. A kill may leave such a file behind.
+// UnfinishedSuffix ends the name of a file while Replace writes it. A crash may leave such a file
+// behind.
 const UnfinishedSuffix = ".new"
 
-// Replace replaces a file in one step, on the disk too: a reader finds the old file or the new one,
-// also after a kill.
+// Replace replaces a file atomically and durably. A reader finds either the old or the new content,
+// also after a crash.
 func Replace(path string, data []byte) error {
 	return ReplaceWith(path, func(w io.Writer) error {
 		_, err := w.Write(data)
@@ -113,16 +118,16 @@ func ReplaceWith(path string, write func(io.Writer) error) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-// lockedFileTimeout is how long another process may have a file open that is to be renamed. Reading or
-// scanning it takes much less.
+// lockedFileTimeout is how long Rename waits for another process to close a file. Reading or
+// scanning a file takes much less.
 const lockedFileTimeout = 2 * time.Second
 
-// Rename is os.Rename. On Windows it waits for processes that have either file open, to read or to
-// scan it: until they close it, the file can be neither renamed nor replaced.
+// Rename is os.Rename, but on Windows it retries while another process, such as a virus scanner,
+// has either file open.
 func Rename(from, to string) error {
-	for end := time.Now().Add(lockedFileTimeout); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(lockedFileTimeout); ; time.Sleep(20 * time.Millisecond) {
 		err := os.Rename(from, to)
-		if err == nil || !isLocked(err) || time.Now().After(end) {
+		if err == nil || !isLocked(err) || time.Now().After(deadline) {
 			return err
 		}
 	}
@@ -144,12 +149,12 @@ func writeSynced(path string, write func(io.Writer) error) error {
 	return errors.Join(err, f.Close())
 }
 
-// lateTimer is how late a timer must fire before the process is taken to have been suspended.
-const lateTimer = time.Second
+// suspensionThreshold is how late a timer must fire for the process to count as suspended.
+const suspensionThreshold = time.Second
 
-// AwaitWrite waits until the limit for the result of a write. A process that was stopped, or whose
-// machine was suspended, has not given the disk its time: it waits once more.
-func AwaitWrite(done <-chan error, limit time.Duration) (answered bool, err error) {
+// AwaitWrite waits up to limit for the result of a write, and reports whether it came. If the
+// process was suspended meanwhile, the disk has not had its time, so the wait starts again.
+func AwaitWrite(done <-chan error, limit time.Duration) (finished bool, err error) {
 	for {
 		began := time.Now()
 		select {
@@ -157,12 +162,12 @@ func AwaitWrite(done <-chan error, limit time.Duration) (answered bool, err erro
 			return true, err
 		case <-time.After(limit):
 		}
-		select { // both may have happened during a suspension
+		select { // after a suspension, both channels may be ready
 		case err := <-done:
 			return true, err
 		default:
 		}
-		if time.Since(began) < limit+lateTimer {
+		if time.Since(began) < limit+suspensionThreshold {
 			return false, nil
 		}
 	}

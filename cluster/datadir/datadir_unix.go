@@ -10,19 +10,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// IsDiskFull reports whether a write failed for lack of room.
+// IsDiskFull reports whether a write failed for lack of space or quota.
 func IsDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// ErrReadOnly is what writing to a file system mounted read-only answers.
+// ErrReadOnly is the error of a write to a read-only file system.
 const ErrReadOnly = syscall.EROFS
 
-// isLocked: an open file can be renamed.
+// isLocked returns false, because Unix can rename open files.
 func isLocked(error) bool { return false }
 
-// lockFile takes the lock without waiting; it ends with the file.
-func lockFile(f *os.File) (held bool, err error) {
+// lockFile tries to lock f without waiting. Closing f releases the lock.
+func lockFile(f *os.File) (locked bool, err error) {
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return false, nil
@@ -32,7 +32,7 @@ func lockFile(f *os.File) (held bool, err error) {
 
 func unlockFile(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
 
-// SyncDir makes the names in a folder survive a crash of the machine.
+// SyncDir flushes a folder's entries, so that they survive a crash of the machine.
 func SyncDir(path string) error {
 	d, err := os.Open(path)
 	if err != nil {

@@ -7,21 +7,21 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// IsDiskFull reports whether a write failed for lack of room.
+// IsDiskFull reports whether a write failed for lack of space.
 func IsDiskFull(err error) bool {
 	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL)
 }
 
-// ErrReadOnly is what writing to a write-protected volume answers.
+// ErrReadOnly is the error of a write to a write-protected volume.
 const ErrReadOnly = windows.ERROR_WRITE_PROTECT
 
-// isLocked reports whether a file was not renamed because another process has it open, as far as that
-// can be known: for a file that is to be replaced Windows says only that access is denied.
+// isLocked reports whether a rename may have failed because another process has a file open. For an
+// open target, Windows reports only that access is denied.
 func isLocked(err error) bool {
 	return errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_USER_MAPPED_FILE)
 }
 
-// lockFile takes the lock without waiting; it ends with the file.
+// lockFile tries to lock f without waiting. Closing f releases the lock.
 func lockFile(f *os.File) (held bool, err error) {
 	err = windows.LockFileEx(windows.Handle(f.Fd()), windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0, new(windows.Overlapped))
 	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {

@@ -11,8 +11,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Create makes a file that must not exist yet, for SYSTEM, Administrators, the caller and, in a service's folder, that service.
-// The access list is part of the creation, because a handle that somebody opens before a change of the list keeps its access.
+// Create creates a file that must not exist yet. Only SYSTEM, Administrators, the caller and, in a
+// service's folder, that service have access. The access list is set at creation, because a handle
+// that was opened before a later change would keep its access.
 func Create(path string, _ os.FileMode) (*os.File, error) {
 	sd, err := private(filepath.Dir(path), "")
 	if err != nil {
@@ -21,7 +22,8 @@ func Create(path string, _ os.FileMode) (*os.File, error) {
 	return create(path, sd)
 }
 
-// CreateIn is Create, and refuses a link that leaves root. os.Root itself cannot pass an access list.
+// CreateIn is like Create, but rejects a link that leaves root. It cannot use os.Root to create the
+// file, which takes no access list.
 func CreateIn(root *os.Root, name string) (*os.File, error) {
 	if _, err := root.Stat(filepath.Dir(name)); err != nil {
 		return nil, err
@@ -29,7 +31,8 @@ func CreateIn(root *os.Root, name string) (*os.File, error) {
 	return Create(filepath.Join(root.Name(), name), 0)
 }
 
-// CreateLike is Create with the access list of the file old, and with its owner if that is the caller or, for an administrator, Administrators.
+// CreateLike is like Create, but copies the access list of the file old. It also copies the owner
+// if that is the caller or, for an administrator, Administrators.
 func CreateLike(path, old string) (*os.File, error) {
 	copying := func(parts windows.SECURITY_INFORMATION) (*os.File, error) {
 		sd, err := windows.GetNamedSecurityInfo(old, windows.SE_FILE_OBJECT, parts)
@@ -45,7 +48,8 @@ func CreateLike(path, old string) (*os.File, error) {
 	return f, err
 }
 
-// Mkdir is Create for a folder. What other programs write there inherits the list.
+// Mkdir is like Create, for a folder. Files that other programs create there inherit its access
+// list.
 func Mkdir(dir string, _ os.FileMode) error {
 	sd, errList := private(filepath.Dir(dir), "OICI")
 	name, err := windows.UTF16PtrFromString(dir)
@@ -58,11 +62,11 @@ func Mkdir(dir string, _ os.FileMode) error {
 	return nil
 }
 
-// MkdirAll is Mkdir for each missing folder of a path.
+// MkdirAll is like Mkdir, for each missing folder of a path.
 func MkdirAll(dir string, mode os.FileMode) error {
 	dir = filepath.Clean(dir)
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) || filepath.Dir(dir) == dir {
-		return os.MkdirAll(dir, mode) // only for its error
+		return os.MkdirAll(dir, mode) // creates nothing, but returns the right error
 	}
 	if err := MkdirAll(filepath.Dir(dir), mode); err != nil {
 		return err
@@ -70,7 +74,7 @@ func MkdirAll(dir string, mode os.FileMode) error {
 	return Mkdir(dir, mode)
 }
 
-// ChownToNode does nothing: Create has admitted the service's account.
+// ChownToNode does nothing, because Create has already given the service's account access.
 func ChownToNode(*os.File) {}
 
 func create(path string, sd *windows.SECURITY_DESCRIPTOR) (*os.File, error) {
@@ -91,7 +95,8 @@ func attributes(sd *windows.SECURITY_DESCRIPTOR) *windows.SecurityAttributes {
 	return &windows.SecurityAttributes{Length: uint32(unsafe.Sizeof(windows.SecurityAttributes{})), SecurityDescriptor: sd}
 }
 
-// private is the access list of something new in dir; inherit is the flags of its entries, in SDDL.
+// privateDescriptor returns the access list for a new file or folder in dir. inherit holds the
+// inheritance flags of its entries, in SDDL.
 func private(dir, inherit string) (*windows.SECURITY_DESCRIPTOR, error) {
 	caller, err := windows.GetCurrentProcessToken().GetTokenUser()
 	if err != nil {
@@ -104,15 +109,17 @@ func private(dir, inherit string) (*windows.SECURITY_DESCRIPTOR, error) {
 	return windows.SecurityDescriptorFromString(list)
 }
 
-// Entries in SDDL that files inherit: of a service's own SID, and of whatever a service can run under. Groups such as Users,
-// Everyone and Domain Users have abbreviations, and match neither.
+// These patterns match inheritable SDDL entries: serviceEntry for a service's own SID, and
+// accountEntry for any account that a service can run under. Groups such as Users, Everyone and
+// Domain Users have abbreviations, and match neither.
 var (
 	serviceEntry = regexp.MustCompile(`\(A;OICI(ID)?;FA;;;S-1-5-80(-\d+){5}\)`)
 	accountEntry = regexp.MustCompile(`\(A;OI\w*(;\w+;;;(?:LS|NS|LA|S-1-5-(?:21|80)(?:-\d+){4,5})\))`)
 )
 
-// serviceEntries are the entries of a folder's list that a service needs; empty if the folder is no service's.
-// Earlier releases did not list the service's own SID beside another account, so node.json counts as well.
+// serviceEntries returns the entries of a folder's access list that a service needs, or "" if the
+// folder is not a service's. A node.json also marks a service's folder, because earlier releases
+// did not list the service's own SID beside another account.
 func serviceEntries(folder string, hasNode bool, inherit string) (entries string) {
 	if !hasNode && !serviceEntry.MatchString(folder) {
 		return ""
