@@ -14,27 +14,29 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-// NodeFile is the name of a node's own settings in Files.
+// NodeFile is the key of the node's own settings in File.Files.
 const NodeFile = "node.json"
 
-// Source is what a node's file is collected from.
+// Source holds the inputs of Collect.
 type Source struct {
-	Dir       string            // the absolute folder on this machine where relative paths start
-	Node      []byte            // node.json of the node that the file is for, which may be another one than this machine's
+	Dir       string            // the absolute folder on this machine that relative paths start from
+	Node      []byte            // node.json of the target node, which need not be this machine's node
 	Settings  []byte            // the cluster's settings, with their secrets; not used for a witness
-	Overrides map[string][]byte // files to take instead of those in Dir, such as another node's certificate; may be nil
-	// CheckAccess is the service's; may be nil. The service's account can name and link any file, which root must not collect for it.
+	Overrides map[string][]byte // used instead of the files in Dir, such as another node's certificate; may be nil
+	// CheckAccess, if not nil, checks what the service's account can read. That account can name or
+	// link any file, and root must not collect such a file for it.
 	CheckAccess service.AccessChecker
 }
 
-// errDenied is for a file that the service itself cannot read.
+// errDenied means that the service's account cannot read a file.
 var errDenied = errors.New("the service's account cannot read")
 
-// Collect makes a file of the kind Node: both settings, every file that they name, and secret.key. A witness gets only node.json and
-// the files named there. lacks says what could not be included, a sentence for each.
-func Collect(s Source) (f *File, lacks []string, err error) {
+// Collect builds a File of KindNode from both settings files, every file that they name, and
+// secret.key. A witness gets only node.json and the files named there. missing has a sentence for
+// each item that could not be included.
+func Collect(s Source) (f *File, missing []string, err error) {
 	f = &File{Files: map[string][]byte{NodeFile: s.Node, settings.ClusterFileName: s.Settings}, OutsideFiles: map[string][]byte{}}
-	node, named, err := f.Parse(s.Dir)
+	node, dependencies, err := f.Parse(s.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -42,51 +44,57 @@ func Collect(s Source) (f *File, lacks []string, err error) {
 	if node.Role == cluster.Witness || len(s.Settings) == 0 {
 		delete(f.Files, settings.ClusterFileName)
 	}
-	_, asWritten, _ := f.Parse("")
+
+	// Parsing without a folder changes only the relative paths, which reveals the absolute ones.
+	_, unresolved, _ := f.Parse("")
 	if node.Role != cluster.Witness {
-		named = append(named, settings.Dependency{Key: settings.SecretKeyFileName, Path: filepath.Join(s.Dir, settings.SecretKeyFileName)})
+		dependencies = append(dependencies, settings.Dependency{Key: settings.SecretKeyFileName, Path: filepath.Join(s.Dir, settings.SecretKeyFileName)})
 	}
-	for _, n := range named {
-		if n.Variable != "" {
-			lacks = append(lacks, fmt.Sprintf("%s is the environment variable %s: set it for the service on the new machine", n.Key, n.Variable))
+
+	for _, dep := range dependencies {
+		if dep.Variable != "" {
+			missing = append(missing, fmt.Sprintf("%s is the environment variable %s: set it for the service on the new machine", dep.Key, dep.Variable))
 			continue
 		}
-		switch err := f.add(n, s, slices.Contains(asWritten, n)); {
-		case errors.Is(err, fs.ErrNotExist) && n.Key == settings.SecretKeyFileName: // a node need not have one
+		switch err := f.addDependency(dep, s, slices.Contains(unresolved, dep)); {
+		case errors.Is(err, fs.ErrNotExist) && dep.Key == settings.SecretKeyFileName: // a node need not have one
 		case errors.Is(err, fs.ErrNotExist):
-			lacks = append(lacks, fmt.Sprintf("%s names %s, which does not exist on this machine", n.Key, n.Path))
+			missing = append(missing, fmt.Sprintf("%s names %s, which does not exist on this machine", dep.Key, dep.Path))
 		case errors.Is(err, errDenied):
-			lacks = append(lacks, fmt.Sprintf("%s names %s, which %v", n.Key, n.Path, err))
+			missing = append(missing, fmt.Sprintf("%s names %s, which %v", dep.Key, dep.Path, err))
 		case err != nil:
-			return nil, nil, fmt.Errorf("read the file of %s: %w", n.Key, err)
+			return nil, nil, fmt.Errorf("read the file of %s: %w", dep.Key, err)
 		}
 	}
-	return f, lacks, nil
+	return f, missing, nil
 }
 
-// add stores a file of the folder that is named by its absolute path in both ways, since the new machine may have another folder.
-func (f *File) add(n settings.Dependency, s Source, absolute bool) (err error) {
-	rel, _ := filepath.Rel(s.Dir, n.Path) // empty if there is none
+// addDependency adds a file that the settings name. A file inside the folder that is named by an
+// absolute path goes into both Files and OutsideFiles, since the new machine may use another
+// folder.
+func (f *File) addDependency(dep settings.Dependency, s Source, absolute bool) (err error) {
+	rel, _ := filepath.Rel(s.Dir, dep.Path) // empty if there is no relative path
 	rel = filepath.ToSlash(rel)
-	text, own := s.Overrides[rel]
-	if !own {
-		if s.denies(n.Path) {
+	text, overridden := s.Overrides[rel]
+	if !overridden {
+		if s.deniesAccess(dep.Path) {
 			return errDenied
 		}
-		if text, err = settings.ReadBounded(n.Path, maxBytes); err != nil {
+		if text, err = settings.ReadBounded(dep.Path, maxBytes); err != nil {
 			return err
 		}
 	}
-	if local(rel) {
+
+	if isLocalPath(rel) {
 		f.Files[rel] = text
 	}
-	if absolute || !local(rel) {
-		f.OutsideFiles[n.Key] = text
+	if absolute || !isLocalPath(rel) {
+		f.OutsideFiles[dep.Key] = text
 	}
 	return nil
 }
 
-func (s Source) denies(path string) bool {
+func (s Source) deniesAccess(path string) bool {
 	if s.CheckAccess == nil {
 		return false
 	}
@@ -94,7 +102,8 @@ func (s Source) denies(path string) bool {
 	return d != nil && !d.FixedAtNextStart && !d.Uncertain
 }
 
-// Parse reads the file's node.json as if it were in dir, and lists what both settings name.
+// Parse parses the settings in f as if they were in dir. It returns the node's settings, and the
+// dependencies of both settings files.
 func (f *File) Parse(dir string) (*settings.Node, []settings.Dependency, error) {
 	node, faults := settings.ParseNode(filepath.Join(dir, NodeFile), f.Files[NodeFile], dir)
 	if err := faults.Err(); err != nil {
@@ -111,16 +120,17 @@ func (f *File) Parse(dir string) (*settings.Node, []settings.Dependency, error) 
 	return node, slices.Concat(node.Dependencies(), c.Dependencies()), nil
 }
 
-// Content is the file that the settings name, if dir is the node's folder; nil if it is not included.
-func (f *File) Content(n settings.Dependency, dir string) []byte {
-	if text, ok := f.OutsideFiles[n.Key]; ok {
+// Content returns the content of a file that the settings name, or nil if it is not included. dir
+// is the node's folder.
+func (f *File) Content(dep settings.Dependency, dir string) []byte {
+	if text, ok := f.OutsideFiles[dep.Key]; ok {
 		return text
 	}
-	rel, _ := filepath.Rel(dir, n.Path) // empty if there is none
+	rel, _ := filepath.Rel(dir, dep.Path) // empty if there is no relative path
 	return f.Files[filepath.ToSlash(rel)]
 }
 
-// FilesByName turns certificates and keys into Source.Own, or File.Files.
+// FilesByName converts certificates and keys to the form of Source.Overrides and File.Files.
 func FilesByName(files []pki.File) map[string][]byte {
 	byName := map[string][]byte{}
 	for _, f := range files {
@@ -129,7 +139,7 @@ func FilesByName(files []pki.File) map[string][]byte {
 	return byName
 }
 
-// NewCAFile is the CA's file. Its Files are pki.AuthorityCertFile and pki.AuthorityKeyFile.
+// NewCAFile returns a File of KindCA, which holds pki.AuthorityCertFile and pki.AuthorityKeyFile.
 func NewCAFile(a *pki.Authority, name string) (*File, error) {
 	files, err := a.Files()
 	if err != nil {
@@ -141,5 +151,5 @@ func NewCAFile(a *pki.Authority, name string) (*File, error) {
 // CAFileName is the usual name of the CA's file.
 const CAFileName = "cluster-ca.age"
 
-// FileName is the usual name of a node's join file.
+// FileName returns the usual name of a node's join file.
 func FileName(nodeID string) string { return nodeID + ".join" }

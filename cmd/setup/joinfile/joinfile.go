@@ -21,7 +21,7 @@ import (
 // Kind says what a file is for.
 type Kind string
 
-// The kinds. A command refuses those that it does not know.
+// The kinds of files. A command rejects a kind that it does not expect.
 const (
 	KindNode   Kind = "node"   // a new node's folder
 	KindBackup Kind = "backup" // an existing node's folder, with the settings in use
@@ -31,30 +31,33 @@ const (
 // Manifest describes a file. Fields may be added without a new format.
 type Manifest struct {
 	Kind    Kind         `json:"kind"`
-	Name    string       `json:"name,omitempty"` // of the connector (init --name); empty: the usual one
+	Name    string       `json:"name,omitempty"` // the connector's name (init --name); empty for the default
 	NodeID  string       `json:"node,omitempty"`
 	Role    cluster.Role `json:"role,omitempty"`
 	Created time.Time    `json:"created"`
-	// LeaveStopped leaves the service stopped: Moogsoft's connector runs until the cut-over.
+	// LeaveStopped leaves the service stopped, because Moogsoft's connector runs until the
+	// cut-over.
 	LeaveStopped bool `json:"stopped,omitempty"`
-	// UpdatesMembers marks a file of members add: a machine that has this node already takes the Members from it.
+	// UpdatesMembers marks a file from "members add". A machine that already has this node takes
+	// only the Members from it.
 	UpdatesMembers bool `json:"newMembers,omitempty"`
-	// AdmittedLater means that the cluster only admits the node after later steps of members add, so join does not wait for that.
+	// AdmittedLater means that the cluster admits the node only after later steps of "members add",
+	// so "join" does not wait for that.
 	AdmittedLater bool `json:"early,omitempty"`
 }
 
-// File is the decrypted content.
+// File is the decrypted content of a join file, a backup or the CA's file.
 type File struct {
 	Manifest
 	Files        map[string][]byte // by their path in the folder, with forward slashes
 	OutsideFiles map[string][]byte // by the settings key that names them
 }
 
-// format changes only if earlier versions would misread a file.
-const format = 1
+// formatVersion is raised only if earlier releases would misread a file.
+const formatVersion = 1
 
-// versioned is manifest.json.
-type versioned struct {
+// manifestFile is the content of manifest.json.
+type manifestFile struct {
 	Format int `json:"format"`
 	Manifest
 }
@@ -74,15 +77,15 @@ const (
 
 var errTooLarge = fmt.Errorf("the limit is %d files and %d MiB", maxEntries, maxBytes>>20)
 
-// pack makes the archive.
+// pack returns f as a tar archive.
 func (f *File) pack() ([]byte, error) {
-	manifest, err := json.MarshalIndent(versioned{Format: format, Manifest: f.Manifest}, "", "  ")
+	manifest, err := json.MarshalIndent(manifestFile{Format: formatVersion, Manifest: f.Manifest}, "", "  ")
 	if err != nil {
 		return nil, err
 	}
 	entries := map[string][]byte{manifestName: manifest}
 	for name, text := range f.Files {
-		if !local(name) {
+		if !isLocalPath(name) {
 			return nil, fmt.Errorf("%q is not a path in the node's folder", name)
 		}
 		entries[filesPrefix+name] = text
@@ -90,8 +93,9 @@ func (f *File) pack() ([]byte, error) {
 	for key, text := range f.OutsideFiles {
 		entries[outsidePrefix+url.QueryEscape(key)] = text
 	}
-	var b bytes.Buffer
-	w := tar.NewWriter(&b)
+
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(entries[name])), ModTime: f.Created}); err != nil {
 			return nil, err
@@ -103,30 +107,31 @@ func (f *File) pack() ([]byte, error) {
 	if err := w.Close(); err != nil {
 		return nil, err
 	}
-	if len(entries) > maxEntries || b.Len() > maxBytes {
+	if len(entries) > maxEntries || archive.Len() > maxBytes {
 		return nil, errTooLarge
 	}
-	return b.Bytes(), nil
+	return archive.Bytes(), nil
 }
 
-// local reports whether a path stays in its folder, on Linux and on Windows.
-func local(name string) bool {
+// isLocalPath reports whether a path stays inside its folder, on both Linux and Windows.
+func isLocalPath(name string) bool {
 	return fs.ValidPath(name) && name != "." && !strings.ContainsAny(name, `\:`) && filepath.IsLocal(name)
 }
 
-// unpack reads the archive.
+// unpack is the inverse of pack. It rejects a newer format, and paths that leave the folder.
 func unpack(archive []byte) (*File, error) {
-	entries, err := entriesOf(archive)
+	entries, err := readTarEntries(archive)
 	if err != nil {
 		return nil, err
 	}
-	var manifest versioned
+	var manifest manifestFile
 	if err := json.Unmarshal(entries[manifestName], &manifest); err != nil || manifest.Format < 1 {
 		return nil, errors.New("it has no valid " + manifestName)
 	}
-	if manifest.Format > format {
+	if manifest.Format > formatVersion {
 		return nil, fmt.Errorf("a newer version wrote it (format %d): install that version on this machine", manifest.Format)
 	}
+
 	delete(entries, manifestName)
 	f := &File{Manifest: manifest.Manifest, Files: map[string][]byte{}, OutsideFiles: map[string][]byte{}}
 	for name, text := range entries {
@@ -134,7 +139,7 @@ func unpack(archive []byte) (*File, error) {
 		escaped, outside := strings.CutPrefix(name, outsidePrefix)
 		key, err := url.QueryUnescape(escaped)
 		switch {
-		case inside && local(path):
+		case inside && isLocalPath(path):
 			f.Files[path] = text
 		case outside && err == nil:
 			f.OutsideFiles[key] = text
@@ -145,29 +150,29 @@ func unpack(archive []byte) (*File, error) {
 	return f, nil
 }
 
-func entriesOf(archive []byte) (map[string][]byte, error) {
+func readTarEntries(archive []byte) (map[string][]byte, error) {
 	entries := map[string][]byte{}
 	r := tar.NewReader(bytes.NewReader(archive))
 	var size int64
 	for {
-		h, err := r.Next()
+		header, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			return entries, nil
 		}
 		if err != nil {
 			return nil, errors.New("it does not contain a tar archive")
 		}
-		if h.Typeflag == tar.TypeDir {
+		if header.Typeflag == tar.TypeDir {
 			continue
 		}
-		if _, twice := entries[h.Name]; twice || h.Typeflag != tar.TypeReg {
-			return nil, fmt.Errorf("its entry %.80q is a link or a duplicate", h.Name)
+		if _, twice := entries[header.Name]; twice || header.Typeflag != tar.TypeReg {
+			return nil, fmt.Errorf("its entry %.80q is a link or a duplicate", header.Name)
 		}
-		if h.Size > maxBytes-size || len(entries) == maxEntries { // a sparse entry can be larger than the archive
+		if header.Size > maxBytes-size || len(entries) == maxEntries { // a sparse entry can be larger than the archive
 			return nil, errTooLarge
 		}
-		size += h.Size
-		entries[h.Name], err = io.ReadAll(r)
+		size += header.Size
+		entries[header.Name], err = io.ReadAll(r)
 		if err != nil {
 			return nil, errors.New("its archive is incomplete")
 		}
