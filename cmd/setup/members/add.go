@@ -24,29 +24,33 @@ type Options struct {
 	Witness   string // the host of a witness that is added with the Secondary; may be empty
 	LocalHost string // a new name for a single node; may be empty
 	Out       string // the folder for the join files; empty: a new one
-	Name      string // of the connector; empty: the usual one
+	Name      string // the connector's name; empty for the default
 	Commands  CommandStyle
 
-	// ReadSettings reads the settings in use, and CA opens the cluster's CA; it is nil if none was given. Both may take time or ask a
-	// person, so they are called once the other options are found valid.
+	// ReadSettings returns the settings in use. OpenCA opens the cluster's CA, and is nil if none
+	// was given. Both may be slow or prompt the user, so they are called only after the other
+	// options have been validated.
 	ReadSettings func() ([]byte, error)
 	OpenCA       func() (*pki.Authority, error)
-	// RunningURLs is the Url of each member, by NodeID, that this node has read at its start; nil: it does not run.
+	// RunningURLs holds each member's Url, by NodeID, as the running node read it at its start. It
+	// is nil if the node does not run.
 	RunningURLs map[string]string
 }
 
-// ErrNoCA means that the cluster has a CA, and Options have none.
+// ErrNoCA means that the cluster has a CA, but Options.OpenCA is nil.
 var ErrNoCA = errors.New("the new node needs a certificate from this cluster's CA")
 
-// Add writes the join files, shows the result, and changes this node's node.json. After an error nothing has changed, unless it says so.
+// Add writes the join files, passes the result to show, and changes this node's node.json. After an
+// error nothing has changed, unless the error says so.
 func Add(n *settings.Node, o Options, show func(Result) error) error {
-	members, added, err := plan(n, o)
+	members, added, err := planMembers(n, o)
 	if err != nil {
 		return err
 	}
+
 	a := addition{Options: o, node: n, members: members, added: added, now: time.Now()}
-	a.chooseOut()
-	for _, step := range []func() error{a.editLocalFile, a.openCA, a.makeLocalKeys, a.collect} {
+	a.chooseOutFolder()
+	for _, step := range []func() error{a.editLocalFile, a.openCA, a.makeLocalKeys, a.collectJoinFiles} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -54,13 +58,14 @@ func Add(n *settings.Node, o Options, show func(Result) error) error {
 	if err := a.write(show); err != nil {
 		return err
 	}
-	return a.renameCertificate()
+	return a.renewForNewHost()
 }
 
-// renameCertificate puts a single node's new host into its certificate, since clients of HTTPS compare the two.
-func (a *addition) renameCertificate() error {
+// renewForNewHost puts a single node's new host name into its certificate, because HTTPS clients
+// verify it.
+func (a *addition) renewForNewHost() error {
 	n := a.node
-	if !a.renamed() || !n.ServesClusterCert() {
+	if !a.addressChanged() || !n.ServesClusterCert() {
 		return nil
 	}
 	if _, err := a.ca.Renew(n.ClusterTls.CertFile, n.ClusterTls.CaFile, n.NodeID, a.certHost(a.self()), a.now); err != nil {
@@ -69,21 +74,21 @@ func (a *addition) renameCertificate() error {
 	return nil
 }
 
-// addition prepares everything in memory, and writes it in its last step.
+// addition is one run of Add. It prepares everything in memory, and then writes it.
 type addition struct {
 	Options
-	node      *settings.Node // as it was before
-	members   []cluster.Member
-	added     []cluster.Member
+	node      *settings.Node   // this node's settings before the change
+	members   []cluster.Member // the new Members
+	added     []cluster.Member // the members on the hosts in Options
 	now       time.Time
 	ca        *pki.Authority
 	nodeText  []byte     // this node's new node.json
 	localKeys []pki.File // new files in this node's folder
 	files     []encryptedFile
-	missing   []string // what the new node's file could not include
-	hasLAM    bool
+	missing   []string // the items that the new node's join file could not include
+	hasLAM    bool     // a destination is a Moogsoft LAM
 
-	interrupted string // the absolute Out of a first Add that did not finish; empty: none
+	interruptedOut string // the absolute Out of a single node's unfinished Add, or empty
 }
 
 func (a *addition) self() cluster.Member {
@@ -91,30 +96,32 @@ func (a *addition) self() cluster.Member {
 	return m
 }
 
-func (a *addition) renamed() bool { return a.self().ClusterAddress != a.node.ClusterAddress }
+func (a *addition) addressChanged() bool { return a.self().ClusterAddress != a.node.ClusterAddress }
 
+// editLocalFile prepares this node's new node.json in nodeText.
 func (a *addition) editLocalFile() error {
 	n := a.node
-	f, err := readNodeFile(n)
+	file, err := readNodeFile(n)
 	if err != nil {
 		return err
 	}
-	f.setMembers(a.members)
-	if self := a.self(); a.renamed() {
-		f.setText("ClusterAddress", self.ClusterAddress)
-		f.reset("/AdvertiseUrl", quote(self.Url))
-		if loopback(hostOf(n.ListenAddress)) {
-			f.setText("ListenAddress", listenAddress(n, self))
+
+	file.setMembers(a.members)
+	if self := a.self(); a.addressChanged() {
+		file.setText("ClusterAddress", self.ClusterAddress)
+		file.replaceIfSet("/AdvertiseUrl", quote(self.Url))
+		if isLoopback(hostOf(n.ListenAddress)) {
+			file.setText("ListenAddress", listenAddress(n, self))
 		}
 	}
 	if n.ClusterTls.CertFile == "" {
-		f.useClusterTls()
+		file.useClusterTls()
 	}
-	a.nodeText = f.text()
-	return f.check(n)
+	a.nodeText = file.text()
+	return file.check(n)
 }
 
-// openCA makes a CA for a single node that has none.
+// openCA opens the given CA, or creates one for a single node that has none.
 func (a *addition) openCA() (err error) {
 	if a.OpenCA != nil {
 		a.ca, err = a.OpenCA()
@@ -123,18 +130,20 @@ func (a *addition) openCA() (err error) {
 	if a.node.ClusterTls.CaFile != "" {
 		return ErrNoCA
 	}
+
 	a.ca, err = pki.NewAuthority(a.now)
 	if err != nil {
 		return err
 	}
 	file, err := joinfile.NewCAFile(a.ca, a.Name)
 	if err == nil {
-		a.files = append(a.files, a.encrypted(file, joinfile.CAFileName, ""))
+		a.files = append(a.files, a.newEncryptedFile(file, joinfile.CAFileName, ""))
 	}
 	return err
 }
 
-// makeLocalKeys makes what a single node has not needed so far: a certificate, and a secret.key to share.
+// makeLocalKeys creates the files that a single node has not needed so far: a certificate, and a
+// secret.key to share.
 func (a *addition) makeLocalKeys() (err error) {
 	if a.node.ClusterTls.CertFile != "" {
 		return nil
@@ -143,8 +152,9 @@ func (a *addition) makeLocalKeys() (err error) {
 	if err != nil {
 		return err
 	}
+
 	info, err := os.Stat(filepath.Join(a.node.Dir, settings.SecretKeyFileName))
-	if unwritten := err == nil && info.Size() == 0 && a.interrupted != ""; !unwritten && !errors.Is(err, fs.ErrNotExist) {
+	if unwritten := err == nil && info.Size() == 0 && a.interruptedOut != ""; !unwritten && !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	key, _, err := settings.NewSecretKey(a.now)
@@ -168,34 +178,36 @@ func (a *addition) issue(m cluster.Member) ([]pki.File, error) {
 	return issued.Files, nil
 }
 
-// collect makes the join files, in the order in which they are to be used.
-func (a *addition) collect() error {
+// collectJoinFiles builds the join files, in the order in which they must be used.
+func (a *addition) collectJoinFiles() error {
 	inUse, err := a.ReadSettings()
 	if err != nil {
 		return err
 	}
 	c, _ := settings.ParseCluster("", inUse, settings.Options{}) // CollectJoinFile reports faults
 	a.hasLAM = c.HasLAM()
-	for _, m := range a.joining() {
+
+	for _, m := range a.joinFileRecipients() {
 		source, err := a.sourceOf(m)
 		if err != nil {
 			return err
 		}
 		source.Settings, source.CheckAccess = inUse, service.AccessCheckerOf(a.node.Path)
-		file, lacks, err := install.CollectJoinFile(m, source)
+		file, missing, err := install.CollectJoinFile(m, source)
 		if err != nil {
 			return err
 		}
 		if m == a.added[0] {
-			a.missing = lacks
+			a.missing = missing
 		}
 		file.Name, file.UpdatesMembers, file.AdmittedLater = a.Name, true, a.restartsLast()
-		a.files = append(a.files, a.encrypted(file, joinfile.FileName(m.NodeID), hostOf(m.ClusterAddress)))
+		a.files = append(a.files, a.newEncryptedFile(file, joinfile.FileName(m.NodeID), hostOf(m.ClusterAddress)))
 	}
 	return nil
 }
 
-// sourceOf is a member's folder: this node's, without what only fits this machine.
+// sourceOf returns the inputs of a member's join file: this node's folder, with the member's own
+// node.json and certificate.
 func (a *addition) sourceOf(m cluster.Member) (joinfile.Source, error) {
 	text, err := NodeFileOf(a.node, a.nodeText, m)
 	if err != nil {
@@ -205,24 +217,25 @@ func (a *addition) sourceOf(m cluster.Member) (joinfile.Source, error) {
 	if err != nil {
 		return joinfile.Source{}, err
 	}
-	own := joinfile.FilesByName(a.localKeys)
-	maps.Copy(own, joinfile.FilesByName(issued))
-	if trusted := a.node.ClusterTls.CaFile; trusted != "" { // it lists two CAs while one replaces the other
-		if err := pki.Verify(own[pki.NodeCertFile], trusted); err != nil {
+
+	overrides := joinfile.FilesByName(a.localKeys)
+	maps.Copy(overrides, joinfile.FilesByName(issued))
+	if trusted := a.node.ClusterTls.CaFile; trusted != "" { // copied because it holds two CAs while one replaces the other
+		if err := pki.Verify(overrides[pki.NodeCertFile], trusted); err != nil {
 			return joinfile.Source{}, fmt.Errorf("the nodes would refuse a certificate from --ca: %w", err)
 		}
-		own[pki.AuthorityCertFile], err = os.ReadFile(trusted)
+		overrides[pki.AuthorityCertFile], err = os.ReadFile(trusted)
 	}
-	return joinfile.Source{Dir: a.node.Dir, Node: text, Overrides: own}, err
+	return joinfile.Source{Dir: a.node.Dir, Node: text, Overrides: overrides}, err
 }
 
-// encryptedFile is a file in Options.Out.
+// encryptedFile is a file to be written to Options.Out, with its passphrase.
 type encryptedFile struct {
 	install.ExportedFile
 	content *joinfile.File
 }
 
-func (a *addition) encrypted(f *joinfile.File, name, host string) encryptedFile {
+func (a *addition) newEncryptedFile(f *joinfile.File, name, host string) encryptedFile {
 	return encryptedFile{
 		ExportedFile: install.ExportedFile{
 			Kind: string(f.Kind), Node: f.NodeID, Host: host, Path: filepath.Join(a.Out, name), Passphrase: joinfile.NewPassphrase(),

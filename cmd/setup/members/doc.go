@@ -1,8 +1,11 @@
-// Package members adds a node to a cluster, or moves a role to another machine.
+// Package members adds a node to a cluster, or moves a role to another machine. The members and
+// join commands use it. Start with Add in add.go.
 //
-// The members are listed in each node's node.json, which is read at its start. Add changes that file on this machine, and writes a join
-// file for each other member. Such a file is complete, so it installs a node that is new or has not joined yet. On a machine that has
-// its node already, Update takes only the Members from it. The backends do the rest: the leader admits whom its node.json lists.
+// Each node reads the members from its node.json when it starts. Add changes that file on this
+// machine, and writes a join file for each other member. A join file is complete, so it can install
+// a node that is new or has not joined yet. On a machine that already has its node, Update takes
+// only the Members from it. The backends do the rest: the leader admits the members in its
+// node.json.
 //
-// Add restarts nothing, because the order of the restarts spans machines. Its Result has that order.
+// Add restarts nothing, because the restarts span several machines. Its Result lists them in order.
 package members

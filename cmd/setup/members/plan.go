@@ -14,30 +14,32 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// plan decides the new Members, and which of them are on the hosts of the options.
-func plan(n *settings.Node, o Options) (members, added []cluster.Member, err error) {
-	members, first, err := planOne(n, n.Members, o)
+// planMembers returns the new Members, and those of them that are on the hosts in o.
+func planMembers(n *settings.Node, o Options) (members, added []cluster.Member, err error) {
+	members, first, err := placeMember(n, n.Members, o)
 	if err != nil || o.Witness == "" {
 		return members, []cluster.Member{first}, err
 	}
-	members, witness, err := planOne(n, members, Options{Host: o.Witness, Role: cluster.Witness})
-	if err == nil && len(o.known(n)) > 1 && !slices.Equal(members, n.Members) {
+	members, witness, err := placeMember(n, members, Options{Host: o.Witness, Role: cluster.Witness})
+	if err == nil && len(o.activeURLs(n)) > 1 && !slices.Equal(members, n.Members) {
 		err = errors.New("--witness is only for a single node: in a cluster, add or replace one node at a time, with --role")
 	}
 	return members, []cluster.Member{first, witness}, err
 }
 
-// planOne puts the node on o.Host among the members.
-func planOne(n *settings.Node, before []cluster.Member, o Options) (members []cluster.Member, added cluster.Member, err error) {
+// placeMember returns a copy of before in which the member with o.Role is on o.Host, and that
+// member.
+func placeMember(n *settings.Node, before []cluster.Member, o Options) (members []cluster.Member, added cluster.Member, err error) {
 	for _, host := range []string{o.Host, o.LocalHost} {
-		if host != "" && !hostName.MatchString(host) && net.ParseIP(host) == nil {
+		if host != "" && !hostNamePattern.MatchString(host) && net.ParseIP(host) == nil {
 			return nil, added, fmt.Errorf("%.80q is not a host name: give only the name or the IP address, without a port", host)
 		}
 	}
-	i, err := slot(n, before, o)
+	i, err := memberIndex(n, before, o)
 	if err != nil {
 		return nil, added, err
 	}
+
 	members = slices.Clone(before)
 	switch {
 	case len(n.Members) > 1 && n.ClusterTls.CertFile == "":
@@ -46,36 +48,38 @@ func planOne(n *settings.Node, before []cluster.Member, o Options) (members []cl
 	case len(members) > 1:
 		return nil, added, errors.New("--own-host is only for a single node: the other members know this one as " + hostOf(n.ClusterAddress))
 	default:
-		members[0].ClusterAddress, members[0].Url = addresses(n, o.LocalHost, 0)
-		if u, err := url.Parse(n.AdvertiseUrl); err == nil && !loopback(u.Hostname()) && !strings.EqualFold(u.Hostname(), hostOf(n.ClusterAddress)) {
-			members[0].Url = n.AdvertiseUrl // such as that of a proxy
+		members[0].ClusterAddress, members[0].Url = addressesOn(n, o.LocalHost, 0)
+		if u, err := url.Parse(n.AdvertiseUrl); err == nil && !isLoopback(u.Hostname()) && !strings.EqualFold(u.Hostname(), hostOf(n.ClusterAddress)) {
+			members[0].Url = n.AdvertiseUrl // for example a proxy's URL
 		}
 	}
-	if own, _ := cluster.FindMember(members, n.NodeID); loopback(hostOf(own.ClusterAddress)) != loopback(o.Host) {
-		if len(members) == 1 && !loopback(o.Host) {
-			return nil, added, fmt.Errorf("%s cannot reach this node at %s: add --own-host with this machine's name", o.Host, own.ClusterAddress)
+
+	if self, _ := cluster.FindMember(members, n.NodeID); isLoopback(hostOf(self.ClusterAddress)) != isLoopback(o.Host) {
+		if len(members) == 1 && !isLoopback(o.Host) {
+			return nil, added, fmt.Errorf("%s cannot reach this node at %s: add --own-host with this machine's name", o.Host, self.ClusterAddress)
 		}
-		return nil, added, fmt.Errorf("%s and this node's address %s cannot be in one cluster: only one of them is local", o.Host, own.ClusterAddress)
+		return nil, added, fmt.Errorf("%s and this node's address %s cannot be in one cluster: only one of them is local", o.Host, self.ClusterAddress)
 	}
+
 	if i == len(members) {
 		members = append(members, cluster.Member{NodeID: freeID(members, o.Role), Role: o.Role})
 	}
-	// A node on the machine of another one, as in a trial, takes the next free ports.
+	// A node that shares a machine with another, as in a test setup, takes the next free ports.
 	if m := &members[i]; !strings.EqualFold(hostOf(m.ClusterAddress), o.Host) {
-		address, page := addresses(n, o.Host, 0)
+		address, apiURL := addressesOn(n, o.Host, 0)
 		for shift := 2; addressInUse(members, address); shift += 2 {
-			address, page = addresses(n, o.Host, shift)
+			address, apiURL = addressesOn(n, o.Host, shift)
 		}
 		m.ClusterAddress = address
-		m.Url = page
+		m.Url = apiURL
 	}
 	return members, members[i], nil
 }
 
-var hostName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
+var hostNamePattern = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
 
-// slot is the index in Members of the node that is replaced, or len(Members) for one more node.
-func slot(n *settings.Node, members []cluster.Member, o Options) (int, error) {
+// memberIndex returns the index of the member to replace, or len(members) to add one.
+func memberIndex(n *settings.Node, members []cluster.Member, o Options) (int, error) {
 	var holders []int
 	for i, m := range members {
 		if m.Role == o.Role && m.NodeID != n.NodeID {
@@ -102,7 +106,8 @@ func slot(n *settings.Node, members []cluster.Member, o Options) (int, error) {
 	return len(members), nil
 }
 
-// freeID is the role's name, as init chooses it, unless a handwritten node.json uses that for another node.
+// freeID returns the role's name as the NodeID, as init does. It appends "2" while a handwritten
+// node.json already uses the name.
 func freeID(members []cluster.Member, role cluster.Role) string {
 	id := strings.ToLower(string(role))
 	for slices.ContainsFunc(members, func(m cluster.Member) bool { return strings.EqualFold(m.NodeID, id) }) {
@@ -115,8 +120,9 @@ func addressInUse(members []cluster.Member, address string) bool {
 	return slices.ContainsFunc(members, func(m cluster.Member) bool { return strings.EqualFold(m.ClusterAddress, address) })
 }
 
-// addresses are those of a node on the host, with this node's ports plus shift.
-func addresses(n *settings.Node, host string, shift int) (clusterAddress, page string) {
+// addressesOn returns the cluster address and the URL of a node on host. Its ports are this node's
+// plus shift.
+func addressesOn(n *settings.Node, host string, shift int) (clusterAddress, apiURL string) {
 	scheme := "http://"
 	if n.Tls.CertFile != "" {
 		scheme = "https://"
@@ -124,22 +130,24 @@ func addresses(n *settings.Node, host string, shift int) (clusterAddress, page s
 	return hostPort(host, portOf(n.ClusterAddress)+shift), scheme + hostPort(host, portOf(n.ListenAddress)+shift)
 }
 
-// listenAddress is the member's: on all interfaces, and as far from its cluster port as this node's.
+// listenAddress returns the member's ListenAddress. It uses all interfaces unless the member is on
+// loopback, and the same offset from the cluster port as this node.
 func listenAddress(n *settings.Node, m cluster.Member) string {
 	host := hostOf(m.ClusterAddress)
-	if !loopback(host) {
+	if !isLoopback(host) {
 		host = "0.0.0.0"
 	}
 	return hostPort(host, portOf(m.ClusterAddress)+portOf(n.ListenAddress)-portOf(n.ClusterAddress))
 }
 
-func loopback(host string) bool {
+func isLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
-// hostOf and portOf are for addresses that node.json has accepted.
+// hostOf returns the host of an address. Like portOf, it expects an address that was validated with
+// node.json.
 func hostOf(address string) string {
 	host, _, _ := net.SplitHostPort(address)
 	return host

@@ -13,7 +13,8 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-// NodeFileWithout is the text of n's node.json without another member; nil: it lists no such member.
+// NodeFileWithout returns the text of n's node.json without the member nodeID. It returns nil if
+// that is n itself or is not listed.
 func NodeFileWithout(n *settings.Node, nodeID string) ([]byte, error) {
 	i := slices.IndexFunc(n.Members, func(m cluster.Member) bool { return m.NodeID == nodeID })
 	if i < 0 || nodeID == n.NodeID {
@@ -28,7 +29,7 @@ func NodeFileWithout(n *settings.Node, nodeID string) ([]byte, error) {
 	return f.text(), f.check(n)
 }
 
-// HasSeen reports whether the node remembers a machine that has joined under this name.
+// HasSeen reports whether the node has recorded a machine that joined under this name.
 func HasSeen(n *settings.Node, nodeID string) bool {
 	machines, err := peer.LoadMachines(n.DataDir, n.NodeID)
 	if err != nil {
@@ -38,7 +39,7 @@ func HasSeen(n *settings.Node, nodeID string) bool {
 	return seen
 }
 
-// wasRetired reports whether the node remembers a retired machine at the member's address.
+// wasRetired reports whether the node has recorded a retired machine at the member's address.
 func wasRetired(n *settings.Node, m cluster.Member) bool {
 	machines, err := peer.LoadMachines(n.DataDir, n.NodeID)
 	if err != nil {
@@ -48,8 +49,9 @@ func wasRetired(n *settings.Node, m cluster.Member) bool {
 	return slices.ContainsFunc(retired, func(r peer.Machine) bool { return strings.EqualFold(r.ClusterAddress, m.ClusterAddress) })
 }
 
-// StepsAfterRemoval is what is left to do once n, a node of that connector, has removed the member.
-func StepsAfterRemoval(n *settings.Node, nodeID, connector string, c CommandStyle) string {
+// StepsAfterRemoval returns the operator's remaining steps after n has removed the member nodeID.
+// connector is the connector's name.
+func StepsAfterRemoval(n *settings.Node, nodeID, connector string, style CommandStyle) string {
 	var steps []Step
 	for _, m := range n.Members {
 		if m.NodeID != n.NodeID && m.NodeID != nodeID {
@@ -57,12 +59,13 @@ func StepsAfterRemoval(n *settings.Node, nodeID, connector string, c CommandStyl
 		}
 	}
 	uninstall := Step{Text: "On the removed machine, if it still exists, stop the node for good. Then delete its folder and its DataDir."}
-	if !c.NoService {
-		uninstall.Command = c.Program + " service uninstall" + service.NameFlag(service.NameOf(connector))
+	if !style.NoService {
+		uninstall.Command = style.Program + " service uninstall" + service.NameFlag(service.NameOf(connector))
 	}
-	steps = append(steps, c.restartStep(connector, hostOf(n.ClusterAddress)), uninstall,
+	steps = append(steps, style.restartStep(connector, hostOf(n.ClusterAddress)), uninstall,
 		Step{Text: "Take its address out of Prometheus, and out of everything that sends close requests."},
 		Step{Text: "Run scomconnector backup on each node: the earlier backups have the old Members."})
+
 	w := new(strings.Builder)
 	fmt.Fprintf(w, "%s no longer lists it.\n", n.Path)
 	printSteps(w, steps)

@@ -15,7 +15,7 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-// Result is what Add has written, and what is left to do.
+// Result lists the files that Add has written, and the operator's remaining steps.
 type Result struct {
 	Node     string                 `json:"node"`
 	Host     string                 `json:"host"`
@@ -25,14 +25,14 @@ type Result struct {
 	Steps    []Step                 `json:"steps"`
 }
 
-// Step is one thing to do. Some have a command, and the host on which to run it.
+// Step is one instruction for the operator. Some steps have a command, and the host to run it on.
 type Step struct {
 	Text    string `json:"text"`
 	Host    string `json:"host,omitempty"`
 	Command string `json:"command,omitempty"`
 }
 
-// String is the result for a person.
+// String formats the result for a person.
 func (r Result) String() string {
 	w := new(strings.Builder)
 	fmt.Fprintf(w, "node.json now lists %s on %s", r.Node, r.Host)
@@ -60,7 +60,7 @@ func printSteps(w *strings.Builder, steps []Step) {
 	}
 }
 
-// URLs is the Url of each member, by NodeID.
+// URLs returns the Url of each member, by NodeID.
 func URLs(members []cluster.Member) map[string]string {
 	all := map[string]string{}
 	for _, m := range members {
@@ -69,26 +69,31 @@ func URLs(members []cluster.Member) map[string]string {
 	return all
 }
 
-// known are the members as this node knows them until its restart. They differ from those of its file if Add has run before.
-func (o Options) known(n *settings.Node) map[string]string {
+// activeURLs returns the members' URLs that this node uses until its restart. They differ from
+// those in its file if Add has already run.
+func (o Options) activeURLs(n *settings.Node) map[string]string {
 	if o.RunningURLs != nil {
 		return o.RunningURLs
 	}
 	return URLs(n.Members)
 }
 
-// runsWithNewMembers reports whether this node runs with the new Members already, as when another one has only lost its disk.
+// runsWithNewMembers reports whether this node already runs with the new Members, as when another
+// node has only lost its disk.
 func (a *addition) runsWithNewMembers() bool { return maps.Equal(a.RunningURLs, URLs(a.members)) }
 
-// restartsFirst is for a single node: it goes on alone until the others come, and they can only connect to it after its restart.
-func (a *addition) restartsFirst() bool { return len(a.known(a.node)) == 1 }
+// restartsFirst reports whether this node restarts before the others join. A single node does,
+// because they cannot connect to it until then, and it continues alone meanwhile.
+func (a *addition) restartsFirst() bool { return len(a.activeURLs(a.node)) == 1 }
 
-// restartsLast is for a node of a cluster, so that settled also holds for the other members.
+// restartsLast reports whether this node restarts after the others have used their join files. A
+// node of a cluster does, unless it already runs with the new Members.
 func (a *addition) restartsLast() bool { return !a.restartsFirst() && !a.runsWithNewMembers() }
 
-// joining are the members that get a file, the new ones first: once the nodes of a pair list three members, neither goes on without
-// the other until the third has a vote.
-func (a *addition) joining() []cluster.Member {
+// joinFileRecipients returns the members that get a join file. The new ones come first: once the
+// nodes of a pair list three members, neither can continue without the other until the third has a
+// vote.
+func (a *addition) joinFileRecipients() []cluster.Member {
 	all := slices.Clone(a.added)
 	for _, m := range a.members {
 		if !slices.Contains(a.added, m) && m != a.self() && !a.runsWithNewMembers() {
@@ -101,10 +106,10 @@ func (a *addition) joining() []cluster.Member {
 // BeforeRestartAdvice is the check that precedes the restart of a cluster's node.
 const BeforeRestartAdvice = "scomconnector members must show yes under SAFE TO STOP for that node; otherwise delivery pauses during its restart"
 
-const lostDisk = `"After losing a disk, backup or join file" (docs/lost-disk.md)`
+const lostDiskManualRef = `"After losing a disk, backup or join file" (docs/lost-disk.md)`
 
-// eachAdded lists something of each added member.
-func (a *addition) eachAdded(text func(cluster.Member) string) string {
+// listAdded joins the text of each added member with "and", and skips repeats.
+func (a *addition) listAdded(text func(cluster.Member) string) string {
 	var all []string
 	for _, m := range a.added {
 		all = append(all, text(m))
@@ -112,78 +117,88 @@ func (a *addition) eachAdded(text func(cluster.Member) string) string {
 	return strings.Join(slices.Compact(all), " and ")
 }
 
+// result returns the files, warnings and steps for the operator.
 func (a *addition) result() Result {
 	first := a.added[0]
-	r := Result{Node: first.NodeID, Host: a.Host, Witness: a.Witness, Warnings: a.missing}
-	add := func(format string, args ...any) { r.Steps = append(r.Steps, Step{Text: fmt.Sprintf(format, args...)}) }
-	forLAM := func(text string) string {
+	res := Result{Node: first.NodeID, Host: a.Host, Witness: a.Witness, Warnings: a.missing}
+	addStep := func(format string, args ...any) {
+		res.Steps = append(res.Steps, Step{Text: fmt.Sprintf(format, args...)})
+	}
+	ifMoogsoft := func(text string) string {
 		if a.hasLAM {
 			return text
 		}
 		return ""
 	}
-	hosts := a.eachAdded(func(m cluster.Member) string { return hostOf(m.ClusterAddress) })
-	url, listed := a.known(a.node)[first.NodeID]
+	hosts := a.listAdded(func(m cluster.Member) string { return hostOf(m.ClusterAddress) })
+	url, listed := a.activeURLs(a.node)[first.NodeID]
 	isNew := !listed || url != first.Url
+
 	if a.restartsFirst() && len(a.node.Members) > 1 && !slices.Equal(a.members, a.node.Members) {
-		r.Warnings = append(r.Warnings, "the join files of the previous members add are outdated: delete them, and use only these")
+		res.Warnings = append(res.Warnings, "the join files of the previous members add are outdated: delete them, and use only these")
 	}
 	if a.Witness != "" {
-		r.Warnings = append(r.Warnings, "while only one of the new nodes has joined, delivery needs both that node and this one")
+		res.Warnings = append(res.Warnings, "while only one of the new nodes has joined, delivery needs both that node and this one")
 	}
+
+	// Steps before the nodes join.
 	if isNew && wasRetired(a.node, first) {
-		add("An earlier node on %s is retired. If it is still installed, uninstall it, and delete its folder and its DataDir.", a.Host)
+		addStep("An earlier node on %s is retired. If it is still installed, uninstall it, and delete its folder and its DataDir.", a.Host)
 	}
 	if listed && isNew {
-		add("If the old %s still runs, stop and uninstall it. Its machine is retired once the new one has joined. "+
+		addStep("If the old %s still runs, stop and uninstall it. Its machine is retired once the new one has joined. "+
 			"Delivery may pause during each of the restarts below.", first.NodeID)
 	}
 	if a.node.ServesClusterCert() {
-		add("If --ca is a new CA, make %sPrometheus trust it now (docs/https.md): HTTPS on %s uses it.", forLAM("Moogsoft and "), hosts)
+		addStep("If --ca is a new CA, make %sPrometheus trust it now (docs/https.md): HTTPS on %s uses it.", ifMoogsoft("Moogsoft and "), hosts)
 	}
-	add("Install this version of scomconnector on %s. Open %s there, and %s between the nodes.", hosts,
-		a.eachAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(listenAddress(a.node, m))) }),
-		a.eachAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(m.ClusterAddress)) }))
+	addStep("Install this version of scomconnector on %s. Open %s there, and %s between the nodes.", hosts,
+		a.listAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(listenAddress(a.node, m))) }),
+		a.listAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(m.ClusterAddress)) }))
+
+	// The joins and this node's restart.
 	if a.restartsFirst() {
-		r.Steps = append(r.Steps, a.restartStep())
+		res.Steps = append(res.Steps, a.restartStep())
 	} else if !listed {
-		add("Before each restart below, %s.", BeforeRestartAdvice)
+		addStep("Before each restart below, %s.", BeforeRestartAdvice)
 	}
 	for _, f := range a.files {
-		r.Files = append(r.Files, f.ExportedFile)
+		res.Files = append(res.Files, f.ExportedFile)
 		if f.content.Kind == joinfile.KindNode {
-			r.Steps = append(r.Steps, a.joinStep(f.ExportedFile))
+			res.Steps = append(res.Steps, a.joinStep(f.ExportedFile))
 		}
 	}
 	if a.restartsLast() {
-		r.Steps = append(r.Steps, a.restartStep())
+		res.Steps = append(res.Steps, a.restartStep())
 	}
+
+	// Steps after the nodes have joined.
 	if listed {
-		add("If the old %s was in maintenance, the new one is too: run scomconnector maintenance leave %[1]s%s.", first.NodeID, a.Commands.NodeFlag)
+		addStep("If the old %s was in maintenance, the new one is too: run scomconnector maintenance leave %[1]s%s.", first.NodeID, a.Commands.NodeFlag)
 	}
-	add("Check that scomconnector members%s shows yes under SAFE TO STOP for %d nodes. Then delete the join files.", a.Commands.NodeFlag, len(a.members))
+	addStep("Check that scomconnector members%s shows yes under SAFE TO STOP for %d nodes. Then delete the join files.", a.Commands.NodeFlag, len(a.members))
 	if ca := a.files[0]; ca.content.Kind == joinfile.KindCA {
-		add("Move %s to a safe place that is not a node, and keep its passphrase: it is the --ca of members add and cert renew.", ca.Path)
+		addStep("Move %s to a safe place that is not a node, and keep its passphrase: it is the --ca of members add and cert renew.", ca.Path)
 	}
 	if a.node.Tls.CertFile != "" && !a.node.ServesClusterCert() {
-		add("On %s, HTTPS uses the cluster certificate, which browsers%s do not trust: name yours in Tls of node.json there.", hosts, forLAM(" and Moogsoft"))
+		addStep("On %s, HTTPS uses the cluster certificate, which browsers%s do not trust: name yours in Tls of node.json there.", hosts, ifMoogsoft(" and Moogsoft"))
 	}
-	if a.renamed() {
-		add("Other machines now reach this node at %s: correct its address %sin Prometheus.", a.self().Url, forLAM("in the moobot and "))
+	if a.addressChanged() {
+		addStep("Other machines now reach this node at %s: correct its address %sin Prometheus.", a.self().Url, ifMoogsoft("in the moobot and "))
 	}
 	if isNew {
-		add("Add %s to Prometheus%s.", a.eachAdded(func(m cluster.Member) string { return m.Url }),
-			forLAM(", and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses"))
+		addStep("Add %s to Prometheus%s.", a.listAdded(func(m cluster.Member) string { return m.Url }),
+			ifMoogsoft(", and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses"))
 	}
 	if listed {
-		add("The keys and tokens of the old %s stay valid. Unless its disk was erased, follow %s.", first.NodeID, lostDisk)
+		addStep("The keys and tokens of the old %s stay valid. Unless its disk was erased, follow %s.", first.NodeID, lostDiskManualRef)
 	}
 	if a.restartsFirst() {
-		add("Delete this node's earlier backups, which would start a second cluster. Run scomconnector backup on each node.")
+		addStep("Delete this node's earlier backups, which would start a second cluster. Run scomconnector backup on each node.")
 	} else if isNew {
-		add("Run scomconnector backup on each node: the earlier backups have the old Members.")
+		addStep("Run scomconnector backup on each node: the earlier backups have the old Members.")
 	}
-	return r
+	return res
 }
 
 func (a *addition) joinStep(f install.ExportedFile) Step {
@@ -223,14 +238,16 @@ func (c CommandStyle) restartStep(connector, host string) Step {
 	}
 }
 
-// CommandStyle says how to write the commands of the steps. The other machines are taken to be set up like this one.
+// CommandStyle says how to write the commands in the steps. It assumes that the other machines are
+// set up like this one.
 type CommandStyle struct {
-	Program   string // as it is typed, with sudo if that is needed
-	NodeFlag  string // names this node.json, with a space in front; empty: commands find it
-	NoService bool   // as after --dir
+	Program   string // the program as the user types it, with sudo if needed
+	NodeFlag  string // the flag that names this node.json, after a space; empty if not needed
+	NoService bool   // the node does not run as a service, as after --dir
 }
 
-// JoinCommand is the command for a copy of the join file. dir is the node's folder if there is no service.
+// JoinCommand returns the command that installs a copy of the join file. dir is the node's folder,
+// and is used only without a service.
 func (c CommandStyle) JoinCommand(file, dir string) string {
 	command := c.Program + " join " + service.Quote(runtime.GOOS, filepath.Base(file))
 	if c.NoService {

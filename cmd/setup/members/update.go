@@ -12,7 +12,8 @@ import (
 	"scomconnector/cmd/setup/joinfile"
 )
 
-// Update gives an installed node the Members of a file that Add has written, and leaves all else as it is.
+// Update gives an installed node the Members from a join file that Add has written, and changes
+// nothing else.
 func Update(n *settings.Node, f *joinfile.File) error {
 	theirs, _, err := f.Parse(n.Dir)
 	if err != nil {
@@ -29,6 +30,7 @@ func Update(n *settings.Node, f *joinfile.File) error {
 			return fmt.Errorf("the file lacks the member %s, so it is older than %s: use the one of the last members add", m.NodeID, n.Path)
 		}
 	}
+
 	if slices.Equal(theirs.Members, n.Members) {
 		return nil
 	}

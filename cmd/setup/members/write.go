@@ -13,48 +13,53 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// markName is the file that exists while a single node's first Add writes. It holds the absolute Out.
-const markName = "add-unfinished"
+// unfinishedMarkName is a file that exists while a single node's first Add writes its files. It
+// holds the absolute Out.
+const unfinishedMarkName = "add-unfinished"
 
-func (a *addition) markPath() string { return filepath.Join(a.node.Dir, markName) }
+func (a *addition) markPath() string { return filepath.Join(a.node.Dir, unfinishedMarkName) }
 
-// chooseOut reads the mark. Without Out it takes an unused folder, or that of the interrupted run.
-func (a *addition) chooseOut() {
-	if a.node.ClusterTls.CertFile == "" { // otherwise that run has replaced node.json, and its files are in use
+// chooseOutFolder reads the mark of an interrupted run. If Out is empty, it picks an unused folder,
+// or the interrupted run's.
+func (a *addition) chooseOutFolder() {
+	if a.node.ClusterTls.CertFile == "" { // otherwise that run replaced node.json, and its files are in use
 		text, _ := settings.ReadBounded(a.markPath(), settings.MaxFileBytes) // empty without a mark
-		a.interrupted = string(text)
+		a.interruptedOut = string(text)
 	}
 	if a.Out != "" {
 		return
 	}
+
 	name := "add-" + strings.ToLower(string(a.Role))
 	a.Out = name
-	for i := 2; exists(a.Out) && absolute(a.Out) != a.interrupted; i++ {
+	for i := 2; exists(a.Out) && absolute(a.Out) != a.interruptedOut; i++ {
 		a.Out = fmt.Sprintf("%s-%d", name, i)
 	}
 }
 
-// write replaces node.json last and in one step: until then, the new files have no effect. The result is shown before that, so that
-// the node never depends on a CA whose passphrase nobody has seen.
+// write writes the new files, and replaces node.json last and atomically. Until then the new files
+// have no effect. It shows the result before that, so that the node never depends on a CA whose
+// passphrase nobody has seen.
 func (a *addition) write(show func(Result) error) (err error) {
-	made, err := a.freePaths()
+	created, err := a.clearTargetPaths()
 	if err != nil {
 		return err
 	}
 	if !exists(a.Out) {
-		made = append(made, a.Out)
+		created = append(created, a.Out)
 	}
 	defer func() {
 		if err != nil {
-			for _, path := range made {
+			for _, path := range created {
 				os.Remove(path)
 			}
 		}
 		os.Remove(a.markPath())
 	}()
+
 	if len(a.localKeys) > 0 {
 		os.Remove(a.markPath())
-		if err := pki.Write(a.node.Dir, append([]pki.File{{Name: markName, Text: []byte(absolute(a.Out))}}, a.localKeys...)); err != nil {
+		if err := pki.Write(a.node.Dir, append([]pki.File{{Name: unfinishedMarkName, Text: []byte(absolute(a.Out))}}, a.localKeys...)); err != nil {
 			return err
 		}
 	}
@@ -63,6 +68,7 @@ func (a *addition) write(show func(Result) error) (err error) {
 			return err
 		}
 	}
+
 	if err := show(a.result()); err != nil || slices.Equal(a.members, a.node.Members) {
 		return err
 	}
@@ -72,16 +78,18 @@ func (a *addition) write(show func(Result) error) (err error) {
 	return nil
 }
 
-// freePaths returns the paths of the new files, and removes what an interrupted run has left there. It takes no path from the mark,
-// which the node's account can write.
-func (a *addition) freePaths() ([]string, error) {
+// clearTargetPaths returns the paths of the new files, after removing what an interrupted run has
+// left there. It fails if another file is in the way. It takes no path from the mark, which the
+// node's account can write.
+func (a *addition) clearTargetPaths() ([]string, error) {
 	leftOver := map[string]bool{}
 	for _, f := range a.localKeys {
-		leftOver[filepath.Join(a.node.Dir, f.Name)] = a.interrupted != ""
+		leftOver[filepath.Join(a.node.Dir, f.Name)] = a.interruptedOut != ""
 	}
 	for _, f := range a.files {
-		leftOver[f.Path] = a.interrupted == absolute(a.Out)
+		leftOver[f.Path] = a.interruptedOut == absolute(a.Out)
 	}
+
 	paths := slices.Sorted(maps.Keys(leftOver))
 	for _, path := range paths {
 		if leftOver[path] {
