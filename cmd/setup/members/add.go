@@ -154,7 +154,8 @@ func (a *addition) makeLocalKeys() (err error) {
 	}
 
 	info, err := os.Stat(filepath.Join(a.node.Dir, settings.SecretKeyFileName))
-	if unwritten := err == nil && info.Size() == 0 && a.interruptedOut != ""; !unwritten && !errors.Is(err, fs.ErrNotExist) {
+	leftEmpty := err == nil && info.Size() == 0 && a.interruptedOut != ""
+	if !leftEmpty && !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	key, _, err := settings.NewSecretKey(a.now)
@@ -192,7 +193,8 @@ func (a *addition) collectJoinFiles() error {
 		if err != nil {
 			return err
 		}
-		source.Settings, source.CheckAccess = inUse, service.AccessCheckerOf(a.node.Path)
+		source.Settings = inUse
+		source.CheckAccess = service.AccessCheckerOf(a.node.Path)
 		file, missing, err := install.CollectJoinFile(m, source)
 		if err != nil {
 			return err
@@ -200,7 +202,9 @@ func (a *addition) collectJoinFiles() error {
 		if m == a.added[0] {
 			a.missing = missing
 		}
-		file.Name, file.UpdatesMembers, file.AdmittedLater = a.Name, true, a.restartsLast()
+		file.Name = a.Name
+		file.UpdatesMembers = true
+		file.AdmittedLater = a.restartsLast()
 		a.files = append(a.files, a.newEncryptedFile(file, joinfile.FileName(m.NodeID), hostOf(m.ClusterAddress)))
 	}
 	return nil
