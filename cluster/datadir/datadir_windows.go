@@ -22,7 +22,7 @@ func isLocked(err error) bool {
 }
 
 // lockFile tries to lock f without waiting. Closing f releases the lock.
-func lockFile(f *os.File) (held bool, err error) {
+func lockFile(f *os.File) (locked bool, err error) {
 	err = windows.LockFileEx(windows.Handle(f.Fd()), windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0, new(windows.Overlapped))
 	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
 		return false, nil

@@ -15,7 +15,7 @@ import (
 // service's folder, that service have access. The access list is set at creation, because a handle
 // that was opened before a later change would keep its access.
 func Create(path string, _ os.FileMode) (*os.File, error) {
-	sd, err := private(filepath.Dir(path), "")
+	sd, err := privateDescriptor(filepath.Dir(path), "")
 	if err != nil {
 		return nil, err
 	}
@@ -34,16 +34,16 @@ func CreateIn(root *os.Root, name string) (*os.File, error) {
 // CreateLike is like Create, but copies the access list of the file old. It also copies the owner
 // if that is the caller or, for an administrator, Administrators.
 func CreateLike(path, old string) (*os.File, error) {
-	copying := func(parts windows.SECURITY_INFORMATION) (*os.File, error) {
+	createWith := func(parts windows.SECURITY_INFORMATION) (*os.File, error) {
 		sd, err := windows.GetNamedSecurityInfo(old, windows.SE_FILE_OBJECT, parts)
 		if err != nil {
 			return nil, fmt.Errorf("read the access list of %s: %w", old, err)
 		}
 		return create(path, sd)
 	}
-	f, err := copying(windows.DACL_SECURITY_INFORMATION | windows.OWNER_SECURITY_INFORMATION)
+	f, err := createWith(windows.DACL_SECURITY_INFORMATION | windows.OWNER_SECURITY_INFORMATION)
 	if errors.Is(err, windows.ERROR_INVALID_OWNER) {
-		return copying(windows.DACL_SECURITY_INFORMATION)
+		return createWith(windows.DACL_SECURITY_INFORMATION)
 	}
 	return f, err
 }
@@ -51,7 +51,7 @@ func CreateLike(path, old string) (*os.File, error) {
 // Mkdir is like Create, for a folder. Files that other programs create there inherit its access
 // list.
 func Mkdir(dir string, _ os.FileMode) error {
-	sd, errList := private(filepath.Dir(dir), "OICI")
+	sd, errList := privateDescriptor(filepath.Dir(dir), "OICI")
 	name, err := windows.UTF16PtrFromString(dir)
 	if err = errors.Join(errList, err); err == nil {
 		err = windows.CreateDirectory(name, attributes(sd))
@@ -97,7 +97,7 @@ func attributes(sd *windows.SECURITY_DESCRIPTOR) *windows.SecurityAttributes {
 
 // privateDescriptor returns the access list for a new file or folder in dir. inherit holds the
 // inheritance flags of its entries, in SDDL.
-func private(dir, inherit string) (*windows.SECURITY_DESCRIPTOR, error) {
+func privateDescriptor(dir, inherit string) (*windows.SECURITY_DESCRIPTOR, error) {
 	caller, err := windows.GetCurrentProcessToken().GetTokenUser()
 	if err != nil {
 		return nil, fmt.Errorf("look up this account: %w", err)

@@ -35,7 +35,7 @@ func TestOnlyAServicesFolderAddsToTheAccessList(t *testing.T) {
 			}
 		})
 	}
-	got, err := private(os.TempDir(), "OICI")
+	got, err := privateDescriptor(os.TempDir(), "OICI")
 	want := descriptor(t, "D:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)(A;OICI;FA;;;"+caller.User.Sid.String()+")")
 	if err != nil || got.String() != want.String() {
 		t.Errorf("got %v, %v, want %v", got, err, want)
