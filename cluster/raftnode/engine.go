@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,6 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
-	"scomconnector/poller/kit/retry"
 )
 
 // Limits of the log. Together they keep the store's file, which never shrinks, in the tens of megabytes.
@@ -175,83 +173,6 @@ func (e *engine) leader() (cluster.Member, bool) {
 	return cluster.Member{NodeID: string(id), ClusterAddress: string(address)}, true
 }
 
-// servers returns Raft's latest configuration, or nil if Raft does not run.
-func (e *engine) servers() []raft.Server {
-	inst := e.inst.Load()
-	if inst == nil {
-		return nil
-	}
-	return inst.raft.GetConfiguration().Configuration().Servers
-}
-
-// allMembers returns the configured members, followed by those that only Raft's configuration
-// lists. The caller must not change the list.
-func (e *engine) allMembers() []cluster.Member { return e.cfg.membersWith(e.servers()) }
-
-// membersWith returns Members, followed by the servers that it lacks.
-func (c *Config) membersWith(servers []raft.Server) []cluster.Member {
-	list := slices.Clip(c.Members)
-	for _, s := range servers {
-		if _, ok := cluster.FindMember(c.Members, string(s.ID)); !ok {
-			list = append(list, cluster.Member{NodeID: string(s.ID), ClusterAddress: string(s.Address)})
-		}
-	}
-	return list
-}
-
-// isVoter reports whether the node has a vote in Raft's latest configuration.
-func (e *engine) isVoter(nodeID string) bool { return suffrage(e.servers(), nodeID) == "voter" }
-
-// suffrage returns "voter", "nonvoter" or, for a node that servers lacks, "none".
-func suffrage(servers []raft.Server, nodeID string) string {
-	for _, s := range servers {
-		if string(s.ID) != nodeID {
-			continue
-		}
-		if s.Suffrage == raft.Voter {
-			return "voter"
-		}
-		return "nonvoter"
-	}
-	return "none"
-}
-
-func addressOf(servers []raft.Server, nodeID string) raft.ServerAddress {
-	for _, s := range servers {
-		if string(s.ID) == nodeID {
-			return s.Address
-		}
-	}
-	return ""
-}
-
-// isSoleVoter reports whether this node needs no other vote to lead.
-func (e *engine) isSoleVoter() bool {
-	return e.voterCount() == 1 && e.isVoter(e.cfg.NodeID)
-}
-
-func (e *engine) voterCount() (n int) {
-	for _, s := range e.servers() {
-		if s.Suffrage == raft.Voter {
-			n++
-		}
-	}
-	return n
-}
-
-// unlistedVoter returns a voter that Members does not list, or "". That is a witness that was
-// deleted from node.json but not yet removed. Until then a pair must not demote its follower,
-// because the leader would need the witness for every commit. If the witness were already gone, no
-// election could be won again.
-func (e *engine) unlistedVoter() string {
-	for _, s := range e.servers() {
-		if _, listed := cluster.FindMember(e.cfg.Members, string(s.ID)); s.Suffrage == raft.Voter && !listed {
-			return string(s.ID)
-		}
-	}
-	return ""
-}
-
 // isCatchingUp reports whether this node has joined but does not yet hold all that was committed by
 // then.
 func (e *engine) isCatchingUp() bool {
@@ -383,64 +304,3 @@ func (a addressProvider) ServerAddr(id raft.ServerID) (raft.ServerAddress, error
 // lastAckOrVote returns the latest time at which this stopped instance may have acknowledged a
 // leader or voted. A previous instance may have done so just before this one started.
 func (i *instance) lastAckOrVote() time.Time { return later(i.started, i.raft.LastContact()) }
-
-// leadership mirrors Raft's leadership notifications as a context. Raft blocks until a notification
-// is read, so the reader must never call Raft. It only updates this value.
-type leadership struct {
-	mu      sync.Mutex      // guards all but changed
-	ctx     context.Context // nil unless this node is Raft's leader
-	cancel  context.CancelFunc
-	inst    *instance
-	changed chan struct{} // signals each notification; has one slot
-}
-
-// watch is the only reader of an instance's notifications. It returns when the instance has
-// stopped.
-func (l *leadership) watch(inst *instance) {
-	defer close(inst.watcherDone)
-	for {
-		select {
-		case leads := <-inst.notify:
-			l.set(inst, leads)
-		case <-inst.done:
-			l.stop()
-			return
-		}
-	}
-}
-
-// set ends the previous leadership, also if leadership was lost and regained in between. If leads
-// is true, it begins a new one.
-func (l *leadership) set(inst *instance, leads bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.stopLocked()
-	if leads {
-		l.ctx, l.cancel = context.WithCancel(context.Background())
-		l.inst = inst
-	}
-	retry.Wake(l.changed)
-}
-
-func (l *leadership) stop() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.stopLocked()
-}
-
-func (l *leadership) stopLocked() {
-	if l.ctx == nil {
-		return
-	}
-	l.cancel()
-	l.ctx = nil
-	l.cancel = nil
-	l.inst = nil
-}
-
-// current returns the context of the current leadership and its instance, or nil for both.
-func (l *leadership) current() (context.Context, *instance) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.ctx, l.inst
-}
