@@ -30,7 +30,8 @@ func (tk *takeover) claim(ctx context.Context, epoch uint64, timeout time.Durati
 
 	err := tk.folder.UpdateIdentity(func(id *folder.Identity) {
 		if id.ClaimEpoch != epoch || id.ClaimID == "" {
-			id.ClaimEpoch, id.ClaimID = epoch, datadir.RandomID()
+			id.ClaimEpoch = epoch
+			id.ClaimID = datadir.RandomID()
 		}
 	})
 	if err != nil {
