@@ -65,7 +65,8 @@ func (t token) isConfigured() bool { return t.load != nil }
 
 func (t token) matches(given string) bool { return t.matchingLine(given) >= 0 }
 
-// matchingLine returns 0 if given is the current token, 1 if it is the old token, and -1 otherwise.
+// matchingLine returns the index of the line of the TokenFunc's result that equals given: 0 for the
+// current token, 1 for the old token, or -1 for none.
 func (t token) matchingLine(given string) int {
 	if t.load == nil {
 		return -1
@@ -250,8 +251,8 @@ func (s *server) authorizeCloseSender(r *http.Request) (string, error) {
 	return host, nil
 }
 
-// formDeniedReason returns why a form from this client would be rejected, or "" if it can be
-// accepted.
+// formDeniedReason returns why this client could not submit any form: no operator token is
+// configured, and the client is not local. Otherwise it returns "".
 func (a *access) formDeniedReason(r *http.Request) string {
 	if a.operatorToken.isConfigured() {
 		return ""

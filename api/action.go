@@ -25,8 +25,8 @@ type pageAction struct {
 	requiredField func(s *server, f formValues, zone *time.Location) page.Choice
 	// preview describes what the action would do, or returns why it cannot be done.
 	preview func(s *server, now v1.Status, f formValues) ([]string, error)
-	// details, if set, returns the description of a mute that is shown above the preview. It may
-	// take some seconds.
+	// details, if set, returns the description of a mute that is shown above the preview. The call
+	// may take some seconds.
 	details func(s *server, r *http.Request, now v1.Status, f formValues) (*page.MuteForm, error)
 	// detailFields name the form fields that details adds. Unlike targetFields, the user may change
 	// them.
@@ -35,7 +35,7 @@ type pageAction struct {
 	choices func(now v1.Status, f formValues) []page.Choice
 	button  string        // the label of the submit button
 	timeout time.Duration // for run or runAudited; 0 means writeTimeout
-	// run performs the action, and returns the outcome to display.
+	// run performs the action, and returns the outcome to display. by names the operator.
 	run func(s *server, ctx context.Context, by string, f formValues) (page.Outcome, error)
 	// runAudited replaces run for an action whose audit line needs more than the target.
 	runAudited func(s *server, r *http.Request, by string, f formValues) (writeResult, page.Outcome, error)

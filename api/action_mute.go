@@ -14,7 +14,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// muteAction mutes the alert whose title is in the URL, or a wider selection.
+// muteAction mutes the alert whose title (name, host and object) is in the URL, or a wider
+// selection.
 var muteAction = pageAction{
 	title:        "Mute alerts",
 	targetFields: []string{"host", "alert", "object", "sent"},
@@ -118,9 +119,9 @@ func (s *server) muteDetails(r *http.Request, _ v1.Status, f formValues) (*page.
 	return form, nil
 }
 
-// mayPreviewMute reports whether showing a page may read all open alerts from SCOM. Through the SDK
-// such a read delays the polls, so neither a reader nor another site's page in an operator's browser
-// may cause it.
+// mayPreviewMute reports whether showing a page may read all open alerts from SCOM. Through SCOM's
+// SDK such a read delays the polls, so neither a client with only read access nor another site's
+// page in an operator's browser may cause it.
 func (s *server) mayPreviewMute(r *http.Request) bool {
 	return r.Method == http.MethodGet && !isCrossOrigin(r) && s.isOperator(r)
 }

@@ -16,7 +16,8 @@ import (
 // unknownHost is the host in the title of an alert that names none.
 const unknownHost = "unknown"
 
-// minClippedLength is the fewest characters to which the record clips a part of a title.
+// minClippedLength is the fewest characters to which the record of alerts, from which the pages
+// take titles, clips a name, host or object.
 const minClippedLength = 200
 
 // hostNamePattern excludes blanks, and characters that a mute would take for a wildcard.

@@ -32,7 +32,7 @@ type Config struct {
 // while that is still accepted. It is called for each request, possibly concurrently.
 type TokenFunc func() string
 
-// Deps connects the handler to the rest of the node. Its functions may be called concurrently and
+// Deps connects the handler to the rest of the node. Its func fields may be called concurrently and
 // must not block. The handler may keep the values that they return.
 type Deps struct {
 	Status func() v1.Status
@@ -157,7 +157,7 @@ func NewServer(h http.Handler) *http.Server {
 		Handler:           h,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       30 * time.Second,
-		WriteTimeout:      60 * time.Second, // longer than any handler waits, except close requests, which extend it
+		WriteTimeout:      60 * time.Second, // longer than any handler waits; close requests and the event stream extend it
 		IdleTimeout:       2 * time.Minute,  // two scrapes at Prometheus's default interval
 		MaxHeaderBytes:    maxHeaderBytes,
 		BaseContext: func(net.Listener) context.Context {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// rejectionLogInterval is how long repeats of a logged attempt are only counted.
+	// rejectionLogInterval is how long repeats of a logged attempt are not logged again.
 	rejectionLogInterval = 10 * time.Minute
 	// suppressedLogInterval is how often the count of unlogged attempts is logged.
 	suppressedLogInterval = time.Minute
@@ -36,8 +36,8 @@ type attemptKey struct {
 	host, action, errorText string
 }
 
-// logRejectedWrite logs an unauthorised write. It only counts a recent repeat, or an attempt over
-// the client's rate limit.
+// logRejectedWrite logs an unauthorised write. A recent repeat, or an attempt over the client's
+// rate limit, is counted instead of logged.
 func (a *auditLog) logRejectedWrite(r *http.Request, err error, limiter *invalidLimiter) {
 	action := r.Method + " " + human.Clip(r.URL.EscapedPath(), 200)
 	if !a.claimLogEntry(attemptKey{host: hostOf(r.RemoteAddr), action: action, errorText: err.Error()}) || !limiter.allow(r.RemoteAddr) {
@@ -47,8 +47,8 @@ func (a *auditLog) logRejectedWrite(r *http.Request, err error, limiter *invalid
 	a.log.Warn("operator write refused", "from", r.RemoteAddr, "what", action, "error", err)
 }
 
-// logRejectedClose logs a malformed or unauthorised close request. It only counts a request over
-// the client's rate limit.
+// logRejectedClose logs a malformed or unauthorised close request. A request over the client's rate
+// limit is counted instead of logged.
 func (a *auditLog) logRejectedClose(r *http.Request, err error, withinLimit bool) {
 	if !withinLimit {
 		a.countSuppressed(r, err)

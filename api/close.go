@@ -13,7 +13,7 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// Limits of close requests.
+// Limits of close requests. Their usual sender is a moobot, a script that runs inside Moogsoft.
 const (
 	// maxWait is the longest wait for SCOM's result that a moobot may request. The moobot's thread
 	// is blocked meanwhile.
@@ -23,8 +23,8 @@ const (
 	// settingsTimeout is how long a request waits for a newly started node to receive the settings,
 	// which define the other timeouts.
 	settingsTimeout = 5 * time.Second
-	// maxSubmitting limits concurrent submissions. One Moogsoft sends at most 200 at a time
-	// (maximum_rest_requests), and ten may share a cluster.
+	// maxSubmitting limits concurrent submissions. One Moogsoft instance sends at most 200 at a
+	// time (maximum_rest_requests), and ten instances may share a cluster.
 	maxSubmitting = 2000
 	// maxWaiting limits the requests that wait for SCOM's result or for the settings. Further
 	// requests get an immediate response.
@@ -54,8 +54,8 @@ func normalizeClosePath(h http.Handler) http.Handler {
 	})
 }
 
-// handleClose serves a close request. Status 200 means that the request is in the replicated
-// outbox, or needs no action.
+// handleClose serves a close request. Status 200 means that the request is in the outbox, the
+// replicated queue of writes to SCOM, or needs no action.
 func (s *server) handleClose(w http.ResponseWriter, r *http.Request) {
 	caller, err := s.authorizeCloseSender(r)
 	if err != nil {

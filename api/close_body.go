@@ -35,7 +35,7 @@ func readTruncatedJSON(body io.Reader) ([]byte, error) {
 }
 
 // stringTruncator copies JSON while it truncates long strings. It parses only enough to find the
-// end of a string. Invalid JSON stays invalid.
+// end of a string, and leaves validation to the decoder.
 type stringTruncator struct {
 	output        []byte
 	inString      bool

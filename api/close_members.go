@@ -66,8 +66,8 @@ func unknownMembers(members map[string][]jsonMember) []jsonMember {
 	return unknown
 }
 
-// isKnownKey reports whether the connector uses a lower-case key, or the payload for Moogsoft's
-// connector contains it.
+// isKnownKey reports whether a lower-case key is expected in a close request: either this connector
+// uses it, or moobots that were written for Moogsoft's own connector send it.
 func isKnownKey(name string) bool {
 	return isRequestKey(name) || name == "externalid" || name == "description" || name == "managementgroup"
 }

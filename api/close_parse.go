@@ -31,7 +31,7 @@ type parsedClose struct {
 	ignoredKeys       []string      // unknown keys, for the response and the audit log
 	unknownMembers    []jsonMember  // every value of the unknown keys, for checkMeansClose
 	wait              time.Duration // how long to wait for SCOM's result
-	leaderTimeout     time.Duration
+	leaderTimeout     time.Duration // how long to wait for a leader to commit the request
 }
 
 func malformed(format string, args ...any) error {
@@ -234,7 +234,7 @@ func (p *parsedClose) setField(name, field, value string) error {
 	return nil
 }
 
-// withoutControls replaces control characters by spaces.
+// withoutControls replaces control characters by spaces, and trims the result.
 func withoutControls(s string) string {
 	return strings.TrimSpace(strings.Map(func(c rune) rune {
 		if unicode.IsControl(c) {

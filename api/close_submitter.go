@@ -41,10 +41,10 @@ type CloseRequest struct {
 	IdempotencyKey string            // from the Idempotency-Key header
 	From           string            // describes the sender
 
-	// A moobot that serves several connectors sets these conditions. They apply only to an alert
-	// that this connector does not remember.
+	// A sender that serves several connectors sets these conditions. They are checked only if this
+	// connector does not remember having sent the alert.
 	OnlyForGroup string // if set, reject the request unless this connector reads that management group
-	OnlyIfSent   bool   // reject the request
+	OnlyIfSent   bool   // if set, reject the request for any such alert
 }
 
 // MisdirectedError rejects a request whose conditions do not hold, so that its sender tries another

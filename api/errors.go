@@ -22,7 +22,7 @@ func newStatusError(code int, text, hint string) error {
 
 func (e *statusError) Error() string { return e.text }
 
-// Errors that several routes share. An error of a single route is declared next to its handler.
+// Errors for the implementations of Deps to return. Others are declared next to their handlers.
 var (
 	// ErrNotFound means that there is no such version or entry.
 	ErrNotFound = newStatusError(http.StatusNotFound, "not found",

@@ -39,7 +39,7 @@ type eventCache struct {
 	status    v1.Status
 	changeKey string // see changeKeyOf
 	// Each function in events renders its event once. It runs outside the lock, because a page may
-	// have to read the record.
+	// have to read the record of alerts from disk.
 	events map[topicKey]func() (string, error)
 }
 

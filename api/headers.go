@@ -7,9 +7,9 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// securityHeaders are set on every response, and restrict browsers to displaying it. A page that
-// needs more overrides a header, as pages with a form or a script do with the content security
-// policy.
+// securityHeaders are set on every response of New's handler, and restrict browsers to displaying
+// the response. A page that needs more overrides a header, as pages with a form or a script do with
+// the content security policy.
 var securityHeaders = []struct{ name, value string }{
 	{"Content-Security-Policy", page.StaticPolicy},
 	{"X-Content-Type-Options", "nosniff"},           // untrusted text is never interpreted as a page

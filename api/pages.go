@@ -24,8 +24,8 @@ func (s *server) lenientFrame(r *http.Request) page.Frame {
 	return f
 }
 
-// renderLivePage renders a page whose content follows the status. For any other page, it renders
-// only the state line.
+// renderLivePage renders the named page, if it is a page whose content follows the status. For any
+// other name, it renders only the line that shows the cluster's state on each page.
 func (s *server) renderLivePage(ctx context.Context, name string, frame page.Frame) (string, error) {
 	switch name {
 	case "", "overview":
@@ -55,7 +55,8 @@ type parsedSettings struct {
 }
 
 // redactedSettingValues returns the values of the settings in use, as a client without the operator
-// token may see them. All listeners share an update, so it cannot contain more.
+// token may see them. Operators get no more, because all clients of the event stream share one
+// rendering of a page.
 func (s *server) redactedSettingValues(config v1.ConfigState) []page.Setting {
 	cached := s.settingsCache.Load()
 	if cached == nil || cached.version != config.Version || !cached.appliedAt.Equal(config.At) {

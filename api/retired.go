@@ -11,9 +11,9 @@ import (
 // RetiredHeader reports to other nodes how a retired machine has left its cluster.
 const RetiredHeader = "X-Scomconnector-Retired"
 
-// RetiredHandler returns the handler of a retired machine, which responds to every request with
-// 503, the reason and the hint. how is the value of RetiredHeader. No token is required, so the
-// arguments must not contain a secret.
+// RetiredHandler returns the handler of a machine that has left its cluster. It responds to every
+// request with 503, the reason and the hint. how is the value of RetiredHeader: "removed" or
+// "replaced". No token is required, so the arguments must not contain a secret.
 func RetiredHandler(how, reason, hint string) http.Handler {
 	rejection := &HintedError{Err: newStatusError(http.StatusServiceUnavailable, reason, hint), Cause: v1.CauseRetired}
 	html, err := page.Retired(reason, hint)

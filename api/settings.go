@@ -55,8 +55,7 @@ type SettingsChange struct {
 type ApplyResult struct {
 	Version     uint64   // the version now in use
 	ChangedKeys []string // empty if the text was already in use
-	// UncheckedMembers are the members that could not be queried whether the text is usable on
-	// them.
+	// UncheckedMembers are the members that could not check whether the text is usable on them.
 	UncheckedMembers []string
 	Moves            []v1.Move
 	Warnings         []string

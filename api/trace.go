@@ -122,8 +122,8 @@ func (s *server) latestAlerts(ctx context.Context, f page.Frame) (string, error)
 }
 
 // inPageZone sets the query's time zone to that of the page. The node's own zone is left unnamed,
-// because it has no name that carries its daylight saving rules. A witness names it anyway, since
-// another node runs the search.
+// which selects time.Local with its daylight saving rules; its abbreviation would give only a fixed
+// offset. A witness names its zone anyway, since another node runs the search.
 func inPageZone(q v1.TraceQuery, view page.Alerts) v1.TraceQuery {
 	q.Zone, q.Offset = view.ZoneName()
 	if view.Zone == time.Local && view.Role != "Witness" {

@@ -13,12 +13,13 @@ import (
 const (
 	// An election and a commit take a few seconds, and so does a handover.
 	writeTimeout = 10 * time.Second
-	// A takeover may wait for a slow share before its election.
+	// A takeover may wait for a slow file share before its election.
 	takeoverTimeout = 20 * time.Second
 	// A destination's endpoint may take half a minute to respond, and another endpoint may be tried
 	// first.
 	resendTimeout = 45 * time.Second
-	// A manual retry is awaited for 30 seconds, and an election may precede it.
+	// A manual retry is awaited for 30 seconds, and an election may precede it. Other writes that
+	// wait for SCOM or a destination use this timeout too.
 	tryTimeout = 40 * time.Second
 )
 

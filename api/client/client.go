@@ -36,7 +36,7 @@ const (
 	// Resending a parked event waits for the destination's response. The node gives up after 45
 	// seconds.
 	resendTimeout = 55 * time.Second
-	// A manual retry takes the node up to 40 seconds.
+	// A manual retry takes the node up to 40 seconds, as do the other calls that use this timeout.
 	tryTimeout = 50 * time.Second
 	// A parked payload has up to 16 MiB, and twice that as text in JSON. Other responses are far
 	// smaller.

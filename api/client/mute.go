@@ -36,7 +36,8 @@ func (c *Client) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePrevie
 	return preview, c.explainOldNode(ctx, o, err)
 }
 
-// withoutDefaults omits AtEndAll, because a node of 0.6.0 rejects the field whatever its value.
+// withoutDefaults clears AtEnd if it has the default value, because a node of release 0.6.0 rejects
+// that field whatever its value.
 func withoutDefaults(o v1.MuteOrder) v1.MuteOrder {
 	if o.AtEnd == v1.AtEndAll {
 		o.AtEnd = ""

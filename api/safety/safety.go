@@ -17,8 +17,8 @@ import (
 // Blocker is the reason why a check failed. The checks return nil if they pass.
 type Blocker struct {
 	Reason, Remedy string // each is a clause, not a whole sentence
-	// Forceable means that an operator can override the blocker with force. Other blockers leave no
-	// node that could lead.
+	// Forceable means that an operator can override the blocker with force. Force does not help
+	// where no node could take over.
 	Forceable bool
 }
 
@@ -125,7 +125,7 @@ func Successor(s *v1.Status, node string) (next v1.Member, exists bool) {
 // checkQuorum checks that next could lead without the stopped member.
 func checkQuorum(status *v1.Status, stopped, next v1.Member) *Blocker {
 	switch isPair := len(status.Members) == 2; {
-	case next.Part != "", !stopped.Voter: // etcd decides, or no vote is lost
+	case next.Part != "", !stopped.Voter: // with etcd (Part is set), the quorum is etcd's; a non-voter takes no vote away
 		return nil
 	case isPair && next.ClaimFault != "":
 		return &Blocker{Reason: next.Label() + " could not continue alone: " + next.ClaimFault, Remedy: "restore its access to ClaimDir", Forceable: true}
