@@ -106,6 +106,8 @@ func (r *Recorder) buildHistory(now time.Time, currentLevel history.Level) v1.Hi
 
 	summary.Spans = spansOf(minutes)
 	summary.Slots = slotsOf(minutes, now.Truncate(slotLength).Add(slotLength-24*time.Hour), now, slotLength)
+	// While the history is shorter than 16 hours, it also gets finer slots, of the shortest length
+	// at which slotsPerDay of them cover it.
 	for _, n := range []int{1, 2, 5, 10} {
 		if length := time.Duration(n) * time.Minute; now.Sub(summary.Since.Truncate(length)) < slotsPerDay*length {
 			summary.FineSlots = slotsOf(minutes, summary.Since.Truncate(length), now, length)
@@ -160,8 +162,8 @@ func (r *Recorder) oldestCursor() time.Time {
 	return oldest
 }
 
-// leaderlessReason returns ": " and the reason for the change of leader that ended a period without
-// one, or "". It ignores a failback, which can follow soon after a takeover.
+// leaderlessReason returns ": " and the reason for the change of leader that ended the leaderless
+// period between from and to, or "". It ignores a failback, which can follow soon after a takeover.
 func (r *Recorder) leaderlessReason(from, to time.Time) string {
 	for _, c := range r.state.LeaderChanges() {
 		if !c.At.Before(from) && c.At.Before(to.Add(time.Minute)) && c.Reason != "" && c.Cause != string(cluster.CauseFailback) {
@@ -189,7 +191,8 @@ func spansOf(minutes []history.Minute) []v1.HistorySpan {
 	return spans
 }
 
-// slotsOf summarises minutes in slots of the given length. The last slot contains the time to.
+// slotsOf summarises minutes in slots of the given length. The first slot begins at from, and the
+// last is the slot in which to falls.
 func slotsOf(minutes []history.Minute, from, to time.Time, length time.Duration) []v1.HistorySlot {
 	var slots []v1.HistorySlot
 	for at := from; !at.After(to); at = at.Add(length) {

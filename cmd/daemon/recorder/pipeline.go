@@ -89,8 +89,8 @@ func (p *PipelineRecorder) AddChange(c alert.Change) {
 // HasReconciled reports whether the pipeline has read all open alerts in a reconcile.
 func (p *PipelineRecorder) HasReconciled() bool { return p.reconciled.Load() }
 
-// count adds a delivery to the history and sets the change's InFirstRead. It also notices the end
-// of a reconcile.
+// count adds the change to the history if it is a delivery, and then sets its InFirstRead. It also
+// sets reconciled when the change marks the end of a reconcile.
 func (p *PipelineRecorder) count(c *alert.Change) {
 	if c.Outcome == alert.OutcomeReconciled {
 		p.reconciled.Store(true)

@@ -46,7 +46,8 @@ func (s tracedSink) Publish(ctx context.Context, batch []alert.Event, options al
 	return delivery
 }
 
-// begin remembers a batch that is about to be posted, except for the connector's own events.
+// begin remembers a batch that is about to be posted, except for the connector's own events, which
+// have a Kind.
 func (p *postTracker) begin(pipeline string, batch []alert.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

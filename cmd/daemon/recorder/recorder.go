@@ -100,8 +100,8 @@ func (r *Recorder) RecordNoLeader(from, to time.Time, why string) {
 	}})
 }
 
-// PrepareSettlements reads the close requests that are about to leave the outbox. The caller
-// commits their results, and then calls write to record them.
+// PrepareSettlements builds the entries for close requests that have a result, while the requests
+// are still in the outbox. The caller commits the results, and then calls write to record them.
 func (r *Recorder) PrepareSettlements(results []writeback.RequestResult) (write func()) {
 	var entries []record.Entry
 	for _, result := range results {

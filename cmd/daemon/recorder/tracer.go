@@ -170,8 +170,9 @@ func truncateTrace(found v1.Trace) v1.Trace {
 }
 
 // Title returns an alert's name, host and object, and serves as a health.Titles. It prefers the
-// record, which has SCOM's values regardless of the Mapping. Otherwise it parses the stored row or
-// event. A name or host is then missing if a webhook's Mapping has combined it with another field.
+// record's cache, which has SCOM's values regardless of the Mapping. Otherwise it parses stored,
+// which is SCOM's row if isRow and else the event. A name or host is then missing if a webhook's
+// Mapping has combined it with another field.
 func (t *Tracer) Title(pipeline string, id alert.ID, stored io.Reader, isRow bool) (name, host, object string) {
 	if name, host, object, known := t.cache.Title(id); known {
 		return name, host, object

@@ -13,8 +13,8 @@ type Chunk struct {
 	More  bool     `json:"more"`  // later rows follow
 }
 
-// ExportFrom returns this node's own rows from the given minute on. The current minute is
-// incomplete, so the receiver requests it again.
+// ExportFrom returns up to maxChunkRows of this node's own rows, from the given minute on. The
+// current minute is incomplete, so the receiver requests it again.
 func (s *Store) ExportFrom(minute uint32) (chunk Chunk) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

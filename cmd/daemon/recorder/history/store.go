@@ -153,8 +153,8 @@ func (s *Store) Observe(now time.Time, sample Sample) {
 	s.local.newest = current.minute // moves back if the clock was ahead before
 }
 
-// CauseSeparator separates the causes of one minute. A row holds a single text, which earlier
-// releases display unchanged.
+// CauseSeparator separates the causes of one minute. They are joined because a row has room for
+// only one text, which earlier releases display unchanged.
 const CauseSeparator = "; then "
 
 // appendCause adds a cause to a minute's causes, if it is new and fits.

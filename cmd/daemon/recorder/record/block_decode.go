@@ -144,8 +144,8 @@ func (d *blockDecoder) fillNumbers(entries []Entry, h *blockHeader, columns []by
 	return nil
 }
 
-// splitTexts splits the text table into d.texts. It appends an empty text, which serves as the
-// object in a block without objects.
+// splitTexts splits the text table into d.texts. It appends an empty text, which serves as
+// Entry.Object in the blocks of earlier releases, which lack that column.
 func (d *blockDecoder) splitTexts() error {
 	d.texts = d.texts[:0]
 	for rest := d.textTable.Bytes(); len(rest) > 0; {

@@ -10,8 +10,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// maxSeen and maxTitles limit the maps of a Cache. A pipeline retries and parks at most 1,000
-// entries each.
+// maxSeen and maxTitles limit the maps of a Cache. Titles are needed only for the alerts that are
+// being retried or are parked, at most 1,000 of each for a pipeline.
 const maxSeen, maxTitles = 500_000, 50_000
 
 // maxMutedChanges limits the muted changes in a Cache. They take more memory than other changes.
@@ -66,7 +66,8 @@ func (c *Cache) MarkIfNew(e *Entry) bool {
 	return !e.Outcome.CanRecur() || c.MarkSeen(e.Version, e.Outcome, e.Pipeline, e.SettingsVersion)
 }
 
-// KeepTitle remembers the name, host and object of an alert that is rejected or parked. The close of a vanished alert has none.
+// KeepTitle remembers the name, host and object of an alert that is rejected or parked. It ignores
+// the close of an alert that has vanished from SCOM, which has no title.
 func (c *Cache) KeepTitle(change *alert.Change) {
 	isRejected := change.Outcome == alert.OutcomeRejected || change.Outcome == alert.OutcomeParked
 	if !isRejected || change.Vanished || change.Name+change.Host == "" {

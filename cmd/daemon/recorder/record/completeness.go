@@ -46,10 +46,10 @@ func (r *Record) detectLosses() {
 	r.mu.Lock()
 	dropped := r.queueOverflow
 	r.mu.Unlock()
-	for _, h := range r.allLogs() {
-		h.mu.Lock()
-		dropped += h.lost
-		h.mu.Unlock()
+	for _, l := range r.allLogs() {
+		l.mu.Lock()
+		dropped += l.lost
+		l.mu.Unlock()
 	}
 	if dropped != r.knownDropped {
 		r.knownDropped = dropped
@@ -61,22 +61,22 @@ func (r *Record) detectLosses() {
 // restore, another node's copy may be ahead of these files, and would skip new entries as
 // duplicates.
 func (r *Record) renumber() {
-	h := r.local
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	local := r.local
+	local.mu.Lock()
+	defer local.mu.Unlock()
 
-	n := len(h.snapshot.Load().tail)
+	n := len(local.snapshot.Load().tail)
 	if r.renumberFailed {
 		r.markLostUntil(time.Now())
 	}
-	if n > 0 && h.seal(min(n, maxBlockEntries)) != nil {
+	if n > 0 && local.seal(min(n, maxBlockEntries)) != nil {
 		r.renumberFailed = true
 		r.markLostUntil(time.Now())
 		return // the next save tries again
 	}
 
-	v := *h.snapshot.Load()
+	v := *local.snapshot.Load()
 	v.first = max(v.first, firstNumber(time.Now()))
-	h.snapshot.Store(&v)
+	local.snapshot.Store(&v)
 	r.needsRenumber = false
 }

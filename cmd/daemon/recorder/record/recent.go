@@ -10,10 +10,10 @@ import (
 )
 
 // Recent returns the n alerts that SCOM changed last, newest first, in the pipelines whose names
-// have the prefix. Each comes with the entries about its last change, and with the receipt that
-// precedes a minor update.
+// have the prefix. Each comes with the entries about its last change. If that change is a minor
+// update, the newest receipt is included too.
 //
-// No entry is later than the end of its block, so blocks that end before the oldest of the n
+// No change is later than the end time of its block, so blocks that end before the oldest of the n
 // changes are skipped. Unlike Search, Recent thus usually reads one or two blocks, however large
 // the record is. Only the search for receipts goes further back.
 func (r *Record) Recent(ctx context.Context, n int, prefix string) SearchResult {
@@ -104,8 +104,8 @@ func NewestFirst(a, b alert.Version) int {
 // any number of times.
 const maxEntriesPerChange = 1000
 
-// keepNewest adds an entry to a sorted list of at most n alerts, unless the list holds only newer
-// changes or a newer change of the same alert.
+// keepNewest adds an entry to a sorted list of at most n alerts. It drops the entry if the list is
+// full of newer changes, or holds a newer change of the same alert.
 func keepNewest(alerts []Alert, n int, e *Entry) []Alert {
 	if len(alerts) == n && NewestFirst(e.Version, alerts[n-1].Match.Version) > 0 {
 		return alerts

@@ -29,7 +29,7 @@ const (
 type Config struct {
 	Dir       string
 	Node      string        // this node's NodeID
-	Retention time.Duration // older entries are deleted, once as many newer days have entries
+	Retention time.Duration // older entries are deleted, but only if that many later days have entries (see prune)
 	MaxBytes  int64         // limit for the entries of all nodes together
 	Cache     *Cache        // Run fills it from the newest entries
 	Log       hclog.Logger
@@ -179,8 +179,8 @@ func (r *Record) save() {
 	}
 
 	err := r.local.save()
-	for _, h := range r.copies() {
-		err = errors.Join(err, h.save())
+	for _, l := range r.copies() {
+		err = errors.Join(err, l.save())
 	}
 	if err != nil {
 		r.setFault(err)

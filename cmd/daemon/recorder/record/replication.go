@@ -13,8 +13,8 @@ const maxExportBytes = 512 << 10
 // NextNumber returns the number from which the copy of a node's entries continues, or 0 if there is
 // no copy.
 func (r *Record) NextNumber(node string) uint64 {
-	if h := r.copies()[node]; h != nil {
-		return h.snapshot.Load().next()
+	if l := r.copies()[node]; l != nil {
+		return l.snapshot.Load().next()
 	}
 	return 0
 }
@@ -133,11 +133,11 @@ func (l *nodeLog) sealBeforeGap(first uint64) error {
 
 // NewestTime returns the time of the newest entry in the copy of a node's entries.
 func (r *Record) NewestTime(node string) time.Time {
-	h := r.copies()[node]
-	if h == nil {
+	l := r.copies()[node]
+	if l == nil {
 		return time.Time{}
 	}
-	v := h.snapshot.Load()
+	v := l.snapshot.Load()
 	at := alert.Millis(0)
 	if n := len(v.tail); n > 0 {
 		at = v.tail[n-1].At

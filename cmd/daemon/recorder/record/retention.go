@@ -72,7 +72,7 @@ func (v *logSnapshot) collectDays(now alert.Millis, days map[int64]bool) {
 }
 
 // oldestSegmentTime returns the time of the newest entry in the oldest segment. It skips segments
-// that are dated after now.
+// that are dated after now, and returns now if all are.
 func (v *logSnapshot) oldestSegmentTime(now alert.Millis) alert.Millis {
 	for i := range v.segments {
 		if at := v.segments[i].newestTime(); at <= now {

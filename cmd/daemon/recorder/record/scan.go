@@ -10,9 +10,9 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// scan calls visit for each entry that matches the query's terms and time range, newest first,
-// until visit returns false. If ctx is done first, stoppedAt is how far back it got. corrupt counts
-// the unreadable blocks.
+// scan calls visit for each entry that matches the query's terms and time range, until visit
+// returns false. It goes newest first, block by block, so the order across nodes is approximate. If
+// ctx is done first, stoppedAt is how far back it got. corrupt counts the unreadable blocks.
 func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (stoppedAt alert.Millis, corrupt int) {
 	terms := termsOf(q.Words)
 	var decoder blockDecoder
@@ -64,20 +64,21 @@ type entrySource struct {
 	tail    []Entry
 }
 
-// sources returns all tails, and the blocks that may have entries in the time range, newest first.
+// sources returns the tails that have entries, and the blocks that may have entries in the time
+// range, newest first. A zero to leaves the range open.
 func (r *Record) sources(from, to alert.Millis) []entrySource {
 	var sources []entrySource
-	for _, h := range r.allLogs() {
-		v := h.snapshot.Load()
+	for _, l := range r.allLogs() {
+		v := l.snapshot.Load()
 		if n := len(v.tail); n > 0 { // a tail is ordered by its last entry, so the latest leader's comes first
 			_, to := v.tail[n-1].timeSpan()
-			sources = append(sources, entrySource{node: h.node, tail: v.tail, blockHeader: blockHeader{to: to}})
+			sources = append(sources, entrySource{node: l.node, tail: v.tail, blockHeader: blockHeader{to: to}})
 		}
 		for _, s := range v.segments {
 			for _, b := range s.blocks {
 				startsInTime := to == 0 || b.from <= to
 				if b.to >= from && startsInTime {
-					sources = append(sources, entrySource{blockHeader: b.blockHeader, markers: b.markers, path: s.path, offset: b.offset, node: h.node})
+					sources = append(sources, entrySource{blockHeader: b.blockHeader, markers: b.markers, path: s.path, offset: b.offset, node: l.node})
 				}
 			}
 		}

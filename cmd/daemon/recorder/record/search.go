@@ -20,8 +20,9 @@ type Query struct {
 	MinDelay time.Duration
 	// IncludeNotFound adds to Outcomes the closes of alerts that a destination did not have.
 	IncludeNotFound bool
-	// OnlyOpen skips an alert if the search comes across its end, so that ended alerts do not use
-	// up maxAlerts. Alerts in the result may still have ended: check their Entries.
+	// OnlyOpen skips an alert if the search finds an entry that resolves or closes it, so that
+	// ended alerts do not use up maxAlerts. Alerts in the result may still have ended: check their
+	// Entries.
 	OnlyOpen bool
 	// ExtraIDs are alerts to include in the result even if no entry matches.
 	ExtraIDs []alert.ID
@@ -68,8 +69,8 @@ type Alert struct {
 // entries in two weeks.
 const maxResultEntries = 100_000
 
-// matchTimeout is how long a search looks for matching alerts. It collects their other entries
-// afterwards.
+// matchTimeout limits the first pass of a search, which finds the matching alerts. A second pass
+// collects their other entries.
 const matchTimeout = 1300 * time.Millisecond
 
 // Search returns the alerts that match q, each with all its entries. It returns a partial result if
@@ -308,12 +309,12 @@ func (m *markerList) entries() []Entry {
 // OutcomeRecordBegan entry is more exact.
 func (r *Record) coverage() Coverage {
 	coverage := Coverage{Until: time.Now()}
-	for _, h := range r.allLogs() {
-		v := h.snapshot.Load()
+	for _, l := range r.allLogs() {
+		v := l.snapshot.Load()
 		if len(v.segments)+len(v.tail) == 0 {
 			continue
 		}
-		coverage.Nodes = append(coverage.Nodes, h.node)
+		coverage.Nodes = append(coverage.Nodes, l.node)
 		for _, s := range v.segments {
 			if len(s.blocks) > 0 {
 				if at := s.blocks[0].to.Time(); coverage.Since.IsZero() || at.Before(coverage.Since) {

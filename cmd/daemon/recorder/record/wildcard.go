@@ -13,8 +13,9 @@ func literals(word string) []string {
 	return strings.FieldsFunc(strings.ToLower(word), func(r rune) bool { return r == '*' })
 }
 
-// matchesWildcards reports whether the literals of each word occur in order in the host, the name,
-// the object or the ID. Matching terms checks only that each literal occurs somewhere.
+// matchesWildcards reports whether the literals of each word that has a wildcard inside occur in
+// order in the host, the name, the object or the ID. It complements matcher.matches and
+// decodeMatching, which check only that each literal occurs somewhere.
 func (q *Query) matchesWildcards(e *Entry) bool {
 	for _, word := range q.Words {
 		if !strings.Contains(strings.Trim(word, "*"), "*") {

@@ -34,11 +34,11 @@ type alertTrace struct {
 	entries       []record.Entry // this destination's entries, oldest first
 	firstReceipt  *record.Entry
 	newestReceipt *record.Entry // the receipt of the newest accepted version
-	lastDecision  *record.Entry // the last entry about the newest version that has one
+	lastDecision  *record.Entry // the last entry about the newest version that has entries
 	sendRequest   *record.Entry // an operator's request to send the alert, if it has no result yet
 	queued        bool          // a version without a receipt is in the pipeline's queue
 	awaitsLookup  bool          // the queued version waits for the look-up of its rule
-	latest        alert.Version // newest, a newer queued version, or this pipeline's own close of a vanished alert
+	latest        alert.Version // alertHistory.newest, a newer queued version, or this pipeline's close of a vanished alert
 
 	// explainOutcome sets these.
 	reason   string // why the destination lacks the alert, as a short clause; empty if unknown
@@ -169,7 +169,7 @@ func (t *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHist
 
 // followsClockSetBack reports whether e is the later version although it has the earlier time. A
 // pipeline accepts such a row only if SCOM still returns it after two minutes, which means that
-// SCOM's clock was set back.
+// SCOM's clock was set back. Here it is enough that e was read a minute or more after before.
 func followsClockSetBack(e, before *record.Entry) bool {
 	return e.LastModified < before.LastModified && e.Outcome != alert.OutcomeFiltered && e.ReadAt.Sub(cmp.Or(before.ReadAt, before.At)) >= time.Minute
 }

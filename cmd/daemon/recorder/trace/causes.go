@@ -13,8 +13,8 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// explainOutcome sets the line's outcome, its reason and the advice. It also sets s.reason and
-// s.excluded.
+// explainOutcome sets the line's outcome (Fate), its label (Word), the explanation (Why) and the
+// advice (Do). It also sets s.reason and s.excluded.
 func (s *alertTrace) explainOutcome(line *v1.TracedAlert) {
 	line.Fate = v1.TracedWaiting
 	line.Word = "Waiting"

@@ -123,9 +123,9 @@ func (s *alertTrace) hasResponse(v alert.Version) bool {
 	return slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.Version == v && e.Outcome == alert.OutcomeDelivered })
 }
 
-// unconfirmedReason returns why the destination may have received a version from oldest on,
-// although no receipt is recorded. It returns "" if that can be ruled out. began is SCOM's time
-// before which no such version existed, or zero if that is unknown.
+// unconfirmedReason returns why the destination may have received a version whose LastModified is
+// oldest or later, although no receipt is recorded. It returns "" if that can be ruled out. began
+// is SCOM's time before which no such version existed, or zero if that is unknown.
 func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
 	if reason := s.postUncertainty(oldest); reason != "" {
 		return reason
@@ -162,13 +162,15 @@ func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
 	return s.gapUncertainty(from)
 }
 
-// postUncertainty returns why a post that the record lacks may have delivered a version from oldest
-// on, or "".
+// postUncertainty returns why a post that the record lacks may have delivered a version whose
+// LastModified is oldest or later. It returns "" if there is no such post.
 func (s *alertTrace) postUncertainty(oldest alert.Millis) string {
 	for _, p := range s.Posts {
 		if p.Version.ID != s.id || p.Version.LastModified < oldest {
 			continue
 		}
+		// A post does not say which version of the settings named its pipeline, so both an unknown
+		// version (0) and the earliest (1) are tried.
 		switch name := s.currentName(p.Pipeline, 0); {
 		case name != s.dest.Pipeline && s.currentName(p.Pipeline, 1) != s.dest.Pipeline:
 			if !s.isConfigured(name) {

@@ -56,7 +56,8 @@ func (s *alertTrace) describeLastReminder() string {
 
 const wordResolveOnly = "Resolve only"
 
-// pagerGotOnlyResolves reports whether the alert has ended with no recorded trigger. A pager gets the resolve even after a failed trigger.
+// pagerGotOnlyResolves reports whether the destination is a pager that has accepted the end of the
+// alert, but no recorded trigger. A pager is sent the resolve even after a failed trigger.
 func (s *alertTrace) pagerGotOnlyResolves() bool {
 	triggered := slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.IsReceipt() && e.State < alert.StateResolved })
 	return s.dest.IsPager && s.firstReceipt != nil && !triggered && s.latest.State >= alert.StateResolved
@@ -119,8 +120,8 @@ func (s *alertTrace) describeBeforeReceipt(receipt *record.Entry) string {
 	return joinSentences(decision, request)
 }
 
-// describeOutage describes the recorded outage that covers most of a receipt's delay, or returns
-// "".
+// describeOutage describes the recorded outage that overlaps longest with a receipt's delay, or
+// returns "".
 func (s *alertTrace) describeOutage(receipt *record.Entry) string {
 	var longest record.Entry
 	var longestOverlap alert.Millis
@@ -152,8 +153,8 @@ func (s *alertTrace) describeOutage(receipt *record.Entry) string {
 	return joinSentences(text, human.Sentence(withReason("Recorded at the time", longest.Detail))) // the detail is in the present tense
 }
 
-// describeResend describes the last time that a version was accepted again, or returns "". A manual
-// request is the only cause of that which is recorded.
+// describeResend describes the last time that a version was accepted again, or returns "". It names
+// the cause only for a manual request, since no other cause is recorded.
 func (s *alertTrace) describeResend() (text string) {
 	var request *record.Entry // the last send request since the previous receipt
 	seen := map[alert.Version]bool{}

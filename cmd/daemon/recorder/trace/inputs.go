@@ -26,12 +26,12 @@ type Inputs struct {
 
 	// ParkedKey returns the key of an alert's parked entry.
 	ParkedKey func(pipeline string, id alert.ID) (key string, ok bool)
-	// DeliveredVersion returns an alert's version in a pipeline's delivered map, which also lists
-	// parked and withheld versions.
+	// DeliveredVersion returns the version of an alert that the cluster state lists as handled by a
+	// pipeline. That version may have been delivered, parked or withheld.
 	DeliveredVersion func(pipeline string, id alert.ID) (alert.Version, bool)
 	// Leaderless means that this node has no leader, so DeliveredVersion may be out of date.
 	Leaderless bool
-	IsPair     bool // the cluster has no witness, so both nodes can lead at once
+	IsPair     bool // the cluster has two members and thus no witness, so both can lead at once
 	// DownServers are the servers that are failing now.
 	DownServers []v1.NextTry
 	// Lookup queries SCOM for one alert. LookupWithRule also looks up the alert's Workflow.

@@ -58,8 +58,8 @@ func (t *tracer) explainNoMatch(search SearchFunc, result *v1.Trace) {
 	result.Alerts = []v1.TracedAlert{line}
 }
 
-// skippedAlertsNote returns a note on the alerts that a search for words cannot find, or "" if
-// there are none.
+// skippedAlertsNote returns a note that a search for words cannot find the alerts that FirstStart
+// has skipped. It returns "" for other searches, or if FirstStart skips nothing.
 func (t *tracer) skippedAlertsNote() string {
 	skips := slices.ContainsFunc(t.Destinations, func(d Destination) bool { return d.Floor != 0 })
 	if _, isID := t.alertID(); isID || len(t.words) == 0 || !skips {

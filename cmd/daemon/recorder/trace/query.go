@@ -236,6 +236,7 @@ func (q *Query) alertID() (alert.ID, bool) {
 // 02:40 CET.
 func (q *Query) matchingPhrase() string { return q.describe(" matching ") }
 
+// describe describes the query's words, after the preposition, and its limits.
 func (q *Query) describe(preposition string) string {
 	return q.quotedWords(preposition) + q.describeLimits()
 }

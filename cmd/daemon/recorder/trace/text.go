@@ -55,8 +55,8 @@ func failedForMaintenance(f normalise.FailedCondition) bool {
 	return len(f.Values) == 1 && f.Values[0].Field == "inMaintenance" && f.Values[0].Value == "true"
 }
 
-// onlyMaintenance reports whether maintenance mode is the only cause. The Filter and the GlobalFilter
-// may both exclude it.
+// onlyMaintenance reports whether all the conditions failed because of maintenance mode. There can
+// be several, since the Filter and the GlobalFilter may both test for it.
 func onlyMaintenance(conditions []normalise.FailedCondition) bool {
 	return len(conditions) > 0 && !slices.ContainsFunc(conditions, func(f normalise.FailedCondition) bool { return !failedForMaintenance(f) })
 }

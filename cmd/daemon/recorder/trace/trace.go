@@ -36,7 +36,8 @@ type tracer struct {
 	lookupResult *LookupResult // cached by lookupOnce
 }
 
-// lookupOnce queries SCOM for the only alert of a search. It does so once, since a failure can take seconds.
+// lookupOnce queries SCOM for the only alert of a search. It caches the result, since a failed
+// query can take seconds.
 func (t *tracer) lookupOnce(id alert.ID) LookupResult {
 	if t.lookupResult == nil {
 		t.lookupResult = new(t.Lookup(id))

@@ -120,8 +120,8 @@ func (s *alertTrace) explainSkipped(line *v1.TracedAlert) {
 // holdEnd returns until when an entry with OutcomeOnHold is delayed.
 func holdEnd(e *record.Entry) alert.Millis { return e.LastModified.Add(e.Delay) }
 
-// lastWait returns the last hold or mute of the first delivered version. It returns nil if there
-// was none, or if a send request preceded the first receipt.
+// lastWait returns the last entry that put the first delivered version on hold or muted it. It
+// returns nil if there is none, or if a send request preceded the first receipt.
 func (s *alertTrace) lastWait() (wait *record.Entry) {
 	for i := 0; &s.entries[i] != s.firstReceipt; i++ {
 		e := &s.entries[i]
