@@ -28,14 +28,14 @@ func longTextPrefix(text string) string {
 }
 
 // clause returns a Filter expression that excludes the alerts which match the pattern.
-func (s alertPattern) clause() string {
+func (p alertPattern) clause() string {
 	switch {
-	case s.host == nil:
-		return notEqualsExpr("name", *s.name)
-	case s.name == nil:
-		return notEqualsExpr("host", *s.host)
+	case p.host == nil:
+		return notEqualsExpr("name", *p.name)
+	case p.name == nil:
+		return notEqualsExpr("host", *p.host)
 	}
-	return fmt.Sprintf("not (%s and %s and %s)", equalsExpr("name", *s.name), equalsExpr("host", *s.host), equalsExpr("displayName", *s.object))
+	return fmt.Sprintf("not (%s and %s and %s)", equalsExpr("name", *p.name), equalsExpr("host", *p.host), equalsExpr("displayName", *p.object))
 }
 
 func equalsExpr(field, text string) string {

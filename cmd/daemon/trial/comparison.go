@@ -86,8 +86,8 @@ func NewComparison(stored []graze.Alert, isSample bool, hide func(string) string
 	return c
 }
 
-// Add compares an alert that is open in SCOM. skipReason, if not empty, is why it is not sent
-// although it passes the Filter.
+// Add compares an alert that is open in SCOM. skipReason, if not empty, is why this connector would
+// not send the alert even if it passes the Filter.
 func (c *Comparison) Add(a *alert.Alert, skipReason string) {
 	if c.handled[a.ID] {
 		return
@@ -111,7 +111,8 @@ func (c *Comparison) Add(a *alert.Alert, skipReason string) {
 	}
 }
 
-// Skip records why an alert is not sent, if Moogsoft has it.
+// Skip records why this connector would not send an alert. It does nothing unless Moogsoft has the
+// alert.
 func (c *Comparison) Skip(id alert.ID, reason string) {
 	for _, s := range c.unmatched[id] {
 		c.addUnsent(s, reason)

@@ -37,10 +37,10 @@ const (
 	// MaxListedLocal limits the alerts in a result that does not pass between nodes. The client
 	// reads up to 64 MiB.
 	MaxListedLocal = 50_000
-	// MaxListedRemote limits the alerts in other results, and SCOM's events. A response between
-	// nodes holds 1 MiB.
+	// MaxListedRemote limits the listed alerts in a result that passes between nodes, where a
+	// response holds 1 MiB. It also limits a list of SCOM's events.
 	MaxListedRemote = 1000
-	// maxEventLength limits a listed event, for the same reason.
+	// maxEventLength limits the text of a listed event, so that it fits into such a response.
 	maxEventLength = 32 << 10
 )
 
@@ -86,9 +86,9 @@ func New(name string, current, proposed *normalise.Normaliser) *DryRun {
 
 // NewForEvents is New for SCOM's events.
 func NewForEvents(name string, current, proposed *normalise.Normaliser) *DryRun {
-	t := New(name, current, proposed)
-	t.terms = eventTerms
-	return t
+	d := New(name, current, proposed)
+	d.terms = eventTerms
+	return d
 }
 
 // nameOf returns the display name of an alert or an event.
@@ -170,8 +170,8 @@ func eventOf(n *normalise.Normaliser, a *alert.Alert) string {
 	return human.Clip(redact.URLPasswords(string(b)), maxEventLength)
 }
 
-// Add evaluates one alert. An alert that has ended is evaluated as it was while it was new, since
-// Filters decide about new alerts.
+// Add evaluates one alert. An alert that has ended is evaluated as it was while it was new, since a
+// Filter is applied to new alerts.
 func (d *DryRun) Add(row *alert.Alert) {
 	isOpen := !row.Closed()
 	closedInHold := d.policy.ClosedInHold(row, &decide.Times{QueryStart: row.ClosedAt()})

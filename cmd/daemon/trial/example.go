@@ -44,8 +44,8 @@ func NewExample(dryRun *DryRun, current, proposed settings.Destination) *Example
 	return &Example{dryRun: dryRun, current: current, proposed: proposed}
 }
 
-// Add considers an alert as the example. Among equally good alerts, the latest wins. inGroups need
-// not be known for a closed alert.
+// Add considers an alert as the example. Among equally good alerts, the latest wins. inGroups says
+// whether the alert is in the destination's Groups; for a closed alert, false may mean unknown.
 func (x *Example) Add(row *alert.Alert, inGroups bool) {
 	if x == nil {
 		return

@@ -93,7 +93,7 @@ type Selection struct {
 	Policy       decide.Policy
 }
 
-// NoiseCounter builds a NoiseReport. It keeps a few bytes for each alert, shared by all
+// NoiseCounter builds a NoiseReport. It keeps one small summary of each alert, shared by all
 // destinations. It is not safe for concurrent use.
 type NoiseCounter struct {
 	since        time.Time
