@@ -9,7 +9,7 @@
 // The routes are:
 //
 //	GET /                the Overview, with /page.js to keep it up to date
-//	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /scom, /cluster, /settings, /help
+//	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /mutes, /scom, /cluster, /settings, /help
 //	GET /act/...         an action's preview and form, such as a failover or a mute; POST submits the form
 //	GET /maintenance     the leader, the effect of maintenance, and a form; POST submits the form
 //	GET /healthz         200 while the process can work, else 503 with one reason on each line
@@ -45,7 +45,8 @@
 // never takes its token from Basic authentication, which browsers send automatically. Every change
 // is logged, and every rejected change is logged or counted.
 //
-// Close requests have more lenient rules, since moobots send no credentials by default and seldom
+// Close requests usually come from moobots, which are scripts that run inside Moogsoft. These
+// requests have more lenient rules, since moobots send no credentials by default and seldom
 // retry: any number of slashes and any Content-Type are accepted. Any client that reaches the node
 // may send them, unless a callback token is configured. Only invalid requests are rate-limited.
 // Every response is JSON with a "success" field, and status 200 means that the request is in the
