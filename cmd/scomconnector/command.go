@@ -96,7 +96,7 @@ func (c *command) parse(fs *flag.FlagSet, args []string) (arg string, err error)
 
 // unexpectedArgument returns the error for the first argument that fs did not parse.
 func (c *command) unexpectedArgument(fs *flag.FlagSet, args []string) error {
-	if strings.HasPrefix(c.name, "secret ") { // the argument may be the secret
+	if strings.HasPrefix(c.name, "secret ") { // do not print the argument, which may be the secret
 		return usageError{errors.New("too many arguments: the secret is asked for, or read from standard input")}
 	}
 

@@ -159,7 +159,7 @@ func completionCandidates(typed []string, word string) (all []string) {
 	if strings.HasPrefix(word, "-") {
 		fs.VisitAll(func(f *flag.Flag) {
 			name, usage := flag.UnquoteUsage(f)
-			all = append(all, "--"+f.Name+"\t"+oneLine(strings.TrimPrefix(usage, name+" ")))
+			all = append(all, "--"+f.Name+"\t"+collapseSpaces(strings.TrimPrefix(usage, name+" ")))
 		})
 		return all
 	}
@@ -191,4 +191,4 @@ func isSwitch(f *flag.Flag) bool {
 	return ok && b.IsBoolFlag()
 }
 
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+func collapseSpaces(text string) string { return strings.Join(strings.Fields(text), " ") }

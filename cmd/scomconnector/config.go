@@ -126,7 +126,9 @@ func showConfig(t terminal, n *nodeClient, typed, out string) error {
 		if err != nil {
 			return err
 		}
-		if !isNodeFile && filepath.Base(out) != settings.ClusterFileName { // a service must be able to read its settings file
+		// Do not hand a file with the settings file's name to the sudo user, because a service may
+		// have to read it.
+		if !isNodeFile && filepath.Base(out) != settings.ClusterFileName {
 			joinfile.ChownToSudoUser(out)
 		}
 		fmt.Fprintf(t.out, "Wrote version %d, by %s, %s, to %s.\n", stored.Version, v1.OneLine(stored.Author), formatTime(stored.At), out)

@@ -36,9 +36,9 @@ type settingsChange struct {
 	generated      bool // destination add or remove wrote the text, so line numbers would not help the user
 	onlyRemoves    bool // destination remove wrote the text, so there is nothing to simulate
 	keptSecrets    bool // a rollback has kept current secrets that differ from the old version's
-	shortened      bool // the text was obtained without the operator token
+	shortened      bool // the text was exported without the operator token, so it lacks comments and sealed values
 	outputIsLogged bool // the output goes to a log, so it must not include alerts' descriptions
-	movesPrinted   bool // the preview has already printed the destinations that get a new receiver
+	movesPrinted   bool // the preview has already listed the destinations whose address or key changes
 }
 
 // newChangeFromFile reads new settings from file, and compares them with the settings in use.
@@ -100,7 +100,7 @@ func (p *settingsChange) validate(t terminal, errorPrefix string) error {
 	unchanged := parsed.UnchangedInvalidValues(func() []state.ConfigVersion { return settings.FetchHistory(context.Background(), p.node.Client) })
 	for _, f := range parsed.InvalidValues() {
 		switch excused := slices.Contains(unchanged, f); {
-		case f.IsAboutMask() && (excused || p.rollbackVersion > 0): // only the node knows whether the mask hides a password
+		case f.IsAboutMask() && (excused || p.rollbackVersion > 0): // only the node knows whether a masked value hides a password
 		case excused:
 			fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(f.WithoutLocation()))
 		default:

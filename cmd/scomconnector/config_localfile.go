@@ -13,7 +13,8 @@ import (
 )
 
 // applySettings applies the text on all nodes. It also updates the local node's settings file,
-// unless that file holds an edit, because a later reload must start from the settings in use.
+// because a later reload must start from the settings in use. A file that holds an unapplied edit
+// is left unchanged.
 func (n *nodeClient) applySettings(t terminal, text []byte, expectedVersion, rollbackVersion uint64) (v1.SettingsApplied, error) {
 	applied, err := n.ApplySettings(context.Background(), text, expectedVersion, rollbackVersion)
 	if err != nil || n.localNode == nil {
@@ -39,8 +40,8 @@ func (n *nodeClient) applySettings(t terminal, text []byte, expectedVersion, rol
 }
 
 // updateDefaultFile updates the settings file in the node's folder, and writes nowhere else. The
-// service's account can change ConfigFlag and create links, so neither may decide which file root
-// overwrites.
+// service's account can create links, and can change ConfigFlag (the node's record of its
+// --config), so neither may decide which file root overwrites.
 func (n *nodeClient) updateDefaultFile(active *settings.Active) error {
 	if active.ConfigFlag != "" {
 		return fmt.Errorf("scomconnector config show --out %s updates it", v1.OneLine(active.ConfigFlag))
@@ -113,7 +114,7 @@ func (n *nodeClient) refreshLocalFile(t terminal, out string) (bool, error) {
 	if err != nil || n.localNode == nil {
 		return false, nil //nolint:nilerr // it is written as a new file
 	}
-	saved, _ := n.localNode.ReadActiveCopy() // without this record, FilePath returns the default file
+	saved, _ := n.localNode.ReadActiveCopy() // if this fails, FilePath returns the default file
 	file := saved.FilePath(n.localNode)
 	if info, err := os.Stat(file); err != nil || !os.SameFile(info, target) {
 		return false, nil //nolint:nilerr // the node has no file

@@ -51,9 +51,10 @@ func (p *settingsChange) printWarnings(t terminal) {
 	}
 }
 
-// newReceiverWarnings returns warnings about destinations that get a new receiver. It queries the
-// node, which can compare the actual secrets. With only the read token, or with an earlier release,
-// it compares the references to the secrets, and treats all plain: secrets as equal.
+// newReceiverWarnings returns warnings about existing secrets that the change would send to other
+// hosts or proxies. It queries the node, which can compare the actual secrets. With only the read
+// token, or with an earlier release, it compares the references to the secrets, and treats all
+// plain: secrets as equal.
 func (p *settingsChange) newReceiverWarnings() (warnings []string) {
 	if preview, err := p.node.PreviewSettings(context.Background(), p.text, p.rollbackVersion); err == nil {
 		return preview.Warnings
@@ -68,8 +69,8 @@ func (p *settingsChange) newReceiverWarnings() (warnings []string) {
 	return warnings
 }
 
-// comparableText returns the new text without the parts that the node has omitted from the settings
-// in use.
+// comparableText returns the new text in a form that can be compared with the settings in use. If
+// the node has omitted comments and sealed values from those settings, it omits them too.
 func (p *settingsChange) comparableText() []byte {
 	if p.current.Shortened {
 		return settings.Shortened(p.text)

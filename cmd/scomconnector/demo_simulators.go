@@ -24,7 +24,8 @@ const (
 	simTallyPort = "8082"
 )
 
-// maxDemoEvents is how many events the LAM may keep with --simulators.
+// maxDemoEvents is how many events the LAM (Moogsoft's receiver of events) may keep with
+// --simulators.
 const maxDemoEvents = 250_000
 
 // runSimulators runs only the simulators, for nodes that run elsewhere, until ctx is done.

@@ -263,8 +263,9 @@ func (a *destinationAdder) readAndSealSecret(t terminal, n *nodeClient, key stri
 		a.stdinUsed = true
 	}
 
-	// A key is usually pasted, so one entry is enough. With --yes the prompt comes twice, as in
-	// earlier releases, because scripts that drive a terminal expect that.
+	// A key is usually pasted, so it is not typed a second time, as a password is. With --yes the
+	// prompt always comes twice, because scripts that drive a terminal expect that from earlier
+	// releases.
 	secret, err := secretInput{key: key, prompt: "Enter the " + a.entry.Label(key), typeTwice: n.yes || strings.HasSuffix(key, "Password")}.readRequired(t)
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)

@@ -99,7 +99,7 @@ func notesOnMutesLeft(name string, inUse *settings.Cluster, mutes []v1.Mute) []s
 	for _, mute := range mutes {
 		if mute.Destination == name && mute.Schedule == "" {
 			notes = append(notes, fmt.Sprintf("mute %s stays until %s, and applies again if a destination is named %s before then",
-				mute.ID, muteStamp(mute.Until), name))
+				mute.ID, formatMuteTime(mute.Until), name))
 		}
 	}
 	return notes

@@ -81,13 +81,14 @@ type sharedFlags struct {
 	used      []string // the flags of the set that the command has
 }
 
-// collect reports whether f belongs to the set. If so, and if first is true, it adds f to e.used.
-func (e *sharedFlags) collect(f *flag.Flag, first bool) bool {
+// collect reports whether f belongs to the set. If so, and if no other subcommand has had the flag
+// yet (firstSeen), it adds f to e.used.
+func (e *sharedFlags) collect(f *flag.Flag, firstSeen bool) bool {
 	known := e.flags.Lookup(f.Name)
 	if known == nil || known.Usage != f.Usage {
 		return false
 	}
-	if first {
+	if firstSeen {
 		e.used = append(e.used, "--"+f.Name)
 	}
 	return true

@@ -80,8 +80,8 @@ func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passw
 	return finishFirstNode(t, s, first, node, opts)
 }
 
-// chooseDraft resumes an unfinished installation, unless the flags or the imported file have
-// changed, or the user wants to start over. Otherwise it drafts new settings.
+// chooseDraft resumes an unfinished installation, unless different flags are given, the imported
+// file has changed, or the user wants to start over. Otherwise it drafts new settings.
 func chooseDraft(s *nodeInstaller, first *install.FirstNode, opts scaffold.Options) error {
 	flags := flagsFingerprint(opts)
 	checksum := importChecksum(opts.Import, s.Dir)

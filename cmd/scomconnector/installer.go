@@ -162,8 +162,8 @@ const (
 	noneCurrent               // addresses may be outdated too, so a server's failure is only a warning
 )
 
-// runDoctor runs the doctor and prints the problems that it finds. It returns errDoctor if a check
-// has failed, unless --force is given.
+// runDoctor runs the doctor and prints the problems that it finds. It returns errDoctor if a failed
+// check blocks the installation, unless --force is given.
 func (s *nodeInstaller) runDoctor(fresh freshness) error {
 	progress := newProgressLine(s.term.err)
 	report := doctor.Run(context.Background(), doctor.Options{
@@ -209,8 +209,8 @@ func (s *nodeInstaller) runDoctor(fresh freshness) error {
 // isIrrelevantToInstall reports whether the installer omits a check from the doctor's report.
 func isIrrelevantToInstall(check doctor.Check) bool {
 	skippedWithoutRemedy := check.Result == doctor.ResultNotTried && check.Remedy == ""
-	// The other nodes may not be installed yet, so the cluster may have no leader, and only a peer's
-	// wrong name or certificate counts.
+	// The other nodes may not be installed yet. The checks of the running node (Part "node") are
+	// therefore omitted, and a peer counts only if its name or certificate is wrong.
 	isNameOrTLS := check.Step == "tls" || check.Step == "name"
 	peerMisconfigured := isNameOrTLS && check.Result == doctor.ResultFail
 	ignoredPeer := check.Part == "peer" && !peerMisconfigured
@@ -278,7 +278,8 @@ func (s *nodeInstaller) result(node *settings.Node, started bool) installResult 
 }
 
 // printNextSteps prints the ports to open, and whether the node is running. awaitsCutOver means
-// that the node stays stopped, because Moogsoft's connector may still be running.
+// that the node stays stopped until it replaces Moogsoft's own SCOM connector, which may still be
+// running.
 func (s *nodeInstaller) printNextSteps(w io.Writer, node *settings.Node, started, awaitsCutOver bool) {
 	ports := portOf(node.ListenAddress)
 	closeSenders := "destinations that close alerts"

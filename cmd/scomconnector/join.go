@@ -112,8 +112,8 @@ func joinNode(t terminal, s *nodeInstaller, file *joinfile.File) error {
 	return printOutcome(t, *s.asJSON, s.result(node, started), true, func() { s.printNextSteps(t.out, node, started, awaitsCutOver) })
 }
 
-func runDoctorThenStart(s *nodeInstaller, known freshness, start bool) error {
-	if err := s.runDoctor(known); err != nil {
+func runDoctorThenStart(s *nodeInstaller, fresh freshness, start bool) error {
+	if err := s.runDoctor(fresh); err != nil {
 		return hintedError{
 			err: err,
 			hint: "the node was not started. Correct that, and run this command again: it keeps your edits in " + s.Dir +
@@ -157,8 +157,8 @@ func waitUntilJoined(local *settings.Node) error {
 	defer cancel()
 	reason := "it does not respond"
 	for {
-		// While the node replays the start of the log, its status may show an earlier vote, and it
-		// may have earlier passwords.
+		// While the node replays old log entries, its status may show a vote that it had earlier,
+		// and its settings may hold old passwords.
 		behind := folder.CatchingUp(local.DataDir)
 		status, err := fetchLocalStatus(local)
 		if err == nil && !behind && hasJoined(status) && status.Config.Version > 0 {
@@ -177,8 +177,8 @@ func waitUntilJoined(local *settings.Node) error {
 }
 
 // freshnessAfterJoin returns what is known to be current on a node that has caught up. Secrets in
-// local files are not replicated, so they may be outdated. The leader compares them without a
-// logon.
+// local files are not replicated, so they may be outdated. They need no test by a logon, because
+// the leader compares them with its own.
 func freshnessAfterJoin(local *settings.Node) freshness {
 	text, err := install.ReadSettings(local)
 	if c, _ := settings.ParseCluster(settings.InUseName, text, settings.Options{Dir: local.Dir}); err != nil || len(c.LocalSecrets()) > 0 {

@@ -1,8 +1,8 @@
 // Command scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations. One
-// binary holds the node, the commands that set it up and operate it, and a demo with simulators on
-// both sides. Operators and the system's service manager run it. Read main.go first, and then
-// command.go. Each command is defined in the file of its name, and nodeclient.go connects the
-// commands to a running node.
+// binary holds the node, the commands that set it up and operate it, and a demo that simulates SCOM
+// and the destinations. Operators and the system's service manager run it. Read main.go first, and
+// then command.go. Each command is defined in a file that is named after it, and nodeclient.go
+// connects the commands to a running node.
 package main
 
 import (

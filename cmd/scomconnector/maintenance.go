@@ -93,7 +93,8 @@ func changeMaintenance(fs *flag.FlagSet, request *v1.MaintenanceOrder) action {
 		if err != nil {
 			return err
 		}
-		// A node of an earlier release does not check whether the member is safe to stop.
+		// A node of an earlier release, which reports no Host, does not check whether the member is
+		// safe to stop.
 		if request.Action == "enter" && member.Host == "" && member.WhyUnsafe != "" {
 			leadership.Warning = cmp.Or(leadership.Warning, safety.StopWarning(member.Node, member.WhyUnsafe))
 		}

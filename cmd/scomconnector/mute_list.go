@@ -44,7 +44,7 @@ func listMutes(t terminal, n *nodeClient, _ string) error {
 
 	table := newTable(t.out, "ID\tMUTES\tBEGINS\tENDS\tAT END\tSENT AT END\tSET BY\tCOMMENT")
 	for _, m := range all {
-		begins := muteStamp(m.From)
+		begins := formatMuteTime(m.From)
 		held := "unknown"
 		by := m.By
 		if m.Active {
@@ -56,7 +56,7 @@ func listMutes(t terminal, n *nodeClient, _ string) error {
 		if m.Schedule != "" {
 			by = "the settings: " + m.Schedule
 		}
-		printRow(table, m.ID, m.String(), begins, muteStamp(m.Until), string(cmp.Or(m.AtEnd, v1.AtEndAll)), held, by, m.Comment)
+		printRow(table, m.ID, m.String(), begins, formatMuteTime(m.Until), string(cmp.Or(m.AtEnd, v1.AtEndAll)), held, by, m.Comment)
 	}
 	if err := table.Flush(); err != nil {
 		return err

@@ -112,16 +112,16 @@ func convertToSeconds(part string) string {
 	return fmt.Sprintf("%fs", number*unit.Seconds())
 }
 
-// muteStamp formats t in this machine's zone, which is also the default for typed times.
-func muteStamp(t time.Time) string { return t.Local().Format("Mon 2006-01-02 15:04:05 MST") }
+// formatMuteTime formats t in this machine's zone, which is also the default for typed times.
+func formatMuteTime(t time.Time) string { return t.Local().Format("Mon 2006-01-02 15:04:05 MST") }
 
 // mutePeriod returns the mute's period as "until ..." or "from ... until ...", for use in a
 // sentence.
 func mutePeriod(m v1.Mute) string {
 	if m.Active {
-		return "until " + muteStamp(m.Until)
+		return "until " + formatMuteTime(m.Until)
 	}
-	return fmt.Sprintf("from %s until %s", muteStamp(m.From), muteStamp(m.Until))
+	return fmt.Sprintf("from %s until %s", formatMuteTime(m.From), formatMuteTime(m.Until))
 }
 
 // muteLength formats the mute's length. Unlike human.Duration, it keeps the hours of a length of

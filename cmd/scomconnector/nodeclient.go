@@ -54,7 +54,8 @@ func yesFlag(fs *flag.FlagSet) *bool {
 	return fs.Bool("yes", false, "do not ask for confirmation; needed with --json or without a terminal")
 }
 
-// readCommand defines the flags of a command that reads from a running node, and returns its action.
+// readCommand defines the flags of a command that connects to a running node and asks for no
+// confirmation, and returns its action. Most such commands only read.
 func readCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string) error) action {
 	var n nodeClient
 	n.defineAddressFlags(fs)
@@ -72,7 +73,8 @@ func readCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string
 	}
 }
 
-// changeCommand is like readCommand, for a command that changes something. It adds the flag --yes.
+// changeCommand is like readCommand, for a command that may ask for confirmation. It adds the flag
+// --yes.
 func changeCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string) error) action {
 	yes := yesFlag(fs)
 	return readCommand(fs, func(t terminal, n *nodeClient, arg string) error {

@@ -26,8 +26,8 @@ func systemCommands() []command {
 }
 
 // packageInstalled completes the installation of the package, and repeats "service install" if the
-// node has settings. The node has worked without that step, so its failure is only reported, and
-// does not roll back the upgrade.
+// node has settings. A failure of "service install" is only reported, and does not roll back the
+// upgrade, because the node has run without that step so far.
 func packageInstalled(ctx context.Context, s service.Spec, report func(string)) error {
 	if err := service.AfterPackageInstall(ctx, s, report); err != nil {
 		return err
@@ -58,8 +58,8 @@ func repeatInstall(ctx context.Context, name, nodeFile string) error {
 	return installQuietly(ctx, spec)
 }
 
-// packageAction returns a command that calls do with the default node's service. If the installed
-// service uses a different node.json, its own flags name that file.
+// packageAction returns a command that calls do with the default node's service. An installed
+// service may use a different node.json, which its command line then names.
 func packageAction(do func(context.Context, service.Spec, func(string)) error) func(*flag.FlagSet) action {
 	return func(*flag.FlagSet) action {
 		return func(t terminal, _ string) error {

@@ -182,7 +182,8 @@ func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
 	}
 	if len(problems) > 0 {
 		hint := "scomconnector check lists these errors and all warnings, without starting anything"
-		// "check" would find nothing if an administrator ran it.
+		// Do not refer to "check" if access is denied, because it finds nothing when an
+		// administrator runs it.
 		if paths.permissionDenied() {
 			hint = ownerHint(runtime.GOOS, isService)
 		}

@@ -25,8 +25,8 @@ type rotateResult struct {
 }
 
 // secretRotate adds a new key to the local node, and then encrypts the settings' secrets again.
-// Both steps are atomic, and after each of them all nodes can decrypt all secrets. No private key
-// leaves its node, because each node encrypts for the others' public keys.
+// Both steps are atomic, and neither makes a secret unreadable for any node. No private key leaves
+// its node, because each node encrypts for the others' public keys.
 func secretRotate(t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
 		return usageError{errors.New("secret rotate is for this machine's node: run it with sudo, name its node.json with --node, and leave out --url")}

@@ -103,7 +103,7 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	if !n.json && len(preview.Moves) == 0 { // an earlier release's preview has no moves
+	if !n.json && len(preview.Moves) == 0 { // only an earlier release reports changed receivers here but not in its preview
 		printMoves(t.out, result.Moves)
 	}
 	if slices.ContainsFunc(result.Tests, func(s v1.ServerTest) bool { return s.Result == v1.TestRejected }) {

@@ -10,8 +10,8 @@ import (
 	"scomconnector/publisher/graze"
 )
 
-// differenceConsequences explains, by field, what a difference from the old connector's alerts
-// causes at the cut-over.
+// differenceConsequences explains, by field, what a difference from the alerts of Moogsoft's own
+// SCOM connector causes once this program replaces that connector.
 var differenceConsequences = map[string]string{
 	"signature": "DUPLICATES: Moogsoft will have each of these alerts twice, and the old one is never cleared. " +
 		"Make the signatures equal with Mapping, or clear the old alerts: see docs/migrate.md.",

@@ -119,9 +119,9 @@ func (s *simulation) printDirectResult(t terminal, result directResult, settings
 	s.print(t, result.Simulation)
 }
 
-// confirmLogon warns about each new receiver of a secret. It asks for confirmation if the
-// simulation itself would send a password to one: SCOM's password, or that of the proxy to
-// Moogsoft.
+// confirmLogon warns about each secret that the settings would send to a new host. It asks for
+// confirmation if the simulation itself would send a password there: SCOM's password, or that of
+// the proxy to Moogsoft.
 func (s *simulation) confirmLogon(t terminal, n *nodeClient, receivers []settings.NewReceiver) error {
 	sendsPassword := false
 	for _, r := range receivers {

@@ -52,7 +52,7 @@ func (c *command) defaultFlags() func(*flag.FlagSet) action {
 // description. For the top-level commands, parent is "".
 func spellings(parent string, subs []command) (all []string) {
 	for _, c := range subs {
-		all = append(all, c.name+"\t"+oneLine(cmp.Or(c.short, c.about)))
+		all = append(all, c.name+"\t"+collapseSpaces(cmp.Or(c.short, c.about)))
 	}
 	for _, a := range aliases {
 		words := strings.Fields(a.typed)

@@ -114,7 +114,7 @@ func printNotesAndWarnings(t terminal, s *v1.Status) {
 }
 
 // printVerdict prints the headline, the cause and the action on separate lines. Scripts may rely on
-// the level at the start of the first line.
+// the first line beginning with OK, DEGRADED or STOPPED.
 func printVerdict(t terminal, s *v1.Status) {
 	verdict := s.Verdict
 	headline := cmp.Or(verdict.Headline, verdict.Text) // an earlier release sends only Text

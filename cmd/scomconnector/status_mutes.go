@@ -10,8 +10,8 @@ import (
 // maxMutesInStatus limits the list of mutes, so that the rest of the status stays on the screen.
 const maxMutesInStatus = 10
 
-// printActiveMutes lists the active mutes. The status shows them at every level, because a mute may
-// be the reason why nobody was notified of a fault.
+// printActiveMutes lists the active mutes. They are shown even if the status is OK, because a mute
+// may be the reason why nobody was notified of a fault.
 func printActiveMutes(t terminal, s *v1.Status) {
 	active := v1.ActiveMutes(s.Mutes)
 	if len(active) == 0 {

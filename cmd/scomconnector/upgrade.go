@@ -129,8 +129,8 @@ func nextUpgrade(s v1.Status, unready map[string]string, to string) upgradeProgr
 	next := slices.MinFunc(left, func(a, b v1.Member) int {
 		return cmp.Or(cmp.Compare(upgradeRank(a, s.Leader), upgradeRank(b, s.Leader)), cmp.Compare(a.Node, b.Node))
 	})
-	// A node without a successor has to be stopped at some point, so it is not held back. print
-	// explains the consequence.
+	// A node that no other node can replace as leader has to be stopped at some point, so it is not
+	// held back. upgradeProgress.print explains the consequence.
 	_, replaceable := safety.Successor(&s, next.Node)
 	if blocker := safety.CheckStop(&s, next); blocker != nil && replaceable {
 		progress.Wait = fmt.Sprintf("stopping %s would stop delivery: %s; %s", next.Node, blocker.Reason, blocker.Remedy)
