@@ -26,11 +26,11 @@ const (
 
 var moogsoftSeverities = []string{"Clear", "Indeterminate", "Warning", "Minor", "Major", "Critical"}
 
-// Moogsoft turns the events that a simulated LAM receives into alerts. It is safe for concurrent
-// use.
+// Moogsoft turns the events that a simulated LAM (Moogsoft's HTTP receiver) accepts into alerts. It
+// is safe for concurrent use.
 //
-// Unlike publishertest.Moogsoft, it drops old alerts, and decodes only those that are displayed, so
-// that it does not slow down a storm, which measures how fast the LAM accepts events.
+// Unlike publishertest.Moogsoft, it drops old alerts, and decodes only the alerts that are
+// displayed, so that it does not slow down demo --storm, which measures the rate of delivery.
 type Moogsoft struct {
 	nodeURL string // the node that receives close requests
 
