@@ -25,8 +25,8 @@ var (
 // tagZero is the context-specific tag [0] of a constructed value.
 const tagZero = der.Tag(0 | 0x80 | 0x20)
 
-// extractFromCMC returns the PKCS #10 request inside a signed CMC request, which certreq writes
-// under the same PEM label. isSignedData is false if data is not PKCS #7 signed data.
+// extractFromCMC returns the PKCS #10 request inside a signed CMC request. certreq writes both
+// formats with the same PEM label. isSignedData is false if data is not PKCS #7 signed data.
 func extractFromCMC(data []byte) (request []byte, isSignedData bool, err error) {
 	var outer, signed, content, pki, requests, first cryptobyte.String
 	var kind, inner asn1.ObjectIdentifier

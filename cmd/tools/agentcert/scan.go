@@ -47,8 +47,8 @@ type FoundRequest struct {
 	// empty otherwise.
 	ConfirmReason string `json:"ask,omitempty"`
 
-	// Truncated is true if the request is unusable because its end is missing, which may still be
-	// written.
+	// Truncated is true if the request is unusable because its end is missing. The file may still
+	// be being written.
 	Truncated bool `json:"-"`
 
 	request *Request   // nil if the request is unusable

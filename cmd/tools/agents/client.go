@@ -17,7 +17,8 @@ import (
 	"scomconnector/poller/kit/netfault"
 )
 
-// Client implements SCOM with requests to an SDK gateway. It is not safe for concurrent use.
+// Client implements the SCOM interface with HTTP requests to scomconnector's SDK gateway. It is not
+// safe for concurrent use.
 type Client struct {
 	http        http.Client
 	baseURL     string // ends with /OperationsManager/
@@ -57,7 +58,8 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	return c, nil
 }
 
-// tlsErrorTransport adds the cause to the error of a TLS failure, in the words that a node uses.
+// tlsErrorTransport adds an explanation to the error of a TLS failure, the same as in a node's
+// messages.
 type tlsErrorTransport struct{ *http.Transport }
 
 func (t tlsErrorTransport) RoundTrip(req *http.Request) (*http.Response, error) {

@@ -6,7 +6,7 @@
 // plan in batches, and stops if moved agents lose their heartbeat. PlanUndo reverses a plan's
 // moves, which the command saves to a file before the first change.
 //
-// An agent always keeps a server that it can reach, because its new list of servers includes its
-// old primary server. Emptying a server therefore takes two plans. The second removes the server
+// MakePlan leaves each agent a server that it can reach, by keeping its old primary server in its
+// new list of servers. Emptying a server therefore takes two plans. The second removes the server
 // from the failover lists, once the agents have moved.
 package agents

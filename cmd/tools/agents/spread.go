@@ -56,9 +56,9 @@ func (p *pool) isActive(server string) bool {
 	return slices.ContainsFunc(p.activeServers, func(n string) bool { return foldCase(n) == foldCase(server) })
 }
 
-// assignPrimaries returns the new primary server of each movable agent. Each server keeps as many
-// of its agents as fit its share. It keeps the first ones by name, so that the same agents give the
-// same plan.
+// assignPrimaries returns the new primary server of each movable agent. before counts the movable
+// agents that each server has now. Each server keeps as many of its agents as fit its share. It
+// keeps the first ones by name, so that the same agents give the same plan.
 func (p *pool) assignPrimaries(before map[string]int, groupOf map[string]int) []string {
 	primaries := make([]string, len(p.movable))
 	share := p.targetShares(before)
@@ -155,9 +155,9 @@ func (p *pool) leastLoaded(share, before map[string]int) string {
 	return least
 }
 
-// moveFor returns the move that gives the agent the primary server to. changed is false if the
-// agent needs no change. The pool's other active servers become its failover servers. So does its
-// old primary server, if that is excluded.
+// moveFor returns the move that makes the server named by to the agent's primary server. changed is
+// false if the agent needs no change. The pool's other active servers become its failover servers.
+// So does its old primary server, if that is excluded.
 func (p *pool) moveFor(a Agent, to string) (m Move, changed bool) {
 	if foldCase(to) == foldCase(a.Primary) && p.hasValidFailover(a) {
 		return Move{}, false
