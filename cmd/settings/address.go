@@ -30,7 +30,8 @@ func consoleAddressProblem(address string) string {
 	return ""
 }
 
-// lamAddressProblem returns why the address cannot be a LAM's, or "" if it can.
+// lamAddressProblem returns why the address cannot be that of a LAM, Moogsoft's receiver of events,
+// or "" if it can.
 func lamAddressProblem(address string) string {
 	u, problem := parseAndCheckHost(address)
 	if u == nil || problem != "" {
@@ -117,7 +118,8 @@ func percentDecoded(text string) string {
 	return text
 }
 
-// proxyPathWarning is only a warning, because a proxy may serve its own PAC file on the same port.
+// proxyPathWarning is for a proxy's address with a path. That is not a fault, because a proxy may
+// serve its own PAC file on the same port.
 const proxyPathWarning = "has a path, which is ignored. PAC files and WPAD are not supported: write the proxy's own http://HOST:PORT"
 
 func hasPath(proxy *url.URL) bool { return proxy != nil && len(pathSegments(proxy.Path)) > 0 }

@@ -7,8 +7,8 @@ import "slices"
 const AlarmsKey = "Alarms"
 
 // GetsAlarms reports whether the destination receives alarms about faults outside its own pipeline.
-// Clears depend only on AcceptsSelfEvents, because an alarm may have been sent before the key was
-// set.
+// The clear of an alarm depends only on AcceptsSelfEvents, because the alarm may have been sent
+// before Alarms was set to false.
 func (d Destination) GetsAlarms() bool { return d.AcceptsSelfEvents() && !d.alarmsOff }
 
 // EarlierPagerWithAlarms returns the name of an earlier destination of the entry's type that

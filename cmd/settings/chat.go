@@ -62,8 +62,8 @@ func (e *DestinationEntry) checkChat(r *reader, path string) {
 	}
 }
 
-// These patterns match the host and path of addresses that are easily mistaken for the supported
-// kind.
+// These patterns match the host and path of addresses that are easily mistaken for Slack's incoming
+// webhook, or for a Teams workflow.
 var (
 	slackWorkflow  = regexp.MustCompile(`(?i)^hooks\.slack(-gov)?\.com/(triggers|workflows)/`)
 	teamsConnector = regexp.MustCompile(`(?i)^([^/]+\.webhook|outlook)\.office(365)?\.com/`)

@@ -160,7 +160,8 @@ func (r *Report) check(nodePath, clusterPath string, nodeClient *client.Client, 
 	} else if len(faults) == 0 {
 		faults = cfg.CheckKeepsDestination(tested.name, active.Text)
 	}
-	// This is a fault, so that doctor does not log on anywhere with such a secret.
+	// A leak is a fault, not a warning, so that the doctor command never logs on to a server with
+	// one of the node's own secrets.
 	faults = append(faults, node.CheckLeaksNodeSecrets(cfg, tested.name, active.History)...)
 	r.add(faults, cfg.Warnings)
 	if inUseErr == nil {

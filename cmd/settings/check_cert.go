@@ -138,7 +138,8 @@ func (c *checker) checkAuthorityExpiry(path string, leaf *x509.Certificate, root
 }
 
 // checkTrustedCert checks the file by which a destination's certificate is trusted. An expired
-// certificate is only a warning, because the date does not matter for a pinned key.
+// certificate is only a warning, because the date does not matter for a pinned key. whose names the
+// server in that warning, such as "LAM's".
 func (c *checker) checkTrustedCert(key, path, whose string) {
 	cert := c.checkCertFile(key, path)
 	if cert == nil || time.Until(cert.NotAfter) >= 0 {
@@ -180,9 +181,9 @@ func (c *checker) checkExpiry(key, path string, cert *x509.Certificate, warningP
 	}
 }
 
-// warnOfEarliestExpiry warns of the file's certificate that expires first, as the status does,
-// unless the key already has such a finding. This is not a fault, because the file may work without
-// that certificate.
+// warnOfEarliestExpiry warns if any certificate in the file expires within warningPeriod, as the
+// node's status does. It skips a key whose expiry has already been reported. This is not a fault,
+// because the file may work without that certificate.
 func (c *checker) warnOfEarliestExpiry(key, path string, warningPeriod time.Duration) {
 	certs, err := certfile.Certificates(path)
 	if err != nil || slices.ContainsFunc(c.report.Expiries, func(e CertExpiry) bool { return e.Key == key && e.ExpiresSoon }) {

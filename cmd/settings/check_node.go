@@ -132,11 +132,11 @@ func (c *checker) addressInUse(key, address string) bool {
 	return false
 }
 
-// shareTimeout is how long a share may take to respond.
+// shareTimeout is how long the network share that holds ClaimDir may take to respond.
 const shareTimeout = 10 * time.Second
 
-// checkClaimDir checks whether claims can be made in ClaimDir. Unlike other folders, ClaimDir is
-// not created when the node starts.
+// checkClaimDir checks the shared folder in which a node of a pair claims the right to lead alone.
+// Unlike other folders, ClaimDir is not created when the node starts.
 func (c *checker) checkClaimDir(n *Node) {
 	ctx, cancel := context.WithTimeout(context.Background(), shareTimeout)
 	defer cancel()

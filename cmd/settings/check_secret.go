@@ -72,7 +72,7 @@ func (c *checker) checkSecret(ref SecretRef) {
 		}
 	}
 	if ref.Secret.isPlain() {
-		if file, _ := readFile(c.file); Digest(file) != Digest(Masked(AsUTF8(file))) { // the file may have only masks
+		if file, _ := readFile(c.file); Digest(file) != Digest(Masked(AsUTF8(file))) { // the file may have masks in place of its plain secrets
 			c.warnIfNotPrivate(ref.Key, c.file)
 		}
 	}
@@ -81,8 +81,8 @@ func (c *checker) checkSecret(ref SecretRef) {
 // trimmedSecretKeys matches the keys whose secrets are sent without surrounding spaces.
 var trimmedSecretKeys = regexp.MustCompile(`(^|\]\.)(RoutingKey|ApiKey|UrlSecret)$`)
 
-// TrimSecret removes the spaces around a secret if they are not sent for this key, and so need no
-// warning. Spaces around a password are significant, and stay.
+// TrimSecret removes the spaces around a secret if the connector would strip them before sending
+// it, so that they cause no warning. Spaces around a password are significant, and stay.
 func TrimSecret(key, secret string) string {
 	if trimmedSecretKeys.MatchString(key) {
 		return strings.Trim(secret, " \t")

@@ -14,8 +14,8 @@ import (
 // check must not block a rollback or a change of another key.
 //
 // stored returns the versions, beginning with the one in use, and is called only if there are
-// invalid values. A value that contains a mask is excused only by the version in use, so that it
-// cannot return after its repair.
+// invalid values. A value with "(hidden)" in place of an account is excused only by the version in
+// use, so that it cannot return once it has been corrected.
 func (c *Cluster) UnchangedInvalidValues(stored func() []state.ConfigVersion) Faults {
 	invalid := c.InvalidValues()
 	if len(invalid) == 0 {

@@ -16,8 +16,9 @@ type checkSubject struct {
 }
 
 // chooseSubject returns the settings to check, and describes them in r.Subject. It prefers the
-// named file, then the settings in use, then the node's own file. Unlike doctor, the check command
-// prefers an edit that a reload would apply, because people run it before they reload.
+// named file, then the settings in use, then the node's own file. Unless r is lenient, as for the
+// doctor command, an edit that a reload would apply comes before the settings in use, because
+// people run the check before they reload.
 func (r *Report) chooseSubject(n *Node, namedPath string, active *Active, inUseErr error) checkSubject {
 	nodeFilePath := active.FilePath(n)
 	if abs, err := filepath.Abs(namedPath); err == nil && namedPath != "" {

@@ -279,7 +279,8 @@ func (c *Cluster) checkPolling(r *reader) {
 	}
 }
 
-// checkTimeouts adjusts the default of one bound if only the other one is given.
+// checkTimeouts handles a lower bound that exceeds the upper bound. If the file sets only one of
+// them, the other is adjusted; otherwise it is a fault.
 func (c *Cluster) checkTimeouts(r *reader) {
 	hasLower := r.isSet("LowerTimeoutBound")
 	hasUpper := r.isSet("UpperTimeoutBound")

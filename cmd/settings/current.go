@@ -13,7 +13,7 @@ import (
 type Current struct {
 	state *state.State
 	dir   string         // node.json's folder, the base of relative paths
-	onNew func(*Cluster) // called with each newly parsed version, while mu is held
+	onNew func(*Cluster) // called with each version that AtVersion parses, while mu is held
 
 	mu      sync.Mutex // guards the fields below
 	cfg     *Cluster   // the most recently parsed version
@@ -23,7 +23,7 @@ type Current struct {
 }
 
 // NewCurrent returns a Current for the settings in st. dir is the folder of node.json. onNew is
-// called with each version that is parsed.
+// called whenever Get or AtVersion has parsed a new, valid version.
 func NewCurrent(st *state.State, dir string, onNew func(*Cluster)) *Current {
 	return &Current{state: st, dir: dir, onNew: onNew}
 }
@@ -37,8 +37,8 @@ func (s *Current) AtVersion(version uint64) (*Cluster, error) {
 	if c.Version != version {
 		return nil, errors.New("the settings have just changed")
 	}
-	// Compare the text too: after joining another epoch, a node may find a different text under the
-	// same version number.
+	// Compare the text too: a node that has rejoined a cluster with a diverged log may find a
+	// different text under the same version number.
 	if s.cfg != nil && s.version == version && bytes.Equal(s.text, c.Text) {
 		return s.cfg, nil
 	}

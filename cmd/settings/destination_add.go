@@ -212,7 +212,7 @@ func (n *EntryBuilder) Parse(dir string) (*Cluster, Faults) {
 	return ParseCluster("", []byte(text), Options{Dir: dir})
 }
 
-// Checkpoint returns a function that undoes all later changes.
+// Checkpoint returns a function that restores the entry to its current content.
 func (n *EntryBuilder) Checkpoint() (undo func()) {
 	before := n.entry.Clone()
 	return func() { *n.entry = before }
@@ -231,7 +231,7 @@ func (n *EntryBuilder) Check(name string) error {
 	}
 
 	for _, f := range report.Faults {
-		isAboutDerivedURL := name == "UrlSecret" && f.Key == n.path+".Url" // see SetSecret
+		isAboutDerivedURL := name == "UrlSecret" && f.Key == n.path+".Url" // SetSecret derives Url from UrlSecret
 		if f.Key == n.path+"."+name || isAboutDerivedURL {
 			f.Key = n.Label(name)
 			return errors.New(f.WithoutLocation())

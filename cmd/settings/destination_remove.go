@@ -12,9 +12,9 @@ import (
 // RemoveDestination returns the settings without the destination of exactly this name: without its
 // entry, its LAMs, and the windows that mute only this destination. The text may be masked.
 //
-// Comments within a removed entry go with it. If the entry begins its line, so does a comment after
-// it on its last line. Comments before the entry stay, even on its first line or directly above it,
-// where they may be a heading or an entry that is commented out.
+// Comments within a removed entry are removed too. If the entry begins its line, a comment after it
+// on its last line is also removed. Comments before the entry stay, even on its first line or
+// directly above it, where they may be a heading or an entry that is commented out.
 func RemoveDestination(text []byte, name string) ([]byte, error) {
 	root, fault := ParseJSON(InUseName, text)
 	if fault != nil {

@@ -121,7 +121,8 @@ func hasUnsupportedWildcard(host string) bool {
 	return strings.ContainsAny(host, "%?!$[") || strings.HasPrefix(host, ".")
 }
 
-// checkSelection compiles the entry's own expressions.
+// checkSelection checks the entry's Computers, and compiles the expressions that select and map its
+// alerts and events.
 func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
 	events := normalise.Config{ForSCOMEvents: true, Shape: e.shape(StreamEvents)}
 	if e.setsEventFilter || e.setsEventMapping {

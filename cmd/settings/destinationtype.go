@@ -31,7 +31,7 @@ type destinationType struct {
 	keys func(e *DestinationEntry) []keySpec
 	// check applies the rules between the type's keys. Url has been checked before it is called.
 	check func(e *DestinationEntry, r *reader, path string)
-	// checkSecrets examines the resolved values of secrets, for the check command. It may be nil.
+	// checkSecrets examines the resolved values of the entry's secrets. It may be nil.
 	checkSecrets func(e *DestinationEntry, c *checker, path string)
 	// kind creates the type's sender, with all secrets resolved.
 	kind func(e *DestinationEntry, stream string) (publisher.Kind, error)
@@ -45,12 +45,12 @@ type destinationType struct {
 
 	sending   SendPolicy       // the type's defaults
 	lifeCycle decide.LifeCycle // see Destination.LifeCycle
-	shape     *normalise.Shape
+	shape     *normalise.Shape // the fields of the type's events
 	// mappingListsFields means that an entry's own Mapping lists all fields of its events,
 	// replacing shape.
 	mappingListsFields bool
-	// isMoogsoft means that the destination sends close requests, and that an echo would reopen a
-	// resolved alert there.
+	// isMoogsoft means that the destination sends close requests to the connector, and that sending
+	// the resulting change in SCOM back to it would reopen a resolved alert there.
 	isMoogsoft bool
 	// certIsForLogon means that ClientCertFile authenticates at a logon server, and is not used in
 	// TLS.

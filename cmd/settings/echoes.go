@@ -16,9 +16,11 @@ const (
 // EchoPolicy returns which echoes are sent to a destination of alerts.
 //
 // A close request does not identify the destination that it came from. So by default, echoes are
-// withheld only from a sole Moogsoft, where an echo would reopen a resolved alert. A close is
-// withheld only if it would not clear the alert there and no other destination can have requested
-// it, because a repeat that was in flight may have reopened the alert after an operator's close.
+// withheld only from a sole Moogsoft, where an echo would reopen a resolved alert.
+//
+// Even there, the echo of a close is usually sent, because a repeat that was in flight may have
+// reopened the alert after an operator closed it. It is withheld only if it would not clear the
+// alert, and no other destination can have requested the close.
 func (c *Cluster) EchoPolicy(d Destination) EchoPolicy {
 	others := slices.DeleteFunc(c.AlertPipelines(), func(o Destination) bool { return o.Name == d.Name })
 	sendAll := c.SendOwnChanges || !d.IsMoogsoft() || slices.ContainsFunc(others, Destination.IsMoogsoft)

@@ -14,7 +14,7 @@ type Fault struct {
 	File           string
 	Line           int    // counted from 1; 0 if the fault is about the whole file
 	Key            string // a path such as "MoogServers[1].MoogUrl"; empty if the fault is about the whole file
-	Message        string // says what to do; never contains a secret
+	Message        string // what is wrong, often with a remedy; must not contain a secret
 	Accepted       string // the valid values; may be empty
 	invalid        bool   // the warning is about a value that can never work
 	mayBeIntended  bool   // the warning is about a value that is correct at some sites
@@ -58,7 +58,8 @@ func (f Fault) Explanation() string {
 	return f.Message + " (accepted: " + f.Accepted + ")"
 }
 
-// Faults lists the faults of one file, in the order of its lines. It is empty if the file is valid.
+// Faults lists the faults of the settings; those of one file are in the order of its lines. It is
+// empty if the settings are valid.
 type Faults []Fault
 
 // Error lists the faults, one per line.

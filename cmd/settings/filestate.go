@@ -74,7 +74,8 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 	}
 	switch {
 	case a.FileDigests == FileDigests{File: file, Settings: file} && file != inUse:
-		// Any mask in the file was stored as it is, and hides nothing.
+		// The file equalled an earlier version exactly, so any "(hidden)" in it is literal text,
+		// and must not be matched against the secrets in use.
 		return FileOlder, a.FileDigests
 	case a.FileDigests == FileDigests{File: file, Settings: inUse} || equals(a.version()):
 		// The digests are compared too, because an earlier release may have masked the file differently.
@@ -93,7 +94,7 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 		return FileDiverged, a.FileDigests
 	}
 
-	// No digests are stored, because an earlier release wrote the copy.
+	// No digests are stored, because the node last ran a release that did not record them.
 	if a.Author == SeedAuthor(n) {
 		return FileEdited, FileDigests{File: inUse, Settings: inUse}
 	}

@@ -80,8 +80,8 @@ func (n *Node) ReadInUseVia(c *client.Client) (Active, error) {
 	return n.readFromRunningNode(nodeClient, status.Config)
 }
 
-// readFromStartingNode handles a node that has locked its store, but waits for a leader before it
-// reads the settings from there.
+// readFromStartingNode handles a node that responds, and so has locked its store, but reports no
+// settings until there is a leader. The copy in DataDir is used instead.
 func (n *Node) readFromStartingNode() (Active, error) {
 	a, err := n.ReadActiveCopy()
 	if err != nil {
@@ -123,7 +123,7 @@ func (n *Node) readFromRunningNode(c *client.Client, config v1.ConfigState) (Act
 	defer stop()
 	active, _ := n.ReadActiveCopy() // without a copy, the node's response is used
 	history := sync.OnceValue(func() []state.ConfigVersion { return FetchHistory(context.Background(), c) })
-	keepsCopy := config.FileEdited != nil
+	keepsCopy := config.FileEdited != nil // releases that keep no copy do not report FileEdited
 	copyIsCurrent := func() bool {
 		// A restarted node reports its last snapshot until there is a leader, so the copy can be ahead.
 		if keepsCopy && active.Version > reported.Version && active.At.After(reported.At) {
@@ -166,8 +166,8 @@ func (n *Node) hiddenSecretsError() error {
 // peekTimeout limits reading the state from etcd. If the read fails, the copy in DataDir is used.
 const peekTimeout = 5 * time.Second
 
-// readFromStoppedNode prefers the store to the copy in DataDir, which releases up to 8674215
-// neither write nor update.
+// readFromStoppedNode prefers the store to the copy in DataDir, which releases up to 0.2.0 neither
+// write nor update.
 func (n *Node) readFromStoppedNode() (Active, error) {
 	if _, err := n.dataOwner(); errors.Is(err, fs.ErrPermission) {
 		return Active{}, fmt.Errorf("read the settings in use: %w", err)

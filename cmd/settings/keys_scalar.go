@@ -17,8 +17,8 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// This file has the constructors of keys with a single value. Each returns a keySpec that describes
-// the accepted values, and stores the parsed value in its target.
+// This file has the constructors of keys with a single value, except numbers (keys_number.go). Each
+// returns a keySpec that describes the accepted values, and stores the parsed value in its target.
 
 // textKey specifies a single line of text of at most limit bytes.
 func textKey(name string, target *string, limit int) keySpec {
@@ -33,8 +33,8 @@ func multilineKey(name string, target *string, limit int) keySpec {
 	}, name, target, limit)
 }
 
-// identityKey specifies a text that becomes part of signatures. It is stored untrimmed, because
-// surrounding spaces are significant there.
+// identityKey specifies a text that becomes part of signatures, which identify alerts at
+// destinations. It is stored untrimmed, because surrounding spaces are significant there.
 func identityKey(name string, target *string, limit int) keySpec {
 	return textKeyWith(func(r *reader, at, accepted string, v *hujson.Value) (string, bool) {
 		s, ok := readVerbatim(r, at, accepted, v)

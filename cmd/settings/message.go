@@ -22,7 +22,8 @@ func (d Destination) MessageOf(e alert.Event) Message {
 	return Message{JSON: e.Body}
 }
 
-// HasNewMessages reports whether d is new, or has another Type or Mapping than in the settings in use. A preview then shows a message.
+// HasNewMessages reports whether d is new, or has another Type or Mapping than in the settings in
+// use. The preview of a change then shows a sample message for d.
 func (o Origins) HasNewMessages(d Destination) bool {
 	from := o.ByPipeline[d.Pipeline()]
 	inUse := from.LastSettings != nil && from.RemovedAt.IsZero()

@@ -60,8 +60,8 @@ func (d Destination) receivers() (all []string) {
 }
 
 // sameAs reports whether two secrets are equal. It compares their values if this process can read
-// both, and otherwise their references. A key that was replaced inside its file therefore counts as
-// unchanged.
+// both, and otherwise their references. Two references to one file are always equal, so a change of
+// that file's content is not detected.
 func (s Secret) sameAs(other Secret) bool {
 	a, errA := s.Resolve()
 	b, errB := other.Resolve()

@@ -13,8 +13,8 @@ import (
 	"scomconnector/cluster"
 )
 
-// check applies the rules between keys, and derives the values that the file leaves out. A value
-// that was already rejected is empty here, and gets no second fault.
+// check applies the rules between keys, and derives the values that the file leaves out. A key
+// whose value was already rejected is empty here, or has its default.
 func (n *Node) check(r *reader) {
 	n.checkMembers(r)
 	n.checkLocalMember(r)
@@ -40,8 +40,7 @@ func (n *Node) check(r *reader) {
 	}
 }
 
-// isPairWithoutWitness reports whether the cluster is a Raft pair, whose two members must both
-// agree.
+// isPairWithoutWitness reports whether the cluster is a Raft pair, whose quorum needs both members.
 func (n *Node) isPairWithoutWitness() bool {
 	return n.Coordination != "etcd" && len(n.Members) == 2 && n.countRole(cluster.Witness) == 0
 }

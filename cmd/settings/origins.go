@@ -49,8 +49,9 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 	var unmatched []Destination
 	for _, d := range h[0].Settings().Pipelines() {
 		p := findStored(stored, d.Pipeline())
-		// A pipeline without a cursor may hold only the data that a rejoined node has handed over,
-		// and may still continue another pipeline.
+		// A pipeline that has neither a cursor nor sent alerts may exist only because a rejoined
+		// node has handed over other data for it. Its destination may still continue another
+		// pipeline.
 		hasData := p.Started || p.Remembered > 0
 		isEstablished := !h.isRemoved(p) && hasData
 		if before, had := h.settingsAt(1).pipeline(p.Name); had && !h.isRemoved(p) {
@@ -94,8 +95,9 @@ func (h History) isRecreated(p state.PipelineInfo, removedIn uint64) bool {
 	return slices.ContainsFunc(renames, func(r Rename) bool { return r.From == name && r.SettingsVersion == removedIn })
 }
 
-// matchRemoved pairs new destinations with removed pipelines, which are given newest first, and
-// stores the pairs in into. Each rule is tried on all destinations before the next rule.
+// matchRemoved pairs the destinations in appeared with the pipelines in removed, which is sorted
+// newest first, and stores the pairs in into. Each rule is tried on all destinations before the
+// next rule.
 func (h History) matchRemoved(appeared []Destination, removed []Origin, into map[string]Origin) {
 	sameReceiver := func(d Destination, r Origin) bool {
 		return d.Stream == r.Destination.Stream && d.SameReceiver(r.Destination)

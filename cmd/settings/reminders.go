@@ -8,12 +8,12 @@ import (
 	"scomconnector/poller/syncback"
 )
 
-// RemindKey is the key that turns reminders on. It has no default, because at an existing
-// destination it would page for each open monitor alert whose incident was resolved.
+// RemindKey is the key that turns reminders on. They are off by default, because at an existing
+// destination they would page for each open monitor alert whose incident was resolved.
 const RemindKey = "RemindMinutes"
 
 // remindKey specifies RemindMinutes. It is for the types that silently accept a second event for an
-// open alert, and for chats, which are reminded only of a rule's new faults.
+// open alert, and for chats, which are reminded only when a SCOM rule fires again.
 func (e *DestinationEntry) remindKey() keySpec {
 	return durationKey(RemindKey, &e.RemindMinutes, time.Minute, 0, 24*time.Hour)
 }
@@ -28,7 +28,7 @@ func (n *EntryBuilder) ProposedReminders() string {
 }
 
 // suggestReminders advises setting RemindMinutes for PagerDuty. The parser does not raise this
-// warning, because the status would then show it.
+// warning, because the node's status would then show it permanently.
 func (c *checker) suggestReminders(s *Cluster, e *DestinationEntry, path string) {
 	getsAlerts := slices.ContainsFunc(s.AlertPipelines(), func(d Destination) bool { return d.Name == e.Name })
 	if e.Type == TypePagerDuty && getsAlerts && !e.setsRemind {

@@ -17,8 +17,8 @@ import (
 )
 
 // SecretKeyFileName is the name of the file whose key decrypts the sealed secrets of both settings
-// files. It is next to node.json, and never in DataDir: the settings are copied to every node and
-// into backups, and the key must not be.
+// files. It is next to node.json, and does not belong in DataDir: the settings are copied to every
+// node and into backups, and the key must not travel with them.
 const SecretKeyFileName = "secret.key"
 
 // sealedEncoding encodes a sealed secret, which age has encrypted, in the base64 alphabet that
@@ -29,7 +29,7 @@ var sealedEncoding = base64.RawURLEncoding
 const ageHeader = "age-encryption.org/v1\n"
 
 // errNoKey means that this node lacks the key for a sealed secret. Its text must not change,
-// because releases up to 854f264 search for it.
+// because releases up to 0.3.0 search for it.
 var errNoKey = errors.New("open the sealed secret")
 
 var errBrokenSeal = errors.New("is not a complete sealed secret: copy the whole line that scomconnector secret seal printed")

@@ -62,8 +62,8 @@ func (c *Cluster) HasSecret(key string, value Secret) bool {
 }
 
 // WithPassword returns a sealed reference to the same proxy address and user, with another
-// password. It is marked as made by "secret set", so a rollback keeps it together with the
-// password.
+// password. The reference is marked as made by "secret set", so that a rollback keeps it, as it
+// keeps the SCOM server's new password.
 func (p AccountProxy) WithPassword(password string, to ...age.Recipient) (string, error) {
 	address, err := p.Secret.Resolve()
 	if err != nil {
@@ -78,7 +78,7 @@ func (p AccountProxy) WithPassword(password string, to ...age.Recipient) (string
 }
 
 // SameSource reports whether both proxies have the same reference, so that "secret set" changes
-// them together.
+// them together. It is false for plain: secrets.
 func (p AccountProxy) SameSource(other AccountProxy) bool {
 	return !p.Secret.isPlain() && p.Secret.String() == other.Secret.String()
 }

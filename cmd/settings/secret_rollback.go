@@ -42,7 +42,8 @@ func (c *Cluster) SecretsFromSecretSet() []SecretRef {
 	return slices.DeleteFunc(c.SealedSecrets(), func(r SecretRef) bool { return !isFromSecretSet(r.Secret.String()) })
 }
 
-// IsDecryptionFault reports whether a node's fault says that it cannot decrypt this secret. Releases up to 854f264 send only the text.
+// IsDecryptionFault reports whether a node's fault says that it cannot decrypt this secret.
+// Releases up to 0.3.0 send only the fault's text, without a code.
 func (r SecretRef) IsDecryptionFault(text, code string) bool {
 	return code == Fault{Key: r.Key, lacksSecretKey: true}.Code() || strings.Contains(text, ": "+r.Key+": "+errNoKey.Error())
 }

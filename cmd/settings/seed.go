@@ -11,8 +11,8 @@ import (
 // its first settings, the earlier cluster's state has been lost.
 const RestoredFileName = "restored"
 
-// backupAuthorPrefix begins the author of first settings that follow such a loss. One command thus
-// records both the settings and the loss, or neither.
+// backupAuthorPrefix begins the author of first settings that follow the loss of a cluster's state.
+// The loss is part of the author so that one log entry records both the settings and the loss.
 const backupAuthorPrefix = "backup of "
 
 // SeedAuthor returns the author to record for first settings that come from this node's file.

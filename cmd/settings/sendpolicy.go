@@ -17,12 +17,14 @@ type SendPolicy struct {
 	MaxRequestsPerMinute int           // 0: no limit
 	HoldSeconds          time.Duration //nolint:staticcheck // named as the key
 
-	// SendSkipped is set if the entry itself has FirstStart "open"; see decide.Policy.
+	// SendSkipped also sends the open alerts that an earlier FirstStart "now" has skipped. It is
+	// set if the entry itself has FirstStart "open".
 	SendSkipped bool
 	// Remind is the value of RemindMinutes.
 	Remind time.Duration
-	// SyncsAcknowledged is set if some destination's SyncBack has acknowledge; see decide.Policy.
-	// It is set only together with Remind, so that a change does not restart the other pipelines.
+	// SyncsAcknowledged is set if some destination's SyncBack has acknowledge. It is set only
+	// together with Remind, so that a change of SyncBack does not restart the pipelines without
+	// reminders.
 	SyncsAcknowledged bool
 }
 

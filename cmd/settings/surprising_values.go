@@ -48,6 +48,7 @@ func (c *Cluster) warnOfSurprisingValues(r *reader) {
 		}
 	}
 
+	// A number of seconds that would also be valid as hours was probably meant as hours.
 	if lookback := c.InitialLookback; r.isSet("InitialLookback") && lookback > 0 && lookback <= MaxLookback/3600 {
 		r.warn("InitialLookback", "is %s: for hours write \"%dh\"", lookback, lookback/time.Second)
 	}

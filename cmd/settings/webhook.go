@@ -79,8 +79,8 @@ func (e *DestinationEntry) webhookLifeCycle(cycle decide.LifeCycle, stream strin
 	if stream == StreamEvents {
 		return cycle
 	}
-	// Sending the opening of an alert that has already ended would wake somebody needlessly, or the
-	// alert would never be closed.
+	// Do not send the opening of an alert that has already ended. With Pages it would wake somebody
+	// needlessly, and with CloseUrl none the alert would never be closed.
 	cycle.WithdrawsWaiting = true
 	cycle.CreateOnly = e.CloseUrl == closeURLNone
 	if !e.Pages {

@@ -76,7 +76,9 @@ func Evaluate(info ClusterInfo, to, thisVersion string) Result {
 		result.checkState(*info.Stored, target)
 	}
 	for _, m := range info.Status.Members {
-		if !SameRelease(m.Version, to) && m.Fault == "" { // no node is to be stopped while a member is out of contact
+		// Unreachable members are skipped, because no node should be stopped while one is
+		// unreachable.
+		if !SameRelease(m.Version, to) && m.Fault == "" {
 			result.checkMember(info, m, target, isEarlier)
 		}
 	}

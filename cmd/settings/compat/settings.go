@@ -23,7 +23,8 @@ func (r Release) RejectedInNodeFile(text []byte) []string { return r.rejectedInT
 // token and reject every request.
 func (r Release) RejectedTokens(auth settings.Auth) (rejected []string) {
 	for _, path := range []string{auth.OperatorTokenFile, auth.CallbackTokenFile, auth.ReadTokenFile} {
-		if tokens, _ := settings.ReadTokens(path); len(tokens) > 1 && r.rank <= rankOf(release03) { // the status already warns of an unusable file
+		// A file that cannot be read is skipped, because the node's status already warns of it.
+		if tokens, _ := settings.ReadTokens(path); len(tokens) > 1 && r.rank <= rankOf(release03) {
 			rejected = append(rejected, "Auth names a file with an old token, so remove the second line of "+path)
 		}
 	}
@@ -62,14 +63,14 @@ func (r Release) RejectedInSettings(text []byte) []string {
 	return rejected
 }
 
-// originalEventFields are the fields of event that every release has. The tables of the releases up
-// to 0.6.0 do not list them.
+// originalEventFields are the event.* fields that expressions may use in every release. The tables
+// of the releases up to 0.6.0 do not list them.
 var originalEventFields = []string{
 	"event.signature", "event.external_id", "event.source", "event.source_id", "event.manager", "event.agent",
 	"event.agent_location", "event.class", "event.type", "event.severity", "event.description", "event.agent_time",
 }
 
-// rejectedFields reports the fields of alerts and of event that expressions use, but that the
+// rejectedFields reports the alert fields and event.* fields that expressions use, but that the
 // release lacks.
 func (r Release) rejectedFields(text []byte) (rejected []string) {
 	known := strings.Split(r.Settings["(fields in expressions)"], ", ")
@@ -181,7 +182,7 @@ func (r Release) rejectedInText(known map[string]string, text []byte) (rejected 
 	return rejected
 }
 
-// closeRulesFirst is part of each remedy that gives up AtEnd monitors.
+// closeRulesFirst is part of each remedy that removes a mute's AtEnd "monitors".
 const closeRulesFirst = "first close in SCOM the open alerts of rules that were held back, or the earlier release pages for them"
 
 // moveGlobalFilter is the remedy for a GlobalFilter, because merely removing the key would page for
