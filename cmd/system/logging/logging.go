@@ -192,7 +192,7 @@ func (l *Log) SetLevel(word string) error {
 	l.verbose.Store(level == "DEBUG" || level == "ALL")
 	l.logger.SetLevel(hclogLevels[level])
 	l.unlimited.SetLevel(hclogLevels[level])
-	if level == "FATAL" { // fatal lines go to logger
+	if level == "FATAL" { // only fatal lines pass, and those are written through l.logger
 		l.unlimited.SetLevel(hclog.Off)
 	}
 	return nil

@@ -29,10 +29,10 @@ const (
 	maxTrackedLines = 1000
 )
 
-// repeatLimiter keeps the log readable when something flaps. A console that fails every third poll
-// would otherwise write a line a second, and bury the important lines. Lines that differ only in
-// their digits count as the same. The last suppressed line is written with the count, so that the
-// log has the newest state. It is safe for concurrent use.
+// repeatLimiter keeps the log readable when something flaps. A SCOM server that fails every third
+// poll would otherwise write a line a second, and bury the important lines. Lines that differ only
+// in their digits count as the same. The last suppressed line is written with the count, so that
+// the log has the newest state. It is safe for concurrent use.
 type repeatLimiter struct {
 	writeCount func(r *repeatedLine) // logs the count of a suppressed line
 

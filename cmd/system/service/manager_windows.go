@@ -226,7 +226,9 @@ func (scm) Start(ctx context.Context, name string) error {
 				return err
 			}
 		}
-		clearStopMarker(name) // a queued restart may overtake this start
+		// Clear the stop marker first: a restart that Windows has queued may overtake this start,
+		// and would exit if it found the marker.
+		clearStopMarker(name)
 		err := s.Start()
 		if errors.Is(err, windows.ERROR_SERVICE_LOGON_FAILED) {
 			return fmt.Errorf("start %s: %w", name, ErrLogon)

@@ -165,7 +165,7 @@ func pauseForUpgrade(ctx context.Context, service *mgr.Service, s Spec) error {
 	// A service reports that it has stopped shortly before its process exits.
 	if process, err := windows.OpenProcess(windows.SYNCHRONIZE, false, status.ProcessId); err == nil {
 		defer func() {
-			_, _ = windows.WaitForSingleObject(process, uint32(StopTimeout.Milliseconds())) // Windows copes with a file in use
+			_, _ = windows.WaitForSingleObject(process, uint32(StopTimeout.Milliseconds())) // after a timeout, Windows can still replace a file in use
 			_ = windows.CloseHandle(process)
 		}()
 	}
@@ -244,7 +244,8 @@ func BeforePackageRemoval(ctx context.Context, s Spec, upgrade bool, report func
 const notSetUpDescription = "Not set up yet: scomconnector init writes its settings, scomconnector service start starts it."
 
 // setManualStart switches a service between manual and automatic start, and updates its
-// description. A service without settings must not start at boot. Start switches it to automatic.
+// description. A service without settings must not start at boot, so it stays manual until
+// Manager.Start is first called.
 func setManualStart(s *mgr.Service, manual bool) error {
 	config, err := configOf(s)
 	if err != nil {

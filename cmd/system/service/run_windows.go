@@ -89,9 +89,10 @@ func (h *windowsService) Execute(args []string, requests <-chan svc.ChangeReques
 				ReportToEventLog(name, exitErr)
 			}
 			if failed {
-				// Exit without reporting a stop, so that the recovery actions always apply. For a
-				// service that reports an error, they apply only after the next boot
-				// (SERVICE_FAILURE_ACTIONS_FLAG).
+				// Exit without reporting a stop, so that the recovery actions always apply. If the
+				// service reported an error instead, they would depend on
+				// SERVICE_FAILURE_ACTIONS_FLAG, which takes effect only at the first boot after the
+				// installation.
 				h.exit(1)
 			}
 			return false, 0
@@ -110,5 +111,6 @@ func ReportToEventLog(name string, cause error) {
 	_ = log.Error(errorEventID, cause.Error())
 }
 
-// errorEventID is the ID of such an event. EventCreate's message file defines the IDs 1 to 1000.
+// errorEventID is the ID of ReportToEventLog's events. EventCreate's message file defines the IDs 1
+// to 1000.
 const errorEventID = 1

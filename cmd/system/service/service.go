@@ -140,7 +140,7 @@ func stopSignals(goos string, background bool) []os.Signal {
 }
 
 // Supervisor receives the node's state on behalf of the service manager that started this process,
-// such as systemd. Calls may overlap and do not block, and the node does not depend on their
+// such as systemd. Calls may overlap and must return promptly. The node does not depend on their
 // success.
 type Supervisor interface {
 	// Ready reports that the node is serving.

@@ -13,7 +13,7 @@ import (
 const (
 	unitDir     = "/etc/systemd/system"
 	programDir  = "/usr/local/bin"
-	stateParent = "/var/lib/"
+	stateParent = "/var/lib/" // systemd creates each StateDirectory here
 )
 
 // step is one step of a linuxPlan: a command to run, or a file to write.
@@ -279,8 +279,8 @@ func (s *Spec) writeFolderLines(b *strings.Builder) {
 			fmt.Fprintf(b, "StateDirectory=%s\nStateDirectoryMode=0700\n", unitQuoted(rest))
 			continue
 		}
-		// The "-" lets the node itself report a missing folder. systemd would only report
-		// NAMESPACE.
+		// The "-" lets the node itself report a missing folder. systemd would only report the exit
+		// status NAMESPACE.
 		fmt.Fprintf(b, "ReadWritePaths=-%s\n", unitQuoted(dir))
 	}
 	for _, dir := range s.Shared {
