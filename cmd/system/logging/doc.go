@@ -11,7 +11,7 @@
 // FATAL, so that level selects the lines with the key "fatal", which a node writes when it cannot
 // continue.
 //
-// A line that repeats, as for a console that fails every few seconds, is written a few times and
+// A line that repeats, as for a server that fails every few seconds, is written a few times and
 // then only counted. The count is written after one minute, then after two, and so on up to every
 // half hour. At DEBUG and ALL, nothing is suppressed. Lines about a change of state, such as a new
 // leader or new settings, are exempt; see Milestones.
