@@ -74,7 +74,8 @@ func (n *Node) ServesClusterCert() bool {
 	return n.Tls.CertFile != "" && n.Tls.CertFile == n.ClusterTls.CertFile && n.Tls.KeyFile == n.ClusterTls.KeyFile
 }
 
-// Auth names the files that hold the API's tokens. A token whose file is not set is not required.
+// Auth names the files that hold the API's tokens. Without a read or callback token, everybody has
+// that token's rights. Without an operator token, only callers on this machine have its rights.
 type Auth struct {
 	OperatorTokenFile string
 	CallbackTokenFile string
