@@ -134,7 +134,8 @@ func (c *SecretComparer) compare(ctx context.Context, standby string) SecretMism
 		return SecretMismatch{}
 	}
 
-	// Sealed secrets are replicated, so the standby only has to be able to decrypt them.
+	// Only the secrets in local files and variables are compared by fingerprint. Sealed (encrypted)
+	// secrets are replicated, so the standby only has to be able to decrypt them.
 	version, ours := c.readLocalSecrets()
 	var mismatch SecretMismatch
 	undecryptable, err := c.cfg.UndecryptableSecrets(ctx, standby)
@@ -236,8 +237,9 @@ func (c *SecretComparer) readLocalSecrets() (version uint64, secrets []settings.
 	return version, cfg.LocalSecrets()
 }
 
-// fingerprintSecret hashes the secret's value alone. The fingerprint of a rejected logon would not
-// do: it also covers krb5.conf and the proxy, which may differ between machines.
+// fingerprintSecret hashes the secret's value alone. The fingerprint that the SCOM client keeps of
+// a rejected logon is unsuitable: it also covers krb5.conf and the proxy, which may differ between
+// machines.
 func (c *SecretComparer) fingerprintSecret(secret settings.LocalSecret) uint16 {
 	value, _ := secret.Value.Resolve() // cannot fail: LocalSecrets has already read the value
 	return c.Fingerprint(value)
