@@ -23,7 +23,7 @@ type alarmSender struct {
 	opts             Options
 	publisherMetrics *publisher.Metrics
 	managementGroup  string
-	clusterName      string // part of the signature
+	clusterName      string // part of the signature, by which a destination identifies an alarm
 	sourceNode       string
 }
 
@@ -78,8 +78,8 @@ func (s alarmSender) sendAll(ctx context.Context, timeout time.Duration, cfg *se
 	return errs
 }
 
-// alarmFile is the path of a JSON file that keeps open alarms for the next process. It is empty if
-// the node has no DataDir.
+// alarmFile is the path of a JSON file that keeps data for the next process: open alarms, mutes of
+// alarms, or rejected close requests. It is empty if the node has no DataDir.
 type alarmFile string
 
 func newAlarmFile(opts Options, name string) alarmFile {
@@ -89,21 +89,21 @@ func newAlarmFile(opts Options, name string) alarmFile {
 	return alarmFile(filepath.Join(opts.Node.DataDir, name))
 }
 
-// read decodes the file into alarms. A missing file is not an error.
-func (f alarmFile) read(alarms any) error {
+// read decodes the file into entries. A missing file is not an error.
+func (f alarmFile) read(entries any) error {
 	text, err := os.ReadFile(string(f))
 	if f == "" || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return cmp.Or(err, json.Unmarshal(text, alarms))
+	return cmp.Or(err, json.Unmarshal(text, entries))
 }
 
-// write saves the alarms, or removes the file if none is open.
-func (f alarmFile) write(alarms any, openCount int) error {
-	if f == "" || openCount == 0 {
+// write saves the entries, or removes the file if their count is 0.
+func (f alarmFile) write(entries any, count int) error {
+	if f == "" || count == 0 {
 		return os.RemoveAll(string(f)) // does nothing for an empty path
 	}
-	text, err := json.Marshal(alarms)
+	text, err := json.Marshal(entries)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,9 @@ func (c *certWatcher) local() (certs []health.Certificate, readErrors []string) 
 		c.readAt = time.Now()
 		c.localCerts = nil
 		c.readErrors = nil
-		if !c.node.ServesClusterCert() { // otherwise ClusterTls reports it, with other advice: cert renew
+		// If the API uses the cluster's certificate, it is listed only under ClusterTls, whose
+		// advice is to run `cert renew`.
+		if !c.node.ServesClusterCert() {
 			c.readFile("Tls.CertFile", c.node.Tls.CertFile, c.node.Tls.KeyFile, previous)
 		}
 		c.readFile("Tls.CaFile", c.node.Tls.CaFile, "", previous)

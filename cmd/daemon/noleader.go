@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// noLeaderKind is part of the alarm's signature.
+	// noLeaderKind is part of the signature, by which a destination identifies the alarm.
 	noLeaderKind = "noleader"
 	// minNoLeaderDelay is the shortest delay before the alarm, whatever OutageAlertAfter is. An
 	// ordinary takeover may take that long.
@@ -73,7 +73,7 @@ type observedTerm struct {
 // clear the alarm after a restart. No other node clears it: if this node stays down, or has missed
 // a new address or key, a person must close the alarm.
 type alarmRecipients struct {
-	Cluster    string               `json:"cluster"` // the name in the signature
+	Cluster    string               `json:"cluster"` // the cluster's name in the alarm's signature
 	NotifiedAt map[string]time.Time `json:"at"`      // by destination; zero if only attempted
 }
 

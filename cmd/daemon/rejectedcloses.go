@@ -30,8 +30,9 @@ func (n *node) persistRejectedCloses(ctx context.Context) {
 	if !n.awaitLeader(ctx) {
 		return
 	}
-	// Only the leader is sure to have applied its log. Another node may still consider an alert
-	// closed, and then copies its rejection later.
+	// Merge drops the requests for alerts that are not open, and only the leader is sure to have
+	// applied its log. A follower may therefore drop a rejection, and later copies it from another
+	// node.
 	n.senders.Merge(senders.Snapshot{Requests: saved}, time.Now())
 
 	warned := false

@@ -35,7 +35,8 @@ const (
 	stopClearRetryDelay = 30 * time.Second
 )
 
-// stopAlarm identifies the alarm that a node has stopped. Both fields are part of its signature.
+// stopAlarm identifies the alarm that a node has stopped. Both fields are part of the signature, by
+// which a destination identifies the alarm.
 type stopAlarm struct {
 	Cluster string `json:"cluster"` // empty if saved before the settings were known; the current name then applies
 	Node    string `json:"node"`
@@ -141,7 +142,7 @@ func (s *stopAlarms) possiblyOpen() []stopAlarm {
 }
 
 // watchStore raises the alarm if the store keeps failing and the node does not exit, as when its
-// log is on the hung disk.
+// log file is on the hung disk.
 func (s *stopAlarms) watchStore(ctx context.Context) {
 	const interval = 5 * time.Second
 	var failingFor time.Duration
@@ -168,7 +169,8 @@ func (s *stopAlarms) onFatalError(ctx context.Context, fault error) {
 	s.mu.Lock()
 	s.failed = true
 	s.mu.Unlock()
-	// An unknown command comes from a newer leader, which delivers.
+	// An unknown command in the replicated log comes from a leader of a newer release, which keeps
+	// delivering.
 	if errors.Is(fault, state.ErrUnknownCommand) || s.anotherKeepsRunning(ctx) {
 		return
 	}
@@ -176,7 +178,7 @@ func (s *stopAlarms) onFatalError(ctx context.Context, fault error) {
 }
 
 // anotherKeepsRunning queries the other nodes, because a failed node's view may be outdated. If
-// several nodes fail together, the last of them gets false.
+// several nodes fail together, the last of them gets false, and so raises the alarm.
 func (s *stopAlarms) anotherKeepsRunning(ctx context.Context) bool {
 	v := s.node.coord.View()
 	for _, m := range v.Members {
@@ -200,8 +202,8 @@ func (s *stopAlarms) keepsRunning() bool {
 	return works && !s.failed
 }
 
-// raise posts the alarm, and requests the other nodes to clear it later. It logs last, because the
-// log may hang.
+// raise posts the alarm, and requests the other nodes to clear it later. It logs last, because a
+// write to the log file may hang.
 func (s *stopAlarms) raise(ctx context.Context, reason string) {
 	n := s.node
 	s.mu.Lock()

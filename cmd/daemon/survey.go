@@ -18,7 +18,7 @@ import (
 )
 
 // surveyCall queries a member about its tokens, secrets and failed handshakes. Releases up to
-// 854f264 do not support it, and are left out.
+// commit 854f264 do not support it, and their members are left out.
 const (
 	surveyCall     rpc.Call[rpc.None, surveyResponse] = "survey"
 	surveyInterval                                    = 5 * time.Second
@@ -70,7 +70,8 @@ func (s *survey) run(ctx context.Context) {
 }
 
 // checkLeaderSecrets checks that the leader could still read its secrets after a restart, because
-// it works with the values that it read earlier. A standby has a finding for this.
+// it works with the values that it read earlier. A standby's own status reports its unreadable
+// secrets.
 func (s *survey) checkLeaderSecrets(ctx context.Context, leading bool) {
 	var secretsErr error
 	var keys []v1.MemberKey
@@ -111,7 +112,7 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyResponse, error) 
 	if _, err := node.Etcd.Password.Resolve(); err != nil && node.Coordination == "etcd" {
 		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", node.NodeID, err))
 	}
-	cfg, _ := n.settings.Get() // nil without usable settings, which is a finding
+	cfg, _ := n.settings.Get() // nil without usable settings, which the status reports
 	for _, e := range node.ExpiringClientCertificates(cfg) {
 		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s %s of %s is valid only until %s: renew it", e.Key, e.Path, node.NodeID, e.At.Format(time.DateOnly)))
 	}
