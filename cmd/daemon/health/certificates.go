@@ -25,8 +25,9 @@ type Certificate struct {
 	// HTTPSExpiresAt is when the file stops working for the API port, or zero if that port does not
 	// use it.
 	HTTPSExpiresAt time.Time `json:"-"`
-	// AlarmExpiresAt is like ExpiresAt, but ignores the certificates in the file that are
-	// dispensable.
+	// AlarmExpiresAt is the expiry that the alarm uses. Unlike ExpiresAt, it ignores certificates
+	// that clients can do without: the rest of the API's chain, and all but the last to expire of
+	// the API's CAs.
 	AlarmExpiresAt time.Time `json:"-"`
 }
 

@@ -86,8 +86,8 @@ func (in *Snapshot) senderFindings(hasLAM bool) []finding {
 	return []finding{f}
 }
 
-// lostCloseFindings reports rejected close requests whose alerts are still open. It persists after
-// the sender is repaired.
+// lostCloseFindings reports rejected close requests whose alerts are still open. The finding stays
+// after the sender is repaired, because those closes are still missing.
 func (in *Snapshot) lostCloseFindings() []finding {
 	if len(in.LostCloses) == 0 {
 		return nil

@@ -13,7 +13,8 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// endpointNoun returns the noun that precedes an endpoint's name in a message.
+// endpointNoun returns the noun that precedes an endpoint's name in a message. A LAM is an endpoint
+// of Moogsoft.
 func endpointNoun(destinationType string) string {
 	if destinationType == "" || destinationType == settings.TypeLAM {
 		return "LAM"
@@ -47,8 +48,8 @@ func destinationDownFinding(p poller.Status) finding {
 }
 
 // withIdleOutage adds to p an outage that only the connection tests show, because the pipeline has
-// nothing to post. It affects only the verdict. An alarm or a failover needs a failed post, which
-// only a pager's pipeline then provokes with a test event.
+// nothing to post. It affects only the verdict, because an alarm or a failover needs a failed post.
+// Only the pipeline of a pager provokes such a post, with a test event.
 func (in *Snapshot) withIdleOutage(p poller.Status) poller.Status {
 	for _, l := range in.Endpoints {
 		if l.Destination == destinationOf(p.Name) && l.InUse && !l.UnreachableSince.IsZero() && p.DestinationDownSince.IsZero() {
@@ -90,7 +91,9 @@ func gradeOutages(cfg *settings.Cluster, findings []finding) {
 		case len(workingAt(time.Time{})) == 0:
 			f.level = v1.Stopped
 			f.onlyDestination = ""
-		case missesPages(all[index], all, workingAt(f.since)): // with several Alertmanagers, only the last outage counts
+		case missesPages(all[index], all, workingAt(f.since)):
+			// If a cluster has several instances, as Alertmanager does, only the outage that began
+			// last misses pages.
 			f.level = v1.Stopped
 			f.onlyDestination = cmp.Or(f.destination, all[index].Name)
 		case f.level == v1.Stopped:
@@ -105,8 +108,8 @@ func gradeOutages(cfg *settings.Cluster, findings []finding) {
 	}
 }
 
-// missesPages reports whether pages are missed while the destination down is unavailable, despite
-// the working ones.
+// missesPages reports whether an outage of down leaves people unpaged, given all destinations and
+// those that still work.
 func missesPages(down settings.Destination, all, working []settings.Destination) bool {
 	switch down.Paging() {
 	case settings.PagesAsCluster:

@@ -73,8 +73,8 @@ func (f finding) affects(p *v1.Pipeline) bool {
 	return f.Subject == p.Name
 }
 
-// destinationState returns how a destination is displayed. A destination without a fault has one of
-// three states, because scripts may depend on them. The pages display the three alike.
+// destinationState returns how a destination is displayed. Without a fault the state is "Up to
+// date", "Connected" or "Idle". The pages display the three alike, but scripts may depend on them.
 func destinationState(s *v1.Status, servers []v1.LAM, progress destinationProgress) (_ v1.Condition, state, detail string) {
 	failing := slices.DeleteFunc(slices.Clone(servers), func(l v1.LAM) bool { return l.State != "failing" })
 	last := "no alert sent yet"
@@ -175,8 +175,8 @@ func sumProgress(s *v1.Status, pipelines []v1.Pipeline) destinationProgress {
 			sum.lag = max(sum.lag, time.Duration(min(p.LagSeconds, 1e9)*float64(time.Second)))
 		}
 
-		// A leader of an older release does not count retries by pipeline. Its list is truncated,
-		// so it may miss a destination.
+		// A leader of an older release does not count retries by pipeline, so search its list of
+		// retried alerts too. That list is truncated, and may miss a destination.
 		listed := slices.ContainsFunc(s.SetAside.Oldest, func(a v1.RefusedAlert) bool { return a.Pipeline == p.Name })
 		sum.retrying = sum.retrying || p.Retrying > 0 || listed
 	}

@@ -128,7 +128,8 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 	alarm.Raised = true
 	alarm.Headline = alert.CauseEventsUnread.Headline(events.SCOMCause, events.SCOMConsole)
 	alarm.LastTry = events.SCOMLastTry
-	// Only a destination with events gets this alarm, so there may be no other recipient.
+	// Only destinations of events get this alarm. If none of them takes general alarms, it must go
+	// to the affected destination itself, as an alarm about its Groups does.
 	alarm.DestinationOnly = events.SCOMCause.IsAboutGroups() || !slices.ContainsFunc(cfg.EventPipelines(), settings.Destination.GetsAlarms)
 	alarm.Text = row.Alarm.Fill(wording.Facts{
 		Time:   since.Add(-events.EarlierOutages.SCOM).UTC().Format(alarmTimeLayout),

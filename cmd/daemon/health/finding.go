@@ -93,7 +93,7 @@ type finding struct {
 	level           v1.Level
 	since           time.Time // zero means since it was first seen
 	stillDelivering bool      // alerts are delivered nevertheless
-	loggedElsewhere bool      // another line or another node's log reports it
+	loggedElsewhere bool      // FindingLogger skips it, usually because another line or node reports it
 	alsoWarning     bool      // show it as a warning if another finding is the verdict
 	tries           int       // failed attempts so far
 	logFields       []any     // keys and values for the log, such as a server's response

@@ -81,7 +81,8 @@ func (f *flowMeter) flowOf(now time.Time, p poller.Status) v1.Flow {
 		return s
 	}
 
-	// Until the first read is delivered, an empty queue proves nothing.
+	// Until the first read is delivered, an empty queue does not prove that SCOM has no more
+	// changes.
 	mayHaveUnread := p.Starting && p.Undelivered == 0
 	more := p.MoreWaiting || mayHaveUnread
 	return v1.Flow{

@@ -74,7 +74,8 @@ func etcdFindings(s *v1.Status, endpoints []cluster.EtcdEndpoint) []finding {
 		return nil
 	}
 	down := alert.CauseEtcdEndpointDown
-	if !slices.ContainsFunc(endpoints, func(e cluster.EtcdEndpoint) bool { return e.Fault == "" }) { // the lease has not ended yet
+	// All endpoints may be down while there is still a leader, until its lease ends.
+	if !slices.ContainsFunc(endpoints, func(e cluster.EtcdEndpoint) bool { return e.Fault == "" }) {
 		down = alert.CauseAllEtcdEndpointsDown
 	}
 	var out []finding

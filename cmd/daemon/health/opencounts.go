@@ -12,9 +12,9 @@ import (
 	"scomconnector/poller/decide"
 )
 
-// cacheTimePerEntry is how long a count is cached for each entry that was scanned: 10 s for a full
-// delivered map, and almost no time at most sites. The status is computed every second, and for
-// each open page.
+// cacheTimePerEntry is how long a count is cached for each delivered alert that was scanned. That
+// makes 10 s for a pipeline that remembers the maximum number of alerts, and almost no time at most
+// sites. The status is computed every second, and for each open page.
 const cacheTimePerEntry = 20 * time.Microsecond
 
 // openCounts caches the number of open alerts at each destination, including parked alerts. The

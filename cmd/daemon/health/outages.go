@@ -163,9 +163,9 @@ func (m *Monitor) inheritedDestinationOutage(p poller.Status, now time.Time) []f
 		return nil
 	}
 	scomFails := !p.PollsFailingSince.IsZero() || !p.ConsolesDownSince.IsZero()
-	hasPosted := !p.DestinationDownSince.IsZero() || !p.LastSent.IsZero()
+	hasTriedToPost := !p.DestinationDownSince.IsZero() || !p.LastSent.IsZero()
 	hasNothingToPost := !p.LastPoll.IsZero() && p.Undelivered == 0
-	if scomFails || hasPosted || hasNothingToPost {
+	if scomFails || hasTriedToPost || hasNothingToPost {
 		return nil
 	}
 
