@@ -22,7 +22,7 @@ type AlertLookup interface {
 }
 
 // Actions implements api.Actions, the requests that need the leader's pipelines. The node that
-// receives a request forwards it, and the leader's Actions handles the call. It is safe for
+// receives a request usually forwards it, and the leader's Actions handles the call. It is safe for
 // concurrent use.
 type Actions struct {
 	Cluster
@@ -72,8 +72,9 @@ func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() 
 	return a
 }
 
-// ConfirmVanished implements api.Actions. The confirmation is not replicated, so a new leader needs
-// a new one for the alerts that are not closed yet.
+// ConfirmVanished implements api.Actions. It confirms that the alerts which SCOM has stopped
+// returning may be closed, and works only on the leader. The confirmation is not replicated, so a
+// new leader needs a new one for the alerts that are not closed yet.
 func (a *Actions) ConfirmVanished(ctx context.Context) (v1.Vanished, error) {
 	running, done := a.delivery.AcquirePipelines()
 	defer done()

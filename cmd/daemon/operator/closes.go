@@ -119,7 +119,7 @@ func sortedFields(m map[string]string) []state.Field {
 	return out
 }
 
-// everSent reports whether any pipeline's delivered map has the alert.
+// everSent reports whether any pipeline still remembers that it has sent the alert.
 func (c Closes) everSent(id alert.ID) bool {
 	return slices.ContainsFunc(c.State.Pipelines(), func(p state.PipelineInfo) bool {
 		_, known := c.State.Sent(p.Name, id)

@@ -79,7 +79,7 @@ func (j *jobs[A]) startOrPoll(id string, begin func() (run func() A, response A)
 		j.byID = map[string]*job[A]{}
 	}
 	j.byID[id] = started
-	go func() { // run ends with the term at the latest
+	go func() { // each run has its own timeout
 		result := run()
 		j.mu.Lock()
 		defer j.mu.Unlock()

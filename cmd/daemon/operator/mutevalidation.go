@@ -123,8 +123,8 @@ func checkAtEnd(atEnd v1.AtEnd, s settings.MuteSelection) error {
 	return nil
 }
 
-// mutePeriod returns the start and end of the mute. It moves a past start to now, because that
-// would hide the closes of alerts that were not muted.
+// mutePeriod returns the start and end of the mute. It moves a past start to now, because a mute of
+// the past would hide the closes of alerts that were not muted.
 func mutePeriod(o v1.MuteOrder, now time.Time) (from, until time.Time, err error) {
 	from = now
 	if !o.From.IsZero() {

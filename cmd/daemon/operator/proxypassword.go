@@ -23,9 +23,9 @@ type hasSecretRequest struct {
 	Sealed string `json:"sealed"`
 }
 
-// ProxyPasswords implements api.Settings. It needs a node, because the account in a ProxyUrl is
-// part of the secret. The results are sealed for the members' keys alone, so the caller cannot read
-// them.
+// ProxyPasswords implements api.Settings. It puts a SCOM account's new password into each ProxyUrl
+// that uses the account. A node must do that, because the account in a ProxyUrl is part of the
+// secret. The results are sealed for the members' keys alone, so the caller cannot read them.
 func (s Settings) ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([]v1.ProxyPassword, error) {
 	if s.Node.Role == cluster.Witness {
 		return nil, api.ErrWitnessSettings

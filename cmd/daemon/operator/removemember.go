@@ -41,7 +41,9 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 	if !l.State.InMaintenance(id) {
 		return nil
 	}
-	_, err := l.leaveMaintenance(ctx, id, by) // it could not be ended later, and the next node of that name would inherit it
+	// End the member's maintenance. That is impossible later, and the next node of that name would
+	// inherit it.
+	_, err := l.leaveMaintenance(ctx, id, by)
 	return err
 }
 
@@ -49,7 +51,8 @@ func rejectRemoval(id, hint, reason string) error {
 	return &api.HintedError{Err: failover.WithSentinel(api.ErrNodeUnfit, fmt.Errorf("%s was not removed: %s", id, reason)), Hint: hint}
 }
 
-// moveLeadershipFrom makes this node the leader if the member leads, and refuses if this node could not deliver.
+// moveLeadershipFrom makes this node the leader if the member leads, unless this node is a witness.
+// It fails if this node could not deliver.
 func (l Leadership) moveLeadershipFrom(ctx context.Context, id, by string) error {
 	if v, err := l.awaitLeader(ctx); err != nil || v.Leader != id || l.Node.Role == cluster.Witness {
 		return err

@@ -30,7 +30,7 @@ func (c Cluster) serveCheckSettings(_ context.Context, req settingsRequest) (Set
 // exchange it as JSON.
 type SettingsCheck struct {
 	Faults []string `json:"faults"`
-	Codes  []string `json:"codes,omitempty"` // the settings.Fault.Code of each; none from releases up to 854f264
+	Codes  []string `json:"codes,omitempty"` // the settings.Fault.Code of each; none from releases up to commit 854f264
 }
 
 // reportedFault is one line of a SettingsCheck.

@@ -31,7 +31,8 @@ const downgradeWindow = time.Hour
 // storeOptions holds the options of a query about a member's files.
 type storeOptions struct {
 	Release string `json:"release,omitempty"`
-	// Pause makes the member avoid the third and fourth formats for downgradeWindow.
+	// Pause makes the member, as leader, avoid the commands that older releases cannot read, for
+	// downgradeWindow.
 	Pause bool `json:"pause,omitempty"`
 	// Compact makes the member compact its log, once it has applied the index Applied.
 	Compact bool   `json:"compact,omitempty"`
@@ -82,7 +83,7 @@ func (s Stores) dropEndedMutes(ctx context.Context) error {
 	noneEnded := func() bool {
 		return !slices.ContainsFunc(s.State.Mutes(), func(m state.Mute) bool { return m.Until.Before(now) })
 	}
-	if noneEnded() { // avoid the op, which fails if a member runs an older release
+	if noneEnded() { // avoid the proposal, which fails if a member runs an older release
 		return nil
 	}
 	if err := proposalError(s.Propose(ctx, state.SetMute{ForgetBefore: now})); err != nil {
