@@ -86,7 +86,9 @@ func causeOf(err error, afterHello bool) v1.HandshakeFault {
 		return v1.HandshakeAborted
 	case isHeader && slices.Contains([]string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI"}, string(header.RecordHeader[:4])):
 		return v1.HandshakePlainHTTP
-	case isOp && strings.Contains(err.Error(), "certificate"), strings.Contains(err.Error(), "bad record MAC"): // OpenSSL does not encrypt its alert
+	case isOp && strings.Contains(err.Error(), "certificate"), strings.Contains(err.Error(), "bad record MAC"):
+		// The client has rejected the server's certificate. OpenSSL does not encrypt that alert, so
+		// it arrives as a bad record MAC.
 		return v1.HandshakeUntrusted
 	case strings.Contains(err.Error(), "certificate"):
 		return v1.HandshakeClientCertificate

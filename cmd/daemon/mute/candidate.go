@@ -8,8 +8,8 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// candidate is an alert that is being compared with rules. It computes each part of the title at
-// most once, because hundreds of rules may select the ports of switches.
+// candidate is an alert that is being compared with rules. It caches the alert's name and object,
+// because there may be hundreds of rules, such as one for each port of a switch.
 type candidate struct {
 	alert        *alert.Alert
 	cachedName   string

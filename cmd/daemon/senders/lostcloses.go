@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxLostAge outlasts a weekend. It needs a limit because any client with an alert's ID can
-	// cause a rejection.
+	// maxLostAge is how long a request is kept. It outlasts a weekend, but is limited because any
+	// client with an alert's ID can cause a rejection.
 	maxLostAge = 72 * time.Hour
 	// maxAlerts limits the rejected and the accepted requests separately, so that accepted ones
 	// displace no rejection.

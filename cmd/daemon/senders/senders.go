@@ -48,8 +48,9 @@ type Tracker struct {
 // route pairs a sender's address with a node. Only that node counts the route's rejections.
 type route struct{ address, node string }
 
-// entry records the rejections on one route. lastAt and visibleAt use this machine's monotonic
-// clock.
+// entry records the rejections on one route. Blocked means that the sender's close of an open alert
+// was rejected for its token, and that no node has accepted a request from it since. lastAt and
+// visibleAt use this machine's monotonic clock.
 type entry struct {
 	v1.RefusedSender
 	lastAt    time.Time

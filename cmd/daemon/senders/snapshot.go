@@ -8,8 +8,8 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Snapshot is a Tracker's data as nodes exchange it in JSON. It holds ages rather than times,
-// because the nodes' clocks may differ.
+// Snapshot is a Tracker's data as nodes exchange it in JSON. For the senders it holds ages rather
+// than times, because the nodes' clocks may differ.
 type Snapshot struct {
 	Rejected []snapshotEntry          `json:"refused,omitempty"`
 	Accepted map[string]time.Duration `json:"accepted,omitempty"` // age of the last accepted request, by address
@@ -44,7 +44,7 @@ func (t *Tracker) Snapshot() Snapshot {
 
 // Merge adds another node's Snapshot, which was requested at requestedAt. A rejection gets its
 // earliest possible time, so that passing it on does not renew it. An acceptance gets its latest
-// possible time, because a moobot tries the next node within milliseconds.
+// possible time, because a rejected Moogsoft script tries the next node within milliseconds.
 func (t *Tracker) Merge(snapshot Snapshot, requestedAt time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

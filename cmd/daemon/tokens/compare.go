@@ -45,8 +45,8 @@ func Compare(members []Member, operatorTokens map[uint16]bool) []string {
 	return out
 }
 
-// differenceWarnings compares the members' current tokens for one key. Files.Warnings reports an
-// old token.
+// differenceWarnings compares the members' current tokens for one key. It ignores a file's second,
+// old token, which Files.Warnings reports.
 func differenceWarnings(key string, members []Member) (out []string) {
 	var first Member
 	var differing, unset []string
