@@ -48,8 +48,8 @@ type Tracker struct {
 // route pairs a sender's address with a node. Only that node counts the route's rejections.
 type route struct{ address, node string }
 
-// entry records the rejections on one route. Blocked means that the sender's close of an open alert
-// was rejected for its token, and that no node has accepted a request from it since. lastAt and
+// entry records the rejections on one route. Blocked means that a well-formed request for an open
+// alert was rejected, and that no node has accepted a request from the sender since. lastAt and
 // visibleAt use this machine's monotonic clock.
 type entry struct {
 	v1.RefusedSender
