@@ -1,16 +1,16 @@
 package page
 
-// Outcome is the result of a form, or of an address that asks for something that does not exist.
+// Outcome is the result of a submitted form, or the error for a URL that names something unknown.
 type Outcome struct {
-	Refused    bool
-	Away       bool   // it was tried and did not work
-	Warning    string // it was done, but with a risk, such as that delivery may stop
-	Text, Next string
-	Mute       *MuteForm // the mute that was added, if the form could not show its matches; else nil
+	Refused    bool      // the request was rejected
+	Away       bool      // the action was attempted, but failed
+	Warning    string    // set if the action succeeded with a risk, such as that delivery may stop
+	Text, Next string    // what happened, and what to do next
+	Mute       *MuteForm // the added mute, if the form could not show its matches; otherwise nil
 }
 
-// titled is the title of a page with this outcome, which may be nil.
-func (o *Outcome) titled(title string) string {
+// prefixTitle puts the outcome before a page title. A nil outcome leaves the title unchanged.
+func (o *Outcome) prefixTitle(title string) string {
 	switch {
 	case o == nil:
 		return title
@@ -22,16 +22,16 @@ func (o *Outcome) titled(title string) string {
 	return "Done: " + title
 }
 
-// Choice is a field of a form: one of several, a box to tick, or a text.
+// Choice is a form field: a drop-down list, a group of radio buttons, a text field or a checkbox.
 type Choice struct {
 	Name, Label string
-	Options     []string // of a drop-down list
-	Radios      []Radio  // options that need an explanation each
-	Selected    string
-	Hint        string // of a text
-	MaxLength   int    // of a text, in characters; 0 for the other fields
-	Required    bool   // a box must be ticked, and a text must be filled in
-	Verbatim    bool   // a phone must not correct or capitalise the text
+	Options     []string // entries of a drop-down list
+	Radios      []Radio  // radio buttons, for options that each need an explanation
+	Selected    string   // the initial value
+	Hint        string   // explanation below a text field
+	MaxLength   int      // limit of a text field, in characters; 0 for other kinds of field
+	Required    bool     // the checkbox must be ticked, or the text field filled in
+	Verbatim    bool     // turns off a phone's autocorrection and capitalisation
 }
 
 // Radio is one option of a Choice.
@@ -39,16 +39,17 @@ type Radio struct {
 	Value, Label, Hint string
 }
 
-// Access is what a form needs from its reader.
+// Access describes what the user needs in order to submit a form.
 type Access struct {
-	Barred    string // why the form would be refused from where it is read
-	AsksToken bool
-	TokenFile string // where the token is; may be empty
+	Barred    string // why the form would be rejected from the user's address; empty if it would not
+	AsksToken bool   // the form needs the operator token
+	TokenFile string // the file that holds the token; may be empty
 }
 
+// tokenField is the input for the operator token: its HTML id, and the file that holds the token.
 type tokenField struct{ ID, File string }
 
-// Field is the token's field with this id, or nil if no token is needed.
+// Field returns the token input with the given HTML id, or nil if no token is needed.
 func (a Access) Field(id string) *tokenField {
 	if !a.AsksToken {
 		return nil
@@ -56,23 +57,23 @@ func (a Access) Field(id string) *tokenField {
 	return &tokenField{ID: id, File: a.TokenFile}
 }
 
-// Form is what the page of one action shows.
+// Form is the content of the page that confirms one operator action.
 type Form struct {
 	Frame
 	Title   string
-	Outcome *Outcome  // nil: nothing was sent yet
-	Outlook []string  // what would happen
-	Mute    *MuteForm // nil on the pages of other actions
-	Hidden  map[string]string
-	Ask     *Choice // what has to be known first
+	Outcome *Outcome          // nil until the form is submitted
+	Outlook []string          // sentences that describe what the action would do
+	Mute    *MuteForm         // nil for actions that do not concern a mute
+	Hidden  map[string]string // hidden fields, by name
+	Ask     *Choice           // an input that is needed before the action can be previewed
 	Choices []Choice
-	Button  string // empty: there is nothing to press
+	Button  string // label of the submit button; if empty, the form is not shown
 	Access  Access
-	Code    string
-	Path    string
+	Code    string // confirmation code, which the form sends back
+	Path    string // URL path to which the form is submitted
 }
 
-// Form is the page of one action.
+// Form renders the page of one operator action.
 func (p *Pages) Form(f Form) (string, error) {
-	return p.render(f.Frame, layout{Page: "action", Title: f.Outcome.titled(f.Title), Form: true}, f)
+	return p.render(f.Frame, layout{Page: "action", Title: f.Outcome.prefixTitle(f.Title), Form: true}, f)
 }

@@ -13,70 +13,72 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Alerts is what the Alerts page shows: the latest alerts, or the result of a search.
+// Alerts is the content of the Alerts page: the latest alerts, or the result of a search.
 type Alerts struct {
 	Frame
-	Query    url.Values // of the search; nil: the latest alerts
-	Typed    string
-	Outcome  *Outcome // why there is no result
-	NoRecord bool     // other nodes may have one
+	Query    url.Values // parameters of the search; nil for the latest alerts
+	Typed    string     // the text in the search box
+	Outcome  *Outcome   // set if the search failed
+	NoRecord bool       // this node keeps no record of alerts, although other nodes may
 	Trace    v1.Trace
 }
 
-// Alerts is the Alerts page. A search result is not live, so that it stays in place while it is read.
+// Alerts renders the Alerts page. A search result is not refreshed, so that it does not move while
+// the user reads it.
 func (p *Pages) Alerts(a Alerts) (string, error) {
 	return p.render(a.Frame, layout{Page: "alerts", Title: human.Join(": ", a.Typed, "Alerts"), Typed: a.Typed, Live: a.Query == nil}, a)
 }
 
-// filter is a link to the same search with another state or outcome.
-type filter struct {
+// filterLink is a link to the same search with another state or outcome.
+type filterLink struct {
 	link
 	Current bool
 }
 
-// Filters are the outcomes to filter by.
-func (a Alerts) Filters() []filter {
-	var all []filter
-	for _, o := range []struct{ what, text string }{
+// Filters returns the links that filter the alerts by outcome.
+func (a Alerts) Filters() []filterLink {
+	var links []filterLink
+	for _, o := range []struct{ outcome, text string }{
 		{"", "All"}, {v1.TracedDelivered, "Delivered"}, {v1.TracedLate, "Delivered late"}, {v1.TracedWaiting, "Waiting"},
 		{v1.TracedParked, "Parked"}, {v1.TracedMuted, "Muted"}, {v1.TracedHeld, "Filtered out"}, {v1.TracedQuiet, "Nothing new"},
 	} {
-		all = append(all, a.filterBy("what", o.what, o.text))
+		links = append(links, a.filterBy("what", o.outcome, o.text))
 	}
-	return all
+	return links
 }
 
-// StateFilters choose between all alerts and the open ones.
-func (a Alerts) StateFilters() []filter {
-	return []filter{a.filterBy("open", "", "Any"), a.filterBy("open", "true", "Open")}
+// StateFilters returns the links that switch between all alerts and open alerts.
+func (a Alerts) StateFilters() []filterLink {
+	return []filterLink{a.filterBy("open", "", "Any"), a.filterBy("open", "true", "Open")}
 }
 
-// filterBy sets one parameter of the search, or removes it if the value is empty.
-func (a Alerts) filterBy(name, value, text string) filter {
+// filterBy returns a link to the current search with one parameter changed. An empty value removes
+// the parameter.
+func (a Alerts) filterBy(name, value, text string) filterLink {
 	form := url.Values{}
 	maps.Copy(form, a.Query)
 	form.Set(name, value)
 	if value == "" {
 		form.Del(name)
 	}
-	return filter{link: link{URL: human.Join("?", "/alerts", form.Encode()), Text: text}, Current: value == a.Query.Get(name)}
+	return filterLink{link: link{URL: human.Join("?", "/alerts", form.Encode()), Text: text}, Current: value == a.Query.Get(name)}
 }
 
-// Keepers are links to this page on the other nodes that can have a record.
+// Keepers returns links to this page on the other nodes that can keep a record of alerts.
 func (a Alerts) Keepers() []link {
-	var all []link
+	var links []link
 	for _, m := range a.Members {
 		if m.Node != a.Node && m.URL != "" && m.Role != "Witness" {
-			all = append(all, link{
+			links = append(links, link{
 				URL:  human.Join("?", strings.TrimSuffix(m.URL, "/")+"/alerts", a.Query.Encode()),
 				Text: m.Label(),
 			})
 		}
 	}
-	return all
+	return links
 }
 
-// JSON is the address of the same search in the API.
+// JSON returns the API URL of the same search.
 func (a Alerts) JSON() string {
 	form := maps.Clone(a.Query)
 	name, offset := a.ZoneName()
@@ -85,7 +87,7 @@ func (a Alerts) JSON() string {
 	return "/api/v1/trace?" + form.Encode()
 }
 
-// ZoneName is the page's time zone as a v1.TraceQuery has it.
+// ZoneName returns the page's time zone, for the Zone and Offset of a v1.TraceQuery.
 func (a Alerts) ZoneName() (name string, offset int) {
 	c := a.clock()
 	name = a.Zone.String()
@@ -95,45 +97,49 @@ func (a Alerts) ZoneName() (name string, offset int) {
 	return name, c.offset()
 }
 
-// plainWords mean the same to every shell, and are no flags.
-var plainWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p{L}\p{N}._:][\p{L}\p{N}._:-]*)*$`)
+// shellSafeWords matches words that need no quoting in any shell, and that do not look like flags.
+var shellSafeWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p{L}\p{N}._:][\p{L}\p{N}._:-]*)*$`)
 
-// Command is the same search on the command line; empty: it needs flags, or a shell could take what was typed for something else.
+// Command returns the command line for the same search. It returns "" if the search needs flags, or
+// if a shell could misinterpret the search text.
 func (a Alerts) Command() string {
-	if !plainWords.MatchString(a.Typed) || a.Query.Get("what")+a.Query.Get("open")+a.Query.Get("from")+a.Query.Get("to") != "" {
+	if !shellSafeWords.MatchString(a.Typed) || a.Query.Get("what")+a.Query.Get("open")+a.Query.Get("from")+a.Query.Get("to") != "" {
 		return ""
 	}
 	return "scomconnector trace " + a.Typed
 }
 
-// link leads to another page.
+// link is a hyperlink with its label.
 type link struct{ URL, Text string }
 
-// sending leads to the page that sends the alert; nil: it is on its way, or nobody knows where it belongs.
-func sending(a v1.TracedAlert) *link {
-	stream, destination, known := strings.Cut(a.Pipeline, "/")
-	if !known || a.Alert == "" || a.Removed || stream == "events" {
+// sendLink returns a link to the form that sends the alert. It returns nil if the alert cannot be
+// sent by hand, for example because it is already waiting or its destination is unknown.
+func sendLink(a v1.TracedAlert) *link {
+	stream, destination, hasDestination := strings.Cut(a.Pipeline, "/")
+	if !hasDestination || a.Alert == "" || a.Removed || stream == "events" {
 		return nil
 	}
-	l := &link{URL: "/act/send?" + url.Values{"id": {a.Alert}, "destination": {destination}}.Encode()}
+
+	send := &link{URL: "/act/send?" + url.Values{"id": {a.Alert}, "destination": {destination}}.Encode()}
 	lacksOpenAlert := a.Delivery != v1.DeliveryConfirmed && a.Latest.State != alert.StateClosed
 	switch {
 	case a.Fate == v1.TracedHeld, lacksOpenAlert && (a.Fate == v1.TracedNone || a.Fate == v1.TracedQuiet):
-		l.Text = "Send now…"
+		send.Text = "Send now…"
 	case a.Fate == v1.TracedMuted && a.Latest.State < alert.StateResolved:
-		l.Text = "Send now…"
+		send.Text = "Send now…"
 	case a.Fate == v1.TracedDelivered, a.Fate == v1.TracedLate, a.Fate == v1.TracedQuiet:
-		l.Text = "Send again…"
+		send.Text = "Send again…"
 	default:
 		return nil
 	}
-	return l
+	return send
 }
 
-// outcomeSign is a shape next to the word: colours alone do not tell everybody something.
-func outcomeSign(fate string) template.HTML {
+// outcomeIcon returns the shape that is shown next to an outcome, for users who cannot distinguish
+// the colours.
+func outcomeIcon(outcome string) template.HTML {
 	shape := `M1 6H15V10H1z` // a dash
-	switch fate {
+	switch outcome {
 	case v1.TracedHeld, v1.TracedMuted:
 		shape = `M2 2H6V14H2zM10 2H14V14H10z`
 	case v1.TracedLate, v1.TracedWaiting:

@@ -19,7 +19,7 @@ func TestEveryTemplateBranchIsRendered(t *testing.T) {
 
 	var coverage templatetest.Coverage
 	p := new(Pages)
-	p.templates = template.Must(template.New("").Funcs(words(&p.clock)).ParseFS(files, "*.html"))
+	p.templates = template.Must(template.New("").Funcs(templateFuncs(&p.clock)).ParseFS(files, "*.html"))
 	coverage.InstrumentHTML(p.templates)
 
 	if err := renderFixedPages(p); err != nil {
@@ -93,7 +93,7 @@ func generateFrame(g *templatetest.Generator) Frame {
 	}
 
 	// The Overview folds away the mutes and the destinations that do not fit.
-	for range templatetest.Pick(g, 0, 0, 0, overviewMutes+1) {
+	for range templatetest.Pick(g, 0, 0, 0, maxOverviewMutes+1) {
 		f.Mutes = append(f.Mutes, v1.Mute{Active: true})
 	}
 	f.Destinations, f.Pipelines, f.LAMs, f.SyncBacks = nil, nil, nil, nil

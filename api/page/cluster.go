@@ -7,25 +7,25 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Cluster is the page with the details of the cluster.
+// Cluster renders the Cluster page.
 func (p *Pages) Cluster(f Frame) (string, error) {
 	return p.render(f, layout{Page: "cluster", Title: "Cluster", Live: true}, clusterView{f})
 }
 
-// clusterView is the value of cluster.html.
+// clusterView is the data for cluster.html.
 type clusterView struct{ Frame }
 
-// MemberState is the Overview's state of a member.
-func (v clusterView) MemberState(m v1.Member) row {
-	var r row
+// MemberState returns a member's state, as the Overview shows it.
+func (v clusterView) MemberState(m v1.Member) statusRow {
+	var r statusRow
 	r.state, r.Detail = nodeState(&v.Status, m)
-	if r.Detail == m.NotReady || m.Fault != "" { // the table has these already
+	if r.Detail == m.NotReady || m.Fault != "" { // the table shows these in a row of their own
 		r.Detail = ""
 	}
 	return r
 }
 
-// EndpointState is the state of an endpoint of etcd.
+// EndpointState returns the state of an etcd endpoint.
 func (clusterView) EndpointState(e v1.EtcdEndpoint) state {
 	switch {
 	case e.Fault != "":
@@ -39,10 +39,10 @@ func (clusterView) EndpointState(e v1.EtcdEndpoint) state {
 // CanFailOver reports whether there is a second node that could be leader.
 func (v clusterView) CanFailOver() bool { return len(safety.LeaderCandidates(&v.Status)) > 1 }
 
-// Failovers are the latest changes of leader.
+// Failovers returns the last ten changes of leader.
 func (v clusterView) Failovers() []v1.Change { return v.Changes[:min(len(v.Changes), 10)] }
 
-// Kind is why the leader changed, in a few words; the reason next to it says it in full.
+// Kind returns a short label for the cause of a change of leader.
 func (clusterView) Kind(c v1.Change) string {
 	return cmp.Or(map[string]string{
 		"formed": "First leader", "elected": "Re-elected", "lost": "Failover", "takeover": "Takeover", "alone": "Continued alone",

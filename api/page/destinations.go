@@ -7,13 +7,13 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Destinations is the page with the details of the destinations. values are those of the settings in use.
+// Destinations renders the Destinations page. values are the settings in use.
 func (p *Pages) Destinations(f Frame, hour v1.HistoryHour, values []Setting) (string, error) {
-	v := destinationsView{Frame: f, Hour: hour, Values: byName(values)}
+	view := destinationsView{Frame: f, Hour: hour, Values: withNamedEntries(values)}
 	for _, r := range destinationRows(&f.Status) {
 		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return destinationURL(d) == r.URL })]
 		servers, pipelines := f.PartsOf(d.Name)
-		v.All = append(v.All, destinationView{
+		view.All = append(view.All, destinationView{
 			Name:      d.Name,
 			Product:   d.Product,
 			Detail:    d.Detail,
@@ -23,17 +23,18 @@ func (p *Pages) Destinations(f Frame, hour v1.HistoryHour, values []Setting) (st
 			SyncBack:  f.SyncBackOf(d.Name),
 		})
 	}
-	return p.render(f, layout{Page: "destinations", Title: "Destinations", Live: true}, v)
+	return p.render(f, layout{Page: "destinations", Title: "Destinations", Live: true}, view)
 }
 
-// destinationsView is the value of destinations.html.
+// destinationsView is the data for destinations.html.
 type destinationsView struct {
 	Frame
 	Hour   v1.HistoryHour
-	Values []Setting         // see byName
+	Values []Setting         // the settings in use; see withNamedEntries
 	All    []destinationView // in the order of the Overview
 }
 
+// destinationView is the section of one destination.
 type destinationView struct {
 	Name, Product, Detail string
 	State                 state
@@ -42,8 +43,9 @@ type destinationView struct {
 	SyncBack              *v1.SyncBack
 }
 
-// Selection are the settings that select what a pipeline sends: its destination's own, or else the shared ones.
-func (v destinationsView) Selection(p v1.Pipeline) (set []Setting) {
+// Selection returns the settings that select what a pipeline sends. A destination's own value
+// overrides the shared value, and empty values are left out.
+func (v destinationsView) Selection(p v1.Pipeline) (selection []Setting) {
 	keys := []string{"Filter", "GlobalFilter", "Groups", "Computers"}
 	if p.OfEvents() {
 		keys = []string{"EventFilter", "Groups", "Computers"}
@@ -54,13 +56,13 @@ func (v destinationsView) Selection(p v1.Pipeline) (set []Setting) {
 			i = slices.IndexFunc(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "" })
 		}
 		if i >= 0 && v.Values[i].Text != "" && v.Values[i].Text != "[]" {
-			set = append(set, v.Values[i])
+			selection = append(selection, v.Values[i])
 		}
 	}
-	return set
+	return selection
 }
 
-// SyncBackState needs a SyncBack.
+// SyncBackState returns the state of SyncBack. d.SyncBack must not be nil.
 func (d destinationView) SyncBackState() state {
 	switch b := d.SyncBack; {
 	case b.Fault != "":
@@ -73,12 +75,13 @@ func (d destinationView) SyncBackState() state {
 	return state{Tone: toneGood, Word: "Working"}
 }
 
-// ServerState is the state of one of its servers.
+// ServerState returns the state of one of the destination's servers.
 func (d destinationView) ServerState(l v1.LAM) state {
 	return serverState(l.State, l.InUse, slices.ContainsFunc(d.Servers, func(l v1.LAM) bool { return l.InUse }))
 }
 
-// OwnError is the last error of a pipeline, unless the table of servers shows that error.
+// OwnError returns the pipeline's last error, or "" if the page already shows it as a server's
+// error.
 func (d destinationView) OwnError(p v1.Pipeline) string {
 	if slices.ContainsFunc(d.Servers, func(l v1.LAM) bool { return l.LastError != "" && strings.Contains(p.LastError, l.LastError) }) {
 		return ""
@@ -86,7 +89,7 @@ func (d destinationView) OwnError(p v1.Pipeline) string {
 	return p.LastError
 }
 
-// NextRetry is nil unless the destination is down.
+// NextRetry returns the destination's next retry, or nil if the destination is not down.
 func (v destinationsView) NextRetry(d destinationView) *v1.NextTry {
 	for _, n := range v.NextTries {
 		if n.What == v1.TryLAM && slices.ContainsFunc(d.Pipelines, func(p v1.Pipeline) bool { return p.Name == n.Pipeline }) {
@@ -96,7 +99,8 @@ func (v destinationsView) NextRetry(d destinationView) *v1.NextTry {
 	return nil
 }
 
-// LeaderURL is the address of the leader's pages, without a final slash. It is empty on the leader.
+// LeaderURL returns the base URL of the leader's pages, without a trailing slash. It returns "" on
+// the leader itself.
 func (v destinationsView) LeaderURL() string {
 	if v.Leader == v.Node {
 		return ""
@@ -104,14 +108,15 @@ func (v destinationsView) LeaderURL() string {
 	return strings.TrimSuffix(v.Member(v.Leader).URL, "/")
 }
 
-// Filtering are the pipelines whose filter has seen anything.
+// Filtering returns the pipelines whose Filter has evaluated at least one alert.
 func (v destinationsView) Filtering() []v1.Pipeline {
 	return slices.DeleteFunc(slices.Clone(v.Pipelines), func(p v1.Pipeline) bool { return p.Filter.Held+p.Filter.Passed == 0 })
 }
 
-// DestinationOf names the destination of a pipeline, and its stream unless that is alerts.
+// DestinationOf returns the display name of a pipeline's destination, with a suffix if the pipeline
+// carries SCOM's events.
 func (v destinationsView) DestinationOf(pipeline string) string {
-	if name, is := strings.CutPrefix(pipeline, "events/"); is {
+	if name, isEvents := strings.CutPrefix(pipeline, "events/"); isEvents {
 		return v.DestinationLabel(name) + " (SCOM events)"
 	}
 	return v.DestinationLabel(strings.TrimPrefix(pipeline, "alerts/"))

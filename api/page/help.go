@@ -11,17 +11,18 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// Help is the page with the explanation and the action for each cause.
+// Help renders the Help page, which has the explanation and the action for each cause.
 func (p *Pages) Help(f Frame) (string, error) {
 	return p.render(f, layout{Page: "help", Title: "Help"}, helpView{Frame: f, Groups: helpGroups(HasLAM(f.Status))})
 }
 
-// helpView is the value of help.html.
+// helpView is the data for help.html.
 type helpView struct {
 	Frame
 	Groups []helpGroup
 }
 
+// helpGroup is one section of the Help page.
 type helpGroup struct {
 	Title, Anchor string
 	Topics        []helpTopic
@@ -33,13 +34,15 @@ type helpTopic struct {
 	Causes   []helpCause
 }
 
-// helpCause is a row of the table of wording. A text is empty if the row has none of its own.
+// helpCause is one row of the table in package wording. A text is empty if the row does not define
+// it. Elsewhere is the action for destinations other than a LAM, if that differs from Action.
 type helpCause struct {
 	Anchor                         string
 	Explanation, Action, Elsewhere template.HTML
 }
 
-// helpGroups are the causes in the order of the table.
+// helpGroups returns the causes in the order of the wording table. If hasLAM is false, causes and
+// actions that apply only to Moogsoft are left out.
 func helpGroups(hasLAM bool) []helpGroup {
 	var groups []helpGroup
 	for _, row := range wording.Rows() {
@@ -47,28 +50,30 @@ func helpGroups(hasLAM bool) []helpGroup {
 		if phrase := row.Headline.Template == nil; phrase || onlyLAM && !hasLAM {
 			continue
 		}
+
 		if len(groups) == 0 || groups[len(groups)-1].Title != row.Group {
 			groups = append(groups, helpGroup{Title: row.Group, Anchor: "g-" + wording.Anchor(row.Group)})
 		}
-		g, headline := &groups[len(groups)-1], row.Headline.WithPlaceholders()
-		i := slices.IndexFunc(g.Topics, func(t helpTopic) bool { return t.Headline == headline })
+		group, headline := &groups[len(groups)-1], row.Headline.WithPlaceholders()
+		i := slices.IndexFunc(group.Topics, func(t helpTopic) bool { return t.Headline == headline })
 		if i < 0 {
-			i = len(g.Topics)
-			g.Topics = append(g.Topics, helpTopic{Headline: headline})
+			i = len(group.Topics)
+			group.Topics = append(group.Topics, helpTopic{Headline: headline})
 		}
-		c := helpCause{Anchor: wording.Anchor(row.Name), Explanation: general(row.Explanation), Action: cmp.Or(general(row.Help), general(row.Action))}
-		if other := general(row.NonLAMAction); !hasLAM {
-			c.Action = cmp.Or(other, c.Action)
-		} else if other != c.Action {
-			c.Elsewhere = other
+
+		cause := helpCause{Anchor: wording.Anchor(row.Name), Explanation: helpHTML(row.Explanation), Action: cmp.Or(helpHTML(row.Help), helpHTML(row.Action))}
+		if nonLAMAction := helpHTML(row.NonLAMAction); !hasLAM {
+			cause.Action = cmp.Or(nonLAMAction, cause.Action)
+		} else if nonLAMAction != cause.Action {
+			cause.Elsewhere = nonLAMAction
 		}
-		g.Topics[i].Causes = append(g.Topics[i].Causes, c)
+		group.Topics[i].Causes = append(group.Topics[i].Causes, cause)
 	}
 	return groups
 }
 
-// general is a text of the table as a sentence, with its placeholders marked up.
-func general(t wording.Text) template.HTML {
+// helpHTML formats a text of the wording table as a sentence, with its placeholders marked up.
+func helpHTML(t wording.Text) template.HTML {
 	text := t.WithPlaceholders()
 	if text == "" {
 		return ""
@@ -76,6 +81,6 @@ func general(t wording.Text) template.HTML {
 	if first := text[0]; first >= 'a' && first <= 'z' && !strings.HasPrefix(text, "etcd") && !strings.HasPrefix(text, "scomconnector") {
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
-	text = strings.NewReplacer("‹…›.", "…", "‹…›", "…").Replace(human.Sentence(text))                // details need no name
-	return template.HTML(wording.Placeholder.ReplaceAllString(string(coded(text)), "<var>$1</var>")) // coded has escaped it
+	text = strings.NewReplacer("‹…›.", "…", "‹…›", "…").Replace(human.Sentence(text))                     // an unnamed placeholder is a plain ellipsis
+	return template.HTML(wording.Placeholder.ReplaceAllString(string(markUpCode(text)), "<var>$1</var>")) // markUpCode has escaped the text
 }

@@ -10,42 +10,43 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Frame is what every page needs: the status, and how the reader wants it shown.
+// Frame is the input that every page needs: the status, and the user's display preferences.
 type Frame struct {
 	v1.Status
-	Zone   *time.Location // of every time that is shown or typed; never nil
-	Paused bool           // the page does not update itself
-	Update bool           // only the live part is wanted, for a page that is open
+	Zone   *time.Location // zone of all displayed and typed times; never nil
+	Paused bool           // the user has turned off automatic updates
+	Update bool           // render only the live part, to refresh a page that is already open
 }
 
-// layout says how a page is framed.
+// layout holds a page's options for the surrounding layout.html.
 type layout struct {
-	Page  string // its template, and its entry in the navigation
-	Title string // empty: the Overview
-	Live  bool   // its content is updated; otherwise only the state line is
-	Form  bool   // it may ask for the operator token, and therefore has no script
-	Typed string // in the search box
+	Page  string // name of the page's template, and of its entry in the navigation
+	Title string // empty for the Overview
+	Live  bool   // the content refreshes itself; otherwise only the state line does
+	Form  bool   // the page may have an input for the operator token, and therefore has no script
+	Typed string // the text in the search box
 }
 
-// framed is the value of layout.html.
-type framed struct {
+// layoutView is the data for layout.html.
+type layoutView struct {
 	Frame
 	layout
-	Main template.HTML
+	Main template.HTML // the page's rendered content
 }
 
-// StateLine is the update of a page whose content is not live.
+// StateLine renders only the state line, to refresh a page whose content is not live.
 func (p *Pages) StateLine(f Frame) (string, error) { return p.render(f, layout{}, nil) }
 
-// NotFound is the page for an unknown address.
+// NotFound renders the page for an unknown URL.
 func (p *Pages) NotFound(f Frame) (string, error) {
 	return p.render(f, layout{Page: "not-found", Title: "Page not found"}, f)
 }
 
+// tab is an entry of the navigation bar.
 type tab struct{ Page, URL, Label string }
 
-// Tabs are the navigation.
-func (framed) Tabs() []tab {
+// Tabs returns the entries of the navigation bar.
+func (layoutView) Tabs() []tab {
 	return []tab{
 		{"overview", "/", "Overview"}, {"alerts", "/alerts", "Alerts"}, {"mutes", "/mutes", "Mutes"}, {"history", "/history", "History"},
 		{"destinations", "/destinations", "Destinations"}, {"scom", "/scom", "SCOM"}, {"cluster", "/cluster", "Cluster"},
@@ -53,8 +54,9 @@ func (framed) Tabs() []tab {
 	}
 }
 
-// Group is the management group where SCOM tells it, and otherwise the connector's name.
-func (f framed) Group() string {
+// Group returns the management group if the console in use reports it, and otherwise the
+// connector's name.
+func (f layoutView) Group() string {
 	for _, c := range f.SCOM {
 		if c.InUse && c.Features != nil {
 			return cmp.Or(c.Features.Group, f.Cluster)
@@ -63,23 +65,23 @@ func (f framed) Group() string {
 	return f.Cluster
 }
 
-// TabTitle is what the browser's tab shows after the level.
-func (f framed) TabTitle() string {
+// TabTitle returns the text that the browser's tab shows after the level.
+func (f layoutView) TabTitle() string {
 	return human.Join(" · ", f.Title, f.Group(), f.Node, "scomconnector")
 }
 
-// Others are the members to look at when this node is unreachable.
-func (f framed) Others() []v1.Member {
+// Others returns the other members, to which the page links when this node becomes unreachable.
+func (f layoutView) Others() []v1.Member {
 	return slices.DeleteFunc(slices.Clone(f.Members), func(m v1.Member) bool { return m.Node == f.Node || m.URL == "" })
 }
 
-// Headline is the state in a few words.
+// Headline returns the overall state in a few words.
 func (f Frame) Headline() string { return human.Clip(cmp.Or(f.Verdict.Headline, f.Verdict.Text), 100) }
 
-// NodeLabel is a node with its host.
+// NodeLabel returns a node's name with its host.
 func (f Frame) NodeLabel(node string) string { return f.Member(node).Label() }
 
-// DestinationLabel is a destination's name for people.
+// DestinationLabel returns a destination's display name.
 func (f Frame) DestinationLabel(name string) string {
 	if i := slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return d.Name == name }); i >= 0 {
 		return f.Destinations[i].Label()

@@ -7,75 +7,78 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Maintenance is what the maintenance page is made of.
+// Maintenance is the input of the maintenance page.
 type Maintenance struct {
 	Frame
-	Outcome      *Outcome // nil: nothing was sent yet
-	Node, Action string   // what the address, or a refused form, asks for
+	Outcome      *Outcome // nil until a form is submitted
+	Node, Action string   // requested by the URL, or by a rejected form
 	Sticky       bool
 	Access       Access
-	Code         string
-	TakeoverCode string
+	Code         string // confirmation code of the maintenance form
+	TakeoverCode string // confirmation code of the takeover form
 }
 
-// maintenanceView is what the template of the maintenance page sees.
+// maintenanceView is the data for maintenance.html.
 type maintenanceView struct {
 	v1.Status
 	Form     Maintenance
-	Selected maintenancePreview   // of the form; its text is what pressing the button does
-	Others   []maintenancePreview // of the other nodes
-	Notice   string               // the address asks for something that does not exist
-	Loss     []string
+	Selected maintenancePreview   // the action that the form submits
+	Others   []maintenancePreview // the actions for the other nodes
+	Notice   string               // set if the URL names an unknown node or action
+	Loss     []string             // see TakeoverLoss
 }
 
-// Maintenance is the page that shows who leads and what maintenance would change, with the forms for it.
+// Maintenance renders the page that previews, starts and ends a node's maintenance, and offers a
+// takeover.
 func (p *Pages) Maintenance(m Maintenance) (string, error) {
-	v := maintenanceView{Status: m.Status, Form: m, Loss: TakeoverLoss(m.Status)}
-	if meant, err := v1.FindMember(m.Members, m.Node); m.Node != "" && err == nil {
-		m.Node = meant.Node
+	view := maintenanceView{Status: m.Status, Form: m, Loss: TakeoverLoss(m.Status)}
+	if member, err := v1.FindMember(m.Members, m.Node); m.Node != "" && err == nil {
+		m.Node = member.Node
 	}
-	all := maintenancePreviews(m.Status)
-	v.Selected, v.Notice = selected(all, m.Leader, m.Node, m.Action)
-	v.Others = slices.DeleteFunc(all, func(p maintenancePreview) bool { return p.Node == v.Selected.Node })
-	return p.render(m.Frame, layout{Page: "maintenance", Title: m.Outcome.titled("Maintenance"), Form: true}, v)
+	previews := maintenancePreviews(m.Status)
+	view.Selected, view.Notice = selectPreview(previews, m.Leader, m.Node, m.Action)
+	view.Others = slices.DeleteFunc(previews, func(p maintenancePreview) bool { return p.Node == view.Selected.Node })
+	return p.render(m.Frame, layout{Page: "maintenance", Title: m.Outcome.prefixTitle("Maintenance"), Form: true}, view)
 }
 
-// selected is what the form shows first: what the address asks for, or else the action for defaultNode.
-// An address that asks for something that does not exist presets nothing, so that nobody who mistyped
-// presses the button for something else.
-func selected(all []maintenancePreview, leader, node, action string) (p maintenancePreview, notice string) {
-	if len(all) == 0 {
+// selectPreview returns the action that the form offers: the action in the URL, or else the action
+// for defaultNode. If the URL names an unknown node or action, it returns only a notice, so that a
+// typing error cannot lead to the wrong action.
+func selectPreview(previews []maintenancePreview, leader, node, action string) (preview maintenancePreview, notice string) {
+	if len(previews) == 0 {
 		return maintenancePreview{}, ""
 	}
+
 	find := func(node string) int {
-		return slices.IndexFunc(all, func(p maintenancePreview) bool { return p.Node == node })
+		return slices.IndexFunc(previews, func(p maintenancePreview) bool { return p.Node == node })
 	}
 	if node == "" {
-		p = all[max(0, find(defaultNode(all, leader, action)))]
+		preview = previews[max(0, find(defaultNode(previews, leader, action)))]
 	} else if i := find(node); i >= 0 {
-		p = all[i]
+		preview = previews[i]
 	} else {
 		return maintenancePreview{}, fmt.Sprintf("There is no node %.64q that can become leader. Choose one below.", node)
 	}
+
 	switch action {
-	case "", "takeover", p.Action:
-	case "enter": // it is in maintenance already
-		p.Action = "enter"
-		p.Text = p.Node + " is already in maintenance. Starting it again only changes whether it is sticky."
+	case "", "takeover", preview.Action:
+	case "enter": // the node is already in maintenance
+		preview.Action = "enter"
+		preview.Text = preview.Node + " is already in maintenance. Starting it again only changes whether it is sticky."
 	case "leave":
-		p.Action, p.Text, p.Refused = "leave", fmt.Sprintf("%s is not in maintenance, so this changes nothing.", p.Node), false
+		preview.Action, preview.Text, preview.Refused = "leave", fmt.Sprintf("%s is not in maintenance, so this changes nothing.", preview.Node), false
 	default:
 		return maintenancePreview{}, fmt.Sprintf("There is no action %.40q: it must be enter or leave. Choose one below.", action)
 	}
-	return p, notice
+	return preview, notice
 }
 
-// defaultNode returns the node of the form if the address names none. A node in maintenance comes
-// before the leader, whose own maintenance is refused while no other node can take over.
-func defaultNode(all []maintenancePreview, leader, action string) string {
-	inMaintenance := slices.IndexFunc(all, func(p maintenancePreview) bool { return p.Action == "leave" })
+// defaultNode returns the node that the form offers if the URL names none. A node in maintenance is
+// preferred to the leader, whose own maintenance is rejected while no other node can take over.
+func defaultNode(previews []maintenancePreview, leader, action string) string {
+	inMaintenance := slices.IndexFunc(previews, func(p maintenancePreview) bool { return p.Action == "leave" })
 	if inMaintenance < 0 || action == "enter" {
 		return leader
 	}
-	return all[inMaintenance].Node
+	return previews[inMaintenance].Node
 }

@@ -8,7 +8,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Mutes is the page with the mutes that have not ended, and the weekly windows.
+// Mutes renders the page that lists the mutes that have not ended, and the weekly windows.
 func (p *Pages) Mutes(f Frame) (string, error) {
 	planned := slices.DeleteFunc(slices.Clone(f.Mutes), func(m v1.Mute) bool { return m.Active })
 	slices.SortStableFunc(planned, func(a, b v1.Mute) int { return a.From.Compare(b.From) })
@@ -16,18 +16,19 @@ func (p *Pages) Mutes(f Frame) (string, error) {
 	return p.render(f, layout{Page: "mutes", Title: "Mutes", Live: true}, view)
 }
 
-// mutesView is the value of mutes.html.
+// mutesView is the data for mutes.html.
 type mutesView struct {
 	Frame
 	Active, Planned []muteRow
 }
 
+// muteRow is a mute with its texts for display.
 type muteRow struct {
 	v1.Mute
-	What   string
-	Held   string // how many alerts it holds back; empty for a mute of alarms alone
-	Ending string // what is sent at its end; empty for a mute of alarms alone
-	EndURL string // empty: it cannot be ended here
+	What   string // what the mute selects
+	Held   string // the number of muted alerts, in words; empty if only alarms are muted
+	Ending string // see MuteEnding
+	EndURL string // empty for a weekly window, and on a witness
 }
 
 func (f Frame) muteRows(mutes []v1.Mute) []muteRow {
@@ -41,7 +42,7 @@ func (f Frame) muteRows(mutes []v1.Mute) []muteRow {
 	return rows
 }
 
-// MuteEnding says what happens at the mute's end. It is empty for a mute of alarms alone.
+// MuteEnding describes what is sent when the mute ends. It returns "" if only alarms are muted.
 func MuteEnding(m v1.Mute) string {
 	switch {
 	case !m.MutesAlerts():
@@ -52,10 +53,11 @@ func MuteEnding(m v1.Mute) string {
 	return "Then the open alerts that it held back are sent."
 }
 
-// CanMute is false on a witness.
+// CanMute reports whether this node can change mutes. A witness cannot.
 func (f Frame) CanMute() bool { return f.Role != "Witness" }
 
-// ActiveMutes counts them for the state line; empty: there is none.
+// ActiveMutes returns the number of active mutes as a text for the state line, or "" if there are
+// none.
 func (f Frame) ActiveMutes() string {
 	active := len(v1.ActiveMutes(f.Mutes))
 	if active == 0 {
@@ -64,19 +66,19 @@ func (f Frame) ActiveMutes() string {
 	return human.Count(active, "active mute", "active mutes")
 }
 
-// overviewMutes leave the rest of the Overview in sight.
-const overviewMutes = 5
+// maxOverviewMutes limits the mutes on the Overview, so that the rest of the page stays in view.
+const maxOverviewMutes = 5
 
-// muteCard is the first active mutes, and a summary of the others.
+// muteCard is the Overview's list of the first active mutes, with a summary of the others.
 type muteCard struct {
 	Rows []muteRow
 	More string
 }
 
-// MuteCard has no rows while no mute is active.
-func (o overview) MuteCard() muteCard {
+// MuteCard returns the card of active mutes. The card has no rows if no mute is active.
+func (o overviewView) MuteCard() muteCard {
 	active := v1.ActiveMutes(o.Mutes)
-	listed := min(len(active), overviewMutes)
+	listed := min(len(active), maxOverviewMutes)
 	c := muteCard{Rows: o.muteRows(active[:listed])}
 	if others := active[listed:]; len(others) > 0 {
 		c.More = human.Join(" · ", human.Count(len(others), "more active mute", "more active mutes"), v1.HeldBackText(others...))
@@ -84,8 +86,9 @@ func (o overview) MuteCard() muteCard {
 	return c
 }
 
-// muteURL leads to the page that mutes alerts like this one; empty: it is not open, or nothing is known to select it by.
-// The name is the record's, which is whole, and not the title's, which may be clipped.
+// muteURL returns the URL of the form that mutes alerts like this one. It returns "" if the alert
+// is not open, has neither a name nor a host, or this node cannot mute. The URL has the name from
+// the record, because the name in the title may be clipped.
 func (a Alerts) muteURL(r *alertRow) string {
 	first := &r.Lines[0].Traced
 	if r.State != "Open" || first.Name+first.Host == "" || !a.CanMute() {
@@ -95,41 +98,43 @@ func (a Alerts) muteURL(r *alertRow) string {
 	if first.Object != "" {
 		form.Set("object", human.Truncate(first.Object, maxLinkedText))
 	}
-	if slices.ContainsFunc(r.Lines, outcomeLine.arrived) {
+	if slices.ContainsFunc(r.Lines, outcomeLine.wasDelivered) {
 		form.Set("sent", "true")
 	}
 	return "/act/mute?" + form.Encode()
 }
 
-// maxLinkedText keeps an address within the limit of a request's header. A name or an object that is
-// cut to this many bytes is still too long for the form to offer it.
+// maxLinkedText keeps a URL within the size limit of a request header. A name or object that is cut
+// to this many bytes is still too long for the form, so a truncated text is never offered.
 const maxLinkedText = 1024
 
-// arrived reports whether the destination has the alert. The list of the latest alerts has only outcomes, and no receipts.
-func (l outcomeLine) arrived() bool {
+// wasDelivered reports whether the destination has the alert. It also checks the outcome, because
+// the list of the latest alerts has no receipts.
+func (l outcomeLine) wasDelivered() bool {
 	return l.Traced.Delivery == v1.DeliveryConfirmed || l.Fate == v1.TracedDelivered || l.Fate == v1.TracedLate
 }
 
-// MuteForm is what the pages that add and end a mute show besides their sentences. Its texts may be anybody's, and stay as they are.
+// MuteForm is the mute-specific content of the forms that add and end a mute. Its texts may come
+// from untrusted sources, and are shown verbatim.
 type MuteForm struct {
-	What    string      // of a mute that exists
-	Comment string      // of that mute
-	Scopes  []MuteScope // of a new one
-	Sent    bool        // the alert whose button was pressed has been sent
-	Notes   []string    // on what cannot be chosen
+	What    string      // what an existing mute selects
+	Comment string      // the existing mute's comment
+	Scopes  []MuteScope // the choices for a new mute
+	Sent    bool        // the alert from which the form was opened has already been sent
+	Notes   []string    // explain why a choice is not offered
 
-	// The preview is of the current scope.
-	Preview        *v1.MutePreview // nil: SCOM was not read
-	PreviewFailure string          // why it is missing, if it was requested
-	CanPreview     bool            // the reader may request it for another scope
+	// The preview is for the selected scope.
+	Preview        *v1.MutePreview // nil if SCOM was not read
+	PreviewFailure string          // why a requested preview is missing
+	CanPreview     bool            // the user may request a preview for another scope
 }
 
-// Unlisted counts the alerts that match and are not in the preview's list.
+// Unlisted returns the number of matching alerts that the preview does not list.
 func (f MuteForm) Unlisted() int { return f.Preview.Open + f.Preview.Closed - len(f.Preview.Alerts) }
 
 // MuteScope is a radio button that chooses what to mute.
 type MuteScope struct {
 	Name, Label, What string
-	Reach             string // which other alerts it covers
-	Current           bool
+	Reach             string // describes which other alerts the scope covers
+	Current           bool   // the button is selected
 }

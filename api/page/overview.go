@@ -11,17 +11,17 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// overview is the value of overview.html.
-type overview struct {
+// overviewView is the data for overview.html.
+type overviewView struct {
 	Frame
 	Consoles, Nodes, Destinations card
 	Chart                         chart
 }
 
-// Overview is the first page: the state of everything on one screen.
+// Overview renders the first page, which shows the state of everything on one screen.
 func (p *Pages) Overview(f Frame, h v1.History) (string, error) {
 	s := &f.Status
-	return p.render(f, layout{Page: "overview", Live: true}, overview{
+	return p.render(f, layout{Page: "overview", Live: true}, overviewView{
 		Frame: f, Chart: p.newChart(f, h),
 		Consoles:     newCard(scomRows(s), "/scom"),
 		Nodes:        newCard(nodeRows(s), "/cluster"),
@@ -29,23 +29,26 @@ func (p *Pages) Overview(f Frame, h v1.History) (string, error) {
 	})
 }
 
-// cardRows fit on one screen with the rest of the Overview.
-const cardRows = 3
+// maxCardRows limits the rows of a card, so that the Overview fits on one screen.
+const maxCardRows = 3
 
-// card is the first rows of a list, and a summary of the others.
+// card is a box on the Overview with the first rows of a list, and a summary of the other rows.
 type card struct {
-	Rows          []row
+	Rows          []statusRow
 	More, MoreURL string
 }
 
-func newCard(rows []row, moreURL string) card {
-	if len(rows) <= cardRows {
+// newCard returns a card of rows. If not all rows fit, it shows the rows with problems first, and
+// counts the others by state.
+func newCard(rows []statusRow, moreURL string) card {
+	if len(rows) <= maxCardRows {
 		return card{Rows: rows}
 	}
-	rows = worstFirst(rows)
+
+	rows = sortWorstFirst(rows)
 	var words []string
 	counts := map[string]int{}
-	for _, r := range rows[cardRows:] {
+	for _, r := range rows[maxCardRows:] {
 		word := strings.ToLower(r.Word[:1]) + r.Word[1:]
 		counts[word]++
 		if counts[word] == 1 {
@@ -57,107 +60,115 @@ func newCard(rows []row, moreURL string) card {
 			words[i] = human.Number(counts[word]) + " " + word
 		}
 	}
-	return card{Rows: rows[:cardRows], More: human.Number(len(rows)-cardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
+	return card{Rows: rows[:maxCardRows], More: human.Number(len(rows)-maxCardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
 }
 
-// HasOthers reports whether some destination is no LAM.
-func (o overview) HasOthers() bool {
+// HasOthers reports whether any destination is not a Moogsoft LAM.
+func (o overviewView) HasOthers() bool {
 	return slices.ContainsFunc(o.LAMs, func(l v1.LAM) bool { return !l.IsLAM() })
 }
 
-// Explanation is the cause, without the headline.
-func (o overview) Explanation() string { return cmp.Or(o.Verdict.Explanation, o.Verdict.Text) }
+// Explanation returns the cause of the current state, without the headline.
+func (o overviewView) Explanation() string { return cmp.Or(o.Verdict.Explanation, o.Verdict.Text) }
 
-// HelpURL leads to the cause on the Help page.
-func (o overview) HelpURL() string { return "/help#" + o.Verdict.Cause }
+// HelpURL returns the URL of the current cause on the Help page.
+func (o overviewView) HelpURL() string { return "/help#" + o.Verdict.Cause }
 
-// retry is when SCOM, or a destination, is tried next.
-type retry struct{ What, Name, When, Sentence string }
+// retryNotice announces the next retry of SCOM or of a destination. What is v1.TryLAM or
+// v1.TrySCOM.
+type retryNotice struct{ What, Name, When, Sentence string }
 
-// Retries has the next retry of each kind; the button of a kind retries all its servers.
-func (o overview) Retries() []retry {
-	var all []retry
+// Retries returns the earliest retry for SCOM and the earliest for the destinations. One notice of
+// each kind is enough, because its button retries all servers of that kind.
+func (o overviewView) Retries() []retryNotice {
+	var notices []retryNotice
 	soonest := slices.SortedStableFunc(slices.Values(o.NextTries), func(a, b v1.NextTry) int { return a.At.Compare(b.At) })
-	for _, n := range soonest {
-		if slices.ContainsFunc(all, func(r retry) bool { return r.What == n.What }) {
+	for _, next := range soonest {
+		if slices.ContainsFunc(notices, func(r retryNotice) bool { return r.What == next.What }) {
 			continue
 		}
-		r := retry{What: n.What, Name: n.Name, When: "Retrying now", Sentence: NextTryText(n, o.Time)}
-		switch wait := human.Duration(max(n.At.Sub(o.Time), 0)); {
-		case n.At.IsZero():
-		case n.Account != "":
+		r := retryNotice{What: next.What, Name: next.Name, When: "Retrying now", Sentence: NextTryText(next, o.Time)}
+		switch wait := human.Duration(max(next.At.Sub(o.Time), 0)); {
+		case next.At.IsZero():
+		case next.Account != "":
 			r.When = "Next logon in " + wait
 		default:
 			r.When = "Next retry in " + wait
 		}
-		all = append(all, r)
+		notices = append(notices, r)
 	}
-	return all
+	return notices
 }
 
-// deliveries is how many changes one destination has accepted.
-type deliveries struct {
+// deliveryCount is the number of changes that one destination has accepted.
+type deliveryCount struct {
 	Label string
 	Sent  uint64
 }
 
-// Busiest is the destination that has accepted most; nil if no other has accepted anything. The sum of all would count a change once
-// for each destination.
-func (o overview) Busiest() *deliveries {
-	var most deliveries
+// Busiest returns the destination that has accepted the most changes, or nil if no other
+// destination has accepted any. The Overview shows this count because the total counts a change
+// once for each destination.
+func (o overviewView) Busiest() *deliveryCount {
+	var busiest deliveryCount
 	sent := map[string]uint64{}
 	for _, p := range o.Pipelines {
 		name := p.Destination()
 		sent[name] += p.Sent
-		if sent[name] > most.Sent {
-			most = deliveries{Label: o.DestinationLabel(name), Sent: sent[name]}
+		if sent[name] > busiest.Sent {
+			busiest = deliveryCount{Label: o.DestinationLabel(name), Sent: sent[name]}
 		}
 	}
-	if most.Sent == 0 || most.Sent >= o.Totals.Processed {
+	if busiest.Sent == 0 || busiest.Sent >= o.Totals.Processed {
 		return nil
 	}
-	return &most
+	return &busiest
 }
 
-// maxOpenCounts is how many counts of open alerts fit on one line of a laptop. The others are folded away.
+// maxOpenCounts is how many counts of open alerts fit on one line of a laptop screen. The others
+// are collapsed.
 const maxOpenCounts = 8
 
-// openAlerts are the counts of open alerts by destination, those of pagers first.
-type openAlerts struct{ First, More []openAt }
+// openAlerts holds the counts of open alerts by destination, pagers first. More is shown collapsed.
+type openAlerts struct{ First, More []openCount }
 
-type openAt struct {
+// openCount is the number of open alerts at one destination.
+type openCount struct {
 	Label, URL string
 	Count      int
 }
 
-// OpenAlerts leaves out destinations whose count is not known, and those that get only events.
-func (o overview) OpenAlerts() openAlerts {
-	var pagers, others []openAt
+// OpenAlerts returns the counts of open alerts. It leaves out destinations whose count is unknown,
+// or that receive only events.
+func (o overviewView) OpenAlerts() openAlerts {
+	var pagers, others []openCount
 	for _, d := range o.Status.Destinations {
 		i := slices.IndexFunc(o.Pipelines, func(p v1.Pipeline) bool { return p.Open != nil && p.Destination() == d.Name })
 		if i < 0 {
 			continue
 		}
-		at := openAt{Label: d.Label(), URL: destinationURL(d), Count: *o.Pipelines[i].Open}
+		count := openCount{Label: d.Label(), URL: destinationURL(d), Count: *o.Pipelines[i].Open}
 		if d.Pager {
-			pagers = append(pagers, at)
+			pagers = append(pagers, count)
 		} else {
-			others = append(others, at)
+			others = append(others, count)
 		}
 	}
+
 	all := slices.Concat(pagers, others)
 	n := min(len(all), maxOpenCounts)
 	return openAlerts{First: all[:n], More: all[n:]}
 }
 
-// ParkedNow counts alerts and close requests.
-func (o overview) ParkedNow() int { return o.Parked.Count + o.Refused.Count }
+// ParkedNow returns the number of parked alerts and close requests.
+func (o overviewView) ParkedNow() int { return o.Parked.Count + o.Refused.Count }
 
-var address = regexp.MustCompile(`https?://[^\s<>"]*[^\s<>".,;:)]`)
+var urlPattern = regexp.MustCompile(`https?://[^\s<>"]*[^\s<>".,;:)]`)
 
-// Linked makes links of the members' addresses in a finding. Other addresses stay text: a server may have sent them.
-func (o overview) Linked(text template.HTML) template.HTML {
-	return template.HTML(address.ReplaceAllStringFunc(string(text), func(found string) string { // it is escaped already
+// Linked turns the URLs of cluster members in a finding into links. Other URLs stay plain text,
+// because they may come from a server's response.
+func (o overviewView) Linked(text template.HTML) template.HTML {
+	return template.HTML(urlPattern.ReplaceAllStringFunc(string(text), func(found string) string { // text is already escaped
 		for _, m := range o.Members {
 			if m.URL != "" && strings.HasPrefix(found+"/", strings.TrimSuffix(m.URL, "/")+"/") {
 				return `<a href="` + found + `">` + found + `</a>`

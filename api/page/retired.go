@@ -2,7 +2,8 @@ package page
 
 import "time"
 
-// Retired is the only page of a retired machine. It takes a clause each.
-func Retired(text, do string) (string, error) {
-	return new(Pages).execute(Frame{Zone: time.UTC}, "retired", struct{ Text, Do string }{text, do})
+// Retired renders the only page of a machine that has left the cluster. text describes what
+// happened and action what to do, each as a clause.
+func Retired(text, action string) (string, error) {
+	return new(Pages).execute(Frame{Zone: time.UTC}, "retired", struct{ Text, Do string }{text, action})
 }

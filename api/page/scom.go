@@ -8,25 +8,25 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// SCOM is the page with the SCOM servers and the close requests.
+// SCOM renders the page of the SCOM servers and the close requests.
 func (p *Pages) SCOM(f Frame) (string, error) {
 	return p.render(f, layout{Page: "scom", Title: "SCOM", Live: true}, scomView{f})
 }
 
-// scomView is the value of scom.html.
+// scomView is the data for scom.html.
 type scomView struct{ Frame }
 
-// ServerState is the Overview's state of a SCOM server.
+// ServerState returns a SCOM server's state, as the Overview shows it.
 func (v scomView) ServerState(c v1.Console) state {
 	return serverState(c.State, c.InUse, slices.ContainsFunc(v.SCOM, func(c v1.Console) bool { return c.InUse }))
 }
 
-// Requested is what a completed close request asked for.
+// Requested describes the change that a completed close request asked for.
 func (scomView) Requested(e v1.SettledEntry) string {
 	return RequestedChange(v1.OutboxEntry{State: e.State, Fields: e.Fields})
 }
 
-// Outcome is how a close request ended.
+// Outcome describes the result of a completed close request.
 func (scomView) Outcome(e v1.SettledEntry) string {
 	switch e.Status {
 	case "already_closed", "already_done":

@@ -10,14 +10,15 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Settings is what the page of the settings shows. Their text and values have the secrets hidden already.
+// Settings is the content of the Settings page. The caller must have masked the secrets in all
+// texts and values.
 type Settings struct {
 	Frame
-	Outcome  *Outcome // why there is nothing to show
-	Shown    v1.Settings
-	Values   []Setting
+	Outcome  *Outcome    // set if the requested version cannot be shown
+	Shown    v1.Settings // the displayed version
+	Values   []Setting   // the values of the displayed version
 	Versions []v1.SettingsVersion
-	Kept     map[uint64][]Setting // the values of each of the versions
+	Kept     map[uint64][]Setting // the values of each kept version, by version number
 }
 
 // Setting is one key with its value.
@@ -28,18 +29,20 @@ type Setting struct {
 	Default bool // the file does not set the key
 }
 
-// Settings is the page of the settings in use, or of an earlier version.
+// Settings renders the page of the settings in use, or of an earlier version.
 func (p *Pages) Settings(s Settings) (string, error) {
-	s.Shown.Text = shortSecrets(s.Shown.Text)
+	s.Shown.Text = shortenSecrets(s.Shown.Text)
 	return p.render(s.Frame, layout{Page: "settings", Title: "Settings"}, s)
 }
 
+// settingsGroup holds the values of one server or destination, or of the top level.
 type settingsGroup struct {
 	Entry  string
 	Values []Setting
 }
 
-// Groups are the values that the file sets: those of the top level, and then each entry.
+// Groups returns the values that the file sets: first the top level, then each server or
+// destination.
 func (s Settings) Groups() []settingsGroup {
 	groups := []settingsGroup{{}}
 	for _, v := range s.Values {
@@ -56,65 +59,71 @@ func (s Settings) Groups() []settingsGroup {
 	return slices.DeleteFunc(groups, func(g settingsGroup) bool { return len(g.Values) == 0 })
 }
 
-// Defaults are the values that the file does not set.
+// Defaults returns the values that the file does not set.
 func (s Settings) Defaults() []Setting {
 	return slices.DeleteFunc(slices.Clone(s.Values), func(v Setting) bool { return !v.Default })
 }
 
-// ciphertext is a sealed secret. All begin alike, so only their ends tell them apart.
-var ciphertext = regexp.MustCompile(`sealed:[\w+/=-]{40,}([\w+/=-]{8})`)
+// sealedSecret matches a sealed secret, and captures its last characters. All sealed secrets begin
+// alike, so only the end distinguishes them.
+var sealedSecret = regexp.MustCompile(`sealed:[\w+/=-]{40,}([\w+/=-]{8})`)
 
-// shortSecrets also drops the scheme of a hidden secret: readers get plain: for an encrypted one too.
-func shortSecrets(text string) string {
-	return strings.ReplaceAll(ciphertext.ReplaceAllString(text, "sealed:…$1"), "plain:(hidden)", "(hidden)")
+// shortenSecrets abbreviates the sealed secrets in text. It also drops "plain:" from masked
+// secrets, because users without the operator token see that prefix on encrypted secrets too.
+func shortenSecrets(text string) string {
+	return strings.ReplaceAll(sealedSecret.ReplaceAllString(text, "sealed:…$1"), "plain:(hidden)", "(hidden)")
 }
 
-// Short is the value without most of its ciphertext.
-func (v Setting) Short() string { return shortSecrets(v.Text) }
+// Short returns the value with its secrets abbreviated.
+func (v Setting) Short() string { return shortenSecrets(v.Text) }
 
 var clientPort = regexp.MustCompile(`(, from \S+):\d+$`)
 
-// Who is a version's author without the client's port.
+// Who returns a version's author without the client's port number.
 func (Settings) Who(author string) string { return clientPort.ReplaceAllString(author, "$1") }
 
-// maxChanges are named for one version.
-const maxChanges = 5
+// maxListedChanges limits the changed keys that are listed for one version.
+const maxListedChanges = 5
 
-// Changes names the keys and entries in which a version differs from the one before; empty: that one is not kept.
+// Changes lists the keys and entries in which a version differs from its predecessor. It returns ""
+// if either version is not kept.
 func (s Settings) Changes(version uint64) string {
-	before := byName(s.Kept[version-1])
-	after := byName(s.Kept[version])
+	before := withNamedEntries(s.Kept[version-1])
+	after := withNamedEntries(s.Kept[version])
 	if before == nil || after == nil {
 		return ""
 	}
+
 	var names []string
-	note := func(values, others []Setting, onlyHere string) {
+	addDifferences := func(values, others []Setting, newEntrySuffix string) {
 		for _, v := range values {
 			if slices.Contains(others, v) {
 				continue
 			}
 			name := human.Join(".", v.Entry, v.Key)
 			if !slices.ContainsFunc(others, func(o Setting) bool { return o.Entry == v.Entry }) {
-				name = v.Entry + onlyHere
+				name = v.Entry + newEntrySuffix
 			}
 			if !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
 	}
-	note(after, before, " (added)")
-	note(before, after, " (removed)")
+	addDifferences(after, before, " (added)")
+	addDifferences(before, after, " (removed)")
+
 	switch {
 	case len(names) == 0:
 		return "a hidden secret, comments or layout"
-	case len(names) > maxChanges:
-		names = append(names[:maxChanges], human.Number(len(names)-maxChanges)+" more")
+	case len(names) > maxListedChanges:
+		names = append(names[:maxListedChanges], human.Number(len(names)-maxListedChanges)+" more")
 	}
 	return human.List(names, "and")
 }
 
-// byName calls entries by their Name, since the removal of one changes the indexes of the others.
-func byName(values []Setting) (named []Setting) {
+// withNamedEntries returns a copy of values that identifies each list entry by its Name instead of
+// its index, because removing an entry changes the indexes of the others.
+func withNamedEntries(values []Setting) (named []Setting) {
 	names := map[string]string{}
 	for _, v := range values {
 		if list, _, isEntry := strings.Cut(v.Entry, "["); isEntry && v.Key == "Name" {

@@ -11,77 +11,83 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// timeline is a history as the Overview and the History page show it: cut to the time that it covers, and continued up to the status,
-// which may be some seconds newer.
+// timeline is a v1.History prepared for the charts. It is trimmed to the period that has data, and
+// extended to the time of the status, which may be a few seconds newer.
 type timeline struct {
 	now   time.Time // in the page's zone
-	level v1.Level  // now
+	level v1.Level  // the current level
 	since time.Time // the beginning of the history
 
-	bars     []v1.HistorySlot // at least one, and at most a day of them
-	step     time.Duration    // the length of a bar
+	bars     []v1.HistorySlot // at least one, and at most 24 hours
+	step     time.Duration    // the duration of a bar
 	from, to time.Time        // the edges of the charts; the last bar ends after now
 
 	spans  []v1.HistorySpan
 	faults []v1.HistoryFault // newest first
 
-	nodeLabel func(node string) string
-	single    bool // see Single
+	nodeLabel    func(node string) string
+	isSingleNode bool
 }
 
 // newTimeline returns nil if there is no history yet.
 func newTimeline(f Frame, h v1.History) *timeline {
 	t := &timeline{now: f.Time.In(f.Zone), level: f.Verdict.Level, since: h.Since, bars: h.Slots, step: 15 * time.Minute, nodeLabel: f.NodeLabel}
-	t.single = IsSingleNode(f.Status)
+	t.isSingleNode = IsSingleNode(f.Status)
 	if len(h.FineSlots) > 0 {
 		t.bars = h.FineSlots
 		t.step = time.Duration(h.FineMinutes) * time.Minute
 	}
+
 	first := slices.IndexFunc(t.bars, func(s v1.HistorySlot) bool { return s.From.Add(t.step).After(h.Since) })
 	if first < 0 || len(h.Spans) == 0 {
 		return nil
 	}
+
 	t.bars = t.bars[first:]
 	t.from = t.bars[0].From
 	t.to = t.bars[len(t.bars)-1].From.Add(t.step)
 	if n := len(f.Changes); n > 0 && f.Changes[n-1].At.Truncate(time.Minute).Equal(h.Since) {
-		t.since = f.Changes[n-1].At // the seconds before the first leader are no uptime
+		t.since = f.Changes[n-1].At // the seconds before the first leader do not count as uptime
 	}
-	t.catchUp(h, f)
+	t.extendToNow(h, f)
 	return t
 }
 
-// catchUp takes the faults and spans of the history, and makes their ends agree with the status.
-func (t *timeline) catchUp(h v1.History, f Frame) {
+// extendToNow copies the faults and spans from the history, and adjusts their ends to agree with
+// the current status.
+func (t *timeline) extendToNow(h v1.History, f Frame) {
 	t.faults = slices.Clone(h.Faults)
-	known, began := t.level == v1.OK, latest(cmp.Or(f.Verdict.Since, f.Time), t.since)
+	historyHasLevel, levelSince := t.level == v1.OK, latest(cmp.Or(f.Verdict.Since, f.Time), t.since)
 	for i := range t.faults {
 		fault := &t.faults[i]
 		fault.Now = fault.Now && fault.Level == t.level
 		if fault.Now {
-			known = true
+			historyHasLevel = true
 			fault.To = latest(fault.To, t.now)
 			fault.Seconds += int(max(t.now.Sub(h.Time), 0).Seconds())
 		}
 		if fault.Level == t.level {
-			began = latest(began, earliest(fault.To, t.now))
+			levelSince = latest(levelSince, earliest(fault.To, t.now))
 		}
 	}
-	// The present state has the right edge, even if a worse one had the same minute.
-	edge := earliest(t.now, t.to.Add(-time.Duration(2*minFaultWidth*float64(t.to.Sub(t.from)))), h.Spans[len(h.Spans)-1].To)
-	if !known {
-		seconds := max(int(t.now.Sub(began).Seconds()), 1)
-		t.faults = append(t.faults, v1.HistoryFault{From: began, To: t.now.Add(time.Second), Level: t.level, Seconds: seconds, Why: f.Headline(), Now: true})
-		edge = earliest(edge, began)
+
+	// The current state gets the right edge of the chart, even if the same minute had a worse
+	// state.
+	presentFrom := earliest(t.now, t.to.Add(-time.Duration(2*minFaultWidth*float64(t.to.Sub(t.from)))), h.Spans[len(h.Spans)-1].To)
+	if !historyHasLevel {
+		seconds := max(int(t.now.Sub(levelSince).Seconds()), 1)
+		t.faults = append(t.faults, v1.HistoryFault{From: levelSince, To: t.now.Add(time.Second), Level: t.level, Seconds: seconds, Why: f.Headline(), Now: true})
+		presentFrom = earliest(presentFrom, levelSince)
 	}
 	slices.SortStableFunc(t.faults, func(a, b v1.HistoryFault) int { return b.From.Compare(a.From) })
+
 	for _, s := range h.Spans {
-		if s.From.Before(edge) {
-			s.To = earliest(s.To, edge)
+		if s.From.Before(presentFrom) {
+			s.To = earliest(s.To, presentFrom)
 			t.spans = append(t.spans, s)
 		}
 	}
-	present := v1.HistorySpan{From: edge, To: t.to, Level: t.level}
+	present := v1.HistorySpan{From: presentFrom, To: t.to, Level: t.level}
 	if f.Leader != "" {
 		present.Leaders = []string{f.Leader}
 	}
@@ -92,8 +98,9 @@ func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
-// length is the time that the charts show, in words. It is rounded up, so that no outage is longer.
-func (t *timeline) length() string {
+// lengthText formats the period that the charts cover. It rounds up, so that no outage appears
+// longer than the period.
+func (t *timeline) lengthText() string {
 	d := t.now.Sub(latest(t.from, t.since))
 	switch {
 	case t.to.Sub(t.from) >= 24*time.Hour:
@@ -104,39 +111,41 @@ func (t *timeline) length() string {
 	return human.Duration((d + time.Minute - 1).Truncate(time.Minute))
 }
 
-// clock is a time of the charts.
-func (t *timeline) clock(at time.Time) string { return at.In(t.now.Location()).Format("15:04") }
+// formatTime formats a time for the charts, as hours and minutes in the page's zone.
+func (t *timeline) formatTime(at time.Time) string { return at.In(t.now.Location()).Format("15:04") }
 
-// availability is how some time went. An outage is a time in which delivery was stopped or no node was running.
+// availability summarises the faults of a period. An outage is a time in which delivery was stopped
+// or no node was running.
 type availability struct {
-	whole, down, degraded time.Duration
+	total, down, degraded time.Duration
 	outages               []v1.HistoryFault // newest first
 }
 
-// availability covers the part of a time that the history has.
+// availability returns the availability of the part of a period that the history covers.
 func (t *timeline) availability(from, to time.Time) availability {
 	from = latest(from, t.since)
-	a := availability{whole: earliest(to, t.now).Sub(from)}
+	a := availability{total: earliest(to, t.now).Sub(from)}
 	for _, f := range t.faults {
-		inside := min(time.Duration(f.Seconds)*time.Second, earliest(f.To, to).Sub(latest(f.From, from)))
+		overlap := min(time.Duration(f.Seconds)*time.Second, earliest(f.To, to).Sub(latest(f.From, from)))
 		switch {
-		case inside <= 0:
+		case overlap <= 0:
 		case f.Level == v1.Degraded:
-			a.degraded += inside
+			a.degraded += overlap
 		default:
-			a.down += inside
+			a.down += overlap
 			a.outages = append(a.outages, f)
 		}
 	}
 	return a
 }
 
-// uptime is rounded down, so that it is never 100 % after an outage.
+// uptime formats the uptime as a percentage. It rounds down, so that it is never 100 % after an
+// outage.
 func (a availability) uptime() string {
 	if a.down == 0 {
 		return "100 %"
 	}
-	percent := 100 * float64(max(a.whole-a.down, 0)) / float64(max(a.whole, a.down))
+	percent := 100 * float64(max(a.total-a.down, 0)) / float64(max(a.total, a.down))
 	if percent < 90 {
 		return fmt.Sprintf("%.0f %%", math.Floor(percent))
 	}

@@ -11,15 +11,15 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// clock shows the times of one page, all in one zone, which the footer names.
+// clock formats the times of one page. They are all in one zone, which the footer names.
 type clock struct {
-	now time.Time // in that zone
+	now time.Time // in the page's zone
 }
 
 func (f Frame) clock() clock { return clock{f.Time.In(f.Zone)} }
 
-// text is a time with seconds, and with its date unless that is today.
-func (c *clock) text(t time.Time) string {
+// format returns a time with seconds, and with the date unless it is today.
+func (c *clock) format(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
@@ -30,23 +30,26 @@ func (c *clock) text(t time.Time) string {
 	return t.Format(time.DateTime)
 }
 
-// when is text as an element. UTC, which logs and commands use, shows when the pointer is on it.
-func (c *clock) when(t time.Time) template.HTML { return timeElement(t, timestamp(t), c.text(t)) }
+// timeHTML returns a <time> element whose tooltip shows UTC, which logs and commands use.
+func (c *clock) timeHTML(t time.Time) template.HTML { return timeElement(t, timestamp(t), c.format(t)) }
 
-// age is how long ago something was, by the node's clock. The time itself shows when the pointer is on it.
-func (c *clock) age(now, t time.Time) template.HTML {
-	return timeElement(t, c.text(t), human.Ago(now, t))
+// ageHTML returns a <time> element that shows how long ago t was. The tooltip shows the time
+// itself.
+func (c *clock) ageHTML(now, t time.Time) template.HTML {
+	return timeElement(t, c.format(t), human.Ago(now, t))
 }
 
-// responseAge is the age of a good response. A server without one may have responded to another leader.
-func (c *clock) responseAge(now, t time.Time) template.HTML {
+// responseAgeHTML is like ageHTML, for a server's last successful response. It avoids "never" for a
+// zero time, because the server may have responded to another leader.
+func (c *clock) responseAgeHTML(now, t time.Time) template.HTML {
 	if t.IsZero() {
 		return "none known yet"
 	}
-	return c.age(now, t)
+	return c.ageHTML(now, t)
 }
 
-// timeElement does not escape: title and text are formatted times.
+// timeElement returns a <time> element. It does not escape title and text, which must be formatted
+// times.
 func timeElement(t time.Time, title, text string) template.HTML {
 	if t.IsZero() {
 		return "never"
@@ -54,14 +57,14 @@ func timeElement(t time.Time, title, text string) template.HTML {
 	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, timestamp(t), title, text))
 }
 
-// offset is the zone's minutes east of UTC.
+// offset returns the zone's offset in minutes east of UTC.
 func (c *clock) offset() int {
 	_, seconds := c.now.Zone()
 	return seconds / 60
 }
 
-// zone names the zone: "UTC", or "EST (UTC-05:00)".
-func (c *clock) zone() string {
+// zoneText names the zone, such as "UTC" or "EST (UTC-05:00)".
+func (c *clock) zoneText() string {
 	name := c.now.Format("MST")
 	offset := "UTC" + c.now.Format("-07:00")
 	switch {
@@ -73,12 +76,13 @@ func (c *clock) zone() string {
 	return name + " (" + offset + ")"
 }
 
-// utcOrQuoted matches a time as findings write it. Quoted text is matched too, only to be skipped: it is a user's or a server's.
+// utcOrQuoted matches a time in the format of findings. It also matches quoted text, so that
+// localizeTimes can skip text that comes from a user or a server.
 var utcOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`" + `|\b(\d{4}-\d\d-\d\d )?(\d\d:\d\d)(:\d\d)? UTC\b`)
 
-// local puts the times in a finding into the page's zone. Findings are written once for all readers, also by other nodes, so
-// they have UTC.
-func (c *clock) local(text string) string {
+// localizeTimes converts the times in a finding to the page's zone. Findings use UTC, because they
+// are written once for all users, and possibly by another node.
+func (c *clock) localizeTimes(text string) string {
 	if c.offset() == 0 {
 		return text
 	}
@@ -87,20 +91,20 @@ func (c *clock) local(text string) string {
 		date := part[1]
 		minute := part[2]
 		second := part[3]
-		form := "2006-01-02 15:04"
+		layout := "2006-01-02 15:04"
 		if date == "" {
 			date = c.now.UTC().Format("2006-01-02 ")
-			form = "15:04"
+			layout = "15:04"
 		}
 		t, err := time.Parse("2006-01-02 15:04", date+minute)
-		if err != nil { // quoted text, or no time
+		if err != nil { // quoted text, or an invalid time
 			return found
 		}
-		return t.In(c.now.Location()).Format(form) + second
+		return t.In(c.now.Location()).Format(layout) + second
 	})
 }
 
-// NextTryText says in UTC when an unreachable server is retried.
+// NextTryText describes, in UTC, when an unreachable server is retried.
 func NextTryText(n v1.NextTry, now time.Time) string {
 	before, after := n.Words(now)
 	if n.At.IsZero() {
@@ -109,10 +113,11 @@ func NextTryText(n v1.NextTry, now time.Time) string {
 	return before + n.At.UTC().Format("15:04:05 UTC") + after
 }
 
-// SentenceTime is a time for a sentence, in the form that local converts.
+// SentenceTime formats a time for use in a sentence, so that the pages can convert it to the user's
+// zone.
 func SentenceTime(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
 
-// timestamp is a time as commands and addresses take it.
+// timestamp formats a time for commands and URLs.
 func timestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-func lasting(now, t time.Time) string { return human.Duration(now.Sub(t)) }
+func elapsedText(now, t time.Time) string { return human.Duration(now.Sub(t)) }

@@ -6,8 +6,9 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// scomLine is what a console has shown of itself, in one line: what it is, who we are to it, and what it lacks.
-func scomLine(f *v1.ConsoleFeatures) string {
+// featuresText describes a console in one line: its SCOM version, the role of the connector's
+// account, and the features that the console lacks.
+func featuresText(f *v1.ConsoleFeatures) string {
 	parts := []string{"SCOM " + f.Version}
 	if f.Group != "" {
 		parts = append(parts, "management group "+f.Group)
@@ -16,18 +17,20 @@ func scomLine(f *v1.ConsoleFeatures) string {
 		parts = append(parts, "role "+f.Role)
 	}
 	parts = append(parts, "times "+f.Times)
-	var lacks []string
-	for _, has := range []struct{ what, value string }{
+
+	var missing []string
+	for _, feature := range []struct{ name, value string }{
 		{"CSRF token", f.CSRF}, {"alertColumns", f.AlertColumns}, {"ManagementGroup", f.ManagementGroup},
 		{"alertDetails", f.AlertDetails}, {"resetMonitorByAlertId", f.ResetMonitor}, {"UTC columns", f.UTCColumns},
 	} {
-		if has.value == "no" {
-			lacks = append(lacks, has.what)
+		if feature.value == "no" {
+			missing = append(missing, feature.name)
 		}
 	}
-	if len(lacks) > 0 {
-		parts = append(parts, "without "+strings.Join(lacks, ", "))
+	if len(missing) > 0 {
+		parts = append(parts, "without "+strings.Join(missing, ", "))
 	}
+
 	if f.DateForm != "iso" {
 		parts = append(parts, "dates in the form "+f.DateForm)
 	}

@@ -11,20 +11,20 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// row is a SCOM server, a node or a destination at a glance.
-type row struct {
+// statusRow summarises a SCOM server, a node or a destination in one line.
+type statusRow struct {
 	Name, URL string
 	state
 	Detail string
 }
 
-// state is a word with its tone. The template "state" in layout.html shows it.
+// state is a state's label and colour. The template "state" in layout.html displays it.
 type state struct {
 	Tone tone
 	Word string
 }
 
-// tone is a class in page.css.
+// tone is the name of the CSS class that colours a state.
 type tone string
 
 const (
@@ -34,7 +34,7 @@ const (
 	toneIdle    = tone(v1.ConditionUnknown)
 )
 
-// Sign is a shape for each tone, so that colour alone never tells the state.
+// Sign returns the tone's icon, so that a state can be recognised without its colour.
 func (t tone) Sign() template.HTML {
 	shape := `<circle cx="8" cy="8" r="5.5" fill="none" stroke="currentColor" stroke-width="1.5"/>`
 	switch t {
@@ -49,10 +49,11 @@ func (t tone) Sign() template.HTML {
 	return template.HTML(`<svg viewBox="0 0 16 16" aria-hidden="true">` + shape + `</svg>`)
 }
 
-// worstFirst orders rows with a problem before the others, which keep their order.
-func worstFirst(rows []row) []row {
+// sortWorstFirst sorts rows in place so that rows with a problem come first, and returns them. The
+// sort is stable.
+func sortWorstFirst(rows []statusRow) []statusRow {
 	urgency := map[tone]int{toneBad: 2, toneWarning: 1}
-	slices.SortStableFunc(rows, func(a, b row) int { return urgency[b.Tone] - urgency[a.Tone] })
+	slices.SortStableFunc(rows, func(a, b statusRow) int { return urgency[b.Tone] - urgency[a.Tone] })
 	return rows
 }
 
@@ -63,7 +64,7 @@ var (
 	stateUnknown   = state{Tone: toneIdle, Word: "Unknown"}
 )
 
-// serverState is that of a SCOM server, or of one server of a destination.
+// serverState returns the state of a SCOM server, or of one server of a destination.
 func serverState(reported string, inUse, anotherInUse bool) state {
 	switch {
 	case reported == "failing":
@@ -76,58 +77,60 @@ func serverState(reported string, inUse, anotherInUse bool) state {
 	return stateUnknown
 }
 
-func scomRows(s *v1.Status) []row {
-	used := slices.ContainsFunc(s.SCOM, func(c v1.Console) bool { return c.InUse })
-	var rows []row
+func scomRows(s *v1.Status) []statusRow {
+	anyInUse := slices.ContainsFunc(s.SCOM, func(c v1.Console) bool { return c.InUse })
+	var rows []statusRow
 	for _, c := range s.SCOM {
-		r := row{Name: c.Name, URL: "/scom", state: serverState(c.State, c.InUse, used)}
+		row := statusRow{Name: c.Name, URL: "/scom", state: serverState(c.State, c.InUse, anyInUse)}
 		switch {
-		case r.state == stateDown:
-			r.Detail = cmp.Or(c.Brief, c.LastError)
-		case r.state == stateStandby && c.State == "reachable":
-			r.Detail = "reachable again"
-		case r.state == stateStandby:
-			r.Detail = "used if the active server fails"
+		case row.state == stateDown:
+			row.Detail = cmp.Or(c.Brief, c.LastError)
+		case row.state == stateStandby && c.State == "reachable":
+			row.Detail = "reachable again"
+		case row.state == stateStandby:
+			row.Detail = "used if the active server fails"
 		case !c.LastOK.IsZero():
-			r.Detail = "polled " + human.Ago(s.Time, c.LastOK)
+			row.Detail = "polled " + human.Ago(s.Time, c.LastOK)
 		default:
-			r.Detail = s.WhyUnknown()
+			row.Detail = s.WhyUnknown()
 		}
-		rows = append(rows, r)
+		rows = append(rows, row)
 	}
 	return rows
 }
 
-func nodeRows(s *v1.Status) []row {
-	var rows []row
+func nodeRows(s *v1.Status) []statusRow {
+	var rows []statusRow
 	for _, m := range s.Members {
-		r := row{Name: m.Label(), URL: m.URL}
-		r.state, r.Detail = nodeState(s, m)
+		row := statusRow{Name: m.Label(), URL: m.URL}
+		row.state, row.Detail = nodeState(s, m)
 		if m.Node == s.Node {
-			r.URL, r.Detail = "", human.Join(" · ", "this node", r.Detail)
+			row.URL, row.Detail = "", human.Join(" · ", "this node", row.Detail)
 		}
-		if r.Word != m.Role {
-			r.Detail = human.Join(" · ", m.Role, r.Detail)
+		if row.Word != m.Role {
+			row.Detail = human.Join(" · ", m.Role, row.Detail)
 		}
-		if m.Leader && len(s.Members) == 1 && s.Store.Fault == "" { // nobody else could lead
-			r.Word = "Running"
-			r.Detail = "this node"
+		if m.Leader && len(s.Members) == 1 && s.Store.Fault == "" { // "Leader" means nothing for a single node
+			row.Word = "Running"
+			row.Detail = "this node"
 		}
-		rows = append(rows, r)
+		rows = append(rows, row)
 	}
 	return rows
 }
 
-// inContact is how long a member may be out of contact without a fault, such as one that is in no node.json. The verdict allows the same.
-const inContact = 10 * time.Second
+// maxContactAge is how long a member may be silent before it is shown as unreachable even without a
+// Fault, as for a member that is in no node.json. The verdict uses the same limit.
+const maxContactAge = 10 * time.Second
 
+// nodeState returns a member's state, and a detail to show next to it.
 func nodeState(s *v1.Status, m v1.Member) (state, string) {
 	switch {
 	case m.Retired != "":
 		return state{Tone: toneIdle, Word: "Retired"}, m.Fault
-	case m.Fault != "" || m.Part == v1.PartAway || m.Node != s.Node && s.Time.Sub(m.LastContact) >= inContact:
+	case m.Fault != "" || m.Part == v1.PartAway || m.Node != s.Node && s.Time.Sub(m.LastContact) >= maxContactAge:
 		unreachable := state{Tone: toneBad, Word: "Unreachable"}
-		if m.Maintenance { // somebody has planned it
+		if m.Maintenance { // the outage is planned
 			unreachable = state{Tone: toneWarning, Word: "Maintenance"}
 		}
 		if m.LastContact.IsZero() {
@@ -137,7 +140,7 @@ func nodeState(s *v1.Status, m v1.Member) (state, string) {
 	case m.Node == s.Node && s.Store.Fault != "":
 		return state{Tone: toneBad, Word: "Disk failed"}, ""
 	case m.Leader && len(s.Changes) > 0 && s.Changes[0].Node == m.Node:
-		return state{Tone: toneGood, Word: "Leader"}, "leader for " + lasting(s.Time, s.Changes[0].At)
+		return state{Tone: toneGood, Word: "Leader"}, "leader for " + elapsedText(s.Time, s.Changes[0].At)
 	case m.Leader:
 		return state{Tone: toneGood, Word: "Leader"}, ""
 	case m.Maintenance:
@@ -160,8 +163,8 @@ func nodeState(s *v1.Status, m v1.Member) (state, string) {
 	return stateStandby, "ready for a failover"
 }
 
-// destinationState shows what the status says of a destination. The pages do not judge it again, but they have one word for a healthy
-// destination, where the JSON has kept three.
+// destinationState returns the destination's state as the status reports it, without evaluating it
+// again. The pages use one label for a healthy destination, although the JSON has three.
 func destinationState(d v1.Destination) state {
 	switch {
 	case d.Condition == v1.ConditionOK || d.State == "Idle":
@@ -172,22 +175,22 @@ func destinationState(d v1.Destination) state {
 	return state{Tone: tone(d.Condition), Word: d.State}
 }
 
-// destinationRows has failing destinations first.
-func destinationRows(s *v1.Status) []row {
-	var rows []row
+// destinationRows returns a row for each destination, failing destinations first.
+func destinationRows(s *v1.Status) []statusRow {
+	var rows []statusRow
 	for _, d := range s.Destinations {
 		kind := d.Product
 		if d.Label() == kind {
 			kind = d.Name
 		}
-		rows = append(rows, row{
+		rows = append(rows, statusRow{
 			Name:   d.Label(),
 			URL:    destinationURL(d),
 			state:  destinationState(d),
 			Detail: human.Join(" · ", kind, d.Detail),
 		})
 	}
-	return worstFirst(rows)
+	return sortWorstFirst(rows)
 }
 
 func destinationURL(d v1.Destination) string { return "/destinations#d-" + url.PathEscape(d.Name) }

@@ -15,7 +15,7 @@ func TestTheConsolesLineSaysWhatItIsAndLacks(t *testing.T) {
 		"SCOM 2022 or later; management group MG; role Operator; times UTC":               whole,
 		"SCOM 1801; times UTC; without CSRF token, alertDetails; dates in the form space": old,
 	} {
-		if got := scomLine(&f); got != want {
+		if got := featuresText(&f); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

@@ -6,31 +6,33 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// The command line takes its state words from these functions, so that it agrees with the pages.
+// The command line uses these functions too, so that its wording agrees with the pages.
 
-// IsSingleNode reports whether there is nothing to say about leaders and replication. A node in maintenance still needs the form that ends it.
+// IsSingleNode reports whether information about leaders and replication can be left out. That is
+// not so for a lone node in maintenance, which still needs the form that ends the maintenance.
 func IsSingleNode(s v1.Status) bool {
 	return len(s.Members) == 1 && len(s.Maintenance) == 0 && !s.Takeover.Possible
 }
 
-// HasLAM reports whether the site uses Moogsoft. Other sites are not shown its terms, nor the labels of its connector.
+// HasLAM reports whether the installation uses Moogsoft. Other installations are not shown
+// Moogsoft's terms, nor the labels of its original connector.
 func HasLAM(s v1.Status) bool { return slices.ContainsFunc(s.LAMs, v1.LAM.IsLAM) }
 
-// DestinationState is the state of a destination in a word.
+// DestinationState returns the label of a destination's state.
 func DestinationState(d v1.Destination) string { return destinationState(d).Word }
 
-// NodeState is the state of a member in a word.
+// NodeState returns the label of a member's state.
 func NodeState(s *v1.Status, m v1.Member) string {
 	st, _ := nodeState(s, m)
 	return st.Word
 }
 
-// SCOMState is the state of a SCOM server in a word.
+// SCOMState returns the label of a SCOM server's state.
 func SCOMState(s *v1.Status, c v1.Console) string {
 	return serverState(c.State, c.InUse, slices.ContainsFunc(s.SCOM, func(o v1.Console) bool { return o.InUse })).Word
 }
 
-// EndpointState is the state of one server of a destination in a word.
+// EndpointState returns the label of the state of a destination's server.
 func EndpointState(s *v1.Status, l v1.LAM) string {
 	return serverState(l.State, l.InUse, slices.ContainsFunc(s.LAMs, func(o v1.LAM) bool { return o.InUse && o.Destination == l.Destination })).Word
 }

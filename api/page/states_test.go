@@ -25,8 +25,8 @@ func TestFailingDestinationsComeFirstAndTheRestAreCounted(t *testing.T) {
 }
 
 func TestOnlyMembersAddressesBecomeLinks(t *testing.T) {
-	o := overview{Frame: Frame{Status: v1.Status{Members: []v1.Member{{URL: "http://b:8085"}}}}}
-	got := o.Linked(coded(`open http://b:8085/maintenance, not http://b:8085.example.com/ or http://c/"x`))
+	o := overviewView{Frame: Frame{Status: v1.Status{Members: []v1.Member{{URL: "http://b:8085"}}}}}
+	got := o.Linked(markUpCode(`open http://b:8085/maintenance, not http://b:8085.example.com/ or http://c/"x`))
 	want := `open <a href="http://b:8085/maintenance">http://b:8085/maintenance</a>, not http://b:8085.example.com/ or http://c/&#34;x`
 	if string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -34,7 +34,7 @@ func TestOnlyMembersAddressesBecomeLinks(t *testing.T) {
 }
 
 func TestAMemberOutOfContactIsNotReadyEvenWithoutAFault(t *testing.T) {
-	for contact, want := range map[time.Time]string{before(time.Second): "Standby", before(inContact): "Unreachable", {}: "Unreachable"} {
+	for contact, want := range map[time.Time]string{before(time.Second): "Standby", before(maxContactAge): "Unreachable", {}: "Unreachable"} {
 		if got := NodeState(&v1.Status{Node: "a", Leader: "a", Time: now}, v1.Member{Node: "b", Voter: true, LastContact: contact}); got != want {
 			t.Errorf("last contact at %v: got %q, want %q", contact, got, want)
 		}

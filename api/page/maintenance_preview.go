@@ -1,0 +1,152 @@
+package page
+
+import (
+	"fmt"
+
+	"scomconnector/api/safety"
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
+)
+
+// TakeoverLoss returns sentences that describe what may be lost or repeated if the node of this
+// status takes over. They do not include s.Takeover.Warnings.
+func TakeoverLoss(s v1.Status) []string {
+	age := "This node has not heard from a leader since it started, so the age of its copy of the state is not known."
+	if lastContact := s.Takeover.LastHeard; !lastContact.IsZero() {
+		age = fmt.Sprintf("This node's copy of the state is as old as its last contact with a leader: %s, from %s.",
+			human.Duration(s.Time.Sub(lastContact)), SentenceTime(lastContact))
+	}
+	return []string{
+		age,
+		"Alerts that the other node has delivered since then are sent again, with the same signatures.",
+		"Close requests that the other node has accepted since then and not yet carried out wait until it returns; if it never does, they are lost.",
+	}
+}
+
+// maintenanceEndText describes when a node's maintenance ends.
+func maintenanceEndText(sticky bool) string {
+	if sticky {
+		return "Its maintenance lasts until you end it, even across restarts."
+	}
+	return "Its maintenance ends when it restarts (after a crash, 5 minutes later), or when you end it."
+}
+
+// maintenancePreview describes what starting or ending a node's maintenance would do, as far as
+// this node can tell.
+type maintenancePreview struct {
+	Node    string
+	Action  string // "leave" if the node is in maintenance, otherwise "enter"
+	Text    string
+	Refused bool   // the request would be rejected
+	label   string // the node's name with its host
+}
+
+// Title returns the heading for the action.
+func (p maintenancePreview) Title() string {
+	if p.Action == "leave" {
+		return "End maintenance of " + p.label
+	}
+	return "Start maintenance of " + p.label
+}
+
+// maintenancePreviews returns a preview for each node that could lead.
+func maintenancePreviews(s v1.Status) []maintenancePreview {
+	var previews []maintenancePreview
+	for _, m := range safety.LeaderCandidates(&s) {
+		p := maintenancePreview{Node: m.Node, label: m.Label(), Action: "enter"}
+		if m.Maintenance {
+			p.Action, p.Text = "leave", previewLeaveMaintenance(s, m)
+		} else {
+			p.Text, p.Refused = previewEnterMaintenance(s, m)
+		}
+		previews = append(previews, p)
+	}
+	return previews
+}
+
+// HandoverPreview describes what a planned failover would do. The cluster must have a leader, and
+// another node that could lead.
+func HandoverPreview(s v1.Status) []string {
+	successor, _ := safety.Successor(&s, s.Leader)
+	text := []string{
+		failoverText(s.Leader, successor.Label()) + " No node enters maintenance.", readinessCheckText(successor.Node),
+	}
+	if blocker := safety.CheckTakeover(&s, successor); blocker != nil {
+		text = append(text, rejectionText(blocker))
+	}
+	return text
+}
+
+func rejectionText(blocker *safety.Blocker) string {
+	forceClause := ", even with force"
+	if blocker.Forceable {
+		forceClause = " unless forced"
+	}
+	return fmt.Sprintf("This is refused%s: %s What to do: %s.", forceClause, human.Sentence(ClipError(blocker.Reason)), blocker.Remedy)
+}
+
+func failoverText(from, to string) string {
+	return fmt.Sprintf("%s finishes its work in progress, and %s becomes the leader. Nothing is lost.", from, to)
+}
+
+func readinessCheckText(node string) string {
+	return fmt.Sprintf("If %s cannot reach SCOM and a destination, this is refused unless forced.", node)
+}
+
+// previewEnterMaintenance describes what starting a node's maintenance would do, and reports
+// whether the request would be rejected.
+func previewEnterMaintenance(s v1.Status, m v1.Member) (text string, refused bool) {
+	if blocker := safety.CheckStop(&s, m); blocker != nil {
+		return fmt.Sprintf("It is not safe to stop %s. %s", m.Node, rejectionText(blocker)), true
+	}
+	if s.Leader != m.Node {
+		return fmt.Sprintf("%s remains the leader, and you can stop %s. There is no failover to %[2]s until its maintenance ends.", s.Leader, m.Node), false
+	}
+
+	successor, _ := safety.Successor(&s, m.Node)
+	text = fmt.Sprintf("%s You can then stop %s. %s", failoverText(m.Node, successor.Node), m.Node, readinessCheckText(successor.Node))
+	if successor.Behind > 0 {
+		text += fmt.Sprintf(" At the moment %s is %s behind and catches up first.", successor.Node, human.Count(successor.Behind, "entry", "entries"))
+	}
+	return text, false
+}
+
+func previewLeaveMaintenance(s v1.Status, m v1.Member) string {
+	if s.Leader == "" {
+		return fmt.Sprintf("This is refused while there is no leader. A takeover on %s also ends its maintenance.", m.Node)
+	}
+	text := fmt.Sprintf("%s can become leader again. %s remains the leader", m.Node, s.Leader)
+	if m.Role == "Primary" && s.Leader != m.Node {
+		text += fmt.Sprintf(` until %s has been healthy for FailbackDelay (60 s by default) or, with Failback "manual", until a planned failover`, m.Node)
+	}
+	return text + "."
+}
+
+// MaintenanceResult describes the result of an action on the maintenance page, and the next step.
+func MaintenanceResult(action, node string, sticky bool, result v1.Leadership, s v1.Status) (text, next string) {
+	leader := result.Leader
+	leaderText := "There is no leader at the moment"
+	if leader != "" {
+		leaderText = leader + " is the leader"
+	}
+	switch {
+	case action == "takeover":
+		return leaderText + ".", "When the other node returns, check on the Cluster page what was merged from it."
+	case action == "leave":
+		return fmt.Sprintf("%s has left maintenance and can become leader again. %s.", node, leaderText), ""
+	case result.Warning != "":
+		return fmt.Sprintf("%s is in maintenance. %s.", node, leaderText), "Fix that before you stop " + node + ", or end its maintenance."
+	case leader == "" || leader == node:
+		return fmt.Sprintf("%s is in maintenance. %s.", node, leaderText), "Do not stop it until the other node is the leader; the status page shows that."
+	}
+	return fmt.Sprintf("%s is in maintenance. %s.", node, leaderText), fmt.Sprintf("You can stop %s now. %s", node, maintenanceEndText(isSticky(s, node, sticky)))
+}
+
+// isSticky reports whether the node's maintenance is sticky. If the status does not show the
+// maintenance yet, it returns the requested value.
+func isSticky(s v1.Status, node string, requested bool) bool {
+	if m := s.Member(node); m.Maintenance {
+		return m.Sticky
+	}
+	return requested
+}
