@@ -122,8 +122,9 @@ func sendLink(a v1.TracedAlert) *link {
 
 	send := &link{URL: "/act/send?" + url.Values{"id": {a.Alert}, "destination": {destination}}.Encode()}
 	lacksOpenAlert := a.Delivery != v1.DeliveryConfirmed && a.Latest.State != alert.StateClosed
+	nothingSent := a.Fate == v1.TracedNone || a.Fate == v1.TracedQuiet
 	switch {
-	case a.Fate == v1.TracedHeld, lacksOpenAlert && (a.Fate == v1.TracedNone || a.Fate == v1.TracedQuiet):
+	case a.Fate == v1.TracedHeld, lacksOpenAlert && nothingSent:
 		send.Text = "Send now…"
 	case a.Fate == v1.TracedMuted && a.Latest.State < alert.StateResolved:
 		send.Text = "Send now…"

@@ -82,7 +82,8 @@ func (a Alerts) Table() alertTable {
 		for n < len(lines) && lines[n].Alert == lines[0].Alert {
 			n++
 		}
-		table.Rows, lines = append(table.Rows, a.newAlertRow(lines[:n], names)), lines[n:]
+		table.Rows = append(table.Rows, a.newAlertRow(lines[:n], names))
+		lines = lines[n:]
 	}
 
 	if len(table.Rows) == 1 {
@@ -115,7 +116,8 @@ func outcomeOf(traced *v1.TracedAlert) outcome {
 	_, name, _ := strings.Cut(traced.Pipeline, "/")
 	o := outcome{Fate: traced.Fate, Word: traced.Word, Where: cmp.Or(name, traced.Pipeline)}
 	// The receipt of an earlier change must not look like a delivery of the last one.
-	if o.Fate == v1.TracedDelivered && !traced.Removed && (traced.LatestDelivery == v1.DeliveryUnconfirmed || traced.LatestDelivery == v1.DeliveryNone) {
+	latestUnconfirmed := traced.LatestDelivery == v1.DeliveryUnconfirmed || traced.LatestDelivery == v1.DeliveryNone
+	if o.Fate == v1.TracedDelivered && !traced.Removed && latestUnconfirmed {
 		o.Fate = v1.TracedWaiting
 		o.Word = "Unconfirmed"
 	}
@@ -165,7 +167,9 @@ func (a Alerts) newAlertRow(lines []v1.TracedAlert, names []string) alertRow {
 	for i := range row.Lines {
 		l := &row.Lines[i]
 		row.Expanded = row.Expanded || l.isProblem
-		l.Expanded = l.isProblem && i < maxNamedProblems || !row.Expanded && len(names) <= maxColumns
+		isTopProblem := l.isProblem && i < maxNamedProblems
+		isInShortHealthyList := !row.Expanded && len(names) <= maxColumns
+		l.Expanded = isTopProblem || isInShortHealthyList
 	}
 
 	if len(names) > maxColumns {

@@ -47,14 +47,17 @@ func helpGroups(hasLAM bool) []helpGroup {
 	var groups []helpGroup
 	for _, row := range wording.Rows() {
 		onlyLAM := row.Name == string(alert.CauseSpareEndpointDown) || row.Name == string(alert.CauseEndpointUnusable)
-		if phrase := row.Headline.Template == nil; phrase || onlyLAM && !hasLAM {
+		isPhrase := row.Headline.Template == nil
+		isIrrelevant := onlyLAM && !hasLAM
+		if isPhrase || isIrrelevant {
 			continue
 		}
 
 		if len(groups) == 0 || groups[len(groups)-1].Title != row.Group {
 			groups = append(groups, helpGroup{Title: row.Group, Anchor: "g-" + wording.Anchor(row.Group)})
 		}
-		group, headline := &groups[len(groups)-1], row.Headline.WithPlaceholders()
+		group := &groups[len(groups)-1]
+		headline := row.Headline.WithPlaceholders()
 		i := slices.IndexFunc(group.Topics, func(t helpTopic) bool { return t.Headline == headline })
 		if i < 0 {
 			i = len(group.Topics)

@@ -103,7 +103,8 @@ func newHistoryView(f Frame, h v1.History) historyView {
 
 // headline states the uptime, and the outage that matters most: the ongoing or the longest.
 func (t *timeline) headline(a availability) string {
-	uptime, n := "Uptime "+a.uptime()+". ", len(a.outages)
+	uptime := "Uptime " + a.uptime() + ". "
+	n := len(a.outages)
 	switch {
 	case n == 0 && t.level == v1.Degraded:
 		return uptime + "Degraded now."

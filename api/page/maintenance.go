@@ -66,7 +66,9 @@ func selectPreview(previews []maintenancePreview, leader, node, action string) (
 		preview.Action = "enter"
 		preview.Text = preview.Node + " is already in maintenance. Starting it again only changes whether it is sticky."
 	case "leave":
-		preview.Action, preview.Text, preview.Refused = "leave", fmt.Sprintf("%s is not in maintenance, so this changes nothing.", preview.Node), false
+		preview.Action = "leave"
+		preview.Text = fmt.Sprintf("%s is not in maintenance, so this changes nothing.", preview.Node)
+		preview.Refused = false
 	default:
 		return maintenancePreview{}, fmt.Sprintf("There is no action %.40q: it must be enter or leave. Choose one below.", action)
 	}

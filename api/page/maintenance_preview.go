@@ -55,7 +55,8 @@ func maintenancePreviews(s v1.Status) []maintenancePreview {
 	for _, m := range safety.LeaderCandidates(&s) {
 		p := maintenancePreview{Node: m.Node, label: m.Label(), Action: "enter"}
 		if m.Maintenance {
-			p.Action, p.Text = "leave", previewLeaveMaintenance(s, m)
+			p.Action = "leave"
+			p.Text = previewLeaveMaintenance(s, m)
 		} else {
 			p.Text, p.Refused = previewEnterMaintenance(s, m)
 		}

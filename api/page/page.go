@@ -30,7 +30,7 @@ var (
 	// Script keeps an open page up to date.
 	//go:embed page.js
 	Script string
-	// ZoneScript tells the node the browser's time zone.
+	// ZoneScript reports the browser's time zone to the node.
 	//go:embed zone.js
 	ZoneScript string
 )

@@ -105,7 +105,8 @@ func nodeRows(s *v1.Status) []statusRow {
 		row := statusRow{Name: m.Label(), URL: m.URL}
 		row.state, row.Detail = nodeState(s, m)
 		if m.Node == s.Node {
-			row.URL, row.Detail = "", human.Join(" · ", "this node", row.Detail)
+			row.URL = ""
+			row.Detail = human.Join(" · ", "this node", row.Detail)
 		}
 		if row.Word != m.Role {
 			row.Detail = human.Join(" · ", m.Role, row.Detail)
@@ -125,10 +126,11 @@ const maxContactAge = 10 * time.Second
 
 // nodeState returns a member's state, and a detail to show next to it.
 func nodeState(s *v1.Status, m v1.Member) (state, string) {
+	isSilent := m.Node != s.Node && s.Time.Sub(m.LastContact) >= maxContactAge
 	switch {
 	case m.Retired != "":
 		return state{Tone: toneIdle, Word: "Retired"}, m.Fault
-	case m.Fault != "" || m.Part == v1.PartAway || m.Node != s.Node && s.Time.Sub(m.LastContact) >= maxContactAge:
+	case m.Fault != "" || m.Part == v1.PartAway || isSilent:
 		unreachable := state{Tone: toneBad, Word: "Unreachable"}
 		if m.Maintenance { // the outage is planned
 			unreachable = state{Tone: toneWarning, Word: "Maintenance"}

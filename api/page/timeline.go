@@ -57,7 +57,8 @@ func newTimeline(f Frame, h v1.History) *timeline {
 // the current status.
 func (t *timeline) extendToNow(h v1.History, f Frame) {
 	t.faults = slices.Clone(h.Faults)
-	historyHasLevel, levelSince := t.level == v1.OK, latest(cmp.Or(f.Verdict.Since, f.Time), t.since)
+	historyHasLevel := t.level == v1.OK // OK needs no entry in faults
+	levelSince := latest(cmp.Or(f.Verdict.Since, f.Time), t.since)
 	for i := range t.faults {
 		fault := &t.faults[i]
 		fault.Now = fault.Now && fault.Level == t.level

@@ -180,7 +180,8 @@ func (t *timeline) drawAxis(b *strings.Builder, top, bottom int) {
 		case x < 6:
 			anchor = "start"
 		}
-		if x > 87 || minute/step%2 == 1 && t.to.Sub(t.from).Minutes() > float64(4*step) {
+		isCrowded := minute/step%2 == 1 && t.to.Sub(t.from).Minutes() > float64(4*step)
+		if x > 87 || isCrowded {
 			class = "wide"
 		}
 		fmt.Fprintf(b, `<g class="%s"><line class="grid" x1="%.2f%%" x2="%.2[2]f%%" y1="%d" y2="%d"/>`, class, x, top, bottom)
