@@ -10,39 +10,44 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// attempt is one Publish. It offers the remaining events to each LAM in turn. A LAM that answers
-// without accepting is a suspect. The next LAM is asked first; if that does not help, search.go
-// finds out whether the suspect refuses everything or only some events.
+// attempt is the state of one call of Publish. It offers the pending events to each endpoint in
+// turn. An endpoint that responds without accepting them becomes a suspect. The next endpoint is
+// tried first. If events are still pending then, search.go determines whether the suspect rejects
+// everything or only some events.
+//
+// Events are referred to by their index in batch. A piece is a list of such indexes that is sent in
+// one request.
 type attempt struct {
-	d            *Destination
+	dest         *Destination
 	batch        []alert.Event
 	options      alert.PublishOptions
-	results      []alert.EventResult
-	rejections   map[int]alert.Rejection // by index
-	recovered    <-chan struct{}         // Destination.comeback, from before the first LAM was asked
+	results      []alert.EventResult     // one for each event of batch
+	rejections   map[int]alert.Rejection // by index in batch
+	recovered    <-chan struct{}         // Destination.recovered, as it was before the first request
 	suspects     []suspect
-	faults       []fault   // of LAMs that are at fault or away
-	lastAcceptor *endpoint // the LAM that took something last
+	failures     []endpointFailure // of endpoints that are broken or down
+	lastAcceptor *endpoint         // the endpoint that last accepted a request
 
-	began       time.Time
-	searching   bool              // a refused request is being narrowed down
-	limited     *fault            // the last LAM that answered 429; it is sent nothing more
-	drained     bool              // a request was withheld: see Draining
-	ambiguous   bool              // see alert.Outage
-	unproven    []alert.Rejection // its Suspects
-	unconfirmed []int             // see alert.Delivery.Unconfirmed
-	proven      bool              // an accepted request has shown that the destination works
+	startedAt        time.Time
+	searching        bool              // a rejected request is being narrowed down
+	rateLimit        *endpointFailure  // the last endpoint that hit a rate limit; it gets no more requests
+	drained          bool              // a request was withheld because of options.Draining
+	ambiguous        bool              // becomes alert.Outage.Ambiguous
+	suspectedEvents  []alert.Rejection // becomes alert.Outage.Suspects
+	unconfirmed      []int             // becomes alert.Delivery.Unconfirmed
+	destinationWorks bool              // proven by an accepted request; see provesEndpoint
 }
 
-// fault is why one LAM did not take everything.
-type fault struct {
+// endpointFailure is the result that stopped an endpoint from accepting all events.
+type endpointFailure struct {
 	endpoint *endpoint
 	result   result
 }
 
-// suspect is a LAM that did not accept a request, and may be right.
+// suspect is an endpoint that did not accept a piece. It is not yet known whether the endpoint or
+// an event is at fault.
 type suspect struct {
-	fault
+	endpointFailure
 	piece []int
 }
 
@@ -50,133 +55,148 @@ type suspect struct {
 const KindTest = "test"
 
 const (
-	// minLearnedLimit is the smallest limit that is learned from a connection that broke without an answer.
-	// Some front ends reset the connection instead of answering 413, but none refuses so little.
+	// minLearnedLimit is the smallest size limit that is inferred from a connection that broke
+	// without a response. Some front ends reset the connection instead of returning 413, but none
+	// rejects requests this small.
 	minLearnedLimit = 64 << 10
-	// halfOpenTimeout is the deadline for an answer on trial.
+	// halfOpenTimeout is the response timeout for an endpoint that may still be broken.
 	halfOpenTimeout = 5 * time.Second
 )
 
-func newAttempt(d *Destination, batch []alert.Event, o alert.PublishOptions) *attempt {
-	return &attempt{d: d, began: time.Now(), recovered: d.recoverySignal(), batch: batch, options: o, results: make([]alert.EventResult, len(batch))}
+func newAttempt(dest *Destination, batch []alert.Event, options alert.PublishOptions) *attempt {
+	return &attempt{dest: dest, startedAt: time.Now(), recovered: dest.recoverySignal(), batch: batch, options: options, results: make([]alert.EventResult, len(batch))}
 }
 
+// run decides the events that need no request, and then offers the others to each endpoint until
+// none is pending.
 func (a *attempt) run(ctx context.Context) {
 	a.decideUnpostableCloses()
 	a.skipFalls()
 	a.rejectOversized()
-	for _, g := range a.d.route(time.Now()) {
-		if g.last { // it usually costs a time-out
+
+	for _, step := range a.dest.route(time.Now()) {
+		if step.isLastResort { // search first, because a failing endpoint usually costs a timeout
 			a.examineSuspects(ctx)
 		}
 		if ctx.Err() != nil || !slices.Contains(a.results, alert.EventPending) {
 			break
 		}
-		if !g.last || g.due || a.limited == nil {
-			a.offer(ctx, g)
+		if !step.isLastResort || step.isTrialDue || a.rateLimit == nil {
+			a.offer(ctx, step)
 		}
 	}
 	a.examineSuspects(ctx)
 }
 
-// rejectOversized refuses events that are too large for any request.
+// rejectOversized rejects the events that are too large for any request.
 func (a *attempt) rejectOversized() {
-	most := a.d.form.capacity()
+	capacity := a.dest.format.capacity()
 	limit := "than MaxPayloadSizeInMB allows"
-	do := "raise MaxPayloadSizeInMB"
-	if a.d.form.maxBytes < a.d.cfg.MaxPayloadBytes {
-		limit = fmt.Sprintf("than the %d bytes that this destination accepts in one request", a.d.form.maxBytes)
-		do = "shorten it with Mapping of this destination"
+	remedy := "raise MaxPayloadSizeInMB"
+	if a.dest.format.maxBytes < a.dest.cfg.MaxPayloadBytes {
+		limit = fmt.Sprintf("than the %d bytes that this destination accepts in one request", a.dest.format.maxBytes)
+		remedy = "shorten it with Mapping of this destination"
 	}
+
 	for i := range a.batch {
-		if a.results[i] == alert.EventPending && len(a.batch[i].Body) > most {
-			ep := a.d.endpoints[0]
+		if a.results[i] == alert.EventPending && len(a.batch[i].Body) > capacity {
+			ep := a.dest.endpoints[0]
 			a.reject(ep, i, alert.Rejection{
-				Status: 413, ResponseText: alert.NotSent + "larger " + limit, AcceptedCount: ep.accepted.Load(),
-				Summary: "it is larger " + limit + ", and was not sent", Remedy: do,
+				Status: 413, ResponseText: alert.NotSent + "larger " + limit, AcceptedCount: ep.acceptedRequests.Load(),
+				Summary: "it is larger " + limit + ", and was not sent", Remedy: remedy,
 			})
 		}
 	}
 }
 
-// waiting are the events that are not decided about, in order.
-func (a *attempt) waiting() []int {
-	all := make([]int, 0, len(a.batch))
+// pendingEvents returns the indexes of the events that have no result yet, in order.
+func (a *attempt) pendingEvents() []int {
+	pending := make([]int, 0, len(a.batch))
 	for i, v := range a.results {
 		if v == alert.EventPending {
-			all = append(all, i)
+			pending = append(pending, i)
 		}
 	}
-	return all
+	return pending
 }
 
-// offer offers the remaining events to one LAM.
-func (a *attempt) offer(ctx context.Context, g leg) {
-	if !a.d.form.strict && g.endpoint.last.pausedByServer() { // the one request after a pause must not be the same event each time
-		(&search{attempt: a, endpoint: g.endpoint, deadline: a.d.cfg.ResponseTimeout}).acceptsTestEvent(ctx)
+// offer posts the pending events to one endpoint, until all are decided or the endpoint fails or
+// becomes a suspect.
+func (a *attempt) offer(ctx context.Context, step routeStep) {
+	// After an account's pause, send a test event first. Otherwise the same bad event could use up
+	// the single allowed request each time.
+	if !a.dest.format.strict && step.endpoint.lastResult.pausedByServer() {
+		(&search{attempt: a, endpoint: step.endpoint, timeout: a.dest.cfg.ResponseTimeout}).tryTestEvent(ctx)
 	}
-	todo := a.waiting()
-	if g.halfOpen {
-		if out := a.post(ctx, g.endpoint, todo[:1], min(halfOpenTimeout, a.d.cfg.ResponseTimeout)); out.class != classAccepted {
-			a.fail(ctx, g.endpoint, out)
+
+	pending := a.pendingEvents()
+	if step.halfOpen {
+		if out := a.postPiece(ctx, step.endpoint, pending[:1], min(halfOpenTimeout, a.dest.cfg.ResponseTimeout)); out.class != classAccepted {
+			a.fail(ctx, step.endpoint, out)
 			return
 		}
-		todo = todo[1:]
+		pending = pending[1:]
 	}
-	pieces := a.cut(g.endpoint, todo)
-	// since the last accepted request: events decided alone, and whether a request was sent twice
-	misses := 0
-	repeated := false
+
+	pieces := a.splitIntoPieces(step.endpoint, pending)
+	// Both values are reset by an accepted request. decidedAlone counts the events that got a
+	// result although their request was not accepted.
+	decidedAlone := 0
+	hasRetried := false
 	for len(pieces) > 0 {
-		if p := pieces[0]; misses > 1 && len(p) > 1 { // halving a run of unknown closes would double the requests
+		if p := pieces[0]; decidedAlone > 1 && len(p) > 1 { // halving a run of unknown closes would double the requests
 			pieces = slices.Concat([][]int{p[:1], p[1:]}, pieces[1:])
 		}
 		piece := pieces[0]
-		out := a.post(ctx, g.endpoint, piece, a.d.cfg.ResponseTimeout)
+		out := a.postPiece(ctx, step.endpoint, piece, a.dest.cfg.ResponseTimeout)
 		switch {
 		case out.class == classAccepted:
 			pieces = pieces[1:]
-			misses = 0
-			repeated = false
+			decidedAlone = 0
+			hasRetried = false
 		case out.class == classDecided:
 			pieces = pieces[1:]
-			misses++
-		case a.hidesUnknownClose(piece, out):
+			decidedAlone++
+		case a.mayBeUnknownClose(piece, out):
 			a.searching = true
 			pieces = slices.Concat(a.halve(piece), pieces[1:])
 		case out.class == classTooLarge && len(piece) > 1:
-			g.endpoint.learn(a.size(piece)/2, out.status, time.Now())
+			step.endpoint.learnSizeLimit(a.requestSize(piece)/2, out.status, time.Now())
 			pieces = slices.Concat(a.halve(piece), pieces[1:])
 		case out.class == classDown || ctx.Err() != nil:
-			a.fail(ctx, g.endpoint, out)
+			a.fail(ctx, step.endpoint, out)
 			return
-		case a.getsNoTestEvent() && out.label == labelServerError && out.retryAfter == 0 && !repeated && !g.endpoint.failing():
-			repeated = true // a single 503 is no outage
+		case a.isStrictWithoutTestEvent() && out.label == labelServerError && out.retryAfter == 0 && !hasRetried && !step.endpoint.isFailing():
+			hasRetried = true // a single 503 is no outage
 		default:
-			a.suspects = append(a.suspects, suspect{fault: fault{endpoint: g.endpoint, result: out}, piece: piece})
+			a.suspects = append(a.suspects, suspect{endpointFailure: endpointFailure{endpoint: step.endpoint, result: out}, piece: piece})
 			return
 		}
 	}
 }
 
-// getsNoTestEvent reports whether the destination is a strict one that gets no test event.
-func (a *attempt) getsNoTestEvent() bool { return a.d.form.strict && a.options.TestEvent == nil }
+// isStrictWithoutTestEvent reports whether the destination is strict (see strict.go), and the
+// caller has supplied no test event.
+func (a *attempt) isStrictWithoutTestEvent() bool {
+	return a.dest.format.strict && a.options.TestEvent == nil
+}
 
-// accept notes that ep has taken events.
+// accept records that ep has accepted a piece.
 func (a *attempt) accept(ep *endpoint, piece []int) {
 	for _, i := range piece {
 		a.results[i] = alert.EventAccepted
 	}
 	if a.provesEndpoint(ep, a.batch, piece) {
-		ep.accepted.Add(1)
-		a.proven = true
+		ep.acceptedRequests.Add(1)
+		a.destinationWorks = true
 	}
 	if a.lastAcceptor != ep {
 		a.lastAcceptor = ep
-		a.d.markInUse(ep)
+		a.dest.markInUse(ep)
 	}
 }
 
+// reject records that ep has rejected event i.
 func (a *attempt) reject(ep *endpoint, i int, r alert.Rejection) {
 	if a.rejections == nil {
 		a.rejections = map[int]alert.Rejection{}
@@ -188,43 +208,45 @@ func (a *attempt) reject(ep *endpoint, i int, r alert.Rejection) {
 	a.results[i] = alert.EventRejected
 }
 
-// fail records that ep is at fault or away. After ctx's end or a drain, neither is known. A rate limit is neither.
+// fail records that ep is broken or down. It does nothing after a cancellation or a drain, which
+// prove nothing about ep, or if ep is only rate-limited.
 func (a *attempt) fail(ctx context.Context, ep *endpoint, out result) {
-	if ctx.Err() != nil || a.drained || a.limited != nil && a.limited.endpoint == ep {
+	if ctx.Err() != nil || a.drained || a.rateLimit != nil && a.rateLimit.endpoint == ep {
 		return
 	}
-	a.faults = append(a.faults, fault{endpoint: ep, result: out})
-	ep.recordFailure(a.d.log, time.Now(), out)
+	a.failures = append(a.failures, endpointFailure{endpoint: ep, result: out})
+	ep.recordFailure(a.dest.log, time.Now(), out)
 }
 
+// delivery returns the result of the attempt for the caller of Publish.
 func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 	out := alert.Delivery{Unconfirmed: a.unconfirmed, Results: a.results}
 	if a.lastAcceptor != nil {
 		out.Endpoint = a.lastAcceptor.name
-		out.OnlyClosesWork = !a.proven
+		out.OnlyClosesWork = !a.destinationWorks
 	}
 	for i, v := range a.results {
 		if v == alert.EventRejected {
 			out.Rejections = append(out.Rejections, a.rejections[i])
 		}
 	}
-	left := a.waiting()
+	left := a.pendingEvents()
 	if len(left) == 0 {
 		return out
 	}
-	if a.limited != nil && ctx.Err() == nil {
-		out.Err = a.limited.endpoint.outage(a.limited.result)
+	if a.rateLimit != nil && ctx.Err() == nil {
+		out.Err = a.rateLimit.endpoint.outage(a.rateLimit.result)
 		return out
 	}
-	out.Err = &alert.Outage{Endpoint: a.d.endpoints[0].name, Label: a.d.endpoints[0].displayName(), Err: ctx.Err()}
-	if n := len(a.faults); n > 0 && ctx.Err() == nil {
-		f := a.faults[n-1]
-		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous || a.d.form.strict && f.result.pausedByServer(), a.unproven
+	out.Err = &alert.Outage{Endpoint: a.dest.endpoints[0].name, Label: a.dest.endpoints[0].displayName(), Err: ctx.Err()}
+	if n := len(a.failures); n > 0 && ctx.Err() == nil {
+		f := a.failures[n-1]
+		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous || a.dest.format.strict && f.result.pausedByServer(), a.suspectedEvents
 		out.Err.Endpoint, out.Err.Label, out.Err.Status = f.endpoint.name, f.endpoint.displayName(), f.result.status
-		out.Err.Summary, out.Err.Cause, out.Err.ResponseText = f.result.text, f.result.cause, f.result.responseOrError()
-		out.Err.Recovered = f.result.lifted
+		out.Err.Summary, out.Err.Cause, out.Err.ResponseText = f.result.summary, f.result.cause, f.result.responseOrError()
+		out.Err.Recovered = f.result.pauseLifted
 		out.Err.SelfImposed = f.result.paused
-		out.Err.RetryAfter, out.Err.Err = a.joinFaults()
+		out.Err.RetryAfter, out.Err.Err = a.joinFailures()
 		if out.Err.RetryAfter == 0 {
 			out.Err.Recovered = a.recovered
 		}
@@ -235,10 +257,10 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 	return out
 }
 
-// joinFaults joins the errors of the LAMs, the last one first. The pause is the shortest that any of them
-// asked for, and none if one of them asked for none.
-func (a *attempt) joinFaults() (pause time.Duration, err error) {
-	for _, f := range slices.Backward(a.faults) {
+// joinFailures joins the errors of the endpoints, the last failure first. pause is the shortest
+// Retry-After among them, and so is 0 if any endpoint requested no pause.
+func (a *attempt) joinFailures() (pause time.Duration, err error) {
+	for _, f := range slices.Backward(a.failures) {
 		if err == nil {
 			pause, err = f.result.retryAfter, f.result.asError()
 			continue
@@ -249,79 +271,86 @@ func (a *attempt) joinFaults() (pause time.Duration, err error) {
 	return pause, err
 }
 
-// cut makes pieces that fit into the configured limit, and into what this LAM is known to accept.
-func (a *attempt) cut(ep *endpoint, events []int) [][]int {
+// splitIntoPieces splits events into pieces that respect the configured limits, and the limits that
+// were learned for ep.
+func (a *attempt) splitIntoPieces(ep *endpoint, events []int) [][]int {
 	now := time.Now()
-	limit := ep.limit(a.d.form.maxBytes, now)
-	empty := a.d.form.size(nil, nil)
+	limit := ep.sizeLimit(a.dest.format.maxBytes, now)
+	emptySize := a.dest.format.size(nil, nil)
+
 	var pieces [][]int
 	start := 0
-	used := empty
+	used := emptySize
 	for k, i := range events {
-		n := len(a.batch[i].Body) + 1
-		if k > start && (used+n-1 > limit || k-start == a.d.form.maxEvents || ep.slow.full(k-start, now)) {
+		sizeWithComma := len(a.batch[i].Body) + 1
+		if k > start && (used+sizeWithComma-1 > limit || k-start == a.dest.format.maxEvents || ep.slowStart.isFull(k-start, now)) {
 			pieces = append(pieces, events[start:k:k])
 			start = k
-			used = empty
+			used = emptySize
 		}
-		used += n
+		used += sizeWithComma
 	}
 	if start < len(events) {
 		pieces = append(pieces, events[start:])
 	}
-	return a.fitted(pieces)
+	return a.splitForComposer(pieces)
 }
 
-// halve cuts a piece in two of about the same size in bytes.
+// halve splits a piece into two pieces of about the same size in bytes.
 func (a *attempt) halve(piece []int) [][]int {
 	total := 0
 	for _, i := range piece {
 		total += len(a.batch[i].Body) + 1
 	}
+
 	k := 0
-	half := 0
-	for k < len(piece)-1 && (k == 0 || half+len(a.batch[piece[k]].Body) < total/2) {
-		half += len(a.batch[piece[k]].Body) + 1
+	firstHalfSize := 0
+	for k < len(piece)-1 && (k == 0 || firstHalfSize+len(a.batch[piece[k]].Body) < total/2) {
+		firstHalfSize += len(a.batch[piece[k]].Body) + 1
 		k++
 	}
 	return [][]int{piece[:k:k], piece[k:]}
 }
 
-// size is that of a request with these events.
-func (a *attempt) size(piece []int) int { return a.d.form.size(a.batch, piece) }
+// requestSize returns the size in bytes of the request body for a piece.
+func (a *attempt) requestSize(piece []int) int { return a.dest.format.size(a.batch, piece) }
 
-// post sends one piece, counts it, and records what was accepted.
-func (a *attempt) post(ctx context.Context, ep *endpoint, piece []int, deadline time.Duration) result {
-	out := a.sendPiece(ctx, ep, piece, deadline)
+// postPiece sends one piece, and records the results of its events as far as the response decides
+// them.
+func (a *attempt) postPiece(ctx context.Context, ep *endpoint, piece []int, timeout time.Duration) result {
+	out := a.sendPiece(ctx, ep, piece, timeout)
 	if out.unconfirmed() {
 		a.unconfirmed = append(a.unconfirmed, piece...)
 	}
 	if out.class == classAccepted {
 		a.accept(ep, piece)
-	} else if len(piece) == 1 && a.decide(ep, piece[0], out) {
+	} else if len(piece) == 1 && a.decideStrict(ep, piece[0], out) {
 		out.class = classDecided
 	}
 	return out
 }
 
-func (a *attempt) sendOnce(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, deadline time.Duration) result {
-	if a.d.form.acceptsEmpty && batch[pick[0]].Kind == KindTest {
+// sendOnce posts the picked events of batch, and updates the metrics and the endpoint's state.
+func (a *attempt) sendOnce(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, timeout time.Duration) result {
+	if a.dest.format.acceptsEmpty && batch[pick[0]].Kind == KindTest {
 		pick = nil
 	}
-	n := a.d.form.size(batch, pick)
-	out := ep.post(ctx, &a.d.form, batch, pick, deadline)
-	ep.last = out
-	ep.slow.observe(len(pick), out, a.d.cfg.ResponseTimeout, time.Now())
-	a.d.metrics.observe(a.d.cfg.Name, out, n)
-	if a.d.log.IsDebug() {
-		a.d.log.Debug("posted to a server", "lam", ep.name, "events", len(pick), "bytes", n, "outcome", string(out.label), "status", out.status,
+
+	size := a.dest.format.size(batch, pick)
+	out := ep.post(ctx, &a.dest.format, batch, pick, timeout)
+	ep.lastResult = out
+	ep.slowStart.observe(len(pick), out, a.dest.cfg.ResponseTimeout, time.Now())
+	a.dest.metrics.observe(a.dest.cfg.Name, out, size)
+	if a.dest.log.IsDebug() {
+		a.dest.log.Debug("posted to a server", "lam", ep.name, "events", len(pick), "bytes", size, "outcome", string(out.label), "status", out.status,
 			"took", out.latency.Round(time.Millisecond).String(), "answer", out.responseOrError())
 	}
-	ep.trackURLFailure(out, a.d.form.goesToCloseURL(batch, pick))
+
+	ep.trackURLFailure(out, a.dest.format.goesToCloseURL(batch, pick))
 	if out.class == classAccepted && a.provesEndpoint(ep, batch, pick) {
 		ep.blanketRejection = blanketRejection{}
-		ep.invalid = nil
-		ep.recordSuccess(a.d.log, time.Now(), out.latency)
+		ep.invalidAlerts = nil
+		ep.recordSuccess(a.dest.log, time.Now(), out.latency)
 	}
 	return out
 }
@@ -329,37 +358,41 @@ func (a *attempt) sendOnce(ctx context.Context, ep *endpoint, batch []alert.Even
 const (
 	// defaultRetryAfter is the pause after a 429 without Retry-After.
 	defaultRetryAfter = time.Second
-	// maxReportDelay is how long a rate-limited search keeps verdicts from the caller, who has to commit them.
+	// maxReportDelay is how long a rate-limited search may keep results from the caller, which has
+	// to commit them.
 	maxReportDelay = 30 * time.Second
-	// maxRateLimitWait is how long one request of a search is repeated while the answer is 429: longer than a quota by the minute.
+	// maxRateLimitWait is how long a search repeats one request that gets 429. It outlasts a
+	// per-minute quota.
 	maxRateLimitWait = 2 * time.Minute
 )
 
-// send sends one request. During a search it repeats the request while the rate limit lasts.
-func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, deadline time.Duration) result {
-	if a.limited != nil && a.limited.endpoint == ep {
-		return a.limited.result
+// send sends one request, unless a pause, a rate limit or a drain prevents that. During a search,
+// it waits out a rate limit and repeats the request.
+func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, timeout time.Duration) result {
+	if a.rateLimit != nil && a.rateLimit.endpoint == ep {
+		return a.rateLimit.result
 	}
-	if out := ep.last; !a.d.pauseEndRequested.Swap(false) && time.Now().Before(out.notBefore) {
+	if out := ep.lastResult; !a.dest.pauseEndRequested.Swap(false) && time.Now().Before(out.notBefore) {
 		out.unsent = true
 		out.retryAfter = time.Until(out.notBefore)
 		return out
 	}
+
 	for began := time.Now(); ; {
-		if a.withholds() {
+		if a.checkDraining() {
 			return result{class: classDown}
 		}
-		end, ok := a.awaitPace(ctx, ep)
+		endRequest, ok := a.awaitPace(ctx, ep)
 		if !ok {
-			return a.limited.result
+			return a.rateLimit.result
 		}
-		out := a.sendOnce(ctx, ep, batch, pick, deadline)
-		end()
+		out := a.sendOnce(ctx, ep, batch, pick, timeout)
+		endRequest()
 		if !out.rateLimited() {
 			return out
 		}
-		if !a.mayWait() || time.Since(began) >= maxRateLimitWait || !a.options.Wait(ctx, ep.outage(out)) {
-			a.limited = &fault{endpoint: ep, result: out}
+		if !a.mayWaitOutRateLimit() || time.Since(began) >= maxRateLimitWait || !a.options.Wait(ctx, ep.outage(out)) {
+			a.rateLimit = &endpointFailure{endpoint: ep, result: out}
 			ep.mu.Lock()
 			ep.health.limitedUntil = time.Now().Add(min(out.retryAfter, maxRequestedPause))
 			ep.mu.Unlock()
@@ -368,28 +401,32 @@ func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, p
 	}
 }
 
-// withholds reports whether the next request must not begin.
-func (a *attempt) withholds() bool {
+// checkDraining reports whether the caller is draining, in which case no further request may begin.
+// Once true, the result stays true.
+func (a *attempt) checkDraining() bool {
 	a.drained = a.drained || a.options.Draining != nil && a.options.Draining()
 	return a.drained
 }
 
-// awaitPace waits until the Pace allows a request; call end after it. If the caller gives up, the attempt is limited.
+// awaitPace waits until MaxRequestsPerMinute allows a request. Call end after the request. If
+// options.Wait is nil or gives up, awaitPace marks the attempt as rate-limited and returns false.
 func (a *attempt) awaitPace(ctx context.Context, ep *endpoint) (end func(), ok bool) {
 	for {
-		end, wait := a.d.pace.Begin()
+		end, wait := a.dest.pace.Begin()
 		if end != nil {
 			return end, true
 		}
-		out := result{class: classDown, paced: true, retryAfter: wait, text: "waits for MaxRequestsPerMinute"}
+		out := result{class: classDown, paced: true, retryAfter: wait, summary: "waits for MaxRequestsPerMinute"}
 		if a.options.Wait == nil || !a.options.Wait(ctx, ep.outage(out)) {
-			a.limited = &fault{endpoint: ep, result: out}
+			a.rateLimit = &endpointFailure{endpoint: ep, result: out}
 			return nil, false
 		}
 	}
 }
 
-func (a *attempt) mayWait() bool {
+// mayWaitOutRateLimit reports whether the attempt may wait for a rate limit to end. Only a search
+// waits, and not for long once it has results to report.
+func (a *attempt) mayWaitOutRateLimit() bool {
 	decided := slices.ContainsFunc(a.results, func(v alert.EventResult) bool { return v != alert.EventPending })
-	return a.searching && a.options.Wait != nil && (!decided || time.Since(a.began) < maxReportDelay)
+	return a.searching && a.options.Wait != nil && (!decided || time.Since(a.startedAt) < maxReportDelay)
 }

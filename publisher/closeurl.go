@@ -138,7 +138,7 @@ func isCloseOrTest(e *alert.Event) bool {
 
 // goesToCloseURL reports whether the request with the picked events is posted to CloseUrl. A
 // destination with a CloseUrl gets one event in each request.
-func (f *form) goesToCloseURL(batch []alert.Event, pick []int) bool {
+func (f *bodyFormat) goesToCloseURL(batch []alert.Event, pick []int) bool {
 	return f.closeURL != nil && len(pick) == 1 && isCloseOrTest(&batch[pick[0]])
 }
 
@@ -158,13 +158,14 @@ func (ep *endpoint) trackURLFailure(out result, toCloseURL bool) {
 // provesEndpoint reports whether the acceptance of a request shows that the endpoint works. While Url
 // fails, an accepted close must neither end the outage nor put the blame on the alerts that wait.
 func (a *attempt) provesEndpoint(ep *endpoint, batch []alert.Event, pick []int) bool {
-	return ep.failedURLStatus == 0 || !a.d.form.goesToCloseURL(batch, pick)
+	return ep.failedURLStatus == 0 || !a.dest.format.goesToCloseURL(batch, pick)
 }
 
-// decideUnpostableCloses gives a verdict on each close for which no request is made.
+// decideUnpostableCloses sets the result of each close that is not posted, because the receiver
+// takes no closes or because the close lacks a field that CloseUrl needs.
 func (a *attempt) decideUnpostableCloses() {
-	form := &a.d.form
-	if !form.noCloses && form.closeURL == nil {
+	format := &a.dest.format
+	if !format.noCloses && format.closeURL == nil {
 		return
 	}
 	for i := range a.batch {
@@ -172,12 +173,12 @@ func (a *attempt) decideUnpostableCloses() {
 		if !isCloseOrTest(event) {
 			continue
 		}
-		if form.noCloses {
+		if format.noCloses {
 			a.results[i] = alert.EventUnneeded
 			continue
 		}
-		if _, err := form.closeURL.Expand(event.Body); err != nil {
-			a.reject(a.d.endpoints[0], i, alert.Rejection{
+		if _, err := format.closeURL.Expand(event.Body); err != nil {
+			a.reject(a.dest.endpoints[0], i, alert.Rejection{
 				ResponseText: alert.NotSent + err.Error(),
 				Summary:      err.Error(),
 				Remedy:       "close it by hand at the destination, and correct Mapping or CloseUrl",

@@ -9,68 +9,75 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Composer is a Kind whose bodies are not its events side by side. Its Form has no Head and no Tail.
+// Composer is implemented by a Kind that builds its own request bodies, instead of concatenating
+// its events. Its RequestFormat has no Head and no Tail.
 type Composer interface {
-	// CountFitting is how many of the first events go into one call of Compose; at least one.
+	// CountFitting returns how many of the first events fit into one call of Compose, at least one.
 	CountFitting(events []alert.Event) int
-	// Compose makes the bodies of the requests that deliver the events, in order. None: the receiver needs no request for them.
+	// Compose returns the bodies of the requests that deliver the events, in order. It returns none
+	// if the receiver needs no request for them.
 	Compose(events []alert.Event) [][]byte
 }
 
-// progress is how many requests of one event were accepted. Without it, a receiver that takes one request at a time and answers 429 to
-// the next would get the first one for ever.
-type progress struct {
+// composeProgress counts the accepted requests of an event that needs several. Without it, a
+// receiver that accepts one request and returns 429 for the next would get the first request
+// forever.
+type composeProgress struct {
 	alert.Version
 	accepted int
 }
 
-// sendPiece sends the requests for the events of a piece, up to the first one that is not accepted.
-func (a *attempt) sendPiece(ctx context.Context, ep *endpoint, piece []int, deadline time.Duration) result {
-	c, composes := a.d.cfg.Kind.(Composer)
-	if !composes {
-		return a.send(ctx, ep, a.batch, piece, deadline)
+// sendPiece sends the requests for a piece, and stops at the first request that is not accepted.
+// Only a Composer needs more than one request.
+func (a *attempt) sendPiece(ctx context.Context, ep *endpoint, piece []int, timeout time.Duration) result {
+	composer, isComposer := a.dest.cfg.Kind.(Composer)
+	if !isComposer {
+		return a.send(ctx, ep, a.batch, piece, timeout)
 	}
-	bodies := c.Compose(a.events(piece))
+
+	bodies := composer.Compose(a.events(piece))
 	if len(bodies) == 0 {
 		for _, i := range piece {
 			a.results[i] = alert.EventUnneeded
 		}
 		return result{class: classDecided}
 	}
+
 	first := a.batch[piece[0]].Version
 	if ep.progress.Version != first || ep.progress.accepted >= len(bodies) {
-		ep.progress = progress{Version: first}
+		ep.progress = composeProgress{Version: first}
 	}
 	for {
-		out := a.send(ctx, ep, []alert.Event{{Body: bodies[ep.progress.accepted]}}, []int{0}, deadline)
+		out := a.send(ctx, ep, []alert.Event{{Body: bodies[ep.progress.accepted]}}, []int{0}, timeout)
 		if out.class != classAccepted {
 			out.partial = ep.progress.accepted > 0
 			return out
 		}
 		ep.progress.accepted++
 		if ep.progress.accepted == len(bodies) {
-			ep.progress = progress{}
+			ep.progress = composeProgress{}
 			return out
 		}
 	}
 }
 
-// fitted cuts the pieces further, as the Kind needs them.
-func (a *attempt) fitted(pieces [][]int) [][]int {
-	c, composes := a.d.cfg.Kind.(Composer)
-	if !composes {
+// splitForComposer splits the pieces further if the Kind is a Composer, so that each fits into one
+// call of Compose.
+func (a *attempt) splitForComposer(pieces [][]int) [][]int {
+	composer, isComposer := a.dest.cfg.Kind.(Composer)
+	if !isComposer {
 		return pieces
 	}
-	var all [][]int
+	var fitting [][]int
 	for _, piece := range pieces {
 		for events := a.events(piece); len(piece) > 0; {
-			n := c.CountFitting(events)
-			all = append(all, piece[:n:n])
+			n := composer.CountFitting(events)
+			fitting = append(fitting, piece[:n:n])
 			piece = piece[n:]
 			events = events[n:]
 		}
 	}
-	return all
+	return fitting
 }
 
 func (a *attempt) events(piece []int) []alert.Event {
@@ -81,13 +88,14 @@ func (a *attempt) events(piece []int) []alert.Event {
 	return events
 }
 
-// CompactJSON is JSON without the escapes for HTML, which would multiply the size of some texts.
+// CompactJSON encodes v as JSON without HTML escaping, which would multiply the size of some texts.
+// It panics if v cannot be encoded.
 func CompactJSON(v any) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(v); err != nil {
-		panic(err) // plain data of ours
+		panic(err) // callers pass only plain data
 	}
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }

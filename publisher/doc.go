@@ -1,21 +1,24 @@
-// Package publisher delivers batches of events to one destination: Moogsoft's LAMs, a webhook or a vendor's
-// service. What differs between them is a Kind. Each vendor has a package below this one, with its Kind, the Shape of its events and its life cycle.
+// Package publisher posts batches of events to one destination: Moogsoft's LAMs, a webhook or a
+// vendor's service. The node creates a Destination from the settings, and a pipeline's sender
+// (package poller) calls its Publish. Start with publisher.go, then read attempt.go.
 //
-// It finds out whether a LAM or an event is at fault, because the remedies are opposite. If the
-// destination is at fault or away, everything is kept and nothing is given up. If a LAM refuses one
-// event and takes others, that event is refused and the others are delivered. One answer alone does
-// not show which of the two it is. outcome.go says what each answer may mean, attempt.go offers a
-// batch to the LAMs and waits out a 429, and search.go finds the events at fault. strict.go has what differs for webhooks,
-// and closeurl.go their address for closes.
-// oauth.go adds a log-on to any Kind, and vendor.go has what the vendors' Kinds share.
+// The differences between types of destination are behind the interface Kind. Each vendor has a
+// subpackage with its Kind, the shape of its events and its life cycle. oauth.go adds a logon to
+// any Kind, and vendor.go has the helpers that the vendors share.
 //
-// What is said here of LAMs holds for every Kind. A Destination is an ordered list of LAMs of one
-// Moogsoft instance. All of them feed the same bus, so exactly one is used at a time: a batch given
-// to two of them would count every event twice. If the LAM in use fails, the same events go to the
-// next one within the same Publish. An earlier one is used again when its breaker (health.go) allows
-// it. Until then it is tested only by connecting, never by posting or logging on. Then it gets a
-// single event first.
+// The main task is to determine whether an endpoint or an event is at fault, because the remedies
+// are opposite. If the endpoint is broken or down, all events stay pending. If it rejects one event
+// and accepts others, only that event is rejected. A single response does not show which case
+// applies. result.go classifies each response, attempt.go offers a batch to the endpoints, send.go
+// waits out rate limits, and search.go finds the events at fault. strict.go has the different rules
+// for webhooks, and closeurl.go their address for closes.
 //
-// Nothing is queued here. The caller keeps what is Pending and tries again, since only it knows the
-// position up to which everything was delivered.
+// Only Moogsoft can have several endpoints: an ordered list of the LAMs of one instance. They all
+// feed the same bus, so only one is used at a time, or every event would count twice. If the
+// endpoint in use fails, the same call of Publish continues with the next. A preferred endpoint is
+// used again when its circuit breaker (health.go) allows that, beginning with a single event. Until
+// then it is probed only by connecting, without posting or logging on.
+//
+// Nothing is queued here. The caller keeps the pending events and retries them, because only the
+// caller tracks the position up to which everything was delivered.
 package publisher

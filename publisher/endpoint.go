@@ -21,80 +21,89 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// endpoint is one address of a destination, such as a LAM: how to reach it, and its state.
+// endpoint is one address of a destination, such as a LAM, with its connection settings and its
+// state.
 type endpoint struct {
-	name           string // unique within the destination
-	target         *url.URL
-	displayURL     string // target without credentials, query and its secret part
-	user, password string
-	proxy          *url.URL // nil: direct
-	trust          *trust
-	conns          *connSet
-	transport      *Transport
-	connectTimeout time.Duration
-	configured     redact.Set // secrets
-	signed         []string   // the secrets of session as of its last Sign: Judge may drop a token that the answer repeats
-	session        Session    // nil: a LAM's
+	name              string // unique within the destination
+	target            *url.URL
+	displayURL        string // target without credentials, query and secret path
+	user, password    string
+	proxy             *url.URL // nil for a direct connection
+	certs             *certStore
+	conns             *connSet
+	transport         *Transport
+	connectTimeout    time.Duration
+	configuredSecrets redact.Set
+	// sessionSecrets are the session's secrets as of its last Sign. They are kept because Classify
+	// may discard a token that the response repeats.
+	sessionSecrets []string
+	session        Session // nil for a LAM
 
-	accepted         atomic.Uint64    // requests
-	blanketRejection blanketRejection // Publish's own
-	invalid          []alert.ID       // likewise: open alerts refused since the last accepted request, at most minRejectedAlerts
-	progress         progress         // likewise
-	slow             slowStart        // likewise
-	last             result           // likewise: of the latest post
-	// failedURLStatus is the HTTP status of the last request to Url, if that has failed and CloseUrl has
-	// not failed in the same way since. Only Publish uses it.
+	acceptedRequests atomic.Uint64
+
+	// The fields from here to failedURLStatus are used only by Publish, and so need no lock.
+	blanketRejection blanketRejection
+	invalidAlerts    []alert.ID // open alerts rejected since the last accepted request; at most minRejectedAlerts
+	progress         composeProgress
+	slowStart        slowStart
+	lastResult       result // of the latest post
+	// failedURLStatus is the HTTP status of the last request to Url, if that request failed and no
+	// request to CloseUrl has failed with the same status since. Otherwise it is 0.
 	failedURLStatus int
 
 	mu             sync.Mutex // guards all below
 	health         health
-	learnedLimit   int       // the largest request to try; 0: unknown
-	tooLargeStatus int       // HTTP status of larger ones; 0 without an answer
-	learnedUntil   time.Time // when what was learned is forgotten
+	learnedLimit   int       // size of the largest request to try; 0 if unknown
+	tooLargeStatus int       // HTTP status that larger requests got; 0 if they got no response
+	learnedUntil   time.Time // when learnedLimit expires
 }
 
 const (
-	// forgetLimit is how long a learned limit is kept: an administrator may raise it any day, and a
-	// test costs one request.
-	forgetLimit = 10 * time.Minute
-	// idleTimeout closes a connection before the LAM does, in most cases.
+	// learnedLimitMaxAge is how long a learned limit is kept. An administrator may raise the real
+	// limit at any time, and finding that out costs only one request.
+	learnedLimitMaxAge = 10 * time.Minute
+	// idleTimeout is short enough that an idle connection is usually closed here before the server
+	// closes it.
 	idleTimeout = 30 * time.Second
 )
 
-func newEndpoint(c EndpointConfig, d Config, w *connSet) (*endpoint, error) {
-	target, err := c.Target()
+func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint, error) {
+	target, err := cfg.Target()
 	if err != nil {
-		return nil, fmt.Errorf("server %q: %w", c.Name, err)
+		return nil, fmt.Errorf("server %q: %w", cfg.Name, err)
 	}
-	open, _ := parseTarget(c.URL) // Target has done so as well
-	ep := &endpoint{name: c.Name, user: c.Username, password: c.Password, conns: w, connectTimeout: d.ConnectTimeout}
+	publicURL, _ := parseTarget(cfg.URL) // Target has already checked it
+	ep := &endpoint{name: cfg.Name, user: cfg.Username, password: cfg.Password, conns: conns, connectTimeout: destCfg.ConnectTimeout}
 	if u := target.User; u != nil && ep.user == "" {
 		ep.user = u.Username()
 		ep.password, _ = u.Password()
 	}
 	target.User = nil
-	ep.target, ep.displayURL = target, displayURL(open)
+	ep.target, ep.displayURL = target, displayURL(publicURL)
 	if ep.name == "" {
 		ep.name = ep.displayURL
 	}
-	if c.ProxyURL != "" {
-		if _, _, err := net.SplitHostPort(c.ProxyURL); err != nil {
-			return nil, fmt.Errorf("server %q: proxy %q is not HOST:PORT", c.Name, c.ProxyURL)
+
+	if cfg.ProxyURL != "" {
+		if _, _, err := net.SplitHostPort(cfg.ProxyURL); err != nil {
+			return nil, fmt.Errorf("server %q: proxy %q is not HOST:PORT", cfg.Name, cfg.ProxyURL)
 		}
-		ep.proxy = &url.URL{Scheme: "http", Host: c.ProxyURL}
-		if c.ProxyUsername != "" {
-			ep.proxy.User = url.UserPassword(c.ProxyUsername, c.ProxyPassword)
+		ep.proxy = &url.URL{Scheme: "http", Host: cfg.ProxyURL}
+		if cfg.ProxyUsername != "" {
+			ep.proxy.User = url.UserPassword(cfg.ProxyUsername, cfg.ProxyPassword)
 		}
 	}
-	ep.configured = d.Secrets()
-	ep.trust = trustOf(c, d.Kind)
-	ep.trust.host = target.Hostname()
-	_, _ = ep.trust.refresh() // for the status; the first delivery reports a fault
-	ep.transport = ep.newTransport(d, target.Hostname())
+
+	ep.configuredSecrets = destCfg.Secrets()
+	ep.certs = newCertStore(cfg, destCfg.Kind)
+	ep.certs.host = target.Hostname()
+	_, _ = ep.certs.refresh() // for the status; the first delivery reports any error
+	ep.transport = ep.newTransport(destCfg, target.Hostname())
 	ep.transport.guarded.Address = target.String()
-	if d.Kind != nil {
-		way := SessionConfig{URL: target, NewTransport: func(host string) *Transport { return ep.newTransport(d, host) }, Dial: w.dial, Secrets: ep.configured}
-		ep.session, err = d.Kind.Open(way)
+
+	if destCfg.Kind != nil {
+		sessionCfg := SessionConfig{URL: target, NewTransport: func(host string) *Transport { return ep.newTransport(destCfg, host) }, Dial: conns.dial, Secrets: ep.configuredSecrets}
+		ep.session, err = destCfg.Kind.Open(sessionCfg)
 		if err != nil {
 			return nil, err
 		}
@@ -102,7 +111,7 @@ func newEndpoint(c EndpointConfig, d Config, w *connSet) (*endpoint, error) {
 	return ep, nil
 }
 
-// displayName is its name with what it is.
+// displayName returns the endpoint's name, preceded by "LAM" or "destination".
 func (ep *endpoint) displayName() string {
 	if ep.session != nil {
 		return "destination " + ep.name
@@ -110,72 +119,79 @@ func (ep *endpoint) displayName() string {
 	return "LAM " + ep.name
 }
 
-// post sends the picked events in one request.
-func (ep *endpoint) post(ctx context.Context, f *form, batch []alert.Event, pick []int, deadline time.Duration) result {
+// post sends the picked events in one request. It repeats the request once if postOnce advises
+// that.
+func (ep *endpoint) post(ctx context.Context, format *bodyFormat, batch []alert.Event, pick []int, timeout time.Duration) result {
 	start := time.Now()
-	changed, err := ep.trust.refresh()
+	changed, err := ep.certs.refresh()
 	if err != nil {
-		out := ep.explain(err)
+		out := ep.explainError(err)
 		out.latency = time.Since(start)
 		return out
 	}
 	if changed {
 		ep.transport.CloseIdleConnections()
 	}
-	out, again := ep.once(ctx, f, batch, pick, deadline)
+
+	out, shouldRetry := ep.postOnce(ctx, format, batch, pick, timeout)
 	markUnconfirmed(batch, pick, out)
-	if again && ctx.Err() == nil {
+	if shouldRetry && ctx.Err() == nil {
 		ep.transport.CloseIdleConnections()
 		first := out
-		out, _ = ep.once(ctx, f, batch, pick, deadline)
+		out, _ = ep.postOnce(ctx, format, batch, pick, timeout)
 		markUnconfirmed(batch, pick, out)
 		out.repeated = first.unconfirmed()
 	}
-	if out.text != "" && out.status != 0 && f.goesToCloseURL(batch, pick) { // the advice may name Url
-		out.text += " at CloseUrl"
+
+	if out.summary != "" && out.status != 0 && format.goesToCloseURL(batch, pick) { // the remedy may name Url, so say which address failed
+		out.summary += " at CloseUrl"
 	}
 	out.latency = time.Since(start)
 	return out
 }
 
-// once sends one request. again reports that credentials had run out, or that a kept connection had
-// died without any answer. This is no fault of the LAM: it had closed an idle connection just when
-// we used it again. To send the batch again may repeat it, as after any lost answer.
-func (ep *endpoint) once(ctx context.Context, f *form, batch []alert.Event, pick []int, deadline time.Duration) (out result, again bool) {
-	header, out, ok := ep.sign(ctx, deadline)
+// postOnce sends one request. shouldRetry reports that the credentials had expired, or that a
+// reused connection broke before any response. The latter is not the server's fault, because it may
+// just have closed the idle connection. The retry can duplicate the batch, as after any lost
+// response.
+func (ep *endpoint) postOnce(ctx context.Context, format *bodyFormat, batch []alert.Event, pick []int, timeout time.Duration) (out result, shouldRetry bool) {
+	header, out, ok := ep.sign(ctx, timeout)
 	if !ok {
 		return out, false
 	}
-	w := newWatch(ctx, ep.connectTimeout, deadline)
-	defer w.stop()
-	body := newPayload(f, batch, pick, w.progress)
-	total := body.left
-	req, err := ep.request(w, http.MethodPost, header)
-	if err == nil && f.goesToCloseURL(batch, pick) {
-		req.URL, err = f.closeURL.Expand(batch[pick[0]].Body)
+
+	watch := newWatchdog(ctx, ep.connectTimeout, timeout)
+	defer watch.stop()
+	body := newPayload(format, batch, pick, watch.progress)
+	size := body.unreadBytes
+	req, err := ep.newRequest(watch, http.MethodPost, header)
+	if err == nil && format.goesToCloseURL(batch, pick) {
+		req.URL, err = format.closeURL.Expand(batch[pick[0]].Body)
 	}
 	if err != nil {
-		return result{label: labelTransport, text: "the request could not be made", err: ep.secrets().HideError(err)}, false
+		return result{label: labelTransport, summary: "the request could not be made", err: ep.secrets().HideError(err)}, false
 	}
 	req.Body = body
-	req.ContentLength = int64(total)
+	req.ContentLength = int64(size)
+
 	res, err := netfault.RoundTrip(ep.transport, req)
 	if err != nil {
 		body.detach()
-		out = ep.transportFault(w, err)
-		broke := out.class == classLost && out.label != labelTimeout
-		return out, broke && w.reused.Load() && !w.responded.Load()
+		out = ep.transportFailure(watch, err)
+		connectionBroke := out.class == classLost && out.label != labelTimeout
+		return out, connectionBroke && watch.reused.Load() && !watch.responded.Load()
 	}
-	out, again = ep.read(w, res)
+
+	out, shouldRetry = ep.readResponse(watch, res)
 	if !body.detach() && out.class == classAccepted {
-		// It cannot have accepted what it has not read.
-		out = result{label: labelNotAccepted, status: out.status, text: "responded before it had received the events", cause: ep.cause(alert.CauseEndpointPath)}
+		// The server cannot have accepted a body that it has not read.
+		out = result{label: labelNotAccepted, status: out.status, summary: "responded before it had received the events", cause: ep.cause(alert.CauseEndpointPath)}
 	}
-	return out, again
+	return out, shouldRetry
 }
 
-func (ep *endpoint) request(w *watch, method string, header http.Header) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(w.ctx, w.trace()), method, ep.target.String(), nil)
+func (ep *endpoint) newRequest(watch *watchdog, method string, header http.Header) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(watch.ctx, watch.trace()), method, ep.target.String(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -186,54 +202,60 @@ func (ep *endpoint) request(w *watch, method string, header http.Header) (*http.
 	return req, nil
 }
 
-// read reads the answer.
-func (ep *endpoint) read(w *watch, res *http.Response) (out result, again bool) {
+// readResponse reads and classifies a response, and closes its body. shouldRetry reports that the
+// credentials had expired.
+func (ep *endpoint) readResponse(watch *watchdog, res *http.Response) (out result, shouldRetry bool) {
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes+1))
 	success := res.StatusCode >= 200 && res.StatusCode <= 299
 	if err != nil && success && ep.session == nil {
-		// The end may have been "success": false. Other receivers are judged by the part that has arrived.
-		out := ep.transportFault(w, err)
+		// The missing part of a LAM's response could have been "success": false. The responses of
+		// other receivers are classified by the part that has arrived.
+		out := ep.transportFailure(watch, err)
 		out.status = res.StatusCode
 		return out, false
 	}
-	out, again = ep.classifyResponse(res, body)
+
+	out, shouldRetry = ep.classifyResponse(res, body)
 	if out.class != classAccepted && out.isHTML && netfault.MayDemandClientCert(out.status) {
-		rejects := "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
-		if ep.trust.clientCertMissing() {
-			out.text, out.cause = rejects, ep.cause(alert.CauseEndpointMayNeedClientCert)
-		} else if err := ep.trust.expired(); err != nil {
-			out.text, out.cause = rejects+"; "+err.Error(), ep.cause(alert.CauseEndpointNeedsClientCert)
+		summary := "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
+		if ep.certs.clientCertMissing() {
+			out.summary, out.cause = summary, ep.cause(alert.CauseEndpointMayNeedClientCert)
+		} else if err := ep.certs.checkClientCertExpiry(); err != nil {
+			out.summary, out.cause = summary+"; "+err.Error(), ep.cause(alert.CauseEndpointNeedsClientCert)
 		}
 	}
+
 	if out.class != classAccepted {
-		out.responseText = quote(body, out.isHTML, out.status, ep.secrets())
-		out.digest = crc32.ChecksumIEEE([]byte(quote(body, out.isHTML, out.status, redact.Set{})))
-		out.retryAfter = max(out.retryAfter, retryAfter(res.Header, time.Now()))
+		out.responseText = quoteResponse(body, out.isHTML, out.status, ep.secrets())
+		out.digest = crc32.ChecksumIEEE([]byte(quoteResponse(body, out.isHTML, out.status, redact.Set{})))
+		out.retryAfter = max(out.retryAfter, parseRetryAfter(res.Header, time.Now()))
 	}
 	if out.rateLimited() && out.retryAfter == 0 {
 		out.retryAfter = defaultRetryAfter
 	}
-	return out, again
+	return out, shouldRetry
 }
 
-func (ep *endpoint) transportFault(w *watch, err error) result {
-	if cause := context.Cause(w.ctx); cause != nil {
+// transportFailure returns the result of a request that got no complete response. If the request
+// had a connection, it may have arrived, and the result is classLost.
+func (ep *endpoint) transportFailure(watch *watchdog, err error) result {
+	if cause := context.Cause(watch.ctx); cause != nil {
 		err = cause
 	}
-	out := ep.explain(err)
+	out := ep.explainError(err)
 	kind, _ := netfault.Classify(err)
-	if w.connected.Load() && (out.label == labelTransport || out.label == labelTimeout || kind == netfault.OtherTLS) {
+	if watch.connected.Load() && (out.label == labelTransport || out.label == labelTimeout || kind == netfault.OtherTLS) {
 		out.class = classLost
 	}
-	if w.parent.Err() != nil {
-		out = result{label: labelCancelled, text: "cancelled by the connector", err: w.parent.Err()}
+	if watch.parent.Err() != nil {
+		out = result{label: labelCancelled, summary: "cancelled by the connector", err: watch.parent.Err()}
 	}
 	out.err = ep.secrets().HideError(out.err)
 	return out
 }
 
-// recordFailure records a failed delivery, and logs it unless it is the same as the last one.
+// recordFailure records a failed delivery, and logs it unless it repeats the previous failure.
 func (ep *endpoint) recordFailure(log hclog.Logger, now time.Time, out result) {
 	ep.mu.Lock()
 	isNew := ep.health.recordFailure(now, out)
@@ -252,18 +274,18 @@ func (ep *endpoint) recordSuccess(log hclog.Logger, now time.Time, latency time.
 	}
 }
 
-// learn notes that larger requests than limit are refused, with this HTTP status or, if it is 0,
-// without an answer.
-func (ep *endpoint) learn(limit, status int, now time.Time) {
+// learnSizeLimit records that requests larger than limit are rejected. status is the HTTP status of
+// the rejections, or 0 if they got no response.
+func (ep *endpoint) learnSizeLimit(limit, status int, now time.Time) {
 	ep.mu.Lock()
 	defer ep.mu.Unlock()
 	ep.learnedLimit = limit
 	ep.tooLargeStatus = status
-	ep.learnedUntil = now.Add(forgetLimit)
+	ep.learnedUntil = now.Add(learnedLimitMaxAge)
 }
 
-// limit is the size of the largest request to try.
-func (ep *endpoint) limit(hardCap int, now time.Time) int {
+// sizeLimit returns the size of the largest request to try.
+func (ep *endpoint) sizeLimit(hardCap int, now time.Time) int {
 	ep.mu.Lock()
 	defer ep.mu.Unlock()
 	if ep.learnedLimit == 0 || !now.Before(ep.learnedUntil) {
@@ -274,57 +296,61 @@ func (ep *endpoint) limit(hardCap int, now time.Time) int {
 
 func (ep *endpoint) status(now time.Time) EndpointStatus {
 	ep.mu.Lock()
-	h := ep.health
-	learned := ep.learnedLimit
-	refused := ep.tooLargeStatus
+	health := ep.health
+	learnedLimit := ep.learnedLimit
+	tooLargeStatus := ep.tooLargeStatus
 	if !now.Before(ep.learnedUntil) {
-		refused = 0
+		tooLargeStatus = 0
 	}
 	ep.mu.Unlock()
-	s := EndpointStatus{Name: ep.name, URL: ep.displayURL, State: h.state(), LastOK: h.lastOK, Latency: h.latency, LastError: h.err}
-	s.LastFailed, s.reachable, s.Certificate = h.failedAt, h.reachable(now), ep.trust.seen.Expiry()
-	s.UnreachableSince, s.onlyTestFailed = h.unreachableSince(now), !h.open && h.probeErr != ""
-	out := h.failure
-	if s.LastError == "" {
-		s.LastError, out = h.probeErr, h.probeFail
+
+	status := EndpointStatus{Name: ep.name, URL: ep.displayURL, State: health.state(), LastOK: health.lastOK, Latency: health.latency, LastError: health.err}
+	status.LastFailed, status.seemsRecovered, status.Certificate = health.failedAt, health.seemsRecovered(now), ep.certs.serverCert.Expiry()
+	status.UnreachableSince, status.onlyProbeFailed = health.unreachableSince(now), !health.breakerOpen && health.probeErr != ""
+	failure := health.failure
+	if status.LastError == "" {
+		status.LastError, failure = health.probeErr, health.probeFailure
 	}
-	s.ShortError, s.Cause, s.HTTPStatus, s.ResponseText = out.text, out.cause, out.status, out.responseOrError()
-	var warn, found warnings
+	status.ShortError, status.Cause, status.HTTPStatus, status.ResponseText = failure.summary, failure.cause, failure.status, failure.responseOrError()
+
+	var fromSettings, observed warnings
 	if ep.target.Scheme == "http" {
-		warn.add("events and credentials are sent in clear text: use https")
+		fromSettings.add("events and credentials are sent in clear text: use https")
 	}
-	if refused != 0 {
-		why := alert.CauseEndpointSizeLimit
-		if refused != http.StatusRequestEntityTooLarge {
-			why = alert.CauseEndpointHiddenLimit
+	if tooLargeStatus != 0 {
+		cause := alert.CauseEndpointSizeLimit
+		if tooLargeStatus != http.StatusRequestEntityTooLarge {
+			cause = alert.CauseEndpointHiddenLimit
 		}
-		found.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s", statusText(refused), learned>>10, ep.cause(why).Remedy()))
+		observed.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s", statusText(tooLargeStatus), learnedLimit>>10, ep.cause(cause).Remedy()))
 	}
-	found.expiry(ep.trust.caKey, ep.trust.expiry(), now)
-	s.ObservedWarning = found.String()
-	s.Warning = append(warn, found...).String()
-	return s
+	observed.addExpiry(ep.certs.caSetting, ep.certs.expiry(), now)
+	status.ObservedWarning = observed.String()
+	status.Warning = append(fromSettings, observed...).String()
+	return status
 }
 
-// Secrets are hidden in the text of each of the destination's servers, whichever of them was sent the secret. A Session adds its own.
+// Secrets returns the configured secrets of all endpoints. They are redacted from every server's
+// responses, whichever server they were sent to. A Session adds its own secrets.
 func (c Config) Secrets() redact.Set {
-	s := redact.Set{Tokens: c.SecretKeys}.With(c.AuthToken)
-	for _, l := range c.Endpoints {
-		s.Logins = append(s.Logins, redact.Login{User: l.Username, Password: l.Password}, redact.Login{User: l.ProxyUsername, Password: l.ProxyPassword})
-		if target, err := l.Target(); err == nil {
+	secrets := redact.Set{Tokens: c.SecretKeys}.With(c.AuthToken)
+	for _, cfg := range c.Endpoints {
+		secrets.Logins = append(secrets.Logins, redact.Login{User: cfg.Username, Password: cfg.Password}, redact.Login{User: cfg.ProxyUsername, Password: cfg.ProxyPassword})
+		if target, err := cfg.Target(); err == nil {
 			password, _ := target.User.Password()
-			s.Logins = append(s.Logins, redact.Login{User: target.User.Username(), Password: password})
-			s.Tokens = append(s.Tokens, l.secretsIn(target)...)
+			secrets.Logins = append(secrets.Logins, redact.Login{User: target.User.Username(), Password: password})
+			secrets.Tokens = append(secrets.Tokens, cfg.secretsIn(target)...)
 		}
 	}
-	// As a token, an echoed Authorization header is masked, and the explanation around it stays.
-	for _, login := range s.Logins {
+	// Add each encoded Basic credential as a token, so that an echoed Authorization header is
+	// masked and the text around it is kept.
+	for _, login := range secrets.Logins {
 		if login.Password != "" {
-			s.Tokens = append(s.Tokens, base64.StdEncoding.EncodeToString([]byte(login.User+":"+login.Password)))
+			secrets.Tokens = append(secrets.Tokens, base64.StdEncoding.EncodeToString([]byte(login.User+":"+login.Password)))
 		}
 	}
-	return s
+	return secrets
 }
 
-// secrets are the configured ones and those of the last request.
-func (ep *endpoint) secrets() redact.Set { return ep.configured.With(ep.signed...) }
+// secrets returns the configured secrets, and the session's secrets of the last request.
+func (ep *endpoint) secrets() redact.Set { return ep.configuredSecrets.With(ep.sessionSecrets...) }

@@ -2,76 +2,82 @@ package publisher
 
 import "time"
 
-// health is what is known of one LAM, and its breaker. It has no clock: times are passed in.
+// health is the state of one endpoint, including its circuit breaker. It reads no clock: callers
+// pass the time in.
 //
-// The breaker opens at each failed delivery, for a pause that doubles with each failure within a
-// stable period. So a LAM that answers every third request with 502 is left alone for longer and
-// longer while another one works. After the pause, and once a connection test has succeeded, it
-// gets one event on trial. An open breaker only changes the order of the LAMs: if no better one is
-// left, one with an open breaker is asked all the same, as often as the caller's own back-off
-// allows.
+// Each failed delivery opens the breaker, for a pause that doubles with every failure until the
+// endpoint has been stable again. So an endpoint that fails every third request is avoided for
+// longer and longer while another works. After the pause, and once a probe (a connection test) has
+// succeeded, the endpoint gets one event as a trial. An open breaker only changes the order of the
+// endpoints. If no better endpoint is left, this one is still used, as often as the caller's
+// backoff allows.
 type health struct {
-	open    bool
-	until   time.Time // no trial before
-	strikes int       // failures since it was last stable
-	since   time.Time // when it began to take traffic; zero: never
-	// waitUntil is what the LAM itself asked for (Retry-After); nothing is sent before.
+	breakerOpen    bool
+	trialAt        time.Time // earliest time for a trial
+	recentFailures int       // failures since the endpoint was last stable
+	workingSince   time.Time // start of the current run of successes; zero if there is none
+	// waitUntil is the end of a pause that the endpoint requested with Retry-After.
 	waitUntil time.Time
-	// limitedUntil is the same after a 429, which is no failure: other working LAMs are asked first.
+	// limitedUntil is the end of the pause after a 429. That is not a failure, but other working
+	// endpoints are tried first.
 	limitedUntil time.Time
-	// probed: a connection test succeeded after the breaker opened.
-	probed bool
+	// probeSucceeded is set if the last probe since the breaker opened has succeeded.
+	probeSucceeded bool
 
-	lastOK    time.Time
-	latency   time.Duration
-	err       string // of the last delivery; empty: it succeeded
-	failure   result // behind err
-	lasting   bool   // err is an answer such as 401: a successful connection test does not end it
-	failedAt  time.Time
-	probeErr  string // of the last connection test
-	probeFail result
-	probeLost time.Time // since when all connection tests have failed; zero: the last one succeeded
-	everTried bool
+	lastOK             time.Time
+	latency            time.Duration
+	err                string // error of the last delivery; empty if it succeeded
+	failure            result // the result behind err
+	errPersists        bool   // err is a response such as 401, which a successful probe does not disprove
+	failedAt           time.Time
+	probeErr           string // error of the last probe; empty if it succeeded
+	probeFailure       result
+	probesFailingSince time.Time // zero if the last probe succeeded
+	everTried          bool
 }
 
 const (
 	basePause = 10 * time.Second
 	maxPause  = 10 * time.Minute
-	// maxRequestedPause is how long a LAM that asked for a pause is left alone while there is another one.
+	// maxRequestedPause caps the pause that an endpoint can request while another endpoint is
+	// available.
 	maxRequestedPause = 6 * time.Minute
-	// stableAfter is how long a LAM must work before its past failures no longer count.
+	// stableAfter is how long an endpoint must work before its past failures stop counting.
 	stableAfter = 5 * time.Minute
-	// unreachableAfter is how long connection tests must fail to show an outage. It outlasts the restart of a server or a proxy.
+	// unreachableAfter is how long probes must fail before they count as an outage. It outlasts the
+	// restart of a server or a proxy.
 	unreachableAfter = 2 * time.Minute
 )
 
-// recordFailure records a failed delivery. It reports whether the fault is a new one.
+// recordFailure records a failed delivery, and reports whether it differs from the previous
+// failure.
 func (h *health) recordFailure(now time.Time, out result) (isNew bool) {
 	if h.isStable(now) {
-		h.strikes = 0
+		h.recentFailures = 0
 	}
-	h.strikes++
-	h.open = true
-	h.probed = false
+	h.recentFailures++
+	h.breakerOpen = true
+	h.probeSucceeded = false
 	h.everTried = true
-	h.until = now.Add(min(basePause<<min(h.strikes-1, 10), maxPause))
-	h.since = time.Time{}
+	h.trialAt = now.Add(min(basePause<<min(h.recentFailures-1, 10), maxPause))
+	h.workingSince = time.Time{}
 	h.waitUntil = time.Time{}
-	if out.retryAfter > 0 && !out.paused { // an operator can end our own pauses
+	if out.retryAfter > 0 && !out.paused { // an operator can end a pause that the connector imposed
 		h.waitUntil = now.Add(min(out.retryAfter, maxRequestedPause))
 	}
+
 	isNew = h.failure.cause != out.cause || h.failure.status != out.status || h.err == ""
-	h.err, h.failure, h.lasting, h.failedAt = out.asError().Error(), out, out.isPersistent(), now
+	h.err, h.failure, h.errPersists, h.failedAt = out.asError().Error(), out, out.isPersistent(), now
 	return isNew
 }
 
-// recordSuccess records an accepted request. It reports whether the LAM had been failing.
+// recordSuccess records an accepted request, and reports whether the endpoint had been failing.
 func (h *health) recordSuccess(now time.Time, latency time.Duration) (recovered bool) {
 	recovered = h.err != ""
-	if h.open || h.since.IsZero() {
-		h.since = now
+	if h.breakerOpen || h.workingSince.IsZero() {
+		h.workingSince = now
 	}
-	h.forget()
+	h.clearFailure()
 	h.everTried = true
 	h.probeErr = ""
 	h.lastOK = now
@@ -79,58 +85,61 @@ func (h *health) recordSuccess(now time.Time, latency time.Duration) (recovered 
 	return recovered
 }
 
-// forget closes the breaker, and drops the last delivery's error.
-func (h *health) forget() {
-	h.open = false
+// clearFailure closes the breaker, and drops the last delivery's error.
+func (h *health) clearFailure() {
+	h.breakerOpen = false
 	h.err = ""
 	h.failure = result{}
-	h.lasting = false
+	h.errPersists = false
 	h.waitUntil = time.Time{}
 }
 
-// isStable reports whether the LAM has worked long enough for its strikes not to count.
+// isStable reports whether the endpoint has worked long enough for its past failures not to count.
 func (h *health) isStable(now time.Time) bool {
-	return !h.open && !h.since.IsZero() && now.Sub(h.since) >= stableAfter
+	return !h.breakerOpen && !h.workingSince.IsZero() && now.Sub(h.workingSince) >= stableAfter
 }
 
 // recordProbe records a connection test.
 func (h *health) recordProbe(now time.Time, err string, out result) {
 	h.everTried = true
 	h.probeErr = err
-	h.probeFail = out
-	h.probed = err == ""
-	if h.probed {
-		h.probeLost = time.Time{}
-	} else if h.probeLost.IsZero() {
-		h.probeLost = now
+	h.probeFailure = out
+	h.probeSucceeded = err == ""
+	if h.probeSucceeded {
+		h.probesFailingSince = time.Time{}
+	} else if h.probesFailingSince.IsZero() {
+		h.probesFailingSince = now
 	}
 	if h.err == "" && err != "" {
 		h.failedAt = now
 	}
 }
 
-// unreachableSince is the start of an outage that the connection tests show, or zero. They show none if a request was accepted while they failed.
+// unreachableSince returns the start of an outage that the probes show, or the zero time. Failing
+// probes are ignored if a request has been accepted since they began to fail.
 func (h *health) unreachableSince(now time.Time) time.Time {
-	if now.Sub(h.probeLost) < unreachableAfter || h.lastOK.After(h.probeLost) {
+	if now.Sub(h.probesFailingSince) < unreachableAfter || h.lastOK.After(h.probesFailingSince) {
 		return time.Time{}
 	}
-	return h.probeLost
+	return h.probesFailingSince
 }
 
-func (h *health) waiting(now time.Time) bool { return now.Before(h.waitUntil) }
+func (h *health) isPaused(now time.Time) bool { return now.Before(h.waitUntil) }
 
-// due reports whether a trial is.
-func (h *health) due(now time.Time) bool { return h.open && h.probed && !now.Before(h.until) }
+// isTrialDue reports whether the open breaker allows a trial.
+func (h *health) isTrialDue(now time.Time) bool {
+	return h.breakerOpen && h.probeSucceeded && !now.Before(h.trialAt)
+}
 
-// reachable reports whether the fault is over, as far as a connection test can show. For a LAM that
-// waits while another one works, no more can be known.
-func (h *health) reachable(now time.Time) bool {
-	return h.due(now) && !h.lasting && !h.waiting(now)
+// seemsRecovered reports whether the failure is over, as far as a probe can show. Nothing more is
+// known about an endpoint that is idle while another works.
+func (h *health) seemsRecovered(now time.Time) bool {
+	return h.isTrialDue(now) && !h.errPersists && !h.isPaused(now)
 }
 
 func (h *health) state() string {
 	switch {
-	case h.open || h.probeErr != "":
+	case h.breakerOpen || h.probeErr != "":
 		return "failing"
 	case !h.everTried:
 		return "unknown"
@@ -138,55 +147,58 @@ func (h *health) state() string {
 	return "ok"
 }
 
-// leg is one step of a Publish: a LAM, and how it is tried.
-type leg struct {
+// routeStep is one endpoint that an attempt tries, and how it is tried.
+type routeStep struct {
 	endpoint *endpoint
-	// halfOpen: one event with a short deadline first, since a working LAM follows.
+	// halfOpen sends a single event with a short timeout first, because a working endpoint follows
+	// in the route.
 	halfOpen bool
-	// last: it is failing, and is asked only if no other LAM helps.
-	last bool
-	// due: its breaker allows a try, so it is asked even if another LAM is only rate-limited.
-	due bool
+	// isLastResort marks a failing endpoint, which is tried only if no other endpoint helps.
+	isLastResort bool
+	// isTrialDue is set if the breaker allows a trial. A last resort is then tried even if another
+	// endpoint is merely rate-limited.
+	isTrialDue bool
 }
 
-// route is the order in which the LAMs are asked now: first those that work, in the operator's
-// order, with at most one earlier one on trial before them, which limits the delay; then those that
-// failed. A LAM that asked for a pause is left out if there is any other. If there is none, the
-// caller has already waited.
-func (d *Destination) route(now time.Time) []leg {
-	var good, limited, bad, waiting []leg
+// route returns the order in which to try the endpoints. The working endpoints come in the
+// configured order, followed by the rate-limited and the failing. At most one preferred endpoint is
+// put first for a trial, which limits the delay. Endpoints that requested a pause are left out,
+// unless there are no others, in which case the caller has already waited.
+func (d *Destination) route(now time.Time) []routeStep {
+	var steps, limited, failing, paused []routeStep
 	var trial *endpoint
 	for _, ep := range d.endpoints {
 		ep.mu.Lock()
 		h := ep.health
 		ep.mu.Unlock()
 		switch {
-		case h.waiting(now):
-			waiting = append(waiting, leg{endpoint: ep, last: true})
+		case h.isPaused(now):
+			paused = append(paused, routeStep{endpoint: ep, isLastResort: true})
 		case now.Before(h.limitedUntil):
-			limited = append(limited, leg{endpoint: ep})
-		case !h.open:
-			good = append(good, leg{endpoint: ep})
-		case len(good) == 0 && trial == nil && h.due(now):
+			limited = append(limited, routeStep{endpoint: ep})
+		case !h.breakerOpen:
+			steps = append(steps, routeStep{endpoint: ep})
+		case len(steps) == 0 && trial == nil && h.isTrialDue(now):
 			trial = ep
 		default:
-			bad = append(bad, leg{endpoint: ep, last: true, due: h.due(now)})
+			failing = append(failing, routeStep{endpoint: ep, isLastResort: true, isTrialDue: h.isTrialDue(now)})
 		}
 	}
-	good = append(good, limited...)
+
+	steps = append(steps, limited...)
 	if trial != nil {
-		good = append([]leg{{endpoint: trial, halfOpen: len(good) > 0}}, good...)
+		steps = append([]routeStep{{endpoint: trial, halfOpen: len(steps) > 0}}, steps...)
 	}
-	good = append(good, bad...)
-	if len(good) > 0 {
-		return good
+	steps = append(steps, failing...)
+	if len(steps) > 0 {
+		return steps
 	}
-	return waiting
+	return paused
 }
 
-// failing reports whether its last delivery failed.
-func (ep *endpoint) failing() bool {
+// isFailing reports whether the endpoint's last delivery failed.
+func (ep *endpoint) isFailing() bool {
 	ep.mu.Lock()
 	defer ep.mu.Unlock()
-	return ep.health.open
+	return ep.health.breakerOpen
 }

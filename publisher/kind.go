@@ -11,128 +11,135 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// Kind is a sort of destination: how its requests are made, and what its answers mean. Everything
-// else is the same for all: which server is next, what is at fault, and when it is tried again.
+// Kind is a type of destination. It defines how requests are built and what responses mean.
+// Failover, retries and the search for a rejected event are the same for all Kinds.
 //
-// A Kind holds settings only, so two of the same settings are deeply equal. What has to be
-// remembered is in the Session. A nil Kind is a LAM.
+// A Kind holds only settings, so two Kinds with the same settings are deeply equal. State belongs
+// in the Session. A nil Kind means Moogsoft's LAM.
 type Kind interface {
-	// RequestFormat is how events become request bodies.
+	// RequestFormat describes how events become request bodies.
 	RequestFormat() RequestFormat
-	// Open makes the Session for one address. It connects to nothing. An error is in plain words, and
-	// about the settings.
-	Open(w SessionConfig) (Session, error)
+	// Open returns the Session for one endpoint, without connecting. An error concerns the
+	// settings, and is worded for an operator.
+	Open(cfg SessionConfig) (Session, error)
 }
 
-// RequestFormat is how events become request bodies. Each event is one finished JSON object. In a body they
-// are separated by commas.
+// RequestFormat describes how events become request bodies. Each event is a complete JSON object,
+// and a body separates its events with commas.
 type RequestFormat struct {
-	Head, Tail     string // what is before and after the events
-	HeadOpensEvent bool   // Head has opened the one event of a body, which goes without its own brace
-	MaxEvents      int    // in one request; 0: as many as fit
-	MaxBytes       int    // of a body, whatever Config allows; 0: no such limit
-	// AcceptsEmpty says that a body without events is accepted and leaves no trace. It then takes the place of
-	// every test event.
+	Head, Tail     string // the text before and after the events
+	HeadOpensEvent bool   // Head begins the object of the body's only event, whose own opening brace is dropped
+	MaxEvents      int    // per request; 0 means as many as fit
+	MaxBytes       int    // limit of a body, in addition to Config's; 0 means none
+	// AcceptsEmpty is set if the receiver accepts a body without events, and keeps no trace of it.
+	// Such a body then replaces every test event.
 	AcceptsEmpty bool
-	// Strict says that the receiver may check events against its own state: 404 can mean an unknown alert, and a refused test event proves nothing.
+	// Strict is set if the receiver may check events against its own state. A 404 can then mean an
+	// unknown alert, and a rejected test event proves nothing.
 	Strict bool
-	// CloseURL, if set, gets the closes and test events. It needs MaxEvents 1.
+	// CloseURL, if set, receives the closes and test events. It requires MaxEvents to be 1.
 	CloseURL *CloseURL
-	// NoCloses says that the receiver can only create. Closes and test events are Unneeded, and not posted.
+	// NoCloses is set if the receiver can only create alerts. Closes and test events are not
+	// posted, and get the result alert.EventUnneeded.
 	NoCloses bool
-	// NoFalls says that a version is Unneeded if the receiver has its alert in the same state, and it
-	// does not page. A pager's pipeline passes such versions on, to record a fall in severity.
+	// NoFalls skips an update that neither changes the alert's state nor pages, with the result
+	// alert.EventUnneeded. A pager's pipeline passes such updates on to record a fall in severity.
 	NoFalls bool
-	// Probe is how Test checks address and credentials. Without one, and without Bare, it sends a GET, except to a webhook.
+	// Probe is the request with which Test checks the address and the credentials. Without Probe
+	// and AcceptsEmpty, Test sends a GET, except to a webhook.
 	Probe ProbeRequest
 }
 
-// ProbeRequest is a request that nobody at the receiver sees.
+// ProbeRequest is a test request that has no visible effect at the receiver.
 type ProbeRequest struct {
 	Body            string
-	RejectionStatus int    // the status with which the receiver may refuse the body once it has accepted address and credentials; 0: none
-	SuccessText     string // what a success means, in plain words
-	AcceptsAnyKey   bool   // the receiver may also accept a key that it does not know
+	RejectionStatus int    // status with which the receiver may reject Body after accepting the credentials; 0 if none
+	SuccessText     string // what a success proves, for display
+	AcceptsAnyKey   bool   // the receiver may also accept an unknown key
 }
 
-// SessionConfig is how requests travel to one address.
+// SessionConfig gives a Session the address and the network settings of its endpoint.
 type SessionConfig struct {
-	// URL is where they go, without credentials. Open may complete it.
+	// URL is the endpoint's address, without credentials. Open may modify it, for example to add a
+	// default path.
 	URL *url.URL
-	// NewTransport makes connections to another host in the same way: with the same proxy, authorities and
-	// client certificate.
+	// NewTransport returns a Transport for another host, with the endpoint's proxy, CAs and client
+	// certificate.
 	NewTransport func(host string) *Transport
 	// Dial connects without a proxy.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Secrets are those of Config, for a Session that shortens a server's text.
+	// Secrets are the configured secrets. A Session must redact them before it shortens a server's
+	// text.
 	Secrets redact.Set
 }
 
-// Session is what a Kind knows of one address, such as a token that runs out. Its calls do not
-// overlap.
+// Session holds a Kind's state for one endpoint, such as a token that expires. Its methods are not
+// called concurrently.
 type Session interface {
-	// Sign adds headers and credentials to a request. It may log on somewhere for them. A *Fault says
-	// in plain words why it cannot; any other error is taken for one of the network.
+	// Sign adds headers and credentials to a request, and may log on to get them. A *SignError
+	// explains a failure to the operator. Any other error is treated as a network error.
 	Sign(ctx context.Context, h http.Header) error
-	// Classify says what a complete answer means.
-	Classify(a Response) Classification
-	// Secrets are what must not be shown if somebody else repeats it, as of the last Sign.
+	// Classify interprets a complete response.
+	Classify(res Response) Classification
+	// Secrets returns the texts to redact from responses, as of the last Sign.
 	Secrets() []string
 }
 
-// Tracker is a Session whose requests depend on what was posted before.
+// Tracker is implemented by a Session whose requests depend on what was posted before.
 type Tracker interface {
-	// Track returns what takes the place of d.Publish for one pipeline's life.
+	// Track returns the function that replaces d.Publish for the lifetime of one pipeline.
 	Track(d *Destination) PublishFunc
 }
 
 // PublishFunc has the contract of Destination.Publish.
 type PublishFunc func(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery
 
-// Response is a complete answer.
+// Response is a complete HTTP response from a destination.
 type Response struct {
 	Status        int
 	Header        http.Header
-	Body          []byte // its first 64 KiB
-	IsHTML        bool   // it is a web page
-	IsPlainText   bool   // it is neither that, nor JSON, nor empty
-	FailureMarker string // how its JSON reports a failure, such as `"ok": false`; empty if it does not
+	Body          []byte // the first 64 KiB
+	IsHTML        bool   // the body is a web page
+	IsPlainText   bool   // the body is not HTML, not JSON and not empty
+	FailureMarker string // the JSON member that reports a failure, such as `"ok": false`; empty if there is none
 }
 
-// Classification is what an answer means.
+// Classification is a Session's interpretation of a Response.
 type Classification struct {
-	// Accepted: the events have arrived. All else in here is for answers that say something else.
+	// Accepted is set if the receiver has accepted the events. The other fields are then ignored.
 	Accepted bool
-	// CredentialsExpired: the credentials had run out, and Sign will get new ones. The same request is then sent
-	// once more.
+	// CredentialsExpired is set if the next Sign will get new credentials. The request is then
+	// repeated once.
 	CredentialsExpired bool
-	// RejectsAll: no event would be accepted, as with a wrong key. Nothing else is tried, and no event is blamed or taken for done.
+	// RejectsAll is set if no event would be accepted, as with a wrong key. There is then no
+	// search, and no event is blamed or counted as done.
 	RejectsAll bool
-	// Pause: the request may have had an effect that each retry would repeat, so nothing is posted for some minutes. It needs Everything.
+	// Pause stops all posts for some minutes, because the request may have had an effect that each
+	// retry would repeat. It requires RejectsAll.
 	Pause bool
-	// Summary is wrong if it refuses everything, in a few words that follow its name, and Why. If they are
-	// empty, the status decides.
+	// Summary describes the endpoint's fault, in a few words that follow its name, and Cause
+	// selects the remedy. If Summary and Code are empty, both are derived from the HTTP status.
 	Summary string
 	Cause   alert.Cause
-	// Code is the receiver's own name for the fault, if any. It is redacted and shown after What.
+	// Code is the receiver's own error code, if any. It is redacted, and shown after Summary.
 	Code string
 }
 
-// SignError is why a Session cannot sign a request.
+// SignError is the reason why a Session cannot sign a request.
 type SignError struct {
-	Summary string      // in a few words that follow the destination's name
-	Cause   alert.Cause // "" if nothing is known
-	Err     error       // what somebody else said; may be nil
-	// Transient: it may end by itself.
+	Summary string      // a few words that follow the destination's name
+	Cause   alert.Cause // empty if unknown
+	Err     error       // the underlying error or the server's message; may be nil
+	// Transient is set if the failure may end without intervention.
 	Transient  bool
-	retryAfter time.Duration // the pause that the log-on server asks for
+	retryAfter time.Duration // the pause that the logon server requested
 }
 
-func (f *SignError) Error() string {
-	if f.Err != nil {
-		return f.Summary + ": " + f.Err.Error()
+func (e *SignError) Error() string {
+	if e.Err != nil {
+		return e.Summary + ": " + e.Err.Error()
 	}
-	return f.Summary
+	return e.Summary
 }
 
-func (f *SignError) Unwrap() error { return f.Err }
+func (e *SignError) Unwrap() error { return e.Err }

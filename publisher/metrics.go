@@ -7,7 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Metrics count requests to LAMs; one value serves all destinations of the process.
+// Metrics counts the requests to destinations. One value serves all destinations of the process,
+// and is safe for concurrent use.
 type Metrics struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
@@ -39,7 +40,8 @@ func NewMetrics(reg prometheus.Registerer, destinations ...string) *Metrics {
 	return m
 }
 
-// SetDestinations creates the series of new destinations, and deletes those of all that are not named.
+// SetDestinations creates the series of the named destinations, and deletes the series of all
+// others.
 func (m *Metrics) SetDestinations(names []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -58,7 +60,7 @@ func (m *Metrics) SetDestinations(names []string) {
 
 // declare creates the destination's series.
 func (m *Metrics) declare(destination string) {
-	for _, l := range labels {
+	for _, l := range allOutcomeLabels {
 		m.requests.WithLabelValues(destination, string(l))
 	}
 	m.seconds.WithLabelValues(destination)
@@ -68,7 +70,7 @@ func (m *Metrics) declare(destination string) {
 func (m *Metrics) observe(destination string, out result, size int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !slices.Contains(m.destinations, destination) { // the last request of a removed one
+	if !slices.Contains(m.destinations, destination) { // do not recreate the series of a removed destination
 		return
 	}
 	m.requests.WithLabelValues(destination, string(out.label)).Inc()

@@ -23,51 +23,54 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// Causes of a log-on with OAuth2.
+// The causes of a failed OAuth2 logon.
 const (
 	CauseOAuthClient alert.Cause = "OAuth2: client"
 	CauseOAuthServer alert.Cause = "OAuth2: server"
 	CauseOAuthToken  alert.Cause = "OAuth2: token"
 )
 
-// renewEarly is how long before its end a token is replaced, unless that is more than half its life.
-const renewEarly = 5 * time.Minute
+// renewalMargin is how long before its expiry a token is renewed, but at most half of its lifetime.
+const renewalMargin = 5 * time.Minute
 
-// minRenewalInterval is the least time between two renewals for failures other than 401, which seldom concern the token.
+// minRenewalInterval is the minimum time between two renewals that are caused by failures other
+// than 401. Such failures seldom concern the token.
 const minRenewalInterval = time.Minute
 
-// clientAuth is a way to send id and secret.
+// clientAuth is one method of sending the client ID and secret to the token endpoint.
 type clientAuth struct {
 	style     oauth2.AuthStyle
-	unencoded bool // for servers that do not undo the percent-encoding which RFC 6749 demands in Basic credentials
+	unencoded bool // for servers that do not decode the percent-encoding that RFC 6749 requires in Basic credentials
 }
 
-// OAuth2 is a Kind whose requests carry a token, which it gets with client credentials.
+// OAuth2 wraps a Kind, and adds a bearer token to its requests. It gets the token with the client
+// credentials grant.
 type OAuth2 struct {
 	Kind
-	TokenURL               string // a whole address, or a path at the destination's server
+	TokenURL               string // a full URL, or a path on the destination's server
 	ClientID, ClientSecret string
-	Scope                  string // names with spaces between; may be empty
-	Audience, Resource     string // further fields of the request; may be empty
-	// CredentialsInForm sends id and secret as fields. Otherwise they are tried as Basic credentials first, and the way that works is kept.
+	Scope                  string // separated by spaces; may be empty
+	Audience, Resource     string // further fields of the token request; may be empty
+	// CredentialsInForm sends the ID and the secret as form fields. Otherwise Basic credentials are
+	// tried first, and the method that works is kept.
 	CredentialsInForm bool
 }
 
-// Open is part of Kind.
-func (o OAuth2) Open(w SessionConfig) (Session, error) {
-	server, err := w.URL.Parse(o.TokenURL)
+// Open implements Kind.
+func (o OAuth2) Open(cfg SessionConfig) (Session, error) {
+	tokenURL, err := cfg.URL.Parse(o.TokenURL)
 	if err != nil {
 		return nil, errors.New("TokenUrl is not a URL")
 	}
 	s := &oauthSession{
-		client:    clientcredentials.Config{TokenURL: server.String(), ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scopes: strings.Fields(o.Scope)},
-		transport: w.NewTransport(server.Hostname()),
-		secrets:   w.Secrets,
+		client:    clientcredentials.Config{TokenURL: tokenURL.String(), ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scopes: strings.Fields(o.Scope)},
+		transport: cfg.NewTransport(tokenURL.Hostname()),
+		secrets:   cfg.Secrets,
 		auths:     o.clientAuths(),
 	}
 	s.client.EndpointParams = url.Values{"audience": {o.Audience}, "resource": {o.Resource}}
 	maps.DeleteFunc(s.client.EndpointParams, func(_ string, values []string) bool { return values[0] == "" })
-	s.Session, err = o.Kind.Open(w)
+	s.Session, err = o.Kind.Open(cfg)
 	return s, err
 }
 
@@ -75,24 +78,25 @@ func (o OAuth2) clientAuths() []clientAuth {
 	if o.CredentialsInForm {
 		return []clientAuth{{style: oauth2.AuthStyleInParams}}
 	}
-	all := []clientAuth{{style: oauth2.AuthStyleInHeader}, {style: oauth2.AuthStyleInParams}}
-	if both := o.ClientID + o.ClientSecret; url.QueryEscape(both) != both {
-		all = append(all, clientAuth{style: oauth2.AuthStyleInHeader, unencoded: true})
+	auths := []clientAuth{{style: oauth2.AuthStyleInHeader}, {style: oauth2.AuthStyleInParams}}
+	if credentials := o.ClientID + o.ClientSecret; url.QueryEscape(credentials) != credentials {
+		auths = append(auths, clientAuth{style: oauth2.AuthStyleInHeader, unencoded: true})
 	}
-	return all
+	return auths
 }
 
-// oauthSession keeps the token itself: the library's cache knows no refusal, and drops a token that still serves.
+// oauthSession is the Session of OAuth2. It caches the token itself, because the library's cache
+// cannot be invalidated after a rejection, and drops a token that is still usable.
 type oauthSession struct {
 	Session
 	client                 clientcredentials.Config
 	transport              *Transport
 	secrets                redact.Set
-	auths                  []clientAuth // to try in this order; after a log-on, only the one that worked
-	auth                   clientAuth   // of the current request
+	auths                  []clientAuth // the methods to try, in order; after a logon, only the method that worked
+	currentAuth            clientAuth   // method of the token request in progress
 	token                  Token
-	earlier                string    // the token before, which an answer may still quote
-	rejected               bool      // the last answer was 401
+	previousToken          string    // a response may still quote it
+	wasRejected            bool      // the last response was 401
 	lastSpeculativeRenewal time.Time // when a failure other than 401 last caused a renewal
 }
 
@@ -100,41 +104,45 @@ func (s *oauthSession) Sign(ctx context.Context, h http.Header) error {
 	if err := s.Session.Sign(ctx, h); err != nil {
 		return err
 	}
-	s.earlier = cmp.Or(s.token.Value, s.earlier)
+	s.previousToken = cmp.Or(s.token.Value, s.previousToken)
 	return s.token.Sign(h, func() (Token, error) { return s.logOn(ctx) })
 }
 
 func (s *oauthSession) Secrets() []string {
 	basic := base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(s.client.ClientID) + ":" + url.QueryEscape(s.client.ClientSecret)))
 	unencoded := base64.StdEncoding.EncodeToString([]byte(s.client.ClientID + ":" + s.client.ClientSecret))
-	return append([]string{s.client.ClientSecret, basic, unencoded, s.token.Value, s.earlier}, s.Session.Secrets()...)
+	return append([]string{s.client.ClientSecret, basic, unencoded, s.token.Value, s.previousToken}, s.Session.Secrets()...)
 }
 
-// Classify has a refused token replaced. The request is repeated at once only for the first refusal in a row.
-func (s *oauthSession) Classify(a Response) Classification {
-	j, again := s.Session.Classify(a), s.rejected
-	forbidden := a.Status == http.StatusForbidden
-	// A token of unknown life may have expired, which some receivers answer with a redirect or a 500. Others are kept: tokens can have a quota.
-	mayHaveExpired := s.token.ExpiresAt.IsZero() && a.Status != http.StatusUnauthorized && a.Status != http.StatusTooManyRequests
-	if (forbidden || mayHaveExpired) && !j.Accepted && time.Since(s.lastSpeculativeRenewal) >= minRenewalInterval {
+// Classify interprets a response, and arranges for a rejected token to be replaced. Only the first
+// of several consecutive rejections is retried at once.
+func (s *oauthSession) Classify(res Response) Classification {
+	class, wasRejected := s.Session.Classify(res), s.wasRejected
+	forbidden := res.Status == http.StatusForbidden
+	// A token with an unknown lifetime may have expired, and some receivers respond to that with a
+	// redirect or a 500. Other tokens are kept, because there can be a quota on new tokens.
+	mayHaveExpired := s.token.ExpiresAt.IsZero() && res.Status != http.StatusUnauthorized && res.Status != http.StatusTooManyRequests
+	if (forbidden || mayHaveExpired) && !class.Accepted && time.Since(s.lastSpeculativeRenewal) >= minRenewalInterval {
 		s.lastSpeculativeRenewal = time.Now()
-		j.CredentialsExpired = forbidden
-		// The token may well be valid, so it still serves if the log-on fails.
+		class.CredentialsExpired = forbidden
+		// The token may well be valid, so keep using it if the logon fails.
 		s.token.RenewAt = s.lastSpeculativeRenewal
 		s.token.ExpiresAt = cmp.Or(s.token.ExpiresAt, s.lastSpeculativeRenewal.Add(24*time.Hour))
 	}
-	s.rejected = a.Status == http.StatusUnauthorized && !j.Accepted
-	if !s.rejected {
-		return j
+
+	s.wasRejected = res.Status == http.StatusUnauthorized && !class.Accepted
+	if !s.wasRejected {
+		return class
 	}
-	s.earlier = s.token.Value
+	s.previousToken = s.token.Value
 	s.token = Token{}
-	return Classification{CredentialsExpired: !again, RejectsAll: true, Summary: "does not accept the access token", Cause: CauseOAuthToken}
+	return Classification{CredentialsExpired: !wasRejected, RejectsAll: true, Summary: "does not accept the access token", Cause: CauseOAuthToken}
 }
 
-// RoundTrip is for the library's requests. It reads the body itself, because the library reduces a timeout or a cut there to text.
+// RoundTrip sends the oauth2 library's requests. It reads the body itself, because the library
+// would turn a timeout or a broken connection into an untyped error.
 func (s *oauthSession) RoundTrip(req *http.Request) (*http.Response, error) {
-	if s.auth.unencoded {
+	if s.currentAuth.unencoded {
 		req = req.Clone(req.Context())
 		req.SetBasicAuth(s.client.ClientID, s.client.ClientSecret)
 	}
@@ -151,11 +159,12 @@ func (s *oauthSession) RoundTrip(req *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// requestToken tries each way until the server recognises the client.
+// requestToken tries each method of client authentication until one works. It stops early if the
+// scope or the target is rejected.
 func (s *oauthSession) requestToken(ctx context.Context) (*oauth2.Token, error) {
 	var failure error
 	for _, auth := range s.auths {
-		s.auth = auth
+		s.currentAuth = auth
 		s.client.AuthStyle = auth.style
 		token, err := s.client.Token(ctx)
 		if err == nil {
@@ -165,7 +174,7 @@ func (s *oauthSession) requestToken(ctx context.Context) (*oauth2.Token, error) 
 		if r, is := errors.AsType[*oauth2.RetrieveError](err); is && (r.ErrorCode == "invalid_scope" || r.ErrorCode == "invalid_target") {
 			return nil, err
 		}
-		if failure == nil || !auth.unencoded { // that way is only a guess
+		if failure == nil || !auth.unencoded { // the unencoded method is only a guess, so prefer another method's error
 			failure = err
 		}
 	}
@@ -174,45 +183,48 @@ func (s *oauthSession) requestToken(ctx context.Context) (*oauth2.Token, error) 
 
 func (s *oauthSession) logOn(ctx context.Context) (Token, error) {
 	defer s.transport.CloseIdleConnections()
-	// A redirect would take the secret to an address that the settings do not name.
+	// Do not follow redirects, which would send the secret to an address that is not in the
+	// settings.
 	client := &http.Client{Transport: s, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	got, err := s.requestToken(context.WithValue(ctx, oauth2.HTTPClient, client))
-	if unanswered, is := errors.AsType[*url.Error](err); is {
-		out := explain(unanswered.Err, s.transport.TLSHandshakeTimeout)
-		if out.label == labelTLS || out.status != 0 { // the advice for the destination's own address or proxy fits
-			return Token{}, unanswered.Err
+	issued, err := s.requestToken(context.WithValue(ctx, oauth2.HTTPClient, client))
+	if netErr, ok := errors.AsType[*url.Error](err); ok {
+		out := explainNetworkError(netErr.Err, s.transport.TLSHandshakeTimeout)
+		if out.label == labelTLS || out.status != 0 { // the remedy for the destination's own TLS or proxy settings applies
+			return Token{}, netErr.Err
 		}
-		return Token{}, &SignError{Summary: "cannot log on: the server in TokenUrl " + out.text, Cause: CauseOAuthServer, Err: out.err, Transient: true}
+		return Token{}, &SignError{Summary: "cannot log on: the server in TokenUrl " + out.summary, Cause: CauseOAuthServer, Err: out.err, Transient: true}
 	}
-	if refusal, is := errors.AsType[*oauth2.RetrieveError](err); is {
-		return Token{}, s.explain(refusal)
+	if rejection, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		return Token{}, s.explainRejection(rejection)
 	}
-	if err != nil || !httpguts.ValidHeaderFieldValue(got.AccessToken) { // the answer is not shown, since it may have a token that we do not know
+	if err != nil || !httpguts.ValidHeaderFieldValue(issued.AccessToken) { // do not show the response: it may hold a token that cannot be redacted
 		return Token{}, &SignError{Summary: "cannot log on: TokenUrl responds without a token", Cause: CauseOAuthServer}
 	}
-	t := Token{Value: got.AccessToken, ExpiresAt: got.Expiry}
-	if !t.ExpiresAt.IsZero() {
-		t.RenewAt = t.ExpiresAt.Add(-min(renewEarly, time.Until(t.ExpiresAt)/2))
+
+	token := Token{Value: issued.AccessToken, ExpiresAt: issued.Expiry}
+	if !token.ExpiresAt.IsZero() {
+		token.RenewAt = token.ExpiresAt.Add(-min(renewalMargin, time.Until(token.ExpiresAt)/2))
 	}
-	return t, nil
+	return token, nil
 }
 
-func (s *oauthSession) explain(r *oauth2.RetrieveError) *SignError {
-	status := r.Response.StatusCode
-	f := &SignError{Cause: CauseOAuthServer}
+// explainRejection describes an error response of the token endpoint.
+func (s *oauthSession) explainRejection(rejection *oauth2.RetrieveError) *SignError {
+	status := rejection.Response.StatusCode
+	signErr := &SignError{Cause: CauseOAuthServer}
 	switch {
 	case status >= 500, status == http.StatusTooManyRequests:
-		f.Summary, f.Transient, f.retryAfter = "the token endpoint is unavailable", true, retryAfter(r.Response.Header, time.Now())
-	case r.ErrorCode != "", status == http.StatusUnauthorized:
-		f.Summary = "the client is rejected"
-		f.Cause = CauseOAuthClient
+		signErr.Summary, signErr.Transient, signErr.retryAfter = "the token endpoint is unavailable", true, parseRetryAfter(rejection.Response.Header, time.Now())
+	case rejection.ErrorCode != "", status == http.StatusUnauthorized:
+		signErr.Summary = "the client is rejected"
+		signErr.Cause = CauseOAuthClient
 	default:
-		f.Summary = "TokenUrl returns no token"
+		signErr.Summary = "TokenUrl returns no token"
 	}
-	f.Summary = "cannot log on: " + f.Summary + " (HTTP " + statusText(status) + ")"
-	if r.ErrorCode != "" {
-		said := s.secrets.With(s.Secrets()...).Hide(r.ErrorCode + " " + r.ErrorDescription) // before the cut, which could leave a part of a secret
-		f.Err = errors.New(human.Clip(strings.Join(strings.Fields(said), " "), maxQuote))
+	signErr.Summary = "cannot log on: " + signErr.Summary + " (HTTP " + statusText(status) + ")"
+	if rejection.ErrorCode != "" {
+		message := s.secrets.With(s.Secrets()...).Hide(rejection.ErrorCode + " " + rejection.ErrorDescription) // redact first, because clipping could leave part of a secret
+		signErr.Err = errors.New(human.Clip(strings.Join(strings.Fields(message), " "), maxQuoteBytes))
 	}
-	return f
+	return signErr
 }

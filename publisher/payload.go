@@ -13,145 +13,146 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// payload is one request body: the head, the chosen events of a batch with commas between, and the
-// tail. It reads them where they are, without a copy. The HTTP client may go on reading after it
-// has returned an answer, while the caller reuses the events' memory for the next batch; detach
+// payload is a request body: the head, the picked events of a batch separated by commas, and the
+// tail. It reads the events in place, without copying them. The HTTP client may still read the body
+// after it has returned a response, when the caller already reuses the events' memory. detach
 // prevents that.
 type payload struct {
-	mu       sync.Mutex // guards all below, against the HTTP client's writing goroutine
-	tail     []byte
-	skip     int
-	batch    []alert.Event
-	pick     []int // indices into batch
-	next     int   // position in the sequence head, event, comma, event, ..., tail
-	rest     []byte
-	left     int // bytes not read yet
-	detached bool
-	// progress is called before each piece is read.
-	progress func()
+	mu             sync.Mutex // guards all below, against the HTTP client's writing goroutine
+	tail           []byte
+	skipBytes      int // see bodyFormat.skipBytes
+	batch          []alert.Event
+	pick           []int  // indices into batch
+	nextChunkIndex int    // position in the sequence event, comma, event, ..., tail
+	chunk          []byte // the unread part of the current chunk
+	unreadBytes    int
+	detached       bool
+	// onProgress is called by each Read that returns data.
+	onProgress func()
 }
 
-// form is a destination's Form, with its limits.
-type form struct {
+// bodyFormat is a Kind's RequestFormat, combined with the limits of the Config.
+type bodyFormat struct {
 	head, tail           []byte
-	maxEvents            int // in one request, at most
-	maxBytes             int // bytes of a body
+	maxEvents            int // per request
+	maxBytes             int // per request body
 	acceptsEmpty, strict bool
-	skip                 int // bytes of each event that the head has already
+	skipBytes            int // leading bytes of each event that the head already contains
 	closeURL             *CloseURL
 	noCloses             bool
 	noFalls              bool
 }
 
-// formOf is that of cfg's Kind.
-func formOf(cfg Config) (form, error) {
-	f := RequestFormat{Head: `{"events":[`, Tail: "]}"}
+// newBodyFormat returns the format of cfg's Kind, or of a LAM if the Kind is nil.
+func newBodyFormat(cfg Config) (bodyFormat, error) {
+	spec := RequestFormat{Head: `{"events":[`, Tail: "]}"}
 	if cfg.Kind != nil {
-		f = cfg.Kind.RequestFormat()
+		spec = cfg.Kind.RequestFormat()
 	} else if cfg.AuthToken != "" {
 		token, err := json.Marshal(cfg.AuthToken)
 		if err != nil {
-			return form{}, fmt.Errorf("auth token: %w", err)
+			return bodyFormat{}, fmt.Errorf("auth token: %w", err)
 		}
-		f.Head = `{"auth_token":` + string(token) + `,"events":[`
+		spec.Head = `{"auth_token":` + string(token) + `,"events":[`
 	}
-	out := form{
-		head:         []byte(f.Head),
-		tail:         []byte(f.Tail),
-		maxEvents:    cmp.Or(f.MaxEvents, math.MaxInt),
+
+	format := bodyFormat{
+		head:         []byte(spec.Head),
+		tail:         []byte(spec.Tail),
+		maxEvents:    cmp.Or(spec.MaxEvents, math.MaxInt),
 		maxBytes:     cfg.MaxPayloadBytes,
-		acceptsEmpty: f.AcceptsEmpty,
+		acceptsEmpty: spec.AcceptsEmpty,
 	}
-	out.strict = f.Strict
-	out.closeURL = f.CloseURL
-	out.noCloses = f.NoCloses
-	out.noFalls = f.NoFalls
-	if f.HeadOpensEvent {
-		out.skip = len("{")
+	format.strict = spec.Strict
+	format.closeURL = spec.CloseURL
+	format.noCloses = spec.NoCloses
+	format.noFalls = spec.NoFalls
+	if spec.HeadOpensEvent {
+		format.skipBytes = len("{")
 	}
-	if f.MaxBytes > 0 {
-		out.maxBytes = min(out.maxBytes, f.MaxBytes)
+	if spec.MaxBytes > 0 {
+		format.maxBytes = min(format.maxBytes, spec.MaxBytes)
 	}
-	return out, nil
+	return format, nil
 }
 
-// opening is what is before the picked events. An event without a field leaves nothing for the last comma of
-// a head that has opened it.
-func (f *form) opening(batch []alert.Event, pick []int) []byte {
-	if f.skip > 0 && len(pick) > 0 && string(batch[pick[0]].Body) == "{}" {
+// headFor returns the text before the picked events. If the head opens an event that has no fields,
+// the head's final comma is dropped.
+func (f *bodyFormat) headFor(batch []alert.Event, pick []int) []byte {
+	if f.skipBytes > 0 && len(pick) > 0 && string(batch[pick[0]].Body) == "{}" {
 		return bytes.TrimSuffix(f.head, comma)
 	}
 	return f.head
 }
 
-// capacity is what a body has for events.
-func (f *form) capacity() int { return f.maxBytes - len(f.head) - len(f.tail) }
+// capacity returns how many bytes of a body are available for events.
+func (f *bodyFormat) capacity() int { return f.maxBytes - len(f.head) - len(f.tail) }
 
-// size is the length of the body that holds the picked events.
-func (f *form) size(batch []alert.Event, pick []int) int {
-	n := len(f.opening(batch, pick)) + len(f.tail) + max(len(pick)-1, 0)
+// size returns the length of the body that holds the picked events.
+func (f *bodyFormat) size(batch []alert.Event, pick []int) int {
+	n := len(f.headFor(batch, pick)) + len(f.tail) + max(len(pick)-1, 0)
 	for _, i := range pick {
-		n += len(batch[i].Body) - f.skip
+		n += len(batch[i].Body) - f.skipBytes
 	}
 	return n
 }
 
-func newPayload(f *form, batch []alert.Event, pick []int, progress func()) *payload {
-	return &payload{tail: f.tail, skip: f.skip, batch: batch, pick: pick, rest: f.opening(batch, pick), left: f.size(batch, pick), progress: progress}
+func newPayload(f *bodyFormat, batch []alert.Event, pick []int, progress func()) *payload {
+	return &payload{tail: f.tail, skipBytes: f.skipBytes, batch: batch, pick: pick, chunk: f.headFor(batch, pick), unreadBytes: f.size(batch, pick), onProgress: progress}
 }
 
 var comma = []byte{','}
 
-// Read fills p as far as it can: the client writes what one Read returns at once.
-func (y *payload) Read(p []byte) (int, error) {
+// Read fills buf as far as it can, because the HTTP client writes the result of each Read at once.
+func (y *payload) Read(buf []byte) (int, error) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	if y.detached {
 		return 0, http.ErrBodyReadAfterClose
 	}
-	if y.left == 0 {
+	if y.unreadBytes == 0 {
 		return 0, io.EOF
 	}
-	y.progress()
+	y.onProgress()
 	n := 0
-	for n < len(p) && y.left > 0 {
-		if len(y.rest) == 0 {
-			y.rest = y.piece()
+	for n < len(buf) && y.unreadBytes > 0 {
+		if len(y.chunk) == 0 {
+			y.chunk = y.nextChunk()
 		}
-		c := copy(p[n:], y.rest)
-		y.rest = y.rest[c:]
-		n += c
-		y.left -= c
+		copied := copy(buf[n:], y.chunk)
+		y.chunk = y.chunk[copied:]
+		n += copied
+		y.unreadBytes -= copied
 	}
 	return n, nil
 }
 
-// piece is what follows the head: events at even steps, commas at odd ones, the tail last.
-func (y *payload) piece() []byte {
-	k := y.next
-	y.next++
+// nextChunk returns the next part of the body after the head: an event, a comma or the tail.
+func (y *payload) nextChunk() []byte {
+	k := y.nextChunkIndex
+	y.nextChunkIndex++
 	switch {
 	case k >= 2*len(y.pick)-1:
 		return y.tail
 	case k%2 == 1:
 		return comma
 	}
-	return y.batch[y.pick[k/2]].Body[y.skip:]
+	return y.batch[y.pick[k/2]].Body[y.skipBytes:]
 }
 
-// Close is for the HTTP client.
+// Close detaches the payload. The HTTP client calls it.
 func (y *payload) Close() error {
 	y.detach()
 	return nil
 }
 
-// detach ends all reading and releases the events. It reports whether the body had been read to its
-// end.
+// detach makes further reads fail, and releases the events. It reports whether the whole body had
+// been read.
 func (y *payload) detach() bool {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	y.detached = true
 	y.batch = nil
-	y.rest = nil
-	return y.left == 0
+	y.chunk = nil
+	return y.unreadBytes == 0
 }

@@ -20,52 +20,54 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// Config describes one destination. Zero durations and sizes are the defaults.
+// Config describes one destination. A zero duration or size selects the default.
 type Config struct {
 	Name            string
-	Kind            Kind             // nil: Moogsoft's LAMs
-	Endpoints       []EndpointConfig // addresses in order of preference; at least one
-	AuthToken       string           // sent in the body to a LAM; "" sends none
-	SecretKeys      []string         // of all of the vendor's APIs, only to be hidden: one API may repeat the key of another
+	Kind            Kind             // nil means Moogsoft's LAMs
+	Endpoints       []EndpointConfig // in order of preference; at least one
+	AuthToken       string           // sent to a LAM in the body, unless it is empty
+	SecretKeys      []string         // keys of all of the vendor's APIs, only for redaction: one API may echo another's key
 	MaxPayloadBytes int              // hard cap on a request body; default 1 MiB
 	ConnectTimeout  time.Duration    // TCP, proxy and TLS together; default 5 s
-	ResponseTimeout time.Duration    // without progress of the body or an answer; default 30 s
-	ProbeInterval   time.Duration    // between two connection tests of an idle LAM; default 10 s
-	// MaxRequestsPerMinute limits the requests with events, if there are Paces to count them. Publish waits by its option Wait.
+	ResponseTimeout time.Duration    // longest time without upload progress or a response; default 30 s
+	ProbeInterval   time.Duration    // between two connection tests of an idle endpoint; default 10 s
+	// MaxRequestsPerMinute limits the requests with events, provided that Paces is set. Publish
+	// waits for the limit through its option Wait.
 	MaxRequestsPerMinute int
 	Paces                *retry.RateLimiters
-	// Lockout pauses the requests of an account that is rejected; nil: nothing does.
+	// Lockout pauses the requests of a rejected account. It may be nil.
 	Lockout *lockout.Guard
 	// Dial replaces the network in tests.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// EndpointConfig is one address of a destination, of whatever Kind.
+// EndpointConfig describes one address of a destination of any Kind.
 type EndpointConfig struct {
-	Name string // what people see; the address if empty
-	URL  string // http or https; credentials in it are used as Basic ones and never shown
-	// URLSecret is the rest of the address, which is never shown: a path, a query, or both. It may also be
-	// the whole address, if that begins with URL.
+	Name string // display name; defaults to the address
+	URL  string // http or https; credentials in the URL are used for Basic authentication, and never shown
+	// URLSecret is the secret remainder of the address, which is never shown: a path, a query, or
+	// both. It may also be a full address that begins with URL.
 	URLSecret string
-	// PublicKeyFile is PEM or DER: a leaf certificate is pinned, a CA verifies name and chain.
-	// Without one the system's roots decide.
+	// PublicKeyFile holds certificates in PEM or DER. A leaf certificate is pinned, and a CA is
+	// used to verify the name and the chain. Without the file, the system's roots are used.
 	PublicKeyFile                string
-	ProxyURL                     string // "host:port"; "" connects directly; the environment is ignored
+	ProxyURL                     string // "host:port", or empty for a direct connection; the environment is ignored
 	ProxyUsername, ProxyPassword string
-	Username, Password           string // Basic
+	Username, Password           string // for Basic authentication
 	ClientCertFile               string // PEM, with its key
 	ClientKeyFile                string // PEM
 }
 
 const (
-	defaultMaxPayload     = 1 << 20 // nginx refuses more by default
+	defaultMaxPayload     = 1 << 20 // nginx rejects larger bodies by default
 	defaultConnectTimeout = 5 * time.Second
-	// A LAM answers on receipt, but its slow modes take up to 20 s (rpc_response_timeout).
+	// A LAM normally responds on receipt, but its slow modes take up to 20 s
+	// (rpc_response_timeout).
 	defaultResponseTimeout = 30 * time.Second
 	defaultProbeInterval   = 10 * time.Second
 )
 
-func (c *Config) defaults() {
+func (c *Config) setDefaults() {
 	c.MaxPayloadBytes = cmp.Or(c.MaxPayloadBytes, defaultMaxPayload)
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, defaultConnectTimeout)
 	c.ResponseTimeout = cmp.Or(c.ResponseTimeout, defaultResponseTimeout)
@@ -75,71 +77,75 @@ func (c *Config) defaults() {
 	}
 }
 
-// Destination delivers to one destination. Publish calls must not overlap; everything else is
-// safe for concurrent use. Close it when it is no longer needed.
+// Destination delivers events to one destination. Calls of Publish must not overlap, but the other
+// methods are safe for concurrent use unless they state otherwise. Close it when it is no longer
+// needed.
 type Destination struct {
 	cfg               Config
 	log               hclog.Logger
 	metrics           *Metrics
-	form              form
+	format            bodyFormat
 	endpoints         []*endpoint
 	conns             *connSet // every open connection
 	pace              *retry.RateLimiter
-	pauseEndRequested atomic.Bool // by EndPause, since the last request
+	pauseEndRequested atomic.Bool // EndPause was called since the last request
 
-	mu        sync.Mutex    // guards what follows
-	inUse     int           // index of the LAM that took something last
-	recovered chan struct{} // closed and replaced when a LAM that could not be reached can be
+	mu        sync.Mutex    // guards inUse and recovered
+	inUse     int           // index of the endpoint that last accepted a request
+	recovered chan struct{} // closed and replaced when an unreachable endpoint becomes reachable
 
-	stopProbes context.CancelFunc // ends the probes
+	stopProbes context.CancelFunc
 	probes     sync.WaitGroup
 }
 
-// New checks cfg and starts testing the LAMs' addresses. No LAM needs to be up, and no certificate
-// file needs to exist yet: those are faults of a delivery, not of the settings.
+// New validates cfg, and starts probing the endpoints. No endpoint needs to be up, and no
+// certificate file needs to exist yet. Such faults are reported by deliveries.
 func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
-	cfg.defaults()
-	form, err := formOf(cfg)
+	cfg.setDefaults()
+	format, err := newBodyFormat(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", cfg.Name, err)
 	}
 	if len(cfg.Endpoints) == 0 {
 		return nil, errors.New("destination " + cfg.Name + ": no address is configured")
 	}
-	if form.capacity() < 2 {
+	if format.capacity() < 2 {
 		return nil, fmt.Errorf("destination %s: a request body of %d bytes has no room for an event; the least is %d",
-			cfg.Name, form.maxBytes, form.maxBytes-form.capacity()+2)
+			cfg.Name, format.maxBytes, format.maxBytes-format.capacity()+2)
 	}
-	d := &Destination{cfg: cfg, log: log.Named("publisher").With("destination", cfg.Name), metrics: m, form: form, recovered: make(chan struct{})}
+
+	d := &Destination{cfg: cfg, log: log.Named("publisher").With("destination", cfg.Name), metrics: m, format: format, recovered: make(chan struct{})}
 	d.conns, d.pace = newConnSet(cfg.Dial, cfg.ConnectTimeout), cfg.Paces.For(cfg.Name, cfg.MaxRequestsPerMinute)
-	taken := map[string]bool{}
+	usedNames := map[string]bool{}
 	for _, c := range cfg.Endpoints {
 		ep, err := newEndpoint(c, cfg, d.conns)
 		if err != nil {
 			return nil, fmt.Errorf("destination %s: %w", cfg.Name, err)
 		}
-		ep.name = unique(taken, ep.name)
+		ep.name = claimUniqueName(usedNames, ep.name)
 		d.endpoints = append(d.endpoints, ep)
 	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	d.stopProbes = stop
 	for _, ep := range d.endpoints {
-		d.probes.Go(func() { d.probe(ctx, ep) })
+		d.probes.Go(func() { d.runProbes(ctx, ep) })
 	}
 	return d, nil
 }
 
-// unique gives two LAMs of one name different names, since a refusal names its LAM.
-func unique(taken map[string]bool, name string) string {
-	u := name
-	for n := 2; taken[u]; n++ {
-		u = name + " (" + strconv.Itoa(n) + ")"
+// claimUniqueName returns name, with a number if it is already in used, and adds the result to
+// used. Names must be unique, because a rejection identifies its endpoint by name.
+func claimUniqueName(used map[string]bool, name string) string {
+	unique := name
+	for n := 2; used[unique]; n++ {
+		unique = name + " (" + strconv.Itoa(n) + ")"
 	}
-	taken[u] = true
-	return u
+	used[unique] = true
+	return unique
 }
 
-// Close ends the probes and closes every connection. No Publish may be running.
+// Close stops the probes and closes every connection. No Publish may be running.
 func (d *Destination) Close() {
 	d.stopProbes()
 	d.conns.close()
@@ -149,103 +155,113 @@ func (d *Destination) Close() {
 	d.probes.Wait()
 }
 
-// Capacity is what a request body has for events, in bytes. A batch fits into one request if the sum of
-// len(Body)+1 is at most Room; a larger one is split.
-func (d *Destination) Capacity() int { return d.form.capacity() }
+// Capacity returns how many bytes of a request body are available for events. A batch fits into one
+// request if the sum of len(Body)+1 is at most that. A larger batch is split.
+func (d *Destination) Capacity() int { return d.format.capacity() }
 
 // OneEventPerRequest reports whether each event needs a request of its own.
-func (d *Destination) OneEventPerRequest() bool { return d.form.maxEvents == 1 }
+func (d *Destination) OneEventPerRequest() bool { return d.format.maxEvents == 1 }
 
-// Pace is what its requests wait for; nil: nothing.
+// Pace returns the rate limiter of the requests, or nil if there is none.
 func (d *Destination) Pace() *retry.RateLimiter { return d.pace }
 
-// MaxEvents is how many events a request takes; 0: as many as fit.
-func (d *Destination) MaxEvents() int { return d.form.maxEvents }
+// MaxEvents returns the maximum number of events in a request, or math.MaxInt if there is no limit.
+func (d *Destination) MaxEvents() int { return d.format.maxEvents }
 
-// Publish sends the batch once, to the LAM in use and, where that one is wrong or away, to the
-// others in turn; it never parks, and waits only by o.Wait. An event that a LAM refuses while it takes
-// others is Refused. Versions of one alert keep their order. What comes back as Pending may still
-// have reached a LAM whose answer was lost. It returns at ctx's end, or after at most one answer
-// deadline for each LAM and split. It keeps no reference to the batch, in which it sets Doubtful
-// on the closes whose answer was lost, and clears Unseen on such openings.
+// Publish tries once to deliver the batch: to the endpoint in use and, if that fails, to the others
+// in turn. An event that an endpoint rejects while it accepts others gets the result
+// alert.EventRejected. An event that is still alert.EventPending may have arrived if a response was
+// lost. The versions of one alert keep their order.
+//
+// Publish never parks an event, and waits only through o.Wait. It returns when ctx ends, or after
+// at most one response timeout for each endpoint and split. It keeps no reference to the batch, but
+// modifies the events whose response was lost: it sets MayNotBeOpen on closes, and clears
+// NewToDestination.
 func (d *Destination) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	a := newAttempt(d, batch, o)
 	a.run(ctx)
 	return a.delivery(ctx)
 }
 
-// EndPause lets the next request pass despite a Judgement.Pause.
+// EndPause lets the next request pass despite a Classification.Pause.
 func (d *Destination) EndPause() { d.pauseEndRequested.Store(true) }
 
-// IsRejectionProven reports whether the LAM that refused has accepted another event since. It is false for a
-// LAM this Destination does not know.
+// IsRejectionProven reports whether the endpoint of a rejection has accepted another request since,
+// which proves that the event was at fault. It returns false for an unknown endpoint.
 func (d *Destination) IsRejectionProven(r alert.Rejection) bool {
 	for _, ep := range d.endpoints {
 		if ep.name == r.Endpoint {
-			return ep.accepted.Load() > r.AcceptedCount
+			return ep.acceptedRequests.Load() > r.AcceptedCount
 		}
 	}
 	return false
 }
 
-// EndpointStatus is what is known of one LAM, without any secret.
+// EndpointStatus is the state of one endpoint. It contains no secret.
 type EndpointStatus struct {
-	Name    string
-	URL     string // without credentials and query
-	InUse   bool
-	State   string        // "ok", "failing", "unknown", or "reachable": it failed, another one works, and it can be connected to again
-	LastOK  time.Time     // when it last accepted events; zero: never
+	Name  string
+	URL   string // without credentials and query
+	InUse bool
+	// State is "ok", "failing", "unknown" or "reachable". A reachable endpoint has failed and was
+	// replaced by another, but accepts connections again.
+	State   string
+	LastOK  time.Time     // when the endpoint last accepted events; zero if it never has
 	Latency time.Duration // of the last accepted request
-	// LastError is in plain words; it stays until the LAM works again.
+	// LastError is worded for an operator, and stays until the endpoint works again.
 	LastError string
-	// ShortError is that in a few words that follow its name, and Said the LAM's answer, or how the
-	// request ended. Each is empty if it is not known.
+	// ShortError is LastError in a few words that follow the endpoint's name. ResponseText is the
+	// server's response, or the network error. Either is empty if unknown.
 	ShortError, ResponseText string
 	Cause                    alert.Cause
 	HTTPStatus               int
 	LastFailed               time.Time
 	Certificate              netfault.Expiry
-	// UnreachableSince is set once the connection tests have failed for long enough to show an outage.
-	UnreachableSince          time.Time
-	reachable, onlyTestFailed bool
-	// Warning is what should be repaired some day and stops nothing.
+	// UnreachableSince is set once the probes have failed for long enough to count as an outage.
+	UnreachableSince                time.Time
+	seemsRecovered, onlyProbeFailed bool
+	// Warning describes a problem that should be fixed, but does not stop delivery.
 	Warning string
-	// ObservedWarning is the part of Warning that does not follow from the LAM's address alone.
+	// ObservedWarning is the part of Warning that does not follow from the endpoint's address
+	// alone.
 	ObservedWarning string
 }
 
-// Status lists the LAMs in order of preference.
+// Status returns the state of the endpoints, in order of preference.
 func (d *Destination) Status() []EndpointStatus {
 	d.mu.Lock()
 	inUse := d.inUse
 	d.mu.Unlock()
+
 	now := time.Now()
-	all := make([]EndpointStatus, len(d.endpoints))
+	statuses := make([]EndpointStatus, len(d.endpoints))
 	for i, ep := range d.endpoints {
-		all[i] = ep.status(now)
+		statuses[i] = ep.status(now)
 	}
-	// A failing LAM in use means that the destination is down, for which one failed connection test is not enough.
-	if used := &all[inUse]; used.onlyTestFailed {
+
+	// If the endpoint in use is failing, the destination counts as down. One failed probe is not
+	// enough evidence for that.
+	if used := &statuses[inUse]; used.onlyProbeFailed {
 		if used.UnreachableSince.IsZero() {
 			used.State = "unknown"
-		} else if spare := slices.IndexFunc(all, func(l EndpointStatus) bool { return l.State == "ok" || l.reachable }); spare >= 0 {
-			// the next event will go there
+		} else if spare := slices.IndexFunc(statuses, func(l EndpointStatus) bool { return l.State == "ok" || l.seemsRecovered }); spare >= 0 {
+			// The next event will go to the spare.
 			inUse = spare
-			all[spare].State = "ok"
+			statuses[spare].State = "ok"
 		}
 	}
-	all[inUse].InUse = true
-	// Of a spare a connection is all there is to know until it is needed; one before the one in use
-	// is tried.
-	for i := inUse + 1; i < len(all); i++ {
-		if all[i].reachable && all[inUse].State == "ok" {
-			all[i].State = "reachable"
+	statuses[inUse].InUse = true
+
+	// A spare gets no events until it is needed, so a successful probe is all that can be known
+	// about it. An endpoint before the one in use gets a trial instead.
+	for i := inUse + 1; i < len(statuses); i++ {
+		if statuses[i].seemsRecovered && statuses[inUse].State == "ok" {
+			statuses[i].State = "reachable"
 		}
 	}
-	return all
+	return statuses
 }
 
-// markInUse records that ep accepted something, and logs it if another LAM did before.
+// markInUse records that ep has accepted a request, and logs a change of endpoint.
 func (d *Destination) markInUse(ep *endpoint) {
 	d.mu.Lock()
 	before := d.endpoints[d.inUse]

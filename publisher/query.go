@@ -15,28 +15,30 @@ import (
 	"scomconnector/poller/syncback"
 )
 
-// maxQueryResponseBytes bounds one page of a list. A hundred of our largest alerts fit.
+// maxQueryResponseBytes limits one page of a list. It is enough for a hundred of the largest alerts
+// that the connector sends.
 const maxQueryResponseBytes = 32 << 20
 
-// Querier reads a destination's API on connections of its own, so that it delays no event. It is a syncback.API. Calls must not overlap.
+// Querier reads a destination's API, and implements syncback.API. It has its own connections, so
+// that it delays no event. It is not safe for concurrent use.
 type Querier struct {
-	endpoint *endpoint
-	base     *url.URL
-	deadline time.Duration
-	ahead    time.Duration
+	endpoint  *endpoint
+	baseURL   *url.URL
+	timeout   time.Duration
+	clockLead time.Duration // how far the server's clock is ahead, as of the last response
 }
 
-// NewQuerier connects to nothing. Close it when it is no longer needed.
+// NewQuerier returns a Querier without connecting. Close it when it is no longer needed.
 func NewQuerier(cfg Config) (*Querier, error) {
-	cfg.defaults()
+	cfg.setDefaults()
 	ep, err := newEndpoint(cfg.Endpoints[0], cfg, newConnSet(cfg.Dial, cfg.ConnectTimeout))
 	if err != nil {
 		return nil, err
 	}
-	return &Querier{endpoint: ep, base: ep.target, deadline: cfg.ResponseTimeout}, nil
+	return &Querier{endpoint: ep, baseURL: ep.target, timeout: cfg.ResponseTimeout}, nil
 }
 
-// TestSource tries the access that a source needs.
+// TestSource checks that the credentials in cfg give a SyncBack source the access that it needs.
 func TestSource(ctx context.Context, cfg Config, source syncback.Source) error {
 	q, err := NewQuerier(cfg)
 	if err != nil {
@@ -46,43 +48,46 @@ func TestSource(ctx context.Context, cfg Config, source syncback.Source) error {
 	return source.Test(ctx, q)
 }
 
-// Close closes its connections.
+// Close closes the Querier's connections.
 func (q *Querier) Close() { q.endpoint.conns.close() }
 
-// ClockLead is part of syncback.API.
-func (q *Querier) ClockLead() time.Duration { return q.ahead }
+// ClockLead implements syncback.API.
+func (q *Querier) ClockLead() time.Duration { return q.clockLead }
 
-// Hide is part of syncback.API.
+// Hide implements syncback.API.
 func (q *Querier) Hide(text string) string { return q.endpoint.secrets().Hide(text) }
 
-// Get is part of syncback.API.
+// Get implements syncback.API.
 func (q *Querier) Get(ctx context.Context, path string, query url.Values, into any) (header http.Header, err error) {
 	ep := q.endpoint
 	began := time.Now()
-	if _, err := ep.trust.refresh(); err != nil {
-		return nil, ep.outage(ep.explain(err))
+	if _, err := ep.certs.refresh(); err != nil {
+		return nil, ep.outage(ep.explainError(err))
 	}
-	ep.target = q.base.JoinPath(path)
-	out, _ := ep.get(ctx, query, q.deadline, func(res *http.Response, _ func()) error {
+
+	ep.target = q.baseURL.JoinPath(path)
+	out, _ := ep.get(ctx, query, q.timeout, func(res *http.Response, _ func()) error {
 		header = res.Header
 		return decodeResponse(res.Body, into)
 	})
 	if out.class != classAccepted {
 		return nil, ep.outage(out)
 	}
+
 	if date, err := http.ParseTime(header.Get("Date")); err == nil {
-		q.ahead = date.Sub(began) // a slow response makes actions look older, which closes nothing by mistake
+		q.clockLead = date.Sub(began) // a slow response makes actions look older, which closes nothing by mistake
 	}
 	return header, nil
 }
 
-// decodeResponse decodes while it reads, so that a list that is too long is refused before it takes memory.
+// decodeResponse decodes JSON while it reads, so that an overlong list is rejected before it fills
+// memory.
 func decodeResponse(from io.Reader, into any) error {
 	body := &io.LimitedReader{R: from, N: maxQueryResponseBytes}
 	err := json.UnmarshalRead(body, into, json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
-		json.WithUnmarshalers(json.UnmarshalFromFunc(decodeText)))
-	_, syntax := errors.AsType[*jsontext.SyntacticError](err)
-	_, form := errors.AsType[*json.SemanticError](err)
+		json.WithUnmarshalers(json.UnmarshalFromFunc(decodeShortString)))
+	_, isSyntaxError := errors.AsType[*jsontext.SyntacticError](err)
+	_, isSemanticError := errors.AsType[*json.SemanticError](err)
 	switch {
 	case err == nil:
 		return nil
@@ -90,14 +95,16 @@ func decodeResponse(from io.Reader, into any) error {
 		return syncback.ErrPageTooLong
 	case body.N == 0:
 		return fmt.Errorf("its response has more than %d MB", maxQueryResponseBytes>>20)
-	case !syntax && !form:
+	case !isSyntaxError && !isSemanticError:
 		return fmt.Errorf("its response was cut: %w", err)
 	}
 	return errors.New("its response is not the JSON of its API, but perhaps a login page")
 }
 
-// decodeText drops a text that is too long for a key, an id or a name, since those stay in memory. A clipped one could hold half a secret.
-func decodeText(d *jsontext.Decoder, into *string) error {
+// decodeShortString decodes a string, but skips one that is too long for a key, an ID or a name,
+// because decoded strings stay in memory. It does not clip the string, which could leave half of a
+// secret.
+func decodeShortString(d *jsontext.Decoder, into *string) error {
 	const maxBytes = 1024
 	value, err := d.ReadValue()
 	if err != nil || value.Kind() != '"' || len(value) > maxBytes {
@@ -106,9 +113,10 @@ func decodeText(d *jsontext.Decoder, into *string) error {
 	return json.Unmarshal(value, into, jsontext.AllowInvalidUTF8(true))
 }
 
-// ClassifyFailedQuery judges an error status that the vendor's own rules have not explained. The usual words would be about events.
-func ClassifyFailedQuery(a Response) Classification {
-	if a.Status == http.StatusTooManyRequests || a.Status == http.StatusProxyAuthRequired {
+// ClassifyFailedQuery classifies an error response to a query that the vendor's own rules do not
+// cover. The default wording would be about events.
+func ClassifyFailedQuery(res Response) Classification {
+	if res.Status == http.StatusTooManyRequests || res.Status == http.StatusProxyAuthRequired {
 		return Classification{}
 	}
 	return Classification{RejectsAll: true, Summary: "returns an error"}

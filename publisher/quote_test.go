@@ -22,7 +22,7 @@ func TestAPageIsQuotedAsPeopleSeeIt(t *testing.T) {
 		{"<p>key hun<ter>2-token</p>", "key ***"},
 		{"<p>" + strings.Repeat("long ", 200), strings.Repeat("long ", 59) + "lo..."},
 	} {
-		if got := quote([]byte(c.page), true, 502, redact.Set{Tokens: []string{"hunter2-token", "hun<ter>2-token"}}); got != c.want {
+		if got := quoteResponse([]byte(c.page), true, 502, redact.Set{Tokens: []string{"hunter2-token", "hun<ter>2-token"}}); got != c.want {
 			t.Errorf("%.90q: got %q, want %q", c.page, got, c.want)
 		}
 	}
@@ -30,16 +30,16 @@ func TestAPageIsQuotedAsPeopleSeeIt(t *testing.T) {
 
 // A doubt saves the search for a bad event only while the LAM's answer is the same, however it is shown.
 func TestAnswersThatAreWithheldStillDiffer(t *testing.T) {
-	ep := &endpoint{trust: &trust{}, configured: redact.Set{Logins: []redact.Login{{User: "u", Password: "Tr0ub4dor&3-horse"}}}}
+	ep := &endpoint{certs: &certStore{}, configuredSecrets: redact.Set{Logins: []redact.Login{{User: "u", Password: "Tr0ub4dor&3-horse"}}}}
 	read := func(body string) result {
-		out, _ := ep.read(nil, &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))})
+		out, _ := ep.readResponse(nil, &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))})
 		return out
 	}
 	first, other := read("Tr0ub4dor... is locked"), read("Tr0ub4dor... sent a bad event")
 	if first.responseText != redact.Withheld || other.responseText != redact.Withheld {
 		t.Fatalf("got %q and %q, want both withheld", first.responseText, other.responseText)
 	}
-	d := blanketRejection{text: first.text, digest: first.digest, at: time.Now()}
+	d := blanketRejection{summary: first.summary, digest: first.digest, at: time.Now()}
 	if same, differs := d.matches(first, d.at), !d.matches(other, d.at); !same || !differs {
 		t.Errorf("holds for the same answer: %v; ends with another: %v", same, differs)
 	}
@@ -48,7 +48,7 @@ func TestAnswersThatAreWithheldStillDiffer(t *testing.T) {
 func TestAnEmbeddedPictureIsNotSearchedForSecrets(t *testing.T) {
 	page := []byte(`<img src="data:image/png;base64,` + strings.Repeat("QUJDREVGR0gu", 4000) + `"><p>key hunter2-token</p>`)
 	allocations := testing.AllocsPerRun(1, func() {
-		if got := quote(page, true, 503, redact.Set{Tokens: []string{"hunter2-token"}}); got != "key ***" {
+		if got := quoteResponse(page, true, 503, redact.Set{Tokens: []string{"hunter2-token"}}); got != "key ***" {
 			t.Errorf("got %q, want the text without the key", got)
 		}
 	})
@@ -58,15 +58,15 @@ func TestAnEmbeddedPictureIsNotSearchedForSecrets(t *testing.T) {
 }
 
 func TestAnAnswerThatQuotesTheEventShowsNoPasswordOfAnAddress(t *testing.T) {
-	ep := &endpoint{trust: &trust{}}
+	ep := &endpoint{certs: &certStore{}}
 	for name, c := range map[string]struct{ contentType, body string }{
 		"text":             {contentType: "text/plain", body: "bad event: https://svc:PASSW0RD@portal/disk"},
 		"escaped slashes":  {contentType: "application/json", body: `{"got": "https:\/\/svc:PASSW0RD@portal\/disk"}`},
 		"JSON within JSON": {contentType: "application/json", body: `{"got": "{\"url\": \"https:\\\/\\\/svc:PASSW0RD@portal\"}"}`},
 		"a page":           {contentType: "text/html", body: "<html><p>https:&#x2F;&#x2F;svc:PASSW0RD&#64;portal</p></html>"},
-		"cut before the @": {contentType: "text/plain", body: "https://svc:PASSW0RD" + strings.Repeat("x", maxQuote) + "@portal/"},
+		"cut before the @": {contentType: "text/plain", body: "https://svc:PASSW0RD" + strings.Repeat("x", maxQuoteBytes) + "@portal/"},
 	} {
-		out, _ := ep.read(nil, &http.Response{
+		out, _ := ep.readResponse(nil, &http.Response{
 			StatusCode: http.StatusBadRequest,
 			Header:     http.Header{"Content-Type": {c.contentType}},
 			Body:       io.NopCloser(strings.NewReader(c.body)),

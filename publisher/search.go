@@ -10,346 +10,365 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// What is at fault
+// This file determines whether an endpoint or an event is at fault.
 //
-// A LAM has answered, and not accepted. It gets the newest waiting event alone. If it accepts that
-// one, the content is at fault: the rest is halved until each event at fault is alone. If it
-// refuses that one too, it gets a test event, which does no harm. If it refuses even that, the LAM
-// is at fault, or what is behind it is away. Then nothing more is sent to it, and no event is
-// blamed. So an outage costs three small requests, and each try while it lasts costs one.
+// The search begins when an endpoint has responded without accepting a request. The endpoint gets
+// the newest pending event alone. If it accepts that event, the content is at fault, and the
+// remaining events are halved until each bad event is alone. If it rejects that event too, it gets
+// a harmless test event. If it rejects even the test event, the endpoint or the system behind it is
+// at fault. It then gets no more requests, and no event is blamed. So an outage costs three small
+// requests, and each retry during the outage costs one.
 //
-// A LAM that accepts the test event and none of a number of random alerts has a faulty mapping, or
-// all of these alerts are bad. Then all are refused together. The caller keeps them, and goes on
-// with later ones.
+// If an endpoint accepts the test event but none of a random sample of alerts, either its mapping
+// is broken or all of those alerts are bad. All pending events are then rejected together. The
+// caller keeps them, and continues with later events.
 //
-// An event is blamed only if the LAM has accepted another one after it, since a LAM may go down
-// during the search.
+// An event is blamed only if the endpoint has accepted another event afterwards, because an
+// endpoint may go down during the search.
 //
-// A strict receiver that accepts nothing is not known to be at fault. The caller is told so, and tries other alerts.
+// A strict receiver (see strict.go) that accepts nothing is not proven to be at fault. The outage
+// is marked as ambiguous, so that the caller tries other alerts.
 
 const (
-	// sampled is how many waiting events are tried alone before all of them are refused together.
-	sampled = 16
-	// sampledUntested is the same without a test event.
-	sampledUntested = 3
-	// inRow is how many events may be refused alone, one after the other, before the LAM must show
-	// again that it accepts others.
-	inRow = 8
-	// blanketRejectionMaxAge is how long a LAM that refused everything with some answer is not tested again while it
-	// gives the same answer.
+	// sampleSize is how many pending events are tried alone before all are rejected together.
+	sampleSize = 16
+	// sampleSizeWithoutTestEvent replaces sampleSize if there is no test event.
+	sampleSizeWithoutTestEvent = 3
+	// maxRejectedInRow is how many single events may be rejected in a row before the endpoint must
+	// prove again that it accepts others.
+	maxRejectedInRow = 8
+	// blanketRejectionMaxAge is how long an endpoint that rejected everything is not searched
+	// again, provided that its response stays the same.
 	blanketRejectionMaxAge = time.Minute
-	// repeated is how often a size must be refused to be learned: one odd answer must not split a
-	// storm into single events.
-	repeated = 3
+	// minRejectionsForLimit is how many requests must be rejected before a size limit is inferred.
+	// One odd response must not split an alert storm into single events.
+	minRejectionsForLimit = 3
 )
 
-// blanketRejection is the answer of a LAM that refused everything.
+// blanketRejection remembers the response of an endpoint that rejected everything.
 type blanketRejection struct {
-	text   string
-	digest uint32
-	at     time.Time
+	summary string
+	digest  uint32
+	at      time.Time
 }
 
-func (d blanketRejection) matches(out result, now time.Time) bool {
-	return d.text == out.text && d.digest == out.digest && !d.at.IsZero() && now.Sub(d.at) < blanketRejectionMaxAge
+// matches reports whether out repeats the remembered response, and that response is still recent.
+func (b blanketRejection) matches(out result, now time.Time) bool {
+	return b.summary == out.summary && b.digest == out.digest && !b.at.IsZero() && now.Sub(b.at) < blanketRejectionMaxAge
 }
 
-// examineSuspects decides about the LAMs that have answered without accepting, until nothing is left.
+// examineSuspects searches each suspect while events are pending, and then clears the suspects.
 func (a *attempt) examineSuspects(ctx context.Context) {
-	sound := false
+	eventsWereAtFault := false
 	for _, s := range a.suspects {
 		switch {
 		case ctx.Err() != nil:
 			return
 		case slices.Contains(a.results, alert.EventPending):
-			sound = a.examine(ctx, s) || sound
-		case !sound: // another one has taken what this one refused
+			eventsWereAtFault = a.examine(ctx, s) || eventsWereAtFault
+		case !eventsWereAtFault: // another endpoint has accepted what this one rejected
 			a.fail(ctx, s.endpoint, s.result)
 		}
 	}
 	a.suspects = nil
 }
 
-// examine reports whether the LAM accepts events. Those that it does not accept are then refused.
-func (a *attempt) examine(ctx context.Context, s suspect) bool {
-	x := &search{attempt: a, endpoint: s.endpoint, first: s.result, deadline: a.d.cfg.ResponseTimeout}
-	if s.result.class == classLost { // the next answers may not come either, and each would cost its whole deadline
-		x.deadline = min(x.deadline, halfOpenTimeout)
+// examine searches one suspect, and reports whether its endpoint works. If so, the events that it
+// does not accept are rejected.
+func (a *attempt) examine(ctx context.Context, suspect suspect) bool {
+	s := &search{attempt: a, endpoint: suspect.endpoint, failure: suspect.result, timeout: a.dest.cfg.ResponseTimeout}
+	if suspect.result.class == classLost { // further responses may be lost too, and each would cost a full timeout
+		s.timeout = min(s.timeout, halfOpenTimeout)
 	}
-	if len(s.piece) == 1 && a.results[s.piece[0]] == alert.EventPending {
-		x.alone = append(x.alone, singleRejection{
-			event:          s.piece[0],
-			result:         s.result,
-			acceptedBefore: s.endpoint.accepted.Load(),
+	if len(suspect.piece) == 1 && a.results[suspect.piece[0]] == alert.EventPending {
+		s.rejectedAlone = append(s.rejectedAlone, singleRejection{
+			event:          suspect.piece[0],
+			result:         suspect.result,
+			acceptedBefore: suspect.endpoint.acceptedRequests.Load(),
 		})
 	}
-	if s.endpoint.blanketRejection.matches(s.result, time.Now()) && !a.getsNoTestEvent() || s.result.retryAfter > 0 && !s.endpoint.failing() {
-		x.giveUp(ctx) // a LAM that asks for a pause gets it, once
+
+	if suspect.endpoint.blanketRejection.matches(suspect.result, time.Now()) && !a.isStrictWithoutTestEvent() || suspect.result.retryAfter > 0 && !suspect.endpoint.isFailing() {
+		s.giveUp(ctx) // a LAM that asks for a pause gets it, once
 		return false
 	}
 	a.searching = true
-	return x.run(ctx)
+	return s.run(ctx)
 }
 
-// giveUp ends a search in which the LAM accepts nothing more.
-func (x *search) giveUp(ctx context.Context) {
-	x.fail(ctx, x.endpoint, x.first)
-	x.ambiguous = x.d.form.strict && (x.first.class != classDown || x.first.pausedByServer())
-	if !x.ambiguous {
+// giveUp ends a search in which the endpoint accepts nothing, and records the endpoint's failure.
+func (s *search) giveUp(ctx context.Context) {
+	s.fail(ctx, s.endpoint, s.failure)
+	s.ambiguous = s.dest.format.strict && (s.failure.class != classDown || s.failure.pausedByServer())
+	if !s.ambiguous {
 		return
 	}
-	for _, s := range x.alone {
-		x.suspectEvent(x.endpoint, s)
+	for _, single := range s.rejectedAlone {
+		s.suspectEvent(s.endpoint, single)
 	}
 }
 
-// suspectEvent has the caller try other events first.
-func (a *attempt) suspectEvent(ep *endpoint, s singleRejection) {
-	r := ep.rejection(s.result, s.acceptedBefore)
-	r.Index = s.event
-	r.ID = a.batch[s.event].ID
+// suspectEvent reports an event to the caller as possibly at fault, so that the caller tries other
+// events first.
+func (a *attempt) suspectEvent(ep *endpoint, single singleRejection) {
+	r := ep.rejection(single.result, single.acceptedBefore)
+	r.Index = single.event
+	r.ID = a.batch[single.event].ID
 	r.Endpoint = ep.name
 	r.Unproven = true
-	a.unproven = append(a.unproven, r)
+	a.suspectedEvents = append(a.suspectedEvents, r)
 }
 
-// search holds what is found out about one LAM.
+// search is the state of the search of one endpoint.
 type search struct {
 	*attempt
-	endpoint *endpoint
-	first    result // how it refused everything that was left
-	deadline time.Duration
-	alone    []singleRejection // refused alone since it last accepted anything
+	endpoint      *endpoint
+	failure       result // the result that is reported if the endpoint turns out to be at fault
+	timeout       time.Duration
+	rejectedAlone []singleRejection // since the endpoint last accepted a request
 
-	rejectedMultiEvent int // requests of several events that were refused
-	largest, tooMuch   int // the largest request that was accepted, the smallest that was refused
+	rejectedMultiEvent                int // number of rejected requests with several events
+	largestAccepted, smallestRejected int // request sizes in bytes
 }
 
-// singleRejection is an event that was refused alone.
+// singleRejection is an event that was rejected in a request of its own.
 type singleRejection struct {
-	event          int
+	event          int // index in the batch
 	result         result
-	acceptedBefore uint64 // requests that the LAM had accepted by then
+	acceptedBefore uint64 // the endpoint's acceptedRequests at that time
 }
 
-func (x *search) run(ctx context.Context) bool {
+// run searches until every event has a result or the endpoint fails. It reports whether the
+// endpoint works.
+func (s *search) run(ctx context.Context) bool {
 	for {
-		takes, alerts := x.findAcceptance(ctx)
+		acceptsAnything, acceptsAlerts := s.findAcceptance(ctx)
 		switch {
-		case x.drained, x.limited != nil && x.limited.endpoint == x.endpoint:
+		case s.drained, s.rateLimit != nil && s.rateLimit.endpoint == s.endpoint:
 			return false
-		case !takes:
-			x.endpoint.blanketRejection = blanketRejection{text: x.first.text, digest: x.first.digest, at: time.Now()}
-			x.giveUp(ctx)
+		case !acceptsAnything:
+			s.endpoint.blanketRejection = blanketRejection{summary: s.failure.summary, digest: s.failure.digest, at: time.Now()}
+			s.giveUp(ctx)
 			return false
-		case !alerts:
-			for _, i := range x.waiting() {
-				x.blame(singleRejection{event: i, result: x.first, acceptedBefore: x.endpoint.accepted.Load()}, true)
+		case !acceptsAlerts:
+			for _, i := range s.pendingEvents() {
+				s.blame(singleRejection{event: i, result: s.failure, acceptedBefore: s.endpoint.acceptedRequests.Load()}, true)
 			}
 			return true
 		}
-		if out := x.halveAll(ctx); out.class != classAccepted {
-			x.fail(ctx, x.endpoint, out)
+
+		if out := s.bisect(ctx); out.class != classAccepted {
+			s.fail(ctx, s.endpoint, out)
 			return false
 		}
-		if !slices.Contains(x.results, alert.EventPending) {
-			x.learn()
+		if !slices.Contains(s.results, alert.EventPending) {
+			s.inferSizeLimit()
 			return true
 		}
 	}
 }
 
-// findAcceptance finds out whether the LAM accepts anything at all, and whether it accepts one of the
-// waiting events. A verdict of a strict receiver counts as both, so that the search continues.
-func (x *search) findAcceptance(ctx context.Context) (anything, alerts bool) {
-	tested := false
-	if x.first.class == classLost && !x.getsNoTestEvent() { // the events may have been taken: what is sent again may arrive twice
-		tested = x.acceptsTestEvent(ctx)
-		if !tested {
+// findAcceptance determines whether the endpoint accepts anything at all, and whether it accepts
+// one of the pending events. If a strict receiver decides an event, that counts as both, so that
+// the search continues.
+func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAlerts bool) {
+	testAccepted := false
+	if s.failure.class == classLost && !s.isStrictWithoutTestEvent() { // test first: the events may have arrived, and would be duplicated
+		testAccepted = s.tryTestEvent(ctx)
+		if !testAccepted {
 			return false, false
 		}
 	}
-	free := x.free()
-	if n := len(free); n > 0 {
-		i := free[n-1]
-		out := x.try(ctx, []int{i}, x.deadline)
+
+	candidates := s.independentEvents()
+	if n := len(candidates); n > 0 {
+		i := candidates[n-1]
+		out := s.try(ctx, []int{i}, s.timeout)
 		switch out.class {
 		case classAccepted, classDecided:
 			return true, true
 		case classDown:
-			x.first = out
+			s.failure = out
 			return false, false
 		}
-		x.alone = append(x.alone, singleRejection{event: i, result: out, acceptedBefore: x.endpoint.accepted.Load()})
-		free = free[:n-1]
+		s.rejectedAlone = append(s.rejectedAlone, singleRejection{event: i, result: out, acceptedBefore: s.endpoint.acceptedRequests.Load()})
+		candidates = candidates[:n-1]
 	}
-	tested = tested || x.acceptsTestEvent(ctx)
-	samples := sampled
+
+	testAccepted = testAccepted || s.tryTestEvent(ctx)
+	samples := sampleSize
 	switch {
-	case tested && x.decideSingles(ctx):
+	case testAccepted && s.decideSingles(ctx):
 		return true, true
-	case !tested && (x.options.TestEvent != nil || x.d.form.acceptsEmpty || x.first.class == classLost):
+	case !testAccepted && (s.options.TestEvent != nil || s.dest.format.acceptsEmpty || s.failure.class == classLost):
 		return false, false
-	case !tested:
-		samples = sampledUntested
+	case !testAccepted:
+		samples = sampleSizeWithoutTestEvent
 	}
-	rand.Shuffle(len(free), func(i, j int) { free[i], free[j] = free[j], free[i] })
-	for _, i := range free[:min(len(free), samples)] {
-		switch out := x.try(ctx, []int{i}, x.deadline); {
+
+	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
+	for _, i := range candidates[:min(len(candidates), samples)] {
+		switch out := s.try(ctx, []int{i}, s.timeout); {
 		case out.class == classAccepted, out.class == classDecided:
 			return true, true
 		case out.paused:
-			x.first = out
+			s.failure = out
 			return false, false
-		case out.class != classDown && x.getsNoTestEvent():
-			x.alone = append(x.alone, singleRejection{event: i, result: out, acceptedBefore: x.endpoint.accepted.Load()})
+		case out.class != classDown && s.isStrictWithoutTestEvent():
+			s.rejectedAlone = append(s.rejectedAlone, singleRejection{event: i, result: out, acceptedBefore: s.endpoint.acceptedRequests.Load()})
 		}
 	}
-	return tested, false
+	return testAccepted, false
 }
 
-// try posts one piece. If the LAM accepts it, those that it refused alone before are at fault.
-func (x *search) try(ctx context.Context, piece []int, deadline time.Duration) result {
-	out := x.post(ctx, x.endpoint, piece, deadline)
+// try posts one piece. If the endpoint accepts it, the events that it rejected alone before are
+// decided.
+func (s *search) try(ctx context.Context, piece []int, timeout time.Duration) result {
+	out := s.postPiece(ctx, s.endpoint, piece, timeout)
 	if out.class == classAccepted {
-		x.largest = max(x.largest, x.size(piece))
-		x.decideSingles(ctx)
+		s.largestAccepted = max(s.largestAccepted, s.requestSize(piece))
+		s.decideSingles(ctx)
 	}
 	return out
 }
 
-// free are the waiting events that were not tried alone and are the only waiting one of their
-// alert or own alarm, since the versions of each must stay in order.
-func (x *search) free() []int {
+// independentEvents returns the pending events that can be sent out of order, and have not been
+// tried alone yet. The versions of one alert or alarm must stay in order, so an event qualifies
+// only if no other version is pending.
+func (s *search) independentEvents() []int {
 	type subject struct {
 		id   alert.ID
 		kind string
 	}
-	of := func(i int) subject { return subject{id: x.batch[i].ID, kind: x.batch[i].Kind} }
-	waiting := x.waiting()
-	versions := make(map[subject]int, len(waiting))
-	for _, i := range waiting {
-		versions[of(i)]++
+	subjectOf := func(i int) subject { return subject{id: s.batch[i].ID, kind: s.batch[i].Kind} }
+	pending := s.pendingEvents()
+	versions := make(map[subject]int, len(pending))
+	for _, i := range pending {
+		versions[subjectOf(i)]++
 	}
-	return slices.DeleteFunc(waiting, func(i int) bool { return of(i) != subject{} && versions[of(i)] > 1 || x.triedAlone(i) })
+	return slices.DeleteFunc(pending, func(i int) bool { return subjectOf(i) != subject{} && versions[subjectOf(i)] > 1 || s.triedAlone(i) })
 }
 
-func (x *search) triedAlone(i int) bool {
-	return slices.ContainsFunc(x.alone, func(s singleRejection) bool { return s.event == i })
+func (s *search) triedAlone(i int) bool {
+	return slices.ContainsFunc(s.rejectedAlone, func(single singleRejection) bool { return single.event == i })
 }
 
-// acceptsTestEvent reports whether the LAM accepts the test event. Without one, it reports whether the LAM
-// has accepted another event.
-func (x *search) acceptsTestEvent(ctx context.Context) bool {
+// tryTestEvent sends the test event, and reports whether the endpoint accepts it. If there is no
+// test event, it reports whether the endpoint has accepted a request in this search, or false for a
+// strict receiver.
+func (s *search) tryTestEvent(ctx context.Context) bool {
 	batch := []alert.Event{{Kind: KindTest}}
 	switch {
-	case x.d.form.acceptsEmpty: // needs no event
-	case x.getsNoTestEvent():
+	case s.dest.format.acceptsEmpty: // an empty body serves as the test event
+	case s.isStrictWithoutTestEvent():
 		return false
-	case x.options.TestEvent == nil:
-		return x.largest > 0
+	case s.options.TestEvent == nil:
+		return s.largestAccepted > 0
 	default:
-		batch[0].Body = x.options.TestEvent()
+		batch[0].Body = s.options.TestEvent()
 		if len(batch[0].Body) == 0 {
 			return false
 		}
 	}
-	out := x.send(ctx, x.endpoint, batch, []int{0}, x.deadline)
+
+	out := s.send(ctx, s.endpoint, batch, []int{0}, s.timeout)
 	if out.paused {
-		x.first = out
+		s.failure = out
 	}
 	return out.class == classAccepted
 }
 
-// decideSingles decides about the events that were refused alone, now that the LAM has accepted another
-// one. After an answer that may be temporary an event gets two more chances, one right after the
-// other: a LAM that fails on every second request must not put the blame on an event. It reports
-// whether any was accepted.
-func (x *search) decideSingles(ctx context.Context) (taken bool) {
-	alone := x.alone
-	x.alone = nil
-	for _, s := range alone {
-		for tries := 0; s.result.isTransient() && s.result.class != classDown && tries < 2; tries++ {
-			s.result = x.post(ctx, x.endpoint, []int{s.event}, x.deadline)
+// decideSingles decides the events that were rejected alone, now that the endpoint has accepted
+// another request. After a transient failure, an event gets two more attempts in direct succession,
+// so that an endpoint that fails every second request cannot get an event blamed. It reports
+// whether any of the events was accepted.
+func (s *search) decideSingles(ctx context.Context) (anyAccepted bool) {
+	singles := s.rejectedAlone
+	s.rejectedAlone = nil
+	for _, single := range singles {
+		for tries := 0; single.result.isTransient() && single.result.class != classDown && tries < 2; tries++ {
+			single.result = s.postPiece(ctx, s.endpoint, []int{single.event}, s.timeout)
 		}
-		switch s.result.class {
+		switch single.result.class {
 		case classAccepted:
-			taken = true
-		case classDown, classDecided: // it stays Pending, or has its verdict
+			anyAccepted = true
+		case classDown, classDecided: // the event stays pending, or already has its result
 		default:
-			x.blame(s, false)
+			s.blame(single, false)
 		}
 	}
-	return taken
+	return anyAccepted
 }
 
-func (x *search) blame(s singleRejection, together bool) {
-	r := x.endpoint.rejection(s.result, s.acceptedBefore)
-	r.WithOthers = together
-	x.reject(x.endpoint, s.event, r)
+// blame rejects an event. withOthers is set if all pending events are rejected together.
+func (s *search) blame(single singleRejection, withOthers bool) {
+	r := s.endpoint.rejection(single.result, single.acceptedBefore)
+	r.WithOthers = withOthers
+	s.reject(s.endpoint, single.event, r)
 }
 
-// rejection describes out as the answer to one event.
-func (ep *endpoint) rejection(out result, mark uint64) alert.Rejection {
-	what, why := out.blame(ep.displayName())
-	return alert.Rejection{Status: out.status, ResponseText: out.responseOrError(), AcceptedCount: mark, Summary: what, Remedy: ep.cause(why).Remedy()}
+// rejection describes out as the rejection of one event.
+func (ep *endpoint) rejection(out result, acceptedBefore uint64) alert.Rejection {
+	summary, cause := out.describeRejection(ep.displayName())
+	return alert.Rejection{Status: out.status, ResponseText: out.responseOrError(), AcceptedCount: acceptedBefore, Summary: summary, Remedy: ep.cause(cause).Remedy()}
 }
 
-// halveAll sends the remaining events in smaller and smaller pieces. It ends when all are decided
-// about, when too many in a row were refused alone, or when the LAM cannot be reached, which is the
-// result.
-func (x *search) halveAll(ctx context.Context) result {
-	pieces := x.cut(x.endpoint, slices.DeleteFunc(x.waiting(), x.triedAlone))
-	if len(pieces) > 0 && !x.first.isTransient() { // else the same may be accepted now
-		pieces = x.split(pieces)
+// bisect sends the pending events in ever smaller pieces. It stops when no piece is left or too
+// many single events in a row were rejected, and then returns classAccepted. If the endpoint goes
+// down or ctx ends, it returns the failed result.
+func (s *search) bisect(ctx context.Context) result {
+	pieces := s.splitIntoPieces(s.endpoint, slices.DeleteFunc(s.pendingEvents(), s.triedAlone))
+	if len(pieces) > 0 && !s.failure.isTransient() { // after a transient failure, the same piece may succeed now
+		pieces = s.splitFirst(pieces)
 	}
-	for len(pieces) > 0 && len(x.alone) < inRow {
+	for len(pieces) > 0 && len(s.rejectedAlone) < maxRejectedInRow {
 		piece := pieces[0]
-		deadline := x.deadline
-		if len(piece) > 1 && x.rejectedMultiEvent == 0 { // the receiver may only be slow
-			deadline = x.d.cfg.ResponseTimeout
+		timeout := s.timeout
+		if len(piece) > 1 && s.rejectedMultiEvent == 0 { // the receiver may just be slow
+			timeout = s.dest.cfg.ResponseTimeout
 		}
-		out := x.try(ctx, piece, deadline)
+		out := s.try(ctx, piece, timeout)
 		switch {
 		case out.class == classAccepted, out.class == classDecided:
 			pieces = pieces[1:]
 		case out.class == classDown || ctx.Err() != nil:
 			return out
 		case len(piece) > 1:
-			x.rejectedMultiEvent++
-			if n := x.size(piece); x.tooMuch == 0 || n < x.tooMuch {
-				x.tooMuch = n
+			s.rejectedMultiEvent++
+			if n := s.requestSize(piece); s.smallestRejected == 0 || n < s.smallestRejected {
+				s.smallestRejected = n
 			}
-			pieces = x.split(pieces)
+			pieces = s.splitFirst(pieces)
 		default:
-			x.alone = append(x.alone, singleRejection{event: piece[0], result: out, acceptedBefore: x.endpoint.accepted.Load()})
+			s.rejectedAlone = append(s.rejectedAlone, singleRejection{event: piece[0], result: out, acceptedBefore: s.endpoint.acceptedRequests.Load()})
 			pieces = pieces[1:]
 		}
 	}
 	return result{class: classAccepted}
 }
 
-// split halves the first piece.
-func (x *search) split(pieces [][]int) [][]int {
+// splitFirst halves the first piece. After a 401, it splits the piece into single events instead.
+func (s *search) splitFirst(pieces [][]int) [][]int {
 	if len(pieces[0]) < 2 {
 		return pieces
 	}
-	if x.first.status == http.StatusUnauthorized { // halves could be rejected often enough in a row to pause the account
+	if s.failure.status == http.StatusUnauthorized { // halves could be rejected so often in a row that the account is paused
 		return slices.Concat(slices.Collect(slices.Chunk(pieces[0], 1)), pieces[1:])
 	}
-	return slices.Concat(x.halve(pieces[0]), pieces[1:])
+	return slices.Concat(s.halve(pieces[0]), pieces[1:])
 }
 
-// learn remembers the limit if only the size was refused.
-func (x *search) learn() {
-	if len(x.rejections) > 0 || slices.Contains(x.results, alert.EventUnneeded) || x.rejectedMultiEvent < repeated || x.largest >= x.tooMuch {
+// inferSizeLimit records a size limit for the endpoint if the search shows that only the size of
+// requests was rejected.
+func (s *search) inferSizeLimit() {
+	if len(s.rejections) > 0 || slices.Contains(s.results, alert.EventUnneeded) || s.rejectedMultiEvent < minRejectionsForLimit || s.largestAccepted >= s.smallestRejected {
 		return
 	}
-	limit := x.largest
-	status := x.first.status
-	if x.first.class == classLost {
+	limit := s.largestAccepted
+	status := s.failure.status
+	if s.failure.class == classLost {
 		limit = max(limit, minLearnedLimit)
 		status = 0
 	}
-	x.endpoint.learn(limit, status, time.Now())
+	s.endpoint.learnSizeLimit(limit, status, time.Now())
 }

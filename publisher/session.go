@@ -10,22 +10,25 @@ import (
 	"scomconnector/poller/kit/lockout"
 )
 
-// sign makes the headers of a request. ok is false if there can be no request; out says why.
-func (ep *endpoint) sign(ctx context.Context, deadline time.Duration) (h http.Header, out result, ok bool) {
-	h = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json"}, "User-Agent": {"scomconnector"}}
+// sign returns the headers for a request. If ok is false, the request cannot be sent, and out has
+// the reason.
+func (ep *endpoint) sign(ctx context.Context, timeout time.Duration) (header http.Header, out result, ok bool) {
+	header = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json"}, "User-Agent": {"scomconnector"}}
 	if ep.session == nil {
-		return h, result{}, true
+		return header, result{}, true
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, ep.connectTimeout+deadline, errNoResponse)
+
+	ctx, cancel := context.WithTimeoutCause(ctx, ep.connectTimeout+timeout, errNoResponse)
 	defer cancel()
-	err := ep.session.Sign(ctx, h)
-	ep.signed = ep.session.Secrets()
+	err := ep.session.Sign(ctx, header)
+	ep.sessionSecrets = ep.session.Secrets()
 	if err == nil {
-		return h, result{}, true
+		return header, result{}, true
 	}
-	if f, isFault := errors.AsType[*SignError](err); isFault {
-		out = result{label: labelAuth, text: f.Summary, cause: f.Cause, err: ep.secrets().HideError(f.Err), retryAfter: f.retryAfter}
-		if f.Transient {
+
+	if signErr, isSignErr := errors.AsType[*SignError](err); isSignErr {
+		out = result{label: labelAuth, summary: signErr.Summary, cause: signErr.Cause, err: ep.secrets().HideError(signErr.Err), retryAfter: signErr.retryAfter}
+		if signErr.Transient {
 			out.label = labelServerError
 		}
 		return nil, out, false
@@ -33,22 +36,24 @@ func (ep *endpoint) sign(ctx context.Context, deadline time.Duration) (h http.He
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
-	out = ep.explain(err)
-	out.text = "cannot log on: the token endpoint " + out.text
+	out = ep.explainError(err)
+	out.summary = "cannot log on: the token endpoint " + out.summary
 	out.err = ep.secrets().HideError(out.err)
 	return nil, out, false
 }
 
-// repeatPause is the length of Judgement.Pause.
-const repeatPause = 5 * time.Minute
+// duplicatePause is the duration of a Classification.Pause.
+const duplicatePause = 5 * time.Minute
 
-// classifyResponse is what a complete answer means.
-func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out result, renewed bool) {
+// classifyResponse interprets a complete response. It applies the rules for a LAM, and then lets
+// the Session override them.
+func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out result, credentialsExpired bool) {
 	out = classify(res.StatusCode, res.Header.Get("Content-Type"), body)
 	if ep.session == nil {
 		return out, false
 	}
-	j := ep.session.Classify(Response{
+
+	verdict := ep.session.Classify(Response{
 		Status:        res.StatusCode,
 		Header:        res.Header,
 		Body:          body,
@@ -56,42 +61,44 @@ func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out resul
 		IsPlainText:   out.isPlainText,
 		FailureMarker: out.failureMarker,
 	})
-	if j.Accepted {
+	if verdict.Accepted {
 		return result{class: classAccepted, label: labelAccepted, status: res.StatusCode}, false
 	}
-	said := "HTTP " + statusText(res.StatusCode)
+
+	httpStatus := "HTTP " + statusText(res.StatusCode)
 	switch {
-	case j.Code != "":
-		out.text, out.cause = j.Summary+", with "+ep.secrets().Hide(j.Code)+" ("+said+")", j.Cause
-	case j.Summary != "":
-		out.text = j.Summary + " (" + said + ")"
-		out.cause = j.Cause
+	case verdict.Code != "":
+		out.summary, out.cause = verdict.Summary+", with "+ep.secrets().Hide(verdict.Code)+" ("+httpStatus+")", verdict.Cause
+	case verdict.Summary != "":
+		out.summary = verdict.Summary + " (" + httpStatus + ")"
+		out.cause = verdict.Cause
 	case out.class == classAccepted, out.label == labelNotAccepted:
-		out.text = "returned " + said + ", which does not confirm that it accepted the events"
+		out.summary = "returned " + httpStatus + ", which does not confirm that it accepted the events"
 		out.cause = alert.CauseEndpointFailure
 	case out.label == labelWrongPath && !out.isHTML && out.cause == alert.CauseEndpointPath:
-		out.text = "accepts nothing at this path (" + said + ")"
+		out.summary = "accepts nothing at this path (" + httpStatus + ")"
 	case out.label == labelWrongPath && out.isHTML:
-		out.text = "is at a wrong path: got a web page (a login page?) (" + said + ")"
+		out.summary = "is at a wrong path: got a web page (a login page?) (" + httpStatus + ")"
 	}
+
 	if out.class == classAccepted {
 		out.class = classUnclear
 		out.label = labelNotAccepted
 	}
-	if j.RejectsAll && (ep.user == "" || out.status != http.StatusUnauthorized) { // the repeats of one event must not pause an account
+	if verdict.RejectsAll && (ep.user == "" || out.status != http.StatusUnauthorized) { // the repeats of one event must not pause an account
 		out.class = classDown
 	}
-	out.cause, out.server = ep.cause(out.cause), ep.name
-	if j.Pause {
+	out.cause, out.endpointName = ep.cause(out.cause), ep.name
+	if verdict.Pause {
 		out.paused = true
-		out.retryAfter = repeatPause
-		out.notBefore = time.Now().Add(repeatPause)
-		out.text += "; to avoid duplicates, nothing is posted until " + out.notBefore.UTC().Format("15:04:05 UTC")
+		out.retryAfter = duplicatePause
+		out.notBefore = time.Now().Add(duplicatePause)
+		out.summary += "; to avoid duplicates, nothing is posted until " + out.notBefore.UTC().Format("15:04:05 UTC")
 	}
-	return out, j.CredentialsExpired
+	return out, verdict.CredentialsExpired
 }
 
-// cause is c with the advice for this address.
+// cause returns the variant of c whose remedy suits this endpoint's type.
 func (ep *endpoint) cause(c alert.Cause) alert.Cause {
 	if ep.session == nil {
 		return c
@@ -99,43 +106,46 @@ func (ep *endpoint) cause(c alert.Cause) alert.Cause {
 	return c.ForNonLAM()
 }
 
-// explain describes a fault without an answer, or the pause of a rejected account.
-func (ep *endpoint) explain(err error) result {
-	out := explain(err, ep.connectTimeout)
+// explainError returns the result for a request that failed without a response, or whose account is
+// rejected or paused.
+func (ep *endpoint) explainError(err error) result {
+	out := explainNetworkError(err, ep.connectTimeout)
 	if ep.proxy != nil && out.cause == alert.CauseEndpointPortClosed { // only the proxy is dialled
-		out.text = "is behind a proxy that " + out.text
+		out.summary = "is behind a proxy that " + out.summary
 	}
-	out.cause, out.server = ep.cause(out.cause), ep.name
-	if r, ok := errors.AsType[*lockout.RejectedError](err); ok {
-		out, _ = ep.classifyResponse(&http.Response{StatusCode: http.StatusUnauthorized, Header: r.Header}, r.Body)
-		out.responseText = quote(r.Body, out.isHTML, out.status, ep.secrets())
+	out.cause, out.endpointName = ep.cause(out.cause), ep.name
+	if rejected, ok := errors.AsType[*lockout.RejectedError](err); ok {
+		out, _ = ep.classifyResponse(&http.Response{StatusCode: http.StatusUnauthorized, Header: rejected.Header}, rejected.Body)
+		out.responseText = quoteResponse(rejected.Body, out.isHTML, out.status, ep.secrets())
 	}
-	if p, ok := errors.AsType[*lockout.PausedError](err); ok {
+	if paused, ok := errors.AsType[*lockout.PausedError](err); ok {
 		out.class = classDown
 		out.paused = true
-		out.retryAfter = time.Until(p.Until)
-		out.unsent = !p.Sent
-		out.lifted = p.Lifted
-		out.text += p.Suffix()
+		out.retryAfter = time.Until(paused.Until)
+		out.unsent = !paused.Sent
+		out.pauseLifted = paused.Lifted
+		out.summary += paused.Suffix()
 	}
 	return out
 }
 
-// logOnRetryDelay is how long the log-on server is left alone after a log-on that failed while the old token still served.
+// logOnRetryDelay is the wait after a failed logon while the old token is still valid.
 const logOnRetryDelay = 30 * time.Second
 
-// Token is what a log-on brings. The zero value is none.
+// Token is a bearer token from a logon. The zero value means no token.
 type Token struct {
 	Value string
-	// RenewAt is when to ask for another one, and End when it expires. Both are zero if it lasts until it is refused.
+	// RenewAt is when to request a new token, and ExpiresAt is when this token expires. Both are
+	// zero if the token is valid until it is rejected.
 	RenewAt, ExpiresAt time.Time
 }
 
-// Sign puts the token into h, after a log-on if one is due. While the old token lasts, a log-on may fail.
+// Sign sets the Authorization header in h, after calling logOn if the token is missing or due for
+// renewal. A failed logon is tolerated while the old token is valid.
 func (t *Token) Sign(h http.Header, logOn func() (Token, error)) error {
 	if now := time.Now(); t.Value == "" || !t.ExpiresAt.IsZero() && !now.Before(t.RenewAt) {
 		fresh, err := logOn()
-		now = time.Now() // a server that hangs takes longer than patience
+		now = time.Now() // a hanging logon can take longer than logOnRetryDelay
 		switch {
 		case err == nil:
 			*t = fresh

@@ -8,20 +8,23 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// A strict receiver (Form.Strict) checks each event against its own state, and may refuse any number in a row, a test event
-// included. So the answers that usually concern one event decide about it at once, without a search. They do not show that the
-// receiver works: the caller parks nothing before another alert was accepted.
+// This file has the rules for strict receivers (RequestFormat.Strict). A strict receiver checks
+// each event against its own state, and may reject any number of events in a row, including a test
+// event. So a response that usually concerns a single event decides that event at once, without a
+// search. Such a response does not prove that the receiver works, so the caller parks nothing until
+// another alert has been accepted.
 
-// minRejectedAlerts is how many different open alerts a strict receiver must refuse, while it accepts none, to be at fault itself.
+// minRejectedAlerts is how many different open alerts a strict receiver must reject, while it
+// accepts none, before the receiver itself is suspected.
 const minRejectedAlerts = 3
 
 func isClose(e *alert.Event) bool {
 	return e.Precaution || e.State == alert.StateClosed && !e.IsLogEntry
 }
 
-// skipFalls gives the verdict Unneeded to the events that Form.NoFalls describes.
+// skipFalls marks the updates that RequestFormat.NoFalls describes as unneeded.
 func (a *attempt) skipFalls() {
-	if !a.d.form.noFalls {
+	if !a.dest.format.noFalls {
 		return
 	}
 	for i := range a.batch {
@@ -32,58 +35,64 @@ func (a *attempt) skipFalls() {
 	}
 }
 
-// decide gives a verdict on event i, which was posted alone and not accepted, if the answer allows one.
-func (a *attempt) decide(ep *endpoint, i int, out result) bool {
-	if a.d.form.strict && out.pausedByServer() && !out.unsent {
-		a.suspectEvent(ep, singleRejection{event: i, result: out, acceptedBefore: ep.accepted.Load()})
+// decideStrict sets the result of event i, which was posted alone and not accepted, if the receiver
+// is strict and its response concerns that event. It reports whether it has set the result.
+func (a *attempt) decideStrict(ep *endpoint, i int, out result) bool {
+	if a.dest.format.strict && out.pausedByServer() && !out.unsent {
+		a.suspectEvent(ep, singleRejection{event: i, result: out, acceptedBefore: ep.acceptedRequests.Load()})
 	}
-	if !a.d.form.strict || out.class != classUnclear && out.class != classTooLarge {
+	if !a.dest.format.strict || out.class != classUnclear && out.class != classTooLarge {
 		return false
 	}
-	e := &a.batch[i]
-	r := ep.rejection(out, ep.accepted.Load())
+
+	event := &a.batch[i]
+	rejection := ep.rejection(out, ep.acceptedRequests.Load())
 	switch out.status {
 	case http.StatusNotFound, http.StatusGone:
-		if e.Precaution && out.status == http.StatusNotFound {
+		if event.Precaution && out.status == http.StatusNotFound {
 			a.results[i] = alert.EventUnneeded
 			return true
 		}
-		if !isClose(e) {
+		if !isClose(event) {
 			return false
 		}
-		r.Summary, r.Remedy = ep.displayName()+" rejects its close (HTTP "+statusText(out.status)+")", alert.CauseEventUnknownAlert.Remedy()
+		rejection.Summary, rejection.Remedy = ep.displayName()+" rejects its close (HTTP "+statusText(out.status)+")", alert.CauseEventUnknownAlert.Remedy()
 	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
-		if e.Kind == "" && !isClose(e) && ep.countInvalidAlert(e.ID) {
+		if event.Kind == "" && !isClose(event) && ep.countInvalidAlert(event.ID) {
 			return false
 		}
 	default:
 		return false
 	}
-	if a.d.form.goesToCloseURL(a.batch, []int{i}) {
-		r.Summary = ep.displayName() + " rejects its close at CloseUrl (HTTP " + statusText(out.status) + ")"
+
+	if a.dest.format.goesToCloseURL(a.batch, []int{i}) {
+		rejection.Summary = ep.displayName() + " rejects its close at CloseUrl (HTTP " + statusText(out.status) + ")"
 	}
-	r.Unproven = true
-	a.reject(ep, i, r)
+	rejection.Unproven = true
+	a.reject(ep, i, rejection)
 	return true
 }
 
-// countInvalidAlert counts an open alert that was refused as invalid, and reports whether the receiver is the likelier cause by now.
+// countInvalidAlert records that an open alert was rejected as invalid, and reports whether the
+// receiver is now the more likely cause.
 func (ep *endpoint) countInvalidAlert(id alert.ID) bool {
-	if len(ep.invalid) < minRejectedAlerts && !slices.Contains(ep.invalid, id) {
-		ep.invalid = append(ep.invalid, id)
+	if len(ep.invalidAlerts) < minRejectedAlerts && !slices.Contains(ep.invalidAlerts, id) {
+		ep.invalidAlerts = append(ep.invalidAlerts, id)
 	}
 	ep.mu.Lock()
 	defer ep.mu.Unlock()
-	return len(ep.invalid) == minRejectedAlerts && time.Since(ep.health.lastOK) >= blanketRejectionMaxAge
+	return len(ep.invalidAlerts) == minRejectedAlerts && time.Since(ep.health.lastOK) >= blanketRejectionMaxAge
 }
 
-// hidesUnknownClose reports whether the answer to several events may concern only a close among them.
-func (a *attempt) hidesUnknownClose(piece []int, out result) bool {
-	return a.d.form.strict && out.class == classUnclear && out.status == http.StatusNotFound && len(piece) > 1 &&
+// mayBeUnknownClose reports whether a strict receiver's 404 for several events may concern only a
+// close among them.
+func (a *attempt) mayBeUnknownClose(piece []int, out result) bool {
+	return a.dest.format.strict && out.class == classUnclear && out.status == http.StatusNotFound && len(piece) > 1 &&
 		slices.ContainsFunc(piece, func(i int) bool { return isClose(&a.batch[i]) })
 }
 
-// markUnconfirmed marks the events in a request that may have been carried out although no answer says so.
+// markUnconfirmed updates the picked events if their request may have taken effect although its
+// response was lost.
 func markUnconfirmed(batch []alert.Event, pick []int, out result) {
 	if out.class != classLost && out.status != http.StatusGatewayTimeout {
 		return
@@ -94,11 +103,12 @@ func markUnconfirmed(batch []alert.Event, pick []int, out result) {
 	}
 }
 
-// ForgetFailure ends the state "failing" that a delivery has caused. The caller has found an event at fault, or has none left to try.
+// ForgetFailure clears the failure that a delivery has recorded for the endpoints. The caller uses
+// it when it has found an event at fault, or has no event left to try.
 func (d *Destination) ForgetFailure() {
 	for _, ep := range d.endpoints {
 		ep.mu.Lock()
-		ep.health.forget()
+		ep.health.clearFailure()
 		ep.mu.Unlock()
 	}
 }

@@ -9,51 +9,54 @@ import (
 	"scomconnector/poller/kit/netfault"
 )
 
-// minSecretPartLength is the length from which a part of an address may be a key by itself. Shorter ones, such as v1
-// and -, are in every text.
+// minSecretPartLength is the shortest part of a secret address that is redacted by itself. Shorter
+// parts, such as "v1" and "-", occur in many texts.
 const minSecretPartLength = 4
 
-// URLSecretError says why URLSecret does not fit URL.
+// URLSecretError is the reason why URLSecret does not match URL.
 type URLSecretError string
 
 func (e URLSecretError) Error() string { return "UrlSecret " + string(e) }
 
-// Target is where requests go: URL, and what URLSecret adds to it. The error shows neither.
+// Target returns the address of the requests: URL combined with URLSecret. An error quotes neither.
 func (c EndpointConfig) Target() (*url.URL, error) {
 	base, err := parseTarget(c.URL)
 	if err != nil || c.URLSecret == "" {
 		return base, err
 	}
+
 	secret := strings.TrimSpace(c.URLSecret)
 	if !strings.HasPrefix(secret, "http://") && !strings.HasPrefix(secret, "https://") {
-		// It must not become a part of the host's name.
+		// The separator keeps the secret from becoming part of the host name.
 		if !strings.HasPrefix(secret, "?") {
 			secret = "/" + strings.TrimPrefix(secret, "/")
 		}
-		open, _, _ := strings.Cut(c.URL, "?")
-		secret = strings.TrimSuffix(open, "/") + secret
+		withoutQuery, _, _ := strings.Cut(c.URL, "?")
+		secret = strings.TrimSuffix(withoutQuery, "/") + secret
 	}
-	whole, err := parseTarget(secret)
+
+	target, err := parseTarget(secret)
 	if err != nil {
 		return nil, URLSecretError("does not form a valid address together with Url")
 	}
-	if whole.Scheme != base.Scheme || !strings.EqualFold(netfault.HostPort(whole), netfault.HostPort(base)) {
+	if target.Scheme != base.Scheme || !strings.EqualFold(netfault.HostPort(target), netfault.HostPort(base)) {
 		return nil, URLSecretError("names another server than Url: encrypt it with `scomconnector secret seal`, and change both in one `scomconnector config edit`")
 	}
-	if _, ok := secretPath(whole, base); !ok {
+	if _, ok := secretPath(target, base); !ok {
 		return nil, URLSecretError("is a whole address that does not begin with Url")
 	}
-	return whole, nil
+	return target, nil
 }
 
-// secretPath is what the path of whole has after that of base.
-func secretPath(whole, base *url.URL) (rest string, ok bool) {
-	rest, ok = strings.CutPrefix(whole.EscapedPath(), strings.TrimSuffix(base.EscapedPath(), "/"))
+// secretPath returns the part of target's path that follows base's path. ok is false if the path
+// does not continue base's.
+func secretPath(target, base *url.URL) (rest string, ok bool) {
+	rest, ok = strings.CutPrefix(target.EscapedPath(), strings.TrimSuffix(base.EscapedPath(), "/"))
 	return rest, ok && (rest == "" || rest[0] == '/')
 }
 
-// secretsIn are the texts in the target that nobody may see: the values of a query, since one may be
-// an API key, and all that URLSecret has added. A receiver may repeat any part of that, decoded or not.
+// secretsIn returns the texts in target that must be redacted: the query's values, which may be API
+// keys, and everything that URLSecret adds. A receiver may echo any part of those, decoded or not.
 func (c EndpointConfig) secretsIn(target *url.URL) []string {
 	var texts []string
 	for _, values := range target.Query() {
@@ -63,6 +66,7 @@ func (c EndpointConfig) secretsIn(target *url.URL) []string {
 	if err != nil || c.URLSecret == "" {
 		return texts
 	}
+
 	path, _ := secretPath(target, base)
 	path = strings.Trim(path, "/")
 	texts = append(texts, path, target.RawQuery)
@@ -99,7 +103,7 @@ func parseTarget(s string) (*url.URL, error) {
 	return u, nil
 }
 
-// displayURL is u for people: a query may hold a key, so only its presence is shown.
+// displayURL formats u for display. A query may hold a key, so only its presence is shown.
 func displayURL(u *url.URL) string {
 	s := url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}
 	if u.RawQuery != "" {

@@ -9,22 +9,23 @@ import (
 	"scomconnector/poller/kit/netfault"
 )
 
-// connectionLife is how long a connection is used. A name is resolved only for a new one, and an old server may stay up after a move.
-const connectionLife = 2 * time.Minute
+// maxConnectionAge is how long a connection is reused. The host name is resolved only for a new
+// connection, and after a move the old server may stay up.
+const maxConnectionAge = 2 * time.Minute
 
-// Transport carries every request to one host. It is safe for concurrent use.
+// Transport sends requests to one host. It is safe for concurrent use.
 type Transport struct {
 	*http.Transport
-	guarded lockout.Transport
-	renewed atomic.Pointer[time.Time] // when the connection was last replaced
+	guarded   lockout.Transport         // wraps Transport, and pauses the requests of a rejected account
+	renewedAt atomic.Pointer[time.Time] // when the connection was last replaced
 }
 
-func (ep *endpoint) newTransport(d Config, host string) *Transport {
+func (ep *endpoint) newTransport(cfg Config, host string) *Transport {
 	proto := new(http.Protocols)
-	proto.SetHTTP1(true) // LAMs speak 1.1; one request at a time gains nothing from 2
+	proto.SetHTTP1(true) // LAMs use HTTP/1.1, and sequential requests gain nothing from HTTP/2
 	t := &http.Transport{
 		DialContext:            ep.conns.dial,
-		TLSClientConfig:        ep.trust.config(host),
+		TLSClientConfig:        ep.certs.tlsConfig(host),
 		TLSHandshakeTimeout:    ep.connectTimeout,
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    1, // requests do not overlap
@@ -34,13 +35,13 @@ func (ep *endpoint) newTransport(d Config, host string) *Transport {
 		Protocols:              proto,
 	}
 	netfault.UseProxy(t, ep.proxy)
-	return &Transport{Transport: t, guarded: lockout.Transport{Guard: d.Lockout, Next: t, Owner: d.Name, Proxy: ep.proxy}}
+	return &Transport{Transport: t, guarded: lockout.Transport{Guard: cfg.Lockout, Next: t, Owner: cfg.Name, Proxy: ep.proxy}}
 }
 
 // RoundTrip replaces an old connection, and sends the request unless its account is paused.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	if at := t.renewed.Load(); at == nil || time.Since(*at) >= connectionLife {
-		t.renewed.Store(new(time.Now()))
+	if at := t.renewedAt.Load(); at == nil || time.Since(*at) >= maxConnectionAge {
+		t.renewedAt.Store(new(time.Now()))
 		t.CloseIdleConnections()
 	}
 	return t.guarded.RoundTrip(req)

@@ -11,31 +11,32 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// fixedSession is a Session of fixed headers.
+// fixedSession is a Session that adds the same headers to every request.
 type fixedSession struct {
 	headers  map[string]string
 	classify func(Response) Classification
 	secrets  []string
 }
 
-// open are headers whose values nobody has to hide.
-var open = []string{"Accept", "Content-Type", "User-Agent"}
+// publicHeaders are the headers whose values are not secret.
+var publicHeaders = []string{"Accept", "Content-Type", "User-Agent"}
 
-// NewSession makes the Session of a service that needs no log-on. The values of headers are secrets, too.
-func NewSession(judge func(Response) Classification, headers map[string]string, secrets ...string) Session {
+// NewSession returns a Session for a service that needs no logon. The values of headers are treated
+// as secrets too, except for Accept, Content-Type and User-Agent.
+func NewSession(classify func(Response) Classification, headers map[string]string, secrets ...string) Session {
 	for name, value := range headers {
-		if slices.Contains(open, http.CanonicalHeaderKey(name)) {
+		if slices.Contains(publicHeaders, http.CanonicalHeaderKey(name)) {
 			continue
 		}
-		// "Bearer KEY" and "Token token=KEY" may be repeated without their first word.
+		// A server may echo just the KEY of "Bearer KEY" or "Token token=KEY".
 		key := value[strings.LastIndexByte(value, ' ')+1:]
-		_, named, _ := strings.Cut(key, "=")
-		secrets = append(secrets, value, key, strings.Trim(named, `"`))
+		_, afterEquals, _ := strings.Cut(key, "=")
+		secrets = append(secrets, value, key, strings.Trim(afterEquals, `"`))
 		if _, password, isBasic := (&http.Request{Header: http.Header{"Authorization": {value}}}).BasicAuth(); isBasic {
 			secrets = append(secrets, password)
 		}
 	}
-	return &fixedSession{headers: headers, classify: judge, secrets: secrets}
+	return &fixedSession{headers: headers, classify: classify, secrets: secrets}
 }
 
 func (s *fixedSession) Sign(_ context.Context, h http.Header) error {
@@ -45,63 +46,67 @@ func (s *fixedSession) Sign(_ context.Context, h http.Header) error {
 	return nil
 }
 
-func (s *fixedSession) Classify(a Response) Classification { return s.classify(a) }
-func (s *fixedSession) Secrets() []string                  { return s.secrets }
+func (s *fixedSession) Classify(res Response) Classification { return s.classify(res) }
+func (s *fixedSession) Secrets() []string                    { return s.secrets }
 
-// SetDefaultPath gives an address without a path the vendor's own.
+// SetDefaultPath sets the path of u, if u has none.
 func SetDefaultPath(u *url.URL, path string) {
 	if strings.Trim(u.Path, "/") == "" {
 		u.Path = path
 	}
 }
 
-// ClassifyWrongAddress judges an answer that is no receipt, and that the vendor's own rules have not explained. A web firewall's page may
-// concern a single alert, so it is left to the search.
-func ClassifyWrongAddress(a Response, service string, why alert.Cause) Classification {
+// ClassifyWrongAddress classifies a response that is not a receipt, and that the vendor's own rules
+// do not cover. A web firewall's page may concern a single alert, so that case is left to the
+// search.
+func ClassifyWrongAddress(res Response, service string, cause alert.Cause) Classification {
 	switch {
-	case a.Status == http.StatusNotFound, a.Status == http.StatusGone:
-		return Classification{RejectsAll: true, Summary: "accepts nothing at this address", Cause: why}
-	case a.Status/100 == 3:
-		return Classification{RejectsAll: true, Summary: "redirects, which is not followed", Cause: why}
-	case a.Status/100 != 2:
+	case res.Status == http.StatusNotFound, res.Status == http.StatusGone:
+		return Classification{RejectsAll: true, Summary: "accepts nothing at this address", Cause: cause}
+	case res.Status/100 == 3:
+		return Classification{RejectsAll: true, Summary: "redirects, which is not followed", Cause: cause}
+	case res.Status/100 != 2:
 		return Classification{}
-	case a.IsHTML && isBlockPage(a.Body):
+	case res.IsHTML && isBlockPage(res.Body):
 		return Classification{Summary: "returns a web page, probably a web firewall's, instead of a confirmation", Cause: alert.CauseEndpointFirewall}
-	case a.IsHTML:
-		return Classification{RejectsAll: true, Summary: "returns a web page instead of a confirmation", Cause: why}
+	case res.IsHTML:
+		return Classification{RejectsAll: true, Summary: "returns a web page instead of a confirmation", Cause: cause}
 	}
-	return Classification{RejectsAll: a.FailureMarker == "", Summary: "does not confirm as " + service + " does", Cause: why}
+	return Classification{RejectsAll: res.FailureMarker == "", Summary: "does not confirm as " + service + " does", Cause: cause}
 }
 
-// DeniesAccess reports whether the service itself refuses the credentials. A page with 403 is usually a web firewall's.
-func (a Response) DeniesAccess() bool {
-	return a.Status == http.StatusUnauthorized || a.Status == http.StatusForbidden && !a.IsHTML
+// DeniesAccess reports whether the service itself rejects the credentials. A web page with status
+// 403 usually comes from a web firewall instead.
+func (r Response) DeniesAccess() bool {
+	return r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden && !r.IsHTML
 }
 
-// TrackedDestination is a Destination for one pipeline's life.
+// TrackedDestination is a Destination whose Publish goes through its Tracker, if it has one. It
+// lasts as long as one pipeline.
 type TrackedDestination struct {
 	*Destination
 	publish PublishFunc
 }
 
-// Tracked returns the Destination with a new memory of its posts, if its Session is a Tracker.
+// Tracked returns the Destination for a new pipeline. If its Session is a Tracker, the tracking of
+// its posts starts afresh.
 func (d *Destination) Tracked() TrackedDestination {
-	if t, is := d.endpoints[0].session.(Tracker); is {
-		return TrackedDestination{Destination: d, publish: t.Track(d)}
+	if tracker, ok := d.endpoints[0].session.(Tracker); ok {
+		return TrackedDestination{Destination: d, publish: tracker.Track(d)}
 	}
 	return TrackedDestination{Destination: d, publish: d.Publish}
 }
 
-// Publish is that of Destination.
+// Publish has the contract of Destination.Publish.
 func (t TrackedDestination) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	return t.publish(ctx, batch, o)
 }
 
-// Get sends a query to the first endpoint, and gives an answer 2xx to read, whose calls of progress renew the deadline. It must not
-// overlap a Publish.
-func (d *Destination) Get(ctx context.Context, query url.Values, deadline time.Duration, read func(res *http.Response, progress func()) error) *alert.Outage {
+// Get sends a query to the first endpoint, and passes a 2xx response to read. read can call
+// progress to restart the timeout. Get must not overlap a Publish.
+func (d *Destination) Get(ctx context.Context, query url.Values, timeout time.Duration, read func(res *http.Response, progress func()) error) *alert.Outage {
 	ep := d.endpoints[0]
-	out, _ := ep.get(ctx, query, deadline, read)
+	out, _ := ep.get(ctx, query, timeout, read)
 	if out.class == classAccepted {
 		return nil
 	}

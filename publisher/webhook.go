@@ -14,35 +14,37 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// BodyFormat is how a webhook gets its events.
+// BodyFormat is the JSON structure in which a webhook receives its events.
 type BodyFormat string
 
-// The bodies of a webhook. The zero value is a list.
+// The values of BodyFormat. The zero value means BodyList.
 const (
 	BodyList    BodyFormat = "list"    // [event, event]
-	BodyObject  BodyFormat = "object"  // event: one for each request
+	BodyObject  BodyFormat = "object"  // a single event in each request
 	BodyWrapped BodyFormat = "wrapped" // {"events": [event, event]}
 )
 
-// Webhook is anything that takes JSON with a header of one's choice.
+// Webhook is the Kind of a generic receiver of JSON, with configurable headers.
 type Webhook struct {
 	Body     BodyFormat
-	ListName string            // with BodyWrapped: the name of the list; default "events"
-	Headers  map[string]string // secrets among them; they are never shown
-	// Fields are texts in the body, such as a key, which are never shown: of the one event with
-	// BodyObject, next to the list with BodyWrapped.
-	Fields          map[string]string
-	SuccessStatuses []int // the HTTP statuses that mean success whatever the body is; none: a 2xx that is no web page and reports no failure
+	ListName string            // with BodyWrapped: the key of the list; default "events"
+	Headers  map[string]string // may hold secrets, and are never shown
+	// Fields are extra strings in the body, such as a key, and are never shown. BodyObject adds
+	// them to the event, and BodyWrapped puts them next to the list.
+	Fields map[string]string
+	// SuccessStatuses are the HTTP statuses that mean success, regardless of the body. By default,
+	// a 2xx means success unless its body is a web page or reports a failure.
+	SuccessStatuses []int
 
-	CloseURL *CloseURL // as in Form; it needs BodyObject
-	NoCloses bool      // as in Form
-	NoFalls  bool      // as in Form
+	CloseURL *CloseURL // as in RequestFormat; requires BodyObject
+	NoCloses bool      // as in RequestFormat
+	NoFalls  bool      // as in RequestFormat
 }
 
-// NewWebhook makes the Kind of a webhook.
+// NewWebhook returns w as a Kind.
 func NewWebhook(w Webhook) Kind { return w }
 
-// RequestFormat is part of Kind.
+// RequestFormat implements Kind.
 func (w Webhook) RequestFormat() RequestFormat {
 	f := w.envelope()
 	f.Strict = true
@@ -56,19 +58,19 @@ func (w Webhook) envelope() RequestFormat {
 	switch w.Body {
 	case BodyObject:
 		if len(w.Fields) > 0 {
-			return RequestFormat{Head: w.fields(), MaxEvents: 1, HeadOpensEvent: true}
+			return RequestFormat{Head: w.openObjectWithFields(), MaxEvents: 1, HeadOpensEvent: true}
 		}
 		return RequestFormat{MaxEvents: 1}
 	case BodyWrapped:
 		name := cmp.Or(w.ListName, "events")
-		quoted, _ := json.Marshal(name) // a string always has a form in JSON
-		return RequestFormat{Head: w.fields() + string(quoted) + ":[", Tail: "]}"}
+		quoted, _ := json.Marshal(name) // encoding a string cannot fail
+		return RequestFormat{Head: w.openObjectWithFields() + string(quoted) + ":[", Tail: "]}"}
 	}
 	return RequestFormat{Head: "[", Tail: "]"}
 }
 
-// fields opens an object that begins with Fields.
-func (w Webhook) fields() string {
+// openObjectWithFields returns an opening brace followed by Fields, each with a trailing comma.
+func (w Webhook) openObjectWithFields() string {
 	text := "{"
 	for _, name := range slices.Sorted(maps.Keys(w.Fields)) {
 		key, _ := json.Marshal(name)
@@ -78,22 +80,22 @@ func (w Webhook) fields() string {
 	return text
 }
 
-// framing are headers that belong to the connection.
-var framing = []string{"Connection", "Content-Encoding", "Content-Length", "Host", "Transfer-Encoding"}
+// reservedHeaders are the headers that the HTTP client controls.
+var reservedHeaders = []string{"Connection", "Content-Encoding", "Content-Length", "Host", "Transfer-Encoding"}
 
-// Open is part of Kind.
-func (w Webhook) Open(way SessionConfig) (Session, error) {
+// Open implements Kind.
+func (w Webhook) Open(cfg SessionConfig) (Session, error) {
 	if !slices.Contains([]BodyFormat{"", BodyList, BodyObject, BodyWrapped}, w.Body) {
 		return nil, fmt.Errorf("body %q is none of list, object and wrapped", w.Body)
 	}
 	if len(w.Fields) > 0 && w.Body != BodyObject && w.Body != BodyWrapped {
 		return nil, errors.New("a body that is a list has no place for further fields")
 	}
-	if w.CloseURL != nil && (w.Body != BodyObject || !w.CloseURL.HasSameServer(way.URL.String())) {
+	if w.CloseURL != nil && (w.Body != BodyObject || !w.CloseURL.HasSameServer(cfg.URL.String())) {
 		return nil, errors.New("the address for closes needs an object as the body, and the server of the other address")
 	}
 	for name, value := range w.Headers {
-		if slices.Contains(framing, http.CanonicalHeaderKey(name)) {
+		if slices.Contains(reservedHeaders, http.CanonicalHeaderKey(name)) {
 			return nil, fmt.Errorf("header %s follows from the request and cannot be set", name)
 		}
 		if !httpguts.ValidHeaderFieldName(name) {
@@ -111,19 +113,19 @@ func (w Webhook) Open(way SessionConfig) (Session, error) {
 	return NewSession(w.classify, w.Headers, slices.Collect(maps.Values(w.Fields))...), nil
 }
 
-func (w Webhook) classify(a Response) Classification {
+func (w Webhook) classify(res Response) Classification {
 	if len(w.SuccessStatuses) > 0 {
-		return Classification{Accepted: slices.Contains(w.SuccessStatuses, a.Status)}
+		return Classification{Accepted: slices.Contains(w.SuccessStatuses, res.Status)}
 	}
 	switch {
-	case a.Status < 200 || a.Status > 299:
+	case res.Status < 200 || res.Status > 299:
 		return Classification{}
-	case a.IsHTML && isBlockPage(a.Body):
+	case res.IsHTML && isBlockPage(res.Body):
 		return Classification{Summary: "returns a web page, probably a web firewall's, instead of a confirmation", Cause: alert.CauseNoReceipt}
-	case a.IsHTML:
+	case res.IsHTML:
 		return Classification{Summary: "returns a web page instead of a confirmation", Cause: alert.CauseNoReceipt}
-	case a.FailureMarker != "":
-		return Classification{Summary: "returns " + a.FailureMarker, Cause: alert.CauseNoReceipt}
+	case res.FailureMarker != "":
+		return Classification{Summary: "returns " + res.FailureMarker, Cause: alert.CauseNoReceipt}
 	}
 	return Classification{Accepted: true}
 }

@@ -27,11 +27,11 @@ func FuzzClassify(f *testing.F) {
 	f.Add(-1, ";", []byte("{"))
 	f.Fuzz(func(t *testing.T, status int, contentType string, body []byte) {
 		out := classify(status, contentType, body)
-		if !slices.Contains(labels, out.label) {
+		if !slices.Contains(allOutcomeLabels, out.label) {
 			t.Fatalf("label %q is not in the closed set", out.label)
 		}
-		if (out.class == classAccepted) != (out.text == "") {
-			t.Errorf("class %d with text %q", out.class, out.text)
+		if (out.class == classAccepted) != (out.summary == "") {
+			t.Errorf("class %d with text %q", out.class, out.summary)
 		}
 		if out.class == classAccepted && (status < 200 || status > 299 || len(strings.TrimSpace(string(body))) > 0 &&
 			strings.HasPrefix(strings.TrimSpace(string(body)), "<")) {
@@ -40,12 +40,12 @@ func FuzzClassify(f *testing.F) {
 		if (out.class == classTooLarge) != (status == 413) || out.class == classDown || out.class == classLost {
 			t.Errorf("HTTP %d is of class %d", status, out.class)
 		}
-		q := quote(body, out.isHTML, status, redact.Set{Tokens: []string{"hunter2"}})
-		if len(q) > maxQuote || strings.Contains(q, "hunter2") || !utf8.ValidString(q) || strings.ContainsAny(q, "\n\r\x1b") {
+		q := quoteResponse(body, out.isHTML, status, redact.Set{Tokens: []string{"hunter2"}})
+		if len(q) > maxQuoteBytes || strings.Contains(q, "hunter2") || !utf8.ValidString(q) || strings.ContainsAny(q, "\n\r\x1b") {
 			t.Errorf("quoted as %q", q)
 		}
 		h := http.Header{"Retry-After": {contentType}, "Date": {string(body)}}
-		if d := retryAfter(h, time.Unix(1_800_000_000, 0)); d < 0 || d > maxRetryAfter {
+		if d := parseRetryAfter(h, time.Unix(1_800_000_000, 0)); d < 0 || d > maxRetryAfter {
 			t.Errorf("Retry-After %q: %v", contentType, d)
 		}
 	})
@@ -74,22 +74,22 @@ func TestThePauseGrowsAndIsForgotten(t *testing.T) {
 	var h health
 	now := time.Unix(1_800_000_000, 0)
 	for i, want := range []time.Duration{10, 20, 40, 80, 160, 320, 600, 600, 600} {
-		h.recordFailure(now, result{text: "x"})
-		if got := h.until.Sub(now); got != want*time.Second {
+		h.recordFailure(now, result{summary: "x"})
+		if got := h.trialAt.Sub(now); got != want*time.Second {
 			t.Errorf("failure %d: pause %v, want %v", i+1, got, want*time.Second)
 		}
 		h.recordSuccess(now, 0)
 		now = now.Add(stableAfter - time.Second) // works, but not for long enough
 	}
 	now = now.Add(time.Second)
-	h.recordFailure(now, result{text: "x"})
-	if got := h.until.Sub(now); got != basePause {
+	h.recordFailure(now, result{summary: "x"})
+	if got := h.trialAt.Sub(now); got != basePause {
 		t.Errorf("after a stable time: pause %v, want %v", got, basePause)
 	}
 	for range 100 { // no overflow
-		h.recordFailure(now, result{text: "x"})
+		h.recordFailure(now, result{summary: "x"})
 	}
-	if got := h.until.Sub(now); got != maxPause {
+	if got := h.trialAt.Sub(now); got != maxPause {
 		t.Errorf("after 100 failures: pause %v, want %v", got, maxPause)
 	}
 }
@@ -98,8 +98,8 @@ func TestThePauseGrowsAndIsForgotten(t *testing.T) {
 func TestWhatWindowsSaysOfASocketIsKnown(t *testing.T) {
 	for number, want := range map[syscall.Errno]string{10061: "refuses connections", 10054: "closed the connection without a response",
 		10053: "closed the connection without a response"} {
-		if got := explain(os.NewSyscallError("connectex", number), time.Second); got.text != want {
-			t.Errorf("%d: got %q, want %q", number, got.text, want)
+		if got := explainNetworkError(os.NewSyscallError("connectex", number), time.Second); got.summary != want {
+			t.Errorf("%d: got %q, want %q", number, got.summary, want)
 		}
 	}
 }

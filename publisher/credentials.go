@@ -1,0 +1,120 @@
+package publisher
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
+)
+
+// TestResult is the result of Test. The zero value means that only a real alert can show whether
+// the credentials work.
+type TestResult struct {
+	Verified       bool          // the receiver accepts the address and the credentials
+	Outage         *alert.Outage // why the receiver would accept no events
+	SecretRejected bool          // the Outage is caused by a wrong secret
+	RateLimit      *alert.Outage // set if a rate limit prevented the test
+}
+
+// Test checks the address and credentials of a destination's first endpoint, with a request that
+// contains no event. The leader and the doctor command use it. An error means that the settings are
+// invalid.
+func Test(ctx context.Context, cfg Config) (TestResult, error) {
+	cfg.setDefaults()
+	format, err := newBodyFormat(cfg)
+	if err != nil {
+		return TestResult{}, err
+	}
+	conns := newConnSet(cfg.Dial, cfg.ConnectTimeout)
+	defer conns.close()
+	ep, err := newEndpoint(cfg.Endpoints[0], cfg, conns)
+	if err != nil {
+		return TestResult{}, err
+	}
+	defer ep.transport.CloseIdleConnections()
+
+	out, conclusive := ep.test(ctx, cfg, &format)
+	switch {
+	case out.rateLimited():
+		return TestResult{RateLimit: ep.outage(out)}, nil
+	case !conclusive && cfg.Kind != nil && out.rejectsAll():
+		return TestResult{Outage: ep.outage(out)}, nil // such as 404 to a GET: probably a fault, but not the secret's
+	case !conclusive:
+		return TestResult{}, nil
+	case out.class == classAccepted:
+		return TestResult{Verified: true}, nil
+	}
+	return TestResult{Outage: ep.outage(out), SecretRejected: out.rejectsSecret(cfg.Endpoints[0])}, nil
+}
+
+// test sends the test request that suits the destination's Kind. conclusive reports whether real
+// events would have the same result.
+func (ep *endpoint) test(ctx context.Context, cfg Config, format *bodyFormat) (out result, conclusive bool) {
+	if cfg.Kind == nil || format.acceptsEmpty {
+		out = ep.post(ctx, format, nil, nil, cfg.ResponseTimeout)
+		return out, format.acceptsEmpty || out.label != labelRejected && out.label != labelNotAccepted // a LAM may object to the empty list itself
+	}
+	if probe := cfg.Kind.RequestFormat().Probe; probe.Body != "" {
+		out = ep.sendProbe(ctx, probe, cfg.ResponseTimeout)
+		return out, out.class != classAccepted || !probe.AcceptsAnyKey
+	}
+	switch cfg.Kind.(type) {
+	case Webhook, OAuth2: // even a GET may trigger the webhook, so test only its proxy and its token endpoint
+		if ep.proxy != nil { // an http:// address needs no tunnel, so its proxy password stays untested
+			if err := netfault.ProbeConnection(ctx, ep.target, ep.transport); netfault.IsProxyLoginRejected(err) {
+				return ep.explainError(err), true
+			}
+		}
+		_, out, signed := ep.sign(ctx, cfg.ResponseTimeout)
+		return out, !signed
+	}
+	out, responded := ep.get(ctx, nil, cfg.ResponseTimeout, nil)
+	return out, !responded || out.status == http.StatusUnauthorized // any other status may only concern the method GET
+}
+
+// rejectsAll reports whether the receiver has responded with an error that is not about the request's content.
+func (r result) rejectsAll() bool {
+	return r.status != 0 && (r.class == classDown || r.class == classLost || r.label == labelAuth)
+}
+
+// rejectsSecret reports whether the endpoint, its proxy or its token endpoint has rejected a
+// secret.
+func (r result) rejectsSecret(cfg EndpointConfig) bool {
+	switch r.status {
+	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
+		return true
+	case http.StatusBadRequest: // PagerDuty's and Slack's status for a wrong key, which their Sessions recognise
+		return r.class == classDown
+	case http.StatusNotFound, http.StatusGone:
+		return cfg.URLSecret != "" && !r.isHTML
+	}
+	return r.label == labelAuth && !r.isHTML && r.cause != CauseOAuthServer
+}
+
+// LastOK returns when the endpoint with this URL last accepted a delivery, or the zero time.
+func (d *Destination) LastOK(url string) time.Time {
+	i := slices.IndexFunc(d.cfg.Endpoints, func(at EndpointConfig) bool { return at.URL == url })
+	if i < 0 {
+		return time.Time{}
+	}
+	ep := d.endpoints[i]
+	ep.mu.Lock()
+	defer ep.mu.Unlock()
+	return ep.health.lastOK
+}
+
+// SecretRejected reports whether the last delivery to every endpoint failed because of a secret.
+func (d *Destination) SecretRejected() bool {
+	for i, ep := range d.endpoints {
+		ep.mu.Lock()
+		last := ep.health.failure
+		ep.mu.Unlock()
+		if !last.rejectsSecret(d.cfg.Endpoints[i]) {
+			return false
+		}
+	}
+	return true
+}

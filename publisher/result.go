@@ -1,0 +1,357 @@
+package publisher
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"mime"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// resultClass is what the result of a request means for the attempt.
+//
+// An HTTP status alone does not show what is at fault. A web firewall returns 403 for one text, a
+// LAM's mapping fails on one event with 500 or "success": false, and a login page comes with 200.
+// Only another event shows whether the endpoint accepts any; see search.go.
+type resultClass uint8
+
+const (
+	classDown     resultClass = iota // unreachable, paused, rate-limited or known to reject everything; no event is at fault
+	classAccepted                    // for a LAM: 2xx, with JSON that reports no failure or with an empty body
+	classTooLarge                    // 413: the request must be split
+	classUnclear                     // any other response: the endpoint rejects either everything or only this request
+	classLost                        // the connection broke or timed out: like classUnclear, but the events may have arrived
+	classDecided                     // not accepted, but the events have their results; see strict.go
+)
+
+// outcomeLabel is the value of the label "outcome" in the metric scomconnector_publish_total.
+type outcomeLabel string
+
+const (
+	labelAccepted    outcomeLabel = "accepted"
+	labelTooLarge    outcomeLabel = "too_large"
+	labelRejected    outcomeLabel = "refused"
+	labelAuth        outcomeLabel = "auth"
+	labelWrongPath   outcomeLabel = "wrong_path"
+	labelNotAccepted outcomeLabel = "not_taken"
+	labelBusy        outcomeLabel = "busy"
+	labelServerError outcomeLabel = "server_error"
+	labelTimeout     outcomeLabel = "timeout"
+	labelTLS         outcomeLabel = "tls"
+	labelTransport   outcomeLabel = "transport"
+	labelCancelled   outcomeLabel = "cancelled"
+)
+
+// allOutcomeLabels lists every outcomeLabel.
+var allOutcomeLabels = []outcomeLabel{
+	labelAccepted, labelTooLarge, labelRejected, labelAuth, labelWrongPath, labelNotAccepted, labelBusy,
+	labelServerError, labelTimeout, labelTLS, labelTransport, labelCancelled,
+}
+
+// result describes how one request ended.
+type result struct {
+	class  resultClass
+	label  outcomeLabel
+	status int // HTTP status; 0 if there was no response
+	// summary and cause describe the endpoint's fault, on the assumption that it rejects
+	// everything. Both are empty if the request was accepted. See describeRejection for a single
+	// rejected event.
+	summary       string
+	cause         alert.Cause
+	isHTML        bool   // the response is a web page, which comes from something in front of the receiver
+	isPlainText   bool   // the response is not HTML, not JSON and not empty
+	failureMarker string // see Response.FailureMarker
+
+	unsent   bool // the request was not sent, because an earlier request's pause still lasts
+	repeated bool // the request was sent twice, and the first is unconfirmed
+	partial  bool // an earlier request for the same event was accepted
+	paused   bool // the connector has paused the endpoint or its account for retryAfter
+	paced    bool // the request was not sent, because of MaxRequestsPerMinute
+
+	responseText string // the response, redacted and clipped to maxQuoteBytes
+	digest       uint32 // checksum of the response before redaction, which can make different responses look alike
+	err          error  // the error, if there was no response
+
+	retryAfter  time.Duration   // the pause before the next request; a server can request up to maxRetryAfter
+	notBefore   time.Time       // the end of a Classification.Pause
+	pauseLifted <-chan struct{} // see lockout.PausedError
+	latency     time.Duration
+
+	endpointName string // for the remedy of cause
+}
+
+const (
+	// maxResponseBytes limits how much of a response is read. A LAM's response is one line, and a
+	// login page a few KiB.
+	maxResponseBytes = 64 << 10
+	// maxRetryAfter is the longest pause that a server may request. The caller has its own limit,
+	// which is usually shorter.
+	maxRetryAfter = 24 * time.Hour
+)
+
+// isPersistent reports whether the fault lasts until someone fixes it, even if connections succeed.
+func (r result) isPersistent() bool {
+	switch r.label {
+	case labelAuth, labelWrongPath, labelNotAccepted, labelRejected:
+		return true
+	}
+	return false
+}
+
+// isTransient reports whether the same request may be accepted a moment later.
+func (r result) isTransient() bool {
+	return r.class == classLost || r.label == labelServerError || r.label == labelBusy
+}
+
+// pausedByServer reports whether the account is paused because the receiver rejected it repeatedly.
+// All of those rejections may have concerned one event.
+func (r result) pausedByServer() bool { return r.paused && r.status == http.StatusUnauthorized }
+
+// rateLimited reports whether the request hit MaxRequestsPerMinute or the receiver's own rate
+// limit. A proxy's 429 does not count.
+func (r result) rateLimited() bool {
+	return r.paced || r.status == http.StatusTooManyRequests && r.label == labelBusy
+}
+
+// classify interprets a complete response by the rules for a LAM. body may be truncated at
+// maxResponseBytes.
+func classify(status int, contentType string, body []byte) result {
+	kind := detectBodyKind(contentType, body)
+	out := result{class: classUnclear, status: status, isHTML: kind == bodyHTML, isPlainText: kind == bodyOther}
+	httpStatus := "HTTP " + statusText(status)
+	switch {
+	case status == http.StatusTooManyRequests:
+		out.class = classDown
+		out.label = labelBusy
+		out.summary = "limits the rate of requests (" + httpStatus + ")"
+	case status == http.StatusRequestEntityTooLarge:
+		out.class = classTooLarge
+		out.label = labelTooLarge
+		out.summary = "accepts only smaller requests (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointSizeLimit
+	case status >= 500 && status <= 599:
+		out.label = labelServerError
+		out.summary = "is unavailable (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointServerError
+	case status >= 300 && status <= 399:
+		out.label = labelWrongPath
+		out.summary = "redirects (" + httpStatus + "), which is not followed"
+		out.cause = alert.CauseEndpointRedirect
+	case status == http.StatusUnauthorized:
+		out.label = labelAuth
+		out.summary = "reports that authentication failed (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointAccess
+	case status == http.StatusProxyAuthRequired:
+		out.label = labelAuth
+		out.summary = "proxy authentication failed (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointProxy
+	case kind == bodyHTML && (status == http.StatusForbidden || isBlockPage(body)):
+		out.label = labelAuth
+		out.summary = "is behind a web firewall or proxy that rejects the request (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointFirewall
+	case kind == bodyHTML:
+		out.label = labelWrongPath
+		out.summary = "is at a wrong path: got a web page (a login page?) instead of a LAM's response (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointPath
+	case status >= 200 && status <= 299:
+		classifySuccess(&out, kind, body)
+	case status >= 400 && status <= 499:
+		classifyClientError(&out)
+	default:
+		out.label = labelTransport
+		out.summary = fmt.Sprintf("returned HTTP %d, which is not a valid response to events", status)
+		out.cause = alert.CauseEndpointPath
+	}
+	return out
+}
+
+func classifySuccess(out *result, kind bodyKind, body []byte) {
+	out.failureMarker = findFailureMarker(body)
+	switch {
+	case kind == bodyOther:
+		out.label = labelNotAccepted
+		out.summary = fmt.Sprintf("returned HTTP %s without JSON, so it may not be a LAM", statusText(out.status))
+		out.cause = alert.CauseEndpointPath
+	case out.failureMarker != "":
+		out.label = labelNotAccepted
+		out.summary = fmt.Sprintf("returned HTTP %s but %s", statusText(out.status), out.failureMarker)
+		out.cause = alert.CauseEndpointFailure
+	default:
+		out.class = classAccepted
+		out.label = labelAccepted
+	}
+}
+
+func classifyClientError(out *result) {
+	httpStatus := "HTTP " + statusText(out.status)
+	switch out.status {
+	case http.StatusForbidden:
+		out.label = labelAuth
+		out.summary = "denies access (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointAccess
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		out.label = labelWrongPath
+		out.summary = "has no LAM at this path (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointPath
+	case http.StatusRequestTimeout, http.StatusTooEarly:
+		out.label = labelBusy
+		out.summary = "asks for a later retry (" + httpStatus + ")"
+	default:
+		out.label = labelRejected
+		out.summary = "rejects every event (" + httpStatus + ")"
+		out.cause = alert.CauseEndpointRejectsAll
+	}
+}
+
+func statusText(status int) string {
+	return strings.TrimSpace(strconv.Itoa(status) + " " + http.StatusText(status))
+}
+
+// describeRejection describes the result as the rejection of a single event, by a receiver that
+// accepts other events.
+func (r result) describeRejection(receiver string) (summary string, cause alert.Cause) {
+	httpStatus := "HTTP " + statusText(r.status)
+	switch {
+	case r.class == classTooLarge:
+		return "it is too large for " + receiver + " or for what is in front of it (" + httpStatus + ")", alert.CauseEventSize
+	case r.class == classLost:
+		return receiver + " does not respond to it (" + r.summary + ")", alert.CauseEventNoResponse
+	case r.cause == alert.CauseEndpointNeedsClientCert.ForNonLAM():
+		return receiver + " " + r.summary, r.cause
+	case r.isHTML && r.status < 500:
+		return "a web firewall or proxy in front of " + receiver + " rejects it (" + httpStatus + ")", alert.CauseEventFirewall
+	case r.status >= 500:
+		return receiver + " fails on it (" + httpStatus + ")", alert.CauseEventFails
+	case r.status < 300:
+		return receiver + " does not accept it (" + httpStatus + ", but no success)", alert.CauseEventFails
+	}
+	return receiver + " rejects it (" + httpStatus + ")", alert.CauseEventRejected
+}
+
+// bodyKind is the format of a response body, which may differ from its Content-Type.
+type bodyKind uint8
+
+const (
+	bodyEmpty bodyKind = iota
+	bodyJSON
+	bodyHTML
+	bodyOther
+)
+
+func detectBodyKind(contentType string, body []byte) bodyKind {
+	body = bytes.TrimPrefix(body, []byte("\xef\xbb\xbf"))
+	isTruncated := len(body) > maxResponseBytes
+	body = bytes.TrimSpace(body)
+	if len(body) == 0 {
+		return bodyEmpty
+	}
+	// Servlet containers label JSON as text/html by default, so the body decides.
+	if json.Valid(body) || isTruncated && (body[0] == '{' || body[0] == '[') {
+		return bodyJSON
+	}
+	if isWebPage(contentType, body) {
+		return bodyHTML
+	}
+	return bodyOther
+}
+
+var (
+	htmlRoot = regexp.MustCompile(`(?i)<(!doctype\s+)?html[\s>]`)
+	htmlTag  = regexp.MustCompile(`(?i)<(head|body|title|meta|script|iframe|form|input|div|span|center|table|pre|img|h[1-6]|br|p|a|b)[\s/>]`)
+)
+
+// isWebPage reports whether body has HTML markup. The header is not enough, because Slack labels
+// "ok" as text/html. A receipt in XML is not a web page. body must not be empty.
+func isWebPage(contentType string, body []byte) bool {
+	mediaType, _, _ := mime.ParseMediaType(contentType)
+	if mediaType != "text/html" && body[0] != '<' {
+		return false
+	}
+	isXML := strings.HasSuffix(mediaType, "xml") || bytes.HasPrefix(body, []byte("<?xml"))
+	return htmlRoot.Match(body) || !isXML && htmlTag.Match(body)
+}
+
+// blockPage matches the pages with which web firewalls block a request. Some firewalls send them
+// with status 200.
+var blockPage = regexp.MustCompile(`(?i)\b(support|incident|event|request|reference) ?(id|#|number)\b|firewall|was (rejected|blocked)|(been|is) blocked|security policy|access denied`)
+
+func isBlockPage(page []byte) bool { return blockPage.Match(page) }
+
+// failurePattern finds a failure marker in a response that cannot be parsed, such as a truncated
+// one.
+var failurePattern = regexp.MustCompile(`(?i)"(success|ok)"\s*:\s*"?false`)
+
+// findFailureMarker returns `"success": false` or `"ok": false` if the JSON object in body has that
+// member, or any object in a list has. Otherwise it returns "".
+func findFailureMarker(body []byte) string {
+	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\xef\xbb\xbf")))
+	if len(body) == 0 || body[0] != '{' && body[0] != '[' {
+		return ""
+	}
+
+	type reply struct {
+		OK      json.RawMessage `json:"ok"`
+		Success json.RawMessage `json:"success"`
+	}
+	var replies []reply
+	var err error
+	if body[0] == '[' {
+		err = json.Unmarshal(body, &replies)
+	} else {
+		replies = make([]reply, 1)
+		err = json.Unmarshal(body, &replies[0])
+	}
+	if err != nil { // truncated, or a list of something else
+		if m := failurePattern.FindSubmatch(body); m != nil {
+			return fmt.Sprintf("%q: false", m[1])
+		}
+		return ""
+	}
+
+	isFalse := func(v json.RawMessage) bool { return strings.EqualFold(strings.Trim(string(v), `"`), "false") }
+	for _, r := range replies {
+		switch {
+		case isFalse(r.Success):
+			return `"success": false`
+		case isFalse(r.OK):
+			return `"ok": false`
+		}
+	}
+	return ""
+}
+
+// parseRetryAfter returns the pause in a Retry-After header, or 0. A date is compared with the
+// response's own Date header if there is one, because the two clocks may differ.
+func parseRetryAfter(h http.Header, now time.Time) time.Duration {
+	value := strings.TrimSpace(h.Get("Retry-After"))
+	if value == "" {
+		return 0
+	}
+	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+		return time.Duration(min(max(n, 0), int64(maxRetryAfter/time.Second))) * time.Second
+	}
+	at, err := http.ParseTime(value)
+	if err != nil {
+		return 0
+	}
+	if date, err := http.ParseTime(h.Get("Date")); err == nil {
+		now = date
+	}
+	return min(max(at.Sub(now), 0), maxRetryAfter)
+}
+
+// unconfirmed reports whether the receiver may have accepted the events without confirming that.
+// Only a 4xx status, or a request that was never sent, proves that it has not. A proxy can return
+// 5xx after it has forwarded the request.
+func (r result) unconfirmed() bool {
+	if r.class == classAccepted || r.unsent {
+		return false
+	}
+	return r.repeated || r.partial || r.class == classLost || r.label == labelCancelled || r.status != 0 && r.status/100 != 4
+}
