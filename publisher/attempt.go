@@ -166,13 +166,19 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 		case out.class == classDown || ctx.Err() != nil:
 			a.fail(ctx, step.endpoint, out)
 			return
-		case a.isStrictWithoutTestEvent() && out.label == labelServerError && out.retryAfter == 0 && !hasRetried && !step.endpoint.isFailing():
+		case a.mayRetryOnce(step.endpoint, out, hasRetried):
 			hasRetried = true // a single 503 is no outage
 		default:
 			a.suspects = append(a.suspects, suspect{endpointFailure: endpointFailure{endpoint: step.endpoint, result: out}, piece: piece})
 			return
 		}
 	}
+}
+
+// mayRetryOnce reports whether a request that got a server error should be repeated at once. That
+// applies to a working endpoint that cannot be checked with a test event.
+func (a *attempt) mayRetryOnce(ep *endpoint, out result, hasRetried bool) bool {
+	return a.isStrictWithoutTestEvent() && out.label == labelServerError && out.retryAfter == 0 && !hasRetried && !ep.isFailing()
 }
 
 // isStrictWithoutTestEvent reports whether the destination is strict (see strict.go), and the
@@ -211,7 +217,8 @@ func (a *attempt) reject(ep *endpoint, i int, r alert.Rejection) {
 // fail records that ep is broken or down. It does nothing after a cancellation or a drain, which
 // prove nothing about ep, or if ep is only rate-limited.
 func (a *attempt) fail(ctx context.Context, ep *endpoint, out result) {
-	if ctx.Err() != nil || a.drained || a.rateLimit != nil && a.rateLimit.endpoint == ep {
+	isRateLimited := a.rateLimit != nil && a.rateLimit.endpoint == ep
+	if ctx.Err() != nil || a.drained || isRateLimited {
 		return
 	}
 	a.failures = append(a.failures, endpointFailure{endpoint: ep, result: out})
@@ -230,31 +237,42 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 			out.Rejections = append(out.Rejections, a.rejections[i])
 		}
 	}
-	left := a.pendingEvents()
-	if len(left) == 0 {
-		return out
-	}
-	if a.rateLimit != nil && ctx.Err() == nil {
-		out.Err = a.rateLimit.endpoint.outage(a.rateLimit.result)
-		return out
-	}
-	out.Err = &alert.Outage{Endpoint: a.dest.endpoints[0].name, Label: a.dest.endpoints[0].displayName(), Err: ctx.Err()}
-	if n := len(a.failures); n > 0 && ctx.Err() == nil {
-		f := a.failures[n-1]
-		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous || a.dest.format.strict && f.result.pausedByServer(), a.suspectedEvents
-		out.Err.Endpoint, out.Err.Label, out.Err.Status = f.endpoint.name, f.endpoint.displayName(), f.result.status
-		out.Err.Summary, out.Err.Cause, out.Err.ResponseText = f.result.summary, f.result.cause, f.result.responseOrError()
-		out.Err.Recovered = f.result.pauseLifted
-		out.Err.SelfImposed = f.result.paused
-		out.Err.RetryAfter, out.Err.Err = a.joinFailures()
-		if out.Err.RetryAfter == 0 {
-			out.Err.Recovered = a.recovered
-		}
-	}
-	if out.Err.Err == nil {
-		out.Err.Err = errors.New("accepted only part of what was sent")
+
+	if len(a.pendingEvents()) > 0 {
+		out.Err = a.outage(ctx)
 	}
 	return out
+}
+
+// outage explains why some events are still pending.
+func (a *attempt) outage(ctx context.Context) *alert.Outage {
+	if a.rateLimit != nil && ctx.Err() == nil {
+		return a.rateLimit.endpoint.outage(a.rateLimit.result)
+	}
+
+	outage := &alert.Outage{Endpoint: a.dest.endpoints[0].name, Label: a.dest.endpoints[0].displayName(), Err: ctx.Err()}
+	if n := len(a.failures); n > 0 && ctx.Err() == nil {
+		last := a.failures[n-1]
+		eventMayHavePaused := a.dest.format.strict && last.result.pausedByServer()
+		outage.Ambiguous = a.ambiguous || eventMayHavePaused
+		outage.Suspects = a.suspectedEvents
+		outage.Endpoint = last.endpoint.name
+		outage.Label = last.endpoint.displayName()
+		outage.Status = last.result.status
+		outage.Summary = last.result.summary
+		outage.Cause = last.result.cause
+		outage.ResponseText = last.result.responseOrError()
+		outage.Recovered = last.result.pauseLifted
+		outage.SelfImposed = last.result.paused
+		outage.RetryAfter, outage.Err = a.joinFailures()
+		if outage.RetryAfter == 0 {
+			outage.Recovered = a.recovered
+		}
+	}
+	if outage.Err == nil {
+		outage.Err = errors.New("accepted only part of what was sent")
+	}
+	return outage
 }
 
 // joinFailures joins the errors of the endpoints, the last failure first. pause is the shortest
@@ -262,7 +280,8 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 func (a *attempt) joinFailures() (pause time.Duration, err error) {
 	for _, f := range slices.Backward(a.failures) {
 		if err == nil {
-			pause, err = f.result.retryAfter, f.result.asError()
+			pause = f.result.retryAfter
+			err = f.result.asError()
 			continue
 		}
 		pause = min(pause, f.result.retryAfter)
@@ -404,7 +423,9 @@ func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, p
 // checkDraining reports whether the caller is draining, in which case no further request may begin.
 // Once true, the result stays true.
 func (a *attempt) checkDraining() bool {
-	a.drained = a.drained || a.options.Draining != nil && a.options.Draining()
+	if !a.drained && a.options.Draining != nil {
+		a.drained = a.options.Draining()
+	}
 	return a.drained
 }
 
@@ -428,5 +449,6 @@ func (a *attempt) awaitPace(ctx context.Context, ep *endpoint) (end func(), ok b
 // waits, and not for long once it has results to report.
 func (a *attempt) mayWaitOutRateLimit() bool {
 	decided := slices.ContainsFunc(a.results, func(v alert.EventResult) bool { return v != alert.EventPending })
-	return a.searching && a.options.Wait != nil && (!decided || time.Since(a.startedAt) < maxReportDelay)
+	reportCanWait := !decided || time.Since(a.startedAt) < maxReportDelay
+	return a.searching && a.options.Wait != nil && reportCanWait
 }

@@ -55,7 +55,9 @@ func Test(ctx context.Context, cfg Config) (TestResult, error) {
 func (ep *endpoint) test(ctx context.Context, cfg Config, format *bodyFormat) (out result, conclusive bool) {
 	if cfg.Kind == nil || format.acceptsEmpty {
 		out = ep.post(ctx, format, nil, nil, cfg.ResponseTimeout)
-		return out, format.acceptsEmpty || out.label != labelRejected && out.label != labelNotAccepted // a LAM may object to the empty list itself
+		// A LAM may reject the empty list itself.
+		mayRejectEmptyList := out.label == labelRejected || out.label == labelNotAccepted
+		return out, format.acceptsEmpty || !mayRejectEmptyList
 	}
 	if probe := cfg.Kind.RequestFormat().Probe; probe.Body != "" {
 		out = ep.sendProbe(ctx, probe, cfg.ResponseTimeout)

@@ -79,7 +79,8 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 		ep.password, _ = u.Password()
 	}
 	target.User = nil
-	ep.target, ep.displayURL = target, displayURL(publicURL)
+	ep.target = target
+	ep.displayURL = displayURL(publicURL)
 	if ep.name == "" {
 		ep.name = ep.displayURL
 	}
@@ -220,9 +221,11 @@ func (ep *endpoint) readResponse(watch *watchdog, res *http.Response) (out resul
 	if out.class != classAccepted && out.isHTML && netfault.MayDemandClientCert(out.status) {
 		summary := "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
 		if ep.certs.clientCertMissing() {
-			out.summary, out.cause = summary, ep.cause(alert.CauseEndpointMayNeedClientCert)
+			out.summary = summary
+			out.cause = ep.cause(alert.CauseEndpointMayNeedClientCert)
 		} else if err := ep.certs.checkClientCertExpiry(); err != nil {
-			out.summary, out.cause = summary+"; "+err.Error(), ep.cause(alert.CauseEndpointNeedsClientCert)
+			out.summary = summary + "; " + err.Error()
+			out.cause = ep.cause(alert.CauseEndpointNeedsClientCert)
 		}
 	}
 
@@ -245,7 +248,8 @@ func (ep *endpoint) transportFailure(watch *watchdog, err error) result {
 	}
 	out := ep.explainError(err)
 	kind, _ := netfault.Classify(err)
-	if watch.connected.Load() && (out.label == labelTransport || out.label == labelTimeout || kind == netfault.OtherTLS) {
+	mayHaveArrived := out.label == labelTransport || out.label == labelTimeout || kind == netfault.OtherTLS
+	if watch.connected.Load() && mayHaveArrived {
 		out.class = classLost
 	}
 	if watch.parent.Err() != nil {
@@ -305,13 +309,21 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 	ep.mu.Unlock()
 
 	status := EndpointStatus{Name: ep.name, URL: ep.displayURL, State: health.state(), LastOK: health.lastOK, Latency: health.latency, LastError: health.err}
-	status.LastFailed, status.seemsRecovered, status.Certificate = health.failedAt, health.seemsRecovered(now), ep.certs.serverCert.Expiry()
-	status.UnreachableSince, status.onlyProbeFailed = health.unreachableSince(now), !health.breakerOpen && health.probeErr != ""
+	status.LastFailed = health.failedAt
+	status.seemsRecovered = health.seemsRecovered(now)
+	status.Certificate = ep.certs.serverCert.Expiry()
+	status.UnreachableSince = health.unreachableSince(now)
+	status.onlyProbeFailed = !health.breakerOpen && health.probeErr != ""
+
 	failure := health.failure
 	if status.LastError == "" {
-		status.LastError, failure = health.probeErr, health.probeFailure
+		status.LastError = health.probeErr
+		failure = health.probeFailure
 	}
-	status.ShortError, status.Cause, status.HTTPStatus, status.ResponseText = failure.summary, failure.cause, failure.status, failure.responseOrError()
+	status.ShortError = failure.summary
+	status.Cause = failure.cause
+	status.HTTPStatus = failure.status
+	status.ResponseText = failure.responseOrError()
 
 	var fromSettings, observed warnings
 	if ep.target.Scheme == "http" {

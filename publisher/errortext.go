@@ -53,7 +53,10 @@ func (r result) summaryWithRemedy() string {
 func explainNetworkError(err error, connectTimeout time.Duration) result {
 	out := result{label: labelTransport, err: err}
 	if e, ok := errors.AsType[*fileError](err); ok {
-		out.label, out.summary, out.cause, out.err = labelTLS, e.Error(), alert.CauseEndpointCertFile, nil
+		out.label = labelTLS
+		out.summary = e.Error()
+		out.cause = alert.CauseEndpointCertFile
+		out.err = nil
 		return out
 	}
 	if errors.Is(err, errNotPinned) {
@@ -63,7 +66,8 @@ func explainNetworkError(err error, connectTimeout time.Duration) result {
 		return out
 	}
 	if kind, text := netfault.Classify(err); text != "" {
-		out.summary, out.cause = text, kind.EndpointCause()
+		out.summary = text
+		out.cause = kind.EndpointCause()
 		if kind.IsTLS() {
 			out.label = labelTLS
 		}
@@ -80,7 +84,9 @@ func explainNetworkError(err error, connectTimeout time.Duration) result {
 	var netErr net.Error
 	switch {
 	case errors.Is(err, errNoConnection):
-		out.label, out.summary, out.err = labelTimeout, fmt.Sprintf("is unreachable: no connection within %v", connectTimeout), nil
+		out.label = labelTimeout
+		out.summary = fmt.Sprintf("is unreachable: no connection within %v", connectTimeout)
+		out.err = nil
 		out.cause = alert.CauseEndpointUnreachable
 	case errors.Is(err, errNoResponse):
 		out.label = labelTimeout

@@ -67,7 +67,10 @@ func (h *health) recordFailure(now time.Time, out result) (isNew bool) {
 	}
 
 	isNew = h.failure.cause != out.cause || h.failure.status != out.status || h.err == ""
-	h.err, h.failure, h.errPersists, h.failedAt = out.asError().Error(), out, out.isPersistent(), now
+	h.err = out.asError().Error()
+	h.failure = out
+	h.errPersists = out.isPersistent()
+	h.failedAt = now
 	return isNew
 }
 

@@ -117,12 +117,15 @@ func (s *oauthSession) Secrets() []string {
 // Classify interprets a response, and arranges for a rejected token to be replaced. Only the first
 // of several consecutive rejections is retried at once.
 func (s *oauthSession) Classify(res Response) Classification {
-	class, wasRejected := s.Session.Classify(res), s.wasRejected
+	class := s.Session.Classify(res)
+	wasRejected := s.wasRejected
+
 	forbidden := res.Status == http.StatusForbidden
 	// A token with an unknown lifetime may have expired, and some receivers respond to that with a
 	// redirect or a 500. Other tokens are kept, because there can be a quota on new tokens.
 	mayHaveExpired := s.token.ExpiresAt.IsZero() && res.Status != http.StatusUnauthorized && res.Status != http.StatusTooManyRequests
-	if (forbidden || mayHaveExpired) && !class.Accepted && time.Since(s.lastSpeculativeRenewal) >= minRenewalInterval {
+	shouldRenew := forbidden || mayHaveExpired
+	if shouldRenew && !class.Accepted && time.Since(s.lastSpeculativeRenewal) >= minRenewalInterval {
 		s.lastSpeculativeRenewal = time.Now()
 		class.CredentialsExpired = forbidden
 		// The token may well be valid, so keep using it if the logon fails.
@@ -171,7 +174,8 @@ func (s *oauthSession) requestToken(ctx context.Context) (*oauth2.Token, error) 
 			s.auths = []clientAuth{auth}
 			return token, nil
 		}
-		if r, is := errors.AsType[*oauth2.RetrieveError](err); is && (r.ErrorCode == "invalid_scope" || r.ErrorCode == "invalid_target") {
+		rejection, isRejection := errors.AsType[*oauth2.RetrieveError](err)
+		if isRejection && (rejection.ErrorCode == "invalid_scope" || rejection.ErrorCode == "invalid_target") {
 			return nil, err
 		}
 		if failure == nil || !auth.unencoded { // the unencoded method is only a guess, so prefer another method's error
@@ -214,7 +218,9 @@ func (s *oauthSession) explainRejection(rejection *oauth2.RetrieveError) *SignEr
 	signErr := &SignError{Cause: CauseOAuthServer}
 	switch {
 	case status >= 500, status == http.StatusTooManyRequests:
-		signErr.Summary, signErr.Transient, signErr.retryAfter = "the token endpoint is unavailable", true, parseRetryAfter(rejection.Response.Header, time.Now())
+		signErr.Summary = "the token endpoint is unavailable"
+		signErr.Transient = true
+		signErr.retryAfter = parseRetryAfter(rejection.Response.Header, time.Now())
 	case rejection.ErrorCode != "", status == http.StatusUnauthorized:
 		signErr.Summary = "the client is rejected"
 		signErr.Cause = CauseOAuthClient

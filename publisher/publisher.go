@@ -115,7 +115,8 @@ func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 	}
 
 	d := &Destination{cfg: cfg, log: log.Named("publisher").With("destination", cfg.Name), metrics: m, format: format, recovered: make(chan struct{})}
-	d.conns, d.pace = newConnSet(cfg.Dial, cfg.ConnectTimeout), cfg.Paces.For(cfg.Name, cfg.MaxRequestsPerMinute)
+	d.conns = newConnSet(cfg.Dial, cfg.ConnectTimeout)
+	d.pace = cfg.Paces.For(cfg.Name, cfg.MaxRequestsPerMinute)
 	usedNames := map[string]bool{}
 	for _, c := range cfg.Endpoints {
 		ep, err := newEndpoint(c, cfg, d.conns)

@@ -116,7 +116,8 @@ func (r result) pausedByServer() bool { return r.paused && r.status == http.Stat
 // rateLimited reports whether the request hit MaxRequestsPerMinute or the receiver's own rate
 // limit. A proxy's 429 does not count.
 func (r result) rateLimited() bool {
-	return r.paced || r.status == http.StatusTooManyRequests && r.label == labelBusy
+	limitedByReceiver := r.status == http.StatusTooManyRequests && r.label == labelBusy
+	return r.paced || limitedByReceiver
 }
 
 // classify interprets a complete response by the rules for a LAM. body may be truncated at
@@ -252,7 +253,8 @@ func detectBodyKind(contentType string, body []byte) bodyKind {
 		return bodyEmpty
 	}
 	// Servlet containers label JSON as text/html by default, so the body decides.
-	if json.Valid(body) || isTruncated && (body[0] == '{' || body[0] == '[') {
+	isTruncatedJSON := isTruncated && (body[0] == '{' || body[0] == '[')
+	if json.Valid(body) || isTruncatedJSON {
 		return bodyJSON
 	}
 	if isWebPage(contentType, body) {
@@ -274,7 +276,10 @@ func isWebPage(contentType string, body []byte) bool {
 		return false
 	}
 	isXML := strings.HasSuffix(mediaType, "xml") || bytes.HasPrefix(body, []byte("<?xml"))
-	return htmlRoot.Match(body) || !isXML && htmlTag.Match(body)
+	if htmlRoot.Match(body) {
+		return true
+	}
+	return !isXML && htmlTag.Match(body)
 }
 
 // blockPage matches the pages with which web firewalls block a request. Some firewalls send them
@@ -291,7 +296,8 @@ var failurePattern = regexp.MustCompile(`(?i)"(success|ok)"\s*:\s*"?false`)
 // member, or any object in a list has. Otherwise it returns "".
 func findFailureMarker(body []byte) string {
 	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\xef\xbb\xbf")))
-	if len(body) == 0 || body[0] != '{' && body[0] != '[' {
+	startsLikeJSON := len(body) > 0 && (body[0] == '{' || body[0] == '[')
+	if !startsLikeJSON {
 		return ""
 	}
 
@@ -353,5 +359,6 @@ func (r result) unconfirmed() bool {
 	if r.class == classAccepted || r.unsent {
 		return false
 	}
-	return r.repeated || r.partial || r.class == classLost || r.label == labelCancelled || r.status != 0 && r.status/100 != 4
+	isAmbiguousStatus := r.status != 0 && r.status/100 != 4
+	return r.repeated || r.partial || r.class == classLost || r.label == labelCancelled || isAmbiguousStatus
 }

@@ -88,8 +88,11 @@ func (a *attempt) examine(ctx context.Context, suspect suspect) bool {
 		})
 	}
 
-	if suspect.endpoint.blanketRejection.matches(suspect.result, time.Now()) && !a.isStrictWithoutTestEvent() || suspect.result.retryAfter > 0 && !suspect.endpoint.isFailing() {
-		s.giveUp(ctx) // a LAM that asks for a pause gets it, once
+	isKnownFailure := suspect.endpoint.blanketRejection.matches(suspect.result, time.Now()) && !a.isStrictWithoutTestEvent()
+	// A requested pause is honoured without a search, but only the first time.
+	isFirstPause := suspect.result.retryAfter > 0 && !suspect.endpoint.isFailing()
+	if isKnownFailure || isFirstPause {
+		s.giveUp(ctx)
 		return false
 	}
 	a.searching = true
@@ -99,7 +102,8 @@ func (a *attempt) examine(ctx context.Context, suspect suspect) bool {
 // giveUp ends a search in which the endpoint accepts nothing, and records the endpoint's failure.
 func (s *search) giveUp(ctx context.Context) {
 	s.fail(ctx, s.endpoint, s.failure)
-	s.ambiguous = s.dest.format.strict && (s.failure.class != classDown || s.failure.pausedByServer())
+	mayConcernEvent := s.failure.class != classDown || s.failure.pausedByServer()
+	s.ambiguous = s.dest.format.strict && mayConcernEvent
 	if !s.ambiguous {
 		return
 	}
@@ -246,7 +250,10 @@ func (s *search) independentEvents() []int {
 	for _, i := range pending {
 		versions[subjectOf(i)]++
 	}
-	return slices.DeleteFunc(pending, func(i int) bool { return subjectOf(i) != subject{} && versions[subjectOf(i)] > 1 || s.triedAlone(i) })
+	return slices.DeleteFunc(pending, func(i int) bool {
+		hasOtherVersions := subjectOf(i) != subject{} && versions[subjectOf(i)] > 1
+		return hasOtherVersions || s.triedAlone(i)
+	})
 }
 
 func (s *search) triedAlone(i int) bool {

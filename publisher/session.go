@@ -68,7 +68,8 @@ func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out resul
 	httpStatus := "HTTP " + statusText(res.StatusCode)
 	switch {
 	case verdict.Code != "":
-		out.summary, out.cause = verdict.Summary+", with "+ep.secrets().Hide(verdict.Code)+" ("+httpStatus+")", verdict.Cause
+		out.summary = verdict.Summary + ", with " + ep.secrets().Hide(verdict.Code) + " (" + httpStatus + ")"
+		out.cause = verdict.Cause
 	case verdict.Summary != "":
 		out.summary = verdict.Summary + " (" + httpStatus + ")"
 		out.cause = verdict.Cause
@@ -85,10 +86,14 @@ func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out resul
 		out.class = classUnclear
 		out.label = labelNotAccepted
 	}
-	if verdict.RejectsAll && (ep.user == "" || out.status != http.StatusUnauthorized) { // the repeats of one event must not pause an account
+	// A 401 for an account is still searched, because the retries of one bad event must not pause
+	// the account.
+	isAccountRejected := ep.user != "" && out.status == http.StatusUnauthorized
+	if verdict.RejectsAll && !isAccountRejected {
 		out.class = classDown
 	}
-	out.cause, out.endpointName = ep.cause(out.cause), ep.name
+	out.cause = ep.cause(out.cause)
+	out.endpointName = ep.name
 	if verdict.Pause {
 		out.paused = true
 		out.retryAfter = duplicatePause
@@ -113,7 +118,9 @@ func (ep *endpoint) explainError(err error) result {
 	if ep.proxy != nil && out.cause == alert.CauseEndpointPortClosed { // only the proxy is dialled
 		out.summary = "is behind a proxy that " + out.summary
 	}
-	out.cause, out.endpointName = ep.cause(out.cause), ep.name
+	out.cause = ep.cause(out.cause)
+	out.endpointName = ep.name
+
 	if rejected, ok := errors.AsType[*lockout.RejectedError](err); ok {
 		out, _ = ep.classifyResponse(&http.Response{StatusCode: http.StatusUnauthorized, Header: rejected.Header}, rejected.Body)
 		out.responseText = quoteResponse(rejected.Body, out.isHTML, out.status, ep.secrets())
@@ -143,7 +150,9 @@ type Token struct {
 // Sign sets the Authorization header in h, after calling logOn if the token is missing or due for
 // renewal. A failed logon is tolerated while the old token is valid.
 func (t *Token) Sign(h http.Header, logOn func() (Token, error)) error {
-	if now := time.Now(); t.Value == "" || !t.ExpiresAt.IsZero() && !now.Before(t.RenewAt) {
+	now := time.Now()
+	isRenewalDue := !t.ExpiresAt.IsZero() && !now.Before(t.RenewAt)
+	if t.Value == "" || isRenewalDue {
 		fresh, err := logOn()
 		now = time.Now() // a hanging logon can take longer than logOnRetryDelay
 		switch {

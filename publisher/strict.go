@@ -19,7 +19,8 @@ import (
 const minRejectedAlerts = 3
 
 func isClose(e *alert.Event) bool {
-	return e.Precaution || e.State == alert.StateClosed && !e.IsLogEntry
+	isClosedAlert := e.State == alert.StateClosed && !e.IsLogEntry
+	return e.Precaution || isClosedAlert
 }
 
 // skipFalls marks the updates that RequestFormat.NoFalls describes as unneeded.
@@ -41,7 +42,8 @@ func (a *attempt) decideStrict(ep *endpoint, i int, out result) bool {
 	if a.dest.format.strict && out.pausedByServer() && !out.unsent {
 		a.suspectEvent(ep, singleRejection{event: i, result: out, acceptedBefore: ep.acceptedRequests.Load()})
 	}
-	if !a.dest.format.strict || out.class != classUnclear && out.class != classTooLarge {
+	mayConcernEvent := out.class == classUnclear || out.class == classTooLarge
+	if !a.dest.format.strict || !mayConcernEvent {
 		return false
 	}
 
@@ -56,7 +58,8 @@ func (a *attempt) decideStrict(ep *endpoint, i int, out result) bool {
 		if !isClose(event) {
 			return false
 		}
-		rejection.Summary, rejection.Remedy = ep.displayName()+" rejects its close (HTTP "+statusText(out.status)+")", alert.CauseEventUnknownAlert.Remedy()
+		rejection.Summary = ep.displayName() + " rejects its close (HTTP " + statusText(out.status) + ")"
+		rejection.Remedy = alert.CauseEventUnknownAlert.Remedy()
 	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
 		if event.Kind == "" && !isClose(event) && ep.countInvalidAlert(event.ID) {
 			return false

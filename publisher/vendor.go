@@ -78,7 +78,8 @@ func ClassifyWrongAddress(res Response, service string, cause alert.Cause) Class
 // DeniesAccess reports whether the service itself rejects the credentials. A web page with status
 // 403 usually comes from a web firewall instead.
 func (r Response) DeniesAccess() bool {
-	return r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden && !r.IsHTML
+	forbiddenByService := r.Status == http.StatusForbidden && !r.IsHTML
+	return r.Status == http.StatusUnauthorized || forbiddenByService
 }
 
 // TrackedDestination is a Destination whose Publish goes through its Tracker, if it has one. It
