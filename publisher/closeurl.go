@@ -138,7 +138,7 @@ func isCloseOrTest(e *alert.Event) bool {
 
 // goesToCloseURL reports whether the request with the picked events is posted to CloseUrl. A
 // destination with a CloseUrl gets one event in each request.
-func (f *bodyFormat) goesToCloseURL(batch []alert.Event, pick []int) bool {
+func (f *requestFormat) goesToCloseURL(batch []alert.Event, pick []int) bool {
 	return f.closeURL != nil && len(pick) == 1 && isCloseOrTest(&batch[pick[0]])
 }
 

@@ -24,7 +24,7 @@ type TestResult struct {
 // invalid.
 func Test(ctx context.Context, cfg Config) (TestResult, error) {
 	cfg.setDefaults()
-	format, err := newBodyFormat(cfg)
+	format, err := newRequestFormat(cfg)
 	if err != nil {
 		return TestResult{}, err
 	}
@@ -52,7 +52,7 @@ func Test(ctx context.Context, cfg Config) (TestResult, error) {
 
 // test sends the test request that suits the destination's Kind. conclusive reports whether real
 // events would have the same result.
-func (ep *endpoint) test(ctx context.Context, cfg Config, format *bodyFormat) (out result, conclusive bool) {
+func (ep *endpoint) test(ctx context.Context, cfg Config, format *requestFormat) (out result, conclusive bool) {
 	if cfg.Kind == nil || format.acceptsEmpty {
 		out = ep.post(ctx, format, nil, nil, cfg.ResponseTimeout)
 		// A LAM may reject the empty list itself.

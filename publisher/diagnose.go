@@ -35,7 +35,7 @@ func ExplainError(err error) (summary, remedy string) {
 
 // sendProbe posts a Kind's ProbeRequest. The expected rejection counts as accepted.
 func (ep *endpoint) sendProbe(ctx context.Context, probe ProbeRequest, timeout time.Duration) result {
-	out := ep.post(ctx, &bodyFormat{head: []byte(probe.Body)}, nil, nil, timeout)
+	out := ep.post(ctx, &requestFormat{head: []byte(probe.Body)}, nil, nil, timeout)
 	if out.class == classUnclear && !out.isHTML && out.status == probe.RejectionStatus {
 		out.class = classAccepted
 	}

@@ -122,7 +122,7 @@ func (ep *endpoint) displayName() string {
 
 // post sends the picked events in one request. It repeats the request once if postOnce advises
 // that.
-func (ep *endpoint) post(ctx context.Context, format *bodyFormat, batch []alert.Event, pick []int, timeout time.Duration) result {
+func (ep *endpoint) post(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) result {
 	start := time.Now()
 	changed, err := ep.certs.refresh()
 	if err != nil {
@@ -155,7 +155,7 @@ func (ep *endpoint) post(ctx context.Context, format *bodyFormat, batch []alert.
 // reused connection broke before any response. The latter is not the server's fault, because it may
 // just have closed the idle connection. The retry can duplicate the batch, as after any lost
 // response.
-func (ep *endpoint) postOnce(ctx context.Context, format *bodyFormat, batch []alert.Event, pick []int, timeout time.Duration) (out result, shouldRetry bool) {
+func (ep *endpoint) postOnce(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) (out result, shouldRetry bool) {
 	header, out, ok := ep.sign(ctx, timeout)
 	if !ok {
 		return out, false

@@ -20,7 +20,7 @@ import (
 type payload struct {
 	mu             sync.Mutex // guards all below, against the HTTP client's writing goroutine
 	tail           []byte
-	skipBytes      int // see bodyFormat.skipBytes
+	skipBytes      int // see requestFormat.skipBytes
 	batch          []alert.Event
 	pick           []int  // indices into batch
 	nextChunkIndex int    // position in the sequence event, comma, event, ..., tail
@@ -31,8 +31,8 @@ type payload struct {
 	onProgress func()
 }
 
-// bodyFormat is a Kind's RequestFormat, combined with the limits of the Config.
-type bodyFormat struct {
+// requestFormat is a Kind's RequestFormat, combined with the limits of the Config.
+type requestFormat struct {
 	head, tail           []byte
 	maxEvents            int // per request
 	maxBytes             int // per request body
@@ -43,20 +43,20 @@ type bodyFormat struct {
 	noFalls              bool
 }
 
-// newBodyFormat returns the format of cfg's Kind, or of a LAM if the Kind is nil.
-func newBodyFormat(cfg Config) (bodyFormat, error) {
+// newRequestFormat returns the format of cfg's Kind, or of a LAM if the Kind is nil.
+func newRequestFormat(cfg Config) (requestFormat, error) {
 	spec := RequestFormat{Head: `{"events":[`, Tail: "]}"}
 	if cfg.Kind != nil {
 		spec = cfg.Kind.RequestFormat()
 	} else if cfg.AuthToken != "" {
 		token, err := json.Marshal(cfg.AuthToken)
 		if err != nil {
-			return bodyFormat{}, fmt.Errorf("auth token: %w", err)
+			return requestFormat{}, fmt.Errorf("auth token: %w", err)
 		}
 		spec.Head = `{"auth_token":` + string(token) + `,"events":[`
 	}
 
-	format := bodyFormat{
+	format := requestFormat{
 		head:         []byte(spec.Head),
 		tail:         []byte(spec.Tail),
 		maxEvents:    cmp.Or(spec.MaxEvents, math.MaxInt),
@@ -78,7 +78,7 @@ func newBodyFormat(cfg Config) (bodyFormat, error) {
 
 // headFor returns the text before the picked events. If the head opens an event that has no fields,
 // the head's final comma is dropped.
-func (f *bodyFormat) headFor(batch []alert.Event, pick []int) []byte {
+func (f *requestFormat) headFor(batch []alert.Event, pick []int) []byte {
 	if f.skipBytes > 0 && len(pick) > 0 && string(batch[pick[0]].Body) == "{}" {
 		return bytes.TrimSuffix(f.head, comma)
 	}
@@ -86,10 +86,10 @@ func (f *bodyFormat) headFor(batch []alert.Event, pick []int) []byte {
 }
 
 // capacity returns how many bytes of a body are available for events.
-func (f *bodyFormat) capacity() int { return f.maxBytes - len(f.head) - len(f.tail) }
+func (f *requestFormat) capacity() int { return f.maxBytes - len(f.head) - len(f.tail) }
 
 // size returns the length of the body that holds the picked events.
-func (f *bodyFormat) size(batch []alert.Event, pick []int) int {
+func (f *requestFormat) size(batch []alert.Event, pick []int) int {
 	n := len(f.headFor(batch, pick)) + len(f.tail) + max(len(pick)-1, 0)
 	for _, i := range pick {
 		n += len(batch[i].Body) - f.skipBytes
@@ -97,62 +97,62 @@ func (f *bodyFormat) size(batch []alert.Event, pick []int) int {
 	return n
 }
 
-func newPayload(f *bodyFormat, batch []alert.Event, pick []int, progress func()) *payload {
+func newPayload(f *requestFormat, batch []alert.Event, pick []int, progress func()) *payload {
 	return &payload{tail: f.tail, skipBytes: f.skipBytes, batch: batch, pick: pick, chunk: f.headFor(batch, pick), unreadBytes: f.size(batch, pick), onProgress: progress}
 }
 
 var comma = []byte{','}
 
 // Read fills buf as far as it can, because the HTTP client writes the result of each Read at once.
-func (y *payload) Read(buf []byte) (int, error) {
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	if y.detached {
+func (p *payload) Read(buf []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.detached {
 		return 0, http.ErrBodyReadAfterClose
 	}
-	if y.unreadBytes == 0 {
+	if p.unreadBytes == 0 {
 		return 0, io.EOF
 	}
-	y.onProgress()
+	p.onProgress()
 	n := 0
-	for n < len(buf) && y.unreadBytes > 0 {
-		if len(y.chunk) == 0 {
-			y.chunk = y.nextChunk()
+	for n < len(buf) && p.unreadBytes > 0 {
+		if len(p.chunk) == 0 {
+			p.chunk = p.nextChunk()
 		}
-		copied := copy(buf[n:], y.chunk)
-		y.chunk = y.chunk[copied:]
+		copied := copy(buf[n:], p.chunk)
+		p.chunk = p.chunk[copied:]
 		n += copied
-		y.unreadBytes -= copied
+		p.unreadBytes -= copied
 	}
 	return n, nil
 }
 
 // nextChunk returns the next part of the body after the head: an event, a comma or the tail.
-func (y *payload) nextChunk() []byte {
-	k := y.nextChunkIndex
-	y.nextChunkIndex++
+func (p *payload) nextChunk() []byte {
+	k := p.nextChunkIndex
+	p.nextChunkIndex++
 	switch {
-	case k >= 2*len(y.pick)-1:
-		return y.tail
+	case k >= 2*len(p.pick)-1:
+		return p.tail
 	case k%2 == 1:
 		return comma
 	}
-	return y.batch[y.pick[k/2]].Body[y.skipBytes:]
+	return p.batch[p.pick[k/2]].Body[p.skipBytes:]
 }
 
 // Close detaches the payload. The HTTP client calls it.
-func (y *payload) Close() error {
-	y.detach()
+func (p *payload) Close() error {
+	p.detach()
 	return nil
 }
 
 // detach makes further reads fail, and releases the events. It reports whether the whole body had
 // been read.
-func (y *payload) detach() bool {
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	y.detached = true
-	y.batch = nil
-	y.chunk = nil
-	return y.unreadBytes == 0
+func (p *payload) detach() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.detached = true
+	p.batch = nil
+	p.chunk = nil
+	return p.unreadBytes == 0
 }

@@ -84,7 +84,7 @@ type Destination struct {
 	cfg               Config
 	log               hclog.Logger
 	metrics           *Metrics
-	format            bodyFormat
+	format            requestFormat
 	endpoints         []*endpoint
 	conns             *connSet // every open connection
 	pace              *retry.RateLimiter
@@ -102,7 +102,7 @@ type Destination struct {
 // certificate file needs to exist yet. Such faults are reported by deliveries.
 func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 	cfg.setDefaults()
-	format, err := newBodyFormat(cfg)
+	format, err := newRequestFormat(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", cfg.Name, err)
 	}
