@@ -120,3 +120,12 @@ func (d *Destination) SecretRejected() bool {
 	}
 	return true
 }
+
+// sendProbe posts a Kind's ProbeRequest. The expected rejection counts as accepted.
+func (ep *endpoint) sendProbe(ctx context.Context, probe ProbeRequest, timeout time.Duration) result {
+	out := ep.post(ctx, &requestFormat{head: []byte(probe.Body)}, nil, nil, timeout)
+	if out.class == classUnclear && !out.isHTML && out.status == probe.RejectionStatus {
+		out.class = classAccepted
+	}
+	return out
+}

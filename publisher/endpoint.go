@@ -1,14 +1,9 @@
 package publisher
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
-	"hash/crc32"
-	"io"
 	"net"
-	"net/http"
-	"net/http/httptrace"
 	"net/url"
 	"sync"
 	"sync/atomic"
@@ -17,7 +12,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/redact"
 )
 
@@ -120,145 +114,6 @@ func (ep *endpoint) displayName() string {
 	return "LAM " + ep.name
 }
 
-// post sends the picked events in one request. It repeats the request once if postOnce advises
-// that.
-func (ep *endpoint) post(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) result {
-	start := time.Now()
-	changed, err := ep.certs.refresh()
-	if err != nil {
-		out := ep.explainError(err)
-		out.latency = time.Since(start)
-		return out
-	}
-	if changed {
-		ep.transport.CloseIdleConnections()
-	}
-
-	out, shouldRetry := ep.postOnce(ctx, format, batch, pick, timeout)
-	markUnconfirmed(batch, pick, out)
-	if shouldRetry && ctx.Err() == nil {
-		ep.transport.CloseIdleConnections()
-		first := out
-		out, _ = ep.postOnce(ctx, format, batch, pick, timeout)
-		markUnconfirmed(batch, pick, out)
-		out.repeated = first.unconfirmed()
-	}
-
-	if out.summary != "" && out.status != 0 && format.goesToCloseURL(batch, pick) { // the remedy may name Url, so say which address failed
-		out.summary += " at CloseUrl"
-	}
-	out.latency = time.Since(start)
-	return out
-}
-
-// postOnce sends one request. shouldRetry reports that the credentials had expired, or that a
-// reused connection broke before any response. The latter is not the server's fault, because it may
-// just have closed the idle connection. The retry can duplicate the batch, as after any lost
-// response.
-func (ep *endpoint) postOnce(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) (out result, shouldRetry bool) {
-	header, out, ok := ep.sign(ctx, timeout)
-	if !ok {
-		return out, false
-	}
-
-	watch := newWatchdog(ctx, ep.connectTimeout, timeout)
-	defer watch.stop()
-	body := newPayload(format, batch, pick, watch.progress)
-	size := body.unreadBytes
-	req, err := ep.newRequest(watch, http.MethodPost, header)
-	if err == nil && format.goesToCloseURL(batch, pick) {
-		req.URL, err = format.closeURL.Expand(batch[pick[0]].Body)
-	}
-	if err != nil {
-		return result{label: labelTransport, summary: "the request could not be made", err: ep.secrets().HideError(err)}, false
-	}
-	req.Body = body
-	req.ContentLength = int64(size)
-
-	res, err := netfault.RoundTrip(ep.transport, req)
-	if err != nil {
-		body.detach()
-		out = ep.transportFailure(watch, err)
-		connectionBroke := out.class == classLost && out.label != labelTimeout
-		return out, connectionBroke && watch.reused.Load() && !watch.responded.Load()
-	}
-
-	out, shouldRetry = ep.readResponse(watch, res)
-	if !body.detach() && out.class == classAccepted {
-		// The server cannot have accepted a body that it has not read.
-		out = result{label: labelNotAccepted, status: out.status, summary: "responded before it had received the events", cause: ep.cause(alert.CauseEndpointPath)}
-	}
-	return out, shouldRetry
-}
-
-func (ep *endpoint) newRequest(watch *watchdog, method string, header http.Header) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(watch.ctx, watch.trace()), method, ep.target.String(), nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Header = header
-	if ep.user != "" {
-		req.SetBasicAuth(ep.user, ep.password)
-	}
-	return req, nil
-}
-
-// readResponse reads and classifies a response, and closes its body. shouldRetry reports that the
-// credentials had expired.
-func (ep *endpoint) readResponse(watch *watchdog, res *http.Response) (out result, shouldRetry bool) {
-	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes+1))
-	success := res.StatusCode >= 200 && res.StatusCode <= 299
-	if err != nil && success && ep.session == nil {
-		// The missing part of a LAM's response could have been "success": false. The responses of
-		// other receivers are classified by the part that has arrived.
-		out := ep.transportFailure(watch, err)
-		out.status = res.StatusCode
-		return out, false
-	}
-
-	out, shouldRetry = ep.classifyResponse(res, body)
-	if out.class != classAccepted && out.isHTML && netfault.MayDemandClientCert(out.status) {
-		summary := "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
-		if ep.certs.clientCertMissing() {
-			out.summary = summary
-			out.cause = ep.cause(alert.CauseEndpointMayNeedClientCert)
-		} else if err := ep.certs.checkClientCertExpiry(); err != nil {
-			out.summary = summary + "; " + err.Error()
-			out.cause = ep.cause(alert.CauseEndpointNeedsClientCert)
-		}
-	}
-
-	if out.class != classAccepted {
-		out.responseText = quoteResponse(body, out.isHTML, out.status, ep.secrets())
-		out.digest = crc32.ChecksumIEEE([]byte(quoteResponse(body, out.isHTML, out.status, redact.Set{})))
-		out.retryAfter = max(out.retryAfter, parseRetryAfter(res.Header, time.Now()))
-	}
-	if out.rateLimited() && out.retryAfter == 0 {
-		out.retryAfter = defaultRetryAfter
-	}
-	return out, shouldRetry
-}
-
-// transportFailure returns the result of a request that got no complete response. If the request
-// had a connection, it may have arrived, and the result is classLost.
-func (ep *endpoint) transportFailure(watch *watchdog, err error) result {
-	if cause := context.Cause(watch.ctx); cause != nil {
-		err = cause
-	}
-	out := ep.explainError(err)
-	kind, _ := netfault.Classify(err)
-	mayHaveArrived := out.label == labelTransport || out.label == labelTimeout || kind == netfault.OtherTLS
-	if watch.connected.Load() && mayHaveArrived {
-		out.class = classLost
-	}
-	if watch.parent.Err() != nil {
-		out = result{label: labelCancelled, summary: "cancelled by the connector", err: watch.parent.Err()}
-	}
-	out.err = ep.secrets().HideError(out.err)
-	return out
-}
-
 // recordFailure records a failed delivery, and logs it unless it repeats the previous failure.
 func (ep *endpoint) recordFailure(log hclog.Logger, now time.Time, out result) {
 	ep.mu.Lock()
@@ -296,50 +151,6 @@ func (ep *endpoint) sizeLimit(hardCap int, now time.Time) int {
 		return hardCap
 	}
 	return min(hardCap, ep.learnedLimit)
-}
-
-func (ep *endpoint) status(now time.Time) EndpointStatus {
-	ep.mu.Lock()
-	health := ep.health
-	learnedLimit := ep.learnedLimit
-	tooLargeStatus := ep.tooLargeStatus
-	if !now.Before(ep.learnedUntil) {
-		tooLargeStatus = 0
-	}
-	ep.mu.Unlock()
-
-	status := EndpointStatus{Name: ep.name, URL: ep.displayURL, State: health.state(), LastOK: health.lastOK, Latency: health.latency, LastError: health.err}
-	status.LastFailed = health.failedAt
-	status.seemsRecovered = health.seemsRecovered(now)
-	status.Certificate = ep.certs.serverCert.Expiry()
-	status.UnreachableSince = health.unreachableSince(now)
-	status.onlyProbeFailed = !health.breakerOpen && health.probeErr != ""
-
-	failure := health.failure
-	if status.LastError == "" {
-		status.LastError = health.probeErr
-		failure = health.probeFailure
-	}
-	status.ShortError = failure.summary
-	status.Cause = failure.cause
-	status.HTTPStatus = failure.status
-	status.ResponseText = failure.responseOrError()
-
-	var fromSettings, observed warnings
-	if ep.target.Scheme == "http" {
-		fromSettings.add("events and credentials are sent in clear text: use https")
-	}
-	if tooLargeStatus != 0 {
-		cause := alert.CauseEndpointSizeLimit
-		if tooLargeStatus != http.StatusRequestEntityTooLarge {
-			cause = alert.CauseEndpointHiddenLimit
-		}
-		observed.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s", statusText(tooLargeStatus), learnedLimit>>10, ep.cause(cause).Remedy()))
-	}
-	observed.addExpiry(ep.certs.caSetting, ep.certs.expiry(), now)
-	status.ObservedWarning = observed.String()
-	status.Warning = append(fromSettings, observed...).String()
-	return status
 }
 
 // Secrets returns the configured secrets of all endpoints. They are redacted from every server's

@@ -107,27 +107,6 @@ func explainNetworkError(err error, connectTimeout time.Duration) result {
 	return out
 }
 
-// warnings collects warnings, and formats them as one line.
-type warnings []string
-
-func (w *warnings) add(s string) { *w = append(*w, s) }
-
-// expiryWarningPeriod is how long before a certificate expires the warning begins.
-const expiryWarningPeriod = 30 * 24 * time.Hour
-
-// addExpiry adds a warning if the certificate in the named setting has expired or expires soon.
-func (w *warnings) addExpiry(setting string, expiresAt, now time.Time) {
-	switch {
-	case expiresAt.IsZero() || expiresAt.Sub(now) > expiryWarningPeriod:
-	case expiresAt.Before(now):
-		w.add("the certificate in " + setting + " expired on " + expiresAt.Format(time.DateOnly))
-	default:
-		w.add("the certificate in " + setting + " expires on " + expiresAt.Format(time.DateOnly))
-	}
-}
-
-func (w warnings) String() string { return strings.Join(w, "; ") }
-
 const (
 	// maxQuoteBytes is how much of a response is shown to the operator.
 	maxQuoteBytes = 1 << 10

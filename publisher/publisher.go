@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -16,7 +15,6 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lockout"
-	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -196,70 +194,6 @@ func (d *Destination) IsRejectionProven(r alert.Rejection) bool {
 		}
 	}
 	return false
-}
-
-// EndpointStatus is the state of one endpoint. It contains no secret.
-type EndpointStatus struct {
-	Name  string
-	URL   string // without credentials and query
-	InUse bool
-	// State is "ok", "failing", "unknown" or "reachable". A reachable endpoint has failed and was
-	// replaced by another, but accepts connections again.
-	State   string
-	LastOK  time.Time     // when the endpoint last accepted events; zero if it never has
-	Latency time.Duration // of the last accepted request
-	// LastError is worded for an operator, and stays until the endpoint works again.
-	LastError string
-	// ShortError is LastError in a few words that follow the endpoint's name. ResponseText is the
-	// server's response, or the network error. Either is empty if unknown.
-	ShortError, ResponseText string
-	Cause                    alert.Cause
-	HTTPStatus               int
-	LastFailed               time.Time
-	Certificate              netfault.Expiry
-	// UnreachableSince is set once the probes have failed for long enough to count as an outage.
-	UnreachableSince                time.Time
-	seemsRecovered, onlyProbeFailed bool
-	// Warning describes a problem that should be fixed, but does not stop delivery.
-	Warning string
-	// ObservedWarning is the part of Warning that does not follow from the endpoint's address
-	// alone.
-	ObservedWarning string
-}
-
-// Status returns the state of the endpoints, in order of preference.
-func (d *Destination) Status() []EndpointStatus {
-	d.mu.Lock()
-	inUse := d.inUse
-	d.mu.Unlock()
-
-	now := time.Now()
-	statuses := make([]EndpointStatus, len(d.endpoints))
-	for i, ep := range d.endpoints {
-		statuses[i] = ep.status(now)
-	}
-
-	// If the endpoint in use is failing, the destination counts as down. One failed probe is not
-	// enough evidence for that.
-	if used := &statuses[inUse]; used.onlyProbeFailed {
-		if used.UnreachableSince.IsZero() {
-			used.State = "unknown"
-		} else if spare := slices.IndexFunc(statuses, func(l EndpointStatus) bool { return l.State == "ok" || l.seemsRecovered }); spare >= 0 {
-			// The next event will go to the spare.
-			inUse = spare
-			statuses[spare].State = "ok"
-		}
-	}
-	statuses[inUse].InUse = true
-
-	// A spare gets no events until it is needed, so a successful probe is all that can be known
-	// about it. An endpoint before the one in use gets a trial instead.
-	for i := inUse + 1; i < len(statuses); i++ {
-		if statuses[i].seemsRecovered && statuses[inUse].State == "ok" {
-			statuses[i].State = "reachable"
-		}
-	}
-	return statuses
 }
 
 // markInUse records that ep has accepted a request, and logs a change of endpoint.

@@ -1,0 +1,195 @@
+package publisher
+
+import (
+	"context"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
+	"scomconnector/poller/kit/redact"
+)
+
+// post sends the picked events in one request. It repeats the request once if postOnce advises
+// that.
+func (ep *endpoint) post(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) result {
+	start := time.Now()
+	changed, err := ep.certs.refresh()
+	if err != nil {
+		out := ep.explainError(err)
+		out.latency = time.Since(start)
+		return out
+	}
+	if changed {
+		ep.transport.CloseIdleConnections()
+	}
+
+	out, shouldRetry := ep.postOnce(ctx, format, batch, pick, timeout)
+	markUnconfirmed(batch, pick, out)
+	if shouldRetry && ctx.Err() == nil {
+		ep.transport.CloseIdleConnections()
+		first := out
+		out, _ = ep.postOnce(ctx, format, batch, pick, timeout)
+		markUnconfirmed(batch, pick, out)
+		out.repeated = first.unconfirmed()
+	}
+
+	if out.summary != "" && out.status != 0 && format.goesToCloseURL(batch, pick) { // the remedy may name Url, so say which address failed
+		out.summary += " at CloseUrl"
+	}
+	out.latency = time.Since(start)
+	return out
+}
+
+// postOnce sends one request. shouldRetry reports that the credentials had expired, or that a
+// reused connection broke before any response. The latter is not the server's fault, because it may
+// just have closed the idle connection. The retry can duplicate the batch, as after any lost
+// response.
+func (ep *endpoint) postOnce(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) (out result, shouldRetry bool) {
+	header, out, ok := ep.sign(ctx, timeout)
+	if !ok {
+		return out, false
+	}
+
+	watch := newWatchdog(ctx, ep.connectTimeout, timeout)
+	defer watch.stop()
+	body := newPayload(format, batch, pick, watch.progress)
+	size := body.unreadBytes
+	req, err := ep.newRequest(watch, http.MethodPost, header)
+	if err == nil && format.goesToCloseURL(batch, pick) {
+		req.URL, err = format.closeURL.Expand(batch[pick[0]].Body)
+	}
+	if err != nil {
+		return result{label: labelTransport, summary: "the request could not be made", err: ep.secrets().HideError(err)}, false
+	}
+	req.Body = body
+	req.ContentLength = int64(size)
+
+	res, err := netfault.RoundTrip(ep.transport, req)
+	if err != nil {
+		body.detach()
+		out = ep.transportFailure(watch, err)
+		connectionBroke := out.class == classLost && out.label != labelTimeout
+		return out, connectionBroke && watch.reused.Load() && !watch.responded.Load()
+	}
+
+	out, shouldRetry = ep.readResponse(watch, res)
+	if !body.detach() && out.class == classAccepted {
+		// The server cannot have accepted a body that it has not read.
+		out = result{label: labelNotAccepted, status: out.status, summary: "responded before it had received the events", cause: ep.cause(alert.CauseEndpointPath)}
+	}
+	return out, shouldRetry
+}
+
+func (ep *endpoint) newRequest(watch *watchdog, method string, header http.Header) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(watch.ctx, watch.trace()), method, ep.target.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Header = header
+	if ep.user != "" {
+		req.SetBasicAuth(ep.user, ep.password)
+	}
+	return req, nil
+}
+
+// readResponse reads and classifies a response, and closes its body. shouldRetry reports that the
+// credentials had expired.
+func (ep *endpoint) readResponse(watch *watchdog, res *http.Response) (out result, shouldRetry bool) {
+	defer res.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes+1))
+	success := res.StatusCode >= 200 && res.StatusCode <= 299
+	if err != nil && success && ep.session == nil {
+		// The missing part of a LAM's response could have been "success": false. The responses of
+		// other receivers are classified by the part that has arrived.
+		out := ep.transportFailure(watch, err)
+		out.status = res.StatusCode
+		return out, false
+	}
+
+	out, shouldRetry = ep.classifyResponse(res, body)
+	if out.class != classAccepted && out.isHTML && netfault.MayDemandClientCert(out.status) {
+		summary := "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
+		if ep.certs.clientCertMissing() {
+			out.summary = summary
+			out.cause = ep.cause(alert.CauseEndpointMayNeedClientCert)
+		} else if err := ep.certs.checkClientCertExpiry(); err != nil {
+			out.summary = summary + "; " + err.Error()
+			out.cause = ep.cause(alert.CauseEndpointNeedsClientCert)
+		}
+	}
+
+	if out.class != classAccepted {
+		out.responseText = quoteResponse(body, out.isHTML, out.status, ep.secrets())
+		out.digest = crc32.ChecksumIEEE([]byte(quoteResponse(body, out.isHTML, out.status, redact.Set{})))
+		out.retryAfter = max(out.retryAfter, parseRetryAfter(res.Header, time.Now()))
+	}
+	if out.rateLimited() && out.retryAfter == 0 {
+		out.retryAfter = defaultRetryAfter
+	}
+	return out, shouldRetry
+}
+
+// transportFailure returns the result of a request that got no complete response. If the request
+// had a connection, it may have arrived, and the result is classLost.
+func (ep *endpoint) transportFailure(watch *watchdog, err error) result {
+	if cause := context.Cause(watch.ctx); cause != nil {
+		err = cause
+	}
+	out := ep.explainError(err)
+	kind, _ := netfault.Classify(err)
+	mayHaveArrived := out.label == labelTransport || out.label == labelTimeout || kind == netfault.OtherTLS
+	if watch.connected.Load() && mayHaveArrived {
+		out.class = classLost
+	}
+	if watch.parent.Err() != nil {
+		out = result{label: labelCancelled, summary: "cancelled by the connector", err: watch.parent.Err()}
+	}
+	out.err = ep.secrets().HideError(out.err)
+	return out
+}
+
+// get sends a GET request. A 2xx response is passed to read, unless read is nil. Other responses
+// are classified like responses to events.
+func (ep *endpoint) get(ctx context.Context, query url.Values, timeout time.Duration, read func(*http.Response, func()) error) (out result, responded bool) {
+	header, out, ok := ep.sign(ctx, timeout)
+	if !ok {
+		return out, false
+	}
+
+	watch := newWatchdog(ctx, ep.connectTimeout, timeout)
+	defer watch.stop()
+	req, err := ep.newRequest(watch, http.MethodGet, header)
+	if err != nil {
+		return ep.transportFailure(watch, err), false
+	}
+	if query != nil {
+		req.URL.RawQuery = query.Encode()
+	}
+
+	res, err := netfault.RoundTrip(ep.transport, req)
+	if err != nil {
+		return ep.transportFailure(watch, err), false
+	}
+	if read == nil || res.StatusCode/100 != 2 {
+		out, _ = ep.readResponse(watch, res)
+		return out, true
+	}
+	defer res.Body.Close()
+	if err := read(res, watch.progress); err != nil {
+		return result{err: ep.secrets().HideError(err)}, true
+	}
+	return result{class: classAccepted}, true
+}
+
+// outage converts a failed result to the error that callers see.
+func (ep *endpoint) outage(out result) *alert.Outage {
+	return &alert.Outage{
+		Endpoint: ep.name, Label: ep.displayName(), Status: out.status, RetryAfter: out.retryAfter, RateLimited: out.rateLimited(), Paced: out.paced,
+		Err: out.asError(), Summary: out.summary, Cause: out.cause, ResponseText: out.responseOrError(),
+	}
+}
