@@ -13,7 +13,7 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// TestEveryAnswerHasItsMeaning drives each row of the table in outcome.go through a real LAM.
+// TestEveryAnswerHasItsMeaning drives each resultClass of result.go through a real LAM.
 func TestEveryAnswerHasItsMeaning(t *testing.T) {
 	const (
 		accepted = "accepted"
