@@ -64,8 +64,8 @@ func (a Alerts) filterBy(name, value, text string) filterLink {
 	return filterLink{link: link{URL: human.Join("?", "/alerts", form.Encode()), Text: text}, Current: value == a.Query.Get(name)}
 }
 
-// Keepers returns links to this page on the other nodes that can keep a record of alerts.
-func (a Alerts) Keepers() []link {
+// OtherNodeLinks returns links to this page on the other nodes that can keep a record of alerts.
+func (a Alerts) OtherNodeLinks() []link {
 	var links []link
 	for _, m := range a.Members {
 		if m.Node != a.Node && m.URL != "" && m.Role != "Witness" {

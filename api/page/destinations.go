@@ -108,8 +108,8 @@ func (v destinationsView) LeaderURL() string {
 	return strings.TrimSuffix(v.Member(v.Leader).URL, "/")
 }
 
-// Filtering returns the pipelines whose Filter has evaluated at least one alert.
-func (v destinationsView) Filtering() []v1.Pipeline {
+// FilteringPipelines returns the pipelines whose Filter has evaluated at least one alert.
+func (v destinationsView) FilteringPipelines() []v1.Pipeline {
 	return slices.DeleteFunc(slices.Clone(v.Pipelines), func(p v1.Pipeline) bool { return p.Filter.Held+p.Filter.Passed == 0 })
 }
 

@@ -35,10 +35,10 @@ type helpTopic struct {
 }
 
 // helpCause is one row of the table in package wording. A text is empty if the row does not define
-// it. Elsewhere is the action for destinations other than a LAM, if that differs from Action.
+// it. NonLAMAction is the action for destinations other than a LAM, if that differs from Action.
 type helpCause struct {
-	Anchor                         string
-	Explanation, Action, Elsewhere template.HTML
+	Anchor                            string
+	Explanation, Action, NonLAMAction template.HTML
 }
 
 // helpGroups returns the causes in the order of the wording table. If hasLAM is false, causes and
@@ -68,7 +68,7 @@ func helpGroups(hasLAM bool) []helpGroup {
 		if nonLAMAction := helpHTML(row.NonLAMAction); !hasLAM {
 			cause.Action = cmp.Or(nonLAMAction, cause.Action)
 		} else if nonLAMAction != cause.Action {
-			cause.Elsewhere = nonLAMAction
+			cause.NonLAMAction = nonLAMAction
 		}
 		group.Topics[i].Causes = append(group.Topics[i].Causes, cause)
 	}

@@ -43,10 +43,10 @@ type faultTable struct {
 const maxListedFaults = 50
 
 type faultTableRow struct {
-	URL, Began, Lasted, State, Effect string
-	Level                             v1.Level
-	Causes                            []string
-	Ongoing                           bool
+	URL, Start, Duration, State, Effect string
+	Level                               v1.Level
+	Causes                              []string
+	Ongoing                             bool
 }
 
 // hourOutcome is a row of the last hour's table.
@@ -155,7 +155,7 @@ func (t *timeline) startText(at time.Time) string {
 
 func (t *timeline) faultRow(f v1.HistoryFault) faultTableRow {
 	row := faultTableRow{
-		URL: alertsBetweenURL(f.From, f.To), Began: t.startText(f.From), Lasted: human.Duration(time.Duration(f.Seconds) * time.Second),
+		URL: alertsBetweenURL(f.From, f.To), Start: t.startText(f.From), Duration: human.Duration(time.Duration(f.Seconds) * time.Second),
 		Level: f.Level, State: historyLevelText(f.Level), Ongoing: f.Now, Causes: []string{f.Why}, Effect: "–",
 	}
 	if len(f.Causes) > 1 {

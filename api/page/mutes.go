@@ -25,16 +25,16 @@ type mutesView struct {
 // muteRow is a mute with its texts for display.
 type muteRow struct {
 	v1.Mute
-	What   string // what the mute selects
-	Held   string // the number of muted alerts, in words; empty if only alarms are muted
-	Ending string // see MuteEnding
-	EndURL string // empty for a weekly window, and on a witness
+	What         string // what the mute selects
+	HeldBackText string // the number of muted alerts, in words; empty if only alarms are muted
+	EndingText   string // see MuteEnding
+	EndURL       string // empty for a weekly window, and on a witness
 }
 
 func (f Frame) muteRows(mutes []v1.Mute) []muteRow {
 	rows := make([]muteRow, len(mutes))
 	for i, m := range mutes {
-		rows[i] = muteRow{Mute: m, What: m.String(), Held: v1.HeldBackText(m), Ending: MuteEnding(m)}
+		rows[i] = muteRow{Mute: m, What: m.String(), HeldBackText: v1.HeldBackText(m), EndingText: MuteEnding(m)}
 		if m.Schedule == "" && f.CanMute() {
 			rows[i].EndURL = "/act/end-mute?id=" + url.QueryEscape(m.ID)
 		}

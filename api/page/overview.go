@@ -63,8 +63,8 @@ func newCard(rows []statusRow, moreURL string) card {
 	return card{Rows: rows[:maxCardRows], More: human.Number(len(rows)-maxCardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
 }
 
-// HasOthers reports whether any destination is not a Moogsoft LAM.
-func (o overviewView) HasOthers() bool {
+// HasNonLAM reports whether any destination is not a Moogsoft LAM.
+func (o overviewView) HasNonLAM() bool {
 	return slices.ContainsFunc(o.LAMs, func(l v1.LAM) bool { return !l.IsLAM() })
 }
 
@@ -165,9 +165,9 @@ func (o overviewView) ParkedNow() int { return o.Parked.Count + o.Refused.Count 
 
 var urlPattern = regexp.MustCompile(`https?://[^\s<>"]*[^\s<>".,;:)]`)
 
-// Linked turns the URLs of cluster members in a finding into links. Other URLs stay plain text,
+// LinkMembers turns the URLs of cluster members in a finding into links. Other URLs stay plain text,
 // because they may come from a server's response.
-func (o overviewView) Linked(text template.HTML) template.HTML {
+func (o overviewView) LinkMembers(text template.HTML) template.HTML {
 	return template.HTML(urlPattern.ReplaceAllStringFunc(string(text), func(found string) string { // text is already escaped
 		for _, m := range o.Members {
 			if m.URL != "" && strings.HasPrefix(found+"/", strings.TrimSuffix(m.URL, "/")+"/") {

@@ -79,8 +79,8 @@ func (v Setting) Short() string { return shortenSecrets(v.Text) }
 
 var clientPort = regexp.MustCompile(`(, from \S+):\d+$`)
 
-// Who returns a version's author without the client's port number.
-func (Settings) Who(author string) string { return clientPort.ReplaceAllString(author, "$1") }
+// AuthorText returns a version's author without the client's port number.
+func (Settings) AuthorText(author string) string { return clientPort.ReplaceAllString(author, "$1") }
 
 // maxListedChanges limits the changed keys that are listed for one version.
 const maxListedChanges = 5

@@ -34,8 +34,8 @@ const (
 	toneIdle    = tone(v1.ConditionUnknown)
 )
 
-// Sign returns the tone's icon, so that a state can be recognised without its colour.
-func (t tone) Sign() template.HTML {
+// Icon returns the tone's icon, so that a state can be recognised without its colour.
+func (t tone) Icon() template.HTML {
 	shape := `<circle cx="8" cy="8" r="5.5" fill="none" stroke="currentColor" stroke-width="1.5"/>`
 	switch t {
 	case toneBad:

@@ -26,7 +26,7 @@ func TestFailingDestinationsComeFirstAndTheRestAreCounted(t *testing.T) {
 
 func TestOnlyMembersAddressesBecomeLinks(t *testing.T) {
 	o := overviewView{Frame: Frame{Status: v1.Status{Members: []v1.Member{{URL: "http://b:8085"}}}}}
-	got := o.Linked(markUpCode(`open http://b:8085/maintenance, not http://b:8085.example.com/ or http://c/"x`))
+	got := o.LinkMembers(markUpCode(`open http://b:8085/maintenance, not http://b:8085.example.com/ or http://c/"x`))
 	want := `open <a href="http://b:8085/maintenance">http://b:8085/maintenance</a>, not http://b:8085.example.com/ or http://c/&#34;x`
 	if string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
