@@ -1,4 +1,6 @@
-// Package alertmanager fires and resolves alerts in Prometheus' Alertmanager.
+// Package alertmanager fires and resolves alerts in Prometheus' Alertmanager. cmd/settings uses its
+// Kind, Shape and LifeCycle for a destination of this type. Start with alertmanager.go. firing.go
+// then adds the times and resolves outdated label sets.
 package alertmanager
 
 import (
@@ -17,77 +19,86 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// CausePath is that of an address at which something else answers, or an Alertmanager under another path.
+// CausePath means that the address is not an Alertmanager, or that Alertmanager is under another
+// path.
 const CausePath alert.Cause = "Alertmanager: path"
 
 const alertsPath = "/api/v2/alerts"
 
-// LifeCycle is that of a receiver that has its alerts only in memory.
+// LifeCycle has open alerts sent again periodically, because Alertmanager keeps them only in
+// memory.
 var LifeCycle = decide.LifeCycle{NeedsRefresh: true}
 
-// Kind is one instance of Prometheus' Alertmanager, by its API v2.
+// Kind is the publisher.Kind for one Alertmanager instance, which is used through its API v2.
 type Kind struct {
-	Headers map[string]string // secrets among them; they are never shown
+	Headers map[string]string // may hold secrets, and are never shown
 }
 
-// RequestFormat is part of publisher.Kind.
+// RequestFormat implements publisher.Kind.
 func (k Kind) RequestFormat() publisher.RequestFormat {
 	return publisher.RequestFormat{Head: "[", Tail: "]", AcceptsEmpty: true}
 }
 
-// Open is part of publisher.Kind.
-func (k Kind) Open(w publisher.SessionConfig) (publisher.Session, error) {
-	s, err := publisher.Webhook{Headers: k.Headers}.Open(w)
+// Open implements publisher.Kind.
+func (k Kind) Open(cfg publisher.SessionConfig) (publisher.Session, error) {
+	s, err := publisher.Webhook{Headers: k.Headers}.Open(cfg)
 	if err != nil {
 		return nil, err
 	}
-	w.URL.Path = strings.TrimSuffix(strings.TrimRight(w.URL.Path, "/"), alertsPath) + alertsPath
+	cfg.URL.Path = strings.TrimSuffix(strings.TrimRight(cfg.URL.Path, "/"), alertsPath) + alertsPath
 	return &session{Session: s}, nil
 }
 
+// session is a webhook's Session that also tracks Alertmanager's clock.
 type session struct {
 	publisher.Session
-	ahead time.Duration // its clock of ours, rather too little
+	clockLead time.Duration // how far Alertmanager's clock is ahead; errs on the low side
 }
 
-func (s *session) Classify(a publisher.Response) publisher.Classification {
-	s.setClock(a.Header)
-	if a.Status/100 == 2 && !a.IsHTML && !a.IsPlainText && a.FailureMarker == "" {
+func (s *session) Classify(res publisher.Response) publisher.Classification {
+	s.updateClockLead(res.Header)
+	if res.Status/100 == 2 && !res.IsHTML && !res.IsPlainText && res.FailureMarker == "" {
 		return publisher.Classification{Accepted: true}
 	}
-	return publisher.ClassifyWrongAddress(a, "Alertmanager", CausePath)
+	return publisher.ClassifyWrongAddress(res, "Alertmanager", CausePath)
 }
 
-func (s *session) setClock(h http.Header) {
+func (s *session) updateClockLead(h http.Header) {
 	if date, err := http.ParseTime(h.Get("Date")); err == nil {
-		s.ahead = time.Until(date)
+		s.clockLead = time.Until(date)
 	}
 }
 
 const (
-	// idLabel is in all label sets of one alert. firing.go finds the outdated ones by it.
+	// idLabel holds the SCOM alert's ID. All label sets of one alert have it, so firing.go can find
+	// the outdated sets.
 	idLabel = "scom_alert_id"
-	// endsAt is written first, so that hasEnded need not parse each event.
-	endsAt = `"endsAt":`
-	// Alertmanager has no limits, but it and the leader keep every open alert in memory.
-	maxLabelValue = 1024 // characters
+	// endsAtKey is the first key of an ended alert, so that hasEnded need not parse the event.
+	endsAtKey = `"endsAt":`
+	// Limits in characters. Alertmanager has none, but both it and the leader keep every open alert
+	// in memory.
+	maxLabelValue = 1024
 	maxAnnotation = 4000
 )
 
-// Shape is an alert of API v2. Mapping may also set labels.NAME and annotations.NAME.
+// Shape formats an event as an alert of API v2. Mapping may also set labels.NAME and
+// annotations.NAME.
 var Shape = &normalise.Shape{
-	Append: appendAlert, IsShapeField: isShapeField, IsIdentityField: isLabel, HasEnded: hasEnded, ForPeople: true, HasSummary: true,
+	Append: appendAlert, IsShapeField: isShapeField, IsIdentityField: affectsLabels, HasEnded: hasEnded, ForPeople: true, HasSummary: true,
 	KeyField: "labels." + idLabel, FixedKey: true,
 	NameField: "labels.alertname", HostField: "labels.instance", ObjectField: "annotations.object", PathField: "annotations.path",
 }
 
-// severities are the words that routes and dashboards commonly match. SCOM's console calls an Error critical, too.
+// severities maps the connector's severities to the values that routes and dashboards commonly
+// match. SCOM's console also displays an Error as critical.
 var severities = [...]string{"info", "info", "warning", "critical", "critical", "critical"}
 
-// labelField is an entry of Mapping that sets a label or an annotation. Alertmanager before 0.27 refuses other names.
+// labelField matches a Mapping key that sets a label or an annotation. Alertmanager before 0.27
+// rejects other names.
 var labelField = regexp.MustCompile(`^(labels|annotations)\.[A-Za-z_][A-Za-z0-9_]{0,63}$`)
 
-// isShapeField leaves the fields of Moogsoft's event to Mapping as well, since the shared Mapping has those.
+// isShapeField reports whether a Mapping key sets a label or an annotation, and validates it. Other
+// keys are not errors, because a shared Mapping sets the fields of Moogsoft's event.
 func isShapeField(name string) (bool, error) {
 	switch {
 	case !strings.HasPrefix(name, "labels.") && !strings.HasPrefix(name, "annotations."):
@@ -100,54 +111,58 @@ func isShapeField(name string) (bool, error) {
 	return true, nil
 }
 
-// isLabel includes the fields of which alertname, instance and severity are made.
-func isLabel(field string) bool {
+// affectsLabels reports whether a Mapping key sets a label, or a field from which alertname,
+// instance or severity is made.
+func affectsLabels(field string) bool {
 	return strings.HasPrefix(field, "labels.") || field == "type" || field == "source" || field == "severity"
 }
 
-func hasEnded(event []byte) bool { return bytes.HasPrefix(event, []byte("{"+endsAt)) }
+func hasEnded(event []byte) bool { return bytes.HasPrefix(event, []byte("{"+endsAtKey)) }
 
-// appendAlert appends an alert of API v2. Only one that has ended has endsAt: firing.go sets both times at each post.
+// appendAlert appends an alert of API v2. Only an ended alert has endsAt here. firing.go sets the
+// actual times for each post.
 func appendAlert(dst []byte, e *normalise.Event) []byte {
-	at := time.Unix(e.AgentTime, 0)
-	// Any node may clear an own alarm, so its instance is the cluster.
-	id, instance, began, severity := e.Text[normalise.TextSignature], cmp.Or(e.Config().Cluster, e.Config().ManagementGroup), at, e.Severity
+	eventTime := time.Unix(e.AgentTime, 0)
+	// Any node may clear one of the connector's alarms, so an alarm's instance is the cluster.
+	id, instance, startsAt, severity := e.Text[normalise.TextSignature], cmp.Or(e.Config().Cluster, e.Config().ManagementGroup), eventTime, e.Severity
 	ended := e.Severity == 0 || e.EndsAlert()
-	notes := []normalise.Field{{"summary", e.Title(maxAnnotation)}, {"description", e.Details()}}
+	annotations := []normalise.Field{{"summary", e.Title(maxAnnotation)}, {"description", e.Details()}}
 	if e.Alert != nil {
-		id, instance, began, severity = e.ID.String(), e.Host(), e.Alert.TimeAdded, e.Severity
-		notes = append(notes, annotationsOf(e)...)
+		id, instance, startsAt, severity = e.ID.String(), e.Host(), e.Alert.TimeAdded, e.Severity
+		annotations = append(annotations, annotationsOf(e)...)
 		if ended {
 			severity = e.OpenSeverity()
 		}
-	} else if ended { // its start and severity are unknown: without a list of the firing alerts, every severity is resolved
-		began = time.Time{}
+	} else if ended { // start and severity are unknown; without a list of firing alerts, every severity is resolved
+		startsAt = time.Time{}
 		severity = 5
 	}
-	if e.Alert != nil && !began.IsZero() {
-		notes = append(notes, normalise.Field{Name: "time_added", Text: began.UTC().Format(time.RFC3339)})
+	if e.Alert != nil && !startsAt.IsZero() {
+		annotations = append(annotations, normalise.Field{Name: "time_added", Text: startsAt.UTC().Format(time.RFC3339)})
 	}
+
 	labels := []normalise.Field{
 		{"alertname", e.Name()}, {"instance", instance}, {"severity", severities[severity]}, {"management_group", e.Config().ManagementGroup}, {idLabel, id},
 	}
 	for _, f := range e.MappedFields(maxAnnotation) {
-		if name, is := strings.CutPrefix(f.Name, "labels."); is {
+		if name, isLabel := strings.CutPrefix(f.Name, "labels."); isLabel {
 			labels = append(labels, normalise.Field{Name: name, Text: f.Text})
 		} else {
-			notes = append(notes, normalise.Field{
+			annotations = append(annotations, normalise.Field{
 				Name: strings.ReplaceAll(strings.TrimPrefix(f.Name, "annotations."), "-", "_"),
 				Text: f.Text,
 			})
 		}
 	}
+
 	dst = append(dst, '{')
 	if ended {
-		dst = append(normalise.AppendTime(append(dst, endsAt...), at), ',')
+		dst = append(normalise.AppendTime(append(dst, endsAtKey...), eventTime), ',')
 	}
-	dst = normalise.AppendFields(append(dst, `"labels":`...), clipped(labels, maxLabelValue))
-	dst = normalise.AppendFields(append(dst, `,"annotations":`...), clipped(notes, maxAnnotation))
-	if !began.IsZero() {
-		dst = normalise.AppendTime(append(dst, `,"startsAt":`...), began)
+	dst = normalise.AppendFields(append(dst, `"labels":`...), clipFields(labels, maxLabelValue))
+	dst = normalise.AppendFields(append(dst, `,"annotations":`...), clipFields(annotations, maxAnnotation))
+	if !startsAt.IsZero() {
+		dst = normalise.AppendTime(append(dst, `,"startsAt":`...), startsAt)
 	}
 	if link := e.Link(); link != "" {
 		dst = normalise.AppendString(append(dst, `,"generatorURL":`...), link)
@@ -155,7 +170,8 @@ func appendAlert(dst []byte, e *normalise.Event) []byte {
 	return append(dst, '}')
 }
 
-// annotationsOf has what may change in an alert's life, since another label would make another alert.
+// annotationsOf returns the values that may change during an alert's life. They cannot be labels,
+// because a different label makes a different alert.
 func annotationsOf(e *normalise.Event) []normalise.Field {
 	return []normalise.Field{
 		{"category", e.Text[normalise.TextClass]}, {"path", e.Text[normalise.TextPath]}, {"owner", e.Text[normalise.TextOwner]},
@@ -165,9 +181,10 @@ func annotationsOf(e *normalise.Event) []normalise.Field {
 	}
 }
 
-func clipped(all []normalise.Field, limit int) []normalise.Field {
-	for i := range all {
-		all[i].Text = normalise.ClipChars(all[i].Text, limit)
+// clipFields clips the text of each field in place, and returns fields.
+func clipFields(fields []normalise.Field, limit int) []normalise.Field {
+	for i := range fields {
+		fields[i].Text = normalise.ClipChars(fields[i].Text, limit)
 	}
-	return all
+	return fields
 }

@@ -17,55 +17,65 @@ import (
 )
 
 const (
-	// firesFor outlasts a change of leader and an outage of SCOM. It is also the longest that an alert can fire by mistake.
-	firesFor = 24 * time.Hour
-	// An end must be in Alertmanager's past, or it is ignored. But it is also the start, and an early one skips group_wait. So endedSince
-	// is only for a clock that is in doubt: the Date of the answers may be a proxy's.
-	justEnded, endedSince = 2 * time.Second, time.Minute
-	// listEvery is how often the firing alerts are listed again, to find those that another leader has posted; listAgain after a failure.
-	listEvery, listAgain = 10 * time.Minute, time.Minute
-	listWithin           = 10 * time.Second
-	// maxListed bounds the alerts whose labels are kept, and maxListBytes the answer that lists them.
-	maxListed, maxListBytes = 100_000, 512 << 20
-	// maxEntryBytes bounds one alert in that answer. It is above the largest that a Mapping can make.
+	// firingDuration is how far in the future a firing alert's endsAt is. It outlasts a change of
+	// leader and an outage of SCOM. It is also the longest that an alert can fire by mistake.
+	firingDuration = 24 * time.Hour
+	// A resolving endsAt is backdated, because Alertmanager ignores an end that is not in its past.
+	// But the end also becomes the start, and an early start skips group_wait. So maxEndBackdate is
+	// used only if the clock is in doubt, as the responses' Date may come from a proxy.
+	minEndBackdate, maxEndBackdate = 2 * time.Second, time.Minute
+	// listInterval is how often the firing alerts are listed, to find alerts that another leader
+	// has posted. listRetryInterval applies after a failure or a resolve.
+	listInterval, listRetryInterval = 10 * time.Minute, time.Minute
+	listTimeout                     = 10 * time.Second
+	// maxTracked limits the alerts whose labels are kept, and maxListBytes the response that lists
+	// them.
+	maxTracked, maxListBytes = 100_000, 512 << 20
+	// maxEntryBytes limits one alert in that response. It exceeds the largest alert that a Mapping
+	// can produce.
 	maxEntryBytes = 4 << 20
-	// endedMaxAge outlasts the pipeline's repeats of an end.
+	// endedMaxAge is how long resolved label sets are remembered. It outlasts the pipeline's
+	// repeats of a close.
 	endedMaxAge = 6 * time.Minute
 )
 
-// firing keeps track of the label sets at an Alertmanager, for one pipeline's life.
+// firingTracker tracks the label sets that are firing at an Alertmanager, for the lifetime of one
+// pipeline. It is not safe for concurrent use.
 //
-// Alertmanager knows an alert by all its labels. A new severity, a new Mapping or the close of an alert that SCOM has removed would
-// miss the firing one. So each post also resolves the alert's other label sets. It remembers those that it has posted, and asks
-// Alertmanager for those of earlier leaders: resolving every possible set would notify people of alerts that never fired.
-type firing struct {
-	dest     *publisher.Destination
-	session  *session
-	began    time.Time
-	sets     map[string][]labelSet // that may be firing, by idLabel
-	ended    map[string]endedSets  // by idLabel
-	complete bool                  // sets has all of them
-	slow     bool                  // Alertmanager has ignored an end
-	nextList time.Time
-	merged   time.Time // of the last post's options
+// Alertmanager identifies an alert by all of its labels. An event with a new severity or a new
+// Mapping, or the close of an alert that SCOM has removed, would miss the firing alert. So each
+// post also resolves the alert's other label sets. The tracker remembers the sets that it has
+// posted, and queries Alertmanager for the sets of earlier leaders. Resolving every possible set
+// instead would notify people of alerts that never fired.
+type firingTracker struct {
+	dest          *publisher.Destination
+	session       *session
+	startedAt     time.Time
+	sets          map[string][]labelSet // the sets that may be firing, by the value of idLabel
+	ended         map[string]endedSets  // the recently resolved sets, by the value of idLabel
+	isComplete    bool                  // sets has every firing set
+	hasIgnoredEnd bool                  // Alertmanager has ignored an end, so its clock may be behind
+	nextListAt    time.Time
+	lastMerge     time.Time // PublishOptions.LastMerge of the last post
 }
 
-// endedSets were resolved at that time. Alertmanager has them only in memory, so they are resolved again with each post of their alert.
+// endedSets are an alert's recently resolved label sets. Alertmanager keeps them only in memory, so
+// each post of the alert resolves them again.
 type endedSets struct {
-	sets []labelSet
-	at   time.Time
+	sets       []labelSet
+	resolvedAt time.Time
 }
 
-// labelSet is a JSON object with sorted names, so that equal sets are equal texts.
+// labelSet is a JSON object with sorted keys, so that equal sets are equal strings.
 type labelSet string
 
-func setOf(labels map[string]string) labelSet {
-	text, _ := json.Marshal(labels) // texts always have a form in JSON
+func newLabelSet(labels map[string]string) labelSet {
+	text, _ := json.Marshal(labels) // encoding strings cannot fail
 	return labelSet(text)
 }
 
-// posted is an alert as Alertmanager takes it.
-type posted struct {
+// postableAlert is an alert in the format of Alertmanager's API.
+type postableAlert struct {
 	Labels       json.RawMessage `json:"labels"`
 	Annotations  json.RawMessage `json:"annotations,omitempty"`
 	StartsAt     time.Time       `json:"startsAt,omitzero"`
@@ -73,67 +83,78 @@ type posted struct {
 	GeneratorURL string          `json:"generatorURL,omitempty"`
 }
 
-// Track is part of publisher.Tracker.
+// Track implements publisher.Tracker.
 func (s *session) Track(d *publisher.Destination) publisher.PublishFunc {
-	f := &firing{dest: d, session: s, began: time.Now(), sets: map[string][]labelSet{}, ended: map[string]endedSets{}}
+	f := &firingTracker{dest: d, session: s, startedAt: time.Now(), sets: map[string][]labelSet{}, ended: map[string]endedSets{}}
 	return f.publish
 }
 
-func (f *firing) publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
-	if away := f.listIfDue(ctx, o); away != nil {
-		return alert.Delivery{Results: make([]alert.EventResult, len(batch)), Err: away}
+// publish replaces Destination.Publish. It expands each event, and updates the tracked sets of the
+// accepted events.
+func (f *firingTracker) publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
+	if outage := f.listIfDue(ctx, o); outage != nil {
+		return alert.Delivery{Results: make([]alert.EventResult, len(batch)), Err: outage}
 	}
+
 	expanded := slices.Clone(batch)
 	ids := make([]string, len(batch))
 	active := make([][]labelSet, len(batch))
 	for i := range expanded {
 		expanded[i].Body, ids[i], active[i] = f.expand(batch[i].Body)
 	}
-	d := f.dest.Publish(ctx, expanded, o)
-	for i, v := range d.Results {
+
+	delivery := f.dest.Publish(ctx, expanded, o)
+	for i, v := range delivery.Results {
 		if v == alert.EventAccepted {
-			f.keep(ids[i], active[i])
+			f.track(ids[i], active[i])
 		}
 	}
-	return d
+	return delivery
 }
 
-// expand makes of an event the alerts to post, with commas between. active is what fires once they are accepted.
-// Alertmanager shows as startsAt when the alert first reached it since its last restart. The annotation time_added has SCOM's time.
-func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet) {
-	var p posted
+// expand turns an event into the alerts to post, separated by commas: the alert itself if it is
+// open, and a resolve for each outdated label set. active are the sets that fire once the body is
+// accepted.
+//
+// Alertmanager's startsAt shows when the alert first arrived since its last restart. SCOM's time is
+// in the annotation time_added.
+func (f *firingTracker) expand(event []byte) (body []byte, id string, active []labelSet) {
+	var incoming postableAlert
 	var labels map[string]string
-	if json.Unmarshal(event, &p) != nil || json.Unmarshal(p.Labels, &labels) != nil {
-		return event, "", nil // a parked event of another type; Alertmanager says what is wrong with it
+	if json.Unmarshal(event, &incoming) != nil || json.Unmarshal(incoming.Labels, &labels) != nil {
+		return event, "", nil // parked under another Type; let Alertmanager report the error
 	}
 	id = labels[idLabel]
-	if keepHost(labels, f.sets[id], string(p.Annotations)) {
-		p.Labels = json.RawMessage(setOf(labels))
+	if keepFiringHost(labels, f.sets[id], string(incoming.Annotations)) {
+		incoming.Labels = json.RawMessage(newLabelSet(labels))
 	}
-	own, now := setOf(labels), time.Now().Add(f.session.ahead).UTC().Truncate(time.Millisecond)
+	current, now := newLabelSet(labels), time.Now().Add(f.session.clockLead).UTC().Truncate(time.Millisecond)
 	outdated := slices.Clone(f.sets[id])
 	recent := f.ended[id]
-	if time.Since(recent.at) > endedMaxAge {
+	if time.Since(recent.resolvedAt) > endedMaxAge {
 		recent = endedSets{}
 	}
-	if len(outdated)+len(recent.sets) == 0 && !f.complete && p.StartsAt.Before(f.began.Add(time.Minute)) {
+	if len(outdated)+len(recent.sets) == 0 && !f.isComplete && incoming.StartsAt.Before(f.startedAt.Add(time.Minute)) {
 		outdated = everySeverity(labels)
 	}
-	var all []posted
-	if p.EndsAt.IsZero() {
-		active, outdated = []labelSet{own}, slices.DeleteFunc(outdated, func(s labelSet) bool { return s == own })
-		f.keep(id, slices.Concat(outdated, active)) // the answer may get lost
-		// An earlier start would skip group_wait, and with it grouping and inhibition. Of a repeated alert, Alertmanager keeps the first start.
-		p.StartsAt = now
-		p.EndsAt = now.Add(firesFor)
-		all = append(all, p)
-	} else if len(outdated)+len(recent.sets) == 0 { // after a restart, Alertmanager still has to notify the end
-		outdated = []labelSet{own}
+
+	var alerts []postableAlert
+	if incoming.EndsAt.IsZero() {
+		active, outdated = []labelSet{current}, slices.DeleteFunc(outdated, func(s labelSet) bool { return s == current })
+		f.track(id, slices.Concat(outdated, active)) // track the set now, in case the response is lost
+		// An earlier start would skip group_wait, and with it grouping and inhibition. For a
+		// repeated alert, Alertmanager keeps the first start.
+		incoming.StartsAt = now
+		incoming.EndsAt = now.Add(firingDuration)
+		alerts = append(alerts, incoming)
+	} else if len(outdated)+len(recent.sets) == 0 { // after a restart, Alertmanager must still notify of the end
+		outdated = []labelSet{current}
 	}
+
 	if len(outdated) > 0 {
-		recent.at = time.Now()
-		if time.Until(f.nextList) > listAgain { // to see an ignored end while it is still repeated
-			f.nextList = time.Now().Add(listAgain)
+		recent.resolvedAt = time.Now()
+		if time.Until(f.nextListAt) > listRetryInterval { // list soon, to detect an ignored end while it is still repeated
+			f.nextListAt = time.Now().Add(listRetryInterval)
 		}
 	}
 	outdated = slices.DeleteFunc(slices.Concat(outdated, recent.sets), func(s labelSet) bool { return slices.Contains(active, s) })
@@ -141,94 +162,100 @@ func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet
 	outdated = slices.Compact(outdated)
 	if len(outdated) == 0 {
 		delete(f.ended, id)
-	} else if len(f.ended) < maxListed {
-		f.ended[id] = endedSets{sets: outdated, at: recent.at}
+	} else if len(f.ended) < maxTracked {
+		f.ended[id] = endedSets{sets: outdated, resolvedAt: recent.resolvedAt}
 	}
-	since := min(justEnded+f.session.ahead.Abs(), endedSince)
-	if f.slow || !f.complete {
-		since = endedSince
+
+	backdate := min(minEndBackdate+f.session.clockLead.Abs(), maxEndBackdate)
+	if f.hasIgnoredEnd || !f.isComplete {
+		backdate = maxEndBackdate
 	}
 	for _, set := range outdated {
-		all = append(all, posted{Labels: json.RawMessage(set), Annotations: p.Annotations, EndsAt: now.Add(-since), GeneratorURL: p.GeneratorURL})
+		alerts = append(alerts, postableAlert{Labels: json.RawMessage(set), Annotations: incoming.Annotations, EndsAt: now.Add(-backdate), GeneratorURL: incoming.GeneratorURL})
 	}
-	list, err := json.Marshal(all)
+
+	list, err := json.Marshal(alerts)
 	if err != nil { // a time beyond the year 9999
 		return event, "", nil
 	}
 	return list[1 : len(list)-1], id, active
 }
 
-// everySeverity is the best guess of an alert's label sets, where Alertmanager cannot be asked.
-// After a change of any other label, the old alert then fires until it expires.
+// everySeverity guesses an alert's label sets when Alertmanager's list is not available. If any
+// other label has changed, the old alert fires until it expires.
 func everySeverity(labels map[string]string) []labelSet {
-	sets := []labelSet{setOf(labels)}
+	sets := []labelSet{newLabelSet(labels)}
 	other := maps.Clone(labels)
 	for _, severity := range []string{"critical", "warning", "info"} {
 		other["severity"] = severity
 		if severity != labels["severity"] {
-			sets = append(sets, setOf(other))
+			sets = append(sets, newLabelSet(other))
 		}
 	}
 	return sets
 }
 
-func (f *firing) keep(id string, sets []labelSet) {
+// track records the sets that may be firing for an alert, unless maxTracked is reached.
+func (f *firingTracker) track(id string, sets []labelSet) {
 	switch {
 	case len(sets) == 0:
 		delete(f.sets, id)
-	case len(f.sets) < maxListed || f.sets[id] != nil:
+	case len(f.sets) < maxTracked || f.sets[id] != nil:
 		f.sets[id] = sets
 	default:
-		f.complete = false
+		f.isComplete = false
 	}
 }
 
-// listIfDue holds up the first post until there is a list, or Alertmanager has shown that it takes posts and gives none.
-func (f *firing) listIfDue(ctx context.Context, o alert.PublishOptions) *alert.Outage {
-	if !o.LastMerge.Equal(f.merged) { // the ends that are sent again must also resolve the other leader's label sets
-		f.merged = o.LastMerge
-		f.nextList = time.Time{}
+// listIfDue refreshes the firing sets when that is due. It returns an outage to hold up the first
+// post, until there is a list or Alertmanager has shown that it accepts posts but provides no list.
+func (f *firingTracker) listIfDue(ctx context.Context, o alert.PublishOptions) *alert.Outage {
+	if !o.LastMerge.Equal(f.lastMerge) { // after a merge, the repeated closes must also resolve the other leader's sets
+		f.lastMerge = o.LastMerge
+		f.nextListAt = time.Time{}
 	}
-	if time.Now().Before(f.nextList) {
+	if time.Now().Before(f.nextListAt) {
 		return nil
 	}
-	maps.DeleteFunc(f.ended, func(_ string, e endedSets) bool { return time.Since(e.at) > endedMaxAge })
-	away := f.list(ctx)
-	if first := f.nextList.IsZero(); first && away != nil {
-		if !away.RateLimited {
+
+	maps.DeleteFunc(f.ended, func(_ string, e endedSets) bool { return time.Since(e.resolvedAt) > endedMaxAge })
+	outage := f.list(ctx)
+	if isFirst := f.nextListAt.IsZero(); isFirst && outage != nil {
+		if !outage.RateLimited {
 			if d := f.dest.Publish(ctx, []alert.Event{{Kind: publisher.KindTest}}, o); d.Err != nil {
 				return d.Err
 			}
-			away = f.list(ctx) // an outage may just have ended
+			outage = f.list(ctx) // an outage may just have ended
 		}
-		if away != nil && away.RateLimited {
-			return away
+		if outage != nil && outage.RateLimited {
+			return outage
 		}
 	}
-	f.nextList = time.Now().Add(listEvery)
-	if away != nil {
-		f.nextList = time.Now().Add(listAgain)
+
+	f.nextListAt = time.Now().Add(listInterval)
+	if outage != nil {
+		f.nextListAt = time.Now().Add(listRetryInterval)
 	}
 	return nil
 }
 
-// list replaces the label sets by those that are firing.
-func (f *firing) list(ctx context.Context) *alert.Outage {
-	return f.dest.Get(ctx, url.Values{"filter": {idLabel + `=~".+"`}}, listWithin, func(res *http.Response, progress func()) error {
-		f.session.setClock(res.Header)
+// list replaces the tracked sets with the sets that are firing at Alertmanager.
+func (f *firingTracker) list(ctx context.Context) *alert.Outage {
+	return f.dest.Get(ctx, url.Values{"filter": {idLabel + `=~".+"`}}, listTimeout, func(res *http.Response, progress func()) error {
+		f.session.updateClockLead(res.Header)
 		sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), progress)
 		if err == nil {
 			for id := range f.ended {
-				f.slow = f.slow || len(sets[id]) > len(f.sets[id])
+				f.hasIgnoredEnd = f.hasIgnoredEnd || len(sets[id]) > len(f.sets[id])
 			}
 			f.sets = sets
-			f.complete = len(sets) < maxListed
+			f.isComplete = len(sets) < maxTracked
 		}
 		return err
 	})
 }
 
-// readFiring reads Alertmanager's list of alerts one by one, and calls progress after each.
+// readFiring decodes Alertmanager's list one alert at a time, and calls progress after each.
 func readFiring(r io.Reader, progress func()) (map[string][]labelSet, error) {
 	entry := &io.LimitedReader{R: r, N: maxEntryBytes}
 	dec := json.NewDecoder(entry)
@@ -236,14 +263,15 @@ func readFiring(r io.Reader, progress func()) (map[string][]labelSet, error) {
 	if first, err := dec.Token(); err != nil || first != json.Delim('[') {
 		return nil, errors.New("the response is not a list")
 	}
+
 	for ; dec.More(); progress() {
 		var a struct{ Labels map[string]string }
 		if err := dec.Decode(&a); err != nil {
 			return nil, fmt.Errorf("read the list: %w", err)
 		}
 		entry.N = maxEntryBytes
-		if id := a.Labels[idLabel]; id != "" && len(sets) < maxListed {
-			sets[id] = append(sets[id], setOf(a.Labels))
+		if id := a.Labels[idLabel]; id != "" && len(sets) < maxTracked {
+			sets[id] = append(sets[id], newLabelSet(a.Labels))
 		}
 	}
 	_, err := dec.Token()

@@ -5,13 +5,17 @@ import (
 	"strings"
 )
 
-// keepHost gives labels the values with which their alert is firing, where the two differ only by an instance of SQL Server. Whether
-// the host has that depends on the release, and on SCOM's list of computers. Other labels would notify people again.
-// Mapping may put the host into any label. There the difference counts only if the annotations, which have the alert's path, show it.
-func keepHost(labels map[string]string, firing []labelSet, annotations string) (changed bool) {
+// keepFiringHost restores the label values with which the alert is already firing, where they
+// differ only by the name of a SQL Server instance. Whether the host includes that name depends on
+// the connector's release and on SCOM's list of computers, and changed labels would notify people
+// again.
+//
+// Mapping may put the host into any label. In a label other than "instance", the difference counts
+// only if it also occurs in the annotations, which contain the alert's path.
+func keepFiringHost(labels map[string]string, firing []labelSet, annotations string) (changed bool) {
 	for _, set := range firing {
 		var before map[string]string
-		if set == setOf(labels) || json.Unmarshal([]byte(set), &before) != nil {
+		if set == newLabelSet(labels) || json.Unmarshal([]byte(set), &before) != nil {
 			continue
 		}
 		for name, value := range labels {
@@ -28,7 +32,8 @@ func keepHost(labels map[string]string, firing []labelSet, annotations string) (
 	return changed
 }
 
-// extraPart is the ".SALES" that one text has and the other lacks, if they do not differ otherwise; else empty.
+// extraPart returns the dotted part, such as ".SALES", that only one of a and b contains. It
+// returns "" if they are equal or differ in any other way.
 func extraPart(a, b string) string {
 	if len(a) > len(b) {
 		a, b = b, a
