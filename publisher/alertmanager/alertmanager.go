@@ -124,11 +124,16 @@ func hasEnded(event []byte) bool { return bytes.HasPrefix(event, []byte("{"+ends
 func appendAlert(dst []byte, e *normalise.Event) []byte {
 	eventTime := time.Unix(e.AgentTime, 0)
 	// Any node may clear one of the connector's alarms, so an alarm's instance is the cluster.
-	id, instance, startsAt, severity := e.Text[normalise.TextSignature], cmp.Or(e.Config().Cluster, e.Config().ManagementGroup), eventTime, e.Severity
+	instance := cmp.Or(e.Config().Cluster, e.Config().ManagementGroup)
+	id := e.Text[normalise.TextSignature]
+	startsAt := eventTime
+	severity := e.Severity
 	ended := e.Severity == 0 || e.EndsAlert()
 	annotations := []normalise.Field{{"summary", e.Title(maxAnnotation)}, {"description", e.Details()}}
 	if e.Alert != nil {
-		id, instance, startsAt, severity = e.ID.String(), e.Host(), e.Alert.TimeAdded, e.Severity
+		id = e.ID.String()
+		instance = e.Host()
+		startsAt = e.Alert.TimeAdded
 		annotations = append(annotations, annotationsOf(e)...)
 		if ended {
 			severity = e.OpenSeverity()

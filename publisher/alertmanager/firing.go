@@ -128,7 +128,9 @@ func (f *firingTracker) expand(event []byte) (body []byte, id string, active []l
 	if keepFiringHost(labels, f.sets[id], string(incoming.Annotations)) {
 		incoming.Labels = json.RawMessage(newLabelSet(labels))
 	}
-	current, now := newLabelSet(labels), time.Now().Add(f.session.clockLead).UTC().Truncate(time.Millisecond)
+
+	current := newLabelSet(labels)
+	now := time.Now().Add(f.session.clockLead).UTC().Truncate(time.Millisecond)
 	outdated := slices.Clone(f.sets[id])
 	recent := f.ended[id]
 	if time.Since(recent.resolvedAt) > endedMaxAge {
@@ -140,7 +142,8 @@ func (f *firingTracker) expand(event []byte) (body []byte, id string, active []l
 
 	var alerts []postableAlert
 	if incoming.EndsAt.IsZero() {
-		active, outdated = []labelSet{current}, slices.DeleteFunc(outdated, func(s labelSet) bool { return s == current })
+		active = []labelSet{current}
+		outdated = slices.DeleteFunc(outdated, func(s labelSet) bool { return s == current })
 		f.track(id, slices.Concat(outdated, active)) // track the set now, in case the response is lost
 		// An earlier start would skip group_wait, and with it grouping and inhibition. For a
 		// repeated alert, Alertmanager keeps the first start.
