@@ -12,40 +12,42 @@ import (
 	"scomconnector/publisher"
 )
 
-// Config says where the rows go and who sends them. Exactly one of ClientSecret, ClientCertFile and
-// ManagedIdentity is set.
+// Config is the publisher.Kind for Azure Monitor Logs. It names the data collection rule and the
+// identity that sends to it. Exactly one of ClientSecret, ClientCertFile and ManagedIdentity must
+// be set.
 type Config struct {
-	RuleID string // the data collection rule's immutable id: "dcr-" and 32 digits
+	RuleID string // the data collection rule's immutable ID: "dcr-" and 32 hex digits
 	Stream string // declared in the rule: "Custom-..."
 
-	TenantID, ClientID string // of the application; with ManagedIdentity only ClientID, for a user-assigned one
+	TenantID, ClientID string // of the application; ManagedIdentity needs only ClientID, for a user-assigned identity
 	ClientSecret       string
 	ClientCertFile     string // PEM or PFX, with its key
 	ManagedIdentity    bool
-	// Authority is the log-on server's address; "" is the one that belongs to the cloud of the
-	// destination's address.
+	// Authority is the logon server's address. It defaults to that of the cloud to which the
+	// destination's address belongs.
 	Authority string
-	// IdentityTransport answers in place of the machine's identity service, in tests. Nothing else must reach the
-	// addresses of that service there.
+	// IdentityTransport replaces the network for token requests in tests, which must not reach the
+	// machine's real identity service.
 	IdentityTransport http.RoundTripper
 }
 
-// New makes the Kind of Azure Monitor Logs.
+// New returns c as a publisher.Kind.
 func New(c Config) publisher.Kind { return c }
 
-// RequestFormat is part of publisher.Kind.
+// RequestFormat implements publisher.Kind.
 func (c Config) RequestFormat() publisher.RequestFormat {
-	return publisher.RequestFormat{Head: "[", Tail: "]", MaxBytes: maxBody, AcceptsEmpty: true}
+	return publisher.RequestFormat{Head: "[", Tail: "]", MaxBytes: maxBodyBytes, AcceptsEmpty: true}
 }
 
-// maxBody is below what Azure takes, 1,048,576 bytes: what counts as the size of a call is not
-// documented to the byte.
-const maxBody = 1_000_000
+// maxBodyBytes stays below Azure's limit of 1,048,576 bytes, because Azure does not document
+// exactly what counts towards it.
+const maxBodyBytes = 1_000_000
 
-// cloud is one of Microsoft's clouds.
+// cloud is one of Microsoft's clouds: the suffix of its host names, its logon server, and the scope
+// of its tokens.
 type cloud struct{ suffix, authority, scope string }
 
-// clouds begin with the public one, which is also meant where the address shows none.
+// clouds begins with the public cloud, which is the default for an unknown host.
 var clouds = []cloud{
 	{".azure.com", "https://login.microsoftonline.com", "https://monitor.azure.com/.default"},
 	{".azure.us", "https://login.microsoftonline.us", "https://monitor.azure.us/.default"},
@@ -62,44 +64,45 @@ func cloudOf(host string) cloud {
 }
 
 var (
-	immutableID = regexp.MustCompile(`^dcr-[0-9a-fA-F]{32}$`)
-	streamName  = regexp.MustCompile(`^(Custom|Microsoft)-\w+$`)
-	tenantName  = regexp.MustCompile(`^[0-9A-Za-z.-]+$`)
+	ruleIDPattern = regexp.MustCompile(`^dcr-[0-9a-fA-F]{32}$`)
+	streamPattern = regexp.MustCompile(`^(Custom|Microsoft)-\w+$`)
+	tenantPattern = regexp.MustCompile(`^[0-9A-Za-z.-]+$`)
 )
 
-// Open is part of publisher.Kind.
-func (c Config) Open(w publisher.SessionConfig) (publisher.Session, error) {
-	if err := c.check(w.URL); err != nil {
+// Open implements publisher.Kind.
+func (c Config) Open(sessionCfg publisher.SessionConfig) (publisher.Session, error) {
+	if err := c.validate(sessionCfg.URL); err != nil {
 		return nil, err
 	}
-	s := &session{cfg: c, sessionConfig: w, cloud: cloudOf(w.URL.Hostname())}
+	s := &session{cfg: c, sessionConfig: sessionCfg, cloud: cloudOf(sessionCfg.URL.Hostname())}
 	if c.Authority != "" {
 		s.cloud.authority = strings.TrimSuffix(c.Authority, "/")
 	}
-	w.URL.Path = path.Join("/", w.URL.Path, "dataCollectionRules", c.RuleID, "streams", c.Stream)
-	w.URL.RawQuery = "api-version=2023-01-01"
+	sessionCfg.URL.Path = path.Join("/", sessionCfg.URL.Path, "dataCollectionRules", c.RuleID, "streams", c.Stream)
+	sessionCfg.URL.RawQuery = "api-version=2023-01-01"
 	return s, nil
 }
 
-func (c Config) check(to *url.URL) error {
-	ways := 0
+func (c Config) validate(target *url.URL) error {
+	logOnMethods := 0
 	for _, set := range []bool{c.ClientSecret != "", c.ClientCertFile != "", c.ManagedIdentity} {
 		if set {
-			ways++
+			logOnMethods++
 		}
 	}
+
 	switch {
-	case to.Scheme != "https":
+	case target.Scheme != "https":
 		return errors.New("the address must begin with https://: Azure accepts nothing else")
-	case !immutableID.MatchString(c.RuleID):
+	case !ruleIDPattern.MatchString(c.RuleID):
 		return fmt.Errorf("RuleId %q is not the immutable id of a data collection rule: dcr- and 32 digits", c.RuleID)
-	case !streamName.MatchString(c.Stream):
+	case !streamPattern.MatchString(c.Stream):
 		return fmt.Errorf("stream %q is not declared in any rule: its name begins with Custom-", c.Stream)
-	case ways != 1:
+	case logOnMethods != 1:
 		return errors.New("set exactly one of ClientSecret, ClientCertFile and ManagedIdentity")
 	case c.ManagedIdentity:
 		return nil
-	case !tenantName.MatchString(c.TenantID):
+	case !tenantPattern.MatchString(c.TenantID):
 		return fmt.Errorf("TenantId %q is neither the id of a tenant nor one of its domains", c.TenantID)
 	case c.ClientID == "":
 		return errors.New("ClientId is missing: the application (client) id")

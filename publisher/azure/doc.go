@@ -1,12 +1,13 @@
-// Package azure sends events to Azure Monitor Logs: each is a row of a table.
+// Package azure sends events to Azure Monitor Logs, where each becomes a row of a table.
+// cmd/settings uses its Config and Shape for a destination of this type. Start with azure.go.
 //
-// A row goes to a data collection rule, which decides about table and columns. Azure confirms what
-// it has received, not what it has stored: a wrong table or column costs rows without a word. It has
-// no key that would keep a repeated row out either, so each row carries what a query needs for that:
-// AlertId, LastModified and ResolutionState.
+// A row goes to a data collection rule, which selects the table and the columns. Azure confirms
+// receipt but not storage, so a wrong table or column loses rows silently. Azure cannot reject
+// duplicates either, so each row has the columns with which a query can remove them: AlertId,
+// LastModified and ResolutionState.
 //
-// Microsoft's azidentity brings the tokens, since it knows every place from which a machine may have
-// its identity. Its azlogs is not used: it neither splits nor says what was refused, and repeats by
-// itself what may have been stored. The request is one POST, and package publisher does all of that
-// for every destination.
+// Tokens come from Microsoft's azidentity, which supports every source of a machine's identity.
+// Microsoft's azlogs is not used, because it neither splits batches nor reports what was rejected,
+// and it retries requests that may have been stored. Package publisher handles all of that for
+// every destination.
 package azure

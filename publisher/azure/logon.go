@@ -27,13 +27,13 @@ import (
 	"scomconnector/publisher"
 )
 
-// logOn asks for a token, once. Microsoft's library would repeat it and keep the token itself. Both
-// are done here: only the caller knows whether a repetition is worth its time, and a certificate may
-// have been renewed since.
+// logOn makes one attempt to get a token. The retries and the cache of Microsoft's library are not
+// used, because only the caller can decide whether a retry is worth its time, and because the
+// certificate may have been renewed.
 func (s *session) logOn(ctx context.Context) (publisher.Token, error) {
-	wire := &responseRecorder{next: s.cfg.IdentityTransport}
-	if wire.next == nil {
-		wire.next = &http.Transport{DialContext: s.sessionConfig.Dial, DisableKeepAlives: true} // that service is behind no proxy
+	recorder := &responseRecorder{next: s.cfg.IdentityTransport}
+	if recorder.next == nil {
+		recorder.next = &http.Transport{DialContext: s.sessionConfig.Dial, DisableKeepAlives: true} // the identity service is never behind a proxy
 		if !s.cfg.ManagedIdentity {
 			u, err := url.Parse(s.cloud.authority)
 			if err != nil {
@@ -41,38 +41,41 @@ func (s *session) logOn(ctx context.Context) (publisher.Token, error) {
 			}
 			t := s.sessionConfig.NewTransport(u.Hostname())
 			defer t.CloseIdleConnections()
-			wire.next = t
+			recorder.next = t
 		}
 	}
-	who, err := s.credential(wire)
+
+	credential, err := s.newCredential(recorder)
 	if err != nil {
 		return publisher.Token{}, &publisher.SignError{Summary: "cannot log on: " + err.Error(), Cause: CauseLogOn}
 	}
-	// Claims keep managed identities away from the library's own store, which knows no refusals.
-	ask := policy.TokenRequestOptions{Scopes: []string{s.cloud.scope}}
+	// Claims make a managed identity bypass the library's cache, which would return a rejected
+	// token again.
+	options := policy.TokenRequestOptions{Scopes: []string{s.cloud.scope}}
 	if s.cfg.ManagedIdentity {
-		ask.Claims = "{}"
+		options.Claims = "{}"
 	}
+
 	now := time.Now()
-	got, err := who.GetToken(ctx, ask)
+	issued, err := credential.GetToken(ctx, options)
 	if err != nil {
-		return publisher.Token{}, s.explain(wire, err)
+		return publisher.Token{}, s.explainLogOnFailure(recorder, err)
 	}
-	s.got = now
-	t := publisher.Token{Value: got.Token, ExpiresAt: got.ExpiresOn, RenewAt: got.ExpiresOn.Add(-renewalMargin)}
-	if r := got.RefreshOn; !r.IsZero() && r.Before(t.RenewAt) {
-		t.RenewAt = r
+	s.tokenRequestedAt = now
+	token := publisher.Token{Value: issued.Token, ExpiresAt: issued.ExpiresOn, RenewAt: issued.ExpiresOn.Add(-renewalMargin)}
+	if refreshOn := issued.RefreshOn; !refreshOn.IsZero() && refreshOn.Before(token.RenewAt) {
+		token.RenewAt = refreshOn
 	}
-	return t, nil
+	return token, nil
 }
 
-// credential connects to nothing.
-func (s *session) credential(wire *responseRecorder) (azcore.TokenCredential, error) {
+// newCredential returns the configured kind of credential, without connecting.
+func (s *session) newCredential(recorder *responseRecorder) (azcore.TokenCredential, error) {
 	options := azcore.ClientOptions{
 		Cloud:     azcloud.Configuration{ActiveDirectoryAuthorityHost: s.cloud.authority},
 		Retry:     policy.RetryOptions{MaxRetries: -1},
 		Telemetry: policy.TelemetryOptions{Disabled: true},
-		Transport: &http.Client{Transport: wire, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		Transport: &http.Client{Transport: recorder, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}
 	switch c := s.cfg; {
 	case c.ManagedIdentity:
@@ -86,7 +89,7 @@ func (s *session) credential(wire *responseRecorder) (azcore.TokenCredential, er
 		if err != nil {
 			return nil, fmt.Errorf("ClientCertFile: %w", err)
 		}
-		// The settings name the log-on server, so nobody else has to confirm it.
+		// Instance discovery is not needed, because the settings determine the logon server.
 		return azidentity.NewClientCertificateCredential(c.TenantID, c.ClientID, certs, key,
 			&azidentity.ClientCertificateCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true, SendCertificateChain: true})
 	default:
@@ -95,7 +98,8 @@ func (s *session) credential(wire *responseRecorder) (azcore.TokenCredential, er
 	}
 }
 
-// LoadCertificate reads the file that an application logs on with. The key's own certificate comes first in chain.
+// LoadCertificate reads the certificate and key with which an application logs on. The key's own
+// certificate is first in chain.
 func LoadCertificate(path string) (chain []*x509.Certificate, key *rsa.PrivateKey, err error) {
 	data, err := certfile.Read(path)
 	if err != nil {
@@ -112,7 +116,8 @@ func LoadCertificate(path string) (chain []*x509.Certificate, key *rsa.PrivateKe
 		"or PFX without a password in the legacy format (openssl pkcs12 -legacy)", path, err)
 }
 
-// responseRecorder keeps how the last request ended: the library's errors hold it as text only.
+// responseRecorder records the outcome of the last request, because the library's errors contain it
+// only as text.
 type responseRecorder struct {
 	next   http.RoundTripper
 	err    error
@@ -121,7 +126,7 @@ type responseRecorder struct {
 	body   []byte
 }
 
-// maxResponseBytes bounds what is read of a log-on server's answer.
+// maxResponseBytes limits how much of a logon server's response is read.
 const maxResponseBytes = 1 << 20
 
 func (r *responseRecorder) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -145,42 +150,44 @@ func (r *responseRecorder) RoundTrip(req *http.Request) (*http.Response, error) 
 	return res, nil
 }
 
-// skew is how far the two clocks may differ where a log-on names its time.
-const skew = 4 * time.Minute
+// maxClockSkew is how far the clocks may differ for a logon with a certificate, which includes the
+// time.
+const maxClockSkew = 4 * time.Minute
 
-// explain says in plain words why there is no token.
-func (s *session) explain(r *responseRecorder, err error) error {
-	if r.err != nil && !s.cfg.ManagedIdentity {
-		return r.err // the publisher has words for it
+// explainLogOnFailure returns the reason why there is no token, worded for an operator.
+func (s *session) explainLogOnFailure(last *responseRecorder, err error) error {
+	if last.err != nil && !s.cfg.ManagedIdentity {
+		return last.err // package publisher explains network errors
 	}
-	said := errors.New(s.firstLine(r.body, err))
-	date, dateErr := http.ParseTime(r.header.Get("Date"))
-	switch off := time.Until(date).Abs(); {
-	case s.cfg.ClientCertFile != "" && dateErr == nil && off > skew:
+	serverErr := errors.New(s.errorMessage(last.body, err))
+	date, dateErr := http.ParseTime(last.header.Get("Date"))
+	switch skew := time.Until(date).Abs(); {
+	case s.cfg.ClientCertFile != "" && dateErr == nil && skew > maxClockSkew:
 		return &publisher.SignError{
-			Summary: fmt.Sprintf("cannot log on: this machine's clock is off by %v", off.Round(time.Minute)),
+			Summary: fmt.Sprintf("cannot log on: this machine's clock is off by %v", skew.Round(time.Minute)),
 			Cause:   alert.CauseKerberosClock,
-			Err:     said,
+			Err:     serverErr,
 		}
 	case s.cfg.ManagedIdentity:
-		return &publisher.SignError{Summary: "this machine's managed identity provides no token", Cause: CauseManagedIdentity, Err: said}
-	case r.status >= 500 || r.status == http.StatusTooManyRequests:
-		return &publisher.SignError{Summary: fmt.Sprintf("cannot log on: the token endpoint is unavailable (HTTP %d)", r.status), Transient: true, Err: said}
+		return &publisher.SignError{Summary: "this machine's managed identity provides no token", Cause: CauseManagedIdentity, Err: serverErr}
+	case last.status >= 500 || last.status == http.StatusTooManyRequests:
+		return &publisher.SignError{Summary: fmt.Sprintf("cannot log on: the token endpoint is unavailable (HTTP %d)", last.status), Transient: true, Err: serverErr}
 	}
-	return &publisher.SignError{Summary: "cannot log on", Cause: CauseLogOn, Err: said}
+	return &publisher.SignError{Summary: "cannot log on", Cause: CauseLogOn, Err: serverErr}
 }
 
-// firstLine is what the log-on server says to people. What follows are numbers for Microsoft.
-func (s *session) firstLine(body []byte, err error) string {
-	var answer struct {
+// errorMessage returns the first line of the logon server's error message, with secrets redacted.
+// The rest holds only trace IDs for Microsoft's support.
+func (s *session) errorMessage(body []byte, err error) string {
+	var response struct {
 		Error       string `json:"error"`
 		Description string `json:"error_description"`
 	}
-	if json.Unmarshal(body, &answer) != nil {
-		answer.Error = ""
+	if json.Unmarshal(body, &response) != nil {
+		response.Error = ""
 	}
-	text := cmp.Or(answer.Description, answer.Error, err.Error())
-	text = s.sessionConfig.Secrets.With(s.Secrets()...).Hide(text) // before the cut, which could leave the beginning of one
+	text := cmp.Or(response.Description, response.Error, err.Error())
+	text = s.sessionConfig.Secrets.With(s.Secrets()...).Hide(text) // redact first, because cutting could leave the start of a secret
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	line, _, _ = strings.Cut(line, " Trace ID:")
 	return strings.TrimSpace(line)

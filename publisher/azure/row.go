@@ -6,14 +6,14 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// Shape is a row of a table.
+// Shape formats an event as a table row.
 var Shape = &normalise.Shape{
 	Append: appendRow, OmittedTexts: []int{normalise.TextAgentLocation, normalise.TextAgent, normalise.TextManager}, HasNotes: true,
 	KeyField: "AlertId", NameField: "AlertName", HostField: "Computer", ObjectField: "Details.Object", PathField: "Path", FixedKey: true, AlertsOnly: true,
 }
 
-// appendRow appends a row of Azure's table ScomAlerts_CL. Without an alert it is an empty one, which is
-// never stored.
+// appendRow appends a row for the table ScomAlerts_CL. An event without an alert becomes an empty
+// row, which is never stored.
 func appendRow(dst []byte, e *normalise.Event) []byte {
 	a := e.Alert
 	if a == nil {
@@ -46,25 +46,25 @@ func appendRow(dst []byte, e *normalise.Event) []byte {
 	return append(e.AppendNotes(e.AppendCustom(dst)), "}}"...)
 }
 
-// appendEntryRow appends a row of Azure's table ScomEvents_CL.
+// appendEntryRow appends a row for the table ScomEvents_CL.
 func appendEntryRow(dst []byte, e *normalise.Event) []byte {
-	l := normalise.LogEntryOf(e.Alert)
+	entry := normalise.LogEntryOf(e.Alert)
 	dst = normalise.AppendTime(append(dst, `{"TimeAdded":`...), e.Alert.LastModified)
-	dst = normalise.AppendTime(append(dst, `,"TimeLogged":`...), l.Generated)
+	dst = normalise.AppendTime(append(dst, `,"TimeLogged":`...), entry.Generated)
 	dst = append(e.ID.Append(append(dst, `,"EventId":"`...)), '"')
-	dst = strconv.AppendInt(append(dst, `,"Number":`...), l.Number, 10)
-	dst = normalise.AppendString(append(dst, `,"Source":`...), normalise.ClipEscaped(l.Publisher, normalise.MaxLabelLength))
+	dst = strconv.AppendInt(append(dst, `,"Number":`...), entry.Number, 10)
+	dst = normalise.AppendString(append(dst, `,"Source":`...), normalise.ClipEscaped(entry.Publisher, normalise.MaxLabelLength))
 	dst = normalise.AppendString(append(dst, `,"Channel":`...), e.Text[normalise.TextClass])
-	dst = normalise.AppendString(append(dst, `,"Level":`...), l.Level.String())
-	dst = normalise.AppendString(append(dst, `,"Description":`...), e.DescriptionWithoutName(normalise.EventName(l)))
+	dst = normalise.AppendString(append(dst, `,"Level":`...), entry.Level.String())
+	dst = normalise.AppendString(append(dst, `,"Description":`...), e.DescriptionWithoutName(normalise.EventName(entry)))
 	dst = normalise.AppendString(append(dst, `,"Computer":`...), e.Text[normalise.TextSource])
-	dst = normalise.AppendString(append(dst, `,"User":`...), normalise.ClipEscaped(l.User, normalise.MaxLabelLength))
+	dst = normalise.AppendString(append(dst, `,"User":`...), normalise.ClipEscaped(entry.User, normalise.MaxLabelLength))
 	dst = normalise.AppendString(append(dst, `,"Path":`...), e.Text[normalise.TextPath])
 	dst = normalise.AppendString(append(dst, `,"ManagementGroup":`...), e.Config().ManagementGroup)
 	dst = normalise.AppendString(append(dst, `,"Node":`...), e.Config().Node)
 	dst = normalise.AppendString(append(dst, `,"Details":{"ObjectId":`...), e.Text[normalise.TextSourceID])
 	dst = normalise.AppendString(append(dst, `,"Object":`...), e.Text[normalise.TextObject])
-	dst = normalise.AppendString(append(dst, `,"RuleId":`...), l.RuleID)
+	dst = normalise.AppendString(append(dst, `,"RuleId":`...), entry.RuleID)
 	dst = normalise.AppendString(append(dst, `,"Data":`...), e.Text[normalise.TextEventData])
 	return append(e.AppendNotes(e.AppendCustom(dst)), "}}"...)
 }

@@ -10,68 +10,68 @@ import (
 	"scomconnector/publisher"
 )
 
-// Causes of Azure Monitor Logs.
+// The causes of failures that are specific to Azure Monitor Logs.
 const (
-	CauseLogOn           alert.Cause = "Azure: log-on"   // the log-on server refuses the application
-	CauseManagedIdentity alert.Cause = "Azure: identity" // the machine has no managed identity, or nobody may use it
-	CauseToken           alert.Cause = "Azure: token"    // the token is for somebody else
-	CauseRole            alert.Cause = "Azure: role"     // no role on the data collection rule, or it is not in force yet
-	CauseRule            alert.Cause = "Azure: rule"     // no such data collection rule there
-	CauseRows            alert.Cause = "Azure: rows"     // it refuses every row
+	CauseLogOn           alert.Cause = "Azure: log-on"   // the logon server rejects the application
+	CauseManagedIdentity alert.Cause = "Azure: identity" // the machine has no usable managed identity
+	CauseToken           alert.Cause = "Azure: token"    // the token is not valid for this destination
+	CauseRole            alert.Cause = "Azure: role"     // the role on the data collection rule is missing, or not in effect yet
+	CauseRule            alert.Cause = "Azure: rule"     // the data collection rule does not exist at this address
+	CauseRows            alert.Cause = "Azure: rows"     // Azure rejects every row
 )
 
 const (
-	// renewalMargin is how long before its end a token is replaced.
+	// renewalMargin is how long before its expiry a token is renewed.
 	renewalMargin = 5 * time.Minute
-	// minTokenAge is a token's age below which an answer 401 has another reason than the token's end.
+	// minTokenAge is how old a token must be before a 401 is attributed to its expiry.
 	minTokenAge = time.Minute
 )
 
-// session holds the token for one address.
+// session holds the token for one endpoint.
 type session struct {
-	cfg           Config
-	sessionConfig publisher.SessionConfig
-	cloud         cloud
-	token         publisher.Token
-	got           time.Time // when the token was asked for
+	cfg              Config
+	sessionConfig    publisher.SessionConfig
+	cloud            cloud
+	token            publisher.Token
+	tokenRequestedAt time.Time
 }
 
-// Sign is part of publisher.Session.
+// Sign implements publisher.Session.
 func (s *session) Sign(ctx context.Context, h http.Header) error {
 	return s.token.Sign(h, func() (publisher.Token, error) { return s.logOn(ctx) })
 }
 
-// Secrets is part of publisher.Session.
+// Secrets implements publisher.Session.
 func (s *session) Secrets() []string { return []string{s.cfg.ClientSecret, s.token.Value} }
 
-// Classify is part of publisher.Session.
-func (s *session) Classify(a publisher.Response) publisher.Classification {
-	switch a.Status {
+// Classify implements publisher.Session.
+func (s *session) Classify(res publisher.Response) publisher.Classification {
+	switch res.Status {
 	case http.StatusUnauthorized:
-		old := time.Since(s.got) >= minTokenAge
+		mayHaveExpired := time.Since(s.tokenRequestedAt) >= minTokenAge
 		s.token = publisher.Token{}
-		return publisher.Classification{CredentialsExpired: old, Summary: "does not accept the access token", Cause: CauseToken}
+		return publisher.Classification{CredentialsExpired: mayHaveExpired, Summary: "does not accept the access token", Cause: CauseToken}
 	case http.StatusForbidden:
-		if a.IsHTML {
+		if res.IsHTML {
 			return publisher.Classification{}
 		}
 		return publisher.Classification{Summary: "denies access: the role is missing, or has not taken effect yet", Cause: CauseRole}
 	case http.StatusNotFound:
 		return publisher.Classification{Summary: "has no such data collection rule", Cause: CauseRule}
 	case http.StatusBadRequest:
-		return publisher.Classification{Summary: "rejects every row", Cause: CauseRows, Code: code(a.Body)}
+		return publisher.Classification{Summary: "rejects every row", Cause: CauseRows, Code: errorCode(res.Body)}
 	}
-	// It answers 204; a page comes from something on the way.
-	return publisher.Classification{Accepted: a.Status >= 200 && a.Status <= 299 && !a.IsHTML && !a.IsPlainText && a.FailureMarker == ""}
+	// Azure responds with 204. A web page comes from something in between.
+	return publisher.Classification{Accepted: res.Status >= 200 && res.Status <= 299 && !res.IsHTML && !res.IsPlainText && res.FailureMarker == ""}
 }
 
-// code is Azure's own word for what is wrong.
-func code(body []byte) string {
-	var answer struct {
+// errorCode returns the error code in Azure's response, or "".
+func errorCode(body []byte) string {
+	var response struct {
 		Error struct{ Code string }
 	}
-	if json.Unmarshal(body, &answer) != nil {
+	if json.Unmarshal(body, &response) != nil {
 		return ""
 	}
-	return answer.Error.Code
+	return response.Error.Code
 }
