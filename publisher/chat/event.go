@@ -5,27 +5,30 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// Shape is what a chat is told of an alert. It finds no alert again, and Mapping cannot change the link.
+// Shape formats the data from which a chat message is composed. A chat never looks an alert up by
+// its key, and Mapping cannot change the link.
 var Shape = &normalise.Shape{
 	Append: appendEvent, KeyField: "link", FixedKey: true, StoresFullClose: true, ForPeople: true, HasSummary: true,
 	NameField: "name", HostField: "source", ObjectField: "object",
 }
 
-// The limits of one alert in a chat, in characters. Together they fit into a message of Slack and of Teams.
+// The limits of one alert's parts, in characters. Together they fit into a message of Slack or
+// Teams.
 const (
 	maxName   = 255
 	maxText   = 2000
 	maxFields = 1000
 )
 
-// appendEvent appends what a chat is told of an alert; Compose makes messages of it. A close has no severity.
-// The text ends with the fields, since release 0.5.0 shows only the text of a parked event.
+// appendEvent appends the data from which Compose makes a message. A close has no severity. The
+// text also ends with the mapped fields, because release 0.5.0 shows only the text of a parked
+// event.
 func appendEvent(dst []byte, e *normalise.Event) []byte {
 	severity := e.SeverityName()
 	text := normalise.ClipChars(e.Details(), maxText)
 	var fields, links string
 	switch ends := e.EndsAlert(); {
-	case ends && e.Alert != nil && !e.Alert.TimeAdded.IsZero(): // the channel has the description already
+	case ends && e.Alert != nil && !e.Alert.TimeAdded.IsZero(): // the channel already has the description
 		severity = ""
 		text = ""
 	case ends:
@@ -41,7 +44,7 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 	})
 }
 
-// fieldLines are the fields of Mapping, below the description.
+// fieldLines returns a line "NAME: VALUE" for each non-empty field of Mapping.
 func fieldLines(e *normalise.Event) string {
 	lines := ""
 	for _, f := range e.MappedFields(maxFields) {

@@ -14,10 +14,11 @@ import (
 const (
 	// maxMappedLinks keeps an alert within the six buttons that Teams shows in one row.
 	maxMappedLinks = 5
-	// maxLinkBytes bounds the addresses of one alert together, so that five alerts fit into a message.
+	// maxLinkBytes limits the total size of one alert's addresses, so that five alerts fit into a
+	// message.
 	maxLinkBytes = 1000
-	// maxLabel is in characters.
-	maxLabel = 40
+	// maxLabelChars limits the label of a link.
+	maxLabelChars = 40
 )
 
 // link is an address that a message shows as its label.
@@ -31,14 +32,15 @@ type link struct {
 // another field and choose a label.
 func linkLines(e *normalise.Event) string {
 	var lines []string
-	room := maxLinkBytes
-	// A value that is clipped to this limit is longer than the room, so no link is ever cut short.
+	bytesLeft := maxLinkBytes
+	// A value that is clipped to this limit exceeds maxLinkBytes, so a truncated address never
+	// becomes a link.
 	for _, field := range e.MappedFields(2 * maxLinkBytes) {
 		address, ok := encodeAddress(field.Text)
-		if !ok || len(address) > room || len(lines) == maxMappedLinks {
+		if !ok || len(address) > bytesLeft || len(lines) == maxMappedLinks {
 			continue
 		}
-		room -= len(address)
+		bytesLeft -= len(address)
 		lines = append(lines, address+" "+labelOf(field.Name))
 	}
 	return strings.Join(lines, "\n")
@@ -93,5 +95,5 @@ func labelOf(name string) string {
 	if len(words) == 0 {
 		return "Link"
 	}
-	return human.Clip(strings.Join(words, " "), maxLabel)
+	return human.Clip(strings.Join(words, " "), maxLabelChars)
 }

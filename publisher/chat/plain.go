@@ -5,8 +5,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// PlainText is what people read in the channel for one event, without a service's layout.
+// PlainText returns the text of the message for one event, without any service's layout.
 func PlainText(e *alert.Event) string {
-	n := noticeOf(e, false)
+	n := parseNotice(e, false)
 	return human.Join("\n", n.title, n.text, n.link)
 }

@@ -13,42 +13,46 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// Causes of Slack.
+// The causes of failures that are specific to Slack.
 const (
 	CauseSlackAddress alert.Cause = "Slack: address"
 	CauseSlackChannel alert.Cause = "Slack: channel"
 )
 
 const (
-	// maxSlackBytes is below the 40,000 characters at which Slack cuts a text.
+	// maxSlackBytes stays below the 40,000 characters at which Slack truncates a text.
 	maxSlackBytes = 39_000
-	// maxBlocksBytes is below the size at which Slack is reported to refuse all blocks of a message, about 13,000 characters.
+	// maxBlocksBytes stays below the size at which Slack is reported to reject a message's blocks,
+	// about 13,000 characters.
 	maxBlocksBytes = 12_000
 	// maxBlockText is the limit of one text object, in characters.
 	maxBlockText = 3000
 )
 
-// Slack is an incoming webhook. Its address is the key.
+// Slack is the Kind for an incoming webhook. The webhook's address is its secret.
 var Slack = &Kind{
-	limit: maxSlackBytes, list: slackList, blocks: slackBlocks, classify: classifySlack,
+	maxListBytes: maxSlackBytes, renderList: slackList, renderBlocks: slackBlocks, classify: classifySlack,
 	probe: publisher.ProbeRequest{Body: "{}", RejectionStatus: http.StatusBadRequest, SuccessText: "it knows the address. This check posts no message"},
 }
 
-// SlackWorkflow is a trigger of Slack's Workflow Builder, which takes only flat variables. It has no trial, since every POST runs the workflow.
-var SlackWorkflow = &Kind{limit: maxSlackBytes, list: workflowList, blocks: workflowBlocks, classify: classifySlack}
+// SlackWorkflow is the Kind for a trigger of Slack's Workflow Builder, which accepts only flat
+// variables. It has no probe, because every POST runs the workflow.
+var SlackWorkflow = &Kind{maxListBytes: maxSlackBytes, renderList: workflowList, renderBlocks: workflowBlocks, classify: classifySlack}
 
 // slackEscaper replaces the characters with which a text could notify a channel, or hide a link behind a label.
 var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-// slackPost switches off the rest of the markup, which has no escapes.
+// slackPost returns a message with the given text. It turns off formatting, for which Slack has no
+// escapes.
 func slackPost(text string) object {
 	return object{"text": text, "mrkdwn": false, "unfurl_links": false, "unfurl_media": false}
 }
 
-// slackText has the addresses in full, because a workflow or a relay may show it as it is.
-func slackText(all []notice) string {
-	texts := make([]string, len(all))
-	for i, n := range all {
+// slackText returns the notices as text with full addresses, because a workflow or a relay may show
+// it unformatted.
+func slackText(notices []notice) string {
+	texts := make([]string, len(notices))
+	for i, n := range notices {
 		separator := "\n"
 		if n.text == "" {
 			separator = " "
@@ -58,14 +62,16 @@ func slackText(all []notice) string {
 	return strings.Join(texts, "\n")
 }
 
-func workflowList(all []notice) []byte { return publisher.CompactJSON(slackPost(slackText(all))) }
+func workflowList(notices []notice) []byte {
+	return publisher.CompactJSON(slackPost(slackText(notices)))
+}
 
-func workflowBlocks(all []notice) (body []byte, fits bool) {
-	body = workflowList(all)
+func workflowBlocks(notices []notice) (body []byte, fits bool) {
+	body = workflowList(notices)
 	return body, len(body) <= maxSlackBytes
 }
 
-// slackLink is empty without an address.
+// slackLink returns a link in Slack's markup, or "" if it has no address.
 func slackLink(l link) string {
 	if l.address == "" {
 		return ""
@@ -90,27 +96,28 @@ func withoutMentions(text string) string {
 	})
 }
 
-// slackList has no blocks, since a message takes only 50.
-// maxSlackBytes hold about 180 alerts. Slack may split the list into messages of about 4,000 characters.
-func slackList(all []notice) []byte {
-	lines := make([]string, len(all))
-	for i, n := range all {
-		title := withoutMentions(slackEscaper.Replace(n.signedTitle()))
+// slackList returns a message without blocks, because Slack allows only 50. maxSlackBytes holds
+// about 180 alerts. Slack may split the list into messages of about 4,000 characters.
+func slackList(notices []notice) []byte {
+	lines := make([]string, len(notices))
+	for i, n := range notices {
+		title := withoutMentions(slackEscaper.Replace(n.titleWithEmoji()))
 		lines[i] = human.Join(" ", title, slackLink(link{address: n.link, label: n.linkLabel}))
 	}
 	return publisher.CompactJSON(slackPost(strings.Join(lines, "\n")))
 }
 
-// slackBlocks replaces the text in the channel, so that the text is only the notification. Attachments could have a coloured bar, but
-// Slack would show the text above them, and so each alert twice.
-func slackBlocks(all []notice) (body []byte, fits bool) {
+// slackBlocks returns a message with blocks. Slack shows the blocks in the channel, and uses the
+// text only for the notification. Attachments would allow a coloured bar, but Slack would show the
+// text above them, and so each alert twice.
+func slackBlocks(notices []notice) (body []byte, fits bool) {
 	var blocks []object
 	fits = true
-	for i, n := range all {
+	for i, n := range notices {
 		if i > 0 {
 			blocks = append(blocks, object{"type": "divider"})
 		}
-		for _, text := range []string{n.signedTitle(), n.text} {
+		for _, text := range []string{n.titleWithEmoji(), n.text} {
 			text = slackEscaper.Replace(text)
 			if text != "" {
 				blocks = append(blocks, object{"type": "section", "text": object{"type": "plain_text", "text": text, "emoji": false}})
@@ -127,23 +134,24 @@ func slackBlocks(all []notice) (body []byte, fits bool) {
 			blocks = append(blocks, object{"type": "context", "elements": links})
 		}
 	}
+
 	encoded := publisher.CompactJSON(blocks)
-	post := slackPost(withoutMentions(slackText(all)))
+	post := slackPost(withoutMentions(slackText(notices)))
 	post["blocks"] = json.RawMessage(encoded)
 	return publisher.CompactJSON(post), fits && len(encoded) <= maxBlocksBytes
 }
 
-func classifySlack(a publisher.Response) publisher.Classification {
-	word := string(bytes.TrimSpace(a.Body))
-	aboutChannel := strings.Contains(word, "channel") || word == "action_prohibited"
+func classifySlack(res publisher.Response) publisher.Classification {
+	text := string(bytes.TrimSpace(res.Body))
+	aboutChannel := strings.Contains(text, "channel") || text == "action_prohibited"
 	var workflow struct{ OK bool }
 	switch {
-	case a.Status == http.StatusOK && word == "ok", a.Status/100 == 2 && json.Unmarshal(a.Body, &workflow) == nil && workflow.OK:
+	case res.Status == http.StatusOK && text == "ok", res.Status/100 == 2 && json.Unmarshal(res.Body, &workflow) == nil && workflow.OK:
 		return publisher.Classification{Accepted: true}
-	case a.Status/100 == 4 && a.IsPlainText && aboutChannel:
+	case res.Status/100 == 4 && res.IsPlainText && aboutChannel:
 		return publisher.Classification{RejectsAll: true, Summary: "cannot post into the webhook's channel", Cause: CauseSlackChannel}
-	case a.DeniesAccess(), a.Status == http.StatusBadRequest && word == "invalid_token":
+	case res.DeniesAccess(), res.Status == http.StatusBadRequest && text == "invalid_token":
 		return publisher.Classification{RejectsAll: true, Summary: "does not accept the webhook's address", Cause: CauseSlackAddress}
 	}
-	return classifyNoReceipt(a, "Slack", CauseSlackAddress)
+	return classifyNoReceipt(res, "Slack", CauseSlackAddress)
 }

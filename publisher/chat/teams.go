@@ -8,33 +8,37 @@ import (
 	"scomconnector/publisher"
 )
 
-// Causes of Microsoft Teams.
+// The causes of failures that are specific to Microsoft Teams.
 const (
 	CauseTeamsAddress alert.Cause = "Teams: address"
 	CauseTeamsAccess  alert.Cause = "Teams: access"
 )
 
-// maxCardBytes is half the 28 KB of a message, since Teams measures a larger form of its own. Too large a card gets 202 as well, and is lost.
+// maxCardBytes is half of the 28 KB that Teams allows, because Teams measures its own, larger form
+// of the message. An oversized card also gets 202, and is lost.
 const maxCardBytes = 14_000
 
-// Teams is a workflow that posts cards into a channel or a chat. Its address is the key. It has no trial, since every POST runs the workflow.
-// It accepts a card before it posts it, so only its run history shows a lost one.
-var Teams = &Kind{limit: maxCardBytes, list: teamsList, blocks: teamsBlocks, classify: classifyTeams}
+// Teams is the Kind for a workflow that posts cards to a channel or a chat. The workflow's address
+// is its secret. It has no probe, because every POST runs the workflow. The workflow accepts a card
+// before it posts it, so only its run history shows a lost card.
+var Teams = &Kind{maxListBytes: maxCardBytes, renderList: teamsList, renderBlocks: teamsBlocks, classify: classifyTeams}
 
-func card(body ...object) []byte {
+func cardMessage(body ...object) []byte {
 	content := object{"type": "AdaptiveCard", "version": "1.4", "msteams": object{"width": "Full"}, "body": body}
 	attachment := object{"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": nil, "content": content}
 	return publisher.CompactJSON(object{"type": "message", "attachments": []object{attachment}})
 }
 
-// richText shows its runs as they are, whereas a TextBlock is Markdown.
+// richText returns a block that shows its runs verbatim, whereas a TextBlock would interpret
+// Markdown.
 func richText(runs ...object) object { return object{"type": "RichTextBlock", "inlines": runs} }
 
-// teamsList has all titles in one block, and makes each its own link. That leaves the most room for alerts.
-func teamsList(all []notice) []byte {
-	runs := make([]object, len(all))
-	for i, n := range all {
-		line := n.signedTitle()
+// teamsList returns a card with all titles in one block, each as a link. That leaves the most space
+// for alerts.
+func teamsList(notices []notice) []byte {
+	runs := make([]object, len(notices))
+	for i, n := range notices {
+		line := n.titleWithEmoji()
 		if i > 0 {
 			line = "\n" + line
 		}
@@ -43,13 +47,13 @@ func teamsList(all []notice) []byte {
 			runs[i]["selectAction"] = object{"type": "Action.OpenUrl", "url": n.link}
 		}
 	}
-	return card(richText(runs...))
+	return cardMessage(richText(runs...))
 }
 
-func teamsBlocks(all []notice) (body []byte, fits bool) {
-	containers := make([]object, len(all))
-	for i, n := range all {
-		items := []object{richText(object{"type": "TextRun", "text": n.signedTitle(), "weight": "bolder"})}
+func teamsBlocks(notices []notice) (body []byte, fits bool) {
+	containers := make([]object, len(notices))
+	for i, n := range notices {
+		items := []object{richText(object{"type": "TextRun", "text": n.titleWithEmoji(), "weight": "bolder"})}
 		if n.text != "" {
 			items = append(items, richText(object{"type": "TextRun", "text": n.text}))
 		}
@@ -62,20 +66,20 @@ func teamsBlocks(all []notice) (body []byte, fits bool) {
 		}
 		containers[i] = object{"type": "Container", "style": n.cardStyle, "items": items}
 	}
-	body = card(containers...)
+	body = cardMessage(containers...)
 	return body, len(body) <= maxCardBytes
 }
 
-func classifyTeams(a publisher.Response) publisher.Classification {
+func classifyTeams(res publisher.Response) publisher.Classification {
 	switch {
-	case a.Status == http.StatusAccepted && !a.IsHTML && a.FailureMarker == "", a.Status == http.StatusOK && len(a.Body) == 0:
+	case res.Status == http.StatusAccepted && !res.IsHTML && res.FailureMarker == "", res.Status == http.StatusOK && len(res.Body) == 0:
 		return publisher.Classification{Accepted: true}
-	case a.Status == http.StatusOK && string(bytes.TrimSpace(a.Body)) == "1": // an Office 365 connector, whose errors also come with 200
+	case res.Status == http.StatusOK && string(bytes.TrimSpace(res.Body)) == "1": // an Office 365 connector, whose errors also come with 200
 		return publisher.Classification{Accepted: true}
-	case a.DeniesAccess():
+	case res.DeniesAccess():
 		return publisher.Classification{RejectsAll: true, Summary: "does not accept the signature in the workflow's address", Cause: CauseTeamsAccess}
-	case a.Status == http.StatusBadRequest && bytes.Contains(a.Body, []byte("WorkflowTriggerIsNotEnabled")):
+	case res.Status == http.StatusBadRequest && bytes.Contains(res.Body, []byte("WorkflowTriggerIsNotEnabled")):
 		return publisher.Classification{RejectsAll: true, Summary: "has a workflow that is switched off", Cause: CauseTeamsAddress}
 	}
-	return classifyNoReceipt(a, "a workflow", CauseTeamsAddress)
+	return classifyNoReceipt(res, "a workflow", CauseTeamsAddress)
 }
