@@ -145,8 +145,9 @@ func classifySlack(res publisher.Response) publisher.Classification {
 	text := string(bytes.TrimSpace(res.Body))
 	aboutChannel := strings.Contains(text, "channel") || text == "action_prohibited"
 	var workflow struct{ OK bool }
+	isWebhookReceipt := res.Status == http.StatusOK && text == "ok"
 	switch {
-	case res.Status == http.StatusOK && text == "ok", res.Status/100 == 2 && json.Unmarshal(res.Body, &workflow) == nil && workflow.OK:
+	case isWebhookReceipt, res.Status/100 == 2 && json.Unmarshal(res.Body, &workflow) == nil && workflow.OK:
 		return publisher.Classification{Accepted: true}
 	case res.Status/100 == 4 && res.IsPlainText && aboutChannel:
 		return publisher.Classification{RejectsAll: true, Summary: "cannot post into the webhook's channel", Cause: CauseSlackChannel}
