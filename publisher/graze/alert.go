@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// CallbackField is where a moobot finds the address for close requests.
+// CallbackField is the field in which a moobot finds the address for close requests.
 const CallbackField = "custom_info.MoogConnector.ConnectorAddress"
 
-// EventFields are the fields that an alert takes from its events, besides custom_info. The signature is first: Moogsoft merges events by it.
+// EventFields returns the fields that an alert takes from its events, except for custom_info. The
+// first is the signature, by which Moogsoft merges events.
 func EventFields() []string {
 	return []string{"signature", "external_id", "agent", "severity", "source", "source_id", "class", "type", "description", "agent_location", "manager"}
 }
@@ -22,14 +23,15 @@ type Alert struct {
 }
 
 // Active reports whether the alert is neither closed nor cleared.
-func (a Alert) Active() bool { return !a.closed() && a.Fields["severity"] != "0" }
+func (a Alert) Active() bool { return !a.isClosed() && a.Fields["severity"] != "0" }
 
-func (a Alert) closed() bool { return a.Fields["state"] == strconv.Itoa(stateClosed) }
+func (a Alert) isClosed() bool { return a.Fields["state"] == strconv.Itoa(stateClosed) }
 
-// Fields are the values of an alert or an event as text, by paths such as "custom_info.scom.owner". null is empty.
+// Fields are the values of an alert or an event as text, keyed by paths such as
+// "custom_info.scom.owner". A null is the empty string.
 type Fields map[string]string
 
-// FieldsOf flattens a JSON object. Anything else has no fields.
+// FieldsOf flattens a JSON object. For any other input, the result is empty.
 func FieldsOf(object []byte) Fields {
 	var root map[string]any
 	decoder := json.NewDecoder(bytes.NewReader(object))
@@ -52,7 +54,7 @@ func (f Fields) add(path string, value any) {
 	case nil:
 		f[path] = ""
 	default:
-		text, _ := json.Marshal(v) // it was just decoded
+		text, _ := json.Marshal(v) // v was just decoded from JSON
 		f[path] = string(text)
 	}
 }

@@ -24,27 +24,29 @@ import (
 )
 
 const (
-	// OpenSCOMAlertsFilter is the filter for the open alerts of a SCOM connector. Its moobot recognises them by the same agent.
-	OpenSCOMAlertsFilter = fromSCOM + ` and state != 9`
-	fromSCOM             = `agent = 'SCOM'` // people copy it into --moogsoft-filter, where PowerShell 5.1 drops double quotes
+	// OpenSCOMAlertsFilter selects the open alerts of a SCOM connector. The moobot recognises them
+	// by the same agent.
+	OpenSCOMAlertsFilter = scomAlertsFilter + ` and state != 9`
+	scomAlertsFilter     = `agent = 'SCOM'` // single quotes: users copy this into --moogsoft-filter, and PowerShell 5.1 drops double quotes
 
-	// idsPerOpenAlert limits the search for open alerts among closed ones, each of which costs a request.
+	// idsPerOpenAlert limits the search for open alerts among closed alerts, each of which costs a
+	// request.
 	idsPerOpenAlert = 10
 
 	stateClosed = 9
-	// pause comes before each request for details: at most 20 a second.
-	pause   = 50 * time.Millisecond
-	timeout = 15 * time.Second
-	// maxResponseBytes is far above an alert, whose event has at most 64,000 bytes.
+	// detailsDelay precedes each request for an alert's details, which limits them to 20 a second.
+	detailsDelay   = 50 * time.Millisecond
+	requestTimeout = 15 * time.Second
+	// maxResponseBytes is far more than one alert needs, whose event has at most 64,000 bytes.
 	maxResponseBytes = 1 << 20
-	maxQuote         = 200
+	maxQuoteLength   = 200
 )
 
-// Config says where Graze is and how to log on.
+// Config holds the address of Graze and the credentials.
 type Config struct {
 	URL            *url.URL // from ParseURL
 	User, Password string
-	CAFile         string // a CA certificate, or the server's own, which is then pinned; empty: see New
+	CAFile         string // a CA certificate, or the server's certificate to pin; see New for the default
 }
 
 // ParseURL accepts the address of Moogsoft's web interface, with or without Graze's path.
@@ -67,62 +69,69 @@ type Client struct {
 	secrets   redact.Set
 }
 
-// New connects the way the destination's LAM is reached: through its proxy and, if it has Graze's address, with its certificates.
+// New returns a Client that connects like the destination's LAM. If a LAM has the same host and
+// port as Graze, the client uses its proxy and certificates. Otherwise it uses the first LAM's
+// proxy.
 func New(cfg Config, destination publisher.Config) (*Client, error) {
-	if cfg.CAFile != "" { // publisher would call it MoogPublicKey
+	if cfg.CAFile != "" { // check it here, because publisher's error would call it MoogPublicKey
 		if _, err := certfile.Certificates(cfg.CAFile); err != nil {
 			return nil, fmt.Errorf("--moogsoft-ca: %w", err)
 		}
 	}
-	way := publisher.EndpointConfig{URL: cfg.URL.String(), PublicKeyFile: cfg.CAFile}
+
+	endpoint := publisher.EndpointConfig{URL: cfg.URL.String(), PublicKeyFile: cfg.CAFile}
 	// A LAM's mapping may copy the token into an alert.
 	secrets := destination.Secrets()
 	secrets.Logins = append(secrets.Logins, redact.Login{User: cfg.User, Password: cfg.Password})
-	via := destination.Endpoints[0]
-	shared := false
-	for _, l := range destination.Endpoints {
-		if u, err := l.Target(); err == nil && strings.EqualFold(u.Host, cfg.URL.Host) && !shared {
-			via = l
-			shared = true
-			way.PublicKeyFile = cmp.Or(cfg.CAFile, l.PublicKeyFile)
-			way.ClientCertFile = l.ClientCertFile
-			way.ClientKeyFile = l.ClientKeyFile
+
+	proxySource := destination.Endpoints[0]
+	foundSameHost := false
+	for _, lam := range destination.Endpoints {
+		if u, err := lam.Target(); err == nil && strings.EqualFold(u.Host, cfg.URL.Host) && !foundSameHost {
+			proxySource = lam
+			foundSameHost = true
+			endpoint.PublicKeyFile = cmp.Or(cfg.CAFile, lam.PublicKeyFile)
+			endpoint.ClientCertFile = lam.ClientCertFile
+			endpoint.ClientKeyFile = lam.ClientKeyFile
 		}
 	}
-	conf, err := publisher.TLSConfig(publisher.Config{Endpoints: []publisher.EndpointConfig{way}})
+
+	tlsConfig, err := publisher.TLSConfig(publisher.Config{Endpoints: []publisher.EndpointConfig{endpoint}})
 	if err != nil {
 		return nil, err
 	}
-	transport := &http.Transport{TLSClientConfig: conf, MaxResponseHeaderBytes: 64 << 10}
-	if via.ProxyURL != "" {
-		proxy := &url.URL{Scheme: "http", Host: via.ProxyURL}
-		if via.ProxyUsername != "" {
-			proxy.User = url.UserPassword(via.ProxyUsername, via.ProxyPassword)
+	transport := &http.Transport{TLSClientConfig: tlsConfig, MaxResponseHeaderBytes: 64 << 10}
+	if proxySource.ProxyURL != "" {
+		proxy := &url.URL{Scheme: "http", Host: proxySource.ProxyURL}
+		if proxySource.ProxyUsername != "" {
+			proxy.User = url.UserPassword(proxySource.ProxyUsername, proxySource.ProxyPassword)
 		}
 		transport.Proxy = http.ProxyURL(proxy)
 	}
 	return &Client{cfg: cfg, transport: transport, secrets: secrets}, nil
 }
 
-// Close closes its connections.
+// Close closes the client's idle connections.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
-// Redact makes a text from Moogsoft fit to be shown: without secrets, and short.
-func (c *Client) Redact(text string) string { return human.Clip(c.secrets.Hide(text), maxQuote) }
+// Redact removes secrets from a text from Moogsoft, and shortens it for display.
+func (c *Client) Redact(text string) string { return human.Clip(c.secrets.Hide(text), maxQuoteLength) }
 
-// Error is why Graze gave no usable answer.
+// Error is the reason why Graze returned no usable response.
 type Error struct {
 	Summary string
 	Remedy  string
 
-	// rejected: Graze has understood the logon and the endpoint. The reference names no status for a filter that it cannot use.
+	// rejected is set if Graze has accepted the logon and the path, but failed the request. It
+	// covers several statuses, because the reference specifies none for an unusable filter.
 	rejected bool
 }
 
 func (e *Error) Error() string { return e.Summary }
 
-// SearchAlerts reads an alert that has the word in one of three fields, since a LAM's mapping may drop or move any one of them.
-// The word is part of a regular expression, so all but its letters and digits are left out. Its error is an *Error.
+// SearchAlerts returns at most one alert that contains word. It searches three fields, because a
+// LAM's mapping may drop or move any of them. Only the ASCII letters and digits of word are used,
+// because it becomes part of a regular expression. An error is an *Error.
 func (c *Client) SearchAlerts(ctx context.Context, word string) ([]Alert, error) {
 	word = strings.Map(func(r rune) rune {
 		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' {
@@ -132,142 +141,146 @@ func (c *Client) SearchAlerts(ctx context.Context, word string) ([]Alert, error)
 	}, word)
 	inDescription := fmt.Sprintf(`description matches "%s"`, word)
 	found, _, err := c.Alerts(ctx, fmt.Sprintf(`external_id matches "%[1]s" or source matches "%[1]s" or %[2]s`, word, inDescription), 1)
-	if isRejection(err) { // the reference shows no "or"
+	if isRejection(err) { // the reference does not document "or"
 		found, _, err = c.Alerts(ctx, inDescription, 1)
 	}
 	return found, err
 }
 
-// Alerts reads up to limit alerts that match the filter; more says that there may be others. Its error is an *Error.
+// Alerts returns up to limit alerts that match the filter. more reports that there may be others.
+// An error is an *Error.
 func (c *Client) Alerts(ctx context.Context, filter string, limit int) (alerts []Alert, more bool, err error) {
-	ids, more, err := c.ids(ctx, filter, limit)
-	onlyOpen := filter == OpenSCOMAlertsFilter && isRejection(err) // the reference shows no filter by state
-	if onlyOpen {
-		ids, more, err = c.ids(ctx, fromSCOM, limit*idsPerOpenAlert)
+	ids, more, err := c.listIDs(ctx, filter, limit)
+	filterLocally := filter == OpenSCOMAlertsFilter && isRejection(err) // the reference documents no filter by state
+	if filterLocally {
+		ids, more, err = c.listIDs(ctx, scomAlertsFilter, limit*idsPerOpenAlert)
 		slices.Sort(ids)
 		slices.Reverse(ids) // the newest are the most likely to be open
 	}
 	if err != nil {
 		return nil, false, err
 	}
-	var refused error
+
+	var lastRejection error
 	for _, id := range ids {
 		if len(alerts) == limit {
 			return alerts, true, nil
 		}
 		a, err := c.Alert(ctx, id)
 		switch {
-		case isRejection(err): // it may have been archived since the list was made
-			refused = err
+		case isRejection(err): // the alert may have been archived since it was listed
+			lastRejection = err
 			more = true
 		case err != nil:
 			return nil, false, err
-		case !onlyOpen || !a.closed():
+		case !filterLocally || !a.isClosed():
 			alerts = append(alerts, a)
 		}
 	}
-	if len(alerts) == 0 && refused != nil {
-		return nil, false, refused
+	if len(alerts) == 0 && lastRejection != nil {
+		return nil, false, lastRejection
 	}
 	return alerts, more, nil
 }
 
-func (c *Client) ids(ctx context.Context, filter string, limit int) (ids []int64, more bool, err error) {
+func (c *Client) listIDs(ctx context.Context, filter string, limit int) (ids []int64, more bool, err error) {
 	var list struct {
 		Total *int    `json:"total_alerts"`
 		IDs   []int64 `json:"alert_ids"`
 	}
-	// One more is asked for: in the reference's example, total_alerts counts only the ids of the answer.
+	// Request one extra ID to detect more results. In the reference's example, total_alerts counts
+	// only the returned IDs.
 	if err := c.get(ctx, "getAlertIds", url.Values{"query": {filter}, "limit": {strconv.Itoa(limit + 1)}}, &list); err != nil {
 		return nil, false, err
 	}
 	if list.Total == nil {
-		return nil, false, c.notGraze("its response has no total_alerts")
+		return nil, false, c.notGrazeError("its response has no total_alerts")
 	}
 	ids = list.IDs[:min(len(list.IDs), limit)]
 	return ids, max(len(list.IDs), *list.Total) > len(ids), nil
 }
 
 func isRejection(err error) bool {
-	fault, is := errors.AsType[*Error](err)
-	return is && fault.rejected
+	grazeErr, ok := errors.AsType[*Error](err)
+	return ok && grazeErr.rejected
 }
 
-// Alert reads one alert. Its error is an *Error.
+// Alert returns one alert. An error is an *Error.
 func (c *Client) Alert(ctx context.Context, id int64) (Alert, error) {
-	retry.Sleep(ctx, pause) // the request reports a cancellation
+	retry.Sleep(ctx, detailsDelay) // the request reports a cancellation
 	var details json.RawMessage
 	if err := c.get(ctx, "getAlertDetails", url.Values{"alert_id": {strconv.FormatInt(id, 10)}}, &details); err != nil {
 		return Alert{}, err
 	}
 	a := Alert{ID: id, Fields: FieldsOf(details)}
 	if _, has := a.Fields["signature"]; !has {
-		return Alert{}, c.notGraze(fmt.Sprintf("its alert %d has no signature", id))
+		return Alert{}, c.notGrazeError(fmt.Sprintf("its alert %d has no signature", id))
 	}
 	return a, nil
 }
 
 func (c *Client) get(ctx context.Context, endpoint string, query url.Values, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	target := c.cfg.URL.JoinPath("graze", "v1", endpoint)
 	target.RawQuery = query.Encode()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
 	if err != nil {
-		return c.unreachable(err)
+		return c.unreachableError(err)
 	}
 	req.SetBasicAuth(c.cfg.User, c.cfg.Password)
-	res, err := netfault.RoundTrip(c.transport, req) // follows no redirect, which could take the password elsewhere
+
+	res, err := netfault.RoundTrip(c.transport, req) // follows no redirect, which could send the password elsewhere
 	if err != nil {
-		return c.unreachable(err)
+		return c.unreachableError(err)
 	}
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes+1))
 	switch {
 	case err != nil:
-		return c.unreachable(err)
+		return c.unreachableError(err)
 	case res.StatusCode != http.StatusOK:
 		return c.rejectionError(endpoint, res.StatusCode, body)
 	case len(body) > maxResponseBytes:
-		return c.notGraze("its response is larger than " + human.Size(maxResponseBytes))
+		return c.notGrazeError("its response is larger than " + human.Size(maxResponseBytes))
 	case json.Unmarshal(body, into) != nil:
-		return c.notGraze("its response is not the expected JSON; a wrong path gets the login page")
+		return c.notGrazeError("its response is not the expected JSON; a wrong path gets the login page")
 	}
 	return nil
 }
 
-func (c *Client) unreachable(err error) *Error {
+func (c *Client) unreachableError(err error) *Error {
 	return &Error{
 		Summary: fmt.Sprintf("Graze at %s is unreachable: %s", c.cfg.URL, c.Redact(err.Error())),
 		Remedy:  "check the address in --moogsoft; if the certificate is not trusted, --moogsoft-ca FILE names it or its CA certificate",
 	}
 }
 
-func (c *Client) notGraze(why string) *Error {
-	return &Error{Summary: fmt.Sprintf("%s is not Moogsoft's Graze API: %s", c.cfg.URL, why),
+func (c *Client) notGrazeError(reason string) *Error {
+	return &Error{Summary: fmt.Sprintf("%s is not Moogsoft's Graze API: %s", c.cfg.URL, reason),
 		Remedy: "--moogsoft takes the address of Moogsoft's web interface, not of a LAM"}
 }
 
 func (c *Client) rejectionError(endpoint string, status int, body []byte) *Error {
-	said := "HTTP " + strconv.Itoa(status)
+	response := "HTTP " + strconv.Itoa(status)
 	body = bytes.TrimSpace(body)
 	if len(body) > 0 && body[0] != '<' {
-		said += ": " + c.Redact(string(body))
+		response += ": " + c.Redact(string(body))
 	}
 	switch {
 	case status == http.StatusUnauthorized:
-		return &Error{Summary: fmt.Sprintf("authentication of %s at Graze failed (%s)", c.cfg.User, said),
+		return &Error{Summary: fmt.Sprintf("authentication of %s at Graze failed (%s)", c.cfg.User, response),
 			Remedy: "check --moogsoft-user and the password; the user needs the role Grazer"}
 	case status == http.StatusForbidden:
-		return &Error{Summary: fmt.Sprintf("%s may not use Graze (%s)", c.cfg.User, said), Remedy: "give that user the role Grazer in Moogsoft"}
+		return &Error{Summary: fmt.Sprintf("%s may not use Graze (%s)", c.cfg.User, response), Remedy: "give that user the role Grazer in Moogsoft"}
 	case status == http.StatusProxyAuthRequired:
-		return &Error{Summary: fmt.Sprintf("the proxy rejects the request to Graze (%s)", said), Remedy: "check the LAM's ProxyUsername and ProxyPassword"}
+		return &Error{Summary: fmt.Sprintf("the proxy rejects the request to Graze (%s)", response), Remedy: "check the LAM's ProxyUsername and ProxyPassword"}
 	case status < http.StatusBadRequest || status == http.StatusNotFound || status == http.StatusMethodNotAllowed:
-		return c.notGraze(endpoint + " gets " + said)
+		return c.notGrazeError(endpoint + " gets " + response)
 	case status == http.StatusBadRequest:
-		return &Error{Summary: fmt.Sprintf("Graze rejects %s (%s)", endpoint, said), rejected: true,
+		return &Error{Summary: fmt.Sprintf("Graze rejects %s (%s)", endpoint, response), rejected: true,
 			Remedy: "if it rejects the filter, give simulate another one with --moogsoft-filter"}
 	}
-	return &Error{Summary: fmt.Sprintf("Graze fails at %s (%s)", endpoint, said), rejected: true,
+	return &Error{Summary: fmt.Sprintf("Graze fails at %s (%s)", endpoint, response), rejected: true,
 		Remedy: "try again later, or look at the log of Moogsoft's Tomcat"}
 }
