@@ -52,8 +52,9 @@ type Config struct {
 // ParseURL accepts the address of Moogsoft's web interface, with or without Graze's path.
 func ParseURL(text string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
+	isWebAddress := err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 	switch {
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+	case !isWebAddress:
 		return nil, errors.New("expected the address of Moogsoft's web interface, such as https://moog.contoso.com")
 	case u.User != nil || u.RawQuery != "":
 		return nil, errors.New("the address must have no user, password or query")
@@ -134,7 +135,9 @@ func (e *Error) Error() string { return e.Summary }
 // because it becomes part of a regular expression. An error is an *Error.
 func (c *Client) SearchAlerts(ctx context.Context, word string) ([]Alert, error) {
 	word = strings.Map(func(r rune) rune {
-		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' {
+		isLetter := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')
+		isDigit := '0' <= r && r <= '9'
+		if isLetter || isDigit {
 			return r
 		}
 		return -1
