@@ -86,7 +86,8 @@ func (r *reader) Scan(ctx context.Context, _ string) (changes syncback.Changes, 
 
 	for id, cached := range r.incidents {
 		isOpenAndOurs := cached.Status != resolved && len(cached.ourAlerts) > 0
-		if listed[id] || err != nil || more && isOpenAndOurs {
+		mayBeOnUnreadPage := more && isOpenAndOurs
+		if listed[id] || err != nil || mayBeOnUnreadPage {
 			continue
 		}
 		delete(r.incidents, id)
@@ -100,10 +101,12 @@ func (r *reader) Scan(ctx context.Context, _ string) (changes syncback.Changes, 
 // observeListed compares a listed incident with the cache, and adds it to changes if the state of
 // its alerts may have changed.
 func (r *reader) observeListed(listed incident, changes *syncback.Changes) {
-	cached, personActed := r.incidents[listed.ID], listed.Status != triggered && listed.changedByPerson()
+	cached := r.incidents[listed.ID]
+	personActed := listed.Status != triggered && listed.changedByPerson()
+	resolvedWithoutPerson := listed.Status == resolved && !personActed
 	hint := func(ctx context.Context) ([]syncback.State, error) { return r.readChanged(ctx, listed) }
 	switch {
-	case cached == nil && (r.startedAt.Sub(r.localTime(listed.Changed)) > startupWindow || listed.Status == resolved && !personActed): // left to the look-ups
+	case cached == nil && (r.startedAt.Sub(r.localTime(listed.Changed)) > startupWindow || resolvedWithoutPerson): // left to the look-ups
 		r.incidents[listed.ID] = &cachedIncident{incident: listed}
 	case cached != nil && cached.sameState(listed):
 	case cached != nil && cached.alertCount == listed.Counts.All && cached.alertCount > 0 && listed.Status == resolved: // usually by our own event, so not worth a request

@@ -56,7 +56,8 @@ const minLargeGroup = 20
 // together with s. It returns nil unless the incident is a large group.
 func (r *reader) changedTogether(s syncback.State) (others []syncback.State) {
 	c := r.incidents[strings.TrimPrefix(s.Ticket, r.Tag)]
-	if s.Phase != syncback.PhaseEnded && s.Phase != syncback.PhaseAcknowledged || s.Doubt != (syncback.Doubt{}) || len(c.ourAlerts) < minLargeGroup {
+	isEndedOrAcknowledged := s.Phase == syncback.PhaseEnded || s.Phase == syncback.PhaseAcknowledged
+	if !isEndedOrAcknowledged || s.Doubt != (syncback.Doubt{}) || len(c.ourAlerts) < minLargeGroup {
 		return nil
 	}
 	for _, a := range c.ourAlerts {
@@ -125,7 +126,8 @@ func (i *incident) latestEnd() time.Time {
 func (r *reader) stateIn(i incident, a incidentAlert) syncback.State {
 	// All accounts share one server, so the tag keeps their incident IDs apart.
 	s := syncback.State{Key: a.Key, Phase: syncback.PhaseOpen, Ticket: r.Tag + i.ID, At: r.localTime(i.Changed), Actor: i.By.Summary}
-	s.ID, s.Number = fmt.Sprint(s.Ticket, " ", i.Changed.Unix()), strconv.FormatInt(i.Number, 10)
+	s.ID = fmt.Sprint(s.Ticket, " ", i.Changed.Unix())
+	s.Number = strconv.FormatInt(i.Number, 10)
 	if i.Status == acknowledged && i.changedByPerson() && !a.CreatedAt.After(i.Changed) { // an alert that joined later was not acknowledged
 		s.Phase = syncback.PhaseAcknowledged
 		s.HasExactTime = true
@@ -146,7 +148,10 @@ func (r *reader) endedState(ctx context.Context, c *cachedIncident, a incidentAl
 	case c.Status != resolved, c.Reason.Type == "merge_resolve_reason", c.alertCount > 1 && a.ResolvedAt.Before(c.Changed):
 		// Even one second before the incident, it may have been the connector's own delayed
 		// resolve.
-		state.ID, state.At, state.Actor, state.Doubt = fmt.Sprint(state.Ticket, " alone ", a.ResolvedAt.Unix()), r.localTime(a.ResolvedAt), "", doubtResolvedAlone
+		state.ID = fmt.Sprint(state.Ticket, " alone ", a.ResolvedAt.Unix())
+		state.At = r.localTime(a.ResolvedAt)
+		state.Actor = ""
+		state.Doubt = doubtResolvedAlone
 	case c.changedByPerson():
 		state.ID += " resolved"
 		state.Ambiguous = c.alertCount > 1 // the alert may have ended alone within the same second
@@ -183,7 +188,8 @@ func (r *reader) endedByTimer(ctx context.Context, i incident) (*bool, error) {
 	query := url.Values{"since": changedPlus(-time.Minute), "until": changedPlus(time.Minute)}
 	log, _, err := readAllPages[logEntry](ctx, r.api, "/incidents/"+url.PathEscape(i.ID)+"/log_entries", query)
 	log = slices.DeleteFunc(log, func(e logEntry) bool { return e.Type != "resolve_log_entry" })
-	if err != nil || len(log) == 0 && time.Since(r.localTime(i.Changed)) < maxEntryDelay {
+	isEntryPending := len(log) == 0 && time.Since(r.localTime(i.Changed)) < maxEntryDelay
+	if err != nil || isEntryPending {
 		return nil, err
 	}
 	return new(slices.ContainsFunc(log, func(e logEntry) bool { return e.Channel.Type == "timeout" || e.Channel.Type == "auto" })), nil
