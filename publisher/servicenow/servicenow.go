@@ -1,4 +1,6 @@
-// Package servicenow sends alerts to ServiceNow's Event Management.
+// Package servicenow sends alerts to ServiceNow's Event Management. For SyncBack, it reads their
+// states from the Table API. cmd/settings uses its Kinds, Shape, LifeCycle and Source, and doctor
+// checks the user's access. Start with servicenow.go; the reading begins in syncback.go.
 package servicenow
 
 import (
@@ -16,22 +18,22 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// Causes of ServiceNow.
+// The causes of failures that are specific to ServiceNow.
 const (
 	CauseLogOn   alert.Cause = "ServiceNow: log-on"
 	CauseRole    alert.Cause = "ServiceNow: role"
 	CauseAddress alert.Cause = "ServiceNow: address"
 )
 
-// LifeCycle is that of an alert in Event Management, which Resolved clears.
+// LifeCycle describes an alert in Event Management, which is cleared when it is Resolved in SCOM.
 var LifeCycle = decide.LifeCycle{MinEndState: alert.StateResolved}
 
-// Kind is the Event Management of one instance.
+// Kind is the publisher.Kind for the Event Management of one instance.
 type Kind struct {
-	Key string // a REST API key; empty with another way to log on
+	Key string // a REST API key; empty if another logon method is used
 }
 
-// RequestFormat is part of publisher.Kind.
+// RequestFormat implements publisher.Kind.
 func (k Kind) RequestFormat() publisher.RequestFormat {
 	return publisher.RequestFormat{Head: `{"records":[`, Tail: "]}", Strict: true, Probe: publisher.ProbeRequest{
 		Body: `{"records":[]}`, RejectionStatus: http.StatusBadRequest,
@@ -39,11 +41,11 @@ func (k Kind) RequestFormat() publisher.RequestFormat {
 	}}
 }
 
-// Open is part of publisher.Kind.
-func (k Kind) Open(w publisher.SessionConfig) (publisher.Session, error) {
-	publisher.SetDefaultPath(w.URL, "/api/global/em/jsonv2")
+// Open implements publisher.Kind.
+func (k Kind) Open(cfg publisher.SessionConfig) (publisher.Session, error) {
+	publisher.SetDefaultPath(cfg.URL, "/api/global/em/jsonv2")
 	session := publisher.NewSession(classify, k.headers())
-	if IsTableAPI(w.URL.Path) {
+	if IsTableAPI(cfg.URL.Path) {
 		return tableSession{session}, nil
 	}
 	return session, nil
@@ -58,45 +60,49 @@ func (k Kind) headers() map[string]string {
 
 var tablePath = regexp.MustCompile(`(?i)/api/now/(v\d+/)?table(/|$)`)
 
-// IsTableAPI reports whether an address belongs to the Table API, which makes one empty record of a whole list of events.
+// IsTableAPI reports whether an address belongs to the Table API, which would turn a whole list of
+// events into one empty record.
 func IsTableAPI(address string) bool { return tablePath.MatchString(address) }
 
-const atTable = "has the Table API at this address, which takes no list of events"
+const tableAPISummary = "has the Table API at this address, which takes no list of events"
 
-// tableSession allows no request, since each retry and each test would leave a record.
+// tableSession blocks every request to an address of the Table API, because each retry and each
+// test would leave a record.
 type tableSession struct{ publisher.Session }
 
 func (tableSession) Sign(context.Context, http.Header) error {
-	return &publisher.SignError{Summary: atTable, Cause: CauseAddress}
+	return &publisher.SignError{Summary: tableAPISummary, Cause: CauseAddress}
 }
 
-// isRecord recognises a table behind a gateway's own path. Receipts are not matched instead, since those of MID Servers are not documented.
-func isRecord(a publisher.Response) bool {
+// isCreatedRecord reports whether a response comes from the Table API, which a gateway may serve
+// under another path. Matching valid receipts instead is not possible, because those of MID Servers
+// are not documented.
+func isCreatedRecord(res publisher.Response) bool {
 	var reply struct{ Result map[string]any }
-	return a.Status == http.StatusCreated && json.Unmarshal(a.Body, &reply) == nil && reply.Result["sys_id"] != nil
+	return res.Status == http.StatusCreated && json.Unmarshal(res.Body, &reply) == nil && reply.Result["sys_id"] != nil
 }
 
-func classify(a publisher.Response) publisher.Classification {
+func classify(res publisher.Response) publisher.Classification {
 	var reply struct{ Status string }
-	isObject := json.Unmarshal(a.Body, &reply) == nil
+	isObject := json.Unmarshal(res.Body, &reply) == nil
 	switch {
-	case a.Status/100 == 2 && reply.Status == "failure":
+	case res.Status/100 == 2 && reply.Status == "failure":
 		return publisher.Classification{Summary: `returns "status": "failure"`, Cause: alert.CauseEndpointFailure}
-	case isRecord(a):
-		return publisher.Classification{RejectsAll: true, Pause: true, Summary: atTable, Cause: CauseAddress}
-	case a.Status/100 == 2 && isObject && a.FailureMarker == "":
+	case isCreatedRecord(res):
+		return publisher.Classification{RejectsAll: true, Pause: true, Summary: tableAPISummary, Cause: CauseAddress}
+	case res.Status/100 == 2 && isObject && res.FailureMarker == "":
 		return publisher.Classification{Accepted: true}
-	case a.Status == http.StatusUnauthorized:
+	case res.Status == http.StatusUnauthorized:
 		return publisher.Classification{RejectsAll: true, Summary: "does not accept the credentials", Cause: CauseLogOn}
-	case a.DeniesAccess():
+	case res.DeniesAccess():
 		return publisher.Classification{RejectsAll: true, Summary: "does not let this user send events", Cause: CauseRole}
-	case a.Status == http.StatusBadRequest && bytes.Contains(a.Body, []byte("Requested URI does not represent any resource")):
+	case res.Status == http.StatusBadRequest && bytes.Contains(res.Body, []byte("Requested URI does not represent any resource")):
 		return publisher.Classification{RejectsAll: true, Summary: "has no Event Management at this address", Cause: CauseAddress}
 	}
-	return publisher.ClassifyWrongAddress(a, "ServiceNow", CauseAddress)
+	return publisher.ClassifyWrongAddress(res, "ServiceNow", CauseAddress)
 }
 
-// Shape is a record of Event Management.
+// Shape formats an event as a record of Event Management.
 var Shape = &normalise.Shape{
 	Append: appendRecord, KeyField: "message_key", NameField: "metric_name", HostField: "node", ObjectField: "resource", StoresFullClose: true, ForPeople: true,
 }
@@ -106,42 +112,43 @@ const (
 	maxLabel = 100
 	maxText  = 4000 // of description, and of additional_info
 	maxKey   = 1024
-	maxValue = 1000 // ours, of one value in additional_info
+	maxValue = 1000 // the connector's own limit for one value in additional_info
 )
 
 // appendRecord appends a record of Event Management.
 func appendRecord(dst []byte, e *normalise.Event) []byte {
-	// 1 is its worst
+	// In ServiceNow, 1 is the worst severity.
 	severity := 6 - e.Severity
 	state := "New"
 	if e.EndsAlert() || e.Severity == 0 || e.Alert != nil && e.Alert.ResolutionState == alert.StateResolved {
 		severity = 0
 		state = "Closing"
 	}
-	label := func(s string) string { return normalise.ClipChars(s, maxLabel) }
+	clip := func(s string) string { return normalise.ClipChars(s, maxLabel) }
 	return normalise.AppendFields(dst, []normalise.Field{
-		{"node", label(e.Host())}, {"metric_name", label(e.Name())}, {"source", label(e.Text[normalise.TextManager])},
-		{"event_class", label(e.Text[normalise.TextAgentLocation])}, {"resource", label(e.Text[normalise.TextObject])}, {"type", label(e.Text[normalise.TextClass])},
+		{"node", clip(e.Host())}, {"metric_name", clip(e.Name())}, {"source", clip(e.Text[normalise.TextManager])},
+		{"event_class", clip(e.Text[normalise.TextAgentLocation])}, {"resource", clip(e.Text[normalise.TextObject])}, {"type", clip(e.Text[normalise.TextClass])},
 		{"message_key", e.Key(maxKey)}, {"severity", strconv.Itoa(severity)}, {"resolution_state", state},
 		{"description", normalise.ClipChars(e.FullDescription(), maxText)}, {"time_of_event", e.FormatTime(time.DateTime)}, {"additional_info", additionalInfo(e)},
 	})
 }
 
-// additionalInfo is a text of JSON. ServiceNow would cut a longer one and then not understand it, so fields that do not fit are left out.
+// additionalInfo returns the JSON for the field additional_info. It drops trailing fields until the
+// text fits, because ServiceNow would truncate it and then fail to parse it.
 func additionalInfo(e *normalise.Event) string {
-	var all []normalise.Field
+	var fields []normalise.Field
 	if e.Alert != nil && !e.Config().ForSCOMEvents {
-		all = []normalise.Field{
+		fields = []normalise.Field{
 			{"scomAlertId", e.ID.String()}, {"scomLink", e.Link()}, {"scomSeverity", e.Alert.Severity.String()},
 			{"resolutionState", strconv.Itoa(int(e.Alert.ResolutionState))}, {"lastModified", e.LastModified()},
 			{"path", normalise.ClipChars(e.Text[normalise.TextPath], maxValue)}, {"owner", e.Text[normalise.TextOwner]}, {"ticketId", e.Text[normalise.TextTicketID]},
 		}
 	}
-	all = append(all, e.MappedFields(maxValue)...)
+	fields = append(fields, e.MappedFields(maxValue)...)
 	for {
-		if info := string(normalise.AppendFields(nil, all)); normalise.ClipChars(info, maxText) == info {
+		if info := string(normalise.AppendFields(nil, fields)); normalise.ClipChars(info, maxText) == info {
 			return info
 		}
-		all = all[:len(all)-1]
+		fields = fields[:len(fields)-1]
 	}
 }

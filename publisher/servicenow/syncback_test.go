@@ -15,8 +15,8 @@ func TestAJobsCloseIsThatOfThePersonWhoEndedTheIncident(t *testing.T) {
 	now, s := time.Now(), reader{api: sameClock{}}
 	for incidentState, want := range map[string]string{"2": "", "6": "bob", "7": "bob", "8": "bob"} {
 		got := s.stateOf(row{
-			State: closed, LastEvent: stamp{now.Add(-time.Hour)}, Updated: stamp{now}, UpdatedBy: "system",
-			IncidentState: incidentState, IncidentUpdated: stamp{now.Add(-10 * time.Second)}, IncidentUpdatedBy: "bob",
+			State: stateClosed, LastEvent: timestamp{now.Add(-time.Hour)}, Updated: timestamp{now}, UpdatedBy: "system",
+			IncidentState: incidentState, IncidentUpdated: timestamp{now.Add(-10 * time.Second)}, IncidentUpdatedBy: "bob",
 		})
 		if got.Actor != want {
 			t.Errorf("incident state %s: got %+v, want the person %q", incidentState, got, want)

@@ -9,8 +9,9 @@ import (
 	"scomconnector/poller/syncback"
 )
 
-// HiddenFields are the fields of incidents that SyncBack needs, and that none of the newest alerts with an incident shows to this user.
-// An access rule leaves a field out or empty, and causes no error. tried is false if no alert has an incident.
+// HiddenFields returns the incident fields that SyncBack needs, but that this user cannot see in
+// any of the newest alerts with an incident. An access rule omits or empties a field without an
+// error. tried is false if no alert has an incident.
 func HiddenFields(ctx context.Context, api syncback.API) (hidden []string, tried bool, err error) {
 	hidden = []string{"incident.number", "incident.state", "incident.sys_updated_on", "incident.sys_updated_by"}
 	body := struct{ Result syncback.Page[map[string]any] }{syncback.Page[map[string]any]{Limit: 100}}
@@ -19,7 +20,7 @@ func HiddenFields(ctx context.Context, api syncback.API) (hidden []string, tried
 		"sysparm_fields": {"incident," + strings.Join(hidden, ",")},
 	}, &body)
 	for _, r := range body.Result.Entries {
-		tried = tried || r["incident"] != "" // ServiceNow drops a condition that it does not understand
+		tried = tried || r["incident"] != "" // check, because ServiceNow ignores a condition that it does not understand
 		hidden = slices.DeleteFunc(hidden, func(field string) bool { return r[field] != nil && r[field] != "" })
 	}
 	return hidden, tried, err
