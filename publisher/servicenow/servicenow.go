@@ -120,7 +120,8 @@ func appendRecord(dst []byte, e *normalise.Event) []byte {
 	// In ServiceNow, 1 is the worst severity.
 	severity := 6 - e.Severity
 	state := "New"
-	if e.EndsAlert() || e.Severity == 0 || e.Alert != nil && e.Alert.ResolutionState == alert.StateResolved {
+	isResolved := e.Alert != nil && e.Alert.ResolutionState == alert.StateResolved
+	if e.EndsAlert() || e.Severity == 0 || isResolved {
 		severity = 0
 		state = "Closing"
 	}

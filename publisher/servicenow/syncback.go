@@ -124,7 +124,9 @@ func (s *reader) LookUp(ctx context.Context, keys []string) (states []syncback.S
 
 	rowByKey := map[string]row{}
 	for _, r := range rows {
-		if other, twice := rowByKey[r.Key]; !twice || other.State == stateClosed && (r.State != stateClosed || r.Created.After(other.Created.Time)) {
+		other, isDuplicate := rowByKey[r.Key]
+		takesPrecedence := other.State == stateClosed && (r.State != stateClosed || r.Created.After(other.Created.Time))
+		if !isDuplicate || takesPrecedence {
 			rowByKey[r.Key] = r
 		}
 	}
@@ -171,7 +173,8 @@ func (s *reader) stateOf(r row) syncback.State {
 
 	// Beyond the outbox's retention, it is unknown whether a job had acted before the row's last
 	// edit. Only a close with resolved_by still identifies the person.
-	if s.startedAt.Sub(state.At) > syncback.OutboxRetention && (state.Phase != syncback.PhaseEnded || state.Actor == "" || state.Ambiguous) {
+	hasCertainCloser := state.Phase == syncback.PhaseEnded && state.Actor != "" && !state.Ambiguous
+	if s.startedAt.Sub(state.At) > syncback.OutboxRetention && !hasCertainCloser {
 		state.Doubt = syncback.DoubtTooOld
 	}
 	return state
@@ -202,7 +205,9 @@ func (s *reader) attributeClose(r row, state *syncback.State) {
 	case bool(r.Cleared):
 		state.Doubt = doubtClearedByEvent
 	case closedByIncident && s.isPerson(r, resolver) && !timerResolved:
-		state.Actor, state.At, state.Ambiguous = resolver, s.localTime(resolvedAt), resolver != r.ResolvedBy
+		state.Actor = resolver
+		state.At = s.localTime(resolvedAt)
+		state.Ambiguous = resolver != r.ResolvedBy
 		state.EndedByIncident = true
 	case isIdle && s.mayBeTimer(r):
 		state.Doubt = doubtIdle
