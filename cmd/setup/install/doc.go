@@ -1,9 +1,13 @@
-// Package install writes a node's folder in place: the first node's from a draft, any other from a join file or a backup. The command
-// line runs doctor and the service manager between its steps.
+// Package install writes a node's folder: the first node's from a draft (package scaffold), and any
+// other node's from a join file or a backup. The commands init --install and join call it, and run
+// doctor and the service manager between its steps. Package members uses it to make join files.
+// Start with firstnode.go or join.go.
 //
-// Every step can be run again, and none deletes a node's data. Between two runs an operator may edit the files, for example to name the
-// CA certificate of SCOM's console, so a second run with the same input keeps them, and one with other input keeps a copy.
+// Every step can be repeated, and none deletes a node's data. An operator may edit the files
+// between two runs, for example to name the CA certificate of SCOM's console. So a second run with
+// the same input keeps the edited files, and a run with different input keeps a copy of them.
 //
-// The join files are collected from the first node's folder only after doctor has passed. They therefore include those edits, and a
-// failed run leaves nothing that could be handed out.
+// The join files are collected from the first node's folder only after doctor has passed. They
+// therefore include those edits, and a failed run leaves no files that could be passed on to other
+// machines.
 package install

@@ -18,19 +18,20 @@ import (
 	"scomconnector/cmd/system/logging"
 )
 
-// Folder is where a node is installed.
+// Folder is the folder in which a node is installed.
 type Folder struct {
 	Dir string // absolute
-	// Protect closes a file or folder to all but administrators and the node's account. It is called before a secret is written there.
+	// Protect restricts a file or folder to administrators and the node's account. It is called
+	// before a secret is written there.
 	Protect func(path string) error
 	// Printf shows a sentence to the operator.
 	Printf func(format string, args ...any)
 }
 
-// ErrInstalled means that the folder has a node, which was left as it is.
+// ErrInstalled means that the folder already has a node, which was left unchanged.
 var ErrInstalled = errors.New("already has a node")
 
-// NodeFile is the path of node.json.
+// NodeFile returns the path of node.json.
 func (d Folder) NodeFile() string { return d.path(joinfile.NodeFile) }
 
 func (d Folder) path(name string) string { return filepath.Join(d.Dir, filepath.FromSlash(name)) }
@@ -44,18 +45,19 @@ func (d Folder) LoadNode() (*settings.Node, error) {
 	return node, nil
 }
 
-// HasRun reports whether DataDir has more than a failed start leaves there.
+// HasRun reports whether a node has run with dataDir, that is, whether dataDir has more than a
+// failed start leaves behind.
 func HasRun(dataDir string) bool {
-	entries, _ := os.ReadDir(dataDir) // a missing folder has none
+	entries, _ := os.ReadDir(dataDir) // a missing folder has no entries
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		inside, err := os.ReadDir(filepath.Join(dataDir, e.Name()))
-		emptyFolder := err == nil && len(inside) == 0
-		audit, _ := filepath.Match(logging.AuditFilePattern, e.Name())
-		return !emptyFolder && !audit && !slices.Contains([]string{scaffold.BootstrapMarkFile, "logs", "lock", "lost+found"}, e.Name())
+		isEmptyFolder := err == nil && len(inside) == 0
+		isAuditFile, _ := filepath.Match(logging.AuditFilePattern, e.Name())
+		return !isEmptyFolder && !isAuditFile && !slices.Contains([]string{scaffold.BootstrapMarkFile, "logs", "lock", "lost+found"}, e.Name())
 	})
 }
 
-// hasRun looks at the DataDir of node.json, or without one at the usual place.
+// hasRun calls HasRun for the DataDir in node.json, or for the default DataDir.
 func (d Folder) hasRun() bool {
 	node, _ := settings.LoadNode(d.NodeFile())
 	return HasRun(cmp.Or(node.DataDir, d.path("data")))
@@ -71,35 +73,38 @@ func (d Folder) create() error {
 	return nil
 }
 
-// write replaces a file of the folder in one step. The folder belongs to the node's account, so root follows no link that leaves it.
+// write atomically replaces a file in the folder. It follows no link out of the folder, because it
+// may run as root while the folder belongs to the node's account.
 func (d Folder) write(name string, text []byte) error {
 	root, err := os.OpenRoot(d.Dir)
 	if err != nil {
 		return err
 	}
-	defer root.Close() //nolint:errcheck // only a handle
+	defer root.Close() //nolint:errcheck // only a handle // nothing is written through this handle's Close
 	name = filepath.FromSlash(name)
 	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return fmt.Errorf("write %s: %w", d.path(name), err)
 	}
-	unfinished := name + datadir.UnfinishedSuffix
-	_ = root.Remove(unfinished) // if one stays, the next line fails
-	file, err := datadir.CreateIn(root, unfinished)
+
+	tempName := name + datadir.UnfinishedSuffix
+	_ = root.Remove(tempName) // if this fails, so does CreateIn
+	file, err := datadir.CreateIn(root, tempName)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", d.path(name), err)
 	}
+
 	_, err = file.Write(text)
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
-		err = datadir.Rename(d.path(unfinished), d.path(name))
+		err = datadir.Rename(d.path(tempName), d.path(name))
 	}
 	if err != nil {
-		_ = root.Remove(unfinished) // the next run tries again
+		_ = root.Remove(tempName) // the next run tries again
 		return err
 	}
 	return datadir.SyncDir(filepath.Dir(d.path(name)))
 }
 
-// read reads a file of the folder, and follows no link that leaves it.
+// read reads a file in the folder. It follows no link out of the folder.
 func (d Folder) read(name string) ([]byte, error) {
 	file, err := os.OpenInRoot(d.Dir, filepath.FromSlash(name))
 	if err != nil {
@@ -109,8 +114,9 @@ func (d Folder) read(name string) ([]byte, error) {
 	return io.ReadAll(file)
 }
 
-// keepCopy saves a file that is about to be replaced, unless it has the expected text.
-func (d Folder) keepCopy(name string, expected []byte) error {
+// backUp saves a file that is about to be replaced as NAME.old, unless it is missing or has the
+// expected content.
+func (d Folder) backUp(name string, expected []byte) error {
 	old, err := d.read(name)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && bytes.Equal(old, expected) {
 		return nil
@@ -127,8 +133,8 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// remove removes a file, if there is one.
-func remove(path string) error {
+// removeIfExists removes a file. A missing file is not an error.
+func removeIfExists(path string) error {
 	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

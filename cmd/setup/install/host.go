@@ -12,13 +12,13 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// lookupLimit bounds a query to a name server, and an attempt to connect.
-const lookupLimit = 3 * time.Second
+// networkTimeout limits a DNS query, an attempt to connect, and the wait for a member's connection.
+const networkTimeout = 3 * time.Second
 
-// LocalHostName is this machine's name, with its domain if that is known.
+// LocalHostName returns this machine's name, with its domain if that is known.
 func LocalHostName() string {
-	name, _ := hostname() // without it --primary is asked for
-	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
+	name, _ := hostname() // without a name, the command prompts for --primary
+	ctx, cancel := context.WithTimeout(context.Background(), networkTimeout)
 	defer cancel()
 	full, err := net.DefaultResolver.LookupCNAME(ctx, name)
 	full = strings.TrimSuffix(full, ".")
@@ -28,10 +28,11 @@ func LocalHostName() string {
 	return name
 }
 
-// CheckHost fails if the node's host name is another machine's. A name that does not resolve here proves nothing.
+// CheckHost returns an error if the node's host name belongs to another machine. A name that does
+// not resolve here is not an error.
 func CheckHost(node *settings.Node) error {
-	host, _, _ := net.SplitHostPort(node.ClusterAddress) // checked when it was read
-	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
+	host, _, _ := net.SplitHostPort(node.ClusterAddress) // validated when node.json was read
+	ctx, cancel := context.WithTimeout(context.Background(), networkTimeout)
 	defer cancel()
 	addresses, _ := net.DefaultResolver.LookupHost(ctx, host)
 	for _, address := range addresses {
@@ -47,7 +48,7 @@ func CheckHost(node *settings.Node) error {
 
 // OtherMemberIsUp reports whether another member accepts connections.
 func OtherMemberIsUp(node *settings.Node) bool {
-	dialer := net.Dialer{Timeout: lookupLimit}
+	dialer := net.Dialer{Timeout: networkTimeout}
 	for _, m := range node.Members {
 		if m.NodeID == node.NodeID {
 			continue
@@ -60,10 +61,11 @@ func OtherMemberIsUp(node *settings.Node) bool {
 	return false
 }
 
-// IsContactedByMembers reports whether the members of a cluster are trying to reach this node, as they do several times a second. A node from a
-// single node's backup would never notice them, since it does not open its cluster port.
+// IsContactedByMembers listens briefly on the cluster port, and reports whether the members of a
+// cluster are trying to reach this node, which they do several times a second. A node that is
+// restored from a single node's backup would never notice them, because it does not open that port.
 func IsContactedByMembers(node *settings.Node) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), networkTimeout)
 	defer cancel()
 	ln, err := peer.Listen(ctx, node.ClusterAddress)
 	if err != nil {
@@ -71,18 +73,19 @@ func IsContactedByMembers(node *settings.Node) bool {
 	}
 	defer ln.Close()
 	context.AfterFunc(ctx, func() { ln.Close() })
-	called := false
+
+	contacted := false
 	config := &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		called = strings.EqualFold(hello.ServerName, node.NodeID)
+		contacted = strings.EqualFold(hello.ServerName, node.NodeID)
 		return nil, net.ErrClosed
 	}}
-	for !called {
+	for !contacted {
 		conn, err := ln.Accept()
 		if err != nil {
 			break
 		}
-		_ = tls.Server(conn, config).HandshakeContext(ctx) // it always fails, and only the caller's first message matters
+		_ = tls.Server(conn, config).HandshakeContext(ctx) // always fails; only the ClientHello matters
 		conn.Close()
 	}
-	return called
+	return contacted
 }

@@ -2,7 +2,8 @@ package install
 
 import "golang.org/x/sys/windows"
 
-// hostname includes the domain, which neither os.Hostname nor a look-up of the short name gives on Windows.
+// hostname returns the machine's name with its domain. On Windows, neither os.Hostname nor a DNS
+// query for the short name includes the domain.
 func hostname() (string, error) {
 	var name [256]uint16 // the limit of DNS
 	size := uint32(len(name))

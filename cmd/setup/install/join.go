@@ -19,53 +19,59 @@ import (
 	"scomconnector/cmd/setup/scaffold"
 )
 
-// ErrOtherNode means that the folder has another node than the file is for.
+// ErrOtherNode means that the folder holds a different node from the node in the join file or
+// backup.
 var ErrOtherNode = errors.New("the file is not for the node that is installed here")
 
-// originName is the file that says which join file or backup the folder came from.
+// originName is the name of the file that records which join file or backup the folder came from.
 const originName = "joined-from"
 
 const restoredText = "This node was rebuilt. If it starts a new cluster, the status reports the open alerts that FirstStart now skips.\n"
 
-// Join writes the folder from a join file or a backup. With the same file as before it only adds what is missing. Another file of the
-// same node replaces the files of a node without data, but a backup keeps those that are newer. It writes no bootstrap mark, so a
-// member waits for its cluster.
+// Join writes the folder from a join file or a backup. Repeated with the same file, it only adds
+// missing files. A different file for the same node replaces the files, provided that the node has
+// no data, but a backup does not replace files that are newer. Join writes no bootstrap mark, so
+// the node waits for its cluster instead of forming one.
 func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
-	theirs, _, err := f.Parse(d.Dir)
+	incoming, _, err := f.Parse(d.Dir)
 	if err != nil {
 		return nil, err
 	}
-	before, _ := os.ReadFile(d.path(originName)) // without it the folder came from elsewhere
-	again := bytes.Equal(before, origin(f))
-	if !again {
-		if err := d.mayReplace(f, theirs); err != nil {
+
+	lastOrigin, _ := os.ReadFile(d.path(originName)) // missing if the folder was created in another way
+	isSameFile := bytes.Equal(lastOrigin, originText(f))
+	if !isSameFile {
+		if err := d.checkReplaceable(f, incoming); err != nil {
 			return nil, err
 		}
-		// An earlier init may have left these. Its mark would let this node form a second cluster.
-		if err := errors.Join(remove(filepath.Join(theirs.DataDir, scaffold.BootstrapMarkFile)), remove(d.path(journalName))); err != nil {
+		// An earlier init may have left these files. Its bootstrap mark would let this node form a
+		// second cluster.
+		if err := errors.Join(removeIfExists(filepath.Join(incoming.DataDir, scaffold.BootstrapMarkFile)), removeIfExists(d.path(journalName))); err != nil {
 			return nil, err
 		}
 	}
 	if err := d.create(); err != nil {
 		return nil, err
 	}
-	replacesPrimary := f.UpdatesMembers && theirs.Role == cluster.Primary
+
+	replacesPrimary := f.UpdatesMembers && incoming.Role == cluster.Primary
 	if f.Kind == joinfile.KindBackup && !f.LeaveStopped || replacesPrimary {
 		if err := d.write(settings.RestoredFileName, []byte(restoredText)); err != nil {
 			return nil, err
 		}
 	}
+
 	keepsNewer := f.Kind == joinfile.KindBackup && exists(d.NodeFile())
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.Files)), func(name string) bool { return name == joinfile.NodeFile })
-	for _, name := range append(names, joinfile.NodeFile) { // last, since the service starts once it exists
-		if again && exists(d.path(name)) {
+	for _, name := range append(names, joinfile.NodeFile) { // node.json last, because the service starts once it exists
+		if isSameFile && exists(d.path(name)) {
 			continue
 		}
-		if keepsNewer && d.changedSince(f, name) {
+		if keepsNewer && d.isNewerThanBackup(f, name) {
 			d.Printf("Kept %s, which is newer than the backup. To use the backup's instead, delete it and run this command again.", d.path(name))
 			continue
 		}
-		if err := d.keepCopy(name, f.Files[name]); err != nil {
+		if err := d.backUp(name, f.Files[name]); err != nil {
 			return nil, err
 		}
 		if err := d.write(name, f.Files[name]); err != nil {
@@ -73,20 +79,24 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 		}
 		d.backdate(name, f.Created)
 	}
+
 	if err := d.RecordOrigin(f); err != nil {
 		return nil, err
 	}
 	return d.LoadNode()
 }
 
-// changedSince goes by the file's time, because the folder can also be older than a backup: a change through another node leaves it as it is.
-func (d Folder) changedSince(f *joinfile.File, name string) bool {
+// isNewerThanBackup reports whether a file in the folder differs from the backup's copy and was
+// modified later. The time matters because the folder can also be older than the backup: a change
+// that is made through another node does not update it.
+func (d Folder) isNewerThanBackup(f *joinfile.File, name string) bool {
 	info, err := os.Stat(d.path(name))
 	text, _ := d.read(name) // an empty or unreadable file is not worth keeping
 	return err == nil && info.ModTime().After(f.Created) && len(text) > 0 && !bytes.Equal(text, f.Files[name])
 }
 
-// backdate gives a file the age of its content, so that a later backup replaces it. After a failure, that join reports the file as kept.
+// backdate sets a file's modification time to the age of its content, so that a later backup
+// replaces it. Errors are ignored, because a later Join would then just report the file as kept.
 func (d Folder) backdate(name string, to time.Time) {
 	if root, err := os.OpenRoot(d.Dir); err == nil {
 		_ = root.Chtimes(filepath.FromSlash(name), time.Time{}, to)
@@ -94,19 +104,20 @@ func (d Folder) backdate(name string, to time.Time) {
 	}
 }
 
-func origin(f *joinfile.File) []byte {
+func originText(f *joinfile.File) []byte {
 	return fmt.Appendf(nil, "%s file of %s, written %s, digest %x\n", f.Kind, f.NodeID, f.Created.Format(time.RFC3339), digest(f))
 }
 
-var originTime = regexp.MustCompile(`, written (\S+), digest`)
+var originTimePattern = regexp.MustCompile(`, written (\S+), digest`)
 
 // RecordOrigin records the file that the folder, or its Members, came from.
-func (d Folder) RecordOrigin(f *joinfile.File) error { return d.write(originName, origin(f)) }
+func (d Folder) RecordOrigin(f *joinfile.File) error { return d.write(originName, originText(f)) }
 
-// CheckNotOutdated fails if the folder has taken a later file than f, which may list a machine that was replaced since.
+// CheckNotOutdated returns an error if the folder has already used a later file than f. f could
+// then list a machine that has since been replaced.
 func (d Folder) CheckNotOutdated(f *joinfile.File) error {
-	text, _ := d.read(originName) // without it the folder came from elsewhere
-	if found := originTime.FindSubmatch(text); found != nil {
+	text, _ := d.read(originName) // missing if the folder was created in another way
+	if found := originTimePattern.FindSubmatch(text); found != nil {
 		if last, err := time.Parse(time.RFC3339, string(found[1])); err == nil && f.Created.Before(last) {
 			return fmt.Errorf("the file was written at %s, and this node has used a later one, of %s", f.Created.Format(time.RFC3339), found[1])
 		}
@@ -114,7 +125,8 @@ func (d Folder) CheckNotOutdated(f *joinfile.File) error {
 	return nil
 }
 
-// digest tells apart two files that were written in the same second.
+// digest returns a checksum of f's contents, which distinguishes files that were written in the
+// same second.
 func digest(f *joinfile.File) []byte {
 	h := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(f.Files)) {
@@ -123,60 +135,63 @@ func digest(f *joinfile.File) []byte {
 	return h.Sum(nil)[:8]
 }
 
-func (d Folder) mayReplace(f *joinfile.File, theirs *settings.Node) error {
+// checkReplaceable returns an error unless f may overwrite the folder: the folder must have no
+// data, and no other node.
+func (d Folder) checkReplaceable(f *joinfile.File, incoming *settings.Node) error {
 	if !exists(d.NodeFile()) {
-		if HasRun(theirs.DataDir) {
-			return fmt.Errorf("%s %w's data", theirs.DataDir, ErrInstalled)
+		if HasRun(incoming.DataDir) {
+			return fmt.Errorf("%s %w's data", incoming.DataDir, ErrInstalled)
 		}
 		return nil
 	}
-	ours, err := d.LoadNode()
+	installed, err := d.LoadNode()
 	switch {
 	case err != nil:
 		return err
-	case !d.sameCluster(ours, theirs, f):
+	case !d.isSameCluster(installed, incoming, f):
 		return fmt.Errorf("%w: %s belongs to another cluster, or has replaced its CA and token since this file was written", ErrOtherNode, d.Dir)
-	case ours.NodeID != theirs.NodeID:
-		return fmt.Errorf("%w: it is for %s, and %s has %s", ErrOtherNode, theirs.NodeID, d.Dir, ours.NodeID)
-	case HasRun(ours.DataDir):
+	case installed.NodeID != incoming.NodeID:
+		return fmt.Errorf("%w: it is for %s, and %s has %s", ErrOtherNode, incoming.NodeID, d.Dir, installed.NodeID)
+	case HasRun(installed.DataDir):
 		return fmt.Errorf("%s %w, and its data is newer than any file", d.Dir, ErrInstalled)
 	}
 	return nil
 }
 
-// sameCluster compares the CA certificate and the operator token. One is enough: either can be replaced, and a single node may have no CA.
-func (d Folder) sameCluster(ours, theirs *settings.Node, f *joinfile.File) bool {
-	same := func(key, ourFile, theirFile string) bool {
-		text, _ := os.ReadFile(ourFile) // empty if there is none
-		return len(text) > 0 && settings.DecodeSecret(text) == settings.DecodeSecret(f.Content(settings.Dependency{Key: key, Path: theirFile}, d.Dir))
+// isSameCluster reports whether two nodes share the CA certificate or the operator token. One match
+// is enough, because either can be replaced, and a single node may have no CA.
+func (d Folder) isSameCluster(installed, incoming *settings.Node, f *joinfile.File) bool {
+	same := func(key, installedPath, incomingPath string) bool {
+		text, _ := os.ReadFile(installedPath) // empty if there is none
+		return len(text) > 0 && settings.DecodeSecret(text) == settings.DecodeSecret(f.Content(settings.Dependency{Key: key, Path: incomingPath}, d.Dir))
 	}
-	return same("ClusterTls.CaFile", ours.ClusterTls.CaFile, theirs.ClusterTls.CaFile) ||
-		same("Auth.OperatorTokenFile", ours.Auth.OperatorTokenFile, theirs.Auth.OperatorTokenFile)
+	return same("ClusterTls.CaFile", installed.ClusterTls.CaFile, incoming.ClusterTls.CaFile) ||
+		same("Auth.OperatorTokenFile", installed.Auth.OperatorTokenFile, incoming.Auth.OperatorTokenFile)
 }
 
-// RestoreOutsideFiles writes the files that the settings name outside of the folder. It replaces none, since other programs may use them.
-// The node's account must exist by now.
+// RestoreOutsideFiles writes the files outside the folder that the settings refer to. It replaces
+// no existing file, because other programs may use it. The node's account must already exist.
 func (d Folder) RestoreOutsideFiles(f *joinfile.File) error {
-	_, named, err := f.Parse(d.Dir)
+	_, dependencies, err := f.Parse(d.Dir)
 	if err != nil {
 		return err
 	}
-	for _, n := range named {
-		text, included := f.OutsideFiles[n.Key]
-		if !included || n.Path == "" {
+	for _, dep := range dependencies {
+		text, included := f.OutsideFiles[dep.Key]
+		if !included || dep.Path == "" {
 			continue
 		}
-		switch there, err := os.ReadFile(n.Path); {
-		case err == nil && bytes.Equal(there, text):
-		case !filepath.IsAbs(n.Path):
-			d.Printf("Not restored: %s names %s, which is not a path on this system.", n.Key, n.Path)
-		case exists(n.Path):
-			d.Printf("Kept %s (%s), although the file has another version of it.", n.Path, n.Key)
+		switch existing, err := os.ReadFile(dep.Path); {
+		case err == nil && bytes.Equal(existing, text):
+		case !filepath.IsAbs(dep.Path):
+			d.Printf("Not restored: %s names %s, which is not a path on this system.", dep.Key, dep.Path)
+		case exists(dep.Path):
+			d.Printf("Kept %s (%s), although the file has another version of it.", dep.Path, dep.Key)
 		default:
-			if err := d.writeProtected(n.Path, text); err != nil {
-				return fmt.Errorf("restore the file of %s: %w", n.Key, err)
+			if err := d.writeProtected(dep.Path, text); err != nil {
+				return fmt.Errorf("restore the file of %s: %w", dep.Key, err)
 			}
-			d.Printf("Restored %s (%s), readable only by this node.", n.Path, n.Key)
+			d.Printf("Restored %s (%s), readable only by this node.", dep.Path, dep.Key)
 		}
 	}
 	return nil
@@ -199,7 +214,8 @@ func (d Folder) writeProtected(path string, text []byte) error {
 	return err
 }
 
-// makeParents makes folders that the node's account can enter, whatever the umask is.
+// makeParents creates dir and its parents so that the node's account can enter them, regardless of
+// the umask.
 func makeParents(dir string) error {
 	if exists(dir) || filepath.Dir(dir) == dir {
 		return nil

@@ -20,49 +20,54 @@ import (
 	"scomconnector/cmd/setup/scaffold"
 )
 
-// journalName is the file that exists while the installation of a first node is unfinished.
+// journalName is the name of the file that exists while the installation of a first node is
+// unfinished.
 const journalName = "install-unfinished.json"
 
-// journal is what the next run needs to know.
+// journal is the state of an unfinished installation, which is saved so that the next run can
+// continue it.
 type journal struct {
-	Flags     string            `json:"Flags"`     // as they were given
-	ImportSum string            `json:"ImportSum"` // of the imported file; empty: not known
+	Flags     string            `json:"Flags"`     // the command's flags, as they were given
+	ImportSum string            `json:"ImportSum"` // checksum of the imported file; empty if unknown
 	Draft     *scaffold.Draft   `json:"Draft"`
-	Sealed    map[string]string `json:"Sealed"`  // the references in the settings file, by the File of the draft's secret
-	Written   []string          `json:"Written"` // for other machines, and not handed out
+	Sealed    map[string]string `json:"Sealed"`  // the sealed passwords in the settings file, by the File of the draft's secret
+	Written   []string          `json:"Written"` // paths of the exported files whose passphrases have not been shown yet
 }
 
-// FirstNode is the installation of a cluster's first node. Its steps are Begin, Start or neither, Write, WriteExports, Finish.
+// FirstNode is the installation of a cluster's first node. Its steps are Folder.BeginFirstNode,
+// UseDraft (unless an earlier run's draft is continued), Write, WriteExports and Finish.
 type FirstNode struct {
 	Folder
 	journal
-	// NodeFileOf derives a member's node.json from the first node's. It is used if the operator has edited that.
+	// NodeFileOf derives another member's node.json from the first node's. It is used if the
+	// operator has edited the first node's file.
 	NodeFileOf func(first *settings.Node, text []byte, m cluster.Member) ([]byte, error)
 
-	previous *journal // of the run whose files Write replaces; nil: it keeps them
+	previous *journal // the journal before UseDraft; if nil, Write keeps the existing files
 	ca       *pki.Authority
-	certs    map[string]map[string][]byte // by NodeID
+	certs    map[string]map[string][]byte // the contents of each node's certificate files, by NodeID and file name
 }
 
 // BeginFirstNode continues an unfinished installation, or prepares a new one. It writes nothing.
-func (d Folder) BeginFirstNode() (*FirstNode, error) {
-	f := &FirstNode{Folder: d, journal: journal{Sealed: map[string]string{}}}
-	text, err := os.ReadFile(d.path(journalName))
+func (folder Folder) BeginFirstNode() (*FirstNode, error) {
+	f := &FirstNode{Folder: folder, journal: journal{Sealed: map[string]string{}}}
+	text, err := os.ReadFile(folder.path(journalName))
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && (exists(d.NodeFile()) || d.hasRun()):
-		return nil, fmt.Errorf("%s %w", d.Dir, ErrInstalled)
+	case errors.Is(err, fs.ErrNotExist) && (exists(folder.NodeFile()) || folder.hasRun()):
+		return nil, fmt.Errorf("%s %w", folder.Dir, ErrInstalled)
 	case errors.Is(err, fs.ErrNotExist):
 		return f, nil
 	case err == nil:
 		err = json.Unmarshal(text, &f.journal)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", d.path(journalName), err)
+		return nil, fmt.Errorf("read %s: %w", folder.path(journalName), err)
 	}
 	return f, nil
 }
 
-// UseDraft replaces the draft of an earlier run, if there was one. That fails once the node has run, since it then ignores its files.
+// UseDraft sets the draft to install, and replaces the draft of any earlier run. It fails once the
+// node has run, because the node then ignores its files.
 func (f *FirstNode) UseDraft(flags, importSum string, draft *scaffold.Draft) error {
 	if f.hasRun() {
 		return fmt.Errorf("%s %w, which has run with the first flags: run init --install without them to finish", f.Dir, ErrInstalled)
@@ -75,30 +80,32 @@ func (f *FirstNode) UseDraft(flags, importSum string, draft *scaffold.Draft) err
 	return nil
 }
 
-// Password is one that the settings need.
+// Password describes a password that the settings need.
 type Password struct {
 	scaffold.SecretFile
-	Known bool // from an earlier run
+	Known bool // an earlier run has already stored it
 }
 
-// Passwords lists those that Write takes. It leaves out the ones that the operator has replaced by a reference of their own.
+// Passwords lists the passwords that Write takes. It leaves out any password that the operator has
+// replaced with a different reference, and returns none once the node has run.
 func (f *FirstNode) Passwords() []Password {
-	var all []Password
+	var passwords []Password
 	for _, s := range f.Draft.Secrets {
 		if !f.hasRun() && bytes.Contains(f.settingsText(), f.reference(s)) {
-			all = append(all, Password{SecretFile: s, Known: f.Sealed[s.File] != ""})
+			passwords = append(passwords, Password{SecretFile: s, Known: f.Sealed[s.File] != ""})
 		}
 	}
-	return all
+	return passwords
 }
 
-// reference is a secret as the settings file has it.
+// reference returns the JSON string that stands for a secret in the settings file.
 func (j *journal) reference(s scaffold.SecretFile) []byte {
 	return []byte(`"` + cmp.Or(j.Sealed[s.File], "file:"+s.File) + `"`)
 }
 
-// unedited is the settings file as it was written.
-func (j *journal) unedited() []byte {
+// uneditedSettings returns the settings file as the installation writes it, without the operator's
+// edits.
+func (j *journal) uneditedSettings() []byte {
 	text := j.Draft.Settings
 	for _, s := range j.Draft.Secrets {
 		text = bytes.ReplaceAll(text, []byte(`"file:`+s.File+`"`), j.reference(s))
@@ -106,15 +113,18 @@ func (j *journal) unedited() []byte {
 	return text
 }
 
+// settingsText returns the settings file with the operator's edits, or the draft's text if the file
+// is unreadable or the draft is new.
 func (f *FirstNode) settingsText() []byte {
 	text, err := f.read(settings.ClusterFileName)
 	if err != nil || f.previous != nil {
-		return f.unedited()
+		return f.uneditedSettings()
 	}
 	return settings.AsUTF8(text)
 }
 
-// Write writes the node's folder. passwords are by the File of Passwords; a known one may be left out.
+// Write writes the node's folder. passwords is keyed by Password.File, and may leave out a Known
+// password.
 func (f *FirstNode) Write(passwords map[string]string) (*settings.Node, error) {
 	if err := f.create(); err != nil {
 		return nil, err
@@ -126,15 +136,18 @@ func (f *FirstNode) Write(passwords map[string]string) (*settings.Node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	drafted, _ := settings.ParseNode("", f.Draft.Nodes[0].Text, f.Dir)
 	if len(f.Draft.Nodes) > 1 && !slices.Equal(node.Members, drafted.Members) {
 		return nil, fmt.Errorf("%s has other Members than the other nodes would get: give the hosts and --port as flags", node.Path)
 	}
+
 	for _, path := range []string{drafted.Auth.OperatorTokenFile, drafted.Auth.CallbackTokenFile, drafted.Auth.ReadTokenFile} {
 		if err := f.ensureToken(path); err != nil {
 			return nil, err
 		}
 	}
+
 	if node.Coordination == "raft" && !f.hasRun() {
 		if err := markBootstrap(node.DataDir); err != nil {
 			return nil, err
@@ -151,17 +164,17 @@ func markBootstrap(dataDir string) error {
 }
 
 func (f *FirstNode) writeSettings(passwords map[string]string) error {
-	if err := f.keepEdits(); err != nil {
+	if err := f.backUpEdits(); err != nil {
 		return err
 	}
-	text, err := f.seal(f.settingsText(), passwords)
+	text, err := f.sealPasswords(f.settingsText(), passwords)
 	if err != nil {
 		return err
 	}
 	if err := f.write(settings.ClusterFileName, text); err != nil {
 		return err
 	}
-	if err := f.save(); err != nil { // before node.json, which alone would look like a finished installation
+	if err := f.saveJournal(); err != nil { // first, because a node.json without a journal looks like a finished installation
 		return err
 	}
 	if f.previous == nil && exists(f.NodeFile()) {
@@ -170,19 +183,21 @@ func (f *FirstNode) writeSettings(passwords map[string]string) error {
 	return f.write(joinfile.NodeFile, f.Draft.Nodes[0].Text)
 }
 
-// keepEdits saves the files that a new draft replaces, if somebody else has written them.
-func (f *FirstNode) keepEdits() error {
+// backUpEdits keeps copies of the files that a new draft replaces, unless an earlier run wrote
+// exactly their content.
+func (f *FirstNode) backUpEdits() error {
 	switch {
 	case f.previous == nil:
 		return nil
 	case f.previous.Draft == nil:
-		return f.keepCopy(settings.ClusterFileName, nil)
+		return f.backUp(settings.ClusterFileName, nil)
 	}
-	return errors.Join(f.keepCopy(settings.ClusterFileName, f.previous.unedited()), f.keepCopy(joinfile.NodeFile, f.previous.Draft.Nodes[0].Text))
+	return errors.Join(f.backUp(settings.ClusterFileName, f.previous.uneditedSettings()), f.backUp(joinfile.NodeFile, f.previous.Draft.Nodes[0].Text))
 }
 
-// seal encrypts the passwords into the settings, with the node's key, which it makes if there is none.
-func (f *FirstNode) seal(text []byte, passwords map[string]string) ([]byte, error) {
+// sealPasswords encrypts the passwords with the node's key, and returns text with the sealed
+// values. It creates the key if there is none.
+func (f *FirstNode) sealPasswords(text []byte, passwords map[string]string) ([]byte, error) {
 	keyFile := f.path(settings.SecretKeyFileName)
 	if !exists(keyFile) {
 		key, _, err := settings.NewSecretKey(time.Now())
@@ -193,10 +208,12 @@ func (f *FirstNode) seal(text []byte, passwords map[string]string) ([]byte, erro
 			return nil, err
 		}
 	}
+
 	keys, err := settings.ReadSecretKey(keyFile)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, s := range f.Draft.Secrets {
 		if passwords[s.File] == "" {
 			continue
@@ -222,7 +239,9 @@ func (f *FirstNode) ensureToken(path string) error {
 	return f.write(filepath.Base(path), token)
 }
 
-// issueCertificates makes a new CA in each run, so its key is only in memory until WriteExports encrypts it.
+// issueCertificates creates a CA, issues each node's certificate, and writes the first node's
+// files. Each run creates a new CA, because the CA's key exists only in memory until WriteExports
+// encrypts it.
 func (f *FirstNode) issueCertificates() (err error) {
 	if !f.Draft.HasCA() {
 		return nil
@@ -232,6 +251,7 @@ func (f *FirstNode) issueCertificates() (err error) {
 	if err != nil {
 		return err
 	}
+
 	var ids []string
 	for _, n := range f.Draft.Nodes {
 		ids = append(ids, n.ID)
@@ -244,6 +264,7 @@ func (f *FirstNode) issueCertificates() (err error) {
 		}
 		f.certs[n.ID] = joinfile.FilesByName(issued.Files)
 	}
+
 	for name, text := range f.certs[ids[0]] {
 		if err := f.write(name, text); err != nil {
 			return err
@@ -252,7 +273,7 @@ func (f *FirstNode) issueCertificates() (err error) {
 	return nil
 }
 
-func (f *FirstNode) save() error {
+func (f *FirstNode) saveJournal() error {
 	text, err := json.Marshal(f.journal)
 	if err != nil {
 		return err
@@ -260,5 +281,5 @@ func (f *FirstNode) save() error {
 	return f.write(journalName, text)
 }
 
-// Finish ends the installation, once the passphrases have been shown.
+// Finish completes the installation. Call it after the passphrases have been shown.
 func (f *FirstNode) Finish() error { return os.Remove(f.path(journalName)) }
