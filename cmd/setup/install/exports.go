@@ -118,7 +118,8 @@ func (f *FirstNode) writeEncrypted(export ExportedFile, first *settings.Node, co
 	for _, omission := range omissions {
 		f.Printf("Not in %s: %s.", filepath.Base(export.Path), omission)
 	}
-	file.Name, file.LeaveStopped = connectorName, f.Draft.Imported && !f.hasRun()
+	file.Name = connectorName
+	file.LeaveStopped = f.Draft.Imported && !f.hasRun()
 	return file.Write(export.Path, export.Passphrase)
 }
 

@@ -94,7 +94,8 @@ func (d Folder) write(name string, text []byte) error {
 	}
 
 	_, err = file.Write(text)
-	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
+	err = errors.Join(err, file.Sync(), file.Close())
+	if err == nil {
 		err = datadir.Rename(d.path(tempName), d.path(name))
 	}
 	if err != nil {
@@ -118,7 +119,8 @@ func (d Folder) read(name string) ([]byte, error) {
 // expected content.
 func (d Folder) backUp(name string, expected []byte) error {
 	old, err := d.read(name)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && bytes.Equal(old, expected) {
+	isUnchanged := err == nil && bytes.Equal(old, expected)
+	if errors.Is(err, fs.ErrNotExist) || isUnchanged {
 		return nil
 	}
 	if err != nil {

@@ -55,7 +55,8 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 	}
 
 	replacesPrimary := f.UpdatesMembers && incoming.Role == cluster.Primary
-	if f.Kind == joinfile.KindBackup && !f.LeaveStopped || replacesPrimary {
+	restartsFromBackup := f.Kind == joinfile.KindBackup && !f.LeaveStopped
+	if restartsFromBackup || replacesPrimary {
 		if err := d.write(settings.RestoredFileName, []byte(restoredText)); err != nil {
 			return nil, err
 		}
@@ -205,10 +206,12 @@ func (d Folder) writeProtected(path string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	if err = d.Protect(path); err == nil {
+	err = d.Protect(path)
+	if err == nil {
 		_, err = file.Write(text)
 	}
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+	err = errors.Join(err, file.Sync(), file.Close())
+	if err != nil {
 		os.Remove(path)
 	}
 	return err
