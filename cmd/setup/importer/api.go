@@ -7,55 +7,60 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// How a SCOM server is asked, as in the settings' key Api.
+// The values of the setting Api, which selects how a SCOM server is queried.
 const (
-	rest = "rest"
-	sdk  = "sdk"
+	apiREST = "rest"
+	apiSDK  = "sdk"
 )
 
-// sdkPorts are those that Moogsoft's connector had to reach: of the SDK, and of SCOM's agents.
+// sdkPorts are the ports that Moogsoft's connector had to reach: the SDK's and that of SCOM's
+// agents.
 var sdkPorts = []string{":5724", ":5723"}
 
-// api decides how a server is asked. Moogsoft's connector always used SCOM's SDK; a web console, where
-// there is one, needs nothing on the nodes. So the SDK is chosen where the person asks for it, or where
-// the file shows that the connector ran next to it.
-func (im *importer) api(path, asked string) {
+// chooseAPI decides how the SCOM server at path is queried, and reports the choice. Moogsoft's
+// connector always used SCOM's SDK, but a web console needs nothing installed on the nodes. So the
+// SDK is chosen only if the operator requests it, or if the file shows that the old connector ran
+// next to SCOM.
+func (im *importer) chooseAPI(path, requested string) {
 	host := im.textOf(path + ".ScomAddressHost")
 	if host == "" || im.textOf(path+".Url") != "" {
 		return
 	}
-	plain := host
+	hostWithoutPort := host
 	for _, port := range sdkPorts {
-		plain = strings.TrimSuffix(plain, port)
+		hostWithoutPort = strings.TrimSuffix(hostWithoutPort, port)
 	}
-	why := ""
-	switch said := im.textOf(path + ".Api"); {
-	case strings.EqualFold(said, sdk):
-		why = "as the file or an answer says"
-	case said != "" || asked == rest:
-	case asked == sdk:
-		why = "as --api asks for"
-	case plain != host:
-		why = "since the file has the port of SCOM's own programs"
+
+	sdkReason := ""
+	switch configured := im.textOf(path + ".Api"); {
+	case strings.EqualFold(configured, apiSDK):
+		sdkReason = "as the file or an answer says"
+	case configured != "" || requested == apiREST:
+	case requested == apiSDK:
+		sdkReason = "as --api asks for"
+	case hostWithoutPort != host:
+		sdkReason = "since the file has the port of SCOM's own programs"
 	case strings.EqualFold(im.textOf("WinAuthOverride"), "true"):
-		why = "since WinAuthOverride is true, which Moogsoft's connector has where it runs on the SCOM server"
+		sdkReason = "since WinAuthOverride is true, which Moogsoft's connector has where it runs on the SCOM server"
 	}
-	if why == "" {
-		im.find(path+".ScomAddressHost", false, "is now the web console's host (SCOM 1801 or later), https://%s/OperationsManager; ports 5723 and 5724 are no longer used; "+
+
+	if sdkReason == "" {
+		im.addFinding(path+".ScomAddressHost", false, "is now the web console's host (SCOM 1801 or later), https://%s/OperationsManager; ports 5723 and 5724 are no longer used; "+
 			"if the console has another address, set Url. For an older SCOM, or one without a web console: --api sdk", settings.ClipRedacted(host))
 		return
 	}
-	if plain != host {
-		im.assign(path+".ScomAddressHost", plain)
+
+	if hostWithoutPort != host {
+		im.setOrReport(path+".ScomAddressHost", hostWithoutPort)
 	}
-	im.assign(path+".Api", sdk)
-	im.find(path+".ScomAddressHost", false, "is queried through SCOM's SDK on port 5724, as before: Api is sdk, %s. "+
+	im.setOrReport(path+".Api", apiSDK)
+	im.addFinding(path+".ScomAddressHost", false, "is queried through SCOM's SDK on port 5724, as before: Api is sdk, %s. "+
 		"Each node runs on Windows with SCOM's console, and "+
-		"scomsdk.exe next to the program. With a web console (SCOM 1801 or later) neither is needed: --api rest", why)
+		"scomsdk.exe next to the program. With a web console (SCOM 1801 or later) neither is needed: --api rest", sdkReason)
 }
 
-// assign sets a key that the import itself has decided on.
-func (im *importer) assign(path, value string) {
+// setOrReport sets a value that the import has chosen. If that fails, it adds an open finding.
+func (im *importer) setOrReport(path, value string) {
 	if err := im.set(path, value); err != nil {
 		im.report = append(im.report, Finding{Key: path, Text: fmt.Sprintf("must be %q: %v", value, err), Open: true})
 	}

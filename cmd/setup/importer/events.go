@@ -9,22 +9,25 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// events goes on with SCOM's events where Moogsoft's connector stopped, if a server has any: that one read
-// them through the SDK, and a web console has none. An address with a port could be an SDK gateway, so the key stays true for it.
-func (im *importer) events(position time.Time) {
+// convertEventPolling continues reading SCOM's events from where Moogsoft's connector stopped, or
+// turns that off if no server can provide events. The old connector read them through the SDK, and
+// a web console has none. An address with a port could be an SDK gateway, so event polling stays on
+// for it.
+func (im *importer) convertEventPolling(position time.Time) {
 	const key = "IsActiveEventPolling"
 	if !strings.EqualFold(im.textOf(key), "true") {
 		return
 	}
 	if c, _ := settings.ParseCluster("imported", im.root.Pack(), settings.Options{}); !c.HasEvents() {
-		im.at[key].value.Value = hujson.Bool(false)
-		im.comment(key, "was true; a web console has alerts only, no events: they need a server with Api sdk, or an SDK gateway")
-		im.find(key, false, "was true and is now false: SCOM provides events only through its SDK, not through a web console. To read them, "+
+		im.locations[key].value.Value = hujson.Bool(false)
+		im.addComment(key, "was true; a web console has alerts only, no events: they need a server with Api sdk, or an SDK gateway")
+		im.addFinding(key, false, "was true and is now false: SCOM provides events only through its SDK, not through a web console. To read them, "+
 			"import with --api sdk, or add an SDK gateway to "+
 			"ScomServers (docs/scom.md) and set it to true")
 		return
 	}
-	im.find(key, false, "is true: SCOM's events are sent as before, in another form; EventFilter says which of them")
+
+	im.addFinding(key, false, "is true: SCOM's events are sent as before, in another form; EventFilter says which of them")
 	if position.IsZero() || im.textOf("EventStart") != "" {
 		return
 	}
@@ -32,5 +35,5 @@ func (im *importer) events(position time.Time) {
 		im.report = append(im.report, Finding{Key: "EventStart", Text: err.Error(), Open: true})
 		return
 	}
-	im.comment("EventStart", "Moogsoft's connector had read up to here; this is only for the first start")
+	im.addComment("EventStart", "Moogsoft's connector had read up to here; this is only for the first start")
 }

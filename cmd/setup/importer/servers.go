@@ -12,25 +12,25 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// AddServers appends consoles and LAMs, each a JSON
-// object, to the text. The rest of it stays as it is.
+// AddServers appends SCOM consoles and LAMs, each given as a JSON object, to the settings in text.
+// The rest of the text is unchanged.
 func AddServers(text []byte, scom, moog []string) ([]byte, error) {
 	v, fault := settings.ParseJSON("the settings", text)
 	if fault != nil {
 		return nil, errors.New(fault.String())
 	}
 	for list, elements := range map[string][]string{"ScomServers": scom, "MoogServers": moog} {
-		at := v.Find("/" + list)
-		if at == nil {
+		listValue := v.Find("/" + list)
+		if listValue == nil {
 			continue
 		}
-		arr, ok := at.Value.(*hujson.Array)
+		arr, ok := listValue.Value.(*hujson.Array)
 		if !ok {
 			return nil, fmt.Errorf("%s is not a list", list)
 		}
 		before := hujson.Extra("\n")
 		if n := len(arr.Elements); n > 0 {
-			before = indent(arr.Elements[n-1].BeforeExtra)
+			before = indentOf(arr.Elements[n-1].BeforeExtra)
 		}
 		for _, e := range elements {
 			element, err := hujson.Parse([]byte(e))
@@ -44,8 +44,8 @@ func AddServers(text []byte, scom, moog []string) ([]byte, error) {
 	return v.Pack(), nil
 }
 
-// indent is the line end and the indentation before an element, without comments.
-func indent(e hujson.Extra) hujson.Extra {
+// indentOf returns a line break and the indentation with which e ends, without e's comments.
+func indentOf(e hujson.Extra) hujson.Extra {
 	last := e[bytes.LastIndexByte(e, '\n')+1:]
 	if len(bytes.TrimSpace(last)) > 0 {
 		last = nil
@@ -55,7 +55,7 @@ func indent(e hujson.Extra) hujson.Extra {
 
 // SecretFileName proposes a name for the file that will hold the secret of a key.
 func SecretFileName(key string) string {
-	return strings.Trim(unfitForFile.ReplaceAllString(key, "-"), "-")
+	return strings.Trim(unsafeFileNameChars.ReplaceAllString(key, "-"), "-")
 }
 
-var unfitForFile = regexp.MustCompile(`[^A-Za-z0-9]+`)
+var unsafeFileNameChars = regexp.MustCompile(`[^A-Za-z0-9]+`)

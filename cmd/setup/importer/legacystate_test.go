@@ -31,7 +31,7 @@ func TestTheEarliestReadingOfTheOriginalsPositionCounts(t *testing.T) {
 		"\xef\xbb\xbf" + `"2026-03-09T10:00:00Z"`:                                     "2026-03-09T10:00:00Z",
 		`[{"Event": "2026-03-09T10:00:00Z", "n": 4}, {"At": "2026-03-08T10:00:00Z"}]`: "2026-03-08T10:00:00Z",
 	} {
-		got, zoneless, err := pollTime([]byte(text), importTime)
+		got, zoneless, err := parsePollTime([]byte(text), importTime)
 		if err != nil || got.Format(time.RFC3339) != want || (zoneless != "") != strings.HasSuffix(want, "06:00:00Z") {
 			t.Errorf("%s: got %v, %v, want %s", text, got, err, want)
 		}
@@ -39,7 +39,7 @@ func TestTheEarliestReadingOfTheOriginalsPositionCounts(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"LastPollTime": ""}`: "no time", `{"Port": 8085, "At": "0001-01-01T00:00:00"}`: "no time", `{"At": "2027-03-09T10:00:00Z"}`: "no time", `x`: "not JSON", ``: "no time",
 	} {
-		if _, _, err := pollTime([]byte(text), importTime); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := parsePollTime([]byte(text), importTime); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want one with %q", text, err, want)
 		}
 	}
@@ -48,7 +48,7 @@ func TestTheEarliestReadingOfTheOriginalsPositionCounts(t *testing.T) {
 func FuzzPollTime(f *testing.F) {
 	f.Add([]byte(`{"a": "03/05/2026 20:00:00", "b": 639086472000000000}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		at, _, err := pollTime(text, importTime)
+		at, _, err := parsePollTime(text, importTime)
 		if err == nil && (at.After(importTime.Add(24*time.Hour)) || at.Before(importTime.AddDate(-5, 0, 0))) {
 			t.Errorf("%v is no position", at)
 		}
@@ -93,7 +93,7 @@ func TestTheOriginalsLogLevelsAreTakenOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, found, err := logSettings(text)
+	log, found, err := convertLogSettings(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func TestTheOriginalsLogLevelsAreTakenOver(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	for bad, want := range map[string]string{"": "no log4net appender", "<a>": "not XML", "{}": "no log4net appender", "<a/>": "no log4net appender"} {
-		if _, _, err := logSettings([]byte(bad)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := convertLogSettings([]byte(bad)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want one with %q", bad, err, want)
 		}
 	}
@@ -135,7 +135,7 @@ func TestNeitherLogLosesLinesByTheOthersLevel(t *testing.T) {
 		file := `<appender name="F" type="log4net.Appender.RollingFileAppender"><levelMin value="` + c.file + `"/></appender>`
 		events := `<appender name="E" type="log4net.Appender.EventLogAppender"><levelMin value="` + c.events + `"/></appender>`
 		for _, text := range []string{file + events, events + file} {
-			log, found, err := logSettings([]byte("<log4net>" + text + "</log4net>"))
+			log, found, err := convertLogSettings([]byte("<log4net>" + text + "</log4net>"))
 			says := slices.ContainsFunc(found, func(f Finding) bool { return strings.Contains(f.Text, c.says) })
 			if err != nil || log.Level != c.want || log.EventLog != (c.events != "OFF") || says != (c.says != "") {
 				t.Errorf("%+v: got %+v, %v, %v", c, log, found, err)
@@ -147,7 +147,7 @@ func TestNeitherLogLosesLinesByTheOthersLevel(t *testing.T) {
 // A level next to the appenders is not dropped silently.
 func TestALevelOfTheRootIsReported(t *testing.T) {
 	const text = `<log4net><appender name="F" type="log4net.Appender.RollingFileAppender"/><root><level value="DEBUG"/></root><logger><level value="info"/></logger></log4net>`
-	log, found, err := logSettings([]byte(text))
+	log, found, err := convertLogSettings([]byte(text))
 	if err != nil || log.Level != "INFO" || len(found) != 1 || !strings.Contains(found[0].Text, "level DEBUG") {
 		t.Errorf("got %+v, %v, %v; want INFO, and that DEBUG is not taken over", log, found, err)
 	}
@@ -207,7 +207,7 @@ func TestTheOtherFilesHaveALimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, position := ReadLegacyState(filepath.Join(dir, "f"), huge, "", importTime)
-	_, _, appenders := logSettings([]byte("<log4net>" + strings.Repeat("<appender/>", 100_000)))
+	_, _, appenders := convertLogSettings([]byte("<log4net>" + strings.Repeat("<appender/>", 100_000)))
 	for what, err := range map[string]error{"position": position, "appenders": appenders} {
 		if err == nil || len(err.Error()) > 300 {
 			t.Errorf("%s: %v", what, err)
