@@ -221,7 +221,8 @@ func (im *importer) clearEncryptedSecrets() {
 		if value == "" || !im.isSecret(path) {
 			continue
 		}
-		if _, err := settings.ParseSecret(value, ""); err == nil || strings.HasSuffix(path, ".ProxyUrl") && strings.Contains(value, "://") {
+		isProxyAddress := strings.HasSuffix(path, ".ProxyUrl") && strings.Contains(value, "://")
+		if _, err := settings.ParseSecret(value, ""); err == nil || isProxyAddress {
 			continue
 		}
 
