@@ -80,7 +80,7 @@ func (d Folder) write(name string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	defer root.Close() //nolint:errcheck // only a handle // nothing is written through this handle's Close
+	defer root.Close() //nolint:errcheck // only a handle
 	name = filepath.FromSlash(name)
 	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return fmt.Errorf("write %s: %w", d.path(name), err)
