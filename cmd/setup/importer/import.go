@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/tailscale/hujson"
 
@@ -81,45 +80,6 @@ type importer struct {
 	secretNames []string
 }
 
-// location is where a key is in the syntax tree.
-type location struct {
-	value         *hujson.Value
-	commentAnchor *hujson.Value // the node before which a comment goes: the key's name, or the list element itself
-}
-
-// index records the locations of all keys below v, whose key path is path.
-func (im *importer) index(path string, v *hujson.Value) {
-	switch c := v.Value.(type) {
-	case *hujson.Object:
-		for i := range c.Members {
-			m := &c.Members[i]
-			childPath := strings.TrimPrefix(path+"."+m.Name.Value.(hujson.Literal).String(), ".")
-			im.locations[childPath] = location{value: &m.Value, commentAnchor: &m.Name}
-			im.index(childPath, &m.Value)
-		}
-	case *hujson.Array:
-		for i := range c.Elements {
-			childPath := fmt.Sprintf("%s[%d]", path, i)
-			im.locations[childPath] = location{value: &c.Elements[i], commentAnchor: &c.Elements[i]}
-			im.index(childPath, &c.Elements[i])
-		}
-	}
-}
-
-// textOf returns the value of a key as text. It returns "" if the key is missing, null, an object
-// or a list.
-func (im *importer) textOf(path string) string {
-	p, ok := im.locations[path]
-	if !ok {
-		return ""
-	}
-	lit, ok := p.value.Value.(hujson.Literal)
-	if !ok || lit.Kind() == 'n' {
-		return ""
-	}
-	return lit.String()
-}
-
 // addFinding adds a finding about the key at path.
 func (im *importer) addFinding(path string, open bool, format string, args ...any) {
 	line := 0
@@ -127,21 +87,6 @@ func (im *importer) addFinding(path string, open bool, format string, args ...an
 		line = 1 + bytes.Count(im.text[:p.commentAnchor.StartOffset], []byte("\n"))
 	}
 	im.report = append(im.report, Finding{Line: line, Key: path, Text: fmt.Sprintf(format, args...), Open: open})
-}
-
-// addComment inserts a comment line before the key at path, if the key exists.
-func (im *importer) addComment(path, text string) {
-	p, ok := im.locations[path]
-	if !ok {
-		return
-	}
-	before := string(p.commentAnchor.BeforeExtra)
-	indent := before[strings.LastIndexByte(before, '\n')+1:]
-	if strings.TrimSpace(indent) != "" || !strings.Contains(before, "\n") {
-		indent = ""
-		before += "\n"
-	}
-	p.commentAnchor.BeforeExtra = hujson.Extra(before + "// import: " + text + "\n" + indent)
 }
 
 // applyAnswers writes the operator's answers into the tree.
@@ -159,53 +104,6 @@ func (im *importer) applyAnswers(answers map[string]string) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// set sets the key at path to a string. It adds the key if only the last part of path is missing.
-func (im *importer) set(path, value string) error {
-	if p, ok := im.locations[path]; ok {
-		switch p.value.Value.Kind() {
-		case '{', '[':
-			return fmt.Errorf("answer for %s: it is not a single value", path)
-		}
-		p.value.Value = hujson.String(value)
-		return nil
-	}
-
-	parent, name, nested := cutLast(path)
-	parentValue := im.root
-	if nested {
-		p, ok := im.locations[parent]
-		if !ok {
-			return fmt.Errorf("answer for %s: %s has no %s", path, im.file, parent)
-		}
-		parentValue = p.value
-	}
-	obj, ok := parentValue.Value.(*hujson.Object)
-	if !ok || strings.ContainsAny(name, "[]") {
-		return fmt.Errorf("answer for %s: %s has no such place", path, im.file)
-	}
-
-	before := hujson.Extra("\n")
-	if n := len(obj.Members); n > 0 {
-		before = indentOf(obj.Members[n-1].Name.BeforeExtra)
-	}
-	obj.Members = append(obj.Members, hujson.ObjectMember{
-		Name:  hujson.Value{BeforeExtra: before, Value: hujson.String(name)},
-		Value: hujson.Value{BeforeExtra: hujson.Extra(" "), Value: hujson.String(value)},
-	})
-	// Rebuild the index, because append may have moved the members that it points to.
-	clear(im.locations)
-	im.index("", im.root)
-	return nil
-}
-
-func cutLast(path string) (parent, name string, nested bool) {
-	i := strings.LastIndexByte(path, '.')
-	if i < 0 {
-		return "", path, false
-	}
-	return path[:i], path[i+1:], true
 }
 
 func (im *importer) isSecret(path string) bool {
@@ -300,37 +198,4 @@ func (im *importer) reportRemainingErrors(out []byte) {
 		}
 		im.addFinding(f.Key, true, "%s", f.Explanation())
 	}
-}
-
-// maxStartDelay is the time that is allowed between the import and the first start. It is added to
-// InitialLookback, which counts back from that start.
-const maxStartDelay = 24 * time.Hour
-
-// setInitialLookback sets InitialLookback so that the first start continues at the position of
-// Moogsoft's connector.
-func (im *importer) setInitialLookback(position, now time.Time) {
-	if im.textOf("InitialLookback") != "" {
-		return // the operator has set it
-	}
-
-	lookback := (now.Sub(position) + maxStartDelay + time.Hour - 1).Truncate(time.Hour)
-	positionText := position.Format("2006-01-02 15:04Z")
-	switch {
-	case lookback <= settings.ClusterDefaults().InitialLookback:
-		im.addFinding("InitialLookback", false, "Moogsoft's connector had read up to %s; the default of 24h reaches further back, if the first start is soon", positionText)
-		return
-	case lookback > settings.MaxLookback:
-		lookback = settings.MaxLookback
-		im.report = append(im.report, Finding{Key: "InitialLookback", Text: fmt.Sprintf(
-			"is the longest possible, 168h; Moogsoft's connector had read up to %s, and by default SCOM has deleted alerts that were resolved before that. All open alerts are sent in any case", positionText)})
-	default:
-		im.report = append(im.report, Finding{Key: "InitialLookback", Text: fmt.Sprintf(
-			"is set to %dh, so that a first start within a day continues where Moogsoft's connector stopped, %s; if the start is later, add that time. All open alerts are sent in any case", int(lookback.Hours()), positionText)})
-	}
-
-	if err := im.set("InitialLookback", fmt.Sprintf("%dh", int(lookback.Hours()))); err != nil {
-		im.report = append(im.report, Finding{Key: "InitialLookback", Text: err.Error(), Open: true})
-		return
-	}
-	im.addComment("InitialLookback", "Moogsoft's connector had read up to "+positionText+"; this is only for the first start")
 }

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
@@ -42,15 +41,6 @@ func AddServers(text []byte, scom, moog []string) ([]byte, error) {
 		}
 	}
 	return v.Pack(), nil
-}
-
-// indentOf returns a line break and the indentation with which e ends, without e's comments.
-func indentOf(e hujson.Extra) hujson.Extra {
-	last := e[bytes.LastIndexByte(e, '\n')+1:]
-	if len(bytes.TrimSpace(last)) > 0 {
-		last = nil
-	}
-	return append(hujson.Extra("\n"), last...)
 }
 
 // SecretFileName proposes a name for the file that will hold the secret of a key.
