@@ -79,7 +79,8 @@ func (ep *endpoint) test(ctx context.Context, cfg Config, format *requestFormat)
 
 // rejectsAll reports whether the receiver has responded with an error that is not about the request's content.
 func (r result) rejectsAll() bool {
-	return r.status != 0 && (r.class == classDown || r.class == classLost || r.label == labelAuth)
+	concernsEndpoint := r.class == classDown || r.class == classLost || r.label == labelAuth
+	return r.status != 0 && concernsEndpoint
 }
 
 // rejectsSecret reports whether the endpoint, its proxy or its token endpoint has rejected a

@@ -14,7 +14,9 @@ func (a *attempt) splitIntoPieces(ep *endpoint, events []int) [][]int {
 	used := emptySize
 	for k, i := range events {
 		sizeWithComma := len(a.batch[i].Body) + 1
-		if k > start && (used+sizeWithComma-1 > limit || k-start == a.dest.format.maxEvents || ep.slowStart.isFull(k-start, now)) {
+		exceedsSize := used+sizeWithComma-1 > limit
+		hasMaxEvents := k-start == a.dest.format.maxEvents || ep.slowStart.isFull(k-start, now)
+		if k > start && (exceedsSize || hasMaxEvents) {
 			pieces = append(pieces, events[start:k:k])
 			start = k
 			used = emptySize

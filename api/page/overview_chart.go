@@ -24,7 +24,8 @@ type chart struct {
 func (*Pages) newChart(f Frame, h v1.History) chart {
 	result := chart{Title: "Alerts delivered", MedianDelay: medianDelayText(h.Hour), Filtered: "–"}
 	if h.Hour.Known {
-		result.Filtered, result.FilteredURL = human.Number(h.Hour.HeldBack), lastHourAlertsURL(v1.TracedHeld, h.Hour.HeldBack)
+		result.Filtered = human.Number(h.Hour.HeldBack)
+		result.FilteredURL = lastHourAlertsURL(v1.TracedHeld, h.Hour.HeldBack)
 		if h.Hour.More {
 			result.Filtered += "+"
 		}
