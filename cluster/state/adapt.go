@@ -8,9 +8,10 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Adapt is the leader's half of a merge. It turns an op from Merge or MergeSentAlerts into an op
-// that has the intended effect on this state, or returns nil if this state lacks nothing.
-// otherNames are the names that the op's pipeline may have here after a rename.
+// Adapt is the leader's half of a merge between the two sides of a split cluster. It turns an op
+// that Merge or MergeSentAlerts made on the other, yielding side into an op that has the intended
+// effect on this state, or returns nil if this state lacks nothing. otherNames are the names that
+// the op's pipeline may have here after a rename.
 //
 // The leader adapts an op before it proposes it, because the effect of a command in the log must
 // never change between releases. If the state changes in between, the op is rejected with ErrStale
@@ -38,7 +39,7 @@ func (c configHistory) adapt(theirs AdoptSettings) Op {
 	if bytes.Equal(used.Text, theirs.Text) || slices.ContainsFunc(c, theirs.matches) {
 		return nil
 	}
-	if used.Version == 0 || slices.Contains(theirs.KnownVersions, used.sum()) {
+	if used.Version == 0 || slices.Contains(theirs.KnownVersions, used.configSum()) {
 		return SetConfig{ExpectedVersion: used.Version, Text: theirs.Text, Author: theirs.Author, At: theirs.At}
 	}
 	// AdoptSettings ignores a text that is already in the history, as after a rollback. An extra
@@ -52,7 +53,7 @@ func (c configHistory) adapt(theirs AdoptSettings) Op {
 // matches reports whether v is the version in use on the other side. Either both sides had that
 // version, or an interrupted merge has already copied it.
 func (op AdoptSettings) matches(v ConfigVersion) bool {
-	if len(op.KnownVersions) > 0 && op.KnownVersions[len(op.KnownVersions)-1] == v.sum() {
+	if len(op.KnownVersions) > 0 && op.KnownVersions[len(op.KnownVersions)-1] == v.configSum() {
 		return true
 	}
 	return v.At.Equal(op.At) && bytes.Equal(bytes.TrimRight(v.Text, "\n"), bytes.TrimRight(op.Text, "\n"))
@@ -145,9 +146,9 @@ func PipelineOf(op Op) string {
 	return ""
 }
 
-// sentPerCommit is the most versions in one Commit of MergeSentAlerts. It leaves space in the
+// maxVersionsPerCommit limits the versions in one Commit of MergeSentAlerts. It leaves space in the
 // command for the longest pipeline name and the longest token.
-const sentPerCommit = (MaxCommandBytes - 2<<10) / maxVersionBytes
+const maxVersionsPerCommit = (MaxCommandBytes - 2<<10) / maxVersionBytes
 
 // MergeSentAlerts returns the part of a merge that must go through Adapt: each pipeline's position,
 // and the alerts that are open at its destination. The winning side may have the older copy of the
@@ -162,7 +163,7 @@ func MergeSentAlerts(yielded *State, unshared func(alert.ID) bool) (ops []Commit
 		if len(open) == 0 && p.Started {
 			ops = append(ops, c)
 		}
-		for c.Handled = range slices.Chunk(open, sentPerCommit) {
+		for c.Handled = range slices.Chunk(open, maxVersionsPerCommit) {
 			ops = append(ops, c)
 		}
 	}

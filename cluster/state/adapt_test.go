@@ -129,7 +129,7 @@ func TestTheWinnerLearnsWhichAlertsAreOpenAtTheDestination(t *testing.T) {
 }
 
 func TestAPipelineThatOnlyTheOtherSideHasIsTakenWhole(t *testing.T) {
-	const alerts = 3 * sentPerCommit
+	const alerts = 3 * maxVersionsPerCommit
 	winner, yielded, name := started(t), started(t), strings.Repeat("p", MaxNameBytes)
 	mustApply(t, yielded, 1, Commit{Pipeline: "idle", Start: true, Cursor: ms0})
 	mustApply(t, yielded, 1, Commit{Pipeline: name, Start: true, Cursor: ms0 + 9000, Floor: ms0})

@@ -7,8 +7,9 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// This file holds the third format. A Commit only moves times forward, and cannot record a
-// severity. An amended pipeline is stored in a way that earlier releases reject, until a Downgrade.
+// Amend exists because a Commit only moves times forward, and cannot record a severity. An amended
+// pipeline is stored in the third format (see doc.go), which releases without Amend reject, until a
+// Downgrade.
 
 // Amend makes the changes to a pipeline that a Commit cannot make. It ignores alerts that are not
 // in the delivered map.
@@ -26,8 +27,8 @@ type Amend struct {
 // MaxAmendEntries limits the length of each list of an Amend, so that it fits into a command.
 const MaxAmendEntries = 1000
 
-// Downgrade removes all severities and password marks, so that a state without mutes has the second
-// format again. Times that were set back stay as they are.
+// Downgrade removes all severities and password marks, so that releases without Amend can read a
+// state without mutes again. Times that were set back stay as they are.
 type Downgrade struct{}
 
 // NeedsDowngrade reports whether a Downgrade would change the state.

@@ -21,7 +21,7 @@ var sumTable = crc64.MakeTable(crc64.ECMA)
 // Sum returns the checksum of the version's text.
 func (c ConfigVersion) Sum() uint64 { return crc64.Checksum(c.Text, sumTable) }
 
-func (c ConfigVersion) sum() ConfigSum { return ConfigSum{Version: c.Version, Sum: c.Sum()} }
+func (c ConfigVersion) configSum() ConfigSum { return ConfigSum{Version: c.Version, Sum: c.Sum()} }
 
 // configHistory holds the history of the settings, oldest first and without gaps. It has at most
 // MaxConfigVersions entries.
@@ -57,7 +57,7 @@ func (s *State) ConfigVersionNumber() uint64 {
 func (s *State) ConfigSum() ConfigSum {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.configs.current().sum()
+	return s.configs.current().configSum()
 }
 
 // ConfigHistory lists the versions that are kept, newest first.
@@ -125,7 +125,7 @@ func (c *configHistory) adopt(op AdoptSettings) (Result, []Part) {
 		return Result{Version: used.Version}, nil
 	}
 	parts := c.add(ConfigVersion{Text: bytes.Clone(op.Text), Author: truncateText(op.Author), At: op.At})
-	if used.Version != 0 && !slices.Contains(op.KnownVersions, used.sum()) {
+	if used.Version != 0 && !slices.Contains(op.KnownVersions, used.configSum()) {
 		parts = append(parts, c.add(used)...)
 	}
 	return Result{Version: c.current().Version}, parts

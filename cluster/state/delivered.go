@@ -331,7 +331,7 @@ func (d *deliveredMap) rewind(to alert.Millis) {
 
 // markForResend marks every version last modified at or after to, so that it is sent again.
 func (d *deliveredMap) markForResend(to alert.Millis) {
-	to = max(to, minMillis+1) // a mark may be a millisecond older
+	to = max(to, minMillis+1) // AsResend may subtract a millisecond
 	for s, list := range d.shards.all {
 		for i, e := range list {
 			if e.lastModified() >= to {

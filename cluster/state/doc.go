@@ -20,26 +20,27 @@
 // exactly one encoding, and any other is rejected. Equal states therefore have equal bytes, and a
 // test can compare two nodes by their snapshots.
 //
-// The delivered map is keyed by the alert's whole ID, because a hash collision would lose an alert.
-// The map has 256 shards, which are copied on write after a snapshot, so that a snapshot of half a
-// million entries does not delay a commit.
+// A pipeline delivers alerts to one destination. Its delivered map holds the last version that was
+// sent of each alert. The map is keyed by the alert's whole ID, because a hash collision would lose
+// an alert. It has 256 shards, which are copied on write after a snapshot, so that a snapshot of
+// half a million entries does not delay a commit.
 //
 // A node that yields its epoch to a higher one hands over the data that only its copy holds. Merge
-// turns that data into ops that add to the winning side's state and remove nothing. Some or all of
-// these ops may be repeated without effect. Data that cannot be carried over, such as maintenance
-// flags, becomes a note for operators. The winning side's leader passes each op through Adapt,
-// which decides whose settings win and which sent alerts are missing.
+// turns that data into ops that add to the winning side's state and remove nothing. Repeating any
+// of these ops has no effect. Data that cannot be carried over, such as maintenance flags, becomes
+// a note for operators. The winning side's leader passes each op through Adapt, which decides whose
+// settings win and which sent alerts are missing.
 //
 // Close requests wait in the outbox in the order of their commits. Two nodes may accept the same
 // request at once, so the state machine detects duplicates. It compares the ID, so that a proposal
 // with an unknown outcome may be repeated, and the Idempotency-Key. It also compares the requested
 // change with the alert's newest pending request.
 //
-// The stored format has grown in steps. The third format adds Amend (amend.go), which records
-// severities, and moves times back after SCOM's clock was set back. The fourth adds PasswordMark
-// and Mute. A Downgrade leaves both formats again, once a SetMute has removed the last mute. The
-// fifth adds a mute's Object and AtEndMonitors, and lasts until a SetMute has removed the last mute
-// that uses either.
+// The stored format has grown in steps. The third format (snapshot version 4) adds Amend, which
+// records severities, and moves times back after SCOM's clock was set back. The fourth (version 5)
+// adds PasswordMark and Mute. A Downgrade returns the state to the second format, once a SetMute
+// has removed the last mute. The fifth (version 6) adds a mute's Object and AtEndMonitors, and
+// lasts until a SetMute has removed the last mute that uses either.
 //
 // A backend without snapshots stores the state in parts. Apply returns the parts that changed,
 // ExportPart and EncodeDelta encode them, and Install and InstallDelta load them. A new kind of

@@ -36,7 +36,7 @@ const (
 	kindUncheckedLogon     opKind = 20 // a NoteLogon of LogonUnchecked
 	kindSend               opKind = 21
 	kindCancelSend         opKind = 22
-	kindRewindKeeping      opKind = 23 // a Rewind with Keep
+	kindRewindKeeping      opKind = 23 // a Rewind with KeepDelivered
 	kindAmend              opKind = 24
 	kindDowngrade          opKind = 25
 	kindPasswordMark       opKind = 26
@@ -98,8 +98,8 @@ func (r Rewind) kind() opKind {
 	return kindRewind
 }
 
-// kind has a separate value for an extended mute, so that release 0.6.0 cannot mistake it for a
-// wider mute.
+// kind has a separate value for an extended mute, so that release 0.6.0 cannot ignore the extra
+// fields and mute more than intended.
 func (op SetMute) kind() opKind {
 	if op.IsExtended() {
 		return kindSetExtendedMute

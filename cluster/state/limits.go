@@ -63,8 +63,8 @@ const (
 	maxNotes         = 50   // merge notes kept for display
 	maxNoteBytes     = 2048
 	maxReasonBytes   = 1 << 10 // a longer response from SCOM to a close request is truncated
-	// maxMaintenance bounds the nodes in maintenance. A merge note for each of them, and three more
-	// from Merge, fit in maxNotes.
+	// maxMaintenance bounds the nodes in maintenance. It is below maxNotes, because Merge adds a
+	// note for each of them, besides its other notes.
 	maxMaintenance   = 32
 	maxLogons        = 64             // pairs of account and secret
 	maxPasswordMarks = 64             // one for each account

@@ -60,7 +60,7 @@ type merger struct {
 	state  *State // the yielded state
 	at     time.Time
 	fork   LeaderChange // the oldest known term of the yielded epoch
-	forked bool         // a term of an earlier epoch precedes fork, so the split began no earlier than fork
+	forked bool         // an earlier epoch is known, so the two sides split no earlier than fork
 	ops    []Op
 }
 
@@ -98,7 +98,7 @@ func (m *merger) addSettings() {
 // destination that was renamed twice as new.
 func MergeEarlierSettings(node string, yielded *State, winner ConfigSum) (ops []Op) {
 	history := yielded.ConfigHistory()
-	shared := slices.IndexFunc(history, func(v ConfigVersion) bool { return v.sum() == winner })
+	shared := slices.IndexFunc(history, func(v ConfigVersion) bool { return v.configSum() == winner })
 	// Adapt drops a repeated text, after which the two sides would number the versions differently.
 	for i := shared - 1; i > 0 && history[i].Sum() != history[i+1].Sum(); i-- {
 		ops = append(ops, adoptSettings(node, yielded.Token().Epoch, history[i:]))
@@ -110,7 +110,7 @@ func MergeEarlierSettings(node string, yielded *State, winner ConfigSum) (ops []
 func adoptSettings(node string, epoch Epoch, history []ConfigVersion) AdoptSettings {
 	op := AdoptSettings{Node: node, Epoch: epoch, Text: history[0].Text, Author: history[0].Author, At: history[0].At}
 	for _, v := range slices.Backward(history) {
-		op.KnownVersions = append(op.KnownVersions, v.sum())
+		op.KnownVersions = append(op.KnownVersions, v.configSum())
 	}
 	return op
 }

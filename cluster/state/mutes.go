@@ -33,7 +33,8 @@ type Mute struct {
 // IsExtended reports whether the mute uses a field that release 0.6.0 does not support.
 func (m Mute) IsExtended() bool { return m.Object != "" || m.AtEndMonitors }
 
-// MuteRetention is how long after its end a mute is kept, unless an operator prepares to go back to an earlier release.
+// MuteRetention is how long a mute is kept after its end. An operator who prepares a return to an
+// earlier release removes ended mutes sooner.
 const MuteRetention = 7 * 24 * time.Hour
 
 // SetMute removes the mutes that ended before ForgetBefore, and then adds Mute if it has an ID. If
@@ -107,8 +108,8 @@ func (ms *muteList) set(op SetMute) (Result, Parts) {
 		parts = append(parts, mutePart(op.ID))
 	}
 
-	// Evict a mute rather than reject the op, which would keep a node from rejoining. If any mute
-	// has ended, the one with the earliest end has.
+	// Evict a mute rather than reject the op, which would keep a node from rejoining. Choosing the
+	// earliest end evicts ended mutes before active ones.
 	if len(list) > maxMutes {
 		earliest := slices.MinFunc(list, func(a, b Mute) int { return a.Until.Compare(b.Until) })
 		i, _ := list.find(earliest.ID)

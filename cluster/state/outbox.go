@@ -25,8 +25,8 @@ type outbox struct {
 	completedByID map[string]*CompletedRequest
 }
 
-// pendingRequest is a request that waits to be written to SCOM. A snapshot reads all its fields
-// except older and newer.
+// pendingRequest is a request that waits to be written to SCOM. Only older and newer may change in
+// place, because a snapshot may be reading the other fields.
 type pendingRequest struct {
 	CloseRequest
 	seq  uint64 // position in the outbox; the ID breaks ties, since a backend may commit several at once

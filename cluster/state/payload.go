@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// maxPayload bounds the size of an inflated payload. An event may have up to 100 MB
-// (MaxPayloadSizeInMB), but at most 64 KiB of deflated data is kept.
+// maxPayload bounds the size of an inflated payload. A parked entry keeps at most 64 KiB of
+// deflated data, but the original event may have had up to 100 MB (MaxPayloadSizeInMB).
 const maxPayload = 16 << 20
 
 // Deflate compresses the payload of a parked entry.

@@ -242,7 +242,7 @@ func (in *recordReader) readRecord(kind byte) (*reader, error) {
 const usualRecordBytes = 128 << 10
 
 func (in *recordReader) readLength() (uint64, error) {
-	var b [4]byte // no record has 256 MB
+	var b [4]byte // a varint of four bytes allows 256 MB, more than any record has
 	for i := range b {
 		if err := in.read(b[i : i+1]); err != nil {
 			return 0, err

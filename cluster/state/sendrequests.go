@@ -32,7 +32,8 @@ type CancelSend struct {
 	Alerts   []alert.ID
 }
 
-// SendRequests lists the pipeline's send requests, sorted by alert ID.
+// SendRequests lists the pipeline's send requests, sorted by alert ID. The caller must not change
+// the list.
 func (s *State) SendRequests(pipeline string) []SendRequest {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -47,8 +48,8 @@ func (s *State) HasSendRequest(pipeline string, id alert.ID) bool {
 	return known
 }
 
-// SendRequestsChanged returns a channel that is closed when a send request is added. Call it before
-// reading the requests, so that none is missed.
+// SendRequestsChanged returns a channel that is closed when Apply or Install adds a send request.
+// Call it before reading the requests, so that no such addition is missed.
 func (s *State) SendRequestsChanged() <-chan struct{} { return s.sendRequestNotifier.changed() }
 
 // sendRequestList is a list of at most maxSendRequests requests, sorted by alert ID. It is copied
@@ -187,8 +188,8 @@ func removeSendRequest(s *State, part Part) {
 	}
 }
 
-// noteSendRequests adds a note for each open send request that was made on this side alone, because
-// the other side's Filter may hold the alert back.
+// noteSendRequests adds a note for each open send request that may have been made after the cluster
+// split, because the other side's Filter may hold the alert back.
 func (m *merger) noteSendRequests() {
 	for _, p := range m.state.Pipelines() {
 		for _, request := range m.state.SendRequests(p.Name) {

@@ -23,8 +23,7 @@ func EncodeDelta(op Op) []byte {
 	return b
 }
 
-// amendments reads the optional fields that follow those of the second format in a delta or a
-// shard.
+// amendments reads the fields of an Amend that may follow the versions in a delta or a shard.
 func (r *reader) amendments() (a Amend) {
 	if len(r.unread) > 0 {
 		(&codec{in: r}).amendments(&a)
@@ -149,7 +148,7 @@ func (s *State) Clone() (*State, error) {
 func (s *State) Replace(other *State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for name, p := range other.pipelines { // only a reader at the old position needs the notification
+	for name, p := range other.pipelines {
 		if q := s.pipelines[name]; q != nil && q.rewinds != p.rewinds {
 			s.notifyRewound()
 		}

@@ -228,7 +228,7 @@ func (r *reader) uint64() uint64 {
 
 func (r *reader) version(prev alert.Millis) alert.Version {
 	v := alert.Version{ID: r.id()}
-	// An overflow cannot wrap a bounded time plus any difference back into the bounds.
+	// The sum may overflow, but the wrapped result is then out of bounds, and is rejected below.
 	v.LastModified = prev + alert.Millis(r.varint())
 	v.State = r.byte()
 	if v.LastModified < minMillis || v.LastModified > maxMillis {

@@ -10,8 +10,9 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// MutesAndMarks returns commands of the fourth format, for the samples of a release. They use every
-// field and the longest texts, and exceed the limit of password marks. Each name begins with prefix.
+// MutesAndMarks returns SetMute and PasswordMark commands for the samples of a release. They use
+// the longest texts and every field except those of an extended mute, and exceed the limit of
+// password marks. Each mute's ID and account's name contains prefix.
 func MutesAndMarks(prefix string) []state.Op {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	longest := state.Mute{
