@@ -34,7 +34,7 @@ const (
 )
 
 // client implements kv for a real etcd. It has a separate connection to each endpoint, and keeps
-// using the endpoint that last worked. The library's balancer would keep sending every third call
+// using the endpoint that last worked. The library's round-robin balancer would keep sending calls
 // to an endpoint that drops packets, and takes at least ten seconds to notice the failure.
 type client struct {
 	cfg            Config
@@ -74,8 +74,8 @@ func (c *client) Close() error {
 }
 
 // tryEndpoints calls call with one endpoint after another, until an endpoint responds, even with a
-// rejection. Each attempt takes at most attemptTimeout. Writes must set atMostOnce, because a write
-// that may have been applied must not be repeated.
+// rejection. Each attempt takes at most attemptTimeout. A transaction that writes must set
+// atMostOnce, because it must not be repeated if it may have been applied.
 func tryEndpoints[T any](ctx context.Context, c *client, atMostOnce bool, call func(context.Context, *clientv3.Client) (T, error)) (T, error) {
 	var zero T
 	var lastErr error
@@ -115,8 +115,8 @@ func tryEndpoints[T any](ctx context.Context, c *client, atMostOnce bool, call f
 	return zero, translateError(lastErr)
 }
 
-// isTransportError reports whether err means that the endpoint did not respond, so that another
-// endpoint might.
+// isTransportError reports whether err means that the endpoint did not respond, could not serve the
+// call, or rejected the authentication token. Another endpoint might then succeed.
 func isTransportError(err error) bool {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return true

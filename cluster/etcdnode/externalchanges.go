@@ -28,7 +28,7 @@ func (n *Node) handleExternalChange(keys []string) {
 	}
 }
 
-// queueRevert makes the writer revert keys that were changed externally.
+// queueRevert makes the term's writer goroutine revert keys that were changed externally.
 func (t *term) queueRevert(keys []string) {
 	t.mu.Lock()
 	t.keysToRevert = append(t.keysToRevert, keys...)

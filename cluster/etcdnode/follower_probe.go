@@ -40,7 +40,7 @@ func (f *follower) probe(ctx context.Context) {
 		}
 		cancel()
 		if !before.synced {
-			continue // run is reading all keys
+			continue // follower.run is reading all keys
 		}
 
 		commitWentBack := commitKey != nil && commitKey.Mod < modRevision(before.commit)

@@ -148,8 +148,8 @@ func (f *follower) recordLossNoticed() time.Time {
 // node still leads on the lost data. Another node may have led last without this node noticing.
 //
 // A node that was leading at the loss may write back at once. A node that seems to be the last
-// leader needs all others to confirm that. Otherwise the node waits until the last leader's lease
-// must have expired.
+// leader needs all others to confirm that. Otherwise the node waits for writeBackDelay, and until
+// the last leader's lease must have expired.
 func (f *follower) mayWriteBack() bool {
 	k := f.replica.controlKeys()
 	f.mu.Lock()
@@ -179,8 +179,9 @@ func (f *follower) writeBackWaitFault(problem string) error {
 	}
 }
 
-// leaderContinues reports whether another process has continued the current term in the reverted
-// etcd for long enough, and no commit is lost. That leader has checked for a loss itself.
+// leaderContinues reports whether another process still holds the current term in the reverted
+// etcd, more than writeBackDelay plus a TTL after the loss was noticed, and no commit is lost. That
+// leader has checked for a loss itself.
 func (f *follower) leaderContinues(found *replica, control controlKeys, token state.Token) bool {
 	f.mu.Lock()
 	since := f.lossNoticedAt

@@ -108,20 +108,20 @@ func (f *identityFile) current() identity {
 
 // update changes the identity, without waiting for the disk. A leader that waited for a hung disk
 // could commit nothing, but would keep renewing its lease.
-func (r *identityFile) update(modify func(*identity)) {
-	r.mu.Lock()
-	modify(&r.identity)
-	r.mu.Unlock()
-	retry.Wake(r.changed)
+func (f *identityFile) update(modify func(*identity)) {
+	f.mu.Lock()
+	modify(&f.identity)
+	f.mu.Unlock()
+	retry.Wake(f.changed)
 }
 
 // setProgress changes the identity's Progress, which saveProgress writes later.
-func (r *identityFile) setProgress(to stateProgress) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.identity.Progress != to {
-		r.identity.Progress = to
-		retry.Wake(r.progressed)
+func (f *identityFile) setProgress(to stateProgress) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.identity.Progress != to {
+		f.identity.Progress = to
+		retry.Wake(f.progressed)
 	}
 }
 
@@ -137,19 +137,19 @@ const (
 
 // saveChanges writes the identity after each update, until ctx ends. A failed write does not keep
 // the node from leading, because the state is in etcd. A write that hangs stops the node.
-func (r *identityFile) saveChanges(ctx context.Context) {
+func (f *identityFile) saveChanges(ctx context.Context) {
 	for {
 		select {
-		case <-r.changed:
+		case <-f.changed:
 		case <-ctx.Done():
 			return
 		}
-		for err := r.write(); ; err = r.write() {
+		for err := f.write(); ; err = f.write() {
 			if errors.Is(err, errDiskHangs) {
-				r.fail(err)
+				f.fail(err)
 				return
 			}
-			r.recordWriteError(err)
+			f.recordWriteError(err)
 			if err == nil || !retry.Sleep(ctx, saveRetryDelay) {
 				break
 			}
@@ -160,17 +160,17 @@ func (r *identityFile) saveChanges(ctx context.Context) {
 // saveProgress writes the identity after its Progress has changed, until ctx ends. Its writes have
 // no timeout, so a node whose disk stalls for a while keeps delivering, unless saveChanges must
 // write in the meantime.
-func (r *identityFile) saveProgress(ctx context.Context) {
+func (f *identityFile) saveProgress(ctx context.Context) {
 	for {
 		select {
-		case <-r.progressed:
+		case <-f.progressed:
 		case <-ctx.Done():
 			return
 		}
 		select {
-		case err := <-r.startWrite():
+		case err := <-f.startWrite():
 			if err != nil {
-				retry.Wake(r.changed) // saveChanges retries the write, and reports a failure
+				retry.Wake(f.changed) // saveChanges retries the write, and reports a failure
 			}
 		case <-ctx.Done():
 		}
@@ -180,15 +180,15 @@ func (r *identityFile) saveProgress(ctx context.Context) {
 
 // startWrite writes the identity in the background, after any write in progress. It skips the write
 // if the file is up to date. The channel receives the result.
-func (r *identityFile) startWrite() <-chan error {
+func (f *identityFile) startWrite() <-chan error {
 	done := make(chan error, 1)
 	go func() { // ends when the disk responds
-		r.writeLock <- struct{}{}
-		defer func() { <-r.writeLock }()
+		f.writeLock <- struct{}{}
+		defer func() { <-f.writeLock }()
 		var err error
-		if data := encodeJSON(r.current()); !bytes.Equal(data, r.written) {
-			if err = r.save(r.path, data); err == nil {
-				r.written = data
+		if data := encodeJSON(f.current()); !bytes.Equal(data, f.written) {
+			if err = f.save(f.path, data); err == nil {
+				f.written = data
 			}
 		}
 		done <- err
@@ -201,35 +201,35 @@ func (r *identityFile) startWrite() <-chan error {
 var errDiskHangs = errors.New("the disk has not responded")
 
 // write writes the identity, and waits for at most saveTimeout.
-func (r *identityFile) write() error {
-	if finished, err := datadir.AwaitWrite(r.startWrite(), saveTimeout); finished {
+func (f *identityFile) write() error {
+	if finished, err := datadir.AwaitWrite(f.startWrite(), saveTimeout); finished {
 		return err
 	}
-	return fmt.Errorf("write %s: %w within %v", r.path, errDiskHangs, saveTimeout)
+	return fmt.Errorf("write %s: %w within %v", f.path, errDiskHangs, saveTimeout)
 }
 
 // recordWriteError records the result of a write, and logs when the result changes.
-func (r *identityFile) recordWriteError(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	previous := r.fault
-	r.fault = ""
+func (f *identityFile) recordWriteError(err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	previous := f.fault
+	f.fault = ""
 	if err != nil {
-		r.fault = fmt.Sprintf("%s cannot be written, and this node could not start again: free some space there, or give the account that runs scomconnector "+
-			"full access (%v)", r.path, err)
+		f.fault = fmt.Sprintf("%s cannot be written, and this node could not start again: free some space there, or give the account that runs scomconnector "+
+			"full access (%v)", f.path, err)
 	}
 
 	switch {
-	case r.fault != "" && r.fault != previous:
-		r.log.Error("the data folder cannot be written", "reason", r.fault)
-	case r.fault == "" && previous != "":
-		r.log.Info("the data folder can be written again")
+	case f.fault != "" && f.fault != previous:
+		f.log.Error("the data folder cannot be written", "reason", f.fault)
+	case f.fault == "" && previous != "":
+		f.log.Info("the data folder can be written again")
 	}
 }
 
 // alarm returns why the file cannot be written, or "".
-func (r *identityFile) alarm() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.fault
+func (f *identityFile) alarm() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.fault
 }

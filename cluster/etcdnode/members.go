@@ -126,7 +126,8 @@ func (m *memberSet) call(ctx context.Context, nodeID string, r peer.Request) (pe
 }
 
 // checkAllSupport rejects an op that a member does not support, because that member would have to
-// stop. For a member that this process has not reached, it uses the release in the identity file.
+// stop. It uses the releases recorded in the identity file, so it also covers members that are
+// down. A member that was never seen passes.
 func (m *memberSet) checkAllSupport(op state.Op) error {
 	for id := range m.others {
 		if err := m.checkSupports(id, op); err != nil {

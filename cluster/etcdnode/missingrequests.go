@@ -20,7 +20,8 @@ type missingRequests struct {
 	list []state.CloseRequest // in the order in which they were accepted
 }
 
-// isMissing reports whether the request is neither pending, parked nor completed in the replica.
+// isMissing reports whether the replica has neither the request nor a duplicate of it, whether
+// pending, parked or completed.
 func (m *missingRequests) isMissing(q state.CloseRequest) bool {
 	_, known, _ := m.state.CheckAccept(state.Accept{Request: q})
 	return !known

@@ -38,7 +38,7 @@ type replica struct {
 	damageText       string                    // describes an inconsistency for an operator; empty if there is none
 	lastCommitAt     time.Time                 // when a commit was last applied
 	unknownKey       string                    // a key that only a later release supports, or empty
-	onExternalChange func(parts []string)      // called with the externally changed keys; must not block
+	onExternalChange func(keys []string)       // called with the externally changed keys; must not block
 }
 
 // leaderVacancy describes a period without a leader key.

@@ -227,7 +227,7 @@ func (r *replica) recordVacancy(before *keyValue, rev int64) {
 //
 // reused means that the watch has passed rev without delivering the transaction, which shows that
 // etcd was restored.
-func (r *replica) applyLocalCommit(rev int64, commit *keyValue, install func(fresh bool) error) (reused bool, err error) {
+func (r *replica) applyLocalCommit(rev int64, commit *keyValue, install func(unapplied bool) error) (reused bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	reused = rev <= r.revision && r.commit != nil && r.commit.Mod < rev

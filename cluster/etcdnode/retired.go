@@ -10,8 +10,8 @@ import (
 
 // Remove retires the member's machine; see cluster.MemberAdmin.
 //
-// If a member is removed on a cloned machine, and that clone becomes leader in the real etcd, the
-// real member is retired.
+// Beware of clones: a removal that was made on a copy of a machine retires the real member if that
+// copy later becomes leader in the real etcd.
 func (n *Node) Remove(_ context.Context, nodeID string) error {
 	leader, ok := n.follower.leader()
 	status := n.members.others[leader].Status()

@@ -150,7 +150,8 @@ func (w *writeBatch) buildOps(stores map[string]string, oldStores []string) (ear
 	}
 
 	// A Commit with many parked entries, or a Settle with many requests, can exceed one
-	// transaction. Recording these twice is harmless, so they go first.
+	// transaction. The entries and requests then go into earlier transactions, because writing them
+	// again after a crash is harmless.
 	if n := len(last) - maxTxnOps; n > 0 {
 		slices.SortStableFunc(last, func(a, b txnOp) int { return writeOrder(a) - writeOrder(b) })
 		earlier = last[:n]
@@ -237,8 +238,8 @@ func (t *term) installRewritten(name string) error {
 	return r.state.Install(list...)
 }
 
-// pendingRequestParts returns the pending close requests in list. A draft must get them from etcd,
-// which assigns their order.
+// pendingRequestParts returns the pending close requests in list. A draft installs them again after
+// they are written, because etcd's revisions determine their order.
 func pendingRequestParts(list []state.Stored) (out []state.Stored) {
 	for _, st := range list {
 		if st.Part.Kind == state.PartOutbox {

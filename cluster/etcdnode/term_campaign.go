@@ -78,8 +78,8 @@ func (n *Node) hasSuccessor() bool {
 	return id != ""
 }
 
-// campaignDelay returns how long to wait before calling it again, or 0 if this node may campaign
-// now. Call it earlier if changed is closed.
+// campaignDelay returns 0 if this node may campaign now. Otherwise the caller should check again
+// after wait, or as soon as changed is closed.
 func (n *Node) campaignDelay() (wait time.Duration, changed <-chan struct{}) {
 	control := n.replica.controlKeys()
 	const idle = time.Second
@@ -159,7 +159,7 @@ func (n *Node) campaignAndLead(ctx context.Context, work func(context.Context, c
 	n.endTerm(t, &watchers)
 }
 
-// endTerm waits for the term's goroutines, and releases the leader key.
+// endTerm cancels the term's context, waits for its goroutines, and releases the leader key.
 func (n *Node) endTerm(t *term, watchers *sync.WaitGroup) {
 	n.term.Store(nil)
 	leaseEnd := time.Time{}

@@ -34,50 +34,50 @@ func newLeaseDeadline(ctx context.Context, sent time.Time, ttl time.Duration) *l
 }
 
 // extend moves the deadline after a renewal that was sent at sent. The deadline never moves back.
-func (t *leaseDeadline) extend(sent time.Time, ttl time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if deadline := sent.Add(ttl - leaseMargin(ttl)); deadline.After(t.deadline) {
-		t.deadline = deadline
-		t.ttl = ttl
+func (d *leaseDeadline) extend(sent time.Time, ttl time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if deadline := sent.Add(ttl - leaseMargin(ttl)); deadline.After(d.deadline) {
+		d.deadline = deadline
+		d.ttl = ttl
 	}
-	t.timer.Reset(time.Until(t.deadline))
+	d.timer.Reset(time.Until(d.deadline))
 }
 
-func (t *leaseDeadline) expireIfDue() {
-	t.mu.Lock()
-	left := time.Until(t.deadline)
+func (d *leaseDeadline) expireIfDue() {
+	d.mu.Lock()
+	left := time.Until(d.deadline)
 	if left > 0 {
-		t.timer.Reset(left)
+		d.timer.Reset(left)
 	}
-	t.mu.Unlock()
+	d.mu.Unlock()
 	if left <= 0 {
-		t.cancel(errLeaseOver)
+		d.cancel(errLeaseOver)
 	}
 }
 
 // remaining returns how long the term may continue without a renewal, or 0 if it is over.
-func (t *leaseDeadline) remaining() time.Duration {
-	if t.ctx.Err() != nil {
+func (d *leaseDeadline) remaining() time.Duration {
+	if d.ctx.Err() != nil {
 		return 0
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return max(0, time.Until(t.deadline))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return max(0, time.Until(d.deadline))
 }
 
-// until returns the deadline. No other node can lead before it.
-func (t *leaseDeadline) until() time.Time {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.deadline
+// until returns the deadline. No other node can lead before it, unless this node resigns.
+func (d *leaseDeadline) until() time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.deadline
 }
 
-func (t *leaseDeadline) stop(why error) {
-	t.cancel(why)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.timer.Stop()
+func (d *leaseDeadline) stop(why error) {
+	d.cancel(why)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.timer.Stop()
 }
 
 // renewLease renews the lease until the term ends. A lease outlives a key that was deleted by hand,

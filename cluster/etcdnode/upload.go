@@ -108,7 +108,8 @@ func (u stateUpload) finish(ctx context.Context, cfg Config, kv kv, guard []txnC
 	return err
 }
 
-// steps returns all transactions of the upload except the last. The first deletes the old keys.
+// steps returns the transactions that write the state's parts. The first deletes the old keys in
+// the listed folders.
 func (u stateUpload) steps() [][]txnOp {
 	deletions := []txnOp{remove(keyCommit)}
 	for _, dir := range []string{dirBase, dirDelta, dirParked, dirPipeline, "config/", "order/", "parked-request/", "settled/"} {
