@@ -40,16 +40,17 @@
 //     them to its replica only once etcd has them. Readers therefore never see uncommitted state.
 //     After a transaction with an unknown outcome, the leader checks the commit key before it
 //     continues.
-//   - Each of the leader's transactions also writes the commit key. A change to a part without that
-//     key is external, that is, made by hand or by another program. No node applies it, and the
-//     leader reverts it.
+//   - Each transaction in which the leader changes the state also writes the commit key. A change
+//     to a part without that key is external, that is, made by hand or by another program. No node
+//     applies it, and the leader reverts it.
 //   - Close requests are the exception: any node writes them without a leader, each as its own key,
 //     and their revisions give their order. The leader's replica may therefore lack some, so after
 //     a loss each node writes back the requests that only it has (missingrequests.go).
 //   - A retired machine (see package peer) may reach etcd but no member. It therefore gets a key
 //     that informs it, and whose absence is a condition for creating the leader key (retired.go).
-//   - Deltas are folded into the base between commands, a few shards at a time. That is safe,
-//     because a delta may be applied twice.
+//   - A pipeline's delivered map is stored as a base plus deltas. The deltas are folded into the
+//     base between commands, a few shards at a time. That is safe, because a delta may be applied
+//     twice.
 //   - No commit waits for the local disk, since the state is in etcd. A disk that hangs while a
 //     term is recorded ends the process, and a disk that rejects the write raises an alarm.
 package etcdnode
