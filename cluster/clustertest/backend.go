@@ -217,8 +217,8 @@ func (b *Memory) Heal(nodeID string) {
 }
 
 // eventually polls until cond holds, and fails the test after the timeout. The extra nanosecond
-// matters in a synctest bubble. It keeps the poll from coinciding with the nodes' timers, when it
-// could see a half-finished step.
+// matters in a synctest bubble: a poll at the same instant as a node's timer could see a
+// half-finished step.
 func eventually(t testing.TB, timeout time.Duration, description string, cond func() bool) {
 	t.Helper()
 	for end := time.Now().Add(timeout); !cond(); time.Sleep(5*time.Millisecond + time.Nanosecond) {

@@ -9,8 +9,8 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 )
 
-// Claims is an in-memory arbiter, with injectable faults for each node's access. It is safe for
-// concurrent use.
+// Claims simulates the file share on which the nodes of a pair claim epochs, with injectable faults
+// for each node's access. It is safe for concurrent use.
 type Claims struct {
 	mu      sync.Mutex // guards all below
 	byEpoch map[uint64]claims.Claim

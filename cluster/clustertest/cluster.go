@@ -13,7 +13,8 @@ import (
 	"scomconnector/cluster"
 )
 
-// Cluster is a running cluster under test.
+// Cluster is a running cluster under test. It records and checks each lead, that is, each call of
+// the function that it passes to a node's Run.
 type Cluster struct {
 	tb           testing.TB
 	shape        Shape

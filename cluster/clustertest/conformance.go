@@ -310,7 +310,7 @@ func testNoLeader(t *testing.T, s Suite, c *Cluster) {
 	}
 	c.Eventually(s.Timeout, "the last node knows no leader", func() bool {
 		leader := c.Node(survivor).View().Leader
-		continuesAlone := len(c.shape) == 2 && leader == survivor // a pair with claims may do so between two polls
+		continuesAlone := len(c.shape) == 2 && leader == survivor // the survivor of a pair may claim the leadership between two polls
 		return leader == "" || continuesAlone
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond) // ends before the survivor of a pair can claim the leadership

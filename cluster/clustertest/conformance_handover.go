@@ -51,8 +51,8 @@ func (c *Cluster) lastLeaderChange() state.LeaderChange {
 	return c.Node(c.currentLeader()).View().State.LeaderChanges()[0]
 }
 
-// testLeadFinishes checks that a lead can still commit in its own term while it finishes, and that
-// the next term begins only afterwards.
+// testLeadFinishes checks that the leader's work can still commit in its own term while it
+// finishes, and that the next term begins only afterwards.
 func testLeadFinishes(t *testing.T, s Suite, c *Cluster) {
 	if len(c.shape) < 2 {
 		t.Log("this takes another node")
@@ -104,8 +104,8 @@ func testLeadFinishes(t *testing.T, s Suite, c *Cluster) {
 	}
 }
 
-// testLossIsNotPlanned checks that a lead whose term is lost is not signalled to finish, because it
-// could commit nothing.
+// testLossIsNotPlanned checks that the leader's work is not signalled to finish when its term is
+// lost, because it could commit nothing.
 func testLossIsNotPlanned(t *testing.T, s Suite, c *Cluster) {
 	leader := c.AwaitLeader(s.Timeout)
 	c.Crash(leader)

@@ -90,12 +90,12 @@ func (s *Site) RequireStaysOut(host string, within time.Duration) {
 	}
 }
 
-// RequireRetiredInView requires that the view of the node on shows the member nodeID with this
-// Retirement.
-func (c *Cluster) RequireRetiredInView(on, nodeID string, want cluster.Retirement) {
+// RequireRetiredInView requires that the node viewer shows the member nodeID with the Retirement
+// want.
+func (c *Cluster) RequireRetiredInView(viewer, nodeID string, want cluster.Retirement) {
 	c.tb.Helper()
-	c.Eventually(5*time.Second, on+" shows "+nodeID+" as retired: "+string(want), func() bool {
-		m, listed := c.Node(on).View().Member(nodeID)
+	c.Eventually(5*time.Second, viewer+" shows "+nodeID+" as retired: "+string(want), func() bool {
+		m, listed := c.Node(viewer).View().Member(nodeID)
 		return listed && m.Retired == want
 	})
 }

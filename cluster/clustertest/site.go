@@ -199,9 +199,9 @@ func (s *Site) SeparateCluster() *Cluster {
 // Machines returns the machine list of the host's last process.
 func (s *Site) Machines(host string) *peer.Machines { return s.hosts[host].machines }
 
-// KnowsRetired reports whether host lists the machine of the host retired as retired.
-func (s *Site) KnowsRetired(host, retired string) bool {
-	return s.Machines(host).IsRetired(s.Machines(retired).ID())
+// KnowsRetired reports whether host lists the machine on the host other as retired.
+func (s *Site) KnowsRetired(host, other string) bool {
+	return s.Machines(host).IsRetired(s.Machines(other).ID())
 }
 
 // AllowRetirement allows the retirement of the host's machine from now on.

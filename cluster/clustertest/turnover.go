@@ -113,7 +113,7 @@ func (o *Turnover) installSuccessor(nodeID, old string) {
 	o.AwaitRetirementLists()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	s.Eventually(time.Minute, "a commit", func() bool { return proposeEntry(ctx, s.Node(nodeID), 0) == nil }) // after a commit, etcd has the retired machines
+	s.Eventually(time.Minute, "a commit", func() bool { return proposeEntry(ctx, s.Node(nodeID), 0) == nil }) // with etcd, the retired machines are stored before this commit
 }
 
 // AwaitRetirementLists requires that each member learns of all retirements. All members must be
