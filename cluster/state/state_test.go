@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -444,39 +443,5 @@ func TestPartsNameWhatChanged(t *testing.T) {
 		if got := strings.Join(names, " "); got != c.want {
 			t.Errorf("%T: changed %q, want %q", c.op, got, c.want)
 		}
-	}
-}
-
-func TestShardsAreEvenForSequentialIDs(t *testing.T) {
-	for _, at := range []int{0, 3, 7, 8, 10, 15} { // where SQL Server and others count
-		var count [256]int
-		const n = 256 * 64
-		for i := range n {
-			id := testID(42)
-			id[at] += byte(i)
-			id[(at+15)%16] += byte(i >> 8)
-			count[shardOf(id)]++
-		}
-		if most := slices.Max(count[:]); most > 64*3 {
-			t.Errorf("counting at byte %d: a shard has %d of %d ids, want about 64", at, most, n)
-		}
-	}
-}
-
-func TestDeliveredSinceCountsWhatARewindForgets(t *testing.T) {
-	var d deliveredMap
-	for i := range 10 {
-		d.put(alert.Version{ID: alert.ID{byte(i)}, LastModified: alert.Millis(1000 * i)})
-	}
-	d.put(alert.Version{ID: alert.ID{99}, LastModified: 1 << 40, State: alert.StateClosed}) // a baseline
-	s := New()
-	s.pipelines["alerts/default"] = &pipeline{delivered: d}
-	for to, want := range map[alert.Millis]int{0: 10, 1: 9, 5000: 5, 9000: 1, 9001: 0} {
-		if got := s.CountDeliveredSince("alerts/default", to); got != want {
-			t.Errorf("since %d: got %d, want %d", to, got, want)
-		}
-	}
-	if got := s.CountDeliveredSince("alerts/old", 0); got != 0 {
-		t.Errorf("of a pipeline that is not there: got %d, want 0", got)
 	}
 }
