@@ -29,11 +29,12 @@ type budget struct {
 	operands []any
 }
 
-// budgetHolder is implemented by the environments in which expressions run.
-type budgetHolder interface{ currentBudget() *budget }
+// budgeted is implemented by the environments in which expressions run. Its name, and that of its
+// method, appear in the run-time error of an expression that declares a variable called $env.
+type budgeted interface{ usage() *budget }
 
-func (f *fields) currentBudget() *budget      { return f.budget }
-func (f *entryFields) currentBudget() *budget { return f.budget }
+func (f *fields) usage() *budget      { return f.budget }
+func (f *entryFields) usage() *budget { return f.budget }
 
 // chargeMemory charges for count values of size bytes each.
 func (b *budget) chargeMemory(count, size int) {

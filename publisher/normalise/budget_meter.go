@@ -112,7 +112,7 @@ func (m costMeter) charge(cost costFunc, operands ...*ast.Node) {
 	count := len(operands)
 	for i, n := range operands {
 		*n = callNode(*n, func(env, v any) any {
-			b := env.(budgetHolder).currentBudget()
+			b := env.(budgeted).usage()
 			b.operands = append(b.operands, v)
 			if i == count-1 {
 				first := len(b.operands) - count
