@@ -39,13 +39,13 @@ var standardStates = map[string]int{
 }
 
 // comparisonRewriter is an ast.Visitor that rewrites comparisons between fields and constants to
-// their canonical form. It collects its findings in the fields that expression also has.
+// their canonical form, and collects the mistakes that it finds in them.
 type comparisonRewriter struct {
-	fieldKinds        map[string]string // from language.fieldKinds
-	neverTrue         []error
-	warnings          []string
-	guesses           []string
-	shortHostWarnings []string
+	fieldKinds        map[string]string // the reflect.Kind of each field, as text
+	neverTrue         []error           // comparisons that can never be true
+	warnings          []string          // probable mistakes
+	guesses           []string          // mistakes at most sites, but not at all
+	shortHostWarnings []string          // comparisons with a host name that has no domain
 }
 
 // Visit implements ast.Visitor.
@@ -303,7 +303,7 @@ func (c *comparisonRewriter) rewriteID(operator string, n *ast.Node) {
 var twoWords = regexp.MustCompile(`\w \w`)
 
 // checkInternalName warns if a field that holds an internal name is compared with a display name.
-// It does not use neverTrue, which would reject new settings.
+// It only warns, because an entry in neverTrue would cause new settings to be rejected.
 func (c *comparisonRewriter) checkInternalName(field, operator string, n ast.Node) {
 	x, is := n.(*ast.StringNode)
 	if !is || operator == "+" || operator == "??" {
