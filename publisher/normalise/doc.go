@@ -12,9 +12,9 @@
 // external_id, source, source_id, manager, agent, agent_location, class, type, severity,
 // description, agent_time and custom_info. The signature consists of the management group and the
 // alert's id. It contains nothing that changes, because a close must find its alert. The agent is
-// "SCOM", because the moobot that closes alerts filters on it. That moobot sends its requests to
-// custom_info.MoogConnector.ConnectorAddress. Events are encoded by appending to a buffer, because
-// encoding/json would take several times the time that one row may cost.
+// "SCOM", because the moobot (a script in Moogsoft) that closes alerts in SCOM filters on it. That
+// moobot sends its requests to custom_info.MoogConnector.ConnectorAddress. Events are encoded by
+// appending to a buffer, because encoding/json would be several times too slow.
 //
 // An event has at most 64,000 bytes, because Moogsoft drops larger ones. If it would be larger, its
 // longest texts are cut to one common length, and custom_info.scom.truncated lists them.
