@@ -54,7 +54,7 @@ type Event struct {
 
 	normaliser        *Normaliser
 	descriptionTail   string   // the full description is "<Text[TextDescription]>: <descriptionTail>"
-	headline, pageURL string   // set only for an alarm
+	headline, pageURL string   // set only for an alarm about the connector itself
 	hostRule          string   // how the host was found: one of the rule constants
 	mappingError      string   // the entries of Mapping that failed, with their errors
 	truncated         []string // names of the texts that were shortened
@@ -112,7 +112,7 @@ func (n *Normaliser) defaultEvent(a *alert.Alert) Event {
 }
 
 // unixSeconds returns t in seconds since 1970. It returns 0 for a time that SCOM did not send, and
-// for times before 1970, which a LAM rejects.
+// for times before 1970, which Moogsoft's receiver (the LAM) rejects.
 func unixSeconds(t time.Time) int64 { return max(t.Unix(), 0) }
 
 // appendMoogsoft appends Moogsoft's event.
@@ -215,8 +215,8 @@ func (e *Event) AppendNotes(dst []byte) []byte {
 // SeverityIn returns the severity in an encoded Moogsoft event plus 1, or 0 if there is none. Text
 // values cannot cause a false match, because their quotation marks are escaped.
 func (*Normaliser) SeverityIn(event []byte) int {
-	// Search from the "v" of the key. No other key has a v so early, which makes the search much
-	// faster.
+	// Search from the "v" of the key. That letter is rare in the text before it, which makes the
+	// search much faster.
 	const key = `,"severity":`
 	const searchStart = len(`,"se`)
 	for from := 0; ; {

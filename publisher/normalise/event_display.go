@@ -13,6 +13,7 @@ import (
 )
 
 // This file has the texts that the shapes share for display: on a pager, in a chat or in a ticket.
+// An alarm is an event about the connector itself, and has no Alert.
 
 // SeverityName returns the severity as pagers name it. Chats use the same names.
 func (e *Event) SeverityName() string {

@@ -93,8 +93,8 @@ func (n *Normaliser) failedConditions(s *selector, a *alert.Alert, limit int) []
 		if result, err := ev.evaluateFilter(cond.filter, filterInput{hostNames: names}); err != nil || result != mayBeFalse || len(failed) == limit {
 			continue
 		}
-		// If the condition is true for the server alone, the instance made it false, so report that
-		// name.
+		// If the condition is true for the plain host, it failed for the host's name with its
+		// instance of SQL Server, so report that name.
 		if isTrueForServer, _ := ev.evalBool(cond.filter.expression); isTrueForServer {
 			ev.alertEnv.Host = names.withInstance
 		}

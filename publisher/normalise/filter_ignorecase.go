@@ -86,7 +86,7 @@ func (d derivation) isDerived(node ast.Node, fields []string) bool {
 	case *ast.IdentifierNode:
 		return slices.Contains(fields, x.Value)
 	case *ast.CallNode:
-		_, isInserted := x.Callee.(*ast.ConstantNode) // a call that inOneLine has inserted
+		_, isInserted := x.Callee.(*ast.ConstantNode) // a call that an earlier rewrite has inserted
 		return isInserted && d[x.Arguments[0]]
 	case *ast.SliceNode:
 		return d[x.Node]

@@ -9,8 +9,8 @@ import (
 )
 
 // matchInAnyDomain rewrites a type-checked filter so that a constant name without a dot equals host
-// in any domain, as it does in Computers. Mappings are not rewritten, for the same reason as in
-// ignoreCase.
+// in any domain, as it does in the setting Computers. Mappings are not rewritten, because a changed
+// signature would leave its alert open at the destination.
 func (l *language) matchInAnyDomain(root *ast.Node) {
 	fields := l.fieldNames()
 	dependsOnAlert := derivedFrom(root, fields)

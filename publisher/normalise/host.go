@@ -140,8 +140,9 @@ func hostInBrackets(name string) (string, bool) {
 	return host, isMachineName || isHostName(host)
 }
 
-// looksLikeMachine reports whether s is a label of capitals with a digit, such as CLU01. Writing
-// systems without capitals never pass, because their ordinary phrases have no blanks either.
+// looksLikeMachine reports whether s is a label of capitals with a digit, such as CLU01. Letters
+// from writing systems without capitals are rejected: their phrases have no blanks, and so would
+// look like labels.
 func looksLikeMachine(s string) bool {
 	isNonCapitalLetter := func(r rune) bool { return unicode.IsLetter(r) && !unicode.IsUpper(r) }
 	return strings.IndexAny(s, "0123456789") > 0 && isLabel(s) && !strings.ContainsFunc(s, isNonCapitalLetter)

@@ -34,8 +34,8 @@ var (
 	idNamePattern = regexp.MustCompile(`((?i:(^|[._-])id)|[a-z](Id|ID))$`)
 )
 
-// The fields that have a value even without SCOM's row. idFields contain the alert's id, and
-// commonFields are the same for all alerts.
+// The fields that have a value even after SCOM has deleted the alert's row. idFields contain the
+// alert's id, and commonFields are the same for all alerts.
 var (
 	idFields     = []string{"id", "event.signature", "event.external_id"}
 	commonFields = []string{"event", "managementGroup", "event.manager", "event.agent", "event.agent_location"}
@@ -110,8 +110,8 @@ func (n *Normaliser) MayBeKey(path string) bool {
 }
 
 // Identity returns the text that AppendVanished needs to close the alert later, or "" if the id is
-// enough. For a shape with StoresFullClose it is the whole close event, because any field of a
-// webhook's Mapping may be the key, and readers need the alert's name.
+// enough or no close is posted. For a shape with StoresFullClose it is the whole close event,
+// because any field of a webhook's Mapping may be the key, and people need the alert's name.
 func (n *Normaliser) Identity(a *alert.Alert) string {
 	idIsEnough := n.keys.byID && !n.closeDisplaysName()
 	if idIsEnough || n.cfg.Closes.NoCloses {
@@ -139,7 +139,8 @@ func (n *Normaliser) Identity(a *alert.Alert) string {
 }
 
 // Key returns a text that is equal for the identities of alerts that may share a key at the
-// destination. It is empty if the key is made of the id. Call it only for a pager's shape.
+// destination. It is empty if the key is made of the id. Call it only for PagerDuty, or for a
+// webhook that pages people.
 func (n *Normaliser) Key(identity string) string {
 	if n.cfg.Shape == ListedShape && !n.keys.byID {
 		return "any" // the key is not extracted from the event, so all events keep their order

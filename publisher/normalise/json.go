@@ -33,8 +33,8 @@ func appendOrNull(dst []byte, s string) []byte {
 }
 
 // appendEscaped appends s as the contents of a JSON string. Invalid UTF-8 becomes U+FFFD, because
-// one such byte would make a LAM reject the whole batch. U+2028 and U+2029 are escaped because
-// older JavaScript, the language of LAMbots, treats them as line ends.
+// one such byte would make Moogsoft's receiver (the LAM) reject the whole batch. U+2028 and U+2029
+// are escaped because older JavaScript, in which the LAM's scripts run, treats them as line ends.
 func appendEscaped(dst []byte, s string) []byte {
 	copied := 0
 	for i := 0; i < len(s); {

@@ -25,7 +25,7 @@ const MaxEventBytes = 64_000
 type Config struct {
 	ManagementGroup  string
 	Cluster          string // identifies this connector in the signatures of its alarms and heartbeats
-	ConnectorAddress string // where moobots call back
+	ConnectorAddress string // where Moogsoft's scripts (moobots) send close requests
 	Node             string // this node's NodeID
 	WebConsole       string // address of SCOM's web console, without a trailing slash; empty means no links
 	// SeverityMap gives Moogsoft's severity, 0-5, for the keys Closed, Information, Warning,
@@ -69,8 +69,8 @@ type Normaliser struct {
 	language        *language
 	signaturePrefix string // precedes the alert's id in a default signature
 	severities      severityTable
-	selectors       []*selector // Filter before GlobalFilter, without the empty ones
-	needs           alert.WorkflowNeeds
+	selectors       []*selector         // Filter before GlobalFilter, without the empty ones
+	needs           alert.WorkflowNeeds // the look-ups of rules that the expressions require
 	mapping         []mappingEntry
 	keys            keySpec
 	computers       []Computer

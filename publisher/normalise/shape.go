@@ -48,8 +48,8 @@ type Shape struct {
 	// that forgets alerts unless they are repeated.
 	HasEnded func(event []byte) bool
 
-	// ForPeople means that any event may page somebody or appear in a channel, so the destination
-	// gets no test events.
+	// ForPeople means that any event may page somebody or appear in a channel, so a node does not
+	// routinely send test events to the destination.
 	ForPeople bool
 	// AlertsOnly means that the format cannot carry the connector's own alarms.
 	AlertsOnly bool

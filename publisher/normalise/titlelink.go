@@ -34,9 +34,9 @@ func (n *Normaliser) defaultTitle(e *Event) string {
 	return titled.Title(maxTitleChars)
 }
 
-// closeDisplaysName reports whether the close of a vanished alert must be stored for its readers,
-// even if the id would find the alert. A webhook's title would otherwise be "SCOM alert on
-// unknown".
+// closeDisplaysName reports whether the close of an alert displays the alert's name. The close must
+// then be stored in case the alert vanishes from SCOM, even if the id would find the alert. A
+// webhook's title would otherwise be "SCOM alert on unknown".
 func (n *Normaliser) closeDisplaysName() bool {
 	if n.cfg.Shape == ListedShape {
 		return slices.ContainsFunc(n.mapping, func(m mappingEntry) bool { return m.expr.usesField(titleField) })

@@ -45,7 +45,7 @@ func looksLikeText(text string, fields []string) bool {
 // editDistance counts the insertions, deletions, replacements and swaps of adjacent bytes that turn
 // a into b.
 func editDistance(a, b string) int {
-	// No known name is longer than this, and a text of 60 KiB needs no exact result.
+	// No known name is longer than this, so the exact distance of a longer text does not matter.
 	if len(a) > 64 {
 		a = a[:64]
 	}
