@@ -5,11 +5,11 @@
 //	report := doctor.Run(ctx, doctor.Options{NodeFile: "/etc/scomconnector/node.json"})
 //	report.Print(os.Stdout)
 //
-// Run changes nothing by default. It logs on to each web console once (or not at all while the
-// account's logons are paused), reads, and posts no event. It writes only on request:
-// ProbeWriteAlert closes one alert, ProbeEvent posts events that are marked as tests, and with
-// Moogsoft such an event is read back and cleared. A check that was not tried is reported as such,
-// with the reason, and never as "ok".
+// Run changes nothing by default, apart from a temporary file that measures the disk. It logs on to
+// each web console once (or not at all while the account's logons are paused), reads, and posts no
+// event. Options can request writes: ProbeWriteAlert closes one alert, ProbeEvent posts events that
+// are marked as tests, and with Options.Moogsoft such an event is read back and cleared. A check
+// that was not tried is reported as such, with the reason, and never as "ok".
 //
 // settings.CheckFiles checks the settings files. Consoles, destinations and etcd are tested with
 // the same clients that a node uses. Facts about the cluster come from the status of the running
