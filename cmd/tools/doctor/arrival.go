@@ -20,6 +20,7 @@ import (
 )
 
 // ReadBackOptions configures reading a test event back from Moogsoft through Graze, its REST API.
+// The event is posted to a LAM, which is Moogsoft's HTTP receiver.
 type ReadBackOptions struct {
 	Graze       graze.Config
 	Destination string        // the destination whose LAMs feed that Moogsoft; may be empty
@@ -78,8 +79,9 @@ func evaluateGraze(prefix string, err error) finding {
 // traceableEvent returns a test event with the unique marker in every text from which a LAM's
 // mapping may build a signature, so that it is never merged with a real alert.
 //
-// The moobot ignores the event because of its agent. If the LAM replaces the agent, external_id is
-// still not a GUID, so a node rejects a close request for it at once.
+// The moobot, Moogsoft's script that requests closes in SCOM, ignores the event because its agent
+// is not "SCOM". If the LAM replaces the agent, external_id is still not a GUID, so a node rejects
+// a close request for the event at once.
 func (run *checkRun) traceableEvent(marker string, severity int) alert.Event {
 	address := cmp.Or(run.cluster.ConnectorUrl, run.node.AdvertiseUrl)
 	event := map[string]any{

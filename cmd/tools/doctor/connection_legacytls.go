@@ -12,9 +12,9 @@ import (
 )
 
 // probeLegacyTLS finds out whether a server rejected the handshake because it supports only old
-// TLS, since Windows gives no reason. It offers all versions and cipher suites, and aborts once the
-// server has chosen. Nothing else is sent. It returns the zero finding if it cannot show that old
-// TLS is the reason.
+// TLS, since a Windows server gives no reason. It offers all versions and cipher suites, and aborts
+// once the server has chosen. Nothing else is sent. It returns the zero finding if it cannot show
+// that old TLS is the reason.
 func (p *reportPart) probeLegacyTLS(ctx context.Context, r route) finding {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()

@@ -194,7 +194,7 @@ func evaluateLogOn(err error) finding {
 	if !isFault {
 		return finding{result: ResultFail, observed: err.Error(), remedy: "try again"}
 	}
-	// Summary leaves out when a node would try again, which does not matter here.
+	// Use Summary, which omits the time of a node's next attempt. That time does not matter here.
 	if rejection, isRejected := errors.AsType[*scom.RejectedError](err); isRejected {
 		remedy := health.ConsoleRemedy(fault.Cause)
 		if fault.Cause.IsLogonRejection() {

@@ -106,8 +106,8 @@ func (p *reportPart) checkOpenAlerts(ctx context.Context, client *scom.Client, c
 }
 
 // omitsOpenAlerts reports whether the console's list of open alerts lacks an alert that other
-// queries return. A limit on rows would be a round number, so only for such a count does it also
-// query the list in two halves.
+// queries return. If the number of rows is round, a limit may have cut the list, so it also queries
+// the list in two halves.
 func omitsOpenAlerts(ctx context.Context, client *scom.Client, consoleIndex int, open, recent alertStats) bool {
 	unlisted := maps.Clone(recent.lastModified)
 	if times := slices.Sorted(maps.Values(open.lastModified)); len(times) > 0 && open.rows%50 == 0 {

@@ -79,8 +79,8 @@ func (p *reportPart) checkEtcdConnection(ctx context.Context, address string, lo
 	return p.checkConnection(ctx, route{target: target, tls: tlsConfig, plainHTTPRisk: "anyone on that network can read and change the keys"})
 }
 
-// addEtcdEndpoint adds the checks of one endpoint, up to the first requirement that it does not
-// meet.
+// addEtcdEndpoint adds the checks of one endpoint. An unmet requirement ends them, unless it is
+// only the version.
 func (p *reportPart) addEtcdEndpoint(report etcdnode.EndpointReport, cfg etcdnode.Config) {
 	if report.LoggedOn && report.Unmet != etcdnode.RequireLogOn {
 		p.add("log-on", evaluateUser(cfg.User))
@@ -119,7 +119,7 @@ func (p *reportPart) addUnmetRequirement(report etcdnode.EndpointReport) {
 		case pastFailure:
 			p.add(step, notTried("%s is not reported", report.Unmet))
 		case step == string(etcdnode.RequireQuorum):
-			p.add(step, passed("it responds")) // a later step was rejected, which takes a quorum
+			p.add(step, passed("it responds")) // it rejected a later step, which etcd can do only with a quorum
 		}
 	}
 }

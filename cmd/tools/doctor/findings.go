@@ -197,7 +197,7 @@ const sudoRemedy = "run this with sudo, on Windows in an administrator's termina
 func conclude(checks []Check, tolerable []bool) (ok bool, text string) {
 	counts := map[Result]int{}
 	ok = true
-	onlyGrazeFailed := true // a node does not need Graze
+	onlyGrazeFailed := true // delivery does not need Graze, Moogsoft's REST API
 	for i, check := range checks {
 		counts[check.Result]++
 		if check.Result != ResultFail {

@@ -179,7 +179,7 @@ func evaluateHandshakeError(serverKind string, err error) finding {
 		f.remedy = "check that the service runs, and has a certificate for this port and an ECDHE cipher suite; " +
 			"check any firewall or load balancer on the way; if the port has no TLS, use http"
 	case netfault.NeedsClientCert, netfault.MayNeedClientCert:
-	case netfault.Other: // the connector's own verification rejected the certificate
+	case netfault.Other: // for example, the connector's own verification rejected the certificate
 		f.observed = "the TLS handshake failed: " + err.Error()
 		f.remedy = "check the certificates on both sides"
 	default:

@@ -24,8 +24,8 @@ import (
 	"scomconnector/publisher"
 )
 
-// destinationParts returns a part for each LAM and for each other destination, and the jobs that
-// check them.
+// destinationParts returns a part for each LAM (Moogsoft's HTTP receiver) and for each other
+// destination, and the jobs that check them.
 func (run *checkRun) destinationParts(ctx context.Context) (parts []*reportPart, jobs []func()) {
 	if run.cluster == nil {
 		p := run.newPart("lam", "")

@@ -228,7 +228,8 @@ func (p *reportPart) checkPeerTLS(ctx context.Context, conn net.Conn, member clu
 	p.checkHandshake(ctx, conn, route{target: &url.URL{Scheme: "https", Host: member.NodeID}, tls: conf})
 }
 
-// checkPeerHealth requests /healthz at the member's own URL, which moobots may call.
+// checkPeerHealth requests /healthz at the member's own URL, to which Moogsoft may send close
+// requests.
 func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member) {
 	if member.Url == "" {
 		p.add("page", notTried("Members names no Url"))

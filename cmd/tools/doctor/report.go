@@ -30,12 +30,13 @@ type Check struct {
 	Step     string `json:"step"`
 	Result   Result `json:"result"`
 	Observed string `json:"seen"`
-	Remedy   string `json:"do"` // empty if no action is needed
+	Remedy   string `json:"do"` // the action to take; may be empty
 	// Milliseconds is the duration of the step, or 0 if it was not timed.
 	Milliseconds float64 `json:"ms"`
 }
 
-// Report holds all checks, in the order in which an alert passes their subjects, and a summary.
+// Report holds all checks, and a summary. The checks of this node come first, then those of SCOM,
+// the destinations, etcd and the other members.
 type Report struct {
 	Node    string    `json:"node"` // the NodeID; empty if node.json cannot be read
 	Version string    `json:"version"`

@@ -46,8 +46,8 @@ func (p *reportPart) checkSDKConnection(ctx context.Context, server string) bool
 	return true
 }
 
-// checkGatewaySDK checks the SDK of a console that is an SDK gateway. The SDK on this machine is
-// checked earlier, by checkSDKConnection.
+// checkGatewaySDK checks the SDK of a console that is an SDK gateway, which offers the SDK of
+// another machine over HTTP. The SDK on this machine is checked earlier, by checkSDKConnection.
 func (p *reportPart) checkGatewaySDK(ctx context.Context, client *scom.Client, consoleIndex int) {
 	status := client.Status()[consoleIndex]
 	if status.Features.SDKVersion == "" || strings.HasPrefix(status.URL, "sdk://") {

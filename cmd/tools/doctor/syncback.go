@@ -14,7 +14,8 @@ import (
 	"scomconnector/publisher/servicenow"
 )
 
-// stepSyncBack begins the name of each step about SyncBack.
+// stepSyncBack begins the name of each step about SyncBack, the feature that applies people's
+// actions at a destination to the alerts in SCOM.
 const stepSyncBack = "syncback"
 
 // checkSyncBack tests the read access that SyncBack needs. It also looks up sent alerts, because
