@@ -51,7 +51,7 @@ func FirewallBlocks(text string, status int) RejectRule {
 		Body: "<html><head><title>Request Rejected</title></head><body>The requested URL was rejected. Please consult with your administrator.<br><br>Your support ID is: 4711</body></html>"}
 }
 
-// MappingFailsOn simulates a LAMbot that fails on events that contain text.
+// MappingFailsOn simulates a LAM whose mapping script (LAMbot) fails on events that contain text.
 func MappingFailsOn(text string, status int) RejectRule {
 	return RejectRule{
 		If:          contains(text),

@@ -24,7 +24,7 @@ const (
 	GoogleChatReplies = "&messageReplyOption=REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD"
 )
 
-// Google Chat's limits. The limit on the text is not in the current reference, but users have
+// Google Chat's limits. The limit on the text is not in Google's API reference, but users have
 // reported it.
 const (
 	googleChatMessageBytes   = 32_000
@@ -144,7 +144,8 @@ var (
 )
 
 // renderGoogleChatText converts a text to the message that users see. It handles no escapes,
-// because the reference names none. It assumes that mentions and links also work inside code.
+// because Google's API reference names none. It assumes that mentions and links also work inside
+// code.
 func renderGoogleChatText(text string) Message {
 	var message Message
 	for _, mention := range googleChatMention.FindAllStringSubmatch(text, -1) {
@@ -168,7 +169,7 @@ var googleStatusNames = map[int]string{
 	http.StatusTooManyRequests: "RESOURCE_EXHAUSTED",
 }
 
-// writeResponse sends no Retry-After, because the reference only recommends a backoff.
+// writeResponse sends no Retry-After, because Google's API reference only recommends a backoff.
 func (g *GoogleChat) writeResponse(w http.ResponseWriter, status int, message string) int {
 	if status == http.StatusOK {
 		return respondJSON(w, status, object{"name": fmt.Sprintf("%s/messages/%d", googleChatSpace, g.Counts().Events)})

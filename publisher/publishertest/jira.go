@@ -114,7 +114,7 @@ func (j *Jira) writeResponse(w http.ResponseWriter, status int, message string) 
 		response["errors"] = object{field: reason}
 	}
 	if status == http.StatusTooManyRequests {
-		// The reference recommends a backoff, and names no Retry-After.
+		// Jira's API reference recommends a backoff, and names no Retry-After.
 		w.Header().Set("X-RateLimit-State", "THROTTLED")
 		w.Header().Set("X-RateLimit-Period-In-Sec", "60")
 	}

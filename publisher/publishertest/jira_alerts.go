@@ -38,7 +38,8 @@ const (
 // JiraSetup configures how requests are processed.
 type JiraSetup struct {
 	Delay time.Duration // between the response and the effect; 0 means JiraDelay
-	// CreateLag delays creates further, so that a close can overtake its create. The reference promises no order.
+	// CreateLag delays creates further, so that a close can overtake its create. Jira's API
+	// reference promises no order.
 	CreateLag time.Duration
 	Disabled  bool // the integration is turned off: requests still get 202, and then fail
 }

@@ -24,8 +24,8 @@ const (
 // Fields holds the fields of a Moogsoft event or alert.
 type Fields = map[string]any
 
-// Mapping stands for a LAM's rules and its LAMbot. It converts a posted event to Moogsoft's event.
-// A nil result drops the event.
+// Mapping stands for a LAM's rules and its script (LAMbot). It converts a posted event to
+// Moogsoft's event. A nil result drops the event.
 type Mapping func(posted Fields) Fields
 
 // DropAll is a Mapping that discards all events. The LAM still responds with 200.
@@ -69,10 +69,10 @@ const (
 // Moogsoft turns a LAM's events into alerts, and serves getAlertIds and getAlertDetails of the
 // Graze API.
 //
-// These details follow the reference: the required arguments and the responses of both endpoints,
-// Basic authentication, a total_alerts that counts only the returned ids, and merging by signature,
-// which keeps the first custom_info. The column "state" in filters, and the status and JSON of
-// errors, are assumptions.
+// These details follow Moogsoft's API reference: the required arguments and the responses of both
+// endpoints, Basic authentication, a total_alerts that counts only the returned ids, and merging by
+// signature, which keeps the first custom_info. The column "state" in filters, and the status and
+// JSON of errors, are assumptions.
 type Moogsoft struct {
 	lam *Receiver
 

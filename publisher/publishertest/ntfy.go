@@ -99,7 +99,7 @@ func (n *Ntfy) allowRequest() bool {
 	return true
 }
 
-// allowMessage reports whether the daily limit allows a message, and counts it if so.
+// allowMessage counts a message, and reports whether it is within the daily limit.
 func (n *Ntfy) allowMessage() bool {
 	n.limitsMu.Lock()
 	defer n.limitsMu.Unlock()

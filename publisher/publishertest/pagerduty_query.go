@@ -80,7 +80,7 @@ func (q pagerQuery) sortKeys() (keys []pagerSortKey) {
 }
 
 // sortBy sorts by the query's sort keys. Equal items keep their order in both directions, because
-// the reference promises no particular order for them.
+// PagerDuty's API reference promises no particular order for them.
 func sortBy[T any](q pagerQuery, all []T, value func(item T, field string) int64) {
 	for _, o := range slices.Backward(q.sortKeys()) {
 		slices.SortStableFunc(all, func(a, b T) int {

@@ -23,9 +23,9 @@ func (p *PagerDuty) RateLimitedReads() int {
 	return p.rateLimitedReads
 }
 
-// BusiestMinute returns the highest number of reads with one key in any 60 seconds. The reference
-// does not specify when a window begins, so a client is safe from 429 only if this stays within
-// 960.
+// BusiestMinute returns the highest number of reads with one key in any 60 seconds. PagerDuty's API
+// reference does not specify when a window begins, so a client is safe from 429 only if this stays
+// within readsPerMinute.
 func (p *PagerDuty) BusiestMinute() int {
 	defer p.lockAndUpdate()()
 	return p.maxReadsInMinute

@@ -204,7 +204,7 @@ func (i *pagerIncident) render() object {
 		"incident_key": nil, "resolved_at": nil, "resolve_reason": nil, "acknowledgements": []object{},
 	}
 	switch i.Status {
-	case pagerTriggered: // as the reference specifies
+	case pagerTriggered: // as PagerDuty's API reference specifies
 		rendered["last_status_change_at"] = i.updated
 	case pagerAcknowledged:
 		rendered["acknowledgements"] = []object{{"at": last.created, "acknowledger": last.agent()}}

@@ -69,14 +69,15 @@ func (s *PagerService) AutoResolve(key string) []string {
 	return s.setIncidentStatus(key, pagerResolved, s.owner.byTimer())
 }
 
-// ResolveByTool is like Resolve, but another integration does it. The log entry looks like that of the integration's own event.
+// ResolveByTool is like Resolve, but another integration does it. Its log entry looks like that of
+// a resolve event from this service's own integration.
 func (s *PagerService) ResolveByTool(key string) []string {
 	defer s.owner.lockAndUpdate()()
 	return s.setIncidentStatus(key, pagerResolved, s.owner.byEvent())
 }
 
 // setIncidentStatus changes the status of an open alert's incident. It returns the keys of the
-// incident's open alerts, except those of other tools, or nil if nothing changes.
+// incident's alerts that were open, except those of other tools, or nil if nothing changes.
 func (s *PagerService) setIncidentStatus(key, status string, by pagerAgent) (keys []string) {
 	named := s.openAlert(key)
 	if named == nil || named.incident.Status == status {
@@ -125,9 +126,9 @@ func (s *PagerService) MergeIntoOtherTeam(key, person string) bool {
 	})
 }
 
-// Move moves the incident to the service to, or to another team's service if to is nil. The
-// reference does not specify what else changes. Here the status stays, and the first integration's
-// events still reach the alerts.
+// Move moves the incident to the service to, or to another team's service if to is nil. PagerDuty's
+// API reference does not specify what else changes. Here the status stays, and the original
+// integration's events still reach the alerts.
 func (s *PagerService) Move(key string, to *PagerService) bool {
 	p := s.owner
 	service := p.otherTeamServiceID(0)
@@ -144,8 +145,8 @@ func (s *PagerService) Move(key string, to *PagerService) bool {
 	})
 }
 
-// Reopen has a person reopen an alert's incident, and reports whether it was resolved. The
-// reference does not specify what happens to its alerts. Here they stay resolved.
+// Reopen has a person reopen an alert's incident, and reports whether it was resolved. PagerDuty's
+// API reference does not specify what happens to its alerts. Here they stay resolved.
 func (s *PagerService) Reopen(key, person string) bool {
 	defer s.owner.lockAndUpdate()()
 	a := s.newest[key]

@@ -31,8 +31,8 @@ type Options struct {
 	maxBodyBytes int64   // limit of a body unless Faults sets one; 0 means none
 }
 
-// Receiver is a simulated HTTP receiver of events: a LAM, or another destination if it has a
-// dialect. Its methods are safe for concurrent use.
+// Receiver is a simulated HTTP receiver of events: a LAM (Moogsoft's receiver), or another
+// destination if it has a dialect. Its methods are safe for concurrent use.
 type Receiver struct {
 	opts    Options
 	server  *http.Server
@@ -49,7 +49,7 @@ type Receiver struct {
 	counts        Counts
 	onEvent       func(Event)   // set by Watch; may be nil
 	requestNumber int           // counts requests for Faults; not cleared by Reset
-	countsChanged chan struct{} // closed and replaced when a count grows
+	countsChanged chan struct{} // closed and replaced when a count other than Connections grows
 }
 
 // Counts are a Receiver's totals since its start or its last Reset.
@@ -190,8 +190,8 @@ func (recv *Receiver) WaitFor(ctx context.Context, n int) error {
 }
 
 // WaitUntil waits until done returns true. done is called with the totals and the number of
-// different ids, at first and after the totals change. It must not keep ByStatus, nor call the
-// Receiver.
+// different ids, at first and after each request, recorded batch and response. It must not keep
+// ByStatus, nor call the Receiver.
 func (recv *Receiver) WaitUntil(ctx context.Context, done func(c Counts, ids int) bool) error {
 	for {
 		recv.mu.Lock()

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	activeInterval   = time.Hour        // for this long after a close, an event reopens the same row
+	activeInterval   = time.Hour        // an event reopens a closed row for this long after the row's last update
 	closeJobInterval = 11 * time.Second // of the job that closes the alerts of resolved incidents
 	closeJobMinAge   = 5 * time.Second  // the job skips an alert that changed more recently; the incident's age does not count
 )
