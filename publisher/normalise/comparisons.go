@@ -44,7 +44,7 @@ type comparisonRewriter struct {
 	fieldKinds        map[string]string // the reflect.Kind of each field, as text
 	neverTrue         []error           // comparisons that can never be true
 	warnings          []string          // probable mistakes
-	guesses           []string          // mistakes at most sites, but not at all
+	guesses           []string          // warnings that depend on the site's alerts
 	shortHostWarnings []string          // comparisons with a host name that has no domain
 }
 
