@@ -80,12 +80,13 @@ const (
 	CauseMaintenance    Cause = "maintenance"
 	CauseStop           Cause = "stop"
 	CauseFailback       Cause = "failback"
-	CauseDeliveryFailed Cause = "work" // the previous leader could not deliver
-	CauseWitness        Cause = "witness"
+	CauseDeliveryFailed Cause = "work"    // the previous leader could not deliver or commit
+	CauseWitness        Cause = "witness" // a witness was elected, and passed leadership on
 )
 
 // IsHandover reports whether the previous leader delivered until the change, so that the new leader
-// is certain to have all its data.
+// is certain to have all its data. It is false for CauseWitness, because a witness does not
+// deliver.
 func (c Cause) IsHandover() bool {
 	return c == CauseTransfer || c == CauseMaintenance || c == CauseStop || c == CauseFailback || c == CauseDeliveryFailed
 }
@@ -197,8 +198,8 @@ type View struct {
 	Archives        []Archive // newest first
 }
 
-// Stall says why nothing can be committed at present, whichever node leads. As an error, it means
-// that nothing was changed.
+// Stall says why this node can commit nothing at present, even if there is a leader. As an error,
+// it means that nothing was changed.
 type Stall struct {
 	Impasse Impasse
 	Text    string // a clause

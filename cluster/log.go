@@ -13,6 +13,6 @@ type Log interface {
 	// replicate its entries to other members.
 	Formats(ctx context.Context) (state.Formats, error)
 	// Compact takes a snapshot, and then drops the log entries up to the last command whose kind is
-	// above maxKind.
+	// above maxKind. A release that knows only the kinds up to maxKind can then read the log.
 	Compact(ctx context.Context, maxKind byte) error
 }

@@ -17,7 +17,7 @@ func (v View) Member(nodeID string) (MemberView, bool) {
 }
 
 // maxContactAge is how long a member counts as in contact after its last response. It spans several
-// heartbeats.
+// polls of the member's status.
 const maxContactAge = 1500 * time.Millisecond
 
 // InContact reports whether the member is in contact now.
@@ -68,7 +68,8 @@ const (
 	numAlarmKinds
 )
 
-// AlarmCounts is the number of faults of each kind. Unlike their text, it stays the same while only figures change.
+// AlarmCounts is the number of faults of each kind. Compare it to detect a new fault: the text of
+// View.Alarm also changes when only a figure in it does, such as the free disk space.
 type AlarmCounts [numAlarmKinds]int
 
 // RaiseAlarm appends the non-empty faults to Alarm, and counts them.
