@@ -266,7 +266,7 @@ func (s *Server) AwaitTerm(ctx context.Context, nodeID string, before state.Toke
 }
 
 // IsLeader reports whether nodeID leads as this node sees it, and the start of its term is
-// committed on this node.
+// committed on this node. If nodeID is this node, it must also be doing the leader's work.
 func (s *Server) IsLeader(nodeID string) bool {
 	if s.State.Leader() != nodeID {
 		return false

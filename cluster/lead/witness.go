@@ -31,7 +31,7 @@ func (s *Server) ProposeForwarded(ctx context.Context, from string, command []by
 				return state.Result{Err: cluster.ErrWitnessSettings}, nil
 			}
 			return propose(ctx, ending)
-		case state.AdoptSettings: // not an error, since the witness would then retry its merge for ever
+		case state.AdoptSettings: // a rejoining witness offers its settings; after an error it would retry for ever
 			if s.State.Adapt(op, nil) == nil {
 				return state.Result{}, nil
 			}
