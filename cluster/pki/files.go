@@ -54,9 +54,9 @@ func privatePEM(note string, key crypto.Signer) ([]byte, error) {
 // ErrExists reports a file that would have been overwritten.
 var ErrExists = errors.New("is there already")
 
-// Write creates the files in dir, and creates dir for its owner only if needed. It overwrites
-// nothing. If a file cannot be written, it removes the earlier ones, because half of a key pair is
-// worse than none.
+// Write creates the files in dir. If dir is missing, it is created with access for its owner only.
+// Write overwrites nothing. If a file cannot be written, it removes the earlier ones, because half
+// of a key pair is worse than none.
 func Write(dir string, files []File) (err error) {
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name)

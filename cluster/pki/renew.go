@@ -25,8 +25,8 @@ type Renewal struct{ OldNotAfter, NotAfter time.Time }
 // Renew replaces certFile with a new certificate for the same key. A running node uses it from its
 // next connection. The old certificate may have expired.
 //
-// caFile holds the CAs that the nodes trust. It must cover the old certificate, so that an unknown
-// key is not certified, and the new one, so that the node is not cut off.
+// caFile holds the CAs that the nodes trust. The old certificate must verify against them, so that
+// an unknown key is not certified. So must the new one, so that the node is not cut off.
 func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) (Renewal, error) {
 	all, err := readCertificates(certFile)
 	if err != nil {
