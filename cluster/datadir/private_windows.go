@@ -22,8 +22,8 @@ func Create(path string, _ os.FileMode) (*os.File, error) {
 	return create(path, sd)
 }
 
-// CreateIn is like Create, but rejects a link that leaves root. It cannot use os.Root to create the
-// file, which takes no access list.
+// CreateIn is like Create, but rejects a link that leaves root. It does not create the file through
+// root, because os.Root takes no access list.
 func CreateIn(root *os.Root, name string) (*os.File, error) {
 	if _, err := root.Stat(filepath.Dir(name)); err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func create(path string, sd *windows.SECURITY_DESCRIPTOR) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Without the last flag, Windows creates the missing target of a link.
+	// Without FILE_FLAG_OPEN_REPARSE_POINT, Windows creates the missing target of a link.
 	h, err := windows.CreateFile(name, windows.GENERIC_WRITE, windows.FILE_SHARE_READ|windows.FILE_SHARE_WRITE, attributes(sd),
 		windows.CREATE_NEW, windows.FILE_ATTRIBUTE_NORMAL|windows.FILE_FLAG_OPEN_REPARSE_POINT, 0)
 	if err != nil {
@@ -118,8 +118,8 @@ var (
 )
 
 // serviceEntries returns the entries of a folder's access list that a service needs, or "" if the
-// folder is not a service's. A node.json also marks a service's folder, because earlier releases
-// did not list the service's own SID beside another account.
+// folder is not a service's. A folder is a service's if its list has a service's own SID, or if it
+// holds a node.json: earlier releases left that SID out if the service ran under another account.
 func serviceEntries(folder string, hasNode bool, inherit string) (entries string) {
 	if !hasNode && !serviceEntry.MatchString(folder) {
 		return ""
