@@ -15,8 +15,8 @@ const caReloadInterval = 10 * time.Second
 
 // watchAuthorities closes the connections whose certificates are no longer trusted after the CA
 // file has changed. A CA is mostly replaced because a key was stolen, and a connection can last for
-// months. Renewing a node's certificate closes nothing. The members reconnect, so over a slow link
-// a member may show as unreachable for a second.
+// months. The members then reconnect, so over a slow link a member may show as unreachable for a
+// second. Renewing a node's certificate closes nothing.
 func (p *Port) watchAuthorities(ctx context.Context) {
 	var trusted *x509.CertPool
 	for {

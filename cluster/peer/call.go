@@ -78,7 +78,7 @@ const (
 	StatusTimeout  = time.Second
 	MaxContactAge  = 1500 * time.Millisecond
 	// callerIdleTimeout is how long an inbound connection may be idle. Members normally request the
-	// status three times a second.
+	// status two or three times a second.
 	callerIdleTimeout = 10 * time.Second
 )
 

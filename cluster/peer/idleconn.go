@@ -27,10 +27,10 @@ type idleConn struct {
 // Call runs exchange, for a request of the kind op, on a reused connection or a new one from
 // connect. c may be nil.
 //
-// A request that changes the cluster gets a new connection. A reused one may have died unnoticed,
-// which would needlessly leave the outcome unknown. OpRequest may be repeated, and idle nodes send
-// it every two seconds, so its connection is reused: a TLS handshake costs many times as much as
-// the request.
+// Only OpRequest reuses a connection. It may be repeated, idle nodes send it every two seconds, and
+// a TLS handshake costs many times as much as the request. Every other request gets a new
+// connection, because a reused one may have died unnoticed, which would leave the outcome of a
+// change unknown.
 func (c *Contact) Call(ctx context.Context, op string, connect func() (net.Conn, error), exchange func(net.Conn) (Response, error)) (Response, error) {
 	reuse := c != nil && op == OpRequest
 	exchangeOn := func(idle idleConn) (Response, error) {

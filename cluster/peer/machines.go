@@ -41,7 +41,7 @@ type machineFile struct {
 	NodeID    string             `json:"NodeID"`
 	Seen      map[string]Machine `json:"Seen"`               // by NodeID: the last machine that has joined under that name
 	Retired   []Machine          `json:"Retired"`            // only grows
-	PartnerAt time.Time          `json:"PartnerAt,omitzero"` // when a process of this node last reached minPartnerContact with a partner
+	PartnerAt time.Time          `json:"PartnerAt,omitzero"` // when a process of this node last completed minPartnerContact with another Primary or Secondary
 }
 
 func (f *machineFile) findRetired(id string) (Machine, bool) {

@@ -79,9 +79,9 @@ func (p *Port) handshakeGreeting() Greeting {
 }
 
 // checkRetired merges the other side's list of retired machines if it is trusted, and returns a
-// rejection if either machine is retired. The backend must not see such a greeting, or it would
-// yield to its epoch. called is the member that this node has dialled, or zero for an inbound
-// connection.
+// rejection if either machine is retired. The backend must not see a retired machine's greeting, or
+// this node could rejoin that machine's epoch. called is the member that this node has dialled, or
+// zero for an inbound connection.
 func (p *Port) checkRetired(theirs Greeting, called cluster.Member) (rejection string) {
 	r := p.retirements
 	if len(theirs.Retired) > 0 && r.trustsList(theirs, called) {
@@ -127,9 +127,9 @@ func (r *retirements) trustsList(theirs Greeting, called cluster.Member) bool {
 	}
 
 	// If this node and its partner have worked together after a retirement without knowing of it,
-	// both were restored on purpose.
+	// both were restored on purpose, and a list with that retirement is outdated.
 	undone := slices.ContainsFunc(theirs.Retired, func(m Machine) bool { return !r.machines.IsRetired(m.ID) && m.RetiredAt.Before(r.machines.partnerAt()) })
-	return !undone && time.Since(r.started) >= HandshakeTimeout // until then a partner's first answer may be on its way
+	return !undone && time.Since(r.started) >= HandshakeTimeout // just after the start, a partner's first response may be on its way
 }
 
 func (g Greeting) listsAsRetired(id string) bool {
