@@ -23,8 +23,9 @@ type Source struct {
 	Node      []byte            // node.json of the target node, which need not be this machine's node
 	Settings  []byte            // the cluster's settings, with their secrets; not used for a witness
 	Overrides map[string][]byte // used instead of the files in Dir, such as another node's certificate; may be nil
-	// CheckAccess, if not nil, checks what the service's account can read. That account can name or
-	// link any file, and root must not collect such a file for it.
+	// CheckAccess, if not nil, checks whether the service's account can read a file. That account
+	// can make the settings name any file, so root must not collect one that the account cannot
+	// read.
 	CheckAccess service.AccessChecker
 }
 
@@ -45,7 +46,8 @@ func Collect(s Source) (f *File, missing []string, err error) {
 		delete(f.Files, settings.ClusterFileName)
 	}
 
-	// Parsing without a folder changes only the relative paths, which reveals the absolute ones.
+	// Parse again without a folder. A dependency whose path is the same in both results is named by
+	// an absolute path.
 	_, unresolved, _ := f.Parse("")
 	if node.Role != cluster.Witness {
 		dependencies = append(dependencies, settings.Dependency{Key: settings.SecretKeyFileName, Path: filepath.Join(s.Dir, settings.SecretKeyFileName)})
