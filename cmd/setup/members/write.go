@@ -13,8 +13,9 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// unfinishedMarkName is a file that exists while a single node's first Add writes its files. It
-// holds the absolute Out.
+// unfinishedMarkName names the mark: a file that exists while a single node's first Add writes its
+// files. It holds the absolute path of Options.Out, so that the next run can clean up after an
+// interruption.
 const unfinishedMarkName = "add-unfinished"
 
 func (a *addition) markPath() string { return filepath.Join(a.node.Dir, unfinishedMarkName) }
@@ -22,7 +23,7 @@ func (a *addition) markPath() string { return filepath.Join(a.node.Dir, unfinish
 // chooseOutFolder reads the mark of an interrupted run. If Out is empty, it picks an unused folder,
 // or the interrupted run's.
 func (a *addition) chooseOutFolder() {
-	if a.node.ClusterTls.CertFile == "" { // otherwise that run replaced node.json, and its files are in use
+	if a.node.ClusterTls.CertFile == "" { // with ClusterTls set, the marked run got as far as replacing node.json, and its files are in use
 		text, _ := settings.ReadBounded(a.markPath(), settings.MaxFileBytes) // empty without a mark
 		a.interruptedOut = string(text)
 	}
@@ -78,9 +79,9 @@ func (a *addition) write(show func(Result) error) (err error) {
 	return nil
 }
 
-// clearTargetPaths returns the paths of the new files, after removing what an interrupted run has
-// left there. It fails if another file is in the way. It takes no path from the mark, which the
-// node's account can write.
+// clearTargetPaths returns the paths of the new files, after removing the files that an interrupted
+// run has left there. It fails if another file is in the way. The path in the mark is only
+// compared, never removed, because the node's account can write the mark.
 func (a *addition) clearTargetPaths() ([]string, error) {
 	leftOver := map[string]bool{}
 	for _, f := range a.localKeys {
