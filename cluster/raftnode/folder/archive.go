@@ -17,7 +17,8 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// maxArchiveAge is long enough for an operator to return from leave.
+// maxArchiveAge is how long an archive is kept. It is long enough for an operator to return from
+// leave.
 const maxArchiveAge = 30 * 24 * time.Hour
 
 // archiveTimeLayout formats the time in an archive's name.

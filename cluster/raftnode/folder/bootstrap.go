@@ -14,8 +14,8 @@ import (
 var errNotEmpty = errors.New("the data folder holds the rest of another cluster; move it away and start again")
 
 // Bootstrap initializes the empty folder as a new cluster of this node alone. It writes the cluster
-// ID first and deletes the bootstrap mark last. After a crash in between, the next start either
-// repeats it or finds it done.
+// ID first, and deletes the bootstrap mark (see HasBootstrapMark) last. After a crash in between,
+// the next start either bootstraps again or finds the cluster formed.
 func (f *Folder) Bootstrap() error {
 	if last, err := f.LastIndex(); err != nil || last > 0 {
 		return errors.Join(err, errNotEmpty)

@@ -74,8 +74,8 @@ func (c *Content) replay(s *Store) error {
 }
 
 // AlertsIn returns the alerts whose delivery is recorded in the entries from first to last. It
-// fails if the log lacks any of them. alone reports whether they include a new Raft term or a
-// change of the configuration, which suggests that this node continued alone.
+// fails if the log lacks one of those entries. alone reports whether the entries include a new Raft
+// term or a change of the configuration, which suggests that this node continued alone.
 func (f *Folder) AlertsIn(first, last uint64) (ids map[alert.ID]bool, alone bool, err error) {
 	ids = map[alert.ID]bool{}
 	err = f.RunGuarded(func() error {

@@ -42,8 +42,8 @@ type Options struct {
 	// Address is where the other nodes reach this node. MemberCount includes this node.
 	Address     string
 	MemberCount int
-	// WriteDeadline is how long a small write may take before the store fails for good. OnFault is
-	// called once when the store fails.
+	// WriteDeadline is how long a small write, which is any but a snapshot or an archive, may take
+	// before the store fails for good. OnFault is called once when the store fails.
 	WriteDeadline time.Duration
 	OnFault       func(error)
 	// OnWrite, if not nil, is called with the duration of each small write, unless the store has
@@ -71,9 +71,9 @@ type Medium interface {
 	DropArchive(name string) error
 }
 
-// Open locks and verifies the folder. It fails without changing anything if the folder is damaged,
-// in use, not writable or another node's. The error says what to do. Call OpenStore before using
-// the store.
+// Open locks the folder, finishes an interrupted wipe, and verifies the folder. It fails if the
+// folder is damaged, in use, not writable or another node's, with an error that says what to do.
+// Call OpenStore before using the store.
 func Open(o Options) (*Folder, error) {
 	f := &Folder{opts: o, identityLock: make(chan struct{}, 1)}
 	if f.opts.OnWrite == nil {

@@ -61,8 +61,9 @@ type fork struct {
 const maxForks = 32
 
 // addFork appends f, and replaces an earlier attempt at the same epoch whose first term was not
-// committed. Raft may have run alone since such an attempt, and its entries do not belong to the
-// previous epoch. So the lowest Last counts.
+// committed. Raft may have run alone since such an attempt, and the entries that it wrote do not
+// belong to the epoch Before. Among the attempts to leave that epoch, the lowest Last therefore
+// counts.
 func (id *Identity) addFork(f fork) {
 	for _, earlier := range id.Forks {
 		if earlier.Before == f.Before {
@@ -108,8 +109,8 @@ func (id Identity) Clone() Identity {
 }
 
 // wiped returns the identity of the folder after a wipe. It keeps LastSeen and SpareArchive. It
-// also keeps StartCount, which must never decrease because maintenance entries are compared with
-// it.
+// also keeps StartCount, which must never decrease: it shows whether the node has restarted since
+// it entered maintenance.
 func (id Identity) wiped() Identity {
 	fresh := newIdentity(id.NodeID)
 	fresh.LastSeen = id.LastSeen

@@ -40,7 +40,7 @@ type Store struct {
 	deadline    time.Duration
 	beforeWrite func(op string) error // may be nil
 	onFault     func(error)           // called once, when the store fails for good
-	onWrite     func(time.Duration)   // called with the duration of each small write
+	onWrite     func(time.Duration)   // called with the duration of each write but those of snapshots and archives
 
 	// SnapshotDue signals that the log has grown enough for a snapshot. It has one slot.
 	SnapshotDue chan struct{}

@@ -56,7 +56,8 @@ func explainDamage(err error, dir string, members int) error {
 }
 
 // CheckDamage returns the damage that Open would find in dir, and changes nothing. It returns nil
-// if the store is in use or may not be read.
+// if the store is in use, if permission to read it is denied, or if identity.json is unreadable,
+// which Owner reports.
 func CheckDamage(dir string, members int) error {
 	d := &disk{dir: dir}
 	if id, _, err := d.Load(); err != nil || id.Wiping {
