@@ -49,7 +49,8 @@ func (n *Node) TakeOver(ctx context.Context, by string, force bool) error {
 }
 
 // awaitLocalTerm waits until this node leads a term that is later than before. It ends this node's
-// maintenance, since no other node could. On a witness it waits until the witness has handed over.
+// maintenance, since no other node could do the leader's work. On a witness it waits until the
+// witness has handed over.
 func (n *Node) awaitLocalTerm(ctx context.Context, before state.Token) error {
 	ctx, cancel := context.WithTimeout(ctx, leadTimeout)
 	defer cancel()

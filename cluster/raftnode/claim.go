@@ -19,9 +19,9 @@ func claimOf(id folder.Identity) claims.Claim {
 	return claims.Claim{ClusterID: id.ClusterID, NodeID: id.NodeID, Incarnation: id.Incarnation, ID: id.ClaimID, At: time.Now().UTC()}
 }
 
-// claim tries to win the right to continue alone in the epoch. It returns errClaimLost if another
-// folder has that right. Writing the claim may take timeout, and reading it back after an error as
-// long again.
+// claim tries to win the right to continue alone in the epoch. It returns errClaimLost if the right
+// belongs to another node, or to another copy of this node's data folder. timeout limits the write
+// of the claim. Twice that limits the whole call, which reads the claim back after an error.
 func (tk *takeover) claim(ctx context.Context, epoch uint64, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
@@ -198,8 +198,9 @@ func (tk *takeover) claimForOperator(ctx context.Context, epoch uint64, force bo
 	return 0, fmt.Errorf("the claims of %d epochs are another node's: look into ClaimDir", maxSkippedClaims)
 }
 
-// awaitClaimsAllowLeading keeps a sole voter from leading until it has read that no other folder
-// has claimed the next epoch. It returns false if ctx ends or a higher epoch appears.
+// awaitClaimsAllowLeading keeps a sole voter from leading until it has read that the next epoch is
+// unclaimed, or was claimed from this very data folder. It returns false if ctx ends or a higher
+// epoch appears.
 func (tk *takeover) awaitClaimsAllowLeading(ctx context.Context) bool {
 	if tk.claims == nil {
 		return true

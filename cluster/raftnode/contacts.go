@@ -223,8 +223,9 @@ func (c *contacts) checkMembersSupport(op state.Op) error {
 }
 
 // mustSupport reports whether op may be committed only if the member supports it. That holds for
-// every member in Raft's configuration. After a takeover the others are not in it, but will return.
-// Password marks and mutes can wait for their upgrade, and must not keep them from rejoining.
+// every member in Raft's configuration. After a takeover the other members are not in it, but will
+// return. A password mark or a mute is not urgent, and would keep an older release from rejoining,
+// so these two also need the support of every member that was not removed.
 func (c *contacts) mustSupport(p *remote, op state.Op) bool {
 	if suffrage(c.raft.servers(), p.NodeID) != "none" {
 		return true

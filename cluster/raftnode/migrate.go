@@ -11,8 +11,8 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Export passes the state of a stopped node to use, and changes nothing. The folder stays locked
-// meanwhile, so that the node cannot start.
+// Export passes the state of a stopped node to use, and leaves that state unchanged. The folder
+// stays locked meanwhile, so that the node cannot start.
 func Export(cfg Config, log hclog.Logger, use func(folder.ExportedState) error) error {
 	return withLockedFolder(cfg, log, func(f *folder.Folder) error {
 		exported, err := f.Export()

@@ -21,8 +21,8 @@ func (c candidacy) isIntact() bool { return !c.Empty && !c.isOlderCopy }
 
 // noLeaderReason explains that no leader can be elected because nodes returned empty or with an
 // older copy, and too few are intact. Only a leader can add such nodes again, so this lasts until a
-// takeover picks a copy. Every node uses the same facts, and so gives the same advice. In other
-// situations it returns the zero value.
+// takeover picks a copy. Nodes that are in contact use the same facts, and so recommend the same
+// copy. In other situations it returns the zero value.
 func (n *Node) noLeaderReason(local greeting) peer.NoLeaderReason {
 	if local.Leader != "" || len(n.peers) == 0 {
 		return peer.NoLeaderReason{}
@@ -137,17 +137,17 @@ func bestCandidate(all []candidacy) *candidacy {
 
 // isBetterThan prefers intact data, then a node that is not a witness, then the higher epoch, and
 // then the longer log.
-func (s *candidacy) isBetterThan(other *candidacy) bool {
-	if s.isIntact() != other.isIntact() {
-		return s.isIntact()
+func (c *candidacy) isBetterThan(other *candidacy) bool {
+	if c.isIntact() != other.isIntact() {
+		return c.isIntact()
 	}
-	if witness := s.member.Role == cluster.Witness; witness != (other.member.Role == cluster.Witness) {
+	if witness := c.member.Role == cluster.Witness; witness != (other.member.Role == cluster.Witness) {
 		return !witness
 	}
-	if c := s.Epoch.Compare(other.Epoch); c != 0 {
+	if c := c.Epoch.Compare(other.Epoch); c != 0 {
 		return c > 0
 	}
-	return s.LastIndex > other.LastIndex
+	return c.LastIndex > other.LastIndex
 }
 
 // missingDataText says which nodes are older copies, empty or unreachable.

@@ -10,7 +10,7 @@ import (
 const duplicateAlarmAge = time.Minute
 
 // checkOlderCopy returns why the member's data folder is an older copy, such as a restored
-// snapshot. Otherwise it stores the greeting as the member's last sighting and returns "". Pass it
+// snapshot. Otherwise it records the greeting in folder.Identity.LastSeen and returns "". Pass it
 // only responses, not inbound calls.
 func (c *contacts) checkOlderCopy(p *remote, g greeting) (reason string) {
 	lastSeen := c.identity().LastSeen[p.NodeID]
@@ -86,8 +86,8 @@ func (c *contacts) checkImpostor(g greeting) string {
 	return ""
 }
 
-// recordDuplicate records the greeting and returns a rejection if another process of the same name
-// is in contact. It returns "" otherwise.
+// recordDuplicate returns "" unless another process of the same name is in contact. In that case it
+// records g as a duplicate, and returns the reason for rejecting it.
 func (c *contacts) recordDuplicate(g greeting) string {
 	if !c.isDuplicate(g) {
 		return ""

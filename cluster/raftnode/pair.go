@@ -19,10 +19,12 @@ import (
 // commit, so a leader must demote a lost follower before its own lease ends. Afterwards it cannot.
 // With a lease of 1 s, the demotion was measured at 0.75 to 0.88 s after the loss.
 type pairTiming struct {
-	rpcTimeout   time.Duration // limits one message, so that a silent link is noticed within the lease
-	maxSilence   time.Duration // the follower is lost after this long without a response
-	maxStall     time.Duration // the follower is lost if it responds but nothing commits for this long
-	claimTimeout time.Duration // limits one access to the claims; with maxSilence and a write, below the lease
+	rpcTimeout time.Duration // limits one message, so that a silent link is noticed within the lease
+	maxSilence time.Duration // the follower is lost after this long without a response
+	maxStall   time.Duration // the follower is lost if it responds but nothing commits for this long
+	// claimTimeout limits one access to the claims. Together with maxSilence and one write to the
+	// disk, it must be less than the lease.
+	claimTimeout time.Duration
 }
 
 var pairTimings = map[string]struct {

@@ -13,9 +13,11 @@ const (
 	// soleVoterWait is how long after its start or a pause a sole voter waits for the others'
 	// epochs before it leads.
 	soleVoterWait = 10 * time.Second
-	// rejoinRetryInterval is the pause before a rejected part of a merge is sent again.
+	// rejoinRetryInterval is the pause before a rejoining node resends a rejected command, and
+	// before a sole voter rereads the claims.
 	rejoinRetryInterval = time.Second
-	// winnerGracePeriod is how long the winner may be out of contact during a merge.
+	// winnerGracePeriod is how long the winner (see rejoin) may be out of contact while this node
+	// sends it data.
 	winnerGracePeriod = 15 * time.Second
 )
 
@@ -63,7 +65,9 @@ func (s *supervisor) rejoin(ctx context.Context, winner greeting) error {
 	if err := s.wipe(); err != nil {
 		return err
 	}
-	for _, p := range s.peers { // accept older copies now, while empty; this node may join before they respond again
+	// Accept the members that seemed to be older copies now, while this node is empty. It may join
+	// before they respond again.
+	for _, p := range s.peers {
 		if g, older := p.olderCopy(); older {
 			s.others.recordGreeting(g)
 		}

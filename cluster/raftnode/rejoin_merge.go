@@ -15,9 +15,13 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
+// This file holds the merge: before a rejoining node wipes its data, it sends the data that only it
+// has to the winner, the node whose history it is about to adopt. Each part of the merge is one
+// command.
+//
 // continuedWithLog reports whether nodeID confirms that it held the log up to lastIndex when it
-// left the epoch from. It returns false if that node does not respond, does not know, or runs on an
-// older copy. Raft must not be running.
+// left the given epoch. It returns false if that node does not respond, does not know, or runs on
+// an older copy. Raft must not be running.
 func (s *supervisor) continuedWithLog(ctx context.Context, nodeID string, from state.Epoch, lastIndex uint64) bool {
 	p := s.peers[nodeID]
 	if p == nil {
@@ -41,7 +45,7 @@ func (s *supervisor) continuedWithLog(ctx context.Context, nodeID string, from s
 // unsharedAlerts returns a predicate for the alerts whose delivery the winner may not know of. In a
 // pair, the winner's log is a prefix of this node's, so these are the alerts in the later entries.
 // It matches all alerts if those entries are gone or the logs may differ. It also does if this node
-// continued alone, because it may have repeated any alert, which leaves no entry.
+// continued alone: it may then have delivered any alert again, and a repeat is not logged.
 func (s *supervisor) unsharedAlerts(ctx context.Context, winner string, local folder.Content) func(alert.ID) bool {
 	all := func(alert.ID) bool { return true }
 	winnerHas := func(last uint64) bool { return s.continuedWithLog(ctx, winner, local.State.Token().Epoch, last) }
@@ -71,8 +75,8 @@ func (s *supervisor) unsharedAlerts(ctx context.Context, winner string, local fo
 // sendUnreplicated makes the winner's cluster commit the data that only this node has. It retries
 // until ctx ends, and returns errWinnerGone if the winner stays out of contact.
 func (s *supervisor) sendUnreplicated(ctx context.Context, local *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool) error {
-	// Send the alerts first: the settings may rename their pipelines, and the notes make the winner
-	// reconcile.
+	// Send the alerts first. The settings may rename the alerts' pipelines, and the state.AdoptNote
+	// commands from state.Merge make the winner reconcile.
 	var ops []state.Op
 	for _, c := range state.MergeSentAlerts(local, unshared) {
 		ops = append(ops, c)
@@ -150,7 +154,8 @@ var errWinnerGone = errors.New("the node of the higher epoch is unreachable")
 var errWinnerHasNoLeader = errors.New("the higher epoch has no leader at the moment")
 
 // sendMergePart offers op to each member of a higher epoch, one of which leads, and to an older
-// copy that leads. A release without opAdopt would apply op unadapted, so it is sent no alerts.
+// copy that leads. A release without opAdopt would commit op as it is, without reducing it to the
+// data that it lacks, so it is sent no alerts.
 func (s *supervisor) sendMergePart(ctx context.Context, r request, op state.Op) error {
 	_, carriesAlerts := op.(state.Commit)
 	lastErr := errWinnerHasNoLeader

@@ -71,7 +71,7 @@ func (s *slowness) observePause(late time.Duration, now time.Time) {
 	}
 }
 
-// observeWrite records how long a write to the store took, or has taken so far.
+// observeWrite records how long a write to the store took.
 func (s *slowness) observeWrite(took time.Duration, now time.Time) {
 	if s.writeLimit > 0 && took >= s.writeLimit {
 		s.addEpisode(&s.writes, took, now)

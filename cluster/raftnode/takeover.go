@@ -20,7 +20,7 @@ import (
 
 const (
 	// claimDelay is added to the lease before a follower claims. It gives the leader the chance to
-	// claim first, and time to finish its last post.
+	// claim first, and time to finish its last delivery.
 	claimDelay = time.Second
 	// takeoverRetryInterval is the pause between two attempts at an automatic takeover.
 	takeoverRetryInterval = time.Second
@@ -33,7 +33,8 @@ const (
 	// bootFactor multiplies TakeoverAfter on a node that has seen no leader since its start,
 	// because its partner may still be booting.
 	bootFactor = 4
-	// maxCopyAge is how old this node's data may be before a takeover needs force.
+	// maxCopyAge is how long ago a node without a vote may have had contact with a leader before a
+	// takeover warns of the age of its data.
 	maxCopyAge = 10 * time.Minute
 	// leadTimeout is how long TakeOver waits for this node to lead after it has become the only
 	// voter.
@@ -187,8 +188,8 @@ func (tk *takeover) mayContinueAlone(observed observation) bool {
 	if tk.cfg.PairTakeover == takeoverClaim {
 		return tk.raft.isVoter(tk.cfg.NodeID) && !observed.lastContactAsVoter.IsZero() && observed.lastContactAsVoter.Equal(observed.lastContact) && !tk.state.InMaintenance(tk.cfg.NodeID)
 	}
-	// A third member without a vote may have been given one since. A sole voter leads without a
-	// takeover.
+	// If Raft's configuration lists a third member, that member may have a vote by now, and could
+	// elect the partner. A sole voter leads without a takeover.
 	return tk.isCurrent(observed.stored) && !tk.inMaintenance(observed.stored) && len(tk.raft.allMembers()) == 2 && !tk.raft.isSoleVoter()
 }
 
@@ -251,7 +252,8 @@ func (tk *takeover) tryTakeOver(ctx context.Context, observed observation) error
 		}
 	}
 
-	// The check began early, and may have been quick. Wait for the rest of the time.
+	// MayTakeOver was called ahead of takeoverAt, and may have been quick. Wait for the rest of the
+	// time.
 	if err := tk.checkStillLost(observed); err != nil {
 		return err
 	}

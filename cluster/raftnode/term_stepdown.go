@@ -37,9 +37,10 @@ func (n *Node) stepDown(t *term) {
 	}
 }
 
-// awaitThirdVoter waits until a new leader with two voters has added a third that only its own
-// Members lists, which needs this node's vote. It returns false if the leader will still need this
-// node to keep leading. A leader that is configured as a pair does not.
+// awaitThirdVoter waits until the new leader no longer needs this node's vote, and reports whether
+// that came about. A leader with two voters needs that vote to keep leading, unless it is
+// configured as a pair. If its Members differs from this node's, it may be about to add a third
+// voter, which also needs this node's vote.
 func (n *Node) awaitThirdVoter(ctx context.Context, leader string) (mayStop bool) {
 	for n.raft.voterCount() == 2 {
 		peerStatus := n.peers[leader].Status()

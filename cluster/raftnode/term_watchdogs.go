@@ -98,8 +98,8 @@ func (t *term) leaseShortfall(p *remote) time.Duration {
 }
 
 // lastQuorumAck returns when the newest message that a majority has acknowledged was sent, or the
-// start of the term. The acknowledgement of a member with a shorter Timing counts as that much
-// older.
+// start of the term. The acknowledgement of a member with a shorter Timing is backdated by its
+// leaseShortfall.
 func (t *term) lastQuorumAck() time.Time {
 	var acks []time.Time
 	now := time.Now()

@@ -18,8 +18,9 @@ var errNotCampaigning = errors.New("this node would rather not lead")
 
 // transport wraps Raft's network transport with three changes, besides those in latency.go.
 //
-// A node that should not lead requests no votes. It does so eventually, because a voter that never
-// led would block the cluster if it alone had the newest committed entry.
+// A node that should not lead requests no votes. A witness or a node in maintenance holds back only
+// for a while, because a voter that never led would block the cluster if it alone had the newest
+// committed entry.
 //
 // Entries for an unreachable member wait until it is back, instead of failing. Raft would back off
 // for up to ten seconds, and keep a restarted member behind for longer. Heartbeats do not wait.
@@ -116,7 +117,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	switch {
 	case err == nil:
 		if p != nil {
-			p.recordAck(sent) // the member's heartbeat timeout cannot have restarted earlier
+			p.recordAck(sent) // the member restarted its heartbeat timeout no earlier than sent
 		}
 		if isHeartbeat && time.Since(sent) >= farRoundTrip {
 			t.triggerHeartbeats()

@@ -66,8 +66,8 @@ func (i *instance) observeVote(rpc raft.RPC) {
 }
 
 // skipsCampaign is called before each outbound vote request, and reports whether to drop it. A
-// witness delays its request for as long as the election lasts instead. If the witness turns out to
-// be needed, the next election would be up to two timeouts away.
+// witness first holds its request back for as long as the election lasts. If it dropped the request
+// at once and then turned out to be needed, its next election would be up to two timeouts away.
 func (e *engine) skipsCampaign(inst *instance) bool {
 	for deadline := time.Now().Add(2 * e.timing.election); e.avoidsLeading(inst); {
 		if e.cfg.Role != cluster.Witness || e.inst.Load() != inst || inst.raft.State() != raft.Candidate || time.Now().After(deadline) {
