@@ -6,8 +6,8 @@
 // list, because with three nodes it is simpler to replace the CA. A node's CaFile may hold both CAs
 // meanwhile.
 //
-// A renewed certificate keeps its key. A running node reads both files at each handshake, and one
-// file can be replaced atomically where two cannot. Renewal also works without the key, on the
-// machine that keeps the CA. If a key may have leaked, create a new CA instead, because the old
-// certificate would still be trusted.
+// A renewed certificate keeps its key. A running node reads its certificate and its key at each
+// handshake, and one file can be replaced atomically where two cannot. Renewal also works without
+// the node's key, on the machine that keeps the CA. If a key may have leaked, create a new CA
+// instead, because the old certificate would still be trusted.
 package pki
