@@ -56,8 +56,8 @@
 //     term's context. Another runs the terms, strictly one after the other.
 //   - Raft has no epochs. When the link returns after a forced takeover, the old leader could win
 //     the same Raft term and keep acknowledging commands. Nodes of different epochs therefore
-//     exchange no Raft traffic. The greeting alone makes the lower one rejoin, and a new epoch is
-//     saved to disk before it is begun.
+//     exchange no Raft traffic. A node rejoins as soon as another reports a higher epoch, and a
+//     new epoch is saved to disk before it is begun.
 //   - The first entries of a log name former members, perhaps only this node. A node that has
 //     joined therefore starts no election until it holds all that was committed when it joined.
 //   - With PairTakeover "availability", a node takes over even with older data, because waiting for

@@ -144,8 +144,8 @@ func (c *candidacy) isBetterThan(other *candidacy) bool {
 	if witness := c.member.Role == cluster.Witness; witness != (other.member.Role == cluster.Witness) {
 		return !witness
 	}
-	if c := c.Epoch.Compare(other.Epoch); c != 0 {
-		return c > 0
+	if order := c.Epoch.Compare(other.Epoch); order != 0 {
+		return order > 0
 	}
 	return c.LastIndex > other.LastIndex
 }

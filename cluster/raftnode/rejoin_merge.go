@@ -18,7 +18,7 @@ import (
 // This file holds the merge: before a rejoining node wipes its data, it sends the data that only it
 // has to the winner, the node whose history it is about to adopt. Each part of the merge is one
 // command.
-//
+
 // continuedWithLog reports whether nodeID confirms that it held the log up to lastIndex when it
 // left the given epoch. It returns false if that node does not respond, does not know, or runs on
 // an older copy. Raft must not be running.
@@ -45,7 +45,7 @@ func (s *supervisor) continuedWithLog(ctx context.Context, nodeID string, from s
 // unsharedAlerts returns a predicate for the alerts whose delivery the winner may not know of. In a
 // pair, the winner's log is a prefix of this node's, so these are the alerts in the later entries.
 // It matches all alerts if those entries are gone or the logs may differ. It also does if this node
-// continued alone: it may then have delivered any alert again, and a repeat is not logged.
+// continued alone: it may then have delivered any alert again, and a repeat adds no entry.
 func (s *supervisor) unsharedAlerts(ctx context.Context, winner string, local folder.Content) func(alert.ID) bool {
 	all := func(alert.ID) bool { return true }
 	winnerHas := func(last uint64) bool { return s.continuedWithLog(ctx, winner, local.State.Token().Epoch, last) }
