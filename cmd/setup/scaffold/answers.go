@@ -6,16 +6,19 @@ import (
 	"strings"
 )
 
-// answerCheck says what to type instead of an answer; empty if the answer is usable.
+// answerCheck validates the answer to a prompt. It returns advice on what to type instead, or "" if
+// the answer is valid.
 type answerCheck func(answer string) (advice string)
 
-// usable reports whether init accepts these options. Asking init itself keeps the questions as strict as its last step.
-func usable(o Options) bool {
+// acceptsOptions reports whether init accepts o, with dummy values for the required options that o
+// lacks. It runs init's own validation, so that the prompts are exactly as strict as the last step.
+func acceptsOptions(o Options) bool {
 	o.Primary = cmp.Or(o.Primary, "primary")
 	o.Out = "out"
 	if len(o.Scom) == 0 {
 		o.Scom = []string{"scom"}
 	}
+
 	p, err := newPlan(o)
 	if err != nil {
 		return false
@@ -25,7 +28,7 @@ func usable(o Options) bool {
 }
 
 func checkHost(answer string) string {
-	if !usable(Options{Primary: answer}) {
+	if !acceptsOptions(Options{Primary: answer}) {
 		return "Type only the name or the IP address, without port."
 	}
 	return ""
@@ -39,14 +42,14 @@ func checkPartner(answer string) string {
 }
 
 func checkConsoles(answer string) string {
-	if all := split(answer); len(all) == 0 || !usable(Options{Scom: all}) {
+	if all := splitList(answer); len(all) == 0 || !acceptsOptions(Options{Scom: all}) {
 		return "Type HOST, HOST:PORT or https://HOST/OperationsManager, with commas between several."
 	}
 	return ""
 }
 
 func checkLAMs(answer string) string {
-	if all := split(answer); len(all) == 0 || !usable(Options{Lam: all}) {
+	if all := splitList(answer); len(all) == 0 || !acceptsOptions(Options{Lam: all}) {
 		return "Type the whole address, with https:// or http://."
 	}
 	return ""
@@ -55,7 +58,7 @@ func checkLAMs(answer string) string {
 func checkAccount(answer string) string {
 	const forbiddenByWindows = `"[]:;|=,+*?<>`
 	separators := strings.Count(answer, `\`) + strings.Count(answer, "/")
-	if strings.ContainsAny(answer, forbiddenByWindows) || separators > 1 || !usable(Options{ScomUser: answer}) {
+	if strings.ContainsAny(answer, forbiddenByWindows) || separators > 1 || !acceptsOptions(Options{ScomUser: answer}) {
 		return `Type only the account, such as CONTOSO\svc-scom, with one backslash.`
 	}
 	return ""

@@ -15,7 +15,7 @@ func TestAnUnusableAnswerIsAskedForAgainAtOnce(t *testing.T) {
 	answer := func(lines []string) (Options, string) {
 		var o Options
 		var out bytes.Buffer
-		if err := ask(&o, strings.NewReader(strings.Join(lines, "\n")+"\n"), &out); err != nil {
+		if err := promptForInit(&o, strings.NewReader(strings.Join(lines, "\n")+"\n"), &out); err != nil {
 			t.Errorf("%q: %v", lines, err)
 		}
 		return o, out.String()

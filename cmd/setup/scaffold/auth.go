@@ -11,26 +11,29 @@ import (
 	"scomconnector/poller/scom"
 )
 
-// chooseAuth writes Auth into the web consoles that have none: that of the flag, or else windows where the console demands it.
+// chooseAuth adds the key Auth to each web console in p.Config that lacks it. The value is that of
+// --auth. Without that flag, only a console that requires Windows authentication gets the key.
 func (p *plan) chooseAuth() {
 	root, fault := settings.ParseJSON("", p.Config)
 	if fault != nil || p.Auth == "" && p.NeedsWindows == nil { // the caller reports a fault
 		return
 	}
-	all, _ := settings.ParseCluster("", p.Config, settings.Options{})
-	for i := range all.ScomServers {
+	config, _ := settings.ParseCluster("", p.Config, settings.Options{})
+	for i := range config.ScomServers {
 		entry := root.Find(fmt.Sprintf("/ScomServers/%d", i))
 		if entry == nil || entry.Find("/Auth") != nil {
 			continue
 		}
-		alone, _ := settings.ParseCluster("", fmt.Appendf(nil, `{"ScomServers": [%s]}`, entry.Pack()), settings.Options{}) // all is in another order
-		if len(alone.ScomServers) != 1 || alone.ScomServers[0].Api == "sdk" {
+		// Parse the entry by itself, because config.ScomServers is not in the order of the file.
+		single, _ := settings.ParseCluster("", fmt.Appendf(nil, `{"ScomServers": [%s]}`, entry.Pack()), settings.Options{})
+		if len(single.ScomServers) != 1 || single.ScomServers[0].Api == "sdk" {
 			continue
 		}
-		switch s := alone.ScomServers[0]; {
+
+		switch s := single.ScomServers[0]; {
 		case p.Auth != "":
 			addAuth(entry, p.Auth)
-		case !all.WinAuthOverride && s.ProxyUrl.IsZero() && p.NeedsWindows(s.Url):
+		case !config.WinAuthOverride && s.ProxyUrl.IsZero() && p.NeedsWindows(s.Url):
 			addAuth(entry, scom.AuthWindows)
 			p.Mixed = append(p.Mixed, s.Name)
 		}
@@ -38,16 +41,17 @@ func (p *plan) chooseAuth() {
 	p.Config = root.Pack()
 }
 
-// addAuth makes Auth the first key of an entry.
+// addAuth inserts Auth as the first key of a ScomServers entry.
 func addAuth(entry *hujson.Value, auth string) {
-	o, is := entry.Value.(*hujson.Object)
-	if !is || len(o.Members) == 0 {
+	fields, isObject := entry.Value.(*hujson.Object)
+	if !isObject || len(fields.Members) == 0 {
 		return
 	}
-	before := o.Members[0].Name.BeforeExtra
-	o.Members = slices.Insert(o.Members, 0, hujson.ObjectMember{
+	before := fields.Members[0].Name.BeforeExtra
+	fields.Members = slices.Insert(fields.Members, 0, hujson.ObjectMember{
 		Name:  hujson.Value{BeforeExtra: before, Value: hujson.String("Auth")},
 		Value: hujson.Value{BeforeExtra: hujson.Extra(" "), Value: hujson.String(auth)},
 	})
-	o.Members[1].Name.BeforeExtra = before[max(0, bytes.LastIndexByte(before, '\n')):] // the indentation without comments
+	// The former first key keeps its indentation. Comments above it stay at the top.
+	fields.Members[1].Name.BeforeExtra = before[max(0, bytes.LastIndexByte(before, '\n')):]
 }

@@ -39,7 +39,7 @@ func TestTheTablesHaveAColumnForEachFieldOfARow(t *testing.T) {
 	for table, c := range map[string]struct {
 		events  bool
 		columns []column
-	}{"table.json": {false, columns}, "events.json": {true, eventColumns}} {
+	}{"table.json": {false, alertColumns}, "events.json": {true, eventColumns}} {
 		n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: azure.Shape, ForSCOMEvents: c.events})
 		if err != nil {
 			t.Fatal(err)

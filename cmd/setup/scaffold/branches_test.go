@@ -24,7 +24,7 @@ func TestEveryTemplateBranchIsRendered(t *testing.T) {
 	g := templatetest.NewGenerator(1)
 	for i := 0; i < maxFixtures && !coverage.Complete(); i++ {
 		// The explanation also renders node.json, to warn of open ports.
-		if err := generatePlan(t, g).explain(io.Discard); err != nil {
+		if err := generatePlan(t, g).printNextSteps(io.Discard); err != nil {
 			t.Fatal(err)
 		}
 	}

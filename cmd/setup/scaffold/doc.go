@@ -1,5 +1,7 @@
-// Package scaffold makes the folders that a new cluster starts from: one for each node, ready to copy.
+// Package scaffold implements init: it creates a folder for each node of a new cluster, ready to
+// copy. cmd/scomconnector calls it, and package install uses its Draft for init --install. Start
+// with init.go.
 //
-// It writes both settings files with a comment for each key, and prints what is left for a person
-// to do. It never overwrites a folder, which may hold a cluster's only settings.
+// Init writes both settings files with a comment for each key, and prints the steps that are left
+// for the operator. It never overwrites a folder, which may hold a cluster's only settings.
 package scaffold

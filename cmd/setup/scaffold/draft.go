@@ -9,14 +9,15 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// Draft is the text of the settings for init --install, which adds tokens, secrets and certificates.
+// Draft holds the rendered settings for init --install, which adds tokens, secrets and certificates
+// to them.
 type Draft struct {
 	Nodes    []DraftNode  `json:"Nodes"`    // the Primary first
 	Settings []byte       `json:"Settings"` // SCOMConnectorConfig.json
 	Secrets  []SecretFile `json:"Secrets"`
 	Imported bool         `json:"Imported"`
 	HTTPS    bool         `json:"HTTPS"`
-	Notes    []string     `json:"Notes"` // what the operator should know or has to do
+	Notes    []string     `json:"Notes"` // remarks and remaining steps, for the operator
 
 	Destination string `json:"Destination"` // see Options
 }
@@ -24,85 +25,91 @@ type Draft struct {
 // HasCA reports whether the nodes get certificates.
 func (d *Draft) HasCA() bool { return len(d.Nodes) > 1 || d.HTTPS }
 
-// DraftNode is one node's node.json.
+// DraftNode is a node of a Draft, with the text of its node.json.
 type DraftNode struct {
 	ID   string `json:"ID"`
 	Host string `json:"Host"`
 	Text []byte `json:"Text"`
 }
 
-// NewDraft renders the settings. thisHost is the default for the Primary. If in is not nil, it asks there for what is missing.
+// NewDraft renders the settings. thisHost is the default host of the Primary. If in is not nil,
+// NewDraft prompts there for missing options.
 func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, error) {
 	if in != nil {
 		if err := o.validateGiven(); err != nil {
 			return nil, err
 		}
-		if err := askForInstall(&o, thisHost, in, out); err != nil {
+		if err := promptForInstall(&o, thisHost, in, out); err != nil {
 			return nil, err
 		}
 	}
+
 	o.Primary = cmp.Or(o.Primary, thisHost)
-	p, err := newPlan(o)
+	plan, err := newPlan(o)
 	if err != nil {
 		return nil, err
 	}
-	if o.ScomUser == "" && bytes.Contains(p.Config, []byte(quote(settings.Placeholder))) {
-		return nil, usage(`init --install needs --scom-user DOMAIN\USER`)
+	if o.ScomUser == "" && bytes.Contains(plan.Config, []byte(quote(settings.Placeholder))) {
+		return nil, usageError(`init --install needs --scom-user DOMAIN\USER`)
 	}
-	p.CallbackToken = o.Import == "" // the old moobot sends none
-	d := &Draft{Settings: p.Config, Secrets: p.Secrets, Imported: o.Import != "", HTTPS: o.HTTPS, Destination: o.Destination}
-	for i := range p.Machines {
-		m := &p.Machines[i]
-		text, err := p.nodeText(m)
+	plan.CallbackToken = o.Import == "" // the original moobot sends no token
+
+	draft := &Draft{Settings: plan.Config, Secrets: plan.Secrets, Imported: o.Import != "", HTTPS: o.HTTPS, Destination: o.Destination}
+	for i := range plan.Machines {
+		m := &plan.Machines[i]
+		text, err := plan.nodeText(m)
 		if err != nil {
 			return nil, err
 		}
-		d.Nodes = append(d.Nodes, DraftNode{ID: m.ID, Host: m.Host, Text: text})
+		draft.Nodes = append(draft.Nodes, DraftNode{ID: m.ID, Host: m.Host, Text: text})
 	}
-	for _, f := range p.Findings {
+	for _, f := range plan.Findings {
 		switch {
 		case f.Open:
-			d.Notes = append(d.Notes, "to do: "+f.String())
-		case !f.Secret: // those are asked for
-			d.Notes = append(d.Notes, "imported: "+f.String())
+			draft.Notes = append(draft.Notes, "to do: "+f.String())
+		case !f.Secret: // the installation prompts for secrets
+			draft.Notes = append(draft.Notes, "imported: "+f.String())
 		}
 	}
-	for _, name := range p.Mixed {
-		d.Notes = append(d.Notes, name+` requires Windows authentication (Mixed mode), so its settings have "Auth": "windows". --auth chooses another.`)
+	for _, name := range plan.Mixed {
+		draft.Notes = append(draft.Notes, name+` requires Windows authentication (Mixed mode), so its settings have "Auth": "windows". --auth chooses another.`)
 	}
-	if d.Imported && d.HTTPS {
-		d.Notes = append(d.Notes, "to do: install the new moobot at the cut-over. The original one cannot close alerts that name an address with http://.")
+	if draft.Imported && draft.HTTPS {
+		draft.Notes = append(draft.Notes, "to do: install the new moobot at the cut-over. The original one cannot close alerts that name an address with http://.")
 	}
-	if p.LostDomain() {
-		d.Notes = append(d.Notes, "The SCOM account "+o.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
+	if plan.LostDomain() {
+		draft.Notes = append(draft.Notes, "The SCOM account "+o.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
 	}
-	return d, nil
+	return draft, nil
 }
 
-// askForInstall asks for optional values only if no flag names SCOM, or with an import, if none names a node.
-func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) error {
-	q := questions{in: bufio.NewScanner(in), out: out}
+// promptForInstall prompts for the options that init --install lacks. It asks for the nodes if no
+// flag names SCOM (with an import, if no flag names a node either), or if a user replaces an
+// unfinished installation.
+func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) error {
+	q := prompter{in: bufio.NewScanner(in), out: out}
 	guided := len(o.Scom) == 0 && (o.Import == "" || o.Primary+o.Secondary == "")
-	nodes := guided || o.Replaces && o.TypesPassword && o.Secondary == ""
-	if nodes && o.Primary == "" {
-		o.Primary = q.may("Host name of this machine, as other machines know it (Enter: "+thisHost+")", checkHost)
+	asksForNodes := guided || o.Replaces && o.TypesPassword && o.Secondary == ""
+	if asksForNodes && o.Primary == "" {
+		o.Primary = q.askOptional("Host name of this machine, as other machines know it (Enter: "+thisHost+")", checkHost)
 	}
-	if nodes {
-		q.partners(o)
+	if asksForNodes {
+		q.askPartners(o)
 	}
 	if o.Import != "" {
-		q.protection(o)
+		q.askProtection(o)
 		return q.err
 	}
+
 	if guided {
-		q.scom(o)
+		q.askConsoles(o)
 	}
 	if o.ScomUser == "" {
-		o.ScomUser = q.must(`Account that reads SCOM, DOMAIN\user`, checkAccount)
+		o.ScomUser = q.askRequired(`Account that reads SCOM, DOMAIN\user`, checkAccount)
 	}
-	if (q.asked || o.TypesPassword) && !o.HasLAM() {
-		q.destination(o)
+	if (q.hasAsked || o.TypesPassword) && !o.HasLAM() {
+		q.askDestination(o)
 	}
-	q.protection(o)
+	q.askProtection(o)
 	return q.err
 }

@@ -15,8 +15,9 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-// explain prints what to do next.
-func (p *plan) explain(out io.Writer) error {
+// printNextSteps prints the steps that are left for the operator. The exported methods of plan in
+// this file are called by its template, explain.tmpl.
+func (p *plan) printNextSteps(out io.Writer) error {
 	text, err := render(explainTemplate, p)
 	if err != nil {
 		return err
@@ -27,19 +28,21 @@ func (p *plan) explain(out io.Writer) error {
 	return nil
 }
 
-// Access says what clients need in order to connect, and warns of what is left open.
+// Access returns advice on how clients connect, and warnings about anything that the Primary's
+// settings leave unprotected.
 func (p *plan) Access() (string, error) {
 	primary := &p.Machines[0]
 	text, err := p.nodeText(primary)
 	if err != nil {
 		return "", err
 	}
+
 	var lines []string
 	if p.HTTPS {
-		lines = append(lines, TrustAdvice(p.typed(filepath.Join(p.Out, authorityDir, pki.AuthorityCertFile)), p.Service(), p.HasLAM()))
+		lines = append(lines, TrustAdvice(p.shellPath(filepath.Join(p.Out, authorityDir, pki.AuthorityCertFile)), p.Service(), p.HasLAM()))
 	}
 	if p.ReadToken {
-		lines = append(lines, ReadTokenAdvice(p.typed(filepath.Join(p.Out, primary.ID, readTokenFile))))
+		lines = append(lines, ReadTokenAdvice(p.shellPath(filepath.Join(p.Out, primary.ID, readTokenFile))))
 	}
 	node, _ := settings.ParseNode(nodeFile, text, "") // nodeText has checked it
 	for _, w := range node.ExposureWarnings() {
@@ -48,7 +51,8 @@ func (p *plan) Access() (string, error) {
 	return strings.Join(lines, "\n"), nil
 }
 
-// TrustAdvice says how clients come to trust the CA certificate in the file. alias tells apart the CAs of several connectors.
+// TrustAdvice returns instructions for making clients trust the CA certificate in file. alias
+// distinguishes the CAs of several connectors in a Java keystore.
 func TrustAdvice(file, alias string, hasLAM bool) string {
 	advice := fmt.Sprintf("Copy the CA certificate %s to all who use HTTPS (docs/https.md). It is not secret.", file)
 	if hasLAM {
@@ -62,14 +66,15 @@ func TrustAdvice(file, alias string, hasLAM bool) string {
         tls_config: {ca_file: %s}`, pki.AuthorityCertFile)
 }
 
-// ReadTokenAdvice says how clients send the read token in the file.
+// ReadTokenAdvice returns instructions for making clients send the read token that is in file.
 func ReadTokenAdvice(file string) string {
 	return fmt.Sprintf(`Reading needs the token in %s. In a browser it is the password, with any user name.
     Prometheus needs a copy, and this in the job:
         authorization: {credentials_file: %s}`, file, readTokenFile)
 }
 
-// Home is the place for a node's folder.
+// Home returns the path from which the node will use its folder. For a folder that is copied, this
+// is the path on Linux.
 func (p *plan) Home(m machine) string {
 	if p.Stays(m) {
 		return p.Folder(m)
@@ -77,51 +82,52 @@ func (p *plan) Home(m machine) string {
 	return "/etc/" + p.Service()
 }
 
-// Service is the name of the nodes' service, and of their folder.
+// Service returns the name of the nodes' service, which is also the name of their default folder.
 func (p *plan) Service() string { return service.NameOf(p.Name) }
 
-// NodeFlag names the node's file for a command on its machine, unless it is the one that commands find by themselves.
+// NodeFlag returns the --node flag for a command on the node's machine, or "" if commands find the
+// node.json by default.
 func (p *plan) NodeFlag(m machine) string {
 	switch {
 	case p.Stays(m):
 		return " --node " + p.NodeFile(m)
 	case p.Name == "":
 		return ""
-	case p.windows():
+	case p.targetsWindows():
 		return ` --node C:\ProgramData\` + p.Service() + `\` + nodeFile
 	}
 	return " --node " + p.Home(m) + "/" + nodeFile
 }
 
-// ServiceFlag names the service, unless it is the usual one.
+// ServiceFlag returns the flag that names the service, or "" for the default service.
 func (p *plan) ServiceFlag() string { return service.NameFlag(p.Service()) }
 
-// Stays reports whether the node's folder stays where it was made: nodes on the same machine cannot
-// share the default folder.
+// Stays reports whether the node's folder stays where init created it. That is so for nodes on the
+// same machine, because they cannot share the default folder.
 func (p *plan) Stays(m machine) bool {
-	same := 0
+	nodesOnHost := 0
 	for _, other := range p.Machines {
 		if strings.EqualFold(other.Host, m.Host) {
-			same++
+			nodesOnHost++
 		}
 	}
-	return same > 1
+	return nodesOnHost > 1
 }
 
-// Moves reports whether a folder is to be copied to another machine.
+// Moves reports whether any node's folder has to be copied to its default location.
 func (p *plan) Moves() bool {
 	return slices.ContainsFunc(p.Machines, func(m machine) bool { return !p.Stays(m) })
 }
 
-// Copy is the command that copies the node's folder to its place.
+// Copy returns the command that copies the node's folder to its default location.
 func (p *plan) Copy(m machine) string {
-	here := len(p.Machines) == 1
+	isLocal := len(p.Machines) == 1
 	switch {
-	case p.windows() && here:
+	case p.targetsWindows() && isLocal:
 		return "xcopy /e /i " + p.Folder(m) + ` C:\ProgramData\` + p.Service()
-	case p.windows():
+	case p.targetsWindows():
 		return "robocopy /e " + p.Folder(m) + ` \\` + m.Host + `\c$\ProgramData\` + p.Service()
-	case here:
+	case isLocal:
 		return "sudo cp -rT " + p.Folder(m) + " " + p.Home(m)
 	}
 	host := m.Host
@@ -131,11 +137,11 @@ func (p *plan) Copy(m machine) string {
 	return "scp -r " + p.Folder(m) + " root@" + host + ":" + p.Home(m)
 }
 
-// Program is the command in the folder of the unpacked program,
-// which is not in the PATH yet, and on Windows never is.
+// Program returns how to call the program from the folder where it was unpacked. Unless a package
+// installed it, the program is not in the PATH.
 func (p *plan) Program() string {
 	switch {
-	case p.windows():
+	case p.targetsWindows():
 		return `.\scomconnector.exe`
 	case p.Packaged:
 		return "scomconnector"
@@ -143,16 +149,17 @@ func (p *plan) Program() string {
 	return "./scomconnector"
 }
 
-// Sudo is put before commands for administrators. On
-// Windows the terminal itself must be an administrator's.
+// Sudo returns the prefix for commands that need administrator rights. Windows has none: there, the
+// terminal itself must be an administrator's.
 func (p *plan) Sudo() string {
-	if p.windows() {
+	if p.targetsWindows() {
 		return ""
 	}
 	return "sudo "
 }
 
-// Run is the command for the node. The default folder can only be read by an administrator.
+// Run returns how to call the program for the node. Only an administrator can read the default
+// folder.
 func (p *plan) Run(m machine) string {
 	if p.Stays(m) {
 		return p.Program()
@@ -160,17 +167,17 @@ func (p *plan) Run(m machine) string {
 	return p.Sudo() + p.Program()
 }
 
-// Elsewhere is the command on the other operating system.
+// Elsewhere returns a hint on how to call the program on the other operating system.
 func (p *plan) Elsewhere() string {
-	if p.windows() {
+	if p.targetsWindows() {
 		return "an administrator's terminal; on Linux: sudo ./scomconnector"
 	}
 	return `on Windows, in an administrator's terminal: .\scomconnector.exe`
 }
 
-func (p *plan) windows() bool { return cmp.Or(p.GOOS, runtime.GOOS) == "windows" }
+func (p *plan) targetsWindows() bool { return cmp.Or(p.GOOS, runtime.GOOS) == "windows" }
 
-// PortOf is the port of an address.
+// PortOf returns the port of a host:port address, or the whole address if it cannot be split.
 func (p *plan) PortOf(address string) string {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -179,7 +186,8 @@ func (p *plan) PortOf(address string) string {
 	return port
 }
 
-// Placeholder is the text to replace, empty if the account was given.
+// Placeholder returns the text that the operator must replace with the SCOM account, or "" if the
+// settings need no account filled in.
 func (p *plan) Placeholder() string {
 	if p.ScomUser != "" || len(p.Scom) == 0 {
 		return ""
@@ -187,7 +195,7 @@ func (p *plan) Placeholder() string {
 	return settings.Placeholder
 }
 
-// SDK reports whether a SCOM server is asked through the SDK.
+// SDK reports whether any SCOM server is queried through the SDK.
 func (p *plan) SDK() bool {
 	c, _ := settings.ParseCluster(settings.ClusterFileName, p.Config, settings.Options{})
 	servers, _ := c.SDKServers()

@@ -49,7 +49,7 @@ func TestOnlyAPersonIsAskedAboutProtection(t *testing.T) {
 	} {
 		o := three()
 		o.TypesPassword, o.Import = c.typesPassword, c.imported
-		if err := askForInstall(&o, "", strings.NewReader(c.answers), io.Discard); err != nil || o.HTTPS != c.https || o.ReadToken != c.readToken {
+		if err := promptForInstall(&o, "", strings.NewReader(c.answers), io.Discard); err != nil || o.HTTPS != c.https || o.ReadToken != c.readToken {
 			t.Errorf("%+v: got %v and %v, %v", c, o.HTTPS, o.ReadToken, err)
 		}
 	}

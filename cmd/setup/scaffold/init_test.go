@@ -372,8 +372,8 @@ func TestInitNeverOverwrites(t *testing.T) {
 func TestInitTakesBackWhatItMade(t *testing.T) {
 	o := three()
 	o.Out = t.TempDir()
-	folders := []folder{{"primary", 0o755, true, []content{{"a", nil, 0o600}}}, {"secondary", 0o755, false, []content{{"no/such/folder", nil, 0o600}}}}
-	if err := write(o.Out, folders); err == nil {
+	folders := []folder{{"primary", 0o755, true, []outputFile{{"a", nil, 0o600}}}, {"secondary", 0o755, false, []outputFile{{"no/such/folder", nil, 0o600}}}}
+	if err := writeFolders(o.Out, folders); err == nil {
 		t.Fatal("a file in a folder that is not there was written")
 	}
 	if got := listing(t, o.Out); got != "" {

@@ -10,40 +10,45 @@ import (
 	"scomconnector/cmd/setup/importer"
 )
 
-// usualPort is that of the page and of close requests, which Moogsoft knows. The nodes talk to each other on the next one.
-const usualPort = 8085
+// defaultPort serves the pages and Moogsoft's close requests. The nodes connect to each other on
+// the next port.
+const defaultPort = 8085
 
 // maxPort leaves room for three nodes on one machine, with two ports each.
 const maxPort = 65535 - 5
 
-// keepOldPort takes over the port of Moogsoft's connector: the open alerts in Moogsoft name it as the address for their close.
+// keepOldPort adopts the port of the imported connector, unless --port names another. The alerts
+// that are open in Moogsoft send their close requests to that port.
 func (p *plan) keepOldPort() {
 	c, _ := settings.ParseCluster("", p.Config, settings.Options{})
 	if c.SCOMConnectorRestUrl == "" {
 		return
 	}
-	note := func(open bool, format string, args ...any) {
+
+	addFinding := func(open bool, format string, args ...any) {
 		p.Findings = append(p.Findings, importer.Finding{Key: "SCOMConnectorRestUrl", Text: fmt.Sprintf(format, args...), Open: open})
 	}
-	old, secure := portOf(c.SCOMConnectorRestUrl)
+
+	oldPort, secure := parsePort(c.SCOMConnectorRestUrl)
 	switch {
-	case old == 0:
-		note(false, "it names no usable port, so the nodes listen on %d", cmp.Or(p.Port, usualPort))
-	case p.Port != 0 && p.Port != old:
-		note(false, "closes of the alerts that are open now go to port %d, but the nodes listen on %d", old, p.Port)
+	case oldPort == 0:
+		addFinding(false, "it names no usable port, so the nodes listen on %d", cmp.Or(p.Port, defaultPort))
+	case p.Port != 0 && p.Port != oldPort:
+		addFinding(false, "closes of the alerts that are open now go to port %d, but the nodes listen on %d", oldPort, p.Port)
 	default:
-		p.Port = old
-		note(false, "the nodes listen on its port, %d", old)
+		p.Port = oldPort
+		addFinding(false, "the nodes listen on its port, %d", oldPort)
 	}
 	if secure {
-		note(true, "closes of the alerts that are open now come by HTTPS: set Tls in each node.json")
+		addFinding(true, "closes of the alerts that are open now come by HTTPS: set Tls in each node.json")
 	}
 }
 
-// portOf is 0 if the address has no port that a node can use.
-func portOf(address string) (port int, secure bool) {
+// parsePort returns the port of a URL, or 0 if a node cannot use it, and whether the scheme is
+// HTTPS.
+func parsePort(address string) (port int, secure bool) {
 	u, err := url.Parse(address)
-	if err != nil || !webAddress(address) {
+	if err != nil || !isHTTPURL(address) {
 		return 0, false
 	}
 	secure = u.Scheme == "https"

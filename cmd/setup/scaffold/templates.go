@@ -39,5 +39,5 @@ func render(name string, data any) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// quote is s as JSON text.
+// quote returns s as a JSON string.
 func quote(s string) string { return string(hujson.String(s)) }

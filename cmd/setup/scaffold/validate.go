@@ -12,7 +12,7 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-var hostName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+var hostNamePattern = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 func (o *Options) validate() error {
 	var missing []string
@@ -29,66 +29,69 @@ func (o *Options) validate() error {
 		}
 	}
 	if len(missing) > 0 {
-		return usage("init needs " + strings.Join(missing, ", "))
+		return usageError("init needs " + strings.Join(missing, ", "))
 	}
 	if o.Witness != "" && o.Secondary == "" {
-		return usage("a witness only helps a Primary and a Secondary: add --secondary, or leave out --witness")
+		return usageError("a witness only helps a Primary and a Secondary: add --secondary, or leave out --witness")
 	}
 	return o.validateGiven()
 }
 
-// validateGiven finds the mistakes that no later answer can correct.
+// validateGiven checks the options that are set, and so can run before the prompts. It also reduces
+// the URLs in o.Scom to hosts.
 func (o *Options) validateGiven() error {
 	for _, h := range []string{o.Primary, o.Secondary, o.Witness} {
-		if h != "" && !hostName.MatchString(h) && net.ParseIP(h) == nil {
-			return usage(fmt.Sprintf("%q is not a host name: give only the name or the IP address, without port", h))
+		if h != "" && !hostNamePattern.MatchString(h) && net.ParseIP(h) == nil {
+			return usageError(fmt.Sprintf("%q is not a host name: give only the name or the IP address, without port", h))
 		}
 	}
 	for i, s := range o.Scom {
 		o.Scom[i] = consoleHost(s)
 		if strings.ContainsAny(strings.TrimPrefix(o.Scom[i], "http://"), "/?#") {
-			return usage(fmt.Sprintf("--scom %q: expected HOST, HOST:PORT or https://HOST/OperationsManager. "+
+			return usageError(fmt.Sprintf("--scom %q: expected HOST, HOST:PORT or https://HOST/OperationsManager. "+
 				"A console at another path needs its whole address as Url in the SCOMConnectorConfig.json that init makes", s))
 		}
 	}
 	for _, l := range o.Lam {
-		if !webAddress(l) {
-			return usage(fmt.Sprintf("--lam %q: expected the LAM's whole address, such as https://moog.contoso.com/events/scom_lam; it becomes MoogUrl", l))
+		if !isHTTPURL(l) {
+			return usageError(fmt.Sprintf("--lam %q: expected the LAM's whole address, such as https://moog.contoso.com/events/scom_lam; it becomes MoogUrl", l))
 		}
 	}
 	for _, e := range o.Etcd {
-		if !webAddress(e) {
-			return usage(fmt.Sprintf("--etcd %q: expected an address such as https://etcd1.contoso.com:2379; it becomes one of Etcd.Endpoints", e))
+		if !isHTTPURL(e) {
+			return usageError(fmt.Sprintf("--etcd %q: expected an address such as https://etcd1.contoso.com:2379; it becomes one of Etcd.Endpoints", e))
 		}
 	}
+
 	if err := service.CheckConnectorName(o.Name); o.Name != "" && err != nil {
-		return usage("--name " + err.Error())
+		return usageError("--name " + err.Error())
 	}
 	if o.Port < 0 || o.Port > maxPort {
-		return usage(fmt.Sprintf("--port %d: expected 1 to %d", o.Port, maxPort))
+		return usageError(fmt.Sprintf("--port %d: expected 1 to %d", o.Port, maxPort))
 	}
 	if o.Auth != "" && !slices.Contains([]string{"network", "windows", "kerberos"}, o.Auth) {
-		return usage(fmt.Sprintf("--auth %q: expected network, windows or kerberos", o.Auth))
+		return usageError(fmt.Sprintf("--auth %q: expected network, windows or kerberos", o.Auth))
 	}
 	if o.Auth != "" && o.Api == "sdk" {
-		return usage("--auth is only for web consoles: leave it out with --api sdk")
+		return usageError("--auth is only for web consoles: leave it out with --api sdk")
 	}
 	if o.Witness != "" && len(o.Etcd) > 0 {
-		return usage("etcd replaces the witness: use only one of --etcd and --witness")
+		return usageError("etcd replaces the witness: use only one of --etcd and --witness")
 	}
 	if n := len(o.ScomUser); n > 1 && o.ScomUser[0] == '\'' && o.ScomUser[n-1] == '\'' {
-		return usage(fmt.Sprintf("--scom-user %s: cmd.exe keeps single quotes; leave them out, or use double quotes", o.ScomUser))
+		return usageError(fmt.Sprintf("--scom-user %s: cmd.exe keeps single quotes; leave them out, or use double quotes", o.ScomUser))
 	}
 	if settings.InQuotes(o.ScomUser) {
-		return usage(fmt.Sprintf("--scom-user %s: the quotation marks would become part of the account; leave them out", o.ScomUser))
+		return usageError(fmt.Sprintf("--scom-user %s: the quotation marks would become part of the account; leave them out", o.ScomUser))
 	}
 	return nil
 }
 
-// consoleHost finds the host in an address that was copied from a browser.
+// consoleHost extracts the host from a web console's URL, as copied from a browser, and keeps a
+// leading http://. It returns any other text unchanged.
 func consoleHost(s string) string {
 	u, err := url.Parse(s)
-	if err != nil || !webAddress(s) {
+	if err != nil || !isHTTPURL(s) {
 		return s
 	}
 	path, _, _ := strings.Cut(strings.ToLower(strings.Trim(u.Path, "/")), "/")
@@ -101,7 +104,7 @@ func consoleHost(s string) string {
 	return u.Host
 }
 
-func webAddress(s string) bool {
+func isHTTPURL(s string) bool {
 	u, err := url.Parse(s)
 	if err != nil {
 		return false

@@ -10,8 +10,9 @@ import (
 	"scomconnector/cluster/datadir"
 )
 
-// write makes the folders, if none of them exists. If something fails, it removes what it has made.
-func write(out string, folders []folder) (err error) {
+// writeFolders creates the folders in out, unless any of them exists. After a failure, it removes
+// the folders that it has created there.
+func writeFolders(out string, folders []folder) (err error) {
 	for _, f := range folders {
 		dir := filepath.Join(out, f.name)
 		if _, err := os.Lstat(dir); !errors.Is(err, os.ErrNotExist) {
@@ -21,6 +22,7 @@ func write(out string, folders []folder) (err error) {
 			return err
 		}
 	}
+
 	if err := datadir.MkdirAll(out, 0o755); err != nil {
 		return fmt.Errorf("make the folder: %w", err)
 	}
@@ -34,33 +36,33 @@ func write(out string, folders []folder) (err error) {
 				os.RemoveAll(dir)
 			}
 		}()
-		if err := f.fill(dir); err != nil {
+		if err := f.writeContents(dir); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (f *folder) fill(dir string) error {
-	if f.data {
+func (f *folder) writeContents(dir string) error {
+	if f.hasDataDir {
 		if err := datadir.Mkdir(filepath.Join(dir, dataDir), 0o700); err != nil {
 			return fmt.Errorf("make the folder: %w", err)
 		}
 	}
 	for _, c := range f.files {
-		if err := create(filepath.Join(dir, c.name), c); err != nil {
+		if err := writeFile(filepath.Join(dir, c.name), c); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func create(path string, c content) error {
-	f, err := datadir.Create(path, c.mode)
+func writeFile(path string, file outputFile) error {
+	f, err := datadir.Create(path, file.mode)
 	if err != nil {
 		return fmt.Errorf("write a file: %w", err)
 	}
-	_, err = f.Write(c.text)
+	_, err = f.Write(file.text)
 	if err = cmp.Or(err, f.Close()); err != nil {
 		return fmt.Errorf("write a file: %w", err)
 	}

@@ -1,4 +1,5 @@
-// Command az is what the scripts call in tests. It is a program of its own because it starts hundreds of times.
+// Command az stands in for Azure's CLI when tests run the scripts. It is a separate program because
+// it is started hundreds of times.
 package main
 
 import (
