@@ -15,9 +15,13 @@ import (
 // --auth. Without that flag, only a console that requires Windows authentication gets the key.
 func (p *plan) chooseAuth() {
 	root, fault := settings.ParseJSON("", p.Config)
-	if fault != nil || p.Auth == "" && p.NeedsWindows == nil { // the caller reports a fault
+	if fault != nil {
+		return // the caller reports the fault
+	}
+	if p.Auth == "" && p.NeedsWindows == nil {
 		return
 	}
+
 	config, _ := settings.ParseCluster("", p.Config, settings.Options{})
 	for i := range config.ScomServers {
 		entry := root.Find(fmt.Sprintf("/ScomServers/%d", i))

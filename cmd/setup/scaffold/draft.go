@@ -63,24 +63,31 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 		}
 		draft.Nodes = append(draft.Nodes, DraftNode{ID: m.ID, Host: m.Host, Text: text})
 	}
-	for _, f := range plan.Findings {
+	draft.Notes = plan.installNotes()
+	return draft, nil
+}
+
+// installNotes returns the Notes of a Draft.
+func (p *plan) installNotes() []string {
+	var notes []string
+	for _, f := range p.Findings {
 		switch {
 		case f.Open:
-			draft.Notes = append(draft.Notes, "to do: "+f.String())
+			notes = append(notes, "to do: "+f.String())
 		case !f.Secret: // the installation prompts for secrets
-			draft.Notes = append(draft.Notes, "imported: "+f.String())
+			notes = append(notes, "imported: "+f.String())
 		}
 	}
-	for _, name := range plan.Mixed {
-		draft.Notes = append(draft.Notes, name+` requires Windows authentication (Mixed mode), so its settings have "Auth": "windows". --auth chooses another.`)
+	for _, name := range p.Mixed {
+		notes = append(notes, name+` requires Windows authentication (Mixed mode), so its settings have "Auth": "windows". --auth chooses another.`)
 	}
-	if draft.Imported && draft.HTTPS {
-		draft.Notes = append(draft.Notes, "to do: install the new moobot at the cut-over. The original one cannot close alerts that name an address with http://.")
+	if p.Import != "" && p.HTTPS {
+		notes = append(notes, "to do: install the new moobot at the cut-over. The original one cannot close alerts that name an address with http://.")
 	}
-	if plan.LostDomain() {
-		draft.Notes = append(draft.Notes, "The SCOM account "+o.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
+	if p.LostDomain() {
+		notes = append(notes, "The SCOM account "+p.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
 	}
-	return draft, nil
+	return notes
 }
 
 // promptForInstall prompts for the options that init --install lacks. It asks for the nodes if no
@@ -88,8 +95,11 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 // unfinished installation.
 func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) error {
 	q := prompter{in: bufio.NewScanner(in), out: out}
-	guided := len(o.Scom) == 0 && (o.Import == "" || o.Primary+o.Secondary == "")
-	asksForNodes := guided || o.Replaces && o.TypesPassword && o.Secondary == ""
+	namesNoNode := o.Primary+o.Secondary == ""
+	guided := len(o.Scom) == 0 && (o.Import == "" || namesNoNode)
+	startsOver := o.Replaces && o.TypesPassword && o.Secondary == ""
+	asksForNodes := guided || startsOver
+
 	if asksForNodes && o.Primary == "" {
 		o.Primary = q.askOptional("Host name of this machine, as other machines know it (Enter: "+thisHost+")", checkHost)
 	}
@@ -107,7 +117,8 @@ func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) 
 	if o.ScomUser == "" {
 		o.ScomUser = q.askRequired(`Account that reads SCOM, DOMAIN\user`, checkAccount)
 	}
-	if (q.hasAsked || o.TypesPassword) && !o.HasLAM() {
+	isInteractive := q.hasAsked || o.TypesPassword
+	if isInteractive && !o.HasLAM() {
 		q.askDestination(o)
 	}
 	q.askProtection(o)

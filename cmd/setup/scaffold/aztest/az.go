@@ -262,8 +262,10 @@ func (t *Tenant) runRoleCommand(command string, options map[string]string) (any,
 		t.Roles = slices.DeleteFunc(t.Roles, func(a Assignment) bool { return a.ID == options["ids"] })
 		return nil, nil
 	}
+
 	scope := strings.ToLower(options["scope"])
-	if t.Resources[scope] == nil || options["role"] != "" && options["role"] != publisherRole {
+	isUnknownRole := options["role"] != "" && options["role"] != publisherRole
+	if t.Resources[scope] == nil || isUnknownRole {
 		return nil, errors.New("no such scope or role")
 	}
 	found := slices.DeleteFunc(slices.Clone(t.Roles), func(a Assignment) bool { return a.Scope != scope })
@@ -314,6 +316,7 @@ func (t *Tenant) runRest(method, url, body string) (any, error) {
 	case method != "put" || !strings.HasPrefix(body, "@"):
 		return nil, errors.New("not simulated")
 	}
+
 	text, err := os.ReadFile(body[1:])
 	if err != nil {
 		return nil, err
