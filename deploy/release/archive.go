@@ -16,19 +16,20 @@ import (
 	"time"
 )
 
-// documents are in each archive next to docs/ and
-// deploy/: the README and the files that it links to.
+// documents are the README and the files that it links to. Each archive has them besides docs/ and
+// deploy/.
 var documents = []string{"README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "api/openapi.yaml"}
 
 // entry is one file of an archive.
 type entry struct {
-	name string // within the archive
-	path string
-	exec bool
+	name         string // within the archive
+	path         string // of the source file on disk
+	isExecutable bool
 }
 
-// deployed lists the manual, and the files of deploy/ apart from Go sources.
-func deployed() ([]entry, error) {
+// docsAndDeployFiles lists the files in docs/ and deploy/, sorted by name, without Go sources and
+// without deploy/release.
+func docsAndDeployFiles() ([]entry, error) {
 	var all []entry
 	add := func(p string, d fs.DirEntry, err error) error {
 		switch {
@@ -46,7 +47,7 @@ func deployed() ([]entry, error) {
 	return all, err
 }
 
-func create(file string, pack func(io.Writer) error) error {
+func createArchive(file string, pack func(io.Writer) error) error {
 	f, err := os.Create(file)
 	if err != nil {
 		return err
@@ -54,8 +55,8 @@ func create(file string, pack func(io.Writer) error) error {
 	return errors.Join(pack(f), f.Close())
 }
 
-func mode(e entry) fs.FileMode {
-	if e.exec {
+func fileMode(e entry) fs.FileMode {
+	if e.isExecutable {
 		return 0o755
 	}
 	return 0o644
@@ -72,7 +73,7 @@ func packTar(w io.Writer, dir string, entries []entry, stamp time.Time) error {
 		if err != nil {
 			return err
 		}
-		h := &tar.Header{Name: path.Join(dir, e.name), Mode: int64(mode(e)), Size: int64(len(text)), ModTime: stamp, Typeflag: tar.TypeReg, Format: tar.FormatPAX}
+		h := &tar.Header{Name: path.Join(dir, e.name), Mode: int64(fileMode(e)), Size: int64(len(text)), ModTime: stamp, Typeflag: tar.TypeReg, Format: tar.FormatPAX}
 		if err := tw.WriteHeader(h); err != nil {
 			return err
 		}
@@ -91,7 +92,7 @@ func packZip(w io.Writer, dir string, entries []entry, stamp time.Time) error {
 			return err
 		}
 		h := &zip.FileHeader{Name: path.Join(dir, e.name), Method: zip.Deflate, Modified: stamp}
-		h.SetMode(mode(e))
+		h.SetMode(fileMode(e))
 		fw, err := zw.CreateHeader(h)
 		if err != nil {
 			return err
@@ -103,7 +104,7 @@ func packZip(w io.Writer, dir string, entries []entry, stamp time.Time) error {
 	return zw.Close()
 }
 
-func hash(file string) ([]byte, error) {
+func fileSHA256(file string) ([]byte, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, err

@@ -12,28 +12,29 @@ import (
 	"time"
 )
 
-// build is one platform of a release.
+// build builds the files of a release for one platform.
 type build struct {
 	options
 	goos, arch string
-	stamp      time.Time // of all files
-	name       string    // of the archive, without its ending
-	modules    []module  // that are linked into the program
-	*shared
+	modTime    time.Time // modification time of every packed file
+	baseName   string    // name of the archive, without its extension
+	modules    []module  // the modules linked into the program
+	*sharedState
 }
 
-// shared is what the builds of one release have in common.
-type shared struct {
-	work        string  // a folder that ends with the release
-	hostProgram string  // a program that runs here
-	sdk         []entry // what speaks to SCOM's SDK, which exists on Windows alone
-	left        leftOut
+// sharedState is the state that all builds of one release share.
+type sharedState struct {
+	tempDir     string  // removed at the end of the release
+	hostProgram string  // path of a build of the program that runs on this machine
+	sdkFiles    []entry // scomsdk.exe and its source, which are packed only for Windows
+	skipped     skippedFiles
 }
 
-// all builds the program and everything that is made of it, and returns the names of the files in out.
-func (b *build) all(ctx context.Context) (files []string, err error) {
+// run compiles the program, unless one was given, and builds each requested kind of output. It
+// returns the names of the files that it wrote to b.out.
+func (b *build) run(ctx context.Context) (files []string, err error) {
 	if b.program == "" {
-		b.program = filepath.Join(b.work, b.name)
+		b.program = filepath.Join(b.tempDir, b.baseName)
 		if err := b.compile(ctx); err != nil {
 			return nil, err
 		}
@@ -41,28 +42,30 @@ func (b *build) all(ctx context.Context) (files []string, err error) {
 			b.hostProgram = b.program
 		}
 	}
-	b.modules, err = linked(ctx, b.program)
+
+	b.modules, err = linkedModules(ctx, b.program)
 	if err != nil {
 		return nil, err
 	}
-	entries, err := b.entries()
+	entries, err := b.archiveEntries()
 	if err != nil {
 		return nil, err
 	}
+
 	for _, kind := range b.kinds {
 		var file string
 		switch {
 		case kind == "archive":
-			file, err = b.archive(entries)
+			file, err = b.writeArchive(entries)
 		case kind == "sbom":
-			file = b.name + ".cdx.json"
+			file = b.baseName + ".cdx.json"
 			err = b.writeSBOM(filepath.Join(b.out, file))
 		case b.goos == "linux" && (kind == "deb" || kind == "rpm"):
 			file, err = b.linuxPackage(ctx, kind, entries)
 		case b.goos == "windows" && kind == "msi":
-			file, err = b.msi(ctx, entries)
-		case !slices.Contains(everything, kind):
-			err = fmt.Errorf("nothing of that kind is built: there are %v", everything)
+			file, err = b.windowsPackage(ctx, entries)
+		case !slices.Contains(allKinds, kind):
+			err = fmt.Errorf("nothing of that kind is built: there are %v", allKinds)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", kind, err)
@@ -85,32 +88,35 @@ func (b *build) compile(ctx context.Context) error {
 	return nil
 }
 
-// entries are the files of the archive; the packages take them as well.
-func (b *build) entries() ([]entry, error) {
+// archiveEntries writes the licence file and lists the files of the archive. The packages contain
+// these files too.
+func (b *build) archiveEntries() ([]entry, error) {
 	binary := "scomconnector"
 	if b.goos == "windows" {
 		binary += ".exe"
 	}
-	if err := writeLicenses(b.work, b.modules); err != nil {
+	if err := writeLicenses(b.tempDir, b.modules); err != nil {
 		return nil, err
 	}
-	entries := []entry{{binary, b.program, true}, {licensesFile, filepath.Join(b.work, licensesFile), false}}
+
+	entries := []entry{{binary, b.program, true}, {licensesFile, filepath.Join(b.tempDir, licensesFile), false}}
 	for _, file := range documents {
 		entries = append(entries, entry{name: file, path: filepath.FromSlash(file)})
 	}
 	if b.goos == "windows" {
-		entries = append(entries, b.sdk...)
+		entries = append(entries, b.sdkFiles...)
 	}
-	deploy, err := deployed()
+	deploy, err := docsAndDeployFiles()
 	return append(entries, deploy...), err
 }
 
-func (b *build) archive(entries []entry) (string, error) {
-	file := b.name + ".tar.gz"
+// writeArchive writes a .zip for Windows, or else a .tar.gz, and returns its name.
+func (b *build) writeArchive(entries []entry) (string, error) {
+	file := b.baseName + ".tar.gz"
 	pack := packTar
 	if b.goos == "windows" {
-		file = b.name + ".zip"
+		file = b.baseName + ".zip"
 		pack = packZip
 	}
-	return file, create(filepath.Join(b.out, file), func(w io.Writer) error { return pack(w, b.name, entries, b.stamp) })
+	return file, createArchive(filepath.Join(b.out, file), func(w io.Writer) error { return pack(w, b.baseName, entries, b.modTime) })
 }

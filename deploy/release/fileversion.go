@@ -9,14 +9,16 @@ import (
 	"strings"
 )
 
-// fileVersion is what Windows Installer reads from a program's version resource. The zero value is that of a file without one.
+// fileVersion is the part of a program's version resource that Windows Installer reads. The zero
+// value stands for a file without that resource.
 type fileVersion struct {
 	numbers   string // such as 1.0.0.0
-	languages string // decimal, with commas; 0 is neutral
+	languages string // decimal language IDs, separated by commas; 0 is neutral
 }
 
-// versionOf reads the version of any file.
-func versionOf(file []byte) (fileVersion, error) {
+// parseFileVersion returns the version in the content of a file. It returns the zero value if the
+// file is not a Windows program, or has no version resource.
+func parseFileVersion(file []byte) (fileVersion, error) {
 	if !bytes.HasPrefix(file, []byte("MZ")) {
 		return fileVersion{}, nil
 	}
@@ -32,6 +34,7 @@ func versionOf(file []byte) (fileVersion, error) {
 	if err != nil {
 		return fileVersion{}, err
 	}
+
 	fixed := versionValue(resources, "VS_VERSION_INFO")
 	if fixed == nil {
 		return fileVersion{}, nil
@@ -40,6 +43,7 @@ func versionOf(file []byte) (fileVersion, error) {
 	if len(fixed) < 16 || binary.LittleEndian.Uint32(fixed) != signature {
 		return fileVersion{}, errors.New("its version resource is damaged")
 	}
+
 	word := binary.LittleEndian.Uint16
 	v := fileVersion{numbers: fmt.Sprintf("%d.%d.%d.%d", word(fixed[10:]), word(fixed[8:]), word(fixed[14:]), word(fixed[12:])), languages: "0"}
 	var languages []string
@@ -52,17 +56,18 @@ func versionOf(file []byte) (fileVersion, error) {
 	return v, nil
 }
 
-// versionValue is the value of a block in a version resource, or nil. A block is its length, that of its value, its type, its key in
-// UTF-16, and at the next multiple of four its value.
+// versionValue returns the value of the block with the given key in a version resource, or nil. A
+// block consists of three 16-bit words (its length, its value's length and its type), its key in
+// UTF-16, and its value, which is aligned to four bytes.
 func versionValue(resources []byte, key string) []byte {
-	var wide []byte
+	var utf16Key []byte
 	for _, c := range []byte(key + "\x00") {
-		wide = append(wide, c, 0)
+		utf16Key = append(utf16Key, c, 0)
 	}
-	at := bytes.Index(resources, wide)
-	if at < 6 {
+	keyOffset := bytes.Index(resources, utf16Key)
+	if keyOffset < 6 {
 		return nil
 	}
-	from := min((at+len(wide)+3)&^3, len(resources))
-	return resources[from:min(from+int(binary.LittleEndian.Uint16(resources[at-4:])), len(resources))]
+	valueOffset := min((keyOffset+len(utf16Key)+3)&^3, len(resources))
+	return resources[valueOffset:min(valueOffset+int(binary.LittleEndian.Uint16(resources[keyOffset-4:])), len(resources))]
 }

@@ -21,7 +21,8 @@ const projectLicense = "Apache-2.0"
 // licensesFile accompanies the program in every archive, package and image.
 const licensesFile = "THIRD-PARTY-LICENSES.txt"
 
-// knownLicenses may be linked into the program. The first whose phrase is in a file names that file.
+// knownLicenses are the licences that linked modules may have. A licence file is identified by the
+// first entry whose phrase it contains.
 var knownLicenses = []struct{ id, phrase string }{
 	{"MPL-2.0", "mozilla public license version 2.0"},
 	{"Apache-2.0", "apache license version 2.0"},
@@ -30,23 +31,25 @@ var knownLicenses = []struct{ id, phrase string }{
 	{"BSD-2-Clause", "redistributions in binary form must reproduce the above copyright"},
 }
 
-var legalFile = regexp.MustCompile(`(?i)^(?:(licen[cs]e|copying)|notice|patents)(?:\.txt|\.md)?$`)
+// legalFilePattern matches the names of licence and notice files. Its group matches only for a
+// licence.
+var legalFilePattern = regexp.MustCompile(`(?i)^(?:(licen[cs]e|copying)|notice|patents)(?:\.txt|\.md)?$`)
 
-// module is linked into the program.
+// module is a Go module that is linked into the program.
 type module struct {
 	debug.Module
-	source   string   // where anybody gets its source, which MPL-2.0 requires us to say
+	source   string   // URL of its source code, which MPL-2.0 requires us to state
 	licenses []string // SPDX ids, all of which apply
-	texts    string   // its licences and notices
+	texts    string   // the text of its licence and notice files
 }
 
-// linked lists Go's own library and the modules that the program says it contains.
-func linked(ctx context.Context, program string) ([]module, error) {
+// linkedModules lists Go's standard library and the modules in the program's build information.
+func linkedModules(ctx context.Context, program string) ([]module, error) {
 	info, err := buildinfo.ReadFile(program)
 	if err != nil {
 		return nil, fmt.Errorf("read what is linked into the program: %w", err)
 	}
-	return modulesOf(info, func(dep debug.Module) (module, error) { return cached(ctx, dep) })
+	return modulesOf(info, func(dep debug.Module) (module, error) { return readCachedModule(ctx, dep) })
 }
 
 func modulesOf(info *debug.BuildInfo, read func(debug.Module) (module, error)) ([]module, error) {
@@ -61,7 +64,9 @@ func modulesOf(info *debug.BuildInfo, read func(debug.Module) (module, error)) (
 		}
 		all = append(all, m)
 	}
-	// Some distributions remove Go's licence from GOROOT. Go's own modules have the same files.
+
+	// Some distributions remove Go's licence from GOROOT, so take it from golang.org/x/sys, which
+	// has the same files.
 	i := slices.IndexFunc(all, func(m module) bool { return m.Path == "golang.org/x/sys" })
 	if i < 0 {
 		return nil, errors.New("golang.org/x/sys is not linked, which supplies the text of Go's licence")
@@ -72,8 +77,9 @@ func modulesOf(info *debug.BuildInfo, read func(debug.Module) (module, error)) (
 	return slices.Insert(all, 0, std), nil
 }
 
-// cached reads a module from the module cache.
-func cached(ctx context.Context, dep debug.Module) (module, error) {
+// readCachedModule reads a module's licences from the module cache, and downloads the module if
+// necessary.
+func readCachedModule(ctx context.Context, dep debug.Module) (module, error) {
 	download := exec.CommandContext(ctx, "go", "mod", "download", "-json", dep.Path+"@"+dep.Version)
 	download.Stderr = os.Stderr
 	out, err := download.Output()
@@ -89,11 +95,12 @@ func cached(ctx context.Context, dep debug.Module) (module, error) {
 	return m, err
 }
 
-// readLicenses also searches the subfolders, where modules keep the licences of code that they have copied.
+// readLicenses collects the module's licences and notices. It also searches subfolders, where
+// modules keep the licences of code that they have copied.
 func (m *module) readLicenses(files fs.FS) error {
-	own := false
+	hasTopLevelLicense := false
 	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !legalFile.MatchString(d.Name()) {
+		if err != nil || d.IsDir() || !legalFilePattern.MatchString(d.Name()) {
 			return err
 		}
 		text, err := fs.ReadFile(files, name)
@@ -101,9 +108,10 @@ func (m *module) readLicenses(files fs.FS) error {
 			return err
 		}
 		m.texts += fmt.Sprintf("\n--- %s ---\n\n%s\n", name, text)
-		if legalFile.FindStringSubmatch(d.Name())[1] == "" {
+		if legalFilePattern.FindStringSubmatch(d.Name())[1] == "" {
 			return nil // a notice
 		}
+
 		id, known := licenseID(string(text))
 		if !known {
 			return fmt.Errorf("%s is an unknown licence; if its terms are acceptable, add it to knownLicenses", name)
@@ -111,10 +119,10 @@ func (m *module) readLicenses(files fs.FS) error {
 		if !slices.Contains(m.licenses, id) {
 			m.licenses = append(m.licenses, id)
 		}
-		own = own || name == d.Name()
+		hasTopLevelLicense = hasTopLevelLicense || name == d.Name()
 		return nil
 	})
-	if err == nil && !own {
+	if err == nil && !hasTopLevelLicense {
 		return errors.New("the module has no licence")
 	}
 	return err
@@ -131,20 +139,20 @@ func licenseID(text string) (id string, known bool) {
 	return "", false
 }
 
-func (m *module) expression() string { return strings.Join(m.licenses, " AND ") }
+func (m *module) spdxExpression() string { return strings.Join(m.licenses, " AND ") }
 
 func writeLicenses(dir string, modules []module) error {
 	text := []byte("scomconnector contains Go's runtime and standard library (stdlib) and the modules below, each under its own licence.\n")
 	for _, m := range modules {
 		text = fmt.Appendf(text, "\n%s\n%s %s\n", strings.Repeat("=", 80), m.Path, m.Version)
-		text = fmt.Appendf(text, "Licence: %s\nSource: %s\n%s", m.expression(), m.source, m.texts)
+		text = fmt.Appendf(text, "Licence: %s\nSource: %s\n%s", m.spdxExpression(), m.source, m.texts)
 	}
 	return os.WriteFile(filepath.Join(dir, licensesFile), text, 0o644)
 }
 
-// licensesAlone writes the licences next to the program, where the Dockerfile expects them.
-func licensesAlone(ctx context.Context, program string) error {
-	modules, err := linked(ctx, program)
+// writeLicensesOnly writes the licence file next to the program, where the Dockerfile expects it.
+func writeLicensesOnly(ctx context.Context, program string) error {
+	modules, err := linkedModules(ctx, program)
 	if err != nil {
 		return err
 	}

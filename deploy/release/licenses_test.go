@@ -33,7 +33,7 @@ func TestNoticesAndTheLicensesOfCopiedCodeAreKept(t *testing.T) {
 	if err := m.readLicenses(files); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := m.expression(), "Apache-2.0 AND MPL-2.0"; got != want {
+	if got, want := m.spdxExpression(), "Apache-2.0 AND MPL-2.0"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	for name, file := range files {

@@ -1,8 +1,11 @@
-// Command release builds what operators install: for each platform an archive, a bill of materials, and the packages of its system.
-// Builds are reproducible: the same sources and the same version of Go make the same bytes on every machine, so that anybody can
-// check SHA256SUMS.
+// Command release builds the files that operators install: for each platform an archive, a bill of
+// materials, and the packages of its operating system. The Makefile runs it. Start with the
+// function release in main.go.
 //
-//	go run ./deploy/release -version v1.0.0 -out dist
+// Builds are reproducible: the same sources and the same version of Go produce the same bytes on
+// every machine, so that anybody can check SHA256SUMS.
+//
+// go run ./deploy/release -version v1.0.0 -out dist
 package main
 
 import (
@@ -22,61 +25,66 @@ import (
 )
 
 func main() {
-	var o options
-	flag.StringVar(&o.version, "version", "dev", "what scomconnector version says")
-	flag.StringVar(&o.revision, "revision", "", "the commit that scomconnector version names")
-	flag.StringVar(&o.out, "out", "dist", "folder for the results")
+	var opts options
+	flag.StringVar(&opts.version, "version", "dev", "what scomconnector version says")
+	flag.StringVar(&opts.revision, "revision", "", "the commit that scomconnector version names")
+	flag.StringVar(&opts.out, "out", "dist", "folder for the results")
 	targets := flag.String("targets", "linux/amd64,linux/arm64,windows/amd64", "GOOS/GOARCH, with commas")
-	kinds := flag.String("kinds", strings.Join(everything, ","), "what to build, with commas")
-	flag.StringVar(&o.program, "program", "", "pack this program instead of building one; for tests of upgrades")
+	kinds := flag.String("kinds", strings.Join(allKinds, ","), "what to build, with commas")
+	flag.StringVar(&opts.program, "program", "", "pack this program instead of building one; for tests of upgrades")
 	sdkOnly := flag.Bool("scomsdk", false, "build only scomsdk.exe")
 	licensesOf := flag.String("licenses", "", "only write "+licensesFile+" next to this program")
 	samplesOnly := flag.Bool("samples", false, "only write the samples that the sources keep of the version")
 	flag.Parse()
-	o.targets = strings.Split(*targets, ",")
-	o.kinds = strings.Split(*kinds, ",")
+	opts.targets = strings.Split(*targets, ",")
+	opts.kinds = strings.Split(*kinds, ",")
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	var err error
 	switch {
 	case *sdkOnly:
-		err = bridgeAlone(ctx, o.out)
+		err = buildSDKBridgeOnly(ctx, opts.out)
 	case *licensesOf != "":
-		err = licensesAlone(ctx, *licensesOf)
+		err = writeLicensesOnly(ctx, *licensesOf)
 	case *samplesOnly:
-		err = writeSamples(ctx, o.version)
+		err = writeSamples(ctx, opts.version)
 	default:
-		err = release(ctx, o)
+		err = release(ctx, opts)
 	}
 	stop()
+
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(1)
 	}
 }
 
-// everything that can be built; a package is only built for its own system.
-var everything = []string{"archive", "sbom", "deb", "rpm", "msi"}
+// allKinds are the kinds of output. A package is built only for its own operating system.
+var allKinds = []string{"archive", "sbom", "deb", "rpm", "msi"}
 
+// options holds the flags of a release.
 type options struct {
 	version  string
 	revision string
 	out      string
-	targets  []string
-	kinds    []string
-	program  string
+	targets  []string // each as GOOS/GOARCH
+	kinds    []string // a subset of allKinds
+	program  string   // path of the program to pack; if empty, it is compiled
 }
 
-// released is a version that operators run for years;
-// others, such as "dev", are for trying things out.
-var released = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
+// releaseVersionPattern matches the version of a real release, which operators may run for years.
+// Other versions, such as "dev", are for experiments.
+var releaseVersionPattern = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
 
-func release(ctx context.Context, o options) error {
-	if released.MatchString(o.version) {
-		if err := checkSamples(o.version); err != nil {
+// release builds the requested files for every target, and writes their checksums.
+func release(ctx context.Context, opts options) error {
+	if releaseVersionPattern.MatchString(opts.version) {
+		if err := checkSamples(opts.version); err != nil {
 			return err
 		}
 	}
-	if err := os.MkdirAll(o.out, 0o755); err != nil {
+
+	if err := os.MkdirAll(opts.out, 0o755); err != nil {
 		return err
 	}
 	stamp, err := buildTime(ctx)
@@ -88,41 +96,44 @@ func release(ctx context.Context, o options) error {
 		return err
 	}
 	defer os.RemoveAll(work)
-	common := shared{work: work}
+
+	common := sharedState{tempDir: work}
 	var files []string
-	if slices.Contains(o.kinds, "archive") || slices.Contains(o.kinds, "msi") {
-		common.sdk, err = bridge(ctx, o.out)
+	if slices.Contains(opts.kinds, "archive") || slices.Contains(opts.kinds, "msi") {
+		common.sdkFiles, err = buildSDKBridge(ctx, opts.out)
 		if err != nil {
 			return err
 		}
-		for _, f := range common.sdk {
+		for _, f := range common.sdkFiles {
 			files = append(files, f.name)
 		}
 	}
-	for _, target := range o.targets {
+
+	for _, target := range opts.targets {
 		goos, arch, ok := strings.Cut(target, "/")
 		if !ok {
 			return fmt.Errorf("%q is not GOOS/GOARCH", target)
 		}
-		b := build{options: o, goos: goos, arch: arch, stamp: stamp, name: fmt.Sprintf("scomconnector-%s-%s-%s", o.version, goos, arch), shared: &common}
-		made, err := b.all(ctx)
+		b := build{options: opts, goos: goos, arch: arch, modTime: stamp, baseName: fmt.Sprintf("scomconnector-%s-%s-%s", opts.version, goos, arch), sharedState: &common}
+		made, err := b.run(ctx)
 		if err != nil {
 			return fmt.Errorf("%s: %w", target, err)
 		}
 		files = append(files, made...)
 	}
-	if err := sum(o.out, files); err != nil {
+
+	if err := writeChecksums(opts.out, files); err != nil {
 		return err
 	}
-	return common.left.report()
+	return common.skipped.report()
 }
 
-// sum writes SHA256SUMS.
-func sum(out string, files []string) error {
+// writeChecksums writes SHA256SUMS for the files in out, and prints their paths.
+func writeChecksums(out string, files []string) error {
 	slices.SortFunc(files, strings.Compare)
 	var sums strings.Builder
 	for _, file := range files {
-		sum, err := hash(filepath.Join(out, file))
+		sum, err := fileSHA256(filepath.Join(out, file))
 		if err != nil {
 			return err
 		}
@@ -132,13 +143,13 @@ func sum(out string, files []string) error {
 	return os.WriteFile(filepath.Join(out, "SHA256SUMS"), []byte(sums.String()), 0o644)
 }
 
-// leftOut is what could not be built because a tool is missing, with how to get it.
-type leftOut []string
+// skippedFiles lists the files that were not built because a tool is missing, each with the reason.
+type skippedFiles []string
 
-func (l *leftOut) add(what, how string) { *l = append(*l, what+": "+how) }
+func (l *skippedFiles) add(file, reason string) { *l = append(*l, file+": "+reason) }
 
-// report is an error where everything must be built.
-func (l *leftOut) report() error {
+// report prints the skipped files. They are an error only if SCOMCONNECTOR_REAL is set.
+func (l *skippedFiles) report() error {
 	for _, line := range *l {
 		fmt.Fprintln(os.Stderr, "not built:", line)
 	}
@@ -148,8 +159,8 @@ func (l *leftOut) report() error {
 	return nil
 }
 
-// buildTime is the time of all files in the archives:
-// SOURCE_DATE_EPOCH or the commit's, and not that of the build.
+// buildTime returns the modification time for all packed files: SOURCE_DATE_EPOCH, or else the time
+// of the commit. The current time would make the build irreproducible.
 func buildTime(ctx context.Context) (time.Time, error) {
 	text := os.Getenv("SOURCE_DATE_EPOCH")
 	if text == "" {

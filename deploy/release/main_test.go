@@ -23,7 +23,7 @@ func TestWhatTheDocumentsLeadToIsInTheArchive(t *testing.T) {
 	for _, name := range documents {
 		carried[name] = true
 	}
-	all, err := deployed()
+	all, err := docsAndDeployFiles()
 	if err != nil {
 		t.Fatal(err)
 	}

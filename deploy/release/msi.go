@@ -20,56 +20,60 @@ import (
 	"time"
 )
 
-// product is what the recipes in the folder windows are filled with.
-type product struct {
-	Product, Package string // their identities
-	Version, Full    string // of numbers; as the program says it
-	Files            string
-	Components       []string
-	queries          []string // correct what wixl writes: it takes every file for one without a version
+// msiData is the data for the templates in msiTemplateDir.
+type msiData struct {
+	Product, Package string   // GUIDs
+	Version, Full    string   // the numeric MSI version, and the version that the program prints
+	Files            string   // WiX XML for the folders and files
+	Components       []string // IDs of the components, one for each file
+	queries          []string // SQL that adds the file versions, which wixl leaves out
 }
 
-const recipes = "deploy/release/windows"
+const msiTemplateDir = "deploy/release/windows"
 
-// tables are what wixl cannot make, in the order in which msibuild adds them.
-var tables = []string{"CustomAction", "InstallExecuteSequence", "Environment", "Upgrade", "AppSearch", "RegLocator", "LaunchCondition"}
+// extraTables are the MSI tables that wixl cannot create, in the order in which msibuild adds them.
+var extraTables = []string{"CustomAction", "InstallExecuteSequence", "Environment", "Upgrade", "AppSearch", "RegLocator", "LaunchCondition"}
 
-// msi builds the package for Windows, of all files of the archive.
-func (b *build) msi(ctx context.Context, entries []entry) (string, error) {
+// windowsPackage builds the MSI from the files of the archive, and returns its name. If a tool is
+// missing, it records the package as skipped and returns "".
+func (b *build) windowsPackage(ctx context.Context, entries []entry) (string, error) {
 	name := fmt.Sprintf("scomconnector-%s-%s.msi", packageVersion(b.version), b.arch)
-	for tool, in := range map[string]string{"wixl": "wixl", "msibuild": "msitools"} {
+	for tool, debianPackage := range map[string]string{"wixl": "wixl", "msibuild": "msitools"} {
 		if !isInstalled(tool) {
-			b.left.add(name, "there is no "+tool+" here; Debian's package "+in+" has it")
+			b.skipped.add(name, "there is no "+tool+" here; Debian's package "+debianPackage+" has it")
 			return "", nil
 		}
 	}
-	version, err := msiVersion(b.version, b.stamp)
+
+	version, err := msiVersion(b.version, b.modTime)
 	if err != nil {
 		return "", err
 	}
-	shell, err := b.programOutput(ctx, "completion", "powershell")
+	completionScript, err := b.programOutput(ctx, "completion", "powershell")
 	if err != nil {
 		return "", err
 	}
-	completion := filepath.Join(b.work, "completion.ps1")
-	if err := os.WriteFile(completion, shell, 0o600); err != nil {
+	completion := filepath.Join(b.tempDir, "completion.ps1")
+	if err := os.WriteFile(completion, completionScript, 0o600); err != nil {
 		return "", err
 	}
-	entries = append(slices.Clone(entries), entry{name: "completion.ps1", path: completion}, entry{name: "next-steps.txt", path: recipes + "/next-steps.txt"})
-	p := product{Product: identity("product", b.version, b.arch), Package: identity("package", b.version, b.arch, b.stamp.String()), Version: version, Full: b.version}
-	dir := filepath.Join(b.work, "msi")
-	if err := b.lay(&p, dir, entries); err != nil {
+	entries = append(slices.Clone(entries), entry{name: "completion.ps1", path: completion}, entry{name: "next-steps.txt", path: msiTemplateDir + "/next-steps.txt"})
+
+	data := msiData{Product: derivedGUID("product", b.version, b.arch), Package: derivedGUID("package", b.version, b.arch, b.modTime.String()), Version: version, Full: b.version}
+	dir := filepath.Join(b.tempDir, "msi")
+	if err := b.stageFiles(&data, dir, entries); err != nil {
 		return "", err
 	}
-	for _, recipe := range append([]string{"product.wxs"}, tables...) {
-		if !strings.Contains(recipe, ".") {
-			recipe += ".idt"
+	for _, templateFile := range append([]string{"product.wxs"}, extraTables...) {
+		if !strings.Contains(templateFile, ".") {
+			templateFile += ".idt"
 		}
-		if err := fill(filepath.Join(recipes, recipe), filepath.Join(dir, recipe), p); err != nil {
+		if err := renderTemplate(filepath.Join(msiTemplateDir, templateFile), filepath.Join(dir, templateFile), data); err != nil {
 			return "", err
 		}
 	}
-	begun := time.Now()
+
+	started := time.Now()
 	file, err := filepath.Abs(filepath.Join(b.out, name))
 	if err != nil {
 		return "", err
@@ -80,19 +84,20 @@ func (b *build) msi(ctx context.Context, entries []entry) (string, error) {
 	if err := runDeterministic(ctx, dir, "wixl", "--arch", "x64", "--output", file, "product.wxs"); err != nil {
 		return "", err
 	}
+
 	args := []string{file, "-i"}
-	for _, table := range tables {
+	for _, table := range extraTables {
 		args = append(args, table+".idt")
 	}
-	for _, query := range p.queries {
+	for _, query := range data.queries {
 		args = append(args, "-q", query)
 	}
 	err = errors.Join(runDeterministic(ctx, dir, "msibuild", args...),
-		runDeterministic(ctx, dir, "msibuild", file, "-s", "scomconnector "+b.version, "scomconnector", "x64;1033", "{"+strings.ToUpper(p.Package)+"}"))
+		runDeterministic(ctx, dir, "msibuild", file, "-s", "scomconnector "+b.version, "scomconnector", "x64;1033", "{"+strings.ToUpper(data.Package)+"}"))
 	if err != nil {
 		return "", err
 	}
-	return name, setTimes(file, begun, b.stamp)
+	return name, patchSummaryTimes(file, started, b.modTime)
 }
 
 func isInstalled(tool string) bool {
@@ -100,12 +105,13 @@ func isInstalled(tool string) bool {
 	return err == nil
 }
 
-// runDeterministic runs a tool that writes its tables in the order of addresses in memory, so these must not be random.
+// runDeterministic runs a tool with address space randomisation turned off. The tools write their
+// tables in the order of memory addresses, which must be the same in every build.
 func runDeterministic(ctx context.Context, dir, tool string, args ...string) error {
 	arch := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]
 	cmd := exec.CommandContext(ctx, "setarch", append([]string{arch, "--addr-no-randomize", tool}, args...)...)
 	cmd.Dir = dir
-	// The environment is in memory, too.
+	// The environment is fixed too, because its size shifts the addresses.
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "TZ=UTC", "LC_ALL=C.UTF-8"}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", tool, err, out)
@@ -113,109 +119,118 @@ func runDeterministic(ctx context.Context, dir, tool string, args ...string) err
 	return nil
 }
 
-func fill(from, to string, p product) error {
+func renderTemplate(from, to string, data msiData) error {
 	t, err := template.ParseFiles(from)
 	if err != nil {
 		return err
 	}
 	var b bytes.Buffer
-	return errors.Join(t.Execute(&b, p), os.WriteFile(to, b.Bytes(), 0o600))
+	return errors.Join(t.Execute(&b, data), os.WriteFile(to, b.Bytes(), 0o600))
 }
 
-// lay copies the files with the time that the package shows, and describes them.
-func (b *build) lay(p *product, dir string, entries []entry) error {
+// stageFiles copies the entries to dir, with the release's modification time, and describes them in
+// data.
+func (b *build) stageFiles(data *msiData, dir string, entries []entry) error {
 	slices.SortStableFunc(entries, func(a, b entry) int { return strings.Compare(path.Dir(a.name), path.Dir(b.name)) })
-	var out strings.Builder
-	var at []string // the open folders below INSTALLDIR
-	for i, e := range entries {
-		text, err := os.ReadFile(e.path)
+	var wix strings.Builder
+	var openFolders []string // the Directory elements below INSTALLDIR that are not closed yet
+	for i, item := range entries {
+		text, err := os.ReadFile(item.path)
 		if err != nil {
 			return err
 		}
 		copied := filepath.Join(dir, fmt.Sprintf("file%d", i))
-		if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(copied, text, 0o600), os.Chtimes(copied, b.stamp, b.stamp)); err != nil {
+		if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(copied, text, 0o600), os.Chtimes(copied, b.modTime, b.modTime)); err != nil {
 			return err
 		}
+
 		var folder []string
-		if strings.Contains(e.name, "/") {
-			folder = strings.Split(path.Dir(e.name), "/")
+		if strings.Contains(item.name, "/") {
+			folder = strings.Split(path.Dir(item.name), "/")
 		}
-		same := 0
-		for same < min(len(at), len(folder)) && at[same] == folder[same] {
-			same++
+		common := 0
+		for common < min(len(openFolders), len(folder)) && openFolders[common] == folder[common] {
+			common++
 		}
-		out.WriteString(strings.Repeat("</Directory>\n", len(at)-same))
-		for j := same; j < len(folder); j++ {
-			fmt.Fprintf(&out, "<Directory Id=\"D%s\" Name=\"%s\">\n", identityOf(strings.Join(folder[:j+1], "/")), escaped(folder[j]))
+		wix.WriteString(strings.Repeat("</Directory>\n", len(openFolders)-common))
+		for j := common; j < len(folder); j++ {
+			fmt.Fprintf(&wix, "<Directory Id=\"D%s\" Name=\"%s\">\n", rowID(strings.Join(folder[:j+1], "/")), escapeXML(folder[j]))
 		}
-		at = folder
-		component := fmt.Sprintf("C%s", identityOf(e.name))
-		file := "F" + identityOf(e.name)
-		if e.name == "scomconnector.exe" {
+		openFolders = folder
+
+		component := fmt.Sprintf("C%s", rowID(item.name))
+		file := "F" + rowID(item.name)
+		if item.name == "scomconnector.exe" {
 			component = "ProgramComponent"
 			file = "Program"
 		}
-		fmt.Fprintf(&out, "<Component Id=\"%s\" Guid=\"%s\" Win64=\"yes\"><File Id=\"%s\" Name=\"%s\" Source=\"%s\" KeyPath=\"yes\"/></Component>\n",
-			component, identity("component", e.name), file, escaped(path.Base(e.name)), filepath.Base(copied))
-		p.Components = append(p.Components, component)
-		version, err := versionOf(text)
+		fmt.Fprintf(&wix, "<Component Id=\"%s\" Guid=\"%s\" Win64=\"yes\"><File Id=\"%s\" Name=\"%s\" Source=\"%s\" KeyPath=\"yes\"/></Component>\n",
+			component, derivedGUID("component", item.name), file, escapeXML(path.Base(item.name)), filepath.Base(copied))
+		data.Components = append(data.Components, component)
+
+		version, err := parseFileVersion(text)
 		if err != nil {
-			return fmt.Errorf("read the version of %s: %w", e.name, err)
+			return fmt.Errorf("read the version of %s: %w", item.name, err)
 		}
 		if version.numbers != "" {
-			p.queries = append(p.queries,
+			data.queries = append(data.queries,
 				fmt.Sprintf("UPDATE `File` SET `Version` = '%s', `Language` = '%s' WHERE `File` = '%s'", version.numbers, version.languages, file),
 				fmt.Sprintf("DELETE FROM `MsiFileHash` WHERE `File_` = '%s'", file))
 		}
 	}
-	out.WriteString(strings.Repeat("</Directory>\n", len(at)))
-	p.Files = out.String()
+	wix.WriteString(strings.Repeat("</Directory>\n", len(openFolders)))
+	data.Files = wix.String()
 	return nil
 }
 
-func escaped(text string) string {
+func escapeXML(text string) string {
 	var b bytes.Buffer
-	_ = xml.EscapeText(&b, []byte(text)) // a buffer takes everything
+	_ = xml.EscapeText(&b, []byte(text)) // writing to a buffer cannot fail
 	return b.String()
 }
 
-// identity is a GUID that follows from what it names.
-func identity(of ...string) string {
-	sum := sha256.Sum256([]byte("scomconnector\x00" + strings.Join(of, "\x00")))
+// derivedGUID returns a GUID that depends only on parts.
+func derivedGUID(parts ...string) string {
+	sum := sha256.Sum256([]byte("scomconnector\x00" + strings.Join(parts, "\x00")))
 	sum[6], sum[8] = sum[6]&0x0f|0x80, sum[8]&0x3f|0x80 // version 8: made by a rule of one's own
 	return fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
 }
 
-// identityOf is short enough for the name of a row.
-func identityOf(name string) string { return strings.ReplaceAll(identity(name), "-", "") }
+// rowID returns an ID for name that is short enough to be the key of a row in an MSI table.
+func rowID(name string) string { return strings.ReplaceAll(derivedGUID(name), "-", "") }
 
-// setTimes replaces the two times in the package's summary at which it was made and saved; the tools take no other.
-func setTimes(file string, begun, stamp time.Time) error {
+// patchSummaryTimes overwrites the creation and last-saved times in the MSI's summary with modTime.
+// The tools always write the current time, so it searches for the two times between started and
+// now.
+func patchSummaryTimes(file string, started, modTime time.Time) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	const kind = 0x40 // VT_FILETIME, in front of each
+
+	const fileTimeTag = 0x40 // VT_FILETIME, which precedes each time
 	found := 0
 	for i := 0; i+12 <= len(text); i += 4 { // properties are aligned
-		if binary.LittleEndian.Uint32(text[i:]) != kind {
+		if binary.LittleEndian.Uint32(text[i:]) != fileTimeTag {
 			continue
 		}
-		at := text[i+4 : i+12]
-		made := fromFileTime(binary.LittleEndian.Uint64(at))
-		if made.Before(begun.Add(-2*time.Second)) || made.After(time.Now().Add(2*time.Second)) {
+		field := text[i+4 : i+12]
+		written := fromFileTime(binary.LittleEndian.Uint64(field))
+		if written.Before(started.Add(-2*time.Second)) || written.After(time.Now().Add(2*time.Second)) {
 			continue
 		}
-		binary.LittleEndian.PutUint64(at, toFileTime(stamp))
+		binary.LittleEndian.PutUint64(field, toFileTime(modTime))
 		found++
 	}
+
 	if found != 2 {
 		return fmt.Errorf("%s: found %d times at which it was made, want 2", filepath.Base(file), found)
 	}
 	return os.WriteFile(file, text, 0o644)
 }
 
-// fileTimeEpoch is 1601-01-01 in seconds before 1970; Windows counts 100 ns from there.
+// fileTimeEpoch is the number of seconds from 1601-01-01 to 1970-01-01. A Windows FILETIME counts
+// units of 100 ns from 1601.
 const fileTimeEpoch = 11644473600
 
 func toFileTime(t time.Time) uint64 { return uint64(t.Unix()+fileTimeEpoch) * 1e7 }

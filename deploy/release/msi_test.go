@@ -124,11 +124,11 @@ func packageOf(t *testing.T, version, sdkVersion string) database {
 	}
 	output(t, "mcs", "-out:"+bridge, source)
 	b := build{
-		options: options{version: version, out: dir, program: source}, goos: "windows", arch: "amd64", stamp: time.Date(2026, 12, 26, 0, 0, 0, 0, time.UTC),
-		shared: &shared{work: dir, hostProgram: "echo", sdk: []entry{{"scomsdk.exe", bridge, true}}},
+		options: options{version: version, out: dir, program: source}, goos: "windows", arch: "amd64", modTime: time.Date(2026, 12, 26, 0, 0, 0, 0, time.UTC),
+		sharedState: &sharedState{tempDir: dir, hostProgram: "echo", sdkFiles: []entry{{"scomsdk.exe", bridge, true}}},
 	}
-	entries, err := b.entries()
-	name, errMSI := b.msi(t.Context(), entries)
+	entries, err := b.archiveEntries()
+	name, errMSI := b.windowsPackage(t.Context(), entries)
 	if err := errors.Join(err, errMSI); err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// sample is what the sources keep of each release, since every later version must read it. The test
-// writes it if the flag is given, and reads that of all versions.
+// sample describes test data that is kept from each release, because every later version must be
+// able to read it. The named test reads the samples of all releases in dir. Given the flag, it
+// writes a new one.
 type sample struct{ dir, ext, test, flag string }
 
 var samples = append([]sample{
@@ -28,7 +29,8 @@ var samples = append([]sample{
 	{"test/processes/testdata/files", "", "TestJoinFilesAndBackupsOfEveryReleaseOpen", "-keep-files"},
 }, factSamples()...)
 
-// factSamples are the data folders with a pager's baselines, with each flag of a pipeline, with mutes, and with a password mark.
+// factSamples returns the samples of data folders that hold a pager's baselines, each flag of a
+// pipeline, mutes, or a password mark.
 func factSamples() (all []sample) {
 	for _, fact := range []string{
 		"baselines", "replay", "selection", "new-filter", "reconcile-fails", "vanished", "skipped", "console", "shown", "closes-since",
@@ -53,7 +55,7 @@ func missingSamples(version string) []sample {
 	return slices.DeleteFunc(slices.Clone(samples), func(s sample) bool { return s.exists(version) })
 }
 
-// checkSamples reports which samples of the version are missing.
+// checkSamples returns an error that lists the missing samples of the version, if any.
 func checkSamples(version string) error {
 	var missing []error
 	for _, s := range missingSamples(version) {
@@ -62,9 +64,10 @@ func checkSamples(version string) error {
 	return errors.Join(missing...)
 }
 
-// writeSamples writes those that are missing, so it can be repeated after a failure.
+// writeSamples writes only the missing samples of the version, so it can be run again after a
+// failure.
 func writeSamples(ctx context.Context, version string) error {
-	if !released.MatchString(version) {
+	if !releaseVersionPattern.MatchString(version) {
 		return fmt.Errorf("%s is not a release's version, such as v1.2.3", version)
 	}
 	for _, s := range samples {

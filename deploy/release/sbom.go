@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The part of CycloneDX 1.5 that is needed: https://cyclonedx.org/docs/1.5/json/.
+// These types are the needed part of CycloneDX 1.5: https://cyclonedx.org/docs/1.5/json/.
 type (
 	bom struct {
 		Format       string       `json:"bomFormat"`
@@ -42,16 +42,17 @@ type (
 	}
 )
 
-// writeSBOM writes the bill of materials: the modules that are linked into the program, as the program itself says, and no others.
+// writeSBOM writes the software bill of materials. It lists only the modules that are linked into
+// the program.
 func (b *build) writeSBOM(file string) error {
-	text, err := json.MarshalIndent(b.bill(), "", "  ")
+	text, err := json.MarshalIndent(b.billOfMaterials(), "", "  ")
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(file, append(text, '\n'), 0o644)
 }
 
-func (b *build) bill() bom {
+func (b *build) billOfMaterials() bom {
 	program := component{Type: "application", Ref: "scomconnector", Name: "scomconnector", Version: b.version, Properties: []property{
 		{"platform", b.goos + "/" + b.arch},
 	}}
@@ -59,21 +60,21 @@ func (b *build) bill() bom {
 	var all []component
 	needs := dependency{Ref: program.Ref}
 	for _, m := range b.modules {
-		c := golang(m)
+		c := moduleComponent(m)
 		all = append(all, c)
 		needs.DependsOn = append(needs.DependsOn, c.Ref)
 	}
 	return bom{
-		Format: "CycloneDX", Spec: "1.5", Version: 1, Metadata: bomMetadata{Timestamp: b.stamp.Format(time.RFC3339), Component: program},
+		Format: "CycloneDX", Spec: "1.5", Version: 1, Metadata: bomMetadata{Timestamp: b.modTime.Format(time.RFC3339), Component: program},
 		Components: all, Dependencies: []dependency{needs},
 	}
 }
 
-func golang(m module) component {
+func moduleComponent(m module) component {
 	purl := "pkg:golang/" + m.Path + "@" + m.Version
-	c := component{Type: "library", Ref: purl, Name: m.Path, Version: m.Version, PURL: purl, Licenses: []license{{m.expression()}}}
+	c := component{Type: "library", Ref: purl, Name: m.Path, Version: m.Version, PURL: purl, Licenses: []license{{m.spdxExpression()}}}
 	if m.Sum != "" {
-		c.Properties = []property{{"go.sum", m.Sum}} // a hash over all files of the module, which CycloneDX has no name for
+		c.Properties = []property{{"go.sum", m.Sum}} // CycloneDX has no field for this hash of the module's files
 	}
 	return c
 }

@@ -15,7 +15,7 @@ func TestWithoutACompilerThereIsTheSource(t *testing.T) {
 	t.Setenv("SCOMCONNECTOR_REAL", "")
 	t.Setenv("SOURCE_DATE_EPOCH", "1767323045")
 	dist := t.TempDir()
-	if err := release(t.Context(), options{version: "dev", out: dist, kinds: everything}); err != nil {
+	if err := release(t.Context(), options{version: "dev", out: dist, kinds: allKinds}); err != nil {
 		t.Fatal(err)
 	}
 	sums, err := os.ReadFile(filepath.Join(dist, "SHA256SUMS"))
@@ -25,11 +25,11 @@ func TestWithoutACompilerThereIsTheSource(t *testing.T) {
 	if text, err := os.ReadFile(filepath.Join(dist, "scomsdk.cs")); err != nil || string(text) != string(scomsdk.Source) {
 		t.Errorf("the source: %d bytes, %v", len(text), err)
 	}
-	if err := bridgeAlone(t.Context(), dist); err == nil || !strings.Contains(err.Error(), "mono-devel") {
+	if err := buildSDKBridgeOnly(t.Context(), dist); err == nil || !strings.Contains(err.Error(), "mono-devel") {
 		t.Errorf("make scomsdk says %v", err)
 	}
 	t.Setenv("SCOMCONNECTOR_REAL", "1")
-	if err := release(t.Context(), options{version: "dev", out: dist, kinds: everything}); err == nil {
+	if err := release(t.Context(), options{version: "dev", out: dist, kinds: allKinds}); err == nil {
 		t.Error("where everything must be built, scomsdk.exe may be missing")
 	}
 }

@@ -7,29 +7,32 @@ import (
 )
 
 var (
-	tagged  = regexp.MustCompile(`^v?(\d+\.\d+\.\d+)(-[0-9A-Za-z.]+)??(?:-(\d+)-g([0-9a-f]+))?(-dirty)?$`)
-	numeral = regexp.MustCompile(`^\d+\.\d+\.\d+~git\d{14}\.[0-9a-f]+(\+dirty)?$`)
-	strange = regexp.MustCompile(`[^0-9A-Za-z.+~]+`)
+	// describePattern matches the output of git describe. Its groups are the version, the
+	// pre-release, the number of commits since the tag, the commit, and "-dirty".
+	describePattern = regexp.MustCompile(`^v?(\d+\.\d+\.\d+)(-[0-9A-Za-z.]+)??(?:-(\d+)-g([0-9a-f]+))?(-dirty)?$`)
+	// snapshotPattern matches the version of an untagged commit that is already a package version.
+	snapshotPattern = regexp.MustCompile(`^\d+\.\d+\.\d+~git\d{14}\.[0-9a-f]+(\+dirty)?$`)
+	forbiddenChars  = regexp.MustCompile(`[^0-9A-Za-z.+~]+`)
 )
 
-// packageVersion is a version as deb and rpm compare it: ~ sorts before what it follows, + after it. Versions that are no numbers come
-// before all others.
+// packageVersion converts a version to the form that deb and rpm compare, in which 1.0.0~x sorts
+// before 1.0.0, and 1.0.0+x after it. A version that is not numeric sorts before all releases.
 func packageVersion(version string) string {
-	if numeral.MatchString(version) {
+	if snapshotPattern.MatchString(version) {
 		return version
 	}
-	m := tagged.FindStringSubmatch(version)
-	if m == nil {
-		return "0.0.0~" + strange.ReplaceAllString(version, ".")
+	match := describePattern.FindStringSubmatch(version)
+	if match == nil {
+		return "0.0.0~" + forbiddenChars.ReplaceAllString(version, ".")
 	}
-	out := m[1]
-	if m[2] != "" {
-		out += "~" + m[2][1:]
+	out := match[1]
+	if match[2] != "" {
+		out += "~" + match[2][1:]
 	}
-	if m[3] != "" {
-		out += "+" + m[3] + "." + m[4]
+	if match[3] != "" {
+		out += "+" + match[3] + "." + match[4]
 	}
-	if m[5] != "" {
+	if match[5] != "" {
 		out += "+dirty"
 	}
 	return out
@@ -38,28 +41,33 @@ func packageVersion(version string) string {
 // msiEpoch is before the first commit.
 var msiEpoch = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// firstTagged is the lowest MINOR of 0.MINOR.BUILD that belongs to a tag. Versions without a tag reach it in 2037.
-const firstTagged = 100
+// firstTaggedMinor is the lowest MINOR in the MSI version 0.MINOR.BUILD of a tag. Untagged versions
+// reach it in 2037.
+const firstTaggedMinor = 100
 
-// msiVersion has digits only, at most 255.255.65535, and Windows compares all three. A version without a tag is the minutes since
-// 2025, as 0.MINOR.BUILD: a later commit is a later version. Such packages are installed, and every tag must be later still: so
-// v0.1.0 is 0.101.0. From v1.0.0 on, a tag keeps its numbers.
+// msiVersion converts a version to an MSI version: three numbers, at most 255.255.65535, all of
+// which Windows compares.
+//
+// An untagged version becomes the minutes since msiEpoch, written as 0.MINOR.BUILD, so a later
+// commit has a higher version. Such packages do get installed, and every tag must be higher still,
+// so v0.1.0 becomes 0.101.0. From v1.0.0 on, a tag keeps its numbers.
 func msiVersion(version string, stamp time.Time) (string, error) {
-	m := tagged.FindStringSubmatch(version)
-	if m == nil || m[1] == "0.0.0" {
+	match := describePattern.FindStringSubmatch(version)
+	if match == nil || match[1] == "0.0.0" {
 		minutes := max(0, int64(stamp.Sub(msiEpoch)/time.Minute))
-		if minutes >= firstTagged<<16 {
+		if minutes >= firstTaggedMinor<<16 {
 			return "", fmt.Errorf("%v is too late for a version without a tag", stamp)
 		}
 		return fmt.Sprintf("0.%d.%d", minutes>>16, minutes&0xffff), nil
 	}
+
 	var major, minor, patch int
-	_, err := fmt.Sscanf(m[1], "%d.%d.%d", &major, &minor, &patch)
+	_, err := fmt.Sscanf(match[1], "%d.%d.%d", &major, &minor, &patch)
 	if major == 0 {
-		minor += firstTagged
+		minor += firstTaggedMinor
 	}
 	if err != nil || major > 255 || minor > 255 || patch > 65535 {
-		return "", fmt.Errorf("%s is no version for Windows: at most 255.255.65535, and below 1.0.0 at most 0.%d.65535", m[1], 255-firstTagged)
+		return "", fmt.Errorf("%s is no version for Windows: at most 255.255.65535, and below 1.0.0 at most 0.%d.65535", match[1], 255-firstTaggedMinor)
 	}
 	return fmt.Sprintf("%d.%d.%d", major, minor, patch), nil
 }

@@ -37,7 +37,7 @@ func TestVersionsAsPackagesWriteThem(t *testing.T) {
 
 // The bill names what the program was linked from, replaced modules as what replaces them, and Go itself.
 func TestTheBillOfMaterials(t *testing.T) {
-	b := build{options: options{version: "v1.2.3"}, goos: "linux", arch: "amd64", stamp: time.Unix(0, 0).UTC()}
+	b := build{options: options{version: "v1.2.3"}, goos: "linux", arch: "amd64", modTime: time.Unix(0, 0).UTC()}
 	info := &debug.BuildInfo{GoVersion: "go1.26.8", Deps: []*debug.Module{
 		{Path: "golang.org/x/sys", Version: "v1.0.0", Sum: "h1:a"},
 		{Path: "example.com/b", Version: "v1.0.0", Replace: &debug.Module{Path: "example.com/c", Version: "v2.0.0"}},
@@ -47,7 +47,7 @@ func TestTheBillOfMaterials(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.modules = modules
-	got := b.bill()
+	got := b.billOfMaterials()
 	want := []string{"pkg:golang/stdlib@1.26.8", "pkg:golang/golang.org/x/sys@v1.0.0", "pkg:golang/example.com/c@v2.0.0"}
 	if len(got.Components) != len(want) {
 		t.Fatalf("got %+v, want %v", got.Components, want)
