@@ -20,7 +20,8 @@ func Moobot(addresses []string, token string) []byte {
 	for i, address := range addresses {
 		quoted[i] = quote(address)
 	}
-	return setVariable(setVariable(alertMgr, "CONNECTORS", "["+strings.Join(quoted, ", ")+"]"), "TOKEN", quote(token))
+	script := setVariable(alertMgr, "CONNECTORS", "["+strings.Join(quoted, ", ")+"]")
+	return setVariable(script, "TOKEN", quote(token))
 }
 
 // setVariable replaces the line of script that declares the variable name.

@@ -69,5 +69,6 @@ func versionValue(resources []byte, key string) []byte {
 		return nil
 	}
 	valueOffset := min((keyOffset+len(utf16Key)+3)&^3, len(resources))
-	return resources[valueOffset:min(valueOffset+int(binary.LittleEndian.Uint16(resources[keyOffset-4:])), len(resources))]
+	valueLen := int(binary.LittleEndian.Uint16(resources[keyOffset-4:]))
+	return resources[valueOffset:min(valueOffset+valueLen, len(resources))]
 }

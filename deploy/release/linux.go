@@ -98,7 +98,10 @@ func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) 
 	cmd := exec.CommandContext(ctx, "go", "run", nfpm, "package", "--config", configFile, "--packager", kind, "--target", filepath.Join(b.out, name))
 	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOOS=", "GOARCH=") // as in compile, to share the build cache
 	if out, err := cmd.CombinedOutput(); err != nil {
-		if bytes.Contains(out, []byte("nfpm/v2/cmd/nfpm@")) && !bytes.Contains(out, []byte("created package")) && bytes.HasPrefix(out, []byte("go: ")) {
+		isDownloadError := bytes.Contains(out, []byte("nfpm/v2/cmd/nfpm@")) &&
+			!bytes.Contains(out, []byte("created package")) &&
+			bytes.HasPrefix(out, []byte("go: "))
+		if isDownloadError {
 			b.skipped.add(name, "Go cannot download nfpm: "+strings.TrimSpace(string(out)))
 			return "", nil
 		}

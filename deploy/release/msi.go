@@ -192,7 +192,8 @@ func escapeXML(text string) string {
 // derivedGUID returns a GUID that depends only on parts.
 func derivedGUID(parts ...string) string {
 	sum := sha256.Sum256([]byte("scomconnector\x00" + strings.Join(parts, "\x00")))
-	sum[6], sum[8] = sum[6]&0x0f|0x80, sum[8]&0x3f|0x80 // version 8: made by a rule of one's own
+	sum[6] = sum[6]&0x0f | 0x80 // UUID version 8: custom
+	sum[8] = sum[8]&0x3f | 0x80 // the standard variant
 	return fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
 }
 

@@ -76,7 +76,9 @@ func writeSamples(ctx context.Context, version string) error {
 		}
 		pkg, _, _ := strings.Cut(s.dir, "/testdata")
 		cmd := exec.CommandContext(ctx, "go", "test", "./"+pkg, "-run", "^"+s.test+"$", s.flag, version)
-		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "SCOMCONNECTOR_REAL=1"), os.Stdout, os.Stderr
+		cmd.Env = append(os.Environ(), "SCOMCONNECTOR_REAL=1")
+		cmd.Stdout = os.Stdout
+		cmd.Stderr = os.Stderr
 		if err := cmd.Run(); err != nil {
 			return fmt.Errorf("%s: %w", s.test, err)
 		}
