@@ -16,31 +16,33 @@ type NotifiedAlert struct {
 	Labels map[string]string
 }
 
-// OnCallWebhook is the webhook that a real Alertmanager notifies. The zero value is ready.
+// OnCallWebhook is an HTTP handler that records the notifications of a real Alertmanager. The zero
+// value is ready to use, and it is safe for concurrent use.
 type OnCallWebhook struct {
 	mu       sync.Mutex // guards notified
 	notified []NotifiedAlert
 }
 
 func (o *OnCallWebhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var note struct{ Alerts []NotifiedAlert }
-	if err := json.NewDecoder(r.Body).Decode(&note); err != nil {
+	var notification struct{ Alerts []NotifiedAlert }
+	if err := json.NewDecoder(r.Body).Decode(&notification); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.notified = append(o.notified, note.Alerts...)
+	o.notified = append(o.notified, notification.Alerts...)
 }
 
-// Notified are all alerts so far, oldest first.
+// Notified returns the alerts of all notifications so far, oldest first.
 func (o *OnCallWebhook) Notified() []NotifiedAlert {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Clone(o.notified)
 }
 
-// FiringAlerts asks the Alertmanager at host:port for its alerts, and reports whether it has answered.
+// FiringAlerts fetches the alerts of the Alertmanager at address, which is host:port. ok is false
+// if the request fails or the response cannot be decoded.
 func FiringAlerts(address string) (all []publishertest.PromAlert, ok bool) {
 	resp, err := (&http.Client{Timeout: 10 * time.Second}).Get("http://" + address + "/api/v2/alerts")
 	if err != nil {

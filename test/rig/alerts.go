@@ -10,7 +10,7 @@ import (
 	"scomconnector/poller/scom/sdk/sdktest"
 )
 
-// NewAlert is an alert of a name that needs nothing else.
+// NewAlert returns a minimal alert with the given name.
 func NewAlert(name string) scomtest.Alert {
 	return scomtest.Alert{Name: name, Severity: scomtest.Error, Priority: 1, PrincipalName: "srv.contoso.com"}
 }
@@ -40,16 +40,17 @@ func StartFlow(g *scomtest.Group) (stop func()) {
 	return sync.OnceFunc(func() { close(quit); <-done })
 }
 
-// RaiseTypical raises alerts whose rows have about 741 bytes on the wire.
+// RaiseTypical raises n alerts of a typical size: each row has about 741 bytes on the wire.
 func RaiseTypical(g *scomtest.Group, n int) { RaiseSince(g, n, time.Time{}) }
 
-// RaiseSince raises alerts that were last modified since then, one after the other; zero: now.
+// RaiseSince raises n typical alerts, with LastModified times spread evenly from since to now. If
+// since is zero, they all get the current time.
 func RaiseSince(g *scomtest.Group, n int, since time.Time) {
-	const part = 10_000
-	for done := 0; done < n; done += part {
-		alerts := make([]scomtest.Alert, min(part, n-done))
+	const chunkSize = 10_000
+	for raised := 0; raised < n; raised += chunkSize {
+		alerts := make([]scomtest.Alert, min(chunkSize, n-raised))
 		for i := range alerts {
-			host := fmt.Sprintf("srv%06d.emea.contoso.com", done+i)
+			host := fmt.Sprintf("srv%06d.emea.contoso.com", raised+i)
 			alerts[i] = scomtest.Alert{
 				Name: "Health Service Heartbeat Failure", Severity: scomtest.Error, Priority: 1, Category: "StateCollection", IsMonitorAlert: true,
 				Description:   "The System Center Management Health Service on computer " + host + " failed to heartbeat.",
@@ -57,29 +58,31 @@ func RaiseSince(g *scomtest.Group, n int, since time.Time) {
 				MonitorName: "Health Service Heartbeat Failure", AlertSource: host,
 			}
 			if !since.IsZero() {
-				alerts[i].LastModified = since.Add(time.Since(since) / time.Duration(n) * time.Duration(done+i))
+				alerts[i].LastModified = since.Add(time.Since(since) / time.Duration(n) * time.Duration(raised+i))
 			}
 		}
 		g.RaiseAll(alerts)
 	}
 }
 
-// CloseEvery: one change in so many closes an alert, and a new one is raised with it. The others are repeats.
+// CloseEvery is how often a Churn closes an alert: one change in CloseEvery closes an alert and
+// raises a new one. The other changes are repeats.
 const CloseEvery = 100
 
-// Churn changes the open alerts in turn, and keeps their number.
+// Churn changes open alerts in turn, and keeps their number constant.
 type Churn struct {
-	Group *scomtest.Group
-	Open  []string
-	turn  int
+	Group   *scomtest.Group
+	Open    []string // IDs of the open alerts
+	changes int      // made so far
 }
 
-// Change changes the next n alerts, and returns how many events that makes.
+// Change changes the next n alerts, and returns the number of events that a destination should get
+// for that.
 func (c *Churn) Change(n int) (events int) {
 	for range n {
-		c.turn++
-		id := &c.Open[c.turn%len(c.Open)]
-		if c.turn%CloseEvery != 0 {
+		c.changes++
+		id := &c.Open[c.changes%len(c.Open)]
+		if c.changes%CloseEvery != 0 {
 			c.Group.Repeat(*id)
 			continue
 		}
@@ -90,7 +93,8 @@ func (c *Churn) Change(n int) (events int) {
 	return events + n
 }
 
-// AddEvents adds so many of SCOM's events, which followed each other within a minute that began so long ago, and returns their ids.
+// AddEvents adds n of SCOM's events to the service, and returns their IDs in lower case. Their
+// times are spread over the minute that starts ago before now.
 func AddEvents(service *sdktest.Service, n int, ago time.Duration) []string {
 	ids := make([]string, n)
 	start := time.Now().Add(-ago)

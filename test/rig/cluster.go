@@ -14,43 +14,47 @@ import (
 	"scomconnector/test/testmain"
 )
 
-// BatchSize is the most that may come twice for one crash or unplanned change of leaders.
+// BatchSize is the MaxBatchEvents of FastSettings. At most that many events may arrive twice after
+// one crash or unplanned change of leader.
 const BatchSize = 50
 
-// FastSettings lets a test see in a second what takes a site some seconds. The longest cycle is short, too: where a machine that is
-// busy takes long for a poll, the next one would else come as much later, and look like a gap of the cluster's.
+// FastSettings are cluster settings with short poll cycles and timeouts. The longest cycle is short
+// too: otherwise a slow poll on a busy machine would delay the next poll, and that would look like
+// a gap in the cluster's delivery.
 var FastSettings = fmt.Sprintf(`"MinPollCycleTime": 0.5, "AlertPollCycleTime": 1, "MaxBatchEvents": %d, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
 	BatchSize)
 
-// MaxDeliveryGap is how long the LAM may get nothing when a node is lost, unplanned: detection, election, the first poll.
+// MaxDeliveryGap is how long the LAM may receive nothing after a node is lost. It covers the
+// detection, the election and the first poll.
 const MaxDeliveryGap = 2500 * time.Millisecond
 
-// DefaultTiming is the Timing of a new cluster.
+// DefaultTiming is the node setting for the Timing that a new cluster has.
 const DefaultTiming = `"Timing": "relaxed",`
 
-// ThreeNodesLAN is two nodes and a witness with the Timing lan.
+// ThreeNodesLAN is two nodes and a witness, with the Timing "lan".
 var ThreeNodesLAN = TestbedOptions{Nodes: 3, NodeSettings: `"Timing": "lan",`, ClusterSettings: FastSettings}
 
 // ThreeNodesRelaxed is two nodes and a witness with the Timing of a new cluster.
 var ThreeNodesRelaxed = TestbedOptions{Nodes: 3, NodeSettings: DefaultTiming, ClusterSettings: FastSettings}
 
-// TakeoverAfter is the shortest patience that can be set.
+// TakeoverAfter is the lowest value that the setting TakeoverAfter allows.
 const TakeoverAfter = 5 * time.Second
 
-// onLAN reports whether the tests of faults use the Timing lan. With it, each short pause of a shared machine is one more fault.
-func onLAN() bool { return *Timed || testmain.IsFullSize() }
+// usesLANTiming reports whether tests of faults use the Timing "lan". It is not the default,
+// because with it each short pause of a shared machine acts as an additional fault.
+func usesLANTiming() bool { return *Timed || testmain.IsFullSize() }
 
-// ThreeNodes is two nodes and a witness, for a test of a fault.
+// ThreeNodes returns the options for two nodes and a witness, for a test of a fault.
 func ThreeNodes() TestbedOptions {
-	if onLAN() {
+	if usesLANTiming() {
 		return ThreeNodesLAN
 	}
 	return ThreeNodesRelaxed
 }
 
-// Pair is two nodes that do so when their leader is lost.
+// Pair returns the options for two nodes without a witness. takeover is their PairTakeover setting.
 func Pair(takeover string) TestbedOptions {
-	if onLAN() {
+	if usesLANTiming() {
 		return PairWithTiming("lan", takeover)
 	}
 	return PairWithTiming("relaxed", takeover)
@@ -62,13 +66,15 @@ func PairWithTiming(timing, takeover string) TestbedOptions {
 		NodeSettings: fmt.Sprintf(`"Timing": %q, "PairTakeover": %q, "TakeoverAfter": %d,`, timing, takeover, TakeoverAfter/time.Second)}
 }
 
-// EtcdPair is two nodes that an etcd coordinates.
+// EtcdPair returns the options for two nodes that use e for coordination, with a lease of ttl
+// seconds.
 func EtcdPair(e *etcdrig.Etcd, ttl int) TestbedOptions {
 	return TestbedOptions{Nodes: 2, ClusterSettings: FastSettings, NodeSettings: fmt.Sprintf(
 		`"Coordination": "etcd", "Etcd": {"Endpoints": ["%s"], "TTLSeconds": %d},`, strings.Join(e.URLs(), `", "`), ttl)}
 }
 
-// AwaitVoters waits until the leader has exactly so many voters, all in contact.
+// AwaitVoters waits until the leader reports exactly n voters, and has had contact with each within
+// the last second.
 func AwaitVoters(t testing.TB, leader *Process, n int) {
 	t.Helper()
 	Await(t, fmt.Sprintf("%d voters", n), 30*time.Second, func() bool {
@@ -87,7 +93,8 @@ func AwaitVoters(t testing.TB, leader *Process, n int) {
 	})
 }
 
-// StartWithFlow starts all nodes and a steady flow of alerts, and returns who leads once all have a vote and the flow arrives.
+// StartWithFlow starts all nodes and a steady flow of alerts. It returns the leader once all nodes
+// are voters and alerts reach the LAM.
 func (p *Testbed) StartWithFlow() (leader *Process) {
 	p.T.Helper()
 	for _, pr := range p.Procs {
@@ -100,11 +107,13 @@ func (p *Testbed) StartWithFlow() (leader *Process) {
 	p.StopFlow = StartFlow(p.Group)
 	p.T.Cleanup(func() { p.StopFlow() })
 	p.AwaitDeliveriesBy(leader)
-	AwaitVoters(p.T, leader, len(p.Procs)) // if the machine has stalled meanwhile, the leader of a pair has continued alone
+	// Check again: if the machine has stalled meanwhile, the leader of a pair has continued alone.
+	AwaitVoters(p.T, leader, len(p.Procs))
 	return leader
 }
 
-// AwaitAssembled waits until somebody leads and all nodes are voters in contact.
+// AwaitAssembled waits until a node leads and has contact with all nodes as voters. It returns the
+// leader.
 func (p *Testbed) AwaitAssembled() (leader *Process) {
 	p.T.Helper()
 	leader = p.AwaitNewLeader(nil)
@@ -112,7 +121,7 @@ func (p *Testbed) AwaitAssembled() (leader *Process) {
 	return leader
 }
 
-// AwaitNewLeader waits until another one leads.
+// AwaitNewLeader waits until a node other than old leads, and returns it. old may be nil.
 func (p *Testbed) AwaitNewLeader(old *Process) (leader *Process) {
 	p.T.Helper()
 	Await(p.T, "another node leads", 30*time.Second, func() bool {
@@ -126,7 +135,7 @@ func (p *Testbed) AwaitNewLeader(old *Process) (leader *Process) {
 	return leader
 }
 
-// AwaitFollower waits until the node knows that somebody else leads, and has a vote.
+// AwaitFollower waits until pr follows leader, and all nodes are voters.
 func (p *Testbed) AwaitFollower(pr, leader *Process) {
 	p.T.Helper()
 	Await(p.T, pr.ID+" follows "+leader.ID, 30*time.Second, func() bool {
@@ -136,38 +145,40 @@ func (p *Testbed) AwaitFollower(pr, leader *Process) {
 	AwaitVoters(p.T, leader, len(p.Procs))
 }
 
-// StopFlowAndVerify ends the flow; all that SCOM shows arrives, and so many events at most have come twice.
-func (p *Testbed) StopFlowAndVerify(duplicates int) {
+// StopFlowAndVerify stops the flow of alerts, and waits until the LAM has the latest version of
+// every alert. The test fails if more than maxDuplicates events arrived twice.
+func (p *Testbed) StopFlowAndVerify(maxDuplicates int) {
 	p.T.Helper()
 	p.StopFlow()
 	p.AwaitAllDelivered(60 * time.Second)
-	c := p.Receiver.Counts()
-	p.T.Logf("%d events in %d requests, %d of them twice", c.Events, c.Requests, c.Duplicates)
-	if c.Duplicates > duplicates {
-		p.T.Errorf("%d events came twice, want at most %d", c.Duplicates, duplicates)
+	counts := p.Receiver.Counts()
+	p.T.Logf("%d events in %d requests, %d of them twice", counts.Events, counts.Requests, counts.Duplicates)
+	if counts.Duplicates > maxDuplicates {
+		p.T.Errorf("%d events came twice, want at most %d", counts.Duplicates, maxDuplicates)
 	}
 }
 
-// Delivery is one request that the LAM has taken.
+// Delivery is one request that the LAM has accepted.
 type Delivery struct {
-	Node    string
-	request int
+	Node    string // ID of the node that sent it
+	request int    // the receiver's number of the request
 	At      time.Time
 }
 
-var publisherIn = regexp.MustCompile(`"Node":"([^"]+)"`)
+var senderNodePattern = regexp.MustCompile(`"Node":"([^"]+)"`)
 
-// Deliveries since a time, oldest first; by a node, or by all if that is nil.
+// Deliveries returns the requests that the node by has sent since the given time, oldest first. If
+// by is nil, it returns the requests of all nodes.
 func (p *Testbed) Deliveries(since time.Time, by *Process) []Delivery {
 	var all []Delivery
 	for _, e := range p.Receiver.Received() {
 		if e.At.Before(since) || len(all) > 0 && all[len(all)-1].request == e.Request {
 			continue
 		}
-		if strings.Contains(e.ExternalID, "::stopped-") { // a follower sends this, too
+		if strings.Contains(e.ExternalID, "::stopped-") { // an alarm that a follower sends too
 			continue
 		}
-		m := publisherIn.FindSubmatch(e.Body)
+		m := senderNodePattern.FindSubmatch(e.Body)
 		if m != nil && (by == nil || string(m[1]) == by.ID) {
 			all = append(all, Delivery{Node: string(m[1]), request: e.Request, At: e.At})
 		}
@@ -183,7 +194,7 @@ func (p *Testbed) AwaitDeliveriesBy(pr *Process) {
 	Await(p.T, "alerts flow by "+pr.ID, 30*time.Second, func() bool { return len(p.Deliveries(now, pr)) >= 3 })
 }
 
-// LongestGap is the longest time without a delivery since then, until now.
+// LongestGap returns the longest time without a delivery between since and now.
 func (p *Testbed) LongestGap(since time.Time) (longest time.Duration) {
 	last := since
 	for _, d := range append(p.Deliveries(since, nil), Delivery{At: time.Now()}) {
@@ -193,7 +204,8 @@ func (p *Testbed) LongestGap(since time.Time) (longest time.Duration) {
 	return longest
 }
 
-// TermsSince counts the terms that have begun since then, once the cluster is whole.
+// TermsSince waits until the cluster is assembled, and returns the number of terms that have begun
+// since the given time.
 func (p *Testbed) TermsSince(since time.Time) (terms int) {
 	p.T.Helper()
 	Await(p.T, "the leader's status", time.Minute, func() bool {

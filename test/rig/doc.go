@@ -1,7 +1,9 @@
-// Package rig starts the real program among simulators on loopback, for the tests in the folders next to it.
+// Package rig starts the real program among simulators on loopback. The tests in the other folders
+// of test/ use it. Start with testbed.go.
 //
-// A Plant is a simulated SCOM and a simulated LAM with one Process for each node. A package that starts processes calls Main in its
-// TestMain, and each of its tests begins with Parallel or Long. Paths are relative to such a package, two levels below the repository's root.
+// A Testbed is a simulated SCOM and a simulated LAM, with one Process for each node. A package that
+// starts processes calls Main in its TestMain, and each of its tests begins with Parallel or
+// ParallelLong. Paths are relative to such a package, two levels below the repository's root.
 //
 // The rig holds only code that two or more of those folders use.
 package rig

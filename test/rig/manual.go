@@ -10,10 +10,10 @@ import (
 
 // ManualPage is one page of the manual.
 type ManualPage struct {
-	Name   string // from the root of the repository, with slashes
+	Name   string // path from the repository's root, with slashes
 	Text   string
-	Blocks []string // fenced, with continued lines joined
-	Inline []string // what is quoted as code elsewhere
+	Blocks []string // fenced code blocks, with continued lines joined
+	Inline []string // inline code spans outside those blocks
 }
 
 // FencedBlockPattern matches a fenced block of code. Its group is the code.
@@ -36,19 +36,20 @@ func ReadManualPage(t testing.TB, name string) ManualPage {
 	return p
 }
 
-// DestinationEntry is the first entry of this Type in docs/destinations.md, as printed.
+// DestinationEntry returns the text of the first example of a destination with this Type in
+// docs/destinations.md.
 func DestinationEntry(t testing.TB, typeName string) string {
 	t.Helper()
-	return entryWith(t, typeName, "Name")
+	return findEntryWithKey(t, typeName, "Name")
 }
 
-// SyncBackEntry is the entry of this Type that has SyncBack, as printed.
+// SyncBackEntry is like DestinationEntry, for the first example that has SyncBack.
 func SyncBackEntry(t testing.TB, typeName string) string {
 	t.Helper()
-	return entryWith(t, typeName, "SyncBack")
+	return findEntryWithKey(t, typeName, "SyncBack")
 }
 
-func entryWith(t testing.TB, typeName, key string) string {
+func findEntryWithKey(t testing.TB, typeName, key string) string {
 	t.Helper()
 	for _, block := range ReadManualPage(t, "docs/destinations.md").Blocks {
 		if strings.HasPrefix(block, "{") && strings.Contains(block, `"Type": "`+typeName+`"`) && strings.Contains(block, `"`+key+`":`) {

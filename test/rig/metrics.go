@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// Labels are the values that each label of a series may have; a series without labels has none.
+// Labels maps each label of a series to the values that it may have. It is empty for a series
+// without labels.
 type Labels map[string][]string
 
 var (
@@ -17,9 +18,9 @@ var (
 	pipelines    = []string{"alerts/default"}
 )
 
-// InitialSeries are the series that a node exports before anything has happened: rules and dashboards find
-// each of them, at zero, so that a rate is never missing its first event. Each label has a closed set of
-// values, all of them there.
+// InitialSeries are the series that a node exports before anything has happened. They start at
+// zero, with every value of their labels, so that rules and dashboards find them and a rate does
+// not miss its first event.
 var InitialSeries = map[string]Labels{
 	"poll_total":                      {"stream": streams, "outcome": {"ok", "timeout", "transport", "auth", "criteria", "cancelled"}},
 	"poll_duration_seconds":           {},
@@ -55,7 +56,7 @@ var InitialSeries = map[string]Labels{
 	"build_info":                      {"version": nil, "revision": nil, "go": nil, "os": nil, "arch": nil},
 }
 
-// ConfiguredSeries are those that are named after what the settings name.
+// ConfiguredSeries are the series whose labels name a destination or pipeline from the settings.
 var ConfiguredSeries = map[string]Labels{
 	"publish_total":            {"destination": destinations, "outcome": nil},
 	"publish_duration_seconds": {"destination": destinations},
@@ -63,7 +64,8 @@ var ConfiguredSeries = map[string]Labels{
 	"cursor_timestamp_seconds": {"pipeline": pipelines},
 }
 
-// OptionalSeries are those of nodes that an etcd coordinates, of a leader whose servers use TLS, and of nodes with SyncBack.
+// OptionalSeries are the series that only some nodes export: nodes with SyncBack, a leader whose
+// servers use TLS, and nodes that use etcd.
 var OptionalSeries = map[string]Labels{
 	"syncback_ended_alerts":                {"destination": nil, "cause": {"unhealthy", "timer", "old", "no_person", "skipped"}},
 	"server_cert_expiry_timestamp_seconds": {"server": nil},
@@ -71,17 +73,18 @@ var OptionalSeries = map[string]Labels{
 	"etcd_database_bytes":                  {"endpoint": nil},
 }
 
-// Scrape is one answer of /metrics: series by name without prefix, each the set of its labels, and values.
+// Scrape is one parsed response of /metrics. Names lack the prefix "scomconnector_". A histogram is
+// represented by its count.
 type Scrape struct {
-	Labels map[string][]map[string]string
-	Values map[string]float64 // by name and labels, as in the text
+	Labels map[string][]map[string]string // the label sets of each metric, by name
+	Values map[string]float64             // by name and labels, as in the text
 	Text   string
 }
 
 var (
-	sampleLine = regexp.MustCompile(`^scomconnector_([a-z_]+?)(_bucket|_sum|_count)?(\{.*\})? (\S+)$`)
-	labelPair  = regexp.MustCompile(`([a-z]+)="((?:[^"\\]|\\.)*)"`)
-	histogram  = regexp.MustCompile(`(?m)^# TYPE scomconnector_([a-z_]+) histogram$`)
+	samplePattern        = regexp.MustCompile(`^scomconnector_([a-z_]+?)(_bucket|_sum|_count)?(\{.*\})? (\S+)$`)
+	labelPattern         = regexp.MustCompile(`([a-z]+)="((?:[^"\\]|\\.)*)"`)
+	histogramTypePattern = regexp.MustCompile(`(?m)^# TYPE scomconnector_([a-z_]+) histogram$`)
 )
 
 // Scrape reads the node's /metrics.
@@ -92,39 +95,43 @@ func (pr *Process) Scrape() Scrape {
 	if err != nil || code != 200 {
 		t.Fatalf("GET /metrics: %d, %v", code, err)
 	}
-	s := Scrape{Labels: map[string][]map[string]string{}, Values: map[string]float64{}, Text: text}
+
+	scrape := Scrape{Labels: map[string][]map[string]string{}, Values: map[string]float64{}, Text: text}
 	histograms := map[string]bool{}
-	for _, m := range histogram.FindAllStringSubmatch(text, -1) {
+	for _, m := range histogramTypePattern.FindAllStringSubmatch(text, -1) {
 		histograms[m[1]] = true
 	}
+
 	for line := range strings.Lines(text) {
-		m := sampleLine.FindStringSubmatch(strings.TrimSpace(line))
-		if m == nil {
+		match := samplePattern.FindStringSubmatch(strings.TrimSpace(line))
+		if match == nil {
 			continue
 		}
-		name := m[1] + m[2]
-		if m[2] != "" && histograms[m[1]] {
-			name = m[1]
-			if m[2] != "_count" {
+		name := match[1] + match[2]
+		if match[2] != "" && histograms[match[1]] {
+			name = match[1]
+			if match[2] != "_count" {
 				continue
 			}
 		}
-		set := map[string]string{}
-		for _, p := range labelPair.FindAllStringSubmatch(m[3], -1) {
-			set[p[1]] = p[2]
+
+		labels := map[string]string{}
+		for _, p := range labelPattern.FindAllStringSubmatch(match[3], -1) {
+			labels[p[1]] = p[2]
 		}
-		s.Labels[name] = append(s.Labels[name], set)
+		scrape.Labels[name] = append(scrape.Labels[name], labels)
 		var v float64
-		fmt.Sscan(m[4], &v)
-		s.Values[name+m[3]] = v
+		fmt.Sscan(match[4], &v)
+		scrape.Values[name+match[3]] = v
 	}
-	return s
+	return scrape
 }
 
-// RulesFile has the alert rules for Prometheus.
+// RulesFile is the path of the alerting rules for Prometheus.
 const RulesFile = "../../deploy/prometheus/rules.yaml"
 
-// AlertRule is one of the file, as text: the file is flat, and two tests are no reason for a reader of YAML.
+// AlertRule is one rule of RulesFile. It is kept as text, because the file is flat and two tests do
+// not justify a YAML parser.
 type AlertRule struct{ Name, Text string }
 
 // AlertRules reads RulesFile.

@@ -13,15 +13,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Namespace is a network of its own. It has no name: it ends with the last process, socket and file that
-// holds it, so that nothing is left behind however a test ends, and no two tests can meet in one.
+// Namespace is a Linux network namespace. It has no name, so it disappears with the last process,
+// socket or file that refers to it. Nothing is left behind however a test ends, and two tests
+// cannot share a namespace by accident.
 type Namespace struct{ File *os.File }
 
-// NewNamespace makes one whose loopback is up.
+// NewNamespace creates a namespace with its loopback interface up. Without permission for that, it
+// skips or fails the test, as Require does.
 func NewNamespace(t testing.TB) *Namespace {
 	t.Helper()
 	ns := &Namespace{}
-	err := onThread(func() (err error) {
+	err := onDisposableThread(func() (err error) {
 		if err = unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("unshare: %w", err)
 		}
@@ -34,19 +36,21 @@ func NewNamespace(t testing.TB) *Namespace {
 	return ns
 }
 
-// onThread runs f on a thread of its own, which is thrown away: what f does to its thread ends with it.
-func onThread(f func() error) error {
+// onDisposableThread runs f on an OS thread that is discarded afterwards, so f may change the
+// thread's namespace.
+func onDisposableThread(f func() error) error {
 	done := make(chan error)
 	go func() {
-		runtime.LockOSThread() // and never unlocked
+		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
 		done <- f()
 	}()
 	return <-done
 }
 
-// Inside runs f where its sockets, and the processes that it starts, belong to the namespace.
+// Inside runs f in the namespace. The sockets that f opens and the processes that it starts belong
+// to the namespace.
 func (ns *Namespace) Inside(f func() error) error {
-	return onThread(func() error {
+	return onDisposableThread(func() error {
 		if err := unix.Setns(int(ns.File.Fd()), unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("setns: %w", err)
 		}
@@ -54,13 +58,13 @@ func (ns *Namespace) Inside(f func() error) error {
 	})
 }
 
-// Path is how other programs name the namespace.
+// Path returns the path by which other programs can refer to the namespace.
 func (ns *Namespace) Path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), ns.File.Fd()) }
 
 // IP runs the program ip in the namespace.
 func (ns *Namespace) IP(t testing.TB, args string) { t.Helper(); ns.Run(t, "ip "+args) }
 
-// Run runs a command line in the namespace. It has to succeed.
+// Run runs a command line in the namespace, and fails the test if the command fails.
 func (ns *Namespace) Run(t testing.TB, line string) {
 	t.Helper()
 	words := strings.Fields(line)

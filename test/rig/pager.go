@@ -10,13 +10,13 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// Pager is PagerDuty's stand-in on loopback.
+// Pager is a simulated PagerDuty on loopback.
 type Pager struct {
 	*publishertest.PagerDuty
-	Entry string // of Destinations: the manual's, with the stand-in's address and key
+	Entry string // the manual's entry for Destinations, with the simulator's address and key
 }
 
-// NewPager starts one for the rest of the test.
+// NewPager starts a Pager, which runs until the test ends.
 func NewPager(t testing.TB) *Pager {
 	t.Helper()
 	const key = "simulatedRoutingKey0123456789abc"
@@ -28,12 +28,13 @@ func NewPager(t testing.TB) *Pager {
 	return &Pager{PagerDuty: pager, Entry: strings.Replace(entry, "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)}
 }
 
-// EntryWithoutReminders is for releases up to 0.5.0, which refuse that key.
+// EntryWithoutReminders returns Entry without RemindMinutes, which releases up to 0.5.0 reject.
 func (p *Pager) EntryWithoutReminders() string {
 	return strings.Replace(p.Entry, `, "RemindMinutes": 60`, "", 1)
 }
 
-// Triggers are the times at which triggers have arrived, by the alert's id in lower case. The connector's own alarms are left out.
+// Triggers returns the arrival times of the triggers, by SCOM's alert ID in lower case. It leaves
+// out the connector's own alarms.
 func (p *Pager) Triggers() map[string][]time.Time {
 	all := map[string][]time.Time{}
 	for _, received := range p.Received() {
@@ -41,26 +42,27 @@ func (p *Pager) Triggers() map[string][]time.Time {
 			Action  string `json:"event_action"`
 			Payload publishertest.PagerPayload
 		}
-		_ = json.Unmarshal(received.Body, &e) // the stand-in has accepted it
-		if id := alertIn(e.Payload); id != "" && e.Action == "trigger" {
+		_ = json.Unmarshal(received.Body, &e) // the simulator has already accepted the body
+		if id := scomAlertID(e.Payload); id != "" && e.Action == "trigger" {
 			all[id] = append(all[id], received.At)
 		}
 	}
 	return all
 }
 
-// Statuses are those of each alert's incidents, oldest first, by the same ids.
+// Statuses returns the statuses of each alert's incidents, oldest first, by SCOM's alert ID in
+// lower case.
 func (p *Pager) Statuses() map[string][]string {
 	all := map[string][]string{}
 	for _, i := range p.Incidents() {
-		if id := alertIn(i.PagerPayload); id != "" {
+		if id := scomAlertID(i.PagerPayload); id != "" {
 			all[id] = append(all[id], i.Status)
 		}
 	}
 	return all
 }
 
-func alertIn(payload publishertest.PagerPayload) string {
+func scomAlertID(payload publishertest.PagerPayload) string {
 	id, _ := payload.Details["scomAlertId"].(string)
 	return strings.ToLower(id)
 }

@@ -19,18 +19,18 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Process is one node as an operating system sees it.
+// Process is a node, or a gateway, that runs as a process of the operating system.
 type Process struct {
 	Testbed    *Testbed
 	ID         string
 	Dir        string
 	URL        string
-	Executable string   // another program than the one that is tested
-	args       []string // of a process that is no node
-	Env        []string // more variables
-	Cmd        *exec.Cmd
-	Done       chan struct{}
-	Err        error // valid once Done is closed
+	Executable string        // path of the program to run; if empty, Program
+	args       []string      // replaces the arguments that run a node
+	Env        []string      // additional environment variables
+	Cmd        *exec.Cmd     // nil before Start, and after Kill or Stop
+	Done       chan struct{} // closed when the process has exited
+	Err        error         // the exit error; valid once Done is closed
 	Log        *os.File
 	// On a machine of its own: what runs there, and how it is reached from where the test is. nil: this machine.
 	Inside      func(func() error) error
@@ -39,7 +39,7 @@ type Process struct {
 	Unreachable bool                                                              // paused, or cut off: to ask it would only take time
 }
 
-// Start runs the real binary; args are those of `run` beyond the files.
+// Start starts the program, by default as the node in pr.Dir.
 func (pr *Process) Start() {
 	t := pr.Testbed.T
 	t.Helper()
@@ -66,6 +66,7 @@ func (pr *Process) StartCommand(cmd *exec.Cmd) {
 	if pr.Testbed.KeepLeader {
 		cmd.Env = append(cmd.Env, TimingVariable+"=1")
 	}
+
 	start := cmd.Start
 	if pr.Inside != nil {
 		start = func() error { return pr.Inside(cmd.Start) }
@@ -73,6 +74,7 @@ func (pr *Process) StartCommand(cmd *exec.Cmd) {
 	if err := start(); err != nil {
 		t.Fatal(err)
 	}
+
 	pr.Cmd = cmd
 	pr.Log = log
 	pr.Done = make(chan struct{})
@@ -83,7 +85,7 @@ func (pr *Process) StartCommand(cmd *exec.Cmd) {
 	}(pr.Done)
 }
 
-// Kill ends the process at once, as a power cut does to it, and waits until it is gone.
+// Kill kills the process, with no chance to clean up, and waits until it has exited.
 func (pr *Process) Kill() {
 	if pr.Cmd == nil {
 		return
@@ -93,7 +95,8 @@ func (pr *Process) Kill() {
 	pr.Cmd = nil
 }
 
-// Stop ends the process in good order.
+// Stop sends SIGTERM and returns the exit error. If the process does not exit in time, Stop kills
+// it and returns an error.
 func (pr *Process) Stop() error {
 	pr.Cmd.Process.Signal(syscall.SIGTERM)
 	select {
@@ -106,7 +109,7 @@ func (pr *Process) Stop() error {
 	}
 }
 
-// IsLeader asks /leader.
+// IsLeader reports whether the node's /leader responds with 200.
 func (pr *Process) IsLeader() bool {
 	if pr.Cmd == nil || pr.Unreachable {
 		return false
@@ -115,7 +118,8 @@ func (pr *Process) IsLeader() bool {
 	return err == nil && code == http.StatusOK
 }
 
-// Get gives up soon, since it also polls nodes that are cut off.
+// Get requests path from the node, and returns the status code and the body. Its timeout is short,
+// because it also polls nodes that are cut off.
 func (pr *Process) Get(path string) (int, string, error) { return pr.GetWithin(path, 5*time.Second) }
 
 // GetWithin is Get with another time limit.
@@ -136,7 +140,7 @@ func (pr *Process) GetWithin(path string, limit time.Duration) (int, string, err
 	return resp.StatusCode, b.String(), nil
 }
 
-// Status asks /api/v1/status.
+// Status fetches /api/v1/status.
 func (pr *Process) Status() (v1.Status, error) {
 	var s v1.Status
 	_, body, err := pr.Get("/api/v1/status")
@@ -146,14 +150,16 @@ func (pr *Process) Status() (v1.Status, error) {
 	return s, err
 }
 
-// Post posts to the node as an operator on its own machine does, and returns the answer.
-func (pr *Process) Post(path string, body any) (code int, answer string) {
+// Post posts body as JSON, like an operator on the node's own machine. It returns the status code
+// and the body of the response.
+func (pr *Process) Post(path string, body any) (code int, response string) {
 	t := pr.Testbed.T
 	t.Helper()
 	text, err := json.Marshal(body)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	client := http.Client{Timeout: 20 * time.Second}
 	if pr.DialLocal != nil {
 		client.Transport = &http.Transport{DialContext: pr.DialLocal, DisableKeepAlives: true}
@@ -162,6 +168,7 @@ func (pr *Process) Post(path string, body any) (code int, answer string) {
 	if err != nil {
 		t.Fatalf("POST %s to %s: %v", path, pr.ID, err)
 	}
+
 	defer resp.Body.Close()
 	var b bytes.Buffer
 	if _, err := b.ReadFrom(resp.Body); err != nil {
@@ -170,7 +177,7 @@ func (pr *Process) Post(path string, body any) (code int, answer string) {
 	return resp.StatusCode, b.String()
 }
 
-// LocalURL is the node's API as its own machine sees it.
+// LocalURL returns the URL of the node's API for clients on its own machine.
 func (pr *Process) LocalURL() string {
 	if pr.DialLocal != nil {
 		return "http://127.0.0.1:8085"
@@ -178,16 +185,16 @@ func (pr *Process) LocalURL() string {
 	return pr.URL
 }
 
-// ResidentMB is the process's resident memory, in MB.
-func ResidentMB(b testing.TB, pr *Process) float64 {
-	b.Helper()
+// ResidentMB returns the process's resident memory in MiB.
+func ResidentMB(t testing.TB, pr *Process) float64 {
+	t.Helper()
 	var size, resident int64
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pr.Cmd.Process.Pid))
 	if err != nil {
-		b.Fatal(err)
+		t.Fatal(err)
 	}
 	if _, err := fmt.Sscan(string(text), &size, &resident); err != nil {
-		b.Fatal(err)
+		t.Fatal(err)
 	}
 	return float64(resident*int64(syscall.Getpagesize())) / (1 << 20)
 }

@@ -14,25 +14,31 @@ import (
 	"time"
 )
 
-// TimingVariable is the switch for Plant.KeepLeader, and all that Program has beyond a release.
+// TimingVariable is the environment variable that implements Testbed.KeepLeader. Support for it is
+// the only difference between Program and a release.
 const TimingVariable = "SCOMCONNECTOR_TEST_TIMING"
 
-// Program is the program of this tree, built once for all packages of a run.
+// Program returns the path of the program built from this tree. It is built once for all packages
+// of a test run.
 var Program = sync.OnceValues(func() (string, error) {
 	return Build("scomconnector", nil, "-ldflags=-s -w -X scomconnector/cmd/daemon.TestTimingVariable="+TimingVariable, "scomconnector/cmd/scomconnector")
 })
 
-// Build runs `go build` once for each name in all packages of a run, since Go links anew each time. Nobody may change the file.
+// Build runs "go build" with args, and returns the path of the result, which callers must not
+// change. Each name is built only once for all packages of a test run, because Go would link it
+// again every time.
 func Build(name string, env []string, args ...string) (path string, err error) {
-	held, err := lock("build-" + name)
+	buildLock, err := lock("build-" + name)
 	if err != nil {
 		return "", err
 	}
-	defer held.Close()
+	defer buildLock.Close()
+
 	path = filepath.Join(runDir, name)
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
+
 	build := exec.Command("go", append([]string{"build", "-o", path}, args...)...)
 	build.Env = append(os.Environ(), env...)
 	if out, err := build.CombinedOutput(); err != nil {
@@ -41,7 +47,7 @@ func Build(name string, env []string, args ...string) (path string, err error) {
 	return path, nil
 }
 
-// RunProgram runs the real program to its end.
+// RunProgram runs the program for at most a minute, and returns its exit code and combined output.
 func RunProgram(t testing.TB, env []string, args ...string) (code int, out string) {
 	t.Helper()
 	bin, err := Program()
@@ -75,7 +81,7 @@ const (
 	LastRelease   = "c19557cb"
 )
 
-// releaseVersions are what the Makefile of each release calls it.
+// releaseVersions maps the commit of each release to the version that its Makefile gives it.
 var releaseVersions = map[string]string{
 	FirstRelease:  FirstRelease,
 	SecondRelease: "0.0.0~git20261225064113.86742157d03a",
@@ -91,7 +97,7 @@ func BuildCommit(t testing.TB, commit string) string {
 	return BuildSource(t, CheckOut(t, commit), "-ldflags=-s -X main.version="+cmp.Or(releaseVersions[commit], "dev"))
 }
 
-// CheckOut checks a commit out into a folder of its own.
+// CheckOut writes the files of a commit to a temporary folder, and returns that folder.
 func CheckOut(t testing.TB, commit string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -99,7 +105,7 @@ func CheckOut(t testing.TB, commit string) string {
 	for _, args := range [][]string{{"read-tree", commit}, {"checkout-index", "--all", "--prefix=" + source + "/"}} {
 		git := exec.Command("git", args...)
 		git.Dir = "../.."
-		git.Env = append(os.Environ(), "GIT_INDEX_FILE="+filepath.Join(dir, "index")) // not the checkout's own
+		git.Env = append(os.Environ(), "GIT_INDEX_FILE="+filepath.Join(dir, "index")) // leaves the repository's index alone
 		if out, err := git.CombinedOutput(); err != nil {
 			Require(t, false, fmt.Sprintf("git history with the commit %s (%v: %s)", commit, err, strings.TrimSpace(string(out))))
 		}
@@ -107,7 +113,7 @@ func CheckOut(t testing.TB, commit string) string {
 	return source
 }
 
-// BuildSource builds the program of a source tree; equal sources make equal bytes.
+// BuildSource builds the program of a source tree, and returns its path. The build is reproducible.
 func BuildSource(t testing.TB, source string, flags ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "scomconnector")
@@ -119,7 +125,8 @@ func BuildSource(t testing.TB, source string, flags ...string) string {
 	return path
 }
 
-// ReleasedProgram is the program of a release, built from git's history once for all packages of a run.
+// ReleasedProgram returns the path of a release's program. It is built from git's history, once for
+// all packages of a test run.
 func ReleasedProgram(t testing.TB, commit string) string {
 	t.Helper()
 	return SharedPath(t, "scomconnector-"+commit, func(path string) {
@@ -129,10 +136,11 @@ func ReleasedProgram(t testing.TB, commit string) string {
 	})
 }
 
-// SharedPath is the path of a file or folder that is created once for all packages of a run. Nobody may change it.
+// SharedPath returns the path of a file or folder that all packages of a test run share, and calls
+// create if it does not exist yet. Callers must not change it.
 func SharedPath(t testing.TB, name string, create func(path string)) string {
 	t.Helper()
-	defer mustLock(t, "shared").Close() // one at a time, since each keeps all processors busy
+	defer mustLock(t, "shared").Close() // one create at a time, because each keeps all processors busy
 	path := filepath.Join(runDir, name)
 	if _, err := os.Stat(path); err != nil {
 		create(path)

@@ -10,7 +10,8 @@ import (
 	"scomconnector/test/freeport"
 )
 
-// UseSDK makes the settings of a plant name these servers, and tells the nodes with these indexes where the SDK is.
+// UseSDK sets the ScomServers of all nodes to servers, a list of JSON entries. It also configures
+// the simulated SDK on the nodes with the given indexes.
 func (p *Testbed) UseSDK(built sdktest.Installation, servers string, nodes ...int) {
 	p.T.Helper()
 	for _, i := range nodes {
@@ -23,13 +24,14 @@ func (p *Testbed) UseSDK(built sdktest.Installation, servers string, nodes ...in
 	}
 }
 
-// SCOMServersPattern matches the key ScomServers, with its value, in the settings of a plant.
+// SCOMServersPattern matches the key ScomServers and its value in the settings of a Testbed.
 var SCOMServersPattern = regexp.MustCompile(`"ScomServers": \[.*\]`)
 
-// SCOMAccountSettings are the keys of the account in a server's settings.
+// SCOMAccountSettings are the JSON members for the simulated account in an entry of ScomServers.
 const SCOMAccountSettings = `"Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:simulated"`
 
-// NewGateway is a gateway as a process of its own, over HTTPS with a certificate that the program has made. Its log is shown if the test fails.
+// NewGateway prepares a gateway process, but does not start it. It serves HTTPS with a certificate
+// that the program has issued. Its log is shown if the test fails.
 func (p *Testbed) NewGateway(built sdktest.Installation, service *sdktest.Service) *Process {
 	p.T.Helper()
 	address := freeport.Reserve(p.T)
@@ -44,7 +46,8 @@ func (p *Testbed) NewGateway(built sdktest.Installation, service *sdktest.Servic
 	return pr
 }
 
-// ServerSettings are the keys by which a node uses the gateway.
+// ServerSettings returns the JSON members of a ScomServers entry that makes a node use this
+// gateway.
 func (pr *Process) ServerSettings() string {
 	return fmt.Sprintf(`"Url": "%s/OperationsManager", "CaFile": %q, `, pr.URL, filepath.Join(pr.Dir, "cluster-ca.crt")) + SCOMAccountSettings
 }

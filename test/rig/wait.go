@@ -11,7 +11,7 @@ import (
 // simulated time assert durations.
 var Timed = flag.Bool("timed", false, "fail if real processes exceed their time limits; needs an idle machine")
 
-// CheckDuration logs a duration of real time. With -timed it must be within the limit.
+// CheckDuration logs a measured duration. With -timed, the test fails if it exceeds limit.
 func CheckDuration(t testing.TB, what string, took, limit time.Duration) {
 	t.Helper()
 	report := t.Logf
@@ -21,7 +21,8 @@ func CheckDuration(t testing.TB, what string, took, limit time.Duration) {
 	report("%s: %v, want at most %v on an idle machine", what, took.Round(time.Millisecond), limit)
 }
 
-// WaitLimit is how long to wait for something that an idle machine does within limit. Without -timed it only ends a test that hangs.
+// WaitLimit returns the timeout for something that an idle machine does within limit. Without
+// -timed it adds a minute, so that the timeout only ends a test that hangs.
 func WaitLimit(limit time.Duration) time.Duration {
 	if *Timed {
 		return limit
@@ -29,7 +30,7 @@ func WaitLimit(limit time.Duration) time.Duration {
 	return limit + time.Minute
 }
 
-// Await polls a condition of real time; for the limit see WaitLimit.
+// Await polls cond in real time until it is true. The test fails after WaitLimit(limit).
 func Await(t testing.TB, what string, limit time.Duration, cond func() bool) {
 	t.Helper()
 	limit = WaitLimit(limit)

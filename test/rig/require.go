@@ -9,7 +9,8 @@ import (
 // RequiresReal is testmain.RequiresReal.
 func RequiresReal() bool { return testmain.RequiresReal() }
 
-// Require skips the test where a real component is missing, or fails it where none may be.
+// Require skips the test unless have is true. With SCOMCONNECTOR_REAL=1 it fails the test instead.
+// what names the missing component.
 func Require(t testing.TB, have bool, what string) {
 	t.Helper()
 	if have {
@@ -21,12 +22,13 @@ func Require(t testing.TB, have bool, what string) {
 	t.Skipf("needs %s", what)
 }
 
-// ParallelLong is a test of real time that the two minutes of a laptop have no room for.
+// ParallelLong is Parallel for a test that takes too long for a plain "go test". It skips the test
+// unless SCOMCONNECTOR_REAL=1.
 func ParallelLong(t *testing.T) {
 	t.Helper()
 	testmain.SkipUnlessReal(t)
 	Parallel(t)
 }
 
-// ScaledSize is how much of a long test is done: a quarter, and in `make soak` the whole.
+// ScaledSize returns the size for a long test: whole in "make soak", and otherwise a quarter of it.
 func ScaledSize[N ~int | ~int64](whole N) N { return testmain.Size(whole/4, whole) }

@@ -17,8 +17,9 @@ import (
 var (
 	// runDir holds the programs and locks that all packages of one `go test` share. Main sets it.
 	runDir string
-	// slots has the numbers of the slots that no test of this package uses. Tests of real processes mostly wait, so there are more
-	// slots than processors.
+	// slots holds the numbers of the slots that no test of this package is using. A slot is the
+	// right to run one parallel test. Tests of real processes mostly wait, so there are more slots
+	// than processors.
 	slots = make(chan int, 2*runtime.GOMAXPROCS(0)+1)
 )
 
@@ -41,29 +42,34 @@ func Main(m *testing.M) int {
 	return testmain.RunParallel(m, cap(slots))
 }
 
-// goWorkDir is the temporary folder in which `go test` has linked the test binaries of all packages, as WORK/b001/NAME.test.
-// Go removes it when the last package has ended. A binary from `go test -c` has no such folder.
+// goWorkDir returns the temporary folder in which "go test" has linked the test binaries of all
+// packages, as WORK/b001/NAME.test. Go removes it when the last package has ended. A binary from
+// "go test -c" has no such folder.
 func goWorkDir() (dir string, ok bool) {
 	self, err := os.Executable()
 	dir = filepath.Dir(filepath.Dir(self))
 	return dir, err == nil && strings.HasPrefix(filepath.Base(dir), "go-build")
 }
 
-// Parallel is t.Parallel, and then waits for a slot. All packages of one `go test` share the slots, so that the load on the machine does
-// not depend on how many packages run at once. A test whose subtests take slots calls t.Parallel instead.
+// Parallel calls t.Parallel, and then waits for a free slot. All packages of one "go test" share
+// the slots, so the load on the machine does not depend on how many packages run at once. A test
+// whose subtests take slots must call t.Parallel instead.
 func Parallel(t *testing.T) {
 	t.Helper()
 	t.Parallel()
 	slot := <-slots
 	t.Cleanup(func() { slots <- slot })
-	// Without the queue, a package would take its slot again before another package sees that it is free.
+
+	// Without the queue lock, a package would take its slot again before another package notices
+	// that the slot is free.
 	queue := mustLock(t, fmt.Sprint("queue", slot))
 	defer queue.Close()
-	held := mustLock(t, fmt.Sprint("slot", slot))
-	t.Cleanup(func() { held.Close() })
+	slotLock := mustLock(t, fmt.Sprint("slot", slot))
+	t.Cleanup(func() { slotLock.Close() })
 }
 
-// lock waits for a lock that all packages of the run share. A package that crashes releases its locks, and -timeout ends one that hangs.
+// lock acquires a file lock that all packages of the test run share. It waits without a limit: a
+// package that crashes releases its locks, and -timeout ends a package that hangs.
 func lock(name string) (io.Closer, error) {
 	if runDir == "" {
 		return nil, errors.New("this package's TestMain does not call rig.Main")

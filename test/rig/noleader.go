@@ -7,11 +7,12 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// NoLeaderReasons lists all kinds that the table of wording has a remedy for.
+// NoLeaderReasons lists the reasons for having no leader that have a row in the table of package
+// wording.
 func NoLeaderReasons() []cluster.Impasse {
 	var all []cluster.Impasse
 	for _, row := range wording.Rows() {
-		if kind, is := strings.CutPrefix(row.Name, string(cluster.Impasse("").Cause())); is {
+		if kind, ok := strings.CutPrefix(row.Name, string(cluster.Impasse("").Cause())); ok {
 			all = append(all, cluster.Impasse(kind))
 		}
 	}
