@@ -172,15 +172,19 @@ var senderNodePattern = regexp.MustCompile(`"Node":"([^"]+)"`)
 func (p *Testbed) Deliveries(since time.Time, by *Process) []Delivery {
 	var all []Delivery
 	for _, e := range p.Receiver.Received() {
-		if e.At.Before(since) || len(all) > 0 && all[len(all)-1].request == e.Request {
+		isSameRequest := len(all) > 0 && all[len(all)-1].request == e.Request
+		if e.At.Before(since) || isSameRequest {
 			continue
 		}
 		if strings.Contains(e.ExternalID, "::stopped-") { // an alarm that a follower sends too
 			continue
 		}
-		m := senderNodePattern.FindSubmatch(e.Body)
-		if m != nil && (by == nil || string(m[1]) == by.ID) {
-			all = append(all, Delivery{Node: string(m[1]), request: e.Request, At: e.At})
+		match := senderNodePattern.FindSubmatch(e.Body)
+		if match == nil {
+			continue
+		}
+		if node := string(match[1]); by == nil || node == by.ID {
+			all = append(all, Delivery{Node: node, request: e.Request, At: e.At})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Delivery) int { return cmp.Compare(a.At.UnixNano(), b.At.UnixNano()) })

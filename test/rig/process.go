@@ -32,11 +32,13 @@ type Process struct {
 	Done       chan struct{} // closed when the process has exited
 	Err        error         // the exit error; valid once Done is closed
 	Log        *os.File
-	// On a machine of its own: what runs there, and how it is reached from where the test is. nil: this machine.
-	Inside      func(func() error) error
-	Dial        func(ctx context.Context, network, addr string) (net.Conn, error)
-	DialLocal   func(ctx context.Context, network, addr string) (net.Conn, error) // from that machine itself
-	Unreachable bool                                                              // paused, or cut off: to ask it would only take time
+
+	// These are set only for a process on a simulated machine of its own, such as a Namespace.
+	Inside    func(func() error) error                                          // runs a function on that machine
+	Dial      func(ctx context.Context, network, addr string) (net.Conn, error) // connects from the test
+	DialLocal func(ctx context.Context, network, addr string) (net.Conn, error) // connects from that machine
+
+	Unreachable bool // paused or cut off, so IsLeader does not wait for a response
 }
 
 // Start starts the program, by default as the node in pr.Dir.
@@ -62,7 +64,9 @@ func (pr *Process) StartCommand(cmd *exec.Cmd) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(cmd.Environ(), pr.Env...)
+	cmd.Env = append(cmd.Environ(), pr.Env...)
+	cmd.Stdout = log
+	cmd.Stderr = log
 	if pr.Testbed.KeepLeader {
 		cmd.Env = append(cmd.Env, TimingVariable+"=1")
 	}
