@@ -1,5 +1,6 @@
-// Command agenttools is certutil, certreq or net of a pretended Windows, by the name under which it
-// runs. It notes its arguments, and fails where the environment tells it to.
+// Command agenttools simulates Windows' certutil, certreq and net for the tests in test/components.
+// Its file name selects the tool. It appends each call to the file AGENTTOOLS_LOG, and fails the
+// calls that begin with AGENTTOOLS_FAIL.
 package main
 
 import (
@@ -10,7 +11,7 @@ import (
 	"strings"
 )
 
-// The exit codes of the real tools. Those of certutil and certreq are HRESULTs, so they are negative.
+// Exit codes of the real tools. certutil and certreq exit with HRESULTs, which are negative.
 const (
 	notFound     = 0x80090011 - 1<<32
 	accessDenied = 0x80070005 - 1<<32
@@ -20,6 +21,7 @@ const (
 func main() {
 	tool := strings.TrimSuffix(filepath.Base(strings.ReplaceAll(os.Args[0], `\`, "/")), ".exe")
 	call := tool + " " + strings.Join(os.Args[1:], " ")
+
 	log, err := os.OpenFile(os.Getenv("AGENTTOOLS_LOG"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		panic(err)
@@ -30,17 +32,19 @@ func main() {
 		fmt.Fprintf(log, "%s%v\n", cert, err)
 	}
 	log.Close()
-	if why, code := run(tool, call); code != 0 {
-		fmt.Println(why)
+
+	if message, code := run(tool, call); code != 0 {
+		fmt.Println(message)
 		os.Exit(code)
 	}
 }
 
-// run returns why the call fails, and its exit code. The file AGENTTOOLS_STORE exists once the machine has the certificate.
-func run(tool, call string) (why string, code int) {
-	fail := os.Getenv("AGENTTOOLS_FAIL")
+// run simulates a call, and returns its error message and exit code. The file AGENTTOOLS_STORE
+// stands for the certificate store: it exists once the certificate is installed.
+func run(tool, call string) (message string, code int) {
+	failPrefix := os.Getenv("AGENTTOOLS_FAIL")
 	store := os.Getenv("AGENTTOOLS_STORE")
-	fails := fail != "" && strings.HasPrefix(call, fail)
+	fails := failPrefix != "" && strings.HasPrefix(call, failPrefix)
 	switch {
 	case fails && tool == "net":
 		return "pretended failure", netFailed

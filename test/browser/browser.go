@@ -1,4 +1,5 @@
-// Package browser drives a headless Chromium for the tests of the pages.
+// Package browser drives a headless Chromium through the DevTools protocol. The tests of the pages,
+// in the other folders of test/, use it. Start with browser.go.
 package browser
 
 import (
@@ -20,20 +21,22 @@ import (
 	"scomconnector/test/rig"
 )
 
-// Browser is a headless Chromium, driven over its debugging pipe: JSON messages with a zero byte behind each.
+// Browser is a headless Chromium with one tab. It is driven over its debugging pipe, which carries
+// JSON messages that each end with a zero byte.
 type Browser struct {
-	T       *testing.T // set it in each subtest
-	ctx     context.Context
-	to      io.Writer
-	session string // of the one tab
+	T        *testing.T // receives the failures; set it in each subtest
+	ctx      context.Context
+	commands io.Writer // the pipe to Chromium
+	session  string    // ID of the session that is attached to the tab
 
-	mu        sync.Mutex // guards what follows
-	last      int
-	responses map[int]chan message
-	events    []message
-	more      chan struct{} // closed and replaced with each event
+	mu           sync.Mutex           // guards the fields below
+	lastID       int                  // of the last command
+	responses    map[int]chan message // for each pending command, by ID
+	events       []message            // since the last load or click
+	eventArrived chan struct{}        // closed and replaced with each event
 }
 
+// message is a command, a response or an event of the DevTools protocol. An event has no ID.
 type message struct {
 	ID      int             `json:"id,omitempty"`
 	Session string          `json:"sessionId,omitempty"`
@@ -43,10 +46,12 @@ type message struct {
 	Error   json.RawMessage `json:"error,omitempty"`
 }
 
-// browserTime bounds a whole test with a browser; a busy machine needs seconds to start one.
-const browserTime = 5 * time.Minute
+// testTimeout limits a whole test with a browser. A busy machine needs seconds just to start
+// Chromium.
+const testTimeout = 5 * time.Minute
 
-// Require gives the path of Chromium. Without one the test is skipped, or fails with SCOMCONNECTOR_REAL=1.
+// Require returns the path of Chromium. If it is not installed, the test is skipped, or fails with
+// SCOMCONNECTOR_REAL=1.
 func Require(t *testing.T) string {
 	t.Helper()
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
@@ -58,20 +63,22 @@ func Require(t *testing.T) string {
 	return ""
 }
 
-// New starts a browser for the test.
+// New starts a browser, which runs until the test ends.
 func New(t *testing.T) *Browser {
 	t.Helper()
 	path := Require(t)
-	ctx, cancel := context.WithTimeout(t.Context(), browserTime)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	profile, err := os.MkdirTemp("", "chromium-")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(ctx, path, "--headless", "--remote-debugging-pipe", "--user-data-dir="+profile, "--no-first-run", "--disable-gpu",
 		"--disable-dev-shm-usage", "--disable-background-networking", "--disable-component-update", "--no-proxy-server")
 	if os.Geteuid() == 0 {
-		cmd.Args = append(cmd.Args, "--no-sandbox") // Chromium refuses to be root with one
+		cmd.Args = append(cmd.Args, "--no-sandbox") // Chromium does not run as root with the sandbox
 	}
+
 	theirIn, ourOut, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +87,7 @@ func New(t *testing.T) *Browser {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd.ExtraFiles = []*os.File{theirIn, theirOut} // 3 and 4, as the flag demands
+	cmd.ExtraFiles = []*os.File{theirIn, theirOut} // descriptors 3 and 4, for --remote-debugging-pipe
 	cmd.WaitDelay = 10 * time.Second
 	err = cmd.Start()
 	theirIn.Close()
@@ -88,30 +95,32 @@ func New(t *testing.T) *Browser {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &Browser{T: t, ctx: ctx, to: ourOut, responses: map[int]chan message{}, more: make(chan struct{})}
-	read := make(chan struct{})
-	go func() { defer close(read); b.read(ourIn) }()
+
+	b := &Browser{T: t, ctx: ctx, commands: ourOut, responses: map[int]chan message{}, eventArrived: make(chan struct{})}
+	readerDone := make(chan struct{})
+	go func() { defer close(readerDone); b.readMessages(ourIn) }()
 	t.Cleanup(func() {
-		ourOut.Close() // Chromium ends when its pipe does
-		ended := make(chan struct{})
-		go func() { cmd.Wait(); close(ended) }() //nolint:errcheck // how it ends does not matter
+		ourOut.Close() // Chromium exits when its pipe is closed
+		exited := make(chan struct{})
+		go func() { cmd.Wait(); close(exited) }() //nolint:errcheck // how it ends does not matter
 		select {
-		case <-ended:
+		case <-exited:
 		case <-time.After(10 * time.Second):
 			cmd.Process.Kill() //nolint:errcheck // it may have ended meanwhile
-			<-ended
+			<-exited
 		}
 		cancel()
 		ourIn.Close()
-		<-read
+		<-readerDone
 		os.RemoveAll(profile)
 	})
-	b.open()
+	b.openTab()
 	return b
 }
 
-func (b *Browser) read(r io.Reader) {
-	dec := json.NewDecoder(&unzero{r})
+// readMessages passes each response to its caller and records each event, until the pipe is closed.
+func (b *Browser) readMessages(r io.Reader) {
+	dec := json.NewDecoder(&zeroToSpaceReader{r})
 	for {
 		var m message
 		if err := dec.Decode(&m); err != nil {
@@ -123,50 +132,55 @@ func (b *Browser) read(r io.Reader) {
 			delete(b.responses, m.ID)
 		} else {
 			b.events = append(b.events, m)
-			close(b.more)
-			b.more = make(chan struct{})
+			close(b.eventArrived)
+			b.eventArrived = make(chan struct{})
 		}
 		b.mu.Unlock()
 	}
 }
 
-// unzero turns the zero bytes between messages into blanks.
-type unzero struct{ r io.Reader }
+// zeroToSpaceReader replaces the zero bytes between messages with spaces, which a json.Decoder
+// skips.
+type zeroToSpaceReader struct{ r io.Reader }
 
-func (u *unzero) Read(p []byte) (int, error) {
+func (u *zeroToSpaceReader) Read(p []byte) (int, error) {
 	n, err := u.r.Read(p)
 	copy(p, bytes.ReplaceAll(p[:n], []byte{0}, []byte{' '}))
 	return n, err
 }
 
-// Call sends one command and decodes its result into into, which may be nil.
+// Call sends one command, and decodes its result into the value that into points to. into may be
+// nil.
 func (b *Browser) Call(method string, params, into any) {
 	b.T.Helper()
 	args, err := json.Marshal(params)
 	if err != nil {
 		b.T.Fatal(err)
 	}
-	answer := make(chan message, 1)
+
+	response := make(chan message, 1)
 	b.mu.Lock()
-	b.last++
-	m := message{ID: b.last, Session: b.session, Method: method, Params: args}
-	b.responses[m.ID] = answer
+	b.lastID++
+	m := message{ID: b.lastID, Session: b.session, Method: method, Params: args}
+	b.responses[m.ID] = response
 	b.mu.Unlock()
+
 	text, err := json.Marshal(m)
 	if err != nil {
 		b.T.Fatal(err)
 	}
-	if _, err := b.to.Write(append(text, 0)); err != nil {
+	if _, err := b.commands.Write(append(text, 0)); err != nil {
 		b.T.Fatalf("%s: %v", method, err)
 	}
+
 	select {
-	case a := <-answer:
-		if a.Error != nil {
-			b.T.Fatalf("%s: %s", method, a.Error)
+	case reply := <-response:
+		if reply.Error != nil {
+			b.T.Fatalf("%s: %s", method, reply.Error)
 		}
 		if into != nil {
-			if err := json.Unmarshal(a.Result, into); err != nil {
-				b.T.Fatalf("%s: %v in %s", method, err, a.Result)
+			if err := json.Unmarshal(reply.Result, into); err != nil {
+				b.T.Fatalf("%s: %v in %s", method, err, reply.Result)
 			}
 		}
 	case <-b.ctx.Done():
@@ -174,11 +188,11 @@ func (b *Browser) Call(method string, params, into any) {
 	}
 }
 
-// Params is the parameters of a command.
+// Params are the parameters of a command.
 type Params map[string]any
 
-// open opens the tab and records all errors in it.
-func (b *Browser) open() {
+// openTab opens the tab, and enables the events that report page loads and errors.
+func (b *Browser) openTab() {
 	b.T.Helper()
 	var target struct{ TargetID string }
 	b.Call("Target.createTarget", Params{"url": "about:blank"}, &target)
@@ -193,19 +207,19 @@ func (b *Browser) open() {
 // Screen is the size of a window's content, in CSS pixels.
 type Screen struct{ Width, Height int }
 
-// The screens that the pages are designed for. A phone's height is what its browser's bars leave.
+// The screens that the pages are designed for. The phone's height excludes its browser's bars.
 var (
 	Laptop = Screen{Width: 1366, Height: 768}
 	Phone  = Screen{Width: 390, Height: 664}
 )
 
-// Load shows the address in a window of that width, and waits until it is whole.
+// Load opens url in a window of the given width, and waits until the page has loaded.
 func (b *Browser) Load(url string, width int) {
 	b.T.Helper()
 	b.LoadOn(url, Screen{Width: width, Height: 900})
 }
 
-// LoadOn is Load on a screen.
+// LoadOn is like Load, in a window of the size of s.
 func (b *Browser) LoadOn(url string, s Screen) {
 	b.T.Helper()
 	b.Call("Emulation.setDeviceMetricsOverride", Params{"width": s.Width, "height": s.Height, "deviceScaleFactor": 1, "mobile": s.Width < 600}, nil)
@@ -213,31 +227,32 @@ func (b *Browser) LoadOn(url string, s Screen) {
 	b.events = nil
 	b.mu.Unlock()
 	b.Call("Page.navigate", Params{"url": url}, nil)
-	b.loaded(url)
+	b.awaitLoad(url)
 }
 
-// loaded waits until the page is whole that was asked for last.
-func (b *Browser) loaded(url string) {
+// awaitLoad waits for the page's load event. url is only used in the failure message.
+func (b *Browser) awaitLoad(url string) {
 	b.T.Helper()
-	if !b.happens(time.Minute, "Page.loadEventFired") {
+	if !b.awaitEvent(time.Minute, "Page.loadEventFired") {
 		b.T.Fatalf("%s does not load within a minute: %v", url, b.ctx.Err())
 	}
 }
 
-// happens waits until the browser has told one of the events since they were last forgotten.
-func (b *Browser) happens(limit time.Duration, methods ...string) bool {
-	end := time.After(limit)
+// awaitEvent waits until b.events holds an event with one of the methods, and reports whether that
+// happened within limit.
+func (b *Browser) awaitEvent(limit time.Duration, methods ...string) bool {
+	timeout := time.After(limit)
 	for {
 		b.mu.Lock()
-		told := slices.ContainsFunc(b.events, func(m message) bool { return slices.Contains(methods, m.Method) })
-		more := b.more
+		found := slices.ContainsFunc(b.events, func(m message) bool { return slices.Contains(methods, m.Method) })
+		eventArrived := b.eventArrived
 		b.mu.Unlock()
-		if told {
+		if found {
 			return true
 		}
 		select {
-		case <-more:
-		case <-end:
+		case <-eventArrived:
+		case <-timeout:
 			return false
 		case <-b.ctx.Done():
 			return false
@@ -245,7 +260,8 @@ func (b *Browser) happens(limit time.Duration, methods ...string) bool {
 	}
 }
 
-// Eval evaluates an expression in the page.
+// Eval evaluates a JavaScript expression in the page, and decodes its value into the value that
+// into points to.
 func (b *Browser) Eval(expression string, into any) {
 	b.T.Helper()
 	var r struct {
@@ -261,7 +277,7 @@ func (b *Browser) Eval(expression string, into any) {
 	}
 }
 
-// Texts are those of the elements that the selector finds.
+// Texts returns the trimmed text of each element that matches selector.
 func (b *Browser) Texts(selector string) []string {
 	b.T.Helper()
 	var texts []string
@@ -269,7 +285,8 @@ func (b *Browser) Texts(selector string) []string {
 	return texts
 }
 
-// OnFirstScreen reports whether the first element that the selector finds can be seen whole without scrolling.
+// OnFirstScreen reports whether the first element that matches selector is fully visible without
+// scrolling.
 func (b *Browser) OnFirstScreen(selector string) bool {
 	b.T.Helper()
 	var seen bool
@@ -278,8 +295,8 @@ func (b *Browser) OnFirstScreen(selector string) bool {
 	return seen
 }
 
-// Problems are what the browser's console, its auditor and dialogs have told since the last load, and
-// requests to anybody but the node.
+// Problems returns the console messages, exceptions, audit issues and dialogs since the last load
+// or click, and any requests to servers other than origin.
 func (b *Browser) Problems(origin string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -287,7 +304,8 @@ func (b *Browser) Problems(origin string) []string {
 	for _, e := range b.events {
 		switch e.Method {
 		case "Audits.issueAdded":
-			if !bytes.Contains(e.Params, []byte(`"DocumentCookie"`)) { // a hint that reading a cookie takes time, which zone.js does once
+			// Ignore the hint that reading a cookie is slow. zone.js does that on purpose.
+			if !bytes.Contains(e.Params, []byte(`"DocumentCookie"`)) {
 				all = append(all, fmt.Sprintf("%s %s", e.Method, e.Params))
 			}
 		case "Log.entryAdded", "Runtime.consoleAPICalled", "Runtime.exceptionThrown", "Page.javascriptDialogOpening":
@@ -302,42 +320,44 @@ func (b *Browser) Problems(origin string) []string {
 	return all
 }
 
-// Click presses the mouse on the first element that the selector finds, and what it leads to is loaded when this returns. A page that lives
-// may move the element between the look and the press, and move it back when a finding passes. So it is pressed again, as a person would.
+// Click clicks the first element that matches selector, and waits until the resulting page has
+// loaded. A live update may move the element just before the click, so Click tries again if no
+// navigation starts, as a person would.
 func (b *Browser) Click(selector string) {
 	b.T.Helper()
-	const presses = 4
-	for range presses {
-		at := b.where(selector)
+	const maxClicks = 4
+	for range maxClicks {
+		center := b.awaitCenter(selector)
 		b.mu.Lock()
 		b.events = nil
 		b.mu.Unlock()
-		for _, what := range []string{"mousePressed", "mouseReleased"} {
-			b.Call("Input.dispatchMouseEvent", Params{"type": what, "x": at.X, "y": at.Y, "button": "left", "clickCount": 1}, nil)
+		for _, eventType := range []string{"mousePressed", "mouseReleased"} {
+			b.Call("Input.dispatchMouseEvent", Params{"type": eventType, "x": center.X, "y": center.Y, "button": "left", "clickCount": 1}, nil)
 		}
-		if b.happens(10*time.Second, "Page.frameRequestedNavigation", "Page.frameStartedLoading", "Page.loadEventFired") {
-			b.loaded(selector)
+		if b.awaitEvent(10*time.Second, "Page.frameRequestedNavigation", "Page.frameStartedLoading", "Page.loadEventFired") {
+			b.awaitLoad(selector)
 			return
 		}
 	}
-	b.T.Fatalf("%d clicks on %s lead nowhere", presses, selector)
+	b.T.Fatalf("%d clicks on %s lead nowhere", maxClicks, selector)
 }
 
-type spot struct{ X, Y float64 }
+type point struct{ X, Y float64 }
 
-// where is the middle of the element, once the page shows it.
-func (b *Browser) where(selector string) spot {
+// awaitCenter waits until an element matches selector, scrolls it into view, and returns its
+// center.
+func (b *Browser) awaitCenter(selector string) point {
 	b.T.Helper()
-	var at *spot
+	var center *point
 	rig.Await(b.T, selector+" to click", 20*time.Second, func() bool {
 		b.Eval(fmt.Sprintf(`(e => { if (!e) return null; e.scrollIntoView({block: "center"}); const r = e.getBoundingClientRect(); `+
-			`return {X: r.left + r.width / 2, Y: r.top + r.height / 2} })(document.querySelector(%q))`, selector), &at)
-		return at != nil
+			`return {X: r.left + r.width / 2, Y: r.top + r.height / 2} })(document.querySelector(%q))`, selector), &center)
+		return center != nil
 	})
-	return *at
+	return *center
 }
 
-// Fill types into a field.
+// Fill types text into the first field that matches selector.
 func (b *Browser) Fill(selector, text string) {
 	b.T.Helper()
 	var found bool
@@ -348,11 +368,11 @@ func (b *Browser) Fill(selector, text string) {
 	b.Call("Input.insertText", Params{"text": text}, nil)
 }
 
-// Press presses a key.
+// Press presses and releases a key. code is its Windows virtual-key code.
 func (b *Browser) Press(key string, code int) {
 	b.T.Helper()
-	for _, what := range []string{"keyDown", "keyUp"} {
-		b.Call("Input.dispatchKeyEvent", Params{"type": what, "key": key, "code": key, "windowsVirtualKeyCode": code}, nil)
+	for _, eventType := range []string{"keyDown", "keyUp"} {
+		b.Call("Input.dispatchKeyEvent", Params{"type": eventType, "key": key, "code": key, "windowsVirtualKeyCode": code}, nil)
 	}
 }
 
@@ -367,20 +387,20 @@ func (b *Browser) AwaitTrue(what string, limit time.Duration, expression string)
 		}
 	}()
 	rig.Await(b.T, what, limit, func() bool {
-		var is bool
-		b.Eval("!!("+expression+")", &is)
-		return is
+		var isTrue bool
+		b.Eval("!!("+expression+")", &isTrue)
+		return isTrue
 	})
 }
 
-// SetDarkMode has the page as somebody sees it who prefers dark colours.
+// SetDarkMode emulates a user who prefers dark colours, or light ones if on is false.
 func (b *Browser) SetDarkMode(on bool) {
 	b.T.Helper()
 	b.Call("Emulation.setEmulatedMedia",
 		Params{"features": []Params{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[on]}}}, nil)
 }
 
-// Screenshot writes what the window shows, at most so high.
+// Screenshot writes a PNG of the page's top left area, of the given size, to file.
 func (b *Browser) Screenshot(file string, width, height int) {
 	b.T.Helper()
 	var shot struct{ Data string }
@@ -398,7 +418,8 @@ func (b *Browser) Screenshot(file string, width, height int) {
 //go:embed access.js
 var accessJS string
 
-// CheckAccessibility asks in light and in dark what an accessibility checker asks.
+// CheckAccessibility runs the checks of access.js in light and in dark mode, and fails the test for
+// each fault.
 func (b *Browser) CheckAccessibility() {
 	b.T.Helper()
 	for _, dark := range []bool{false, true} {
@@ -412,7 +433,7 @@ func (b *Browser) CheckAccessibility() {
 	b.SetDarkMode(false)
 }
 
-// axNode is what a screen reader is given.
+// axNode is a node of the accessibility tree, which is the page as a screen reader gets it.
 type axNode struct {
 	Ignored    bool
 	Role, Name struct{ Value any }
@@ -422,7 +443,7 @@ type axNode struct {
 	}
 }
 
-// AccessibleNames is what a screen reader is given of the page: names by role.
+// AccessibleNames returns the names in the page's accessibility tree, by role.
 func (b *Browser) AccessibleNames() map[string][]string {
 	b.T.Helper()
 	var tree struct{ Nodes []axNode }

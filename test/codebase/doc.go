@@ -1,4 +1,5 @@
-// Package codebase checks the repository itself.
+// Package codebase holds tests of the repository itself.
 //
-// Its tests compare the manual with the program, and enforce the layers of packages, the size of files and the report of CI.
+// They compare the manual with the program, enforce the layering of packages and the size limit of
+// files, and check CI's report.
 package codebase

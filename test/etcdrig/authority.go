@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Authority issues certificates for the address 127.0.0.1, and keeps them as files.
+// Authority is a CA that issues certificates for 127.0.0.1, and writes them to temporary files.
 type Authority struct {
 	CAFile string
 	t      testing.TB
@@ -24,7 +24,7 @@ type Authority struct {
 	key    *ecdsa.PrivateKey
 }
 
-// NewAuthority makes one of that name.
+// NewAuthority creates a CA with the given common name.
 func NewAuthority(t testing.TB, name string) *Authority {
 	t.Helper()
 	a := &Authority{t: t, dir: t.TempDir(), key: newKey(t)}
@@ -40,7 +40,7 @@ func NewAuthority(t testing.TB, name string) *Authority {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.CAFile = a.write("ca.pem", "CERTIFICATE", der)
+	a.CAFile = a.writePEM("ca.pem", "CERTIFICATE", der)
 	return a
 }
 
@@ -53,27 +53,28 @@ func newKey(t testing.TB) *ecdsa.PrivateKey {
 	return key
 }
 
-func (a *Authority) write(name, kind string, der []byte) string {
+func (a *Authority) writePEM(name, blockType string, der []byte) string {
 	a.t.Helper()
 	path := filepath.Join(a.dir, name)
-	if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
+	if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: blockType, Bytes: der}), 0o600); err != nil {
 		a.t.Fatal(err)
 	}
 	return path
 }
 
-// Issue makes a certificate, for a server and for a client, and its key.
+// Issue creates a certificate and its key. The certificate is valid for an hour, for both a server
+// and a client.
 func (a *Authority) Issue(name string) (certFile, keyFile string) {
 	a.t.Helper()
 	return a.IssueUntil(name, time.Now().Add(time.Hour))
 }
 
-// IssueUntil is Issue for a certificate that expires at end.
-func (a *Authority) IssueUntil(name string, end time.Time) (certFile, keyFile string) {
+// IssueUntil is like Issue, for a certificate that expires at notAfter.
+func (a *Authority) IssueUntil(name string, notAfter time.Time) (certFile, keyFile string) {
 	a.t.Helper()
 	key := newKey(a.t)
 	tmpl := &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: end,
+		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: notAfter,
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, a.cert, key.Public(), a.key)
@@ -84,5 +85,5 @@ func (a *Authority) IssueUntil(name string, end time.Time) (certFile, keyFile st
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	return a.write(name+".pem", "CERTIFICATE", der), a.write(name+".key", "EC PRIVATE KEY", keyDER)
+	return a.writePEM(name+".pem", "CERTIFICATE", der), a.writePEM(name+".key", "EC PRIVATE KEY", keyDER)
 }

@@ -1,9 +1,10 @@
-// Package etcdrig runs real etcds for tests, and cuts their clients off.
+// Package etcdrig runs real etcd clusters, and can cut their clients off. The tests of the etcd
+// backend and of whole nodes use it. Start with etcdrig.go.
 //
-// Each runs a test with the oldest and the newest Version that the manual names.
-// Start gives an etcd of one or three members on loopback ports and folders of the test's own, to be killed, paused, restarted and wiped
-// one by one. A Proxy is between one client and one member: what it is told to hold back goes nowhere, and nothing is closed, as when
-// a firewall drops packets.
+// RunEachVersion runs a test with the installed etcd and with the newest Version that the manual
+// names. Version.Start starts a cluster on loopback, in temporary folders. Its members can be
+// killed, paused, restarted and wiped one by one. A Proxy sits between one client and one member.
+// While it is stalled, it forwards nothing and closes nothing, like a firewall that drops packets.
 package etcdrig
 
 import (
@@ -23,68 +24,73 @@ import (
 	"scomconnector/test/freeport"
 )
 
-// Etcd is the members of one etcd.
+// Etcd is an etcd cluster.
 type Etcd struct {
-	t       testing.TB
-	version Version
-	dir     string
-	ctl     []string // what etcdctl needs to be let in
-	Members []*Member
+	t        testing.TB
+	version  Version
+	dir      string
+	ctlFlags []string // the TLS flags for etcdctl
+	Members  []*Member
 }
 
-// Member is one process.
+// Member is one etcd process.
 type Member struct {
-	etcd *Etcd
-	name string
-	URL  string // for clients
-	peer string
-	info string // where it says how it is, without TLS
-	args []string
-	cmd  *exec.Cmd
+	etcd       *Etcd
+	name       string
+	URL        string // for clients
+	peerURL    string
+	metricsURL string // serves /health and /metrics, without TLS
+	args       []string
+	cmd        *exec.Cmd // nil while the member is not running
 }
 
-// Start starts an etcd of n members; more are further arguments for each. It ends with the test.
-func (v Version) Start(t testing.TB, n int, more ...string) *Etcd {
+// Start starts a cluster of n members, which runs until the test ends. Each member gets extraArgs.
+func (v Version) Start(t testing.TB, n int, extraArgs ...string) *Etcd {
 	t.Helper()
-	return (&Etcd{t: t, version: v, dir: t.TempDir()}).start(n, "http://", more)
+	return (&Etcd{t: t, version: v, dir: t.TempDir()}).start(n, "http://", extraArgs)
 }
 
-// StartTLS is Start for one member with TLS that asks its clients for a certificate, both of the authority.
+// StartTLS starts a cluster of one member with TLS. Its certificate is from a, and it requires a
+// client certificate from a too.
 func (v Version) StartTLS(t testing.TB, a *Authority) *Etcd {
 	t.Helper()
 	cert, key := a.Issue("etcd")
-	e := &Etcd{t: t, version: v, dir: t.TempDir(), ctl: []string{"--cacert", a.CAFile, "--cert", cert, "--key", key}}
+	e := &Etcd{t: t, version: v, dir: t.TempDir(), ctlFlags: []string{"--cacert", a.CAFile, "--cert", cert, "--key", key}}
 	return e.start(1, "https://", []string{"--cert-file", cert, "--key-file", key, "--client-cert-auth", "--trusted-ca-file", a.CAFile})
 }
 
-func (e *Etcd) start(n int, scheme string, more []string) *Etcd {
+func (e *Etcd) start(n int, scheme string, extraArgs []string) *Etcd {
 	t := e.t
 	t.Helper()
 	if _, benchmark := t.(*testing.B); !benchmark {
-		// Other tests can stall the disk for longer than a lease. A killed process loses nothing by this.
-		more = append([]string{"--unsafe-no-fsync"}, more...)
+		// Other tests can stall the disk for longer than a lease, so skip fsync. That loses no data
+		// when only the process is killed.
+		extraArgs = append([]string{"--unsafe-no-fsync"}, extraArgs...)
 	}
-	var all []string
+
+	var initialCluster []string
 	for i := range n {
 		m := &Member{
-			etcd: e,
-			name: fmt.Sprint("m", i),
-			URL:  scheme + freeport.Reserve(t),
-			peer: "http://" + freeport.Reserve(t),
-			info: "http://" + freeport.Reserve(t),
+			etcd:       e,
+			name:       fmt.Sprint("m", i),
+			URL:        scheme + freeport.Reserve(t),
+			peerURL:    "http://" + freeport.Reserve(t),
+			metricsURL: "http://" + freeport.Reserve(t),
 		}
-		all = append(all, m.name+"="+m.peer)
+		initialCluster = append(initialCluster, m.name+"="+m.peerURL)
 		e.Members = append(e.Members, m)
 	}
+
 	for _, m := range e.Members {
 		m.args = append([]string{
-			"--name", m.name, "--data-dir", m.folder(), "--listen-client-urls", m.URL, "--advertise-client-urls", m.URL,
-			"--listen-peer-urls", m.peer, "--initial-advertise-peer-urls", m.peer, "--initial-cluster", strings.Join(all, ","), "--listen-metrics-urls", m.info,
+			"--name", m.name, "--data-dir", m.dataDir(), "--listen-client-urls", m.URL, "--advertise-client-urls", m.URL,
+			"--listen-peer-urls", m.peerURL, "--initial-advertise-peer-urls", m.peerURL, "--initial-cluster", strings.Join(initialCluster, ","), "--listen-metrics-urls", m.metricsURL,
 			"--logger", "zap", "--log-level", "error",
-			"--bcrypt-cost", "4", // at the default cost a log-on times out on a busy machine
-		}, more...)
+			"--bcrypt-cost", "4", // at the default cost, authentication times out on a busy machine
+		}, extraArgs...)
 		m.Start()
 	}
+
 	t.Cleanup(func() {
 		for _, m := range e.Members {
 			m.Kill()
@@ -94,7 +100,7 @@ func (e *Etcd) start(n int, scheme string, more []string) *Etcd {
 	return e
 }
 
-// URLs are the members' addresses for clients.
+// URLs returns the members' client URLs.
 func (e *Etcd) URLs() (out []string) {
 	for _, m := range e.Members {
 		out = append(out, m.URL)
@@ -102,17 +108,17 @@ func (e *Etcd) URLs() (out []string) {
 	return out
 }
 
-func (m *Member) folder() string { return filepath.Join(m.etcd.dir, m.name) }
+func (m *Member) dataDir() string { return filepath.Join(m.etcd.dir, m.name) }
 
-// Start starts the process on what its folder holds.
+// Start starts the member's process, with the data that its folder holds.
 func (m *Member) Start() {
 	m.etcd.t.Helper()
-	m.cmd = exec.CommandContext(context.Background(), m.etcd.program(m.etcd.version.server), m.args...) // ended by Kill
+	m.cmd = exec.CommandContext(context.Background(), m.etcd.programPath(m.etcd.version.server), m.args...) // ended by Kill
 	log, err := os.OpenFile(filepath.Join(m.etcd.dir, m.name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		m.etcd.t.Fatal(err)
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the process has its own descriptor
 	m.cmd.Stdout = log
 	m.cmd.Stderr = log
 	if err := m.cmd.Start(); err != nil {
@@ -120,7 +126,7 @@ func (m *Member) Start() {
 	}
 }
 
-// Kill ends the process at once; it may be called twice.
+// Kill kills the member's process, if it is running.
 func (m *Member) Kill() {
 	if m.cmd == nil {
 		return
@@ -130,52 +136,55 @@ func (m *Member) Kill() {
 	m.cmd = nil
 }
 
-// Wipe empties the data folder; the process must not run.
+// Wipe deletes the member's data folder. The member must not be running.
 func (m *Member) Wipe() {
 	m.etcd.t.Helper()
-	if err := os.RemoveAll(m.folder()); err != nil {
+	if err := os.RemoveAll(m.dataDir()); err != nil {
 		m.etcd.t.Fatal(err)
 	}
 }
 
-// Restore fills the data folder of an etcd of one member from a file that `etcdctl snapshot save` has made; the process must not run.
+// Restore replaces the data of a single-member cluster with a file from "etcdctl snapshot save".
+// The member must not be running.
 func (m *Member) Restore(snapshot string) {
 	m.etcd.t.Helper()
 	m.Wipe()
-	tool := m.etcd.program(m.etcd.version.utl)
-	cmd := exec.CommandContext(m.etcd.t.Context(), tool, "snapshot", "restore", snapshot, "--name", m.name, "--data-dir", m.folder(),
-		"--initial-cluster", m.name+"="+m.peer, "--initial-advertise-peer-urls", m.peer)
+	tool := m.etcd.programPath(m.etcd.version.utl)
+	cmd := exec.CommandContext(m.etcd.t.Context(), tool, "snapshot", "restore", snapshot, "--name", m.name, "--data-dir", m.dataDir(),
+		"--initial-cluster", m.name+"="+m.peerURL, "--initial-advertise-peer-urls", m.peerURL)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		m.etcd.t.Fatalf("%s snapshot restore: %v\n%s", tool, err, out)
 	}
 }
 
-// AwaitReady waits until a majority answers through a member that runs.
+// AwaitReady waits until a running member reports that the cluster is healthy.
 func (e *Etcd) AwaitReady() {
 	e.t.Helper()
-	e.await("is not ready", func(m *Member) bool { return strings.Contains(m.get("/health"), `"true"`) })
+	e.awaitMember("is not ready", func(m *Member) bool { return strings.Contains(m.get("/health"), `"true"`) })
 }
 
-// await returns the first member that runs and meets the condition.
-func (e *Etcd) await(otherwise string, cond func(*Member) bool) *Member {
+// awaitMember waits until a running member meets cond, and returns it. After a minute the test
+// fails, with failure in its message.
+func (e *Etcd) awaitMember(failure string, cond func(*Member) bool) *Member {
 	e.t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		for _, m := range e.Members {
 			if m.cmd != nil && cond(m) {
 				return m
 			}
 		}
-		if time.Now().After(end) {
-			e.t.Fatalf("after a minute the etcd %s", otherwise)
+		if time.Now().After(deadline) {
+			e.t.Fatalf("after a minute the etcd %s", failure)
 		}
 	}
 }
 
-// get is what the member says of itself at the path; empty if it does not answer.
+// get returns the response body for a path of the member's metrics listener, or "" if the request
+// fails.
 func (m *Member) get(path string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.info+path, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.metricsURL+path, nil)
 	if err != nil {
 		return ""
 	}
@@ -184,20 +193,21 @@ func (m *Member) get(path string) string {
 		return ""
 	}
 	defer res.Body.Close()
-	body, _ := io.ReadAll(res.Body) // what is missing meets no condition
+	body, _ := io.ReadAll(res.Body) // the caller's condition rejects a truncated body
 	return string(body)
 }
 
-// Ctl runs etcdctl against the members that run, as an operator does.
+// Ctl runs etcdctl against the running members, and returns its output.
 func (e *Etcd) Ctl(args ...string) string {
 	e.t.Helper()
-	return e.run(e.program(e.version.ctl), slices.Concat(e.ctl, args)...)
+	return e.run(e.programPath(e.version.ctl), slices.Concat(e.ctlFlags, args)...)
 }
 
-// Shell runs a command line that calls etcdctl, as an operator types it.
+// Shell runs a shell command line in which etcdctl is this version's, and connects to the running
+// members.
 func (e *Etcd) Shell(line string) {
 	e.t.Helper()
-	e.run("sh", "-ec", `etcdctl() { command "$0" "$@"; }; `+line, e.program(e.version.ctl))
+	e.run("sh", "-ec", `etcdctl() { command "$0" "$@"; }; `+line, e.programPath(e.version.ctl))
 }
 
 func (e *Etcd) run(program string, args ...string) string {
@@ -217,16 +227,16 @@ func (e *Etcd) run(program string, args ...string) string {
 	return string(out)
 }
 
-// Revision is how far the first member has come, as its metrics tell; 0 if it does not.
+// Revision returns the first member's current revision, or 0 if its metrics are unavailable.
 func (e *Etcd) Revision() int { return e.Members[0].metric("etcd_debugging_mvcc_current_revision") }
 
 // AwaitLeader waits until a member leads the etcd, and returns it.
 func (e *Etcd) AwaitLeader() *Member {
 	e.t.Helper()
-	return e.await("has no leader", func(m *Member) bool { return m.metric("etcd_server_is_leader") == 1 })
+	return e.awaitMember("has no leader", func(m *Member) bool { return m.metric("etcd_server_is_leader") == 1 })
 }
 
-// metric is the value of a series without labels; 0 if the member does not tell.
+// metric returns the value of a series without labels, or 0 if it is unavailable.
 func (m *Member) metric(name string) int {
 	_, after, _ := strings.Cut(m.get("/metrics"), "\n"+name+" ")
 	line, _, _ := strings.Cut(after, "\n")

@@ -4,8 +4,8 @@ package etcdrig
 
 import "syscall"
 
-// Pause suspends the process, which must be running. It waits until all threads have stopped: on a busy machine, they answer requests
-// for some milliseconds after the signal was sent.
+// Pause suspends the member's process, which must be running. It waits until all threads have
+// stopped, because on a busy machine they serve requests for some milliseconds after the signal.
 func (m *Member) Pause() {
 	m.etcd.t.Helper()
 	m.signal(syscall.SIGSTOP)
@@ -15,7 +15,7 @@ func (m *Member) Pause() {
 	}
 }
 
-// Resume ends Pause.
+// Resume continues the process after Pause.
 func (m *Member) Resume() { m.signal(syscall.SIGCONT) }
 
 func (m *Member) signal(s syscall.Signal) {

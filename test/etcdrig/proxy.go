@@ -10,34 +10,35 @@ import (
 	"time"
 )
 
-// Proxy is the way of one client to one address.
+// Proxy is a TCP proxy between one client and one member, whose traffic a test can stall.
 type Proxy struct {
-	URL string
-	ln  net.Listener
-	to  string
+	URL    string
+	ln     net.Listener
+	target string // host:port of the member
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	stalled bool
 	closed  bool
-	changed chan struct{} // closed and replaced when held changes
+	changed chan struct{} // closed and replaced by SetStalled
 	conns   map[net.Conn]struct{}
 	wg      sync.WaitGroup
 }
 
-// NewProxy listens for one client. It ends with the test.
+// NewProxy starts a proxy to url, which runs until the test ends.
 func NewProxy(t testing.TB, url string) *Proxy {
 	t.Helper()
 	ln, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Proxy{URL: "http://" + ln.Addr().String(), ln: ln, to: strings.TrimPrefix(url, "http://"), changed: make(chan struct{}), conns: map[net.Conn]struct{}{}}
+	p := &Proxy{URL: "http://" + ln.Addr().String(), ln: ln, target: strings.TrimPrefix(url, "http://"), changed: make(chan struct{}), conns: map[net.Conn]struct{}{}}
 	p.wg.Go(p.serve)
 	t.Cleanup(p.close)
 	return p
 }
 
-// SetStalled has the proxy swallow everything, both ways, and close nothing; what it swallows is late, not lost, as with TCP.
+// SetStalled stops or resumes forwarding in both directions. Connections stay open, and the data is
+// delayed, not lost, as when TCP retransmits dropped packets.
 func (p *Proxy) SetStalled(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,7 +47,7 @@ func (p *Proxy) SetStalled(on bool) {
 	p.changed = make(chan struct{})
 }
 
-// CloseConnections closes all connections there are.
+// CloseConnections closes all open connections.
 func (p *Proxy) CloseConnections() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -71,32 +72,35 @@ func (p *Proxy) serve() {
 		if err != nil {
 			return
 		}
-		p.wg.Go(func() { p.carry(c) })
+		p.wg.Go(func() { p.forward(c) })
 	}
 }
 
-func (p *Proxy) carry(c net.Conn) {
-	defer c.Close()
-	s, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(context.Background(), "tcp", p.to)
+// forward connects client to the target, and copies data both ways until the connection ends.
+func (p *Proxy) forward(client net.Conn) {
+	defer client.Close()
+	server, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(context.Background(), "tcp", p.target)
 	if err != nil {
 		return
 	}
-	defer s.Close()
+	defer server.Close()
+
 	p.mu.Lock()
-	p.conns[c] = struct{}{}
-	p.conns[s] = struct{}{}
+	p.conns[client] = struct{}{}
+	p.conns[server] = struct{}{}
 	closed := p.closed
 	p.mu.Unlock()
 	if closed {
 		return
 	}
+
 	var wg sync.WaitGroup
 	pump := func(to, from net.Conn) {
 		defer to.Close()
 		buf := make([]byte, 64<<10)
 		for {
 			n, err := from.Read(buf)
-			p.await()
+			p.waitWhileStalled()
 			if n > 0 {
 				if _, err := to.Write(buf[:n]); err != nil {
 					return
@@ -107,30 +111,31 @@ func (p *Proxy) carry(c net.Conn) {
 			}
 		}
 	}
-	wg.Go(func() { pump(s, c) })
-	wg.Go(func() { pump(c, s) })
+	wg.Go(func() { pump(server, client) })
+	wg.Go(func() { pump(client, server) })
 	wg.Wait()
+
 	p.mu.Lock()
-	delete(p.conns, c)
-	delete(p.conns, s)
+	delete(p.conns, client)
+	delete(p.conns, server)
 	p.mu.Unlock()
 }
 
-// await waits while everything is held.
-func (p *Proxy) await() {
+func (p *Proxy) waitWhileStalled() {
 	for {
 		p.mu.Lock()
-		held := p.stalled
+		stalled := p.stalled
 		changed := p.changed
 		p.mu.Unlock()
-		if !held {
+		if !stalled {
 			return
 		}
 		<-changed
 	}
 }
 
-// StartLoadBalancer gives one address for several, whose connections go to each in turn, as those of a load balancer do. It ends with the test.
+// StartLoadBalancer returns a URL whose connections are forwarded to each of urls in turn. It runs
+// until the test ends.
 func StartLoadBalancer(t testing.TB, urls ...string) (url string) {
 	t.Helper()
 	ln, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -138,22 +143,23 @@ func StartLoadBalancer(t testing.TB, urls ...string) (url string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { ln.Close() })
+
 	go func() { // ends with the listener
 		for i := 0; ; i++ {
-			c, err := ln.Accept()
+			client, err := ln.Accept()
 			if err != nil {
 				return
 			}
-			s, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(urls[i%len(urls)], "http://"))
+			server, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(urls[i%len(urls)], "http://"))
 			if err != nil {
-				c.Close()
+				client.Close()
 				continue
 			}
-			for _, way := range [][2]net.Conn{{c, s}, {s, c}} {
+			for _, pair := range [][2]net.Conn{{client, server}, {server, client}} {
 				go func() {
-					io.Copy(way[0], way[1]) //nolint:errcheck // either end may be gone
-					way[0].Close()
-					way[1].Close()
+					io.Copy(pair[0], pair[1]) //nolint:errcheck // either end may be gone
+					pair[0].Close()
+					pair[1].Close()
 				}()
 			}
 		}

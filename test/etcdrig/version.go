@@ -12,29 +12,30 @@ import (
 	"scomconnector/test/testmain"
 )
 
-// Version is the programs of one release of etcd.
+// Version locates the programs of one release of etcd.
 type Version struct {
 	name        string
-	server, ctl program
-	utl         program // restores a snapshot
+	server, ctl programFinder
+	utl         programFinder // etcdutl, which restores a snapshot
 }
 
-// program finds the path of a program.
-type program func() (string, error)
+// programFinder returns the path of a program.
+type programFinder func() (string, error)
 
 var (
-	// Installed is the etcd of the machine: 3.4 on Debian 12.
+	// Installed is the etcd that is installed on the machine, such as 3.4 on Debian 12.
 	Installed = Version{
 		name:   "installed",
-		server: installed("etcd"),
-		ctl:    installed("etcdctl"),
-		utl:    installed("etcdutl", "etcdctl"),
+		server: findInstalled("etcd"),
+		ctl:    findInstalled("etcdctl"),
+		utl:    findInstalled("etcdutl", "etcdctl"),
 	}
-	// newest is the release that newest/go.mod names. It is a module of its own, so that the server's dependencies stay out of ours.
-	newest = Version{name: "newest", server: built("server"), ctl: built("etcdctl"), utl: built("etcdutl")}
+	// newest is the release that newest/go.mod names. That is a separate module, to keep the
+	// server's dependencies out of ours.
+	newest = Version{name: "newest", server: findGoTool("server"), ctl: findGoTool("etcdctl"), utl: findGoTool("etcdutl")}
 )
 
-// Require skips the test unless real components are to be used.
+// Require skips the test unless SCOMCONNECTOR_REAL=1.
 func Require(t testing.TB) {
 	t.Helper()
 	if os.Getenv("SCOMCONNECTOR_REAL") != "1" {
@@ -42,23 +43,25 @@ func Require(t testing.TB) {
 	}
 }
 
-// RunEachVersion is Need, and a subtest for each version. The race detector looks at our side alone, for which one version is enough.
+// RunEachVersion calls Require, and runs test as a subtest for each version. With the race detector
+// it runs only the newest, because the detector sees only our side.
 func RunEachVersion(t *testing.T, test func(*testing.T, Version)) {
 	t.Helper()
 	if testmain.Race {
-		run(t, test, newest)
+		runVersions(t, test, newest)
 		return
 	}
-	run(t, test, Installed, newest)
+	runVersions(t, test, Installed, newest)
 }
 
-// RunAnyVersion is Each for a test that is about nodes more than about the etcd: only `make soak` runs it with both versions.
+// RunAnyVersion is like RunEachVersion, for a test that is more about the nodes than about etcd. It
+// runs only the newest version, except in "make soak".
 func RunAnyVersion(t *testing.T, test func(*testing.T, Version)) {
 	t.Helper()
-	run(t, test, testmain.Size([]Version{newest}, []Version{Installed, newest})...)
+	runVersions(t, test, testmain.Size([]Version{newest}, []Version{Installed, newest})...)
 }
 
-func run(t *testing.T, test func(*testing.T, Version), versions ...Version) {
+func runVersions(t *testing.T, test func(*testing.T, Version), versions ...Version) {
 	t.Helper()
 	Require(t)
 	for _, v := range versions {
@@ -66,8 +69,8 @@ func run(t *testing.T, test func(*testing.T, Version), versions ...Version) {
 	}
 }
 
-// installed is the first of these programs that the machine has.
-func installed(names ...string) program {
+// findInstalled returns a finder for the first of the named programs that is in the PATH.
+func findInstalled(names ...string) programFinder {
 	return func() (path string, err error) {
 		for _, name := range names {
 			if path, err = exec.LookPath(name); err == nil {
@@ -78,32 +81,33 @@ func installed(names ...string) program {
 	}
 }
 
-// built is a tool of newest/go.mod, in Go's build cache. The first use on a machine downloads and compiles it.
-func built(tool string) program {
+// findGoTool returns a finder for a tool of newest/go.mod, in Go's build cache. The first use on a
+// machine downloads and compiles the tool.
+func findGoTool(tool string) programFinder {
 	return sync.OnceValues(func() (string, error) {
-		ours, err := goOutput("env", "GOMOD")
+		goModFile, err := goOutput("env", "GOMOD")
 		if err != nil {
 			return "", err
 		}
-		return goOutput("-C", filepath.Join(filepath.Dir(ours), "test", "etcdrig", "newest"), "tool", "-n", tool)
+		return goOutput("-C", filepath.Join(filepath.Dir(goModFile), "test", "etcdrig", "newest"), "tool", "-n", tool)
 	})
 }
 
 func goOutput(args ...string) (string, error) {
-	var complaint strings.Builder
+	var stderr strings.Builder
 	cmd := exec.Command("go", args...) //nolint:noctx // several tests wait for it, so it must not end with one of them
-	cmd.Stderr = &complaint
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, &complaint)
+		return "", fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, &stderr)
 	}
 	return strings.TrimSpace(string(out)), nil
 }
 
-// program is the path of p; without one the test fails.
-func (e *Etcd) program(p program) string {
+// programPath returns the path that find locates, or fails the test.
+func (e *Etcd) programPath(find programFinder) string {
 	e.t.Helper()
-	path, err := p()
+	path, err := find()
 	if err != nil {
 		e.t.Fatalf("the %s etcd is missing: %v", e.version.name, err)
 	}

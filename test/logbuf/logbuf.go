@@ -1,4 +1,4 @@
-// Package logbuf keeps what tests' programs log, from several goroutines, and while it is read.
+// Package logbuf provides a buffer for logs that a test reads while other goroutines write to it.
 package logbuf
 
 import (
@@ -6,27 +6,27 @@ import (
 	"sync"
 )
 
-// Buffer is an io.Writer; the zero value is empty and ready.
+// Buffer is an io.Writer that is safe for concurrent use. The zero value is empty and ready to use.
 type Buffer struct {
-	mu sync.Mutex // guards b
-	b  bytes.Buffer
+	mu  sync.Mutex // guards buf
+	buf bytes.Buffer
 }
 
 func (b *Buffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.b.Write(p)
+	return b.buf.Write(p)
 }
 
 func (b *Buffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.b.String()
+	return b.buf.String()
 }
 
-// Reset forgets what was written.
+// Reset empties the buffer.
 func (b *Buffer) Reset() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.b.Reset()
+	b.buf.Reset()
 }

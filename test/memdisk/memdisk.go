@@ -1,4 +1,5 @@
-// Package memdisk is a node's data folder in memory, for tests inside a synctest bubble.
+// Package memdisk simulates a Raft node's data folder in memory, for tests inside a synctest
+// bubble.
 package memdisk
 
 import (
@@ -15,16 +16,17 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 )
 
-// Disk outlives the nodes that are opened on it one after another, as a real one outlives its processes.
+// Disk is a data folder in memory. Nodes can open it one after another, and it keeps its data
+// between them.
 type Disk struct {
 	log *raft.InmemStore
 
-	mu     sync.Mutex // guards all below
-	ident  *folder.Identity
-	mark   bool
-	snaps  []memorySnapshot // newest first, at most two
-	opened bool
-	kept   map[string][]byte // archives
+	mu               sync.Mutex // guards the fields below
+	identity         *folder.Identity
+	hasBootstrapMark bool
+	snapshots        []memorySnapshot // newest first, at most two
+	isOpen           bool
+	archives         map[string][]byte // by name
 }
 
 type memorySnapshot struct {
@@ -32,24 +34,25 @@ type memorySnapshot struct {
 	data []byte
 }
 
-// New is an empty data folder.
+// New returns an empty data folder.
 func New() *Disk { return &Disk{log: raft.NewInmemStore()} }
 
-// Clone is a copy of the folder as it is now, as a backup or a snapshot of a machine is. No node may be using it.
+// Clone returns a copy of the folder, like a backup or a snapshot of a virtual machine. No node may
+// be using the folder.
 func (m *Disk) Clone() *Disk {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c := &Disk{log: cloneStore(m.log), mark: m.mark, snaps: slices.Clone(m.snaps), kept: maps.Clone(m.kept)}
-	if m.ident != nil {
-		id := m.ident.Clone()
-		c.ident = &id
+	c := &Disk{log: cloneStore(m.log), hasBootstrapMark: m.hasBootstrapMark, snapshots: slices.Clone(m.snapshots), archives: maps.Clone(m.archives)}
+	if m.identity != nil {
+		id := m.identity.Clone()
+		c.identity = &id
 	}
 	return c
 }
 
 func cloneStore(from *raft.InmemStore) *raft.InmemStore {
 	to := raft.NewInmemStore()
-	first, _ := from.FirstIndex() //nolint:errcheck // it never fails, as all of them in memory
+	first, _ := from.FirstIndex() //nolint:errcheck // it never fails, as all of them in memory // nolint:errcheck // the in-memory store never fails
 	last, _ := from.LastIndex()   //nolint:errcheck // as above
 	for i := max(first, 1); i <= last; i++ {
 		var l raft.Log
@@ -65,58 +68,58 @@ func cloneStore(from *raft.InmemStore) *raft.InmemStore {
 	return to
 }
 
-// Mark puts the one-time bootstrap mark into the folder.
+// Mark adds the bootstrap mark, which lets a node start a new cluster once.
 func (m *Disk) Mark() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.mark = true
+	m.hasBootstrapMark = true
 }
 
-// HasBootstrapMark reports whether the mark is there.
+// HasBootstrapMark reports whether the folder has the bootstrap mark.
 func (m *Disk) HasBootstrapMark() (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.mark, nil
+	return m.hasBootstrapMark, nil
 }
 
 func (m *Disk) Load() (folder.Identity, bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.ident == nil {
+	if m.identity == nil {
 		return folder.Identity{}, false, nil
 	}
-	return m.ident.Clone(), true, nil
+	return m.identity.Clone(), true, nil
 }
 
 func (m *Disk) Save(id folder.Identity) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	id = id.Clone()
-	m.ident = &id
+	m.identity = &id
 	return nil
 }
 
 func (m *Disk) RemoveBootstrapMark() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.mark = false
+	m.hasBootstrapMark = false
 	return nil
 }
 
 func (m *Disk) Open() (raft.LogStore, raft.StableStore, raft.SnapshotStore, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.opened {
+	if m.isOpen {
 		return nil, nil, nil, errors.New("the memory is in use: already running?")
 	}
-	m.opened = true
+	m.isOpen = true
 	return m.log, m.log, memorySnapshots{m}, nil
 }
 
 func (m *Disk) Close() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.opened = false
+	m.isOpen = false
 	return nil
 }
 
@@ -124,7 +127,7 @@ func (m *Disk) Wipe(id folder.Identity) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	id.Wiping = false
-	m.ident, m.snaps, m.log, m.opened = &id, nil, raft.NewInmemStore(), false
+	m.identity, m.snapshots, m.log, m.isOpen = &id, nil, raft.NewInmemStore(), false
 	return nil
 }
 
@@ -135,39 +138,40 @@ func (m *Disk) Archive(name string, write func(io.Writer) error) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.kept == nil {
-		m.kept = map[string][]byte{}
+	if m.archives == nil {
+		m.archives = map[string][]byte{}
 	}
-	m.kept[name] = b.Bytes()
+	m.archives[name] = b.Bytes()
 	return nil
 }
 
 func (m *Disk) Archives() ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.Collect(maps.Keys(m.kept)), nil
+	return slices.Collect(maps.Keys(m.archives)), nil
 }
 
 func (m *Disk) DropArchive(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delete(m.kept, name)
+	delete(m.archives, name)
 	return nil
 }
 
-// memorySnapshots shows a snapshot only once it is complete, which raft's own store in memory does not.
-type memorySnapshots struct{ m *Disk }
+// memorySnapshots is a raft.SnapshotStore. Unlike raft's own in-memory store, it lists a snapshot
+// only once that is complete.
+type memorySnapshots struct{ disk *Disk }
 
 func (s memorySnapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	meta := raft.SnapshotMeta{Version: version, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term, Configuration: conf, ConfigurationIndex: confIndex}
-	return &memorySink{m: s.m, meta: meta}, nil
+	return &memorySink{disk: s.disk, meta: meta}, nil
 }
 
 func (s memorySnapshots) List() ([]*raft.SnapshotMeta, error) {
-	s.m.mu.Lock()
-	defer s.m.mu.Unlock()
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
 	var list []*raft.SnapshotMeta
-	for _, snap := range s.m.snaps {
+	for _, snap := range s.disk.snapshots {
 		meta := snap.meta
 		list = append(list, &meta)
 	}
@@ -175,19 +179,20 @@ func (s memorySnapshots) List() ([]*raft.SnapshotMeta, error) {
 }
 
 func (s memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	s.m.mu.Lock()
-	defer s.m.mu.Unlock()
-	i := slices.IndexFunc(s.m.snaps, func(snap memorySnapshot) bool { return snap.meta.ID == id })
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
+	i := slices.IndexFunc(s.disk.snapshots, func(snap memorySnapshot) bool { return snap.meta.ID == id })
 	if i < 0 {
 		return nil, nil, fmt.Errorf("open snapshot %s: not found", id)
 	}
-	meta := s.m.snaps[i].meta
-	return &meta, io.NopCloser(bytes.NewReader(s.m.snaps[i].data)), nil
+	meta := s.disk.snapshots[i].meta
+	return &meta, io.NopCloser(bytes.NewReader(s.disk.snapshots[i].data)), nil
 }
 
+// memorySink buffers a new snapshot, and stores it on Close.
 type memorySink struct {
 	bytes.Buffer
-	m         *Disk
+	disk      *Disk
 	meta      raft.SnapshotMeta
 	cancelled bool
 }
@@ -204,10 +209,10 @@ func (s *memorySink) Close() error {
 		return nil
 	}
 	s.meta.Size = int64(s.Len())
-	s.m.mu.Lock()
-	defer s.m.mu.Unlock()
-	s.m.snaps = slices.DeleteFunc(s.m.snaps, func(o memorySnapshot) bool { return o.meta.ID == s.meta.ID })
-	s.m.snaps = append([]memorySnapshot{{meta: s.meta, data: bytes.Clone(s.Bytes())}}, s.m.snaps...)
-	s.m.snaps = s.m.snaps[:min(len(s.m.snaps), 2)]
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
+	s.disk.snapshots = slices.DeleteFunc(s.disk.snapshots, func(o memorySnapshot) bool { return o.meta.ID == s.meta.ID })
+	s.disk.snapshots = append([]memorySnapshot{{meta: s.meta, data: bytes.Clone(s.Bytes())}}, s.disk.snapshots...)
+	s.disk.snapshots = s.disk.snapshots[:min(len(s.disk.snapshots), 2)]
 	return nil
 }

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// SetRoundTrip gives the link between two hosts a round-trip time, also for connections that are open; 0 ends it. What is written arrives after
-// half of it. A dial takes two round trips, for TCP and for the TLS that simulated nodes leave out.
+// SetRoundTrip sets the round-trip time between two hosts, also for open connections. 0 removes the
+// delay. Written data arrives after half of that time. A dial takes two round trips: one for TCP,
+// and one for the TLS that simulated nodes leave out.
 func (n *Net) SetRoundTrip(a, b string, roundTrip time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -16,21 +17,22 @@ func (n *Net) SetRoundTrip(a, b string, roundTrip time.Duration) {
 	n.notify()
 }
 
-// BlockDials has dials of from to to hang until Unblock, as behind a firewall's new rule: open connections go on, and to can still dial from.
-func (n *Net) BlockDials(from, to string) { n.block(from, to, true) }
+// BlockDials makes dials from the host from to the host to hang until UnblockDials, like a new
+// firewall rule. Open connections, and dials in the other direction, still work.
+func (n *Net) BlockDials(from, to string) { n.setBlocked(from, to, true) }
 
-// UnblockDials ends Block.
-func (n *Net) UnblockDials(from, to string) { n.block(from, to, false) }
+// UnblockDials reverses BlockDials.
+func (n *Net) UnblockDials(from, to string) { n.setBlocked(from, to, false) }
 
-func (n *Net) block(from, to string, on bool) {
+func (n *Net) setBlocked(from, to string, on bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.blocked[[2]string{from, to}] = on
 	n.notify()
 }
 
-// handshake takes the time of a dial.
-func handshake(ctx context.Context, roundTrip time.Duration) error {
+// simulateHandshake waits for the two round trips of a dial, or until ctx ends.
+func simulateHandshake(ctx context.Context, roundTrip time.Duration) error {
 	if roundTrip > 0 {
 		select {
 		case <-time.After(2 * roundTrip):
@@ -40,27 +42,29 @@ func handshake(ctx context.Context, roundTrip time.Duration) error {
 	return ctx.Err()
 }
 
-// packet is one write on a link with a delay.
+// packet is the data of one buffered write.
 type packet struct {
-	data    []byte
-	arrives time.Time
+	data      []byte
+	arrivesAt time.Time
 }
 
-// launch sends p on its way. s.mu is held, as for arrived and land.
-func (s *stream) launch(p []byte) {
+// sendPacket queues a copy of p, which the reader can read after the link's delay. The caller must
+// hold s.mu.
+func (s *stream) sendPacket(p []byte) {
 	if len(p) == 0 {
 		return
 	}
-	s.inFlight = append(s.inFlight, packet{data: bytes.Clone(p), arrives: time.Now().Add(s.delay)})
-	time.AfterFunc(s.delay, func() { s.change(func() {}) })
+	s.inFlight = append(s.inFlight, packet{data: bytes.Clone(p), arrivesAt: time.Now().Add(s.delay)})
+	time.AfterFunc(s.delay, func() { s.update(func() {}) })
 }
 
-func (s *stream) arrived() bool {
-	return len(s.inFlight) > 0 && !s.inFlight[0].arrives.After(time.Now())
+// hasArrivedPacket reports whether the oldest packet can be read. The caller must hold s.mu.
+func (s *stream) hasArrivedPacket() bool {
+	return len(s.inFlight) > 0 && !s.inFlight[0].arrivesAt.After(time.Now())
 }
 
-// land reads from the oldest packet.
-func (s *stream) land(p []byte) int {
+// readPacket reads from the oldest packet. The caller must hold s.mu.
+func (s *stream) readPacket(p []byte) int {
 	first := &s.inFlight[0]
 	n := copy(p, first.data)
 	first.data = first.data[n:]

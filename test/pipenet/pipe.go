@@ -9,28 +9,29 @@ import (
 	"time"
 )
 
-// stream is one direction of a connection. As with net.Pipe, a write returns once it is read; only a TLS alert is buffered. net.Pipe
-// itself makes two timers for each deadline, which is a good part of what a simulated hour of heartbeats costs.
+// stream is one direction of a connection. As with net.Pipe, a write blocks until it has been read,
+// unless the link has a delay or the data is a TLS alert. net.Pipe is not used because it creates
+// two timers for each deadline, a large part of the cost of simulating an hour of heartbeats.
 type stream struct {
-	mu      sync.Mutex // guards what follows
-	cut     bool       // no write begins
-	writing bool       // a write has begun
-	data    []byte     // what is left of it
+	mu      sync.Mutex // guards the fields below
+	cut     bool       // the link is cut, so new writes block
+	writing bool       // a write is in progress
+	unread  []byte     // the rest of that write
 	reader  side
 	writer  side
 
-	delay    time.Duration // one way; with a delay a write returns at once
+	delay    time.Duration // one-way delay; if it is set, a write returns at once
 	inFlight []packet      // written and not read yet, oldest first
 }
 
 // side is the reading or the writing end of a stream.
 type side struct {
-	changed  sync.Cond
-	closed   bool // by its owner
-	alone    bool // it has learned that the other side is closed
-	deadline time.Time
-	timer    *time.Timer
-	rings    time.Time // when timer does
+	changed    sync.Cond
+	closed     bool // by its owner
+	peerClosed bool // the other side's close has reached this side
+	deadline   time.Time
+	timer      *time.Timer // wakes the waiters at the deadline
+	firesAt    time.Time   // when timer fires
 }
 
 func newStream() *stream {
@@ -40,8 +41,8 @@ func newStream() *stream {
 	return s
 }
 
-// change has f change the stream, and all who wait look again.
-func (s *stream) change(f func()) {
+// update calls f under the lock, and then wakes the waiting reader and writer.
+func (s *stream) update(f func()) {
 	s.mu.Lock()
 	f()
 	s.mu.Unlock()
@@ -56,13 +57,14 @@ func (s *stream) setDeadline(e *side, t time.Time) {
 	e.changed.Broadcast()
 }
 
-// wait waits for a change, or at most until the deadline. A timer that rings before the deadline is left as it is, since the deadline
-// mostly moves on again by then.
+// wait blocks until the stream changes, or at most until the deadline of e. The caller must hold
+// s.mu. A timer that fires before the deadline is not reset, because the deadline has usually moved
+// again by then.
 func (s *stream) wait(e *side) {
-	if now := time.Now(); !e.deadline.IsZero() && (!e.rings.After(now) || e.rings.After(e.deadline)) {
-		e.rings = e.deadline
+	if now := time.Now(); !e.deadline.IsZero() && (!e.firesAt.After(now) || e.firesAt.After(e.deadline)) {
+		e.firesAt = e.deadline
 		if e.timer == nil {
-			e.timer = time.AfterFunc(e.deadline.Sub(now), func() { s.change(func() {}) })
+			e.timer = time.AfterFunc(e.deadline.Sub(now), func() { s.update(func() {}) })
 		} else {
 			e.timer.Reset(e.deadline.Sub(now))
 		}
@@ -86,16 +88,16 @@ func (s *stream) read(p []byte) (int, error) {
 		switch {
 		case s.reader.closed:
 			return 0, io.ErrClosedPipe
-		case s.reader.alone && len(s.inFlight) == 0:
+		case s.reader.peerClosed && len(s.inFlight) == 0:
 			return 0, io.EOF
 		case s.reader.expired():
-			return 0, timeout("read")
-		case s.arrived():
-			return s.land(p), nil
-		case len(s.data) > 0:
-			n := copy(p, s.data)
-			s.data = s.data[n:]
-			if len(s.data) == 0 {
+			return 0, timeoutError("read")
+		case s.hasArrivedPacket():
+			return s.readPacket(p), nil
+		case len(s.unread) > 0:
+			n := copy(p, s.unread)
+			s.unread = s.unread[n:]
+			if len(s.unread) == 0 {
 				s.writer.changed.Broadcast()
 			}
 			return n, nil
@@ -108,7 +110,7 @@ func (s *stream) write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
-		if err := s.writeFault(); err != nil {
+		if err := s.writeError(); err != nil {
 			return 0, err
 		}
 		if !s.cut && !s.writing {
@@ -116,53 +118,61 @@ func (s *stream) write(p []byte) (int, error) {
 		}
 		s.wait(&s.writer)
 	}
+
 	if s.delay > 0 || len(s.inFlight) > 0 || isTLSAlert(p) {
-		s.launch(p)
+		s.sendPacket(p)
 		return len(p), nil
 	}
+
 	s.writing = true
-	s.data = p
+	s.unread = p
 	defer func() {
 		s.writing = false
-		s.data = nil
+		s.unread = nil
 		s.writer.changed.Broadcast()
 	}()
 	s.reader.changed.Broadcast()
-	for len(s.data) > 0 {
-		if err := s.writeFault(); err != nil {
-			return len(p) - len(s.data), err
+	for len(s.unread) > 0 {
+		if err := s.writeError(); err != nil {
+			return len(p) - len(s.unread), err
 		}
 		s.wait(&s.writer)
 	}
 	return len(p), nil
 }
 
-// isTLSAlert reports whether p is a record like the one that closes TLS. If both ends close at once, neither reads the other's, and
-// each would wait for its deadline. An http.Server closes under a mutex, and simulated time stands still while anybody waits for one.
+// isTLSAlert reports whether p looks like a TLS alert record, such as close_notify. These are
+// buffered. Otherwise, if both ends closed at once, neither would read the other's alert, and each
+// would wait for its deadline. That deadline might never come: an http.Server closes connections
+// under a mutex, and simulated time stands still while a goroutine waits for a mutex.
 func isTLSAlert(p []byte) bool {
 	const (
 		alertOfTLS12 = "\x15\x03\x03"
-		alertOfTLS13 = "\x17\x03\x03\x00\x13" // it looks like two bytes of data
+		alertOfTLS13 = "\x17\x03\x03\x00\x13" // encrypted, so it looks like two bytes of data
 	)
 	return bytes.HasPrefix(p, []byte(alertOfTLS12)) || bytes.HasPrefix(p, []byte(alertOfTLS13))
 }
 
-func (s *stream) writeFault() error {
+// writeError returns the error that ends a write now, if any. A writer behind a cut link does not
+// notice that the reader has closed.
+func (s *stream) writeError() error {
 	switch {
-	case s.writer.closed, s.writer.alone && !s.cut:
+	case s.writer.closed, s.writer.peerClosed && !s.cut:
 		return io.ErrClosedPipe
 	case s.writer.expired():
-		return timeout("write")
+		return timeoutError("write")
 	}
 	return nil
 }
 
-func timeout(op string) error { return &net.OpError{Op: op, Net: "pipe", Err: os.ErrDeadlineExceeded} }
+func timeoutError(op string) error {
+	return &net.OpError{Op: op, Net: "pipe", Err: os.ErrDeadlineExceeded}
+}
 
 // conn is one end of a connection.
 type conn struct {
 	net           *Net
-	from, to      string
+	from, to      string // host names of this end and of the far end
 	local, remote net.Addr
 	in, out       *stream
 }
@@ -187,16 +197,16 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-// Close ends the connection. Over a cut link the far end does not learn of it: its reads hang.
+// Close closes this end. Over a cut link, the far end does not notice at once, and its reads hang.
 func (c *conn) Close() error {
-	c.in.change(c.in.reader.close)
-	c.out.change(c.out.writer.close)
-	c.net.closed(c)
+	c.in.update(c.in.reader.close)
+	c.out.update(c.out.writer.close)
+	c.net.removeConn(c)
 	return nil
 }
 
-// hangUp lets the far end learn that this one is closed.
+// hangUp signals the far end that c is closed.
 func (c *conn) hangUp() {
-	c.in.change(func() { c.in.writer.alone = true })
-	c.out.change(func() { c.out.reader.alone = true })
+	c.in.update(func() { c.in.writer.peerClosed = true })
+	c.out.update(func() { c.out.reader.peerClosed = true })
 }

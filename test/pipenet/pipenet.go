@@ -1,9 +1,10 @@
-// Package pipenet is a network of named hosts in memory, for tests inside a testing/synctest
-// bubble, where real sockets do not settle.
+// Package pipenet is an in-memory network of named hosts, for tests inside a testing/synctest
+// bubble, where a goroutine that waits on a real socket keeps time from advancing. Start with
+// pipenet.go.
 //
-// A cut link behaves as an unplugged cable: nothing is closed, nothing is refused, dials and
-// writes hang until their deadlines or until the link is healed. Closing a connection is not a
-// partition.
+// A cut link behaves like an unplugged cable. Nothing is closed or refused: dials and writes hang
+// until their deadlines, or until the link is healed. Closing a connection would not simulate such
+// a partition.
 package pipenet
 
 import (
@@ -15,21 +16,21 @@ import (
 	"time"
 )
 
-// Net is a network. The zero value is not usable; call New.
+// Net is a network. It is safe for concurrent use. The zero value is not usable; call New.
 type Net struct {
-	mu        sync.Mutex // guards all below
-	listeners map[string]*listener
-	cut       map[[2]string]bool // from, to
-	frozen    map[string]bool    // hosts
-	changed   chan struct{}      // closed and replaced whenever cut or frozen changes
-	conns     map[*conn]struct{}
-	unheard   []*conn // closed behind a cut link: their far ends learn of it at the next change
+	mu             sync.Mutex           // guards the fields below
+	listeners      map[string]*listener // by address
+	cut            map[[2]string]bool   // by {from, to}
+	frozen         map[string]bool      // by host
+	changed        chan struct{}        // closed and replaced whenever a link or host changes
+	conns          map[*conn]struct{}
+	pendingHangUps []*conn // closed behind a cut link; their far ends notice at the next change
 
-	roundTrip map[[2]string]time.Duration // from, to
-	blocked   map[[2]string]bool          // from, to: no new connections
+	roundTrip map[[2]string]time.Duration // by {from, to}
+	blocked   map[[2]string]bool          // by {from, to}; new connections hang
 }
 
-// New makes a network without hosts; hosts come into being by being named.
+// New returns an empty network. Hosts need no registration.
 func New() *Net {
 	return &Net{
 		listeners: map[string]*listener{},
@@ -58,7 +59,7 @@ func (n *Net) Listen(addr string) (net.Listener, error) {
 func (n *Net) Dialer(from string) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, _, addr string) (net.Conn, error) {
 		to := hostOf(addr)
-		if err := n.open(ctx, from, to); err != nil {
+		if err := n.awaitHandshake(ctx, from, to); err != nil {
 			return nil, fmt.Errorf("dial %s: %w", addr, err)
 		}
 		n.mu.Lock()
@@ -83,29 +84,30 @@ func (n *Net) Dialer(from string) func(ctx context.Context, network, addr string
 	}
 }
 
-// Cut drops everything between the two hosts, both ways, until Heal.
-func (n *Net) Cut(a, b string) { n.set(true, [2]string{a, b}, [2]string{b, a}) }
+// Cut stops all traffic between the two hosts, in both directions, until Heal.
+func (n *Net) Cut(a, b string) { n.setCut(true, [2]string{a, b}, [2]string{b, a}) }
 
-// CutOneWay drops what from sends to to; the other way still works.
-func (n *Net) CutOneWay(from, to string) { n.set(true, [2]string{from, to}) }
+// CutOneWay stops the traffic from the host from to the host to. The other direction still works.
+func (n *Net) CutOneWay(from, to string) { n.setCut(true, [2]string{from, to}) }
 
-// Heal joins the two hosts again; what was waiting goes through.
-func (n *Net) Heal(a, b string) { n.set(false, [2]string{a, b}, [2]string{b, a}) }
+// Heal restores the link between the two hosts. Blocked dials and writes continue.
+func (n *Net) Heal(a, b string) { n.setCut(false, [2]string{a, b}, [2]string{b, a}) }
 
-// Freeze drops everything to and from the host until Thaw, whatever is cut or healed in between, as if its processes were suspended.
-func (n *Net) Freeze(host string) { n.freeze(host, true) }
+// Freeze stops all traffic to and from the host until Thaw, as if its processes were suspended. It
+// is independent of Cut and Heal.
+func (n *Net) Freeze(host string) { n.setFrozen(host, true) }
 
-// Thaw ends Freeze; what was waiting goes through, unless its link is cut.
-func (n *Net) Thaw(host string) { n.freeze(host, false) }
+// Thaw reverses Freeze. Blocked dials and writes continue, unless their link is cut.
+func (n *Net) Thaw(host string) { n.setFrozen(host, false) }
 
-func (n *Net) freeze(host string, on bool) {
+func (n *Net) setFrozen(host string, on bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.frozen[host] = on
 	n.notify()
 }
 
-// Crash closes the host's connections and listeners, as the end of its process does.
+// Crash closes the host's connections and listeners, as if its process had exited.
 func (n *Net) Crash(host string) {
 	n.mu.Lock()
 	var conns []*conn
@@ -121,6 +123,7 @@ func (n *Net) Crash(host string) {
 		}
 	}
 	n.mu.Unlock()
+
 	for _, l := range listeners {
 		l.Close()
 	}
@@ -129,7 +132,7 @@ func (n *Net) Crash(host string) {
 	}
 }
 
-func (n *Net) set(cut bool, links ...[2]string) {
+func (n *Net) setCut(cut bool, links ...[2]string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, l := range links {
@@ -142,38 +145,42 @@ func (n *Net) set(cut bool, links ...[2]string) {
 	n.notify()
 }
 
-// notify has everybody who waits look again. n.mu is held.
+// notify applies a change of the links to the open connections, and wakes the waiting dials. The
+// caller must hold n.mu.
 func (n *Net) notify() {
 	close(n.changed)
 	n.changed = make(chan struct{})
 	for c := range n.conns {
-		c.out.change(func() { n.shape(c) })
+		c.out.update(func() { n.applyLinkState(c) })
 	}
-	for _, c := range n.unheard {
+	for _, c := range n.pendingHangUps {
 		c.hangUp()
 	}
-	n.unheard = nil
+	n.pendingHangUps = nil
 }
 
-// drops reports whether what from sends to to is lost. n.mu is held.
-func (n *Net) drops(from, to string) bool {
+// isDown reports whether traffic from the host from to the host to is stopped. The caller must hold
+// n.mu.
+func (n *Net) isDown(from, to string) bool {
 	return n.cut[[2]string{from, to}] || n.frozen[from] || n.frozen[to]
 }
 
-// shape gives what c sends the properties of its link. n.mu is held.
-func (n *Net) shape(c *conn) {
-	c.out.cut, c.out.delay = n.drops(c.from, c.to), n.roundTrip[[2]string{c.from, c.to}]/2
+// applyLinkState copies the state and delay of c's link to its outgoing stream. The caller must
+// hold n.mu.
+func (n *Net) applyLinkState(c *conn) {
+	c.out.cut, c.out.delay = n.isDown(c.from, c.to), n.roundTrip[[2]string{c.from, c.to}]/2
 }
 
-// open returns once from has opened a connection to to, or with ctx's error.
-func (n *Net) open(ctx context.Context, from, to string) error {
+// awaitHandshake waits until the link allows a dial, and then for the duration of the handshake. If
+// ctx ends first, it returns ctx's error.
+func (n *Net) awaitHandshake(ctx context.Context, from, to string) error {
 	for {
 		n.mu.Lock()
 		link := [2]string{from, to}
-		whole, roundTrip, changed := !n.drops(from, to) && !n.drops(to, from) && !n.blocked[link], n.roundTrip[link], n.changed
+		canDial, roundTrip, changed := !n.isDown(from, to) && !n.isDown(to, from) && !n.blocked[link], n.roundTrip[link], n.changed
 		n.mu.Unlock()
-		if whole {
-			return handshake(ctx, roundTrip)
+		if canDial {
+			return simulateHandshake(ctx, roundTrip)
 		}
 		select {
 		case <-changed:
@@ -190,21 +197,22 @@ func (n *Net) connect(from, to string, addr net.Addr) (near, far *conn) {
 	defer n.mu.Unlock()
 	for _, c := range []*conn{near, far} {
 		n.conns[c] = struct{}{}
-		n.shape(c)
+		n.applyLinkState(c)
 	}
 	return near, far
 }
 
-// closed forgets c, and tells its far end if that can be reached.
-func (n *Net) closed(c *conn) {
+// removeConn removes the closed connection c. It signals the far end at once, unless the link is
+// down.
+func (n *Net) removeConn(c *conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, open := n.conns[c]; !open {
 		return
 	}
 	delete(n.conns, c)
-	if n.drops(c.from, c.to) {
-		n.unheard = append(n.unheard, c)
+	if n.isDown(c.from, c.to) {
+		n.pendingHangUps = append(n.pendingHangUps, c)
 		return
 	}
 	c.hangUp()

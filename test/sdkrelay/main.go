@@ -1,5 +1,6 @@
-// Command sdkrelay is scomsdk.exe for a Windows without .NET: what reads its input and writes its output
-// is a program elsewhere, at the address that the file next to it names.
+// Command sdkrelay stands in for scomsdk.exe on a Windows without .NET, in the tests in
+// test/components. It relays its standard input and output to a program at the TCP address in the
+// file scomsdk.address, next to its executable.
 package main
 
 import (
@@ -32,7 +33,7 @@ func relay() error {
 	}
 	go func() { // ends with this process
 		_, _ = io.Copy(conn, os.Stdin)
-		_ = conn.(*net.TCPConn).CloseWrite() // so the other program learns that there are no more requests
+		_ = conn.(*net.TCPConn).CloseWrite() // signals that there are no more requests
 	}()
 	_, err = io.Copy(os.Stdout, conn)
 	return err

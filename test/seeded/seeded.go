@@ -6,7 +6,8 @@ import (
 	"sync"
 )
 
-// Float64 returns a replacement for rand.Float64 with a fixed seed. Calls may overlap.
+// Float64 returns a replacement for rand.Float64 with a fixed seed. The function is safe for
+// concurrent use.
 func Float64(seed uint64) func() float64 {
 	var mu sync.Mutex // guards source
 	source := rand.New(rand.NewPCG(seed, seed))

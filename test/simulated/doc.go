@@ -1,5 +1,6 @@
-// Package simulated tests whole sites in simulated time.
+// Package simulated tests whole sites in simulated time. Start with world_test.go.
 //
-// A site is real nodes with simulated consoles and LAMs, on a network and disks in memory, inside one synctest bubble (world_test.go).
-// A test of whole nodes belongs here unless it needs the operating system: hours pass in milliseconds, and durations can be asserted.
+// A site consists of real nodes and simulated consoles and LAMs. Its network and disks are in
+// memory, and it runs inside one synctest bubble. A test of whole nodes belongs here unless it
+// needs the operating system, because hours pass in milliseconds, and durations can be asserted.
 package simulated

@@ -2,5 +2,5 @@
 
 package testmain
 
-// Race says whether the race detector is on, with which tests take about ten times as long.
+// Race is true if the race detector is on. Tests then take about ten times as long.
 const Race = false

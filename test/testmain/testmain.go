@@ -1,4 +1,5 @@
-// Package testmain runs the tests of a package that starts nodes, servers or processes.
+// Package testmain provides the body of TestMain for packages whose tests start nodes, servers or
+// processes. It also reads the environment variables that select long and full-size tests.
 package testmain
 
 import (
@@ -10,17 +11,21 @@ import (
 )
 
 const (
-	// perProcessor is how many parallel tests run for each processor: most of them wait more than they work.
-	perProcessor = 8
-	// ballastBytes is how much garbage may pile up at least. Simulated hours make gigabytes of it on a small heap, which would be
-	// collected thousands of times. A higher GOGC would also multiply the few large heaps, and fresh pages cost more than that saves.
+	// testsPerProcessor is the number of parallel tests for each processor. Most tests wait more
+	// than they work.
+	testsPerProcessor = 8
+	// ballastBytes is the size of an unused allocation that makes the garbage collector run less
+	// often. Simulated hours produce gigabytes of garbage on a small heap, which would cause
+	// thousands of collections. A higher GOGC would also multiply the few large heaps, and their
+	// fresh pages cost more than it saves.
 	ballastBytes = 96 << 20
 )
 
-// IsFullSize reports whether tests run at their full size, as in `make soak`. Elsewhere they simulate fewer hours and repeat less.
+// IsFullSize reports whether tests run at their full size, as in "make soak". Otherwise they
+// simulate fewer hours and repeat less.
 func IsFullSize() bool { return os.Getenv("SCOMCONNECTOR_FULL") == "1" }
 
-// Size is how much of a long test is done: the usual amount, or the full one.
+// Size returns full if tests run at their full size, and otherwise usual.
 func Size[N any](usual, full N) N {
 	if IsFullSize() {
 		return full
@@ -28,10 +33,12 @@ func Size[N any](usual, full N) N {
 	return usual
 }
 
-// RequiresReal reports whether nothing may be skipped: CI installs what the tests of real components need, and has time for the long tests.
+// RequiresReal reports whether SCOMCONNECTOR_REAL=1, which means that no test may be skipped. CI
+// sets it, because CI installs the real components and has time for the long tests.
 func RequiresReal() bool { return os.Getenv("SCOMCONNECTOR_REAL") == "1" }
 
-// SkipUnlessReal leaves a test to CI, so that a plain `go test ./...` stays short.
+// SkipUnlessReal skips a long test unless RequiresReal, so that a plain "go test ./..." stays
+// short.
 func SkipUnlessReal(t *testing.T) {
 	t.Helper()
 	if !RequiresReal() {
@@ -39,8 +46,9 @@ func SkipUnlessReal(t *testing.T) {
 	}
 }
 
-// Run is m.Run with defaults that suit such tests. It obeys -parallel, and leaves benchmarks the collector that they would have.
-func Run(m *testing.M) int { return RunParallel(m, perProcessor*runtime.GOMAXPROCS(0)) }
+// Run calls m.Run with a higher default for -parallel, and with a ballast that reduces garbage
+// collection. Benchmarks run without the ballast.
+func Run(m *testing.M) int { return RunParallel(m, testsPerProcessor*runtime.GOMAXPROCS(0)) }
 
 // RunParallel is Run with another default for -parallel.
 func RunParallel(m *testing.M, parallel int) int {
