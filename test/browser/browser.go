@@ -98,7 +98,10 @@ func New(t *testing.T) *Browser {
 
 	b := &Browser{T: t, ctx: ctx, commands: ourOut, responses: map[int]chan message{}, eventArrived: make(chan struct{})}
 	readerDone := make(chan struct{})
-	go func() { defer close(readerDone); b.readMessages(ourIn) }()
+	go func() {
+		defer close(readerDone)
+		b.readMessages(ourIn)
+	}()
 	t.Cleanup(func() {
 		ourOut.Close() // Chromium exits when its pipe is closed
 		exited := make(chan struct{})
@@ -312,7 +315,9 @@ func (b *Browser) Problems(origin string) []string {
 			all = append(all, fmt.Sprintf("%s %s", e.Method, e.Params))
 		case "Network.requestWillBeSent":
 			var r struct{ Request struct{ URL string } }
-			if err := json.Unmarshal(e.Params, &r); err != nil || !strings.HasPrefix(r.Request.URL, origin+"/") && !strings.HasPrefix(r.Request.URL, "data:") {
+			err := json.Unmarshal(e.Params, &r)
+			isLocal := strings.HasPrefix(r.Request.URL, origin+"/") || strings.HasPrefix(r.Request.URL, "data:")
+			if err != nil || !isLocal {
 				all = append(all, "it asks for "+r.Request.URL)
 			}
 		}

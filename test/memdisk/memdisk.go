@@ -127,7 +127,10 @@ func (m *Disk) Wipe(id folder.Identity) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	id.Wiping = false
-	m.identity, m.snapshots, m.log, m.isOpen = &id, nil, raft.NewInmemStore(), false
+	m.identity = &id
+	m.snapshots = nil
+	m.log = raft.NewInmemStore()
+	m.isOpen = false
 	return nil
 }
 

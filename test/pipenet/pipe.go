@@ -61,7 +61,9 @@ func (s *stream) setDeadline(e *side, t time.Time) {
 // s.mu. A timer that fires before the deadline is not reset, because the deadline has usually moved
 // again by then.
 func (s *stream) wait(e *side) {
-	if now := time.Now(); !e.deadline.IsZero() && (!e.firesAt.After(now) || e.firesAt.After(e.deadline)) {
+	now := time.Now()
+	firesInTime := e.firesAt.After(now) && !e.firesAt.After(e.deadline)
+	if !e.deadline.IsZero() && !firesInTime {
 		e.firesAt = e.deadline
 		if e.timer == nil {
 			e.timer = time.AfterFunc(e.deadline.Sub(now), func() { s.update(func() {}) })

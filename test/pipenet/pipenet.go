@@ -168,7 +168,8 @@ func (n *Net) isDown(from, to string) bool {
 // applyLinkState copies the state and delay of c's link to its outgoing stream. The caller must
 // hold n.mu.
 func (n *Net) applyLinkState(c *conn) {
-	c.out.cut, c.out.delay = n.isDown(c.from, c.to), n.roundTrip[[2]string{c.from, c.to}]/2
+	c.out.cut = n.isDown(c.from, c.to)
+	c.out.delay = n.roundTrip[[2]string{c.from, c.to}] / 2
 }
 
 // awaitHandshake waits until the link allows a dial, and then for the duration of the handshake. If
@@ -177,8 +178,11 @@ func (n *Net) awaitHandshake(ctx context.Context, from, to string) error {
 	for {
 		n.mu.Lock()
 		link := [2]string{from, to}
-		canDial, roundTrip, changed := !n.isDown(from, to) && !n.isDown(to, from) && !n.blocked[link], n.roundTrip[link], n.changed
+		canDial := !n.isDown(from, to) && !n.isDown(to, from) && !n.blocked[link]
+		roundTrip := n.roundTrip[link]
+		changed := n.changed
 		n.mu.Unlock()
+
 		if canDial {
 			return simulateHandshake(ctx, roundTrip)
 		}
