@@ -1,4 +1,4 @@
-// Agents and the servers that they report to.
+// This part of Sdk handles agents and the management servers that they report to.
 partial class Sdk
 {
     void Servers()
@@ -12,7 +12,8 @@ partial class Sdk
         }
     }
 
-    // Agents prints the Windows computers that SCOM watches, with one call to the server. The health of a silent one stays as it was.
+    // Agents prints the Windows computers that SCOM monitors, with one call to the server. An agent that is
+    // not available keeps its last health state.
     void Agents()
     {
         StringBuilder b = new StringBuilder();
@@ -29,7 +30,8 @@ partial class Sdk
         }
     }
 
-    // Failover prints the fail-over servers of agents, which takes a call to the server for each.
+    // Failover prints the failover servers of the given agents. That takes one call to the server for each
+    // agent.
     void Failover(string[] ids)
     {
         StringBuilder b = new StringBuilder();
@@ -43,8 +45,9 @@ partial class Sdk
         }
     }
 
-    // Parents gives agents their servers in one call: SCOM refuses a list of fail-over servers that has the old or the new primary server in
-    // it, which two calls cannot avoid.
+    // Parents sets the primary server and the failover servers of the given agents. It must do both in one
+    // call: SCOM rejects a failover list that contains the old or the new primary server, and two calls
+    // cannot always avoid that.
     void Parents(string[] ids, string primary, List<string> failover)
     {
         IList agents = Library.NewList(Members.Agent), others = Library.NewList(Members.Server);

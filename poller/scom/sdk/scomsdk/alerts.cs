@@ -1,7 +1,8 @@
-// Alerts and events.
+// This part of Sdk reads alerts and events, and updates alerts.
 partial class Sdk
 {
-    // Alerts are those that meet the criteria. scope is the id or the name of a group whose members alone count; empty: all.
+    // Alerts returns the alerts that meet the criteria. Unless scope is empty, it is the ID or name of a
+    // group, and only the alerts of that group's members are returned.
     IEnumerable Alerts(string scope, string criteria)
     {
         Step = "criteria";
@@ -20,7 +21,7 @@ partial class Sdk
 
     static object Recursive() { return Enum.Parse(Library.Find("Common.TraversalDepth"), "Recursive"); }
 
-    // GroupId finds a group by its id, its full name, or the name that people see.
+    // GroupId returns the ID of a group, given its ID, full name or display name.
     Guid GroupId(string name)
     {
         Guid id;
@@ -44,13 +45,15 @@ partial class Sdk
 
     IEnumerable ByIds(string[] ids) { return Alerts("", "Id IN ('" + string.Join("','", ids) + "')"); }
 
+    // One returns the alert with the given ID, or throws if there is none.
     object One(string id)
     {
         foreach (object alert in ByIds(new string[] { id })) return alert;
         throw new ObjectNotFoundException(id);
     }
 
-    // Update changes properties of alerts. Each refusal is a line.
+    // Update changes properties of alerts. From index 3 on, the request r holds pairs of a property and its
+    // value. Update prints a row for each alert that it cannot change.
     void Update(string[] ids, string comment, List<string> r)
     {
         IList list = Library.NewList(Members.Alert);
@@ -58,7 +61,7 @@ partial class Sdk
         foreach (object alert in ByIds(ids))
         {
             Guid id = (Guid)Members.AlertId.Call(alert);
-            if (!left.Remove(id)) continue; // an alert may come twice, once for each language
+            if (!left.Remove(id)) continue; // SCOM may return an alert once for each language
             try
             {
                 for (int i = 3; i + 1 < r.Count; i += 2) Members.Settable[r[i]].SetText(alert, r[i + 1]);
@@ -66,7 +69,7 @@ partial class Sdk
             }
             catch (Exception e) { Refused(id, e); }
         }
-        foreach (Guid id in left) Refused(id, new ObjectNotFoundException(id.ToString())); // an empty update would succeed
+        foreach (Guid id in left) Refused(id, new ObjectNotFoundException(id.ToString())); // an update without them would just succeed
         if (list.Count == 0) return;
         Step = "write";
         foreach (object failure in List(Members.OperationalData, Members.UpdateAlerts, list, comment))
@@ -75,6 +78,7 @@ partial class Sdk
 
     static List<Guid> Guids(string[] ids) { return new List<Guid>(Array.ConvertAll<string, Guid>(ids, Guid.Parse)); }
 
+    // Refused prints the row for an alert that could not be updated.
     void Refused(Guid id, Exception why)
     {
         StringBuilder b = new StringBuilder("{\"alertId\":\"").Append(id).Append("\",\"exceptions\":");
@@ -83,7 +87,7 @@ partial class Sdk
     }
 }
 
-// ObjectNotFoundException is called like the SDK's own.
+// ObjectNotFoundException has the name of the SDK's own exception, because errors are reported by type name.
 class ObjectNotFoundException : Exception
 {
     public ObjectNotFoundException(string id) : base("The alert " + id + " was not found.") { }

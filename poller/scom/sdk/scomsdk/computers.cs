@@ -1,7 +1,8 @@
-// Computers, by the names that people see.
+// This part of Sdk lists computers by their display names.
 partial class Sdk
 {
-    // Computers prints all of them, or those in the group with this id or name, and in the groups within it.
+    // Computers prints all computers. If scope is the ID or name of a group, it prints only the computers in
+    // that group and its subgroups.
     void Computers(string scope)
     {
         StringBuilder b = new StringBuilder();

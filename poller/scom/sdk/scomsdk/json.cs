@@ -1,6 +1,8 @@
-// Json is as much of JSON as is needed here. .NET Framework's own writers need further assemblies, and write dates in a form of their own.
+// Json implements the part of JSON that this program needs. The writers of .NET Framework need further
+// assemblies, and have their own format for dates.
 static class Json
 {
+    // Exceptions writes e and its inner exceptions as an array.
     public static void Exceptions(StringBuilder b, Exception e)
     {
         const int most = 10;
@@ -37,7 +39,8 @@ static class Json
         else Text(b, Convert.ToString(v, CultureInfo.InvariantCulture));
     }
 
-    // Time writes 2026-01-02T03:04:05.0000000Z. Times are UTC in all of the SDK, though their Kind does not say so: they must not be converted.
+    // Time writes a time as 2026-01-02T03:04:05.0000000Z. All of the SDK's times are UTC, although their Kind
+    // is not Utc, so they must not be converted.
     static void Time(StringBuilder b, DateTime t)
     {
         Digits(b.Append('"'), t.Year, 1000);
@@ -50,17 +53,18 @@ static class Json
         b.Append("Z\"");
     }
 
-    // Digits writes a number with leading zeros; first is the worth of its first digit.
+    // Digits writes n with leading zeros. first is the place value of the first digit, such as 1000 for four
+    // digits.
     static void Digits(StringBuilder b, int n, int first)
     {
         for (; first > 0; first /= 10) b.Append((char)('0' + n / first % 10));
     }
 
-    // Text writes ASCII alone, so that no code page and no kind of line end matters.
+    // Text writes a JSON string in printable ASCII, so that code pages and line endings do not matter.
     public static void Text(StringBuilder b, string s)
     {
         b.Append('"');
-        int plain = 0; // where the plain characters before i begin
+        int plain = 0; // start of the characters before i that are not written yet
         for (int i = 0; i < s.Length; i++)
         {
             char c = s[i];
@@ -73,12 +77,12 @@ static class Json
                 b.Append("\\u").Append(((int)c).ToString("x4")).Append("\\u").Append(((int)s[++i]).ToString("x4"));
                 plain = i + 1;
             }
-            else b.Append("\\u").Append((char.IsSurrogate(c) ? 0xfffd : (int)c).ToString("x4")); // half a character is none
+            else b.Append("\\u").Append((char.IsSurrogate(c) ? 0xfffd : (int)c).ToString("x4")); // a lone surrogate becomes U+FFFD
         }
         b.Append(s, plain, s.Length - plain).Append('"');
     }
 
-    // Strings reads an array of strings.
+    // Strings parses a JSON array of strings.
     public static List<string> Strings(string line)
     {
         List<string> all = new List<string>();

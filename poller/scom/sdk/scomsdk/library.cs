@@ -1,13 +1,14 @@
-// Library is the SDK's assemblies.
+// Library loads the SDK's assemblies, and finds types in them.
 static class Library
 {
     const string Ns = "Microsoft.EnterpriseManagement.";
 
     public static string Folder = "";
-    static List<Assembly> assemblies; // null: not loaded yet
+    static List<Assembly> assemblies; // null until they are loaded
 
-    // Load finds the SDK in its folder, and else where a console has registered it. Versions differ in which of their assemblies has a
-    // type, so all that the main one refers to are searched.
+    // Load loads the SDK from Folder, or else from the global assembly cache, where SCOM's console registers
+    // it. Which assembly holds a type differs between versions, so it loads all of the SDK's assemblies that
+    // the main one refers to.
     public static void Load()
     {
         if (assemblies != null) return;
@@ -18,7 +19,7 @@ static class Library
         {
             if (!other.Name.StartsWith(Ns, StringComparison.Ordinal)) continue;
             try { all.Add(FromFolder(other.Name) ?? Assembly.Load(other)); }
-            catch (FileNotFoundException) { if (other.Name == Ns + "Core") throw; } // of the others, only those are missed whose types are used
+            catch (FileNotFoundException) { if (other.Name == Ns + "Core") throw; } // any other matters only if one of its types is used
         }
         assemblies = all;
     }
@@ -29,7 +30,8 @@ static class Library
         return File.Exists(path) ? Assembly.LoadFrom(path) : null;
     }
 
-    // Find returns a type of the SDK or of the namespace System. NAME[] is a list, NAME? may be null, and NAME<TYPE> is generic.
+    // Find returns a type of the SDK or of the namespace System. NAME[] stands for IList<NAME>, NAME? for
+    // Nullable<NAME>, and NAME<TYPE> for a generic type.
     public static Type Find(string name)
     {
         if (name.EndsWith("[]", StringComparison.Ordinal)) return typeof(IList<>).MakeGenericType(Find(name.Substring(0, name.Length - 2)));
@@ -44,7 +46,8 @@ static class Library
 
     public static IList NewList(string item) { return (IList)Activator.CreateInstance(typeof(List<>).MakeGenericType(Find(item))); }
 
-    // PropertyOf finds a property by its name in any case; null: there is none. Of two with the same name the one of the derived type counts.
+    // PropertyOf returns the readable property with the given name, ignoring case, or null. A property of a
+    // derived type hides one of its base type.
     public static PropertyInfo PropertyOf(Type type, string name)
     {
         for (Type t = type; t != null; t = t.BaseType)
@@ -55,14 +58,18 @@ static class Library
     }
 }
 
-// Member is a constructor, method or property of the SDK with exactly these types of parameters. It is looked up at its first use.
+// Member is a constructor, method or property of the SDK, identified by its exact parameter types. It is
+// resolved by reflection at its first use.
 class Member
 {
     public enum Kind { Constructor, Method, Getter, Setter }
 
+    // Need names the features that do not work without this member.
     public readonly string Need;
     readonly Kind kind;
-    readonly string gives, owner, name; // the name of a generic method is NAME<TYPE>
+    // gives is the result type, and owner the declaring type. The name of a generic method is NAME<TYPE>.
+    readonly string gives, owner, name;
+    // takes holds the parameter types.
     readonly string[] takes;
     MethodBase found;
 
@@ -78,7 +85,7 @@ class Member
 
     public object New(params object[] args) { return Call(null, args); }
 
-    // Call runs it on an object; on null if it is static.
+    // Call invokes the member on the object on, which is null for a static member.
     public object Call(object on, params object[] args)
     {
         MethodBase m = Resolve();
@@ -86,13 +93,13 @@ class Member
         catch (TargetInvocationException e) { throw e.InnerException; }
     }
 
-    // SetText sets a property to a value that is given as text.
+    // SetText converts value to the property's type, and sets the property.
     public void SetText(object on, string value)
     {
         Call(on, Convert.ChangeType(value, Resolve().GetParameters()[0].ParameterType, CultureInfo.InvariantCulture));
     }
 
-    // Resolve finds it without calling it.
+    // Resolve finds the member without calling it. It throws if this version of the SDK lacks the member.
     public MethodBase Resolve()
     {
         if (found != null) return found;
@@ -114,14 +121,14 @@ class Member
     {
         string[] parts = name.Split('<', '>');
         List<Type> types = new List<Type>(type.GetInterfaces());
-        types.Insert(0, type); // an interface does not list what it inherits
+        types.Insert(0, type); // an interface's GetMethods omits inherited methods, so search all interfaces too
         List<MethodBase> all = new List<MethodBase>();
         foreach (Type t in types)
             foreach (MethodInfo m in t.GetMethods())
             {
                 if (m.Name != parts[0] || m.IsGenericMethodDefinition != parts.Length > 1) continue;
                 try { all.Add(m.IsGenericMethodDefinition ? m.MakeGenericMethod(Library.Find(parts[1])) : m); }
-                catch (ArgumentException) { } // an overload for other types
+                catch (ArgumentException) { } // an overload whose constraints exclude this type argument
             }
         return all;
     }
@@ -135,7 +142,8 @@ class Member
         return true;
     }
 
-    // Gives accepts any sequence where a list is named, since results are only iterated.
+    // Gives reports whether result is the expected result type. Any sequence is accepted in place of a list,
+    // because results are only iterated.
     bool Gives(Type result)
     {
         Type wanted = Library.Find(gives);

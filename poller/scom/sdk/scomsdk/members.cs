@@ -1,10 +1,12 @@
-// Members are all constructors, methods and properties of the SDK that this program uses, apart from the columns of rows. It reaches the
-// SDK only through them, so the request "check" can resolve each of them without a connection.
+// Members lists all constructors, methods and properties of the SDK that this program uses, apart from the
+// columns of rows. The program reaches the SDK only through this list, so the request "check" can resolve
+// each of them without a connection.
 //
-// Names and types are those of Microsoft's assemblies of 2012 R2 and 2016. "server" marks a call to the server.
+// The names and types come from Microsoft's assemblies of 2012 R2 and 2016. The comment "server" marks a
+// member that calls the management server.
 static class Members
 {
-    // What does not work without a member, in the words that doctor shows.
+    // The features that depend on a member, as the command doctor names them.
     const string Polls = "polls", Closes = "closes", Groups = "Groups", Events = "events", Resets = "resets of monitors", Agents = "agents";
     const string MonitorNames = "monitorName", Workflows = "the fields of rules", Articles = "knowledge", Computers = "the list of computers";
 
@@ -92,7 +94,8 @@ static class Members
 
         GetObject = Method(Resets + ", " + Computers, Monitored, Objects, "GetObject<" + Monitored + ">", "Guid", Options), // server
         ObjectIsAvailable = Getter(Resets, "Boolean", Monitored, "IsAvailable"),
-        // server: runs a task on the agent and waits for it. After 5 minutes it returns null. Without an id it would reset all monitors.
+        // server: runs a task on the agent, and waits for it. After 5 minutes it returns null.
+        // Without an ID it would reset all monitors.
         ResetMonitor = Method(Resets, Task, Monitored, "ResetMonitoringState", "Guid"),
         TaskStatus = Getter(Resets, "Enum", Task, "Status"),
         TaskError = Getter(Resets, "String", Task, "ErrorMessage"),
@@ -114,7 +117,7 @@ static class Members
         GetFailover = Method(Agents, ListOf(Server), Agent, "GetFailoverManagementServers"), // server
         SetServers = Method(Agents, "Void", Admin, "SetManagementServer", ListOf(Agent), Server, ListOf(Server)); // server
 
-    // Settable are the properties of an alert that a request may change, by name.
+    // Settable holds the setters of the alert properties that a request may change, by name.
     public static readonly Dictionary<string, Member> Settable = new Dictionary<string, Member>();
 
     static Members()

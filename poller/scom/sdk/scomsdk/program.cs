@@ -1,9 +1,12 @@
-// scomsdk reads and changes what System Center Operations Manager knows, through the SDK that SCOM's console brings along.
+// scomsdk reads and changes data in System Center Operations Manager, through the SDK that is installed with
+// SCOM's console.
 //
-// scomconnector starts it with the SDK's folder as argument, and ends it by closing its standard input. A request is a line: a JSON array
-// of strings. Its answer is any number of lines {...}, one for each row, and a last one: +{...} if it was done, -{...} if it failed.
+// scomconnector starts it with the SDK's folder as its argument, and stops it by closing its standard input.
+// A request is one line: a JSON array of strings. The response is one line {...} for each row, and then a
+// final line: +{...} for success, or -{...} for failure. Sdk.Do lists the requests.
 //
-// It finds all of the SDK by name at run time. So one program serves SCOM 2012 to 2025, and it can be built without SCOM:
+// The program finds all parts of the SDK by name at run time. So one program serves SCOM 2012 to 2025, and it
+// can be built without SCOM:
 //
 //     %WINDIR%\Microsoft.NET\Framework64\v4.0.30319\csc.exe /out:scomsdk.exe scomsdk.cs
 using System;
@@ -20,20 +23,20 @@ using System.Threading;
 [assembly: AssemblyTitle("scomconnector: SCOM's SDK")]
 [assembly: AssemblyProduct("scomconnector")]
 [assembly: AssemblyVersion("1.0.0.0")]
-// Without it .NET treats the program as one of 2010, whose TLS ends at 1.0.
+// Without this attribute, .NET applies its defaults of 2010, which allow at most TLS 1.0.
 [assembly: TargetFramework(".NETFramework,Version=v4.8")]
 
 static class Program
 {
     static readonly UTF8Encoding Utf8 = new UTF8Encoding(false);
-    static readonly Queue<string> requests = new Queue<string>(); // guarded by itself
+    static readonly Queue<string> requests = new Queue<string>(); // guarded by its own lock
     static TextWriter answers;
 
     static int Main(string[] args)
     {
         English();
         answers = new StreamWriter(Console.OpenStandardOutput(), Utf8, 1 << 16) { AutoFlush = false, NewLine = "\n" };
-        Console.SetOut(TextWriter.Null); // the SDK may print, and nobody reads that
+        Console.SetOut(TextWriter.Null); // keeps the SDK's own output out of the responses
         new Thread(Receive) { IsBackground = true }.Start();
         if (args.Length > 0) Library.Folder = args[0];
         AppDomain.CurrentDomain.AssemblyResolve += delegate(object sender, ResolveEventArgs a) { return Library.FromFolder(new AssemblyName(a.Name).Name); };
@@ -56,11 +59,12 @@ static class Program
                 answers.WriteLine(last);
                 answers.Flush();
             }
-            catch (IOException) { return 1; } // nobody reads any more
+            catch (IOException) { return 1; } // scomconnector has closed the pipe
         }
     }
 
-    // English keeps the machine's regional settings from changing what the SDK does. The language of names is part of the log-on.
+    // English keeps the machine's regional settings from changing the SDK's behaviour. The language of
+    // display names is set separately, in Connect.
     static void English()
     {
         CultureInfo english = new CultureInfo("en-US", false);
@@ -68,7 +72,8 @@ static class Program
         CultureInfo.DefaultThreadCurrentCulture = english;
     }
 
-    // Receive reads requests in a thread of its own, so that the program ends with the one that started it, even if a call to the SDK hangs.
+    // Receive reads requests in a separate thread, so that the program exits with its parent even if a call
+    // to the SDK hangs.
     static void Receive()
     {
         try

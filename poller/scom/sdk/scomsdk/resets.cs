@@ -1,19 +1,21 @@
-// Resets of monitors. A reset is a task on the agent, and the SDK's only call for it waits up to 5 minutes. So each waits in a thread of
-// its own, which shares nothing with the requests but the connection, and its result is asked for later.
+// This part of Sdk resets monitors. A reset is a task on the agent, and the SDK's only call for it blocks for
+// up to 5 minutes. So each reset waits in its own thread, which shares only the connection with the requests.
+// A later request fetches the result.
 partial class Sdk
 {
-    const int MostResets = 100; // that run at the same time
+    const int MostResets = 100; // limit of resets that run at the same time
     static readonly TimeSpan ResultsKept = TimeSpan.FromMinutes(15);
 
     class Reset
     {
         public readonly DateTime Begun = DateTime.UtcNow;
-        public volatile string Result; // null: it runs; empty: it has succeeded; otherwise why not
+        public volatile string Result; // null while it runs, empty after success, otherwise the error
     }
 
-    readonly Dictionary<string, Reset> resets = new Dictionary<string, Reset>(); // by the id of the alert
+    readonly Dictionary<string, Reset> resets = new Dictionary<string, Reset>(); // by alert ID
 
-    // StartReset begins to make the monitor behind an alert healthy, unless that runs already.
+    // StartReset starts to reset the monitor that raised an alert, unless a reset for that alert is already
+    // running.
     void StartReset(string id)
     {
         int running = 0;
@@ -45,7 +47,8 @@ partial class Sdk
         catch (Exception e) { return e.GetType().Name + ": " + e.Message; }
     }
 
-    // ResetResult says how the last reset for an alert has ended. One that is not known may have been begun by an earlier process.
+    // ResetResult reports the outcome of the last reset for an alert. An unknown reset counts as not ended,
+    // because an earlier process may have started it.
     void ResetResult(string id, StringBuilder last)
     {
         Reset reset;
@@ -55,7 +58,7 @@ partial class Sdk
         last.Append('}');
     }
 
-    // Refusal is for a request that makes no sense to SCOM, and has changed nothing.
+    // Refusal returns the exception for a request that SCOM cannot carry out, and that has changed nothing.
     Exception Refusal(string why)
     {
         Step = "criteria";

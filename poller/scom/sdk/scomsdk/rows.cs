@@ -1,11 +1,12 @@
-// Rows: objects of the SDK as the web console shows them.
+// This part of Sdk prints objects of the SDK as rows, in the form that the web console returns.
 partial class Sdk
 {
-    // Columns of the web console that are no properties of an alert.
+    // Columns of the web console that are not properties of an alert.
     const string AlertSource = "alertsource", MonitorName = "monitorname";
 
     readonly Dictionary<Guid, string> monitorNames = new Dictionary<Guid, string>();
-    readonly List<Guid> unnamed = new List<Guid>(); // monitors whose look-up has failed in this request: the next one tries again
+    // unnamed holds the monitors whose lookup has failed during this request. The next request tries again.
+    readonly List<Guid> unnamed = new List<Guid>();
 
     static List<string> Columns(string type)
     {
@@ -15,7 +16,8 @@ partial class Sdk
         return names;
     }
 
-    // Column reads a column of objects of this type; null: there is none.
+    // Column returns a function that reads the named column from an object of this type, or null if there is
+    // no such column.
     Func<object, object> Column(Type type, string name)
     {
         if (name == AlertSource) return delegate(object alert) { return Members.AlertObjectName.Call(alert); };
@@ -24,7 +26,8 @@ partial class Sdk
         return p == null ? null : Getter(p);
     }
 
-    // NameOfMonitor asks once for each monitor. One whose management pack was removed has no name.
+    // NameOfMonitor returns the display name of an alert's monitor, and caches it. It returns null for a
+    // rule's alert, and for a monitor whose management pack was removed.
     object NameOfMonitor(object alert)
     {
         if (!(bool)Members.IsMonitorAlert.Call(alert)) return null;
@@ -43,7 +46,8 @@ partial class Sdk
         return monitorNames[id] = name;
     }
 
-    // Rows prints objects with these columns. A column that this version does not have is left out.
+    // Rows prints a row for each object. The request r names the columns, from the index first on. A column
+    // that this version of the SDK lacks is left out.
     void Rows(IEnumerable all, List<string> r, int first, StringBuilder last)
     {
         unnamed.Clear();
@@ -75,10 +79,10 @@ partial class Sdk
                 b.Append(c.Key);
                 object value = null;
                 try { value = c.Value(o); }
-                catch (Exception e) // some properties are looked up only now
+                catch (Exception e) // some properties query the server when they are read
                 {
                     if (Lost(e)) throw;
-                    odd = e; // one odd value must not hold up all others
+                    odd = e; // one unreadable value must not fail the whole request
                 }
                 Json.Value(b, value);
             }
@@ -94,7 +98,8 @@ partial class Sdk
         last.Append('}');
     }
 
-    // Getter reads a property of many objects: a delegate takes a tenth of what reflection does.
+    // Getter returns a function that reads the property p. It uses a delegate, which takes a tenth of the
+    // time of reflection.
     static Func<object, object> Getter(PropertyInfo p)
     {
         MethodInfo make = typeof(Sdk).GetMethod("GetterOf", BindingFlags.NonPublic | BindingFlags.Static).MakeGenericMethod(p.DeclaringType, p.PropertyType);
@@ -105,7 +110,7 @@ partial class Sdk
     {
         Func<T, V> get = (Func<T, V>)Delegate.CreateDelegate(typeof(Func<T, V>), method);
         if (!typeof(V).IsEnum) return delegate(object o) { return get((T)o); };
-        Dictionary<V, string> names = new Dictionary<V, string>(); // .NET searches for a name each time
+        Dictionary<V, string> names = new Dictionary<V, string>(); // a cache, because Enum.ToString searches for the name each time
         return delegate(object o)
         {
             V value = get((T)o);

@@ -1,16 +1,19 @@
-// Sdk is a connection to a management group. It serves one request at a time: the SDK's objects are not thread-safe.
+// Sdk is a connection to a management group. It serves one request at a time, because the SDK's objects are
+// not thread-safe.
 partial class Sdk
 {
     readonly TextWriter answers;
-    object group; // the ManagementGroup; null: not connected
+    object group; // the ManagementGroup, or null before the first connection
     int flushed = Environment.TickCount;
 
-    // Step is how far the present request came, for its failure: "start", "connect", "criteria", "read", or "write" if something may have
-    // been changed.
+    // Step is the stage that the current request has reached, and is reported if the request fails. It is
+    // "start", "connect", "criteria", "read", or "write" once something may have been changed.
     public string Step = "start";
 
     public Sdk(TextWriter answers) { this.answers = answers; }
 
+    // Do carries out the request r, and appends the body of the response's final line to last. r[0] is the
+    // name of the request. The comment on each case lists its arguments.
     public void Do(List<string> r, StringBuilder last)
     {
         Step = "start";
@@ -28,7 +31,7 @@ partial class Sdk
             case "rule": Workflow(Members.GetRule, Members.RuleTarget, r[1]); break; // id
             case "monitor": Workflow(Members.GetMonitor, Members.MonitorTarget, r[1]); break; // id
             case "knowledge": Articles(r[1]); break; // id of a rule or monitor
-            case "update": Update(r[1].Split(','), r[2], r); break; // ids, comment, properties and values in turn
+            case "update": Update(r[1].Split(','), r[2], r); break; // ids, comment, pairs of property and value
             case "reset": StartReset(r[1]); break; // id
             case "resetresult": ResetResult(r[1], last); return; // id
             case "servers": Servers(); break;
@@ -40,13 +43,14 @@ partial class Sdk
         last.Append("{}");
     }
 
-    // Check resolves all members and columns, and calls none. Each that this SDK lacks is a line.
+    // Check resolves all members and columns without calling them. It prints a row for each one that this SDK
+    // lacks.
     void Check(string[] alertColumns, string[] eventColumns, StringBuilder last)
     {
         foreach (Member m in Members.All)
         {
             try { m.Resolve(); }
-            catch (Exception e) { Lacks(m.Need, m.ToString(), e); } // also an assembly that cannot be loaded
+            catch (Exception e) { Lacks(m.Need, m.ToString(), e); } // also if an assembly cannot be loaded
         }
         CheckColumns(Members.Alert, alertColumns);
         CheckColumns(Members.Event, eventColumns);
@@ -70,7 +74,8 @@ partial class Sdk
         Print(b);
     }
 
-    // Connect logs on. Without a user it does so with the account that this program runs under.
+    // Connect logs on to the management server. If user is empty, it uses the account that this program runs
+    // under.
     void Connect(string server, string domain, string user, string password, string language, StringBuilder last)
     {
         object settings = Members.NewSettings.New(server);
@@ -95,7 +100,8 @@ partial class Sdk
         last.Append('}');
     }
 
-    // Ask calls a method of one of the connection's parts.
+    // Ask calls method on one of the management group's interfaces, such as OperationalData. part is the
+    // getter of that interface.
     object Ask(Member part, Member method, params object[] args)
     {
         return Connected(delegate { return method.Call(part.Call(group), args); });
@@ -103,13 +109,14 @@ partial class Sdk
 
     IEnumerable List(Member part, Member method, params object[] args) { return (IEnumerable)Ask(part, method, args); }
 
-    // Connected makes a lost connection again, and then repeats a read. A write is not repeated: nobody knows whether it was done.
+    // Connected runs call. If the connection is lost during a read, it reconnects and repeats the call once.
+    // It does not repeat a write, which may have been carried out.
     object Connected(Func<object> call)
     {
         if (Step != "write") Step = "read";
         try { return call(); }
         catch (Exception e) { if (!Lost(e) || Step == "write") throw; }
-        Step = "connect"; // so that a password that has changed is not tried again and again
+        Step = "connect"; // a failure here must count as a failed logon, or an outdated password would be retried
         Members.Reconnect.Call(group);
         Step = "read";
         return call();
@@ -123,7 +130,8 @@ partial class Sdk
         Json.Value(b, value);
     }
 
-    // Print ends a row and sends it within a second, because the reader takes a long silence for a call that hangs.
+    // Print closes a row and writes it. It flushes if the last flush was a second ago or more, because
+    // scomconnector treats a long silence as a call that hangs.
     void Print(StringBuilder row)
     {
         answers.WriteLine(row.Append('}'));

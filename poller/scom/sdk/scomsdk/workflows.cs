@@ -1,4 +1,4 @@
-// Rules and monitors. The node caches them, so each request reads anew.
+// This part of Sdk reads workflows, that is, rules and monitors. It has no cache, because the node has one.
 partial class Sdk
 {
     void Workflow(Member get, Member target, string id)
@@ -13,7 +13,8 @@ partial class Sdk
         Print(b);
     }
 
-    // Articles prints a workflow's knowledge in all languages. A company can write its own only into an unsealed pack.
+    // Articles prints a workflow's knowledge articles in all languages. An article in a sealed management
+    // pack counts as product knowledge, because a company can write its own only into an unsealed pack.
     void Articles(string id)
     {
         StringBuilder b = new StringBuilder();
