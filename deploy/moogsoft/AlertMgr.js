@@ -1,8 +1,8 @@
-// AlertMgr.js: tells scomconnector when an alert of SCOM's is closed in Moogsoft, so that it is closed in SCOM too.
-// It belongs in $MOOGSOFT_HOME/bots/moobots; README.md next to it says how.
+// AlertMgr.js notifies scomconnector when an alert from SCOM is closed in Moogsoft, so that it is closed in
+// SCOM too. Install it in $MOOGSOFT_HOME/bots/moobots, as the README.md next to it describes.
 //
-// Two moolets load this file. AlertMgr gets the events and may not schedule jobs. Scheduler gets no events, and retries what no connector
-// has accepted. Closing works without Scheduler.
+// Two moolets load this file. AlertMgr receives the events, but may not schedule jobs. Scheduler receives no
+// events, and retries the requests that no connector has accepted. Closing also works without Scheduler.
 
 var moogdb = MooBot.loadModule('MoogDb.V2');
 var logger = MooBot.loadModule('Logger');
@@ -13,27 +13,31 @@ var MOOBOT_NAME = "AlertMgr::";
 
 // ---- what to set ------------------------------------------------------------------------------------------------------
 
-// All nodes of all connectors, witnesses too. Any node of the right connector takes a request, so that one may be down. Empty: only
-// the node that has sent the alert is asked. An entry is an address, or an address with a token of its own:
+// The addresses of all nodes of all connectors, including witnesses. Any node of the right connector accepts
+// a request, so one node may be down. If the list is empty, requests go only to the node that sent the alert.
+// An entry is an address, or an address with its own token:
 //     ["http://scomc1.contoso.com:8085", { address: "http://scomc1.contoso.com:8095", token: "..." }]
 var CONNECTORS = [];
 
-// The content of the nodes' CallbackTokenFile, if they have one: for the entries of CONNECTORS without a token of their own.
-// While CONNECTORS is empty, it is sent to whatever address an alert names.
+// The content of the nodes' CallbackTokenFile, if they have one. It is used for the entries of CONNECTORS
+// that have no token of their own. While CONNECTORS is empty, it is sent to any address that an alert names.
 var TOKEN = "";
 
-// What closing in Moogsoft means in SCOM: one of the connector's CallbackActions. "Closed" is resolution state 255, "Resolved" 254.
+// The action in SCOM for an alert that is closed in Moogsoft. It must be one of the connector's
+// CallbackActions. "Closed" is resolution state 255, and "Resolved" is 254.
 var CLOSE_DETAIL = "Closed";
 
-// Where a ticket's number is in custom_info. If there is one, SCOM's TicketId is set: with a request of its own (detail "Update")
-// as soon as it is there, if alert_manager.conf lists AlertUpdate. Empty: never.
+// The path of a ticket number in custom_info, or "" for none. The number becomes SCOM's TicketId when the
+// alert is closed. If alert_manager.conf lists AlertUpdate, it is also sent as soon as it appears (detail
+// "Update").
 var TICKET_KEY = "";                 // e.g. "ticketing.ticketNumber"
 
 // Timeout of one request, in seconds. The connector responds within its CloseWaitSeconds (5 unless set otherwise).
 var TIMEOUT_SECONDS = 15;
 
-// Scheduler retries undelivered requests: the interval, the time limit, and how many are kept. They are kept in memory:
-// what was still waiting when moogfarmd was stopped has custom_info.closedAtSource "waiting", and a line in the log.
+// The interval and the time limit of Scheduler's retries, and the most requests that it keeps. It keeps them
+// in memory. A request that is lost when moogfarmd stops leaves custom_info.closedAtSource "waiting", and a
+// line in the log.
 var RETRY_SECONDS = 30;
 var RETRY_FOR_SECONDS = 24 * 3600;
 var RETRY_MOST = 10000;
@@ -43,8 +47,8 @@ var RETRY_MOST = 10000;
 var SHARED = "scomconnector/";  // the prefix of our keys in Constants
 var ownQueue = null;            // in AlertMgr: this thread's queue to Scheduler, as { key, written }
 var waiting = [];               // in Scheduler, which has one thread: the requests to retry
-var unanswered = [];            // the addresses that have lately given this thread no response, as { address, at }
-var ASK_LAST_SECONDS = 300;     // for how long the other addresses are asked before those
+var unanswered = [];            // addresses that recently gave this thread no response, as { address, at }
+var ASK_LAST_SECONDS = 300;     // how long those addresses are tried last
 
 if (typeof Bot !== "undefined" && Bot.getMooletName && String(Bot.getMooletName()) === "Scheduler") {
     MooBot.loadModule('Scheduler').scheduleJob(this, "retryWaiting", RETRY_SECONDS, RETRY_SECONDS, true); // true: also after a failed run
@@ -57,7 +61,7 @@ if (typeof Bot !== "undefined" && Bot.getMooletName && String(Bot.getMooletName(
     }
 }
 
-// closeAlert is called when an alert is closed in Moogsoft, by whomever.
+// closeAlert is called when an alert is closed in Moogsoft, by a person or automatically.
 function closeAlert(alert) {
     if (!isFromSCOM(alert)) {
         return;
@@ -70,13 +74,13 @@ function closeAlert(alert) {
     deliver(requestOf(alert, payload, "closedAtSource"));
 }
 
-// updateAlert is called when an alert changes; it hands on a ticket's number once.
+// updateAlert is called when an alert changes. It sends each new ticket number once.
 function updateAlert(alert) {
     var ticket = ticketOf(alert);
     if (!isFromSCOM(alert) || !ticket || customInfoOf(alert).ticketGiven === ticket) {
         return;
     }
-    // Before it is sent: what is written into custom_info comes back as an update.
+    // Record the number first, because each write to custom_info causes another update event.
     remember(Number(alert.value("alert_id")), "ticketGiven", ticket);
     var payload = payloadOf(alert, "Update");
     payload.ticketId = ticket;
@@ -98,16 +102,17 @@ function deliver(request) {
         return;
     }
     logger.warning(nameOf(request) + "no connector accepted it, retrying every " + RETRY_SECONDS + " s; " + answersOf(request));
-    remember(request.alertId, request.key, "waiting"); // before Scheduler has the request, or this could replace its outcome
+    remember(request.alertId, request.key, "waiting"); // before queueing, or it could overwrite Scheduler's outcome
     request.since = now();
     request.answers = [];
-    request.payload.description = request.payload.description.substring(0, 1000); // it may have 64 KB, and no node reads it
+    request.payload.description = request.payload.description.substring(0, 1000); // it can be 64 KB, and no node reads it
     constants.put(ownQueue.key + ownQueue.written++, JSON.stringify(request));
 }
 
-// claimQueue returns the prefix of a queue that no other thread writes to. Each thread has its own variables, and Constants has no lock,
-// so threads would overwrite each other's changes of one list. Of threads that want the same queue, at most one passes both tests
-// (Lamport's splitter); the others try the next queue.
+// claimQueue returns the key prefix of a queue that no other thread writes to. Each thread has its own
+// variables, and Constants has no lock, so threads would overwrite each other's changes to a single list. If
+// several threads compete for a queue, at most one passes both tests (Lamport's splitter). The others try the
+// next queue.
 function claimQueue() {
     var claim = String(Math.random());
     for (var i = 0; ; i++) {
@@ -122,7 +127,7 @@ function claimQueue() {
     }
 }
 
-// emptyQueues moves the requests of all of AlertMgr's threads to waiting.
+// emptyQueues moves the requests from the queues of all of AlertMgr's threads to the list "waiting".
 function emptyQueues() {
     for (var i = 0; shared(SHARED + i + "/taken") !== null; i++) {
         var key = SHARED + i + "/";
@@ -139,37 +144,40 @@ function emptyQueues() {
     }
 }
 
-// shared reads a text from Constants, or null. Objects are not put there, since Rhino's are not safe for several threads.
+// shared returns a string from Constants, or null. Only strings are stored there, because Rhino's objects are
+// not thread-safe.
 function shared(key) {
     var value = constants.get(key);
     return value === null || value === undefined ? null : String(value);
 }
 
-// retryWaiting is Scheduler's job.
+// retryWaiting is the job that Scheduler runs. It retries the waiting requests.
 function retryWaiting() {
-    var stuck = [];      // requests that nobody takes, one for each sender
+    var stuck = [];      // requests that failed in this run, at most one for each sender
     var skipped = [];
     emptyQueues();
     waiting.forEach(function (request) {
         if (now() - request.since > RETRY_FOR_SECONDS * 1000) {
             giveUp(request, "no connector accepted it in " + RETRY_FOR_SECONDS + " s");
         } else if (stuck.some(function (other) { return other.sender === request.sender; })) {
-            skipped.push(request); // each would cost a time-out; those of other connectors must not wait for that
+            skipped.push(request); // each would cost a timeout, and delay the requests for other connectors
         } else if (!isOutdated(request) && !attempt(request)) {
             stuck.push(request);
         }
     });
-    waiting = skipped.concat(stuck); // next time another one is first
+    waiting = skipped.concat(stuck); // the next run starts with a different request
 }
 
-// isOutdated keeps a waiting ticket number from replacing a newer one in SCOM.
+// isOutdated reports whether a request holds a ticket number that has since been replaced in Moogsoft.
+// Sending it could overwrite the newer number in SCOM.
 function isOutdated(request) {
     var alert = request.key === "ticketAtSource" && storedAlert(request.alertId);
     var ticket = alert && ticketOf(alert);
     return !!ticket && ticket !== request.payload.ticketId;
 }
 
-// attempt hands a request to its connector. It returns false if the request should be retried.
+// attempt sends a request to its connector, and records a final outcome. It returns false if the request
+// should be retried.
 function attempt(request) {
     request.answers = [];
     var outcome = route(request);
@@ -198,12 +206,14 @@ function answersOf(request) {
     return request.answers.join("; ");
 }
 
-// route finds the connector of the alert's management group, and returns "successful", "waiting" or "failed". Any other connector would
-// accept the request and close nothing. Names do not tell them apart: two groups may have the same, and older alerts have none. So a
-// request is for the connector at the alert's address, or for one that remembers having sent the alert. Others answer 421.
+// route sends a request to the connector of the alert's management group, and returns "successful", "waiting"
+// or "failed". Any other connector would accept the request and close nothing. The group's name does not
+// identify the connector: two groups can share a name, and older alerts have none. So the request goes to the
+// connector at the alert's address (the sender), or to one that remembers sending the alert. The others
+// respond with 421.
 function route(request) {
-    var silent = [];     // addresses that may be the right connector's, and have not said so
-    var unaware = [];    // the answers 421
+    var silent = [];     // addresses without a conclusive response, which may be the right connector's
+    var unaware = [];    // the responses with status 421
     var senderIsGone = false;
     var addresses = unansweredLast(without(request.addresses, request.takenBy));
     for (var i = 0; i < addresses.length; i++) {
@@ -235,15 +245,16 @@ function route(request) {
     return silent.length > 0 ? "waiting" : offerToAll(request, unaware);
 }
 
-// unansweredLast keeps a machine that is switched off from costing a time-out for each of its alerts.
+// unansweredLast moves the addresses that recently gave no response to the end. Otherwise a machine that is
+// switched off would cost a timeout for each of its alerts.
 function unansweredLast(addresses) {
     unanswered = unanswered.filter(function (entry) { return now() - entry.at < ASK_LAST_SECONDS * 1000; });
     var first = without(addresses, unanswered.map(function (entry) { return entry.address; }));
     return first.concat(without(addresses, first));
 }
 
-// offerToAll is for an alert that no connector knows, such as one of Moogsoft's own connector. Each connector gets the request once, at
-// any of its nodes, so that the right one is among them.
+// offerToAll handles an alert that no connector remembers, such as one sent by Moogsoft's own connector. It
+// sends the request to one node of each connector, so that the right connector is among them.
 function offerToAll(request, unaware) {
     var answered = [];
     var silent = [];
@@ -270,11 +281,13 @@ function offerToAll(request, unaware) {
     if (request.takenBy.length > 0) {
         return "successful";
     }
-    return allMisdirected ? "waiting" : "failed"; // the connector of its group is missing from CONNECTORS
+    return allMisdirected ? "waiting" : "failed"; // "waiting": CONNECTORS lacks the connector of the alert's group
 }
 
-// post asks one node. last: asking this connector again would not help. checked: it has understood onlyIfSent. nodes: with 421, the
-// addresses of all nodes of its connector.
+// post sends a request to one node, and classifies the response. With onlyIfSent, the node accepts only an
+// alert that its connector has sent. In the result, "last" means that a retry at this connector would not
+// help, and "checked" that the node understood onlyIfSent. After a 421, "nodes" lists all nodes of that
+// connector.
 function post(request, address, onlyIfSent) {
     request.payload.onlyIfSent = onlyIfSent || undefined;
     var reply = send(address, request.payload);
@@ -282,16 +295,19 @@ function post(request, address, onlyIfSent) {
     if (reply.status === 0) {
         unanswered.push({ address: address, at: now() });
     }
-    // The page of a proxy or of a log-on is not an answer of the connector, whatever its status.
+    // A body that is not JSON, such as a proxy's page or a logon page, is not from the connector, whatever
+    // its status.
     var says = parsed(reply.text);
     var status = says ? reply.status : 0;
     request.answers.push(address + ": HTTP " + reply.status + " " + reply.text.substring(0, 500));
     return {
         address: address,
         accepted: status >= 200 && status < 300 && says.success === true,
-        // Moogsoft's own connector names no ignored keys, so the answer must have our form.
+        // Moogsoft's own connector does not list ignored keys, so the response must also have scomconnector's
+        // fields.
         checked: !!says && !!says.id && !!says.status && !has(listOf(says.ignored), "onlyIfSent"),
-        // 400: it makes no sense; 404: the connector does not know the alert; 409: SCOM refuses, and the connector keeps it for a person.
+        // 400: invalid request. 404: unknown alert. 409: SCOM rejected it, and the connector has parked it.
+        // 413: too large.
         last: has([400, 404, 409, 413], status),
         unreachable: reply.status === 0,
         misdirected: status === 421,
@@ -299,20 +315,21 @@ function post(request, address, onlyIfSent) {
     };
 }
 
-// withBothSchemes adds the other form of each address that names a port. After a change to HTTPS, older alerts and CONNECTORS still
-// have http://. That form never answers again, so a request must not wait for it.
+// withBothSchemes adds the http or https counterpart of each address that has a port. After a change to
+// HTTPS, older alerts and CONNECTORS still have http://. That address never responds again, so a request must
+// not wait for it.
 function withBothSchemes(addresses) {
     return addresses.concat(addresses.filter(function (address) { return /:\d+$/.test(address); }).map(function (address) {
         return address.replace(/^https?:/, function (scheme) { return scheme === "http:" ? "https:" : "http:"; });
     }));
 }
 
-// send makes the HTTP request. Without an answer the status is 0.
+// send makes the HTTP request. The status is 0 if there is no response.
 function send(address, payload) {
     var parameters = {
         url: address + "/event_post/",
         headers: { "Content-Type": "application/json" },
-        // ASCII, because the reference does not say how REST.V2 encodes a body.
+        // Escape everything but ASCII, because Moogsoft does not document how REST.V2 encodes a body.
         body: JSON.stringify(payload).replace(/[\u0080-\uffff]/g, function (c) { return "\\u" + ("000" + c.charCodeAt(0).toString(16)).slice(-4); }),
         timeout: TIMEOUT_SECONDS
     };
@@ -329,14 +346,15 @@ function send(address, payload) {
     if (!rc) {
         return { status: 0, text: "no answer" };
     }
-    var text = String(rc.response); // not by typeof, for which a string of Java's is an object too
+    var text = String(rc.response); // typeof would not work: a Java string is an "object" too
     if (text === "[object Object]") {
         text = JSON.stringify(rc.response);
     }
     return { status: Number(rc.status_code) || (rc.success ? 200 : 0), text: text };
 }
 
-// tokenOf gives no token to an address that is not in CONNECTORS: whoever can post an event chooses the address in it.
+// tokenOf returns the token for an address. Unless CONNECTORS is empty, an address that it does not list gets
+// none, because anyone who can post an event can choose the address in it.
 function tokenOf(address) {
     var i = CONNECTORS.map(addressOf).indexOf(address);
     if (i < 0) {
@@ -353,7 +371,8 @@ function parsed(text) {
     }
 }
 
-// isFromSCOM leaves out alerts of other tools, and the connector's own: these have no alert in SCOM.
+// isFromSCOM reports whether an alert exists in SCOM. Alerts of other tools and the connector's own alarms do
+// not.
 function isFromSCOM(alert) {
     return alert.evaluateFilter("agent == 'SCOM'") && textOf(alert, "external_id") !== "";
 }
@@ -369,7 +388,8 @@ function payloadOf(alert, detail) {
     };
 }
 
-// requestOf is what is kept until a connector has taken the payload. Its outcome goes into custom_info, under key.
+// requestOf returns the state that is kept until a connector has accepted the payload. The outcome is written
+// to custom_info, under key.
 function requestOf(alert, payload, key) {
     var connector = customInfoOf(alert).MoogConnector || {};
     var sender = tidy(connector.ConnectorAddress || "");
@@ -379,11 +399,13 @@ function requestOf(alert, payload, key) {
         payload: payload,
         key: key,
         sender: sender,
-        // Moogsoft's own connector writes no Node. Once it is replaced, its address may never answer again.
-        // Nor may that of a replaced node. No connector remembers a cleared alert for long, and SCOM has normally closed it.
+        // An unlisted sender may never respond again in two cases. It may be Moogsoft's own connector, which
+        // writes no Node, and has been replaced. Or it may be a replaced node, and the alert is cleared
+        // (severity 0): no connector remembers such an alert for long, and SCOM has normally closed it
+        // already.
         senderMayBeGone: (!connector.Node || String(alert.value("severity")) === "0") && !has(listed, sender),
         addresses: without([sender].concat(without(listed, [sender])), [""]),
-        takenBy: []      // addresses that have accepted it, and may be of the wrong connector
+        takenBy: []      // addresses that accepted the request, but may belong to the wrong connector
     };
 }
 
@@ -408,7 +430,7 @@ function without(list, others) {
     return list.filter(function (item) { return !has(others, item); });
 }
 
-// ticketOf is the ticket's number, or an empty text.
+// ticketOf returns the alert's ticket number, or "".
 function ticketOf(alert) {
     if (!TICKET_KEY) {
         return "";
@@ -428,12 +450,12 @@ function customInfoOf(alert) {
     return alert.getCustomInfo() || {};
 }
 
-// textOf converts a field to a string of JavaScript. Rhino's JSON does not treat one of Java's alike in all versions.
+// textOf returns a field as a JavaScript string. Versions of Rhino differ in how JSON treats a Java string.
 function textOf(alert, field) {
     return String(alert.value(field) || "");
 }
 
-// storedAlert is the alert as it is now, or null: Moogsoft archives closed alerts.
+// storedAlert returns the alert's current state, or null, since Moogsoft archives closed alerts.
 function storedAlert(alertId) {
     try {
         return moogdb.getAlert(alertId);
@@ -442,8 +464,8 @@ function storedAlert(alertId) {
     }
 }
 
-// remember shows in Moogsoft what became of a request. It does not use updateAlert, which would write all fields back, also those
-// that have changed meanwhile.
+// remember writes a value to the alert's custom_info, where operators see the outcome of a request. It avoids
+// moogdb.updateAlert, which would write all fields back, including those that have changed meanwhile.
 function remember(alertId, key, value) {
     var alert = storedAlert(alertId);
     var result = false;
