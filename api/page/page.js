@@ -1,27 +1,28 @@
-// Keeps a page up to date. The node renders all that is shown: this script only puts it in place, and says when the node is
-// unreachable. Without the script the browser reloads the page.
+// This script keeps a page up to date. The node renders all content. The script only merges updates into the
+// page, and shows when the node is unreachable. Without the script, the browser reloads the page instead.
 "use strict";
 (() => {
-  const silence = 4000; // ms without an event after which the node is polled; events come every 3 s at least
-  const patience = 2500; // ms that a poll may take
+  const silence = 4000; // ms without an update before the node is polled; events come at least every 3 s
+  const patience = 2500; // timeout of a poll, in ms
   const live = document.getElementById("live");
   const gone = document.getElementById("gone");
   const pace = document.getElementById("pace");
-  const asOf = pace.textContent; // stays true of a page of which only the state line is updated
+  const asOf = pace.textContent; // kept on a page where only the state line is updated
   const icon = document.querySelector("link[rel=icon]");
   const parser = new DOMParser();
-  let heard = performance.now(); // when the last update came
-  let stopping = false; // the node has said that it stops
+  let heard = performance.now(); // time of the last update
+  let stopping = false; // the node has announced that it is stopping
   let polling = false;
   let source = null;
 
-  // Updates are for this page, in the time zone that its address may name.
+  // Request updates for this page, in the time zone that its URL names, if any.
   const query = new URLSearchParams({page: document.body.dataset.page});
   for (const [name, value] of new URLSearchParams(location.search)) {
     if (name === "zone" || name === "offset") query.set(name, value);
   }
 
-  // become makes old like next and leaves alone what is the same: what is focused, unfolded or being read stays as it is.
+  // become changes the element old to match next. It leaves unchanged nodes alone, so that focus, opened
+  // details and the reading position are kept.
   function become(old, next) {
     for (const a of [...old.attributes]) {
       if (!next.hasAttribute(a.name) && a.name !== "open") old.removeAttribute(a.name);
@@ -44,6 +45,7 @@
     while (at) at = drop(at);
   }
 
+  // drop removes a node, and returns its next sibling.
   function drop(node) {
     const after = node.nextSibling;
     node.remove();
@@ -52,7 +54,8 @@
 
   const keyOf = n => n.nodeType === Node.ELEMENT_NODE && (n.dataset.key || n.getAttribute("id") || n.getAttribute("aria-labelledby")) || "";
 
-  // match is the first from at on that can become want: of its kind and, where things have names, the very one.
+  // match returns the existing node that can be changed into want, or null. It must have the same node name
+  // and key. For a node with a key, match searches at and its later siblings. Otherwise it checks only at.
   function match(at, want) {
     const key = keyOf(want);
     for (let n = at; n; n = n.nextSibling) {
@@ -62,11 +65,11 @@
     return null;
   }
 
-  // show puts an update in place.
+  // show merges an update into the page. how is the text that describes the way in which updates arrive.
   function show(html, how) {
     const next = parser.parseFromString(html, "text/html").getElementById("live");
     if (!next) return;
-    if (next.dataset.version !== document.body.dataset.version) { // the node was upgraded, and has other styles
+    if (next.dataset.version !== document.body.dataset.version) { // the node was upgraded, and its styles may differ
       location.reload();
       return;
     }
@@ -95,7 +98,8 @@
     pace.textContent = "Retrying every few seconds.";
   }
 
-  // poll fetches one update: is the node unreachable, or only its stream?
+  // poll fetches one update. That also shows whether the node is unreachable, or only its event stream has
+  // failed.
   async function poll() {
     if (polling) return;
     polling = true;
@@ -110,8 +114,9 @@
     }
   }
 
-  // listen keeps a stream open while the page is visible. A browser has only six connections to a node, so hidden tabs poll,
-  // which the browser may slow down. An Overview keeps its stream: people leave it open to watch the tab's icon.
+  // listen keeps an event stream open while the page is visible. A browser allows only six connections to a
+  // node, so hidden tabs poll instead, which the browser may throttle. The Overview keeps its stream even
+  // when hidden, because people leave it open to watch the tab's icon.
   function listen() {
     if (document.hidden && query.get("page") !== "overview") {
       source?.close();
@@ -125,10 +130,10 @@
   }
 
   setInterval(() => {
-    listen(); // again if it was refused, such as with too many listeners
+    listen(); // reopens a stream that was refused, for example because of too many listeners
     if (performance.now() - heard > silence) poll();
   }, 1000);
-  // A page that was put to sleep, such as on a phone, gets the current state at once.
+  // Refresh at once when a page that was suspended, for example on a phone, becomes visible again.
   document.addEventListener("visibilitychange", () => {
     listen();
     if (!document.hidden && performance.now() - heard > patience) poll();

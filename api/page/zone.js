@@ -1,5 +1,6 @@
-// Tells the node the browser's time zone in a cookie. The node draws charts, writes times into sentences and reads typed times, so it
-// has to know the zone. Without scripts or cookies, all pages use the node's zone.
+// This script sends the browser's time zone to the node in a cookie. The node needs the zone to draw charts,
+// to write times into sentences, and to parse typed times. Without scripts or cookies, all pages use the
+// node's zone.
 "use strict";
 (() => {
   const offset = String(-new Date().getTimezoneOffset());

@@ -1,10 +1,12 @@
 "use strict";
 
-// A link to SCOM's web console has the alert's id in its fragment, which only the browser sees.
+// A link to SCOM's web console has the alert's ID in its fragment, which the server never sees. Move the ID
+// to the query.
 const linked = location.hash.match(/^#\/monitoring\/drilldown\/alert\/([0-9a-f-]{36})$/);
 if (linked) location.replace("/?alert=" + linked[1]);
 
-// While the pointer is on a button, its list stands still. Otherwise a click could close the alert that has just moved there.
+// isAimedAt reports whether the pointer is on a button of the section, and has moved recently. Such a section
+// is not updated, because a click could otherwise close an alert that has just moved under the pointer.
 function isAimedAt(section) {
   return matchMedia("(hover: hover)").matches && section.querySelector("button:hover") !== null && performance.now() - pointerMoved < 3000;
 }
