@@ -5,7 +5,7 @@
 // Builds are reproducible: the same sources and the same version of Go produce the same bytes on
 // every machine, so that anybody can check SHA256SUMS.
 //
-// go run ./deploy/release -version v1.0.0 -out dist
+//	go run ./deploy/release -version v1.0.0 -out dist
 package main
 
 import (

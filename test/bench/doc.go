@@ -6,5 +6,5 @@
 //
 // This command writes profiles of the leader and of the simulators:
 //
-// @TAB@go test ./test/bench -run '^$' @CUT@
+//	go test ./test/bench -run '^$' -bench 'Throughput/nodes=1/disk.0s' -benchtime 1x -profiles /tmp
 package bench

@@ -1,65 +1,97 @@
-// Package convergence tests the main promise: when the status is OK, every destination agrees with SCOM.
+// Package convergence tests the main promise: when the status is OK, every destination agrees with
+// SCOM. It runs whole nodes through random histories in simulated time. Start with
+// convergence_test.go.
 //
-// A seed draws the settings of a site (settings_test.go) and a history (history_test.go): what happens to alerts, which servers fail,
-// what operators order, and which nodes crash. Whole nodes live through it in simulated time (nodes_test.go). The checks (check_test.go)
-// compare SCOM with receivers that keep state (receiver_test.go). They know the nodes only through the HTTP API, and allow only the
-// differences in exceptions_test.go. Some destinations are slow or fail throughout, and must not delay the others (neighbours_test.go).
+// A seed determines the settings of a site (settings_test.go) and a history (history_test.go): what
+// happens to alerts, which servers fail, which commands operators run, and which nodes crash
+// (nodes_test.go). The checks (check_test.go) compare SCOM with receivers that keep state
+// (receiver_test.go). They observe the nodes only through the HTTP API, and allow only the
+// differences in exceptions_test.go. Some destinations are slow or fail throughout, and must not
+// delay the others (neighbours_test.go).
 //
-// A seed draws:
+// # What a seed varies
 //
-//   - Site: one node, a pair, or a pair with a witness; 1 to 5 destinations with filters, mapped keys, and the same or different Groups;
-//     a reconcile every minute, every half hour or never. Some Filters ask for the management pack, whose look-ups fail (packs_test.go).
-//   - Receivers: a LAM, APEX AIOps, a pager, a ticket system that answers 404 to an unknown close, an append-only table, and Jira Service
-//     Management with its address for closes (jira_test.go). They can be slow, rate-limited or down, lose answers, refuse some texts, or
-//     answer 200 with a web page: for a while, or for the whole history next to healthy ones.
-//   - SCOM: alerts repeat, change severity, enter maintenance, are acknowledged, resolved, closed, reopened and groomed. Storms leave a slow
-//     receiver minutes behind. The console can be slow or down, also while one of another management group is listed, and can lag by up to a
-//     minute. It rejects logons, or answers them with unknown errors.
-//     Some alerts are of dead servers and named instances, and the lists of computers can fail (servers_test.go).
-//     Maintenance and the members of groups change without a new LastModified. A storm ends, is acknowledged or enters maintenance
-//     before a pager has had all of it. SCOM's clock steps back by up to 15 minutes, and forward by up to 60 days (clock_test.go). Some
-//     consoles have other forms of times, dates or ids.
-//   - Operators: close requests, closes in Moogsoft while a repeat is under way, apply, rollback, rename, rewind, send, parked retry, maintenance,
-//     takeover.
-//   - SyncBack (people_test.go): people at PagerDuty and ServiceNow resolve, acknowledge, take that back and merge. Timers and tools end
-//     alerts, and other senders use the same ids. The vendor's API fails, its events and log entries are late, and its clock is wrong.
-//   - Reminders (remind_test.go): RemindMinutes, also at chats; alerts of monitors, resolves that SCOM does not follow, and maintenance
-//     windows that drop triggers.
-//   - Mutes (mutes_test.go): of a server, a name, an object, a destination or everything, some of which are removed early; a weekly window.
-//     Half of them have AtEnd "monitors".
-//   - Nodes: stop, crash, are cut off, far apart or behind a one-way firewall, and come back with their own, old or empty data; a pair is
-//     left with its older copy, or has two leaders, of which one may not reach SCOM.
+//   - The site has one node, a pair, or a pair with a witness. It has 1 to 5 destinations with
+//     filters, mapped keys, and the same or different Groups. It reconciles every minute, every
+//     half hour or never. Some Filters use the management pack, whose look-ups can fail
+//     (packs_test.go).
+//   - The receivers include a LAM, APEX AIOps, a pager, a ticket system that responds with 404 to
+//     an unknown close, an append-only table, and Jira Service Management with its separate address
+//     for closes (jira_test.go). They can be slow, rate-limited or down, lose responses, reject
+//     some texts, or respond with 200 and a web page. Such a fault lasts for a while, or for the
+//     whole history while other receivers are healthy.
+//   - Alerts repeat, change severity and enter maintenance. They are acknowledged, resolved,
+//     closed, reopened and groomed (deleted by SCOM). Maintenance and the members of groups change
+//     without a new LastModified. Some alerts belong to dead servers and named instances, and the
+//     lists of computers can fail (servers_test.go).
+//   - Storms of alerts leave a slow receiver minutes behind. A storm's alerts end, are acknowledged
+//     or enter maintenance before a pager has received them all.
+//   - The console can be slow or down, also while the settings list a console of another management
+//     group. It can lag by up to a minute, and reject logons or fail them with unknown errors. Some
+//     consoles use other formats for times, dates or IDs. SCOM's clock steps back by up to 15
+//     minutes, and forward by up to 60 days (clock_test.go).
+//   - Operators send close requests, and close alerts in Moogsoft while a repeat is in flight. They
+//     apply and roll back settings, rename destinations, and use rewind, send, parked retry,
+//     maintenance and takeover.
+//   - For SyncBack (people_test.go), people at PagerDuty and ServiceNow resolve, acknowledge, undo
+//     that, and merge. Timers and tools end alerts, and other senders use the same IDs. The
+//     vendor's API fails, its events and log entries are late, and its clock is wrong.
+//   - Destinations, including chats, may have RemindMinutes (remind_test.go). Their histories have
+//     alerts of monitors, resolves that SCOM does not follow, and maintenance windows that drop
+//     triggers.
+//   - Mutes (mutes_test.go) cover a server, a name, an object, a destination or everything, and
+//     there is a weekly window. Some are removed early. Half of them have AtEnd "monitors".
+//   - Nodes stop, crash, are cut off, are far apart, or are behind a one-way firewall. They come
+//     back with their own, old or empty data. A pair can be left with its older copy of the data,
+//     or have two leaders, one of which may not reach SCOM.
 //
-// LastModified only names a version. Its order and its age are the test's own (alerts_test.go).
+// LastModified only identifies a version of an alert. The test tracks the order and the age of
+// versions itself (alerts_test.go).
 //
-// During the run, the leader's status and trace are compared with the receivers. Under the status OK a change may take a minute, one that no
-// poll shows two, and one that looks older than its predecessor three. While SCOM and the nodes are well, a healthy receiver that lacks a new
-// alert may be left idle for at most a poll cycle and 2 s.
+// # Checks during a run
 //
-// No trigger may begin more than a second after its own poll has shown its sender that the alert has ended. For a first trigger,
-// the same holds once it is Acknowledged or excluded by the Filter (pages_test.go). An older or Acknowledged alert must be sent if,
-// and only if, it is news (news_test.go).
+// The leader's status and trace are compared with the receivers. While the status is OK, a change
+// may take one minute to arrive. A change that no poll shows may take two, and one that looks older
+// than its predecessor may take three. While SCOM and the nodes are healthy, a healthy receiver
+// that lacks a new alert may be idle for at most a poll cycle and 2 s.
 //
-// An alert that is raised during a mute may not be opened before its end, and a chat may not hear of one that closes before that.
+// A node may not start a trigger more than a second after its own poll has shown that the alert has
+// ended. For a first trigger, the same holds once the alert is Acknowledged or excluded by the
+// Filter (pages_test.go). An older or Acknowledged alert must be sent if, and only if, it has
+// changed in a way that counts as new (news_test.go).
 //
-// SCOM must follow a person within a minute in which all is well, and the connector may close no alert that nobody has asked to close since
-// it was reopened. An alert that a tool has ended there must make the status amber (syncback_test.go).
+// An alert that is raised during a mute may not be opened at a receiver before the mute ends. If it
+// closes before then, it may not be sent to a chat.
 //
-// After the last fault the site gets a reconcile every minute. Two reconciles later, the receivers are compared with SCOM; a groomed alert
-// gets the ten minutes for which SCOM must not show it. Then the status must become OK, with an operator who deals only with what is really
-// wrong (amber_test.go).
+// When a person changes an alert at a destination with SyncBack, SCOM must follow within one minute
+// without faults. The connector may not close an alert unless somebody has requested that since the
+// alert was reopened. An alert that a tool has ended at the destination must make the status amber
+// (syncback_test.go).
 //
-// With reminders, each monitor's alert that is due for them must be open at the receiver after two more intervals. A rule's alert may never
-// have been sent again without a repeat. Then some rules fail again, which must reach people once (failures_test.go).
+// # Checks at the end
 //
-// A feature that affects delivery joins this test with a setting in drawSettings, a row in actions, or a dialect of receiver.
+// After the last fault, the site reconciles every minute. Two reconciles later, the receivers are
+// compared with SCOM. A groomed alert is allowed the ten minutes for which it must be absent from
+// SCOM. Then the status must become OK, with an operator who deals only with real faults
+// (amber_test.go).
 //
-// A seed fixes settings and history, but not how goroutines interleave, so a failure may need several runs to appear again:
+// With reminders, each monitor's alert that is due for one must be open at the receiver after two
+// more intervals. A rule's alert must never have been sent again without a repeat. Then some rules
+// fail again, and each failure must reach people once (failures_test.go).
+//
+// # Extending and running the test
+//
+// Add a feature that affects delivery to this test, with a setting in drawSettings, a row in
+// actions, or a new dialect (a kind of receiver).
+//
+// A seed fixes the settings and the history, but not how goroutines interleave, so a failure may
+// need several runs to appear again:
 //
 //	go test ./test/convergence -seed 17 -count 20 -log
-//	go test ./test/convergence -soak 5m -v   # new seeds
+//	go test ./test/convergence -soak 5m -v         # new seeds
 //	go test ./test/convergence -soak 5m -syncback
 //
-// A seed that finds a fault is not kept, since any change of the draws gives it another history. It becomes a story (stories_test.go) or a
-// unit test that fails without the fix.
+// A seed that finds a fault is not kept, because any change to the random draws gives it another
+// history. Turn it into a scripted story (stories_test.go), or into a unit test that fails without
+// the fix.
 package convergence

@@ -52,7 +52,7 @@ func (m *Disk) Clone() *Disk {
 
 func cloneStore(from *raft.InmemStore) *raft.InmemStore {
 	to := raft.NewInmemStore()
-	first, _ := from.FirstIndex() //nolint:errcheck // it never fails, as all of them in memory // nolint:errcheck // the in-memory store never fails
+	first, _ := from.FirstIndex() //nolint:errcheck // the in-memory store never fails
 	last, _ := from.LastIndex()   //nolint:errcheck // as above
 	for i := max(first, 1); i <= last; i++ {
 		var l raft.Log

@@ -1,12 +1,15 @@
 // Package processes tests the real program as processes of the operating system, in real time.
+// Package rig starts the processes.
 //
-// Here belong tests of signals, crashes, full disks and cut links, of clusters on raft and on an etcd, and of upgrades from each release.
-// SCOM and the destinations are simulated. A test that needs no process belongs in test/simulated, which is faster and more exact.
+// It holds the tests of signals, crashes, full disks and cut links, of clusters on Raft and on
+// etcd, and of upgrades from each release. SCOM and the destinations are simulated. A test that
+// needs no process belongs in test/simulated, which is faster and more exact.
 //
 // # Faults that a cluster survives
 //
-// These tests run over real TCP under a steady flow of alerts. They check that nothing is lost, and that at most one batch comes twice
-// after a crash or a failover. Lost machines and cut links are simulated with network namespaces, which need root.
+// These tests run over real TCP, under a steady flow of alerts. They check that nothing is lost,
+// and that at most one batch arrives twice after a crash or a failover. Lost machines and cut links
+// are simulated with network namespaces, which need root.
 //
 //   - Leader's process crashes: TestKillNineLosesNothing, TestThreeNodesLeaderKilled, TestKillingLeadersOfThreeLosesNothing,
 //     TestPairLeaderRestarted.
@@ -26,11 +29,12 @@
 //   - Takeover while the old leader lives: TestPairLinkCutAvailability, TestPairLeaderMachineLostOperator.
 //   - Planned stop, maintenance: TestStopAndStartSendsNothingTwice, TestPlannedStopOfTheLeader, TestPairPlannedStop, TestPairMaintenance.
 //
-// -run 'ADistantCluster|CannotConnectToItsLeader' runs nodes behind a delay, a one-way firewall and a silent name server. It needs root and
-// /dev/net/tun.
+// The tests that -run 'ADistantCluster|CannotConnectToItsLeader' selects put nodes behind a delay,
+// a one-way firewall and a name server that does not respond. They need root and /dev/net/tun.
 //
-// How long a failover takes depends on the machine's load, so these tests only log it. On an idle machine, -timed enforces the limits, and
-// gives the nodes Timing lan instead of relaxed, also those that are 100 ms apart:
+// The duration of a failover depends on the machine's load, so these tests only log it. On an idle
+// machine, use -timed to enforce the limits. It also gives the nodes the Timing "lan" instead of
+// "relaxed", even nodes that are 100 ms apart:
 //
 //	SCOMCONNECTOR_REAL=1 go test ./test/processes -run 'TestThreeNodes|TestPair|TestEtcdPair' -timed
 package processes
