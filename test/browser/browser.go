@@ -5,7 +5,6 @@ package browser
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -325,62 +324,6 @@ func (b *Browser) Problems(origin string) []string {
 	return all
 }
 
-// Click clicks the first element that matches selector, and waits until the resulting page has
-// loaded. A live update may move the element just before the click, so Click tries again if no
-// navigation starts, as a person would.
-func (b *Browser) Click(selector string) {
-	b.T.Helper()
-	const maxClicks = 4
-	for range maxClicks {
-		center := b.awaitCenter(selector)
-		b.mu.Lock()
-		b.events = nil
-		b.mu.Unlock()
-		for _, eventType := range []string{"mousePressed", "mouseReleased"} {
-			b.Call("Input.dispatchMouseEvent", Params{"type": eventType, "x": center.X, "y": center.Y, "button": "left", "clickCount": 1}, nil)
-		}
-		if b.awaitEvent(10*time.Second, "Page.frameRequestedNavigation", "Page.frameStartedLoading", "Page.loadEventFired") {
-			b.awaitLoad(selector)
-			return
-		}
-	}
-	b.T.Fatalf("%d clicks on %s lead nowhere", maxClicks, selector)
-}
-
-type point struct{ X, Y float64 }
-
-// awaitCenter waits until an element matches selector, scrolls it into view, and returns its
-// center.
-func (b *Browser) awaitCenter(selector string) point {
-	b.T.Helper()
-	var center *point
-	rig.Await(b.T, selector+" to click", 20*time.Second, func() bool {
-		b.Eval(fmt.Sprintf(`(e => { if (!e) return null; e.scrollIntoView({block: "center"}); const r = e.getBoundingClientRect(); `+
-			`return {X: r.left + r.width / 2, Y: r.top + r.height / 2} })(document.querySelector(%q))`, selector), &center)
-		return center != nil
-	})
-	return *center
-}
-
-// Fill types text into the first field that matches selector.
-func (b *Browser) Fill(selector, text string) {
-	b.T.Helper()
-	var found bool
-	b.Eval(fmt.Sprintf(`(e => { e.focus(); return document.activeElement === e })(document.querySelector(%q))`, selector), &found)
-	if !found {
-		b.T.Fatalf("%s takes no text", selector)
-	}
-	b.Call("Input.insertText", Params{"text": text}, nil)
-}
-
-// Press presses and releases a key. code is its Windows virtual-key code.
-func (b *Browser) Press(key string, code int) {
-	b.T.Helper()
-	for _, eventType := range []string{"keyDown", "keyUp"} {
-		b.Call("Input.dispatchKeyEvent", Params{"type": eventType, "key": key, "code": key, "windowsVirtualKeyCode": code}, nil)
-	}
-}
-
 // AwaitTrue waits until an expression is true in the page.
 func (b *Browser) AwaitTrue(what string, limit time.Duration, expression string) {
 	b.T.Helper()
@@ -418,47 +361,4 @@ func (b *Browser) Screenshot(file string, width, height int) {
 	if err := os.WriteFile(file, png, 0o644); err != nil {
 		b.T.Fatal(err)
 	}
-}
-
-//go:embed access.js
-var accessJS string
-
-// CheckAccessibility runs the checks of access.js in light and in dark mode, and fails the test for
-// each fault.
-func (b *Browser) CheckAccessibility() {
-	b.T.Helper()
-	for _, dark := range []bool{false, true} {
-		b.SetDarkMode(dark)
-		var faults []string
-		b.Eval(accessJS, &faults)
-		for _, f := range faults {
-			b.T.Errorf("dark %v: %s", dark, f)
-		}
-	}
-	b.SetDarkMode(false)
-}
-
-// axNode is a node of the accessibility tree, which is the page as a screen reader gets it.
-type axNode struct {
-	Ignored    bool
-	Role, Name struct{ Value any }
-	Properties []struct {
-		Name  string
-		Value struct{ Value any }
-	}
-}
-
-// AccessibleNames returns the names in the page's accessibility tree, by role.
-func (b *Browser) AccessibleNames() map[string][]string {
-	b.T.Helper()
-	var tree struct{ Nodes []axNode }
-	b.Call("Accessibility.getFullAXTree", Params{}, &tree)
-	all := map[string][]string{}
-	for _, n := range tree.Nodes {
-		if !n.Ignored {
-			role := fmt.Sprint(n.Role.Value)
-			all[role] = append(all[role], fmt.Sprint(n.Name.Value))
-		}
-	}
-	return all
 }
