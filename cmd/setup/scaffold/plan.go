@@ -13,6 +13,37 @@ import (
 	"scomconnector/cmd/setup/importer"
 )
 
+// plan holds everything that is needed to write the files. The templates use its exported fields
+// and methods.
+type plan struct {
+	Options
+	Machines []machine
+	Config   []byte               // SCOMConnectorConfig.json
+	Findings []importer.Finding   // notes and open points from the import
+	Secrets  []SecretFile         // files that the operator has to write
+	Faults   settings.Faults      // faults in Config; tolerated only after an import
+	Past     importer.LegacyState // state of the imported connector, such as its last poll time
+	Mixed    []string             // names of the consoles found to require Windows authentication (Mixed mode)
+	// CallbackToken is set if close requests must carry the token in the file callback-token.
+	CallbackToken bool
+	// NodeCertEnds and AuthorityEnds are the expiry times of the nodes' certificates and of their
+	// CA. They are zero without TLS.
+	NodeCertEnds, AuthorityEnds time.Time
+}
+
+// machine is a node of the new cluster.
+type machine struct {
+	ID, Host                 string
+	Role                     cluster.Role
+	Listen, ClusterAddr, Url string
+}
+
+// SecretFile is a file with a password, which the settings refer to as "file:" and its name.
+type SecretFile struct {
+	File string `json:"File"`
+	What string `json:"What"` // describes the password to the operator
+}
+
 // newPlan validates o, and derives the cluster's settings and nodes from it.
 func newPlan(o Options) (*plan, error) {
 	if err := o.validate(); err != nil {
@@ -70,30 +101,6 @@ func (m *machine) isLoopback() bool {
 	return strings.EqualFold(m.Host, "localhost") || m.Host == "::1" || strings.HasPrefix(m.Host, "127.")
 }
 
-// plan holds everything that is needed to write the files. The templates use its exported fields
-// and methods.
-type plan struct {
-	Options
-	Machines []machine
-	Config   []byte               // SCOMConnectorConfig.json
-	Findings []importer.Finding   // notes and open points from the import
-	Secrets  []SecretFile         // files that the operator has to write
-	Faults   settings.Faults      // faults in Config; tolerated only after an import
-	Past     importer.LegacyState // state of the imported connector, such as its last poll time
-	Mixed    []string             // names of the consoles found to require Windows authentication (Mixed mode)
-	// CallbackToken is set if close requests must carry the token in the file callback-token.
-	CallbackToken bool
-	// NodeCertEnds and AuthorityEnds are the expiry times of the nodes' certificates and of their
-	// CA. They are zero without TLS.
-	NodeCertEnds, AuthorityEnds time.Time
-}
-
-// SecretFile is a file with a password, which the settings refer to as "file:" and its name.
-type SecretFile struct {
-	File string `json:"File"`
-	What string `json:"What"` // describes the password to the operator
-}
-
 // Tls reports whether the nodes get certificates. Nodes on one machine do not need them, but with
 // certificates a trial installation works like a real cluster, and a node can be moved to another
 // machine.
@@ -141,11 +148,4 @@ func (p *plan) ScomAccount() account {
 // shells remove a backslash that is not in quotes.
 func (p *plan) LostDomain() bool {
 	return p.ScomUser != "" && p.ScomAccount().Domain == "" && !strings.Contains(p.ScomUser, "@")
-}
-
-// machine is a node of the new cluster.
-type machine struct {
-	ID, Host                 string
-	Role                     cluster.Role
-	Listen, ClusterAddr, Url string
 }
