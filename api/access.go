@@ -83,7 +83,8 @@ func (t token) matchingLine(given string) int {
 func (s *server) checkToken(r *http.Request, kind string, t token, given string) bool {
 	line := t.matchingLine(given)
 	if line > 0 && s.audit.claimLogEntry(attemptKey{host: hostOf(r.RemoteAddr), action: kind}) {
-		s.audit.log.Warn("old token used", "kind", kind, "from", r.RemoteAddr, "what", r.Method+" "+human.Clip(r.URL.EscapedPath(), 200))
+		s.audit.log.Warn("old token used", "kind", kind, "from", r.RemoteAddr, "what",
+			r.Method+" "+human.Clip(r.URL.EscapedPath(), 200))
 	}
 	return line >= 0
 }
@@ -168,7 +169,8 @@ func isCrossOrigin(r *http.Request) bool {
 	}
 	for _, origin := range r.Header.Values("Origin") {
 		u, err := url.Parse(origin)
-		if err != nil || u.Host == "" || !strings.EqualFold(trimDefaultPort(u.Host, u.Scheme), trimDefaultPort(r.Host, u.Scheme)) {
+		if err != nil || u.Host == "" ||
+			!strings.EqualFold(trimDefaultPort(u.Host, u.Scheme), trimDefaultPort(r.Host, u.Scheme)) {
 			return true
 		}
 	}
@@ -205,7 +207,9 @@ func (a *access) isLocalName(hostPort string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.Unmap().IsLoopback() || a.isLocalAddress(ip.Unmap())
 	}
-	return host != "" && slices.ContainsFunc(a.hostNames(), func(name string) bool { return strings.EqualFold(name, host) })
+	return host != "" && slices.ContainsFunc(a.hostNames(), func(name string) bool {
+		return strings.EqualFold(name, host)
+	})
 }
 
 func (a *access) isLocalAddress(ip netip.Addr) bool {

@@ -58,7 +58,8 @@ var pageActions = map[string]pageAction{
 				return page.Outcome{}, err
 			}
 			leadership, err := s.deps.Leadership.Transfer(ctx, v1.TransferOrder{To: f["to"], Force: force}, by)
-			text := leadership.Leader + " is the leader. With Failback auto, the Primary becomes leader again once it has been healthy for FailbackDelay."
+			text := leadership.Leader +
+				" is the leader. With Failback auto, the Primary becomes leader again once it has been healthy for FailbackDelay."
 			return page.Outcome{Text: text, Warning: leadership.Warning}, err
 		},
 	},
@@ -74,7 +75,10 @@ var pageActions = map[string]pageAction{
 			}, err
 		},
 		run: func(s *server, ctx context.Context, _ string, f formValues) (page.Outcome, error) {
-			outcome := page.Outcome{Text: fmt.Sprintf("Request %s is in the outbox again.", f["id"]), Next: "Check its state on the SCOM page, under Close requests."}
+			outcome := page.Outcome{
+				Text: fmt.Sprintf("Request %s is in the outbox again.", f["id"]),
+				Next: "Check its state on the SCOM page, under Close requests.",
+			}
 			return outcome, s.deps.Closes.Retry(ctx, f["id"])
 		},
 	},
@@ -98,7 +102,8 @@ var pageActions = map[string]pageAction{
 			choice := page.Choice{Name: "to", Label: "Send alerts again from this time", Selected: f["to"]}
 			if cursor, err := s.findCursor(f["pipeline"], time.Time{}); err == nil {
 				choice.Selected = cmp.Or(choice.Selected, cursor.Cursor.Add(-time.Hour).In(zone).Format(time.RFC3339))
-				choice.Hint = fmt.Sprintf("The cursor is at %s; the earliest is %s. A duration, such as 6h or 7d, counts back from now.",
+				choice.Hint = fmt.Sprintf(
+					"The cursor is at %s; the earliest is %s. A duration, such as 6h or 7d, counts back from now.",
 					page.SentenceTime(cursor.Cursor), page.SentenceTime(cursor.Earliest))
 			}
 			return choice
@@ -110,17 +115,22 @@ var pageActions = map[string]pageAction{
 			}
 			rewound, err := s.deps.Cursors.Rewind(ctx, v1.RewindOrder{Pipeline: f["pipeline"], To: to}, by)
 			return page.Outcome{
-				Text: fmt.Sprintf("The cursor of %s is at %s again; it was at %s.", rewound.Pipeline, page.SentenceTime(rewound.To), page.SentenceTime(rewound.From)),
+				Text: fmt.Sprintf("The cursor of %s is at %s again; it was at %s.",
+					rewound.Pipeline, page.SentenceTime(rewound.To), page.SentenceTime(rewound.From)),
 				Next: "Follow the progress on the Destinations page.",
 			}, err
 		},
 	},
 	"retry-alert": {
-		title: "Send a parked alert again", targetFields: []string{"pipeline", "key"}, button: "Send it again now", timeout: resendTimeout,
+		title:        "Send a parked alert again",
+		targetFields: []string{"pipeline", "key"},
+		button:       "Send it again now",
+		timeout:      resendTimeout,
 		preview: func(s *server, _ v1.Status, f formValues) ([]string, error) {
 			parked, err := s.deps.Parked.Entry(f["pipeline"], f["key"])
 			return []string{
-				fmt.Sprintf("The leader sends parked entry %s of %s again, in its current state in SCOM. This page waits for the result.", f["key"], f["pipeline"]),
+				fmt.Sprintf("The leader sends parked entry %s of %s again, in its current state in SCOM. This page waits for the result.",
+					f["key"], f["pipeline"]),
 				human.Sentence("The reason was: "+page.ClipError(parked.Entry.Reason)) +
 					" If that has not been fixed, the alert is rejected again and stays parked.",
 			}, err
@@ -128,9 +138,11 @@ var pageActions = map[string]pageAction{
 		run: func(s *server, ctx context.Context, _ string, f formValues) (page.Outcome, error) {
 			retried, err := s.deps.Parked.Resend(ctx, f["pipeline"], f["key"])
 			if retried.Status == v1.RetryOvertaken {
-				return page.Outcome{Text: fmt.Sprintf("Entry %s is no longer parked: the destination has a later state of that alert, or needs none.", f["key"])}, err
+				return page.Outcome{Text: fmt.Sprintf(
+					"Entry %s is no longer parked: the destination has a later state of that alert, or needs none.", f["key"])}, err
 			}
-			return page.Outcome{Text: fmt.Sprintf("The destination has accepted entry %s; it is no longer parked.", f["key"])}, err
+			return page.Outcome{Text: fmt.Sprintf("The destination has accepted entry %s; it is no longer parked.",
+				f["key"])}, err
 		},
 	},
 	"remove-alert": {
@@ -138,13 +150,16 @@ var pageActions = map[string]pageAction{
 		preview: func(s *server, _ v1.Status, f formValues) ([]string, error) {
 			parked, err := s.deps.Parked.Entry(f["pipeline"], f["key"])
 			return []string{
-				fmt.Sprintf("The entry %s of %s is removed permanently, with the event that was rejected (%d bytes). Nothing is sent.",
+				fmt.Sprintf(
+					"The entry %s of %s is removed permanently, with the event that was rejected (%d bytes). Nothing is sent.",
 					f["key"], f["pipeline"], len(parked.Payload)),
-				human.Sentence("The reason was: "+page.ClipError(parked.Entry.Reason)) + " Later changes of that alert are sent as usual.",
+				human.Sentence("The reason was: "+page.ClipError(parked.Entry.Reason)) +
+					" Later changes of that alert are sent as usual.",
 			}, err
 		},
 		run: func(s *server, ctx context.Context, _ string, f formValues) (page.Outcome, error) {
-			return page.Outcome{Text: fmt.Sprintf("Entry %s is removed.", f["key"])}, s.deps.Parked.Remove(ctx, f["pipeline"], f["key"])
+			return page.Outcome{Text: fmt.Sprintf("Entry %s is removed.", f["key"])}, s.deps.Parked.Remove(ctx,
+				f["pipeline"], f["key"])
 		},
 	},
 	"try": {
@@ -172,19 +187,25 @@ func previewRewind(s *server, _ v1.Status, f formValues) ([]string, error) {
 	case err != nil:
 		return nil, err
 	case to.Before(cursor.Earliest):
-		return nil, fmt.Errorf("%w: the earliest is %s, since SCOM has groomed what was resolved before", ErrInvalidRewind, page.SentenceTime(cursor.Earliest))
+		return nil, fmt.Errorf("%w: the earliest is %s, since SCOM has groomed what was resolved before",
+			ErrInvalidRewind, page.SentenceTime(cursor.Earliest))
 	case !to.Before(cursor.Cursor):
-		return nil, fmt.Errorf("%w: the cursor is at %s; it can only move back, so that no alert is skipped", ErrInvalidRewind, page.SentenceTime(cursor.Cursor))
+		return nil, fmt.Errorf("%w: the cursor is at %s; it can only move back, so that no alert is skipped",
+			ErrInvalidRewind, page.SentenceTime(cursor.Cursor))
 	}
 
-	summary := fmt.Sprintf("The cursor of %s goes back from %s to %s, %s.", cursor.Pipeline, page.SentenceTime(cursor.Cursor),
+	summary := fmt.Sprintf("The cursor of %s goes back from %s to %s, %s.",
+		cursor.Pipeline, page.SentenceTime(cursor.Cursor),
 		page.SentenceTime(to), human.Duration(cursor.Cursor.Sub(to)))
 	if cursor.OfEvents() {
-		return []string{summary, "All events that SCOM has received since then are sent again, and the destination counts them twice.", "Alerts are not affected."}, nil
+		return []string{summary,
+			"All events that SCOM has received since then are sent again, and the destination counts them twice.",
+			"Alerts are not affected."}, nil
 	}
 	return []string{
 		summary,
-		human.Count(cursor.Again, "open alert", "open alerts") + " that changed after that time " + human.Plural(cursor.Again, "is", "are") +
+		human.Count(cursor.Again, "open alert",
+			"open alerts") + " that changed after that time " + human.Plural(cursor.Again, "is", "are") +
 			" sent again, as well as closed and skipped alerts of that time. " +
 			"A destination that deduplicates by signature shows no duplicates, but a pager can page.",
 		"Nothing is lost. The oldest alerts are sent first; new alerts wait until then.",
@@ -237,5 +258,8 @@ func successorChoices(status v1.Status, f formValues) []page.Choice {
 			to.Options = append(to.Options, m.Node)
 		}
 	}
-	return []page.Choice{to, {Name: "force", Label: "Force, even if that node cannot reach SCOM or a destination, or has a different password"}}
+	return []page.Choice{to, {
+		Name:  "force",
+		Label: "Force, even if that node cannot reach SCOM or a destination, or has a different password",
+	}}
 }

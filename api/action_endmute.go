@@ -60,7 +60,8 @@ func previewEndMute(_ *server, status v1.Status, f formValues) ([]string, error)
 		return nil, err
 	}
 	if !mute.Active {
-		return []string{fmt.Sprintf("Mute `%s` would begin at %s. It is cancelled, and no alert is sent because of that.", mute.ID, page.SentenceTime(mute.From))}, nil
+		return []string{fmt.Sprintf("Mute `%s` would begin at %s. It is cancelled, and no alert is sent because of that.",
+			mute.ID, page.SentenceTime(mute.From))}, nil
 	}
 
 	text := []string{fmt.Sprintf("Mute `%s` ends now, instead of at %s.", mute.ID, page.SentenceTime(mute.Until))}
@@ -73,7 +74,8 @@ func previewEndMute(_ *server, status v1.Status, f formValues) ([]string, error)
 		}
 	}
 	if mute.MutesAlerts() && status.Verdict.Level == v1.Stopped {
-		text = append(text, "Delivery is stopped at present, so more alerts may be waiting, and they are sent only when it resumes.")
+		text = append(text,
+			"Delivery is stopped at present, so more alerts may be waiting, and they are sent only when it resumes.")
 	}
 	if mute.Alarms {
 		text = append(text, "If SCOM cannot be read or a destination is down, its alarm may be sent at once.")
@@ -86,7 +88,9 @@ func previewEndMute(_ *server, status v1.Status, f formValues) ([]string, error)
 // mute covers too.
 func describeReleasedAlerts(m v1.Mute, mutes []v1.Mute) string {
 	unless := ""
-	if slices.ContainsFunc(mutes, func(other v1.Mute) bool { return other.ID != m.ID && other.Active && other.MutesAlerts() }) {
+	if slices.ContainsFunc(mutes, func(other v1.Mute) bool {
+		return other.ID != m.ID && other.Active && other.MutesAlerts()
+	}) {
 		unless = ", except any that another mute covers"
 	}
 	switch {
@@ -95,5 +99,6 @@ func describeReleasedAlerts(m v1.Mute, mutes []v1.Mute) string {
 	case *m.HeldBack == 0:
 		return "No open alert waits for this mute to end, so none is then sent."
 	}
-	return human.Count(*m.HeldBack, "open alert is", "open alerts are") + " then sent" + unless + ". That may page somebody."
+	return human.Count(*m.HeldBack, "open alert is",
+		"open alerts are") + " then sent" + unless + ". That may page somebody."
 }

@@ -46,29 +46,32 @@ func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
 	}
 
 	var outcome page.Outcome
-	_, err := s.executeWrite(r, form["token"], form["token"] != "", cmp.Or(action.timeout, writeTimeout), func(r *http.Request, by string) (writeResult, error) {
-		result := writeResult{auditText: "page: " + strings.TrimSpace(name+" "+action.describeTarget(form))}
-		if formErr != nil {
-			return result, formErr
-		}
-		if err := s.codes.redeem(form["code"], action.formID(form), r.RemoteAddr); err != nil {
-			return result, err
-		}
+	_, err := s.executeWrite(r, form["token"], form["token"] != "", cmp.Or(action.timeout, writeTimeout),
+		func(r *http.Request, by string) (writeResult, error) {
+			result := writeResult{auditText: "page: " + strings.TrimSpace(name+" "+action.describeTarget(form))}
+			if formErr != nil {
+				return result, formErr
+			}
+			if err := s.codes.redeem(form["code"], action.formID(form), r.RemoteAddr); err != nil {
+				return result, err
+			}
 
-		var err error
-		if action.runAudited == nil {
-			outcome, err = action.run(s, r.Context(), by, form)
+			var err error
+			if action.runAudited == nil {
+				outcome, err = action.run(s, r.Context(), by, form)
+				return result, err
+			}
+			var audited writeResult
+			audited, outcome, err = action.runAudited(s, r, by, form)
+			if audited.auditText != "" {
+				result.auditText = "page: " + audited.auditText
+			}
 			return result, err
-		}
-		var audited writeResult
-		audited, outcome, err = action.runAudited(s, r, by, form)
-		if audited.auditText != "" {
-			result.auditText = "page: " + audited.auditText
-		}
-		return result, err
-	})
+		})
 	if err != nil {
-		s.rejectForm(w, r, form["token"], err, func(code int, outcome *page.Outcome) { s.renderAction(w, r, code, action, form, outcome) })
+		s.rejectForm(w, r, form["token"], err, func(code int, outcome *page.Outcome) {
+			s.renderAction(w, r, code, action, form, outcome)
+		})
 		return
 	}
 	s.renderAction(w, r, http.StatusOK, action, form, &outcome)
@@ -122,7 +125,9 @@ func (a pageAction) formID(f formValues) string {
 
 // rejectForm responds to a failed form by calling render with the error. A client that may not read
 // the page gets only the error, as JSON.
-func (s *server) rejectForm(w http.ResponseWriter, r *http.Request, token string, err error, render func(code int, outcome *page.Outcome)) {
+func (s *server) rejectForm(
+	w http.ResponseWriter, r *http.Request, token string, err error, render func(code int, outcome *page.Outcome),
+) {
 	if !s.maySeeFormPage(r, token) {
 		writeError(w, err)
 		return
@@ -145,12 +150,25 @@ func formHint(err error, hint string) string {
 }
 
 func (s *server) formAccess(r *http.Request) page.Access {
-	return page.Access{Barred: s.formDeniedReason(r), AsksToken: s.operatorToken.isConfigured(), TokenFile: s.operatorTokenFile}
+	return page.Access{
+		Barred:    s.formDeniedReason(r),
+		AsksToken: s.operatorToken.isConfigured(),
+		TokenFile: s.operatorTokenFile,
+	}
 }
 
 // renderAction writes an action's page. outcome is nil until the form has been submitted.
-func (s *server) renderAction(w http.ResponseWriter, r *http.Request, code int, action pageAction, f formValues, outcome *page.Outcome) {
-	view := page.Form{Frame: s.lenientFrame(r), Title: action.title, Outcome: outcome, Hidden: formValues{}, Access: s.formAccess(r), Path: r.URL.EscapedPath()}
+func (s *server) renderAction(
+	w http.ResponseWriter, r *http.Request, code int, action pageAction, f formValues, outcome *page.Outcome,
+) {
+	view := page.Form{
+		Frame:   s.lenientFrame(r),
+		Title:   action.title,
+		Outcome: outcome,
+		Hidden:  formValues{},
+		Access:  s.formAccess(r),
+		Path:    r.URL.EscapedPath(),
+	}
 	for _, name := range action.targetFields {
 		view.Hidden[name] = f[name]
 	}

@@ -51,9 +51,17 @@ type muteLength struct {
 const defaultMuteLength = "2 hours"
 
 var muteLengths = []muteLength{
-	{"30 minutes", 30 * time.Minute}, {"1 hour", time.Hour}, {defaultMuteLength, 2 * time.Hour}, {"4 hours", 4 * time.Hour},
-	{"8 hours", 8 * time.Hour}, {"12 hours", 12 * time.Hour}, {"1 day", 24 * time.Hour}, {"3 days", 3 * 24 * time.Hour},
-	{"7 days", 7 * 24 * time.Hour}, {"14 days", 14 * 24 * time.Hour}, {"30 days", 30 * 24 * time.Hour},
+	{"30 minutes", 30 * time.Minute},
+	{"1 hour", time.Hour},
+	{defaultMuteLength, 2 * time.Hour},
+	{"4 hours", 4 * time.Hour},
+	{"8 hours", 8 * time.Hour},
+	{"12 hours", 12 * time.Hour},
+	{"1 day", 24 * time.Hour},
+	{"3 days", 3 * 24 * time.Hour},
+	{"7 days", 7 * 24 * time.Hour},
+	{"14 days", 14 * 24 * time.Hour},
+	{"30 days", 30 * 24 * time.Hour},
 }
 
 var muteEndings = []page.Radio{
@@ -165,7 +173,9 @@ func muteChoices(_ v1.Status, f formValues) []page.Choice {
 
 // addMuteFromForm mutes the selection with the values entered for muteChoices. The result's body is
 // the new v1.Mute.
-func (s *server) addMuteFromForm(ctx context.Context, by string, selection v1.MuteSelection, f formValues) (writeResult, page.Outcome, error) {
+func (s *server) addMuteFromForm(
+	ctx context.Context, by string, selection v1.MuteSelection, f formValues,
+) (writeResult, page.Outcome, error) {
 	order, err := newMuteOrder(selection, f)
 	if err != nil {
 		return writeResult{}, page.Outcome{}, err
@@ -198,11 +208,13 @@ func (s *server) addMuteFromForm(ctx context.Context, by string, selection v1.Mu
 func newMuteOrder(selection v1.MuteSelection, f formValues) (v1.MuteOrder, error) {
 	i := slices.IndexFunc(muteLengths, func(l muteLength) bool { return l.label == f["for"] })
 	if i < 0 {
-		return v1.MuteOrder{}, fmt.Errorf("%w: %q is not one of the form's durations", errBadRequest, human.Clip(f["for"], 40))
+		return v1.MuteOrder{}, fmt.Errorf("%w: %q is not one of the form's durations",
+			errBadRequest, human.Clip(f["for"], 40))
 	}
 	atEnd := v1.AtEnd(cmp.Or(f["end"], string(v1.AtEndAll)))
 	if atEnd != v1.AtEndAll && atEnd != v1.AtEndMonitors {
-		return v1.MuteOrder{}, fmt.Errorf("%w: %q is not a choice for the mute's end", errBadRequest, human.Clip(f["end"], 40))
+		return v1.MuteOrder{}, fmt.Errorf("%w: %q is not a choice for the mute's end",
+			errBadRequest, human.Clip(f["end"], 40))
 	}
 
 	return v1.MuteOrder{

@@ -68,13 +68,15 @@ func newMuteTarget(f formValues) muteTarget {
 	if isSelectable(name) && len(name) <= maxMuteAlert {
 		target.name = name
 	} else {
-		target.notes = append(target.notes, "This alert's name is missing, is too long or has control characters, so a mute cannot select it.")
+		target.notes = append(target.notes,
+			"This alert's name is missing, is too long or has control characters, so a mute cannot select it.")
 	}
 
 	if isSelectable(object) && utf8.RuneCountInString(object) <= alert.MaxTitleLength {
 		target.object = object
 	} else if object != "" {
-		target.notes = append(target.notes, "This alert's object is too long or has control characters, so a mute cannot select it.")
+		target.notes = append(target.notes,
+			"This alert's object is too long or has control characters, so a mute cannot select it.")
 	}
 	return target
 }

@@ -125,7 +125,10 @@ const (
 // New returns the handler for all HTTP routes of a node.
 func New(cfg Config, deps Deps) http.Handler {
 	s := &server{
-		deps: deps, defaultZone: cmp.Or(cfg.Location, time.Local), audit: &auditLog{log: deps.Log}, codes: newFormCodes(),
+		deps:        deps,
+		defaultZone: cmp.Or(cfg.Location, time.Local),
+		audit:       &auditLog{log: deps.Log},
+		codes:       newFormCodes(),
 		access: &access{
 			readToken:      token{cfg.ReadToken},
 			operatorToken:  token{cfg.OperatorToken},
@@ -133,8 +136,11 @@ func New(cfg Config, deps Deps) http.Handler {
 			localAddresses: cfg.Addresses,
 			hostNames:      deps.HostNames,
 		},
-		invalidLimiter: newInvalidLimiter(), submitSlots: make(chan struct{}, maxSubmitting), waitSlots: make(chan struct{}, maxWaiting),
-		listenerSlots: make(chan struct{}, maxListeners), operatorTokenFile: cfg.OperatorTokenFile,
+		invalidLimiter:    newInvalidLimiter(),
+		submitSlots:       make(chan struct{}, maxSubmitting),
+		waitSlots:         make(chan struct{}, maxWaiting),
+		listenerSlots:     make(chan struct{}, maxListeners),
+		operatorTokenFile: cfg.OperatorTokenFile,
 	}
 	if deps.Senders == nil {
 		s.deps.Senders = nopSenderTracker{}
@@ -143,7 +149,10 @@ func New(cfg Config, deps Deps) http.Handler {
 		s.localAddresses = net.InterfaceAddrs
 	}
 
-	metrics := promhttp.HandlerFor(deps.Gatherer, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes, Timeout: 10 * time.Second})
+	metrics := promhttp.HandlerFor(deps.Gatherer, promhttp.HandlerOpts{
+		MaxRequestsInFlight: maxScrapes,
+		Timeout:             10 * time.Second,
+	})
 
 	return s.secure(normalizeClosePath(routes(s, metrics)))
 }

@@ -40,7 +40,8 @@ type attemptKey struct {
 // rate limit, is counted instead of logged.
 func (a *auditLog) logRejectedWrite(r *http.Request, err error, limiter *invalidLimiter) {
 	action := r.Method + " " + human.Clip(r.URL.EscapedPath(), 200)
-	if !a.claimLogEntry(attemptKey{host: hostOf(r.RemoteAddr), action: action, errorText: err.Error()}) || !limiter.allow(r.RemoteAddr) {
+	if !a.claimLogEntry(attemptKey{host: hostOf(r.RemoteAddr), action: action, errorText: err.Error()}) ||
+		!limiter.allow(r.RemoteAddr) {
 		a.countSuppressed(r, err)
 		return
 	}

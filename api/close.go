@@ -18,7 +18,8 @@ const (
 	// maxWait is the longest wait for SCOM's result that a moobot may request. The moobot's thread
 	// is blocked meanwhile.
 	maxWait = 30 * time.Second
-	// minSubmitTimeout is how long a commit may take even if CloseWaitSeconds allows no waiting for a leader.
+	// minSubmitTimeout is how long a commit may take even if CloseWaitSeconds allows no waiting for
+	// a leader.
 	minSubmitTimeout = time.Second
 	// settingsTimeout is how long a request waits for a newly started node to receive the settings,
 	// which define the other timeouts.
@@ -253,8 +254,10 @@ func (a *auditLog) logClose(r *http.Request, caller string, parsed parsedClose, 
 		err = nil
 	}
 	if err != nil {
-		a.log.Warn("close request", "who", caller, "from", r.RemoteAddr, "what", parsed.auditText(), "outcome", outcome, "error", err)
+		a.log.Warn("close request", "who", caller, "from", r.RemoteAddr, "what", parsed.auditText(), "outcome", outcome,
+			"error", err)
 		return
 	}
-	a.log.Info("close request", "who", caller, "from", r.RemoteAddr, "what", parsed.auditText(), "outcome", strings.TrimSpace(outcome))
+	a.log.Info("close request", "who", caller, "from", r.RemoteAddr, "what", parsed.auditText(), "outcome",
+		strings.TrimSpace(outcome))
 }

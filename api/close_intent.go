@@ -21,8 +21,9 @@ const stateResolved = 254
 var (
 	stateKeyPattern = regexp.MustCompile(`^(new|target|desired|requested|set|to)?(scom|moog|moogsoft)?(alert|event)?` +
 		`(state|status|action|operation|command|resolution|transition)(name|text|label|type)?$`)
-	resolutionKeyPattern = regexp.MustCompile(`^(new|target|desired|requested|set|to)?(scom)?(alert)?res(olution)?state(id|name|code|number|value)?$`)
-	openStatePattern     = regexp.MustCompile(`^((un|de)?(ack|acked|ac?knowledge?(d|ment)?)|(un|re|de)?assign(ed)?(to.*)?|(work)?inprogress|` +
+	resolutionKeyPattern = regexp.MustCompile(
+		`^(new|target|desired|requested|set|to)?(scom)?(alert)?res(olution)?state(id|name|code|number|value)?$`)
+	openStatePattern = regexp.MustCompile(`^((un|de)?(ack|acked|ac?knowledge?(d|ment)?)|(un|re|de)?assign(ed)?(to.*)?|(work)?inprogress|` +
 		`new|active|(re)?open(ed)?|pending|(on)?hold|investigating|escalated?|snoozed?|scheduled|awaiting.*)$`)
 )
 
@@ -33,7 +34,8 @@ func checkMeansClose(unknown []jsonMember, actions map[string]int) error {
 	for _, m := range unknown {
 		if m.contradictsClose(actions) {
 			return malformed(`without "detail" it would close the alert, but %q is %q: set "detail" to one of %s, or to %s to change fields only`,
-				human.Clip(m.name, 40), human.Clip(m.text, 40), strings.Join(slices.Sorted(maps.Keys(actions)), ", "), keepStateDetail)
+				human.Clip(m.name, 40), human.Clip(m.text, 40), strings.Join(slices.Sorted(maps.Keys(actions)), ", "),
+				keepStateDetail)
 		}
 	}
 	return nil

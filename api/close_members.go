@@ -97,7 +97,9 @@ func isRequestKey(name string) bool {
 // findConflictingKey returns a parameter that occurs several times with different values, or "".
 func findConflictingKey(members map[string][]jsonMember) string {
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if isRequestKey(name) && slices.ContainsFunc(members[name], func(m jsonMember) bool { return m.kind != members[name][0].kind || m.text != members[name][0].text }) {
+		if isRequestKey(name) && slices.ContainsFunc(members[name], func(m jsonMember) bool {
+			return m.kind != members[name][0].kind || m.text != members[name][0].text
+		}) {
 			return name
 		}
 	}

@@ -46,7 +46,9 @@ var eventIDPrefixes = []string{"scomconnector::", "event::"}
 // GROUP::event::LOG::...
 func isEventID(id string) bool {
 	return strings.Contains(id, "::"+normalise.EventIDPrefix) ||
-		slices.ContainsFunc(eventIDPrefixes, func(p string) bool { return len(id) >= len(p) && strings.EqualFold(id[:len(p)], p) })
+		slices.ContainsFunc(eventIDPrefixes, func(p string) bool {
+			return len(id) >= len(p) && strings.EqualFold(id[:len(p)], p)
+		})
 }
 
 // parseClose parses a close request. applyCloseRules adds the parts that depend on the settings.
@@ -94,7 +96,8 @@ func parseClose(r *http.Request) (parsedClose, error) {
 // setConditions reads the conditions that keep the connector of another management group from
 // accepting the request.
 func (p *parsedClose) setConditions(values map[string]jsonMember) error {
-	if m := values["managementgroup"]; m.kind == '"' { // workflows that post whole alerts may have something else under this name
+	// Workflows that post whole alerts may have something else under this name.
+	if m := values["managementgroup"]; m.kind == '"' {
 		p.request.OnlyForGroup = strings.TrimSpace(m.text)
 	}
 	m, ok := values["onlyifsent"]
@@ -129,7 +132,8 @@ func (p *parsedClose) setID(m jsonMember) error {
 	}
 	id, err := alert.ParseID(guid)
 	if err != nil || id.IsZero() {
-		return malformed(`"id" is neither an alert's id in SCOM, which is a GUID, nor its signature GROUP::GUID: %q`, human.Clip(text, 64))
+		return malformed(`"id" is neither an alert's id in SCOM, which is a GUID, nor its signature GROUP::GUID: %q`,
+			human.Clip(text, 64))
 	}
 	p.alert = id
 	p.request.Alert = id.String()
@@ -149,12 +153,14 @@ func parseWait(r *http.Request) (time.Duration, error) {
 	}
 	text := strings.TrimSpace(query.Get("wait"))
 	wait, err := time.ParseDuration(text)
-	if seconds, numberErr := strconv.ParseFloat(text, 64); numberErr == nil && seconds >= 0 && seconds <= maxWait.Seconds() {
+	if seconds, numberErr := strconv.ParseFloat(text, 64); numberErr == nil && seconds >= 0 &&
+		seconds <= maxWait.Seconds() {
 		wait = time.Duration(seconds * float64(time.Second))
 		err = nil
 	}
 	if err != nil || wait < 0 || wait > maxWait {
-		return 0, malformed("wait must be a duration from 0s to %.0fs, such as wait=5s, not %q", maxWait.Seconds(), human.Clip(text, 20))
+		return 0, malformed("wait must be a duration from 0s to %.0fs, such as wait=5s, not %q",
+			maxWait.Seconds(), human.Clip(text, 20))
 	}
 	return wait, nil
 }

@@ -71,8 +71,10 @@ var guidPattern = regexp.MustCompile(`[[:xdigit:]]{8}(-?[[:xdigit:]]{4}){3}-?[[:
 // scanAlertIDs returns the GUIDs at the start of the body. It does not parse the JSON, because it
 // may read only part of it.
 func scanAlertIDs(w http.ResponseWriter, r *http.Request) []alert.ID {
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(unauthenticatedReadTimeout)) // a writer without a connection needs none
-	start, _ := io.ReadAll(io.LimitReader(r.Body, maxUnauthenticatedBytes))                       // the part that has arrived will do
+	// A writer without a connection needs none.
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(unauthenticatedReadTimeout))
+	// The part that has arrived will do.
+	start, _ := io.ReadAll(io.LimitReader(r.Body, maxUnauthenticatedBytes))
 	var ids []alert.ID
 	for _, text := range guidPattern.FindAll(start, -1) {
 		if id, err := alert.ParseID(string(text)); err == nil {

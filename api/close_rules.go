@@ -33,7 +33,8 @@ func applyCloseRules(parsed *parsedClose, rules CloseRules) error {
 		return malformed(`"detail" %q is not one of the CallbackActions in the settings: %s; or %s, to change fields only`,
 			human.Clip(detail, 40), strings.Join(slices.Sorted(maps.Keys(rules.Actions)), ", "), keepStateDetail)
 	case len(parsed.request.Fields) == 0:
-		return malformed(`"detail" %s needs something to change: ticketId, owner, customField1 to customField10`, keepStateDetail)
+		return malformed(`"detail" %s needs something to change: ticketId, owner, customField1 to customField10`,
+			keepStateDetail)
 	default:
 		parsed.request.KeepState = true
 	}

@@ -77,5 +77,6 @@ var (
 		"nothing was accepted; send it to the connector of that management group")
 	// ErrUnknownAlert means that this cluster has no record of sending the alert, and the settings
 	// reject such requests.
-	ErrUnknownAlert = newStatusError(http.StatusNotFound, "no such alert is known", `nothing was accepted; check the id, or set CloseUnknownIds to "accept"`)
+	ErrUnknownAlert = newStatusError(http.StatusNotFound, "no such alert is known",
+		`nothing was accepted; check the id, or set CloseUnknownIds to "accept"`)
 )

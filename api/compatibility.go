@@ -20,7 +20,9 @@ type Stores interface {
 }
 
 func (s *server) compatibility(w http.ResponseWriter, r *http.Request) {
-	writeJSON(w, http.StatusOK, compatibilityWithEmptyLists(s.deps.Stores.Compatibility(r.Context(), human.Truncate(r.URL.Query().Get("release"), 200))))
+	writeJSON(w, http.StatusOK,
+		compatibilityWithEmptyLists(s.deps.Stores.Compatibility(r.Context(),
+			human.Truncate(r.URL.Query().Get("release"), 200))))
 }
 
 func (s *server) compact(r *http.Request, _ string) (writeResult, error) {

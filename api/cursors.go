@@ -39,14 +39,16 @@ func (s *server) rewind(r *http.Request, by string, order v1.RewindOrder) (write
 	if order.To.IsZero() {
 		return writeResult{}, fmt.Errorf("%w: to is missing: a time such as 2026-01-02T03:04:05Z", errBadRequest)
 	}
-	auditText := fmt.Sprintf("cursors: rewind of %q to %s", human.Clip(order.Pipeline, 200), order.To.UTC().Format(time.RFC3339Nano))
+	auditText := fmt.Sprintf("cursors: rewind of %q to %s",
+		human.Clip(order.Pipeline, 200), order.To.UTC().Format(time.RFC3339Nano))
 	rewound, err := s.deps.Cursors.Rewind(r.Context(), order, by)
 	if err != nil {
 		return writeResult{auditText: auditText}, err
 	}
 	return writeResult{
-		body:      rewound,
-		auditText: fmt.Sprintf("%s, from %s; at least %d alerts are sent again", auditText, rewound.From.UTC().Format(time.RFC3339Nano), rewound.Again),
+		body: rewound,
+		auditText: fmt.Sprintf("%s, from %s; at least %d alerts are sent again",
+			auditText, rewound.From.UTC().Format(time.RFC3339Nano), rewound.Again),
 	}, nil
 }
 

@@ -40,9 +40,11 @@ var (
 	ErrNoLeader = newStatusError(http.StatusServiceUnavailable, "the cluster has no leader",
 		"nothing was changed; the status page shows why there is no leader; retry when there is one")
 	// ErrStalled means that no node can accept writes at present. Nothing was changed.
-	ErrStalled = newStatusError(http.StatusServiceUnavailable, "nothing was changed", "fix the problem that the status page shows, then retry")
+	ErrStalled = newStatusError(http.StatusServiceUnavailable, "nothing was changed",
+		"fix the problem that the status page shows, then retry")
 	// ErrNotLeader means that the request must go to another node, which the wrapping error names.
-	ErrNotLeader = newStatusError(http.StatusConflict, "this node does not poll", "send the request to the leader, which /api/v1/status names")
+	ErrNotLeader = newStatusError(http.StatusConflict, "this node does not poll",
+		"send the request to the leader, which /api/v1/status names")
 	// ErrNoEvent means that a parked entry has no event that could be sent.
 	ErrNoEvent = newStatusError(http.StatusConflict, "this cannot be sent again",
 		"after the cause is fixed, scomconnector cursors rewind reads SCOM again from a given time; parked remove deletes the entry")
@@ -59,17 +61,21 @@ var (
 
 // Errors that this package's own checks produce.
 var (
-	errNoRoute   = newStatusError(http.StatusNotFound, "there is nothing at this address", "the status page is at /, and /openapi.yaml describes the API")
-	errMethod    = newStatusError(http.StatusMethodNotAllowed, "this address does not allow that method", "the Allow header lists the allowed methods")
+	errNoRoute = newStatusError(http.StatusNotFound, "there is nothing at this address",
+		"the status page is at /, and /openapi.yaml describes the API")
+	errMethod = newStatusError(http.StatusMethodNotAllowed, "this address does not allow that method",
+		"the Allow header lists the allowed methods")
 	errReadToken = newStatusError(http.StatusUnauthorized, "a token is needed to read",
 		"send Authorization: Bearer with the content of ReadTokenFile; in a browser give it as the password, with any name")
 	errNoToken = newStatusError(http.StatusUnauthorized, "a token is needed to change anything",
 		"send Authorization: Bearer with the content of OperatorTokenFile; on the command line, use --token-file")
 	errWrongToken = newStatusError(http.StatusUnauthorized, "this is not the operator token",
 		"send the content of the file that Auth.OperatorTokenFile names in this node's node.json")
-	errNotLocal = newStatusError(http.StatusForbidden, "without an operator token changes are accepted from this machine only",
+	errNotLocal = newStatusError(http.StatusForbidden,
+		"without an operator token changes are accepted from this machine only",
 		"run the command on the node itself, or set Auth.OperatorTokenFile in its node.json, restart it, and use --token-file")
-	errForwarded = newStatusError(http.StatusForbidden, "without an operator token changes are not accepted through a proxy",
+	errForwarded = newStatusError(http.StatusForbidden,
+		"without an operator token changes are not accepted through a proxy",
 		"connect to the node directly, or set Auth.OperatorTokenFile in its node.json, restart it, and use --token-file")
 	errForeignHost = newStatusError(http.StatusForbidden, "this is not a name of this node",
 		"address the node as localhost, by one of its IP addresses, or as AdvertiseUrl, Members or ConnectorUrl name it")
@@ -86,10 +92,12 @@ var (
 		"send the content of the file that Auth.CallbackTokenFile names: as Authorization: Bearer, or as the password of Basic with any name")
 	errMalformed = newStatusError(http.StatusBadRequest, "the request cannot be understood",
 		`fix the problem named above; only "id" is needed, as in {"id":"5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"}`)
-	errTooManyInvalid = newStatusError(http.StatusTooManyRequests, "too many requests from this address cannot be understood",
+	errTooManyInvalid = newStatusError(http.StatusTooManyRequests,
+		"too many requests from this address cannot be understood",
 		"the earlier responses say what is wrong; valid requests are still accepted")
-	errTooManyCloses = newStatusError(http.StatusServiceUnavailable, "too many close requests are in progress", "nothing was accepted; send it again")
-	errNoSettings    = newStatusError(http.StatusServiceUnavailable, "this node does not know the cluster's settings yet",
+	errTooManyCloses = newStatusError(http.StatusServiceUnavailable, "too many close requests are in progress",
+		"nothing was accepted; send it again")
+	errNoSettings = newStatusError(http.StatusServiceUnavailable, "this node does not know the cluster's settings yet",
 		"nothing was accepted; send it again, or to another node; /api/v1/status shows what this node is waiting for")
 	errSCOMRejected = newStatusError(http.StatusConflict, "SCOM rejected the request",
 		"it is parked: scomconnector parked list shows it, and parked retry sends it again after the cause is fixed")
@@ -164,7 +172,8 @@ func rejectRequest(w http.ResponseWriter, r *http.Request, err error) {
 // notFound responds with a page to a browser, and with JSON to other clients. The page shows the
 // status, so it needs read access.
 func (s *server) notFound(w http.ResponseWriter, r *http.Request) {
-	if r.Method != http.MethodGet || strings.HasPrefix(r.URL.Path+"/", "/api/") || !strings.Contains(r.Header.Get("Accept"), "text/html") {
+	if r.Method != http.MethodGet || strings.HasPrefix(r.URL.Path+"/", "/api/") ||
+		!strings.Contains(r.Header.Get("Accept"), "text/html") {
 		writeError(w, errNoRoute)
 		return
 	}

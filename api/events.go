@@ -102,7 +102,8 @@ func dataFields(text string) string {
 // leader, the verdict or an error. It ignores ages and throughput.
 func changeKeyOf(s v1.Status) string {
 	var b strings.Builder
-	fmt.Fprint(&b, s.Verdict, s.Leader, s.Token, s.Config.Version, s.Parked.Count, s.Refused.Count, s.Outbox.Pending, s.Outbox.Error, s.Maintenance, s.Warnings, s.Store.Fault)
+	fmt.Fprint(&b, s.Verdict, s.Leader, s.Token, s.Config.Version, s.Parked.Count, s.Refused.Count,
+		s.Outbox.Pending, s.Outbox.Error, s.Maintenance, s.Warnings, s.Store.Fault)
 	for _, m := range s.Members {
 		fmt.Fprint(&b, m.Node, m.Voter, m.Part, m.Leader, m.Fault, m.Maintenance)
 	}
@@ -160,7 +161,8 @@ func (s *server) streamEvents(r *http.Request, stream eventStream, wanted topic)
 	var sentAt time.Time
 	for s.mayRead(r) {
 		event := ":\n\n" // a keep-alive, since proxies close idle connections; it also detects a lost listener
-		if changeKey, render := s.latestEvent(ctx, wanted); changeKey != sentKey || time.Since(sentAt) >= idleUpdateInterval-statusCheckInterval/2 {
+		if changeKey, render := s.latestEvent(ctx, wanted); changeKey != sentKey ||
+			time.Since(sentAt) >= idleUpdateInterval-statusCheckInterval/2 {
 			var err error
 			if event, err = render(); err != nil { // fails only if our own values cannot be rendered
 				return

@@ -29,7 +29,8 @@ var (
 		"nothing was changed; use the new form below")
 	errFormReused = newStatusError(http.StatusConflict, "this form was sent before; nothing was done this time",
 		"check the current state; to change it, use the new form below")
-	errTooManyForms = newStatusError(http.StatusServiceUnavailable, "too many forms were sent within ten minutes", "use the command line, or wait ten minutes")
+	errTooManyForms = newStatusError(http.StatusServiceUnavailable, "too many forms were sent within ten minutes",
+		"use the command line, or wait ten minutes")
 )
 
 // formCodes issues and checks the one-time codes that protect forms from cross-site requests. A
@@ -75,7 +76,8 @@ func (c *formCodes) sign(code []byte, form, remoteAddr string) []byte {
 func (c *formCodes) redeem(code, form, remoteAddr string) error {
 	raw, err := base64.RawURLEncoding.DecodeString(code)
 	const signedBytes = 8 + len(codeNonce{})
-	if err != nil || len(raw) != signedBytes+sha256.Size || !hmac.Equal(raw[signedBytes:], c.sign(raw[:signedBytes], form, remoteAddr)) {
+	if err != nil || len(raw) != signedBytes+sha256.Size ||
+		!hmac.Equal(raw[signedBytes:], c.sign(raw[:signedBytes], form, remoteAddr)) {
 		return errFormExpired
 	}
 

@@ -42,7 +42,8 @@ func (s *server) history(w http.ResponseWriter, r *http.Request) {
 }
 
 // historyColumns is the header row of the CSV.
-var historyColumns = []string{"minute", "state", "seconds not delivering", "seconds with something wrong", "leader", "delivered", "held back", "late", "longest delay in seconds", "settings", "why"}
+var historyColumns = []string{"minute", "state", "seconds not delivering", "seconds with something wrong",
+	"leader", "delivered", "held back", "late", "longest delay in seconds", "settings", "why"}
 
 // writeHistoryCSV writes a row for each recorded minute of the last 32 days.
 func (s *server) writeHistoryCSV(w http.ResponseWriter, r *http.Request) {
@@ -56,8 +57,10 @@ func (s *server) writeHistoryCSV(w http.ResponseWriter, r *http.Request) {
 	s.deps.Records.Minutes(func(m v1.HistoryMinute) error { //nolint:errcheck // the reader is gone
 		number := strconv.Itoa
 		out.Write([]string{ //nolint:errcheck // Error has it
-			m.From.UTC().Format("2006-01-02 15:04"), string(m.Level), number(m.StoppedSeconds), number(m.DegradedSeconds), escapeFormula(strings.Join(m.Leaders, " ")), number(m.Delivered),
-			number(m.HeldBack), number(m.Late), strconv.FormatFloat(m.DelaySeconds, 'f', 1, 64), number(m.Settings), escapeFormula(m.Why),
+			m.From.UTC().Format("2006-01-02 15:04"), string(m.Level), number(m.StoppedSeconds), number(m.DegradedSeconds),
+			escapeFormula(strings.Join(m.Leaders, " ")), number(m.Delivered),
+			number(m.HeldBack), number(m.Late), strconv.FormatFloat(m.DelaySeconds, 'f', 1, 64), number(m.Settings),
+			escapeFormula(m.Why),
 		})
 		return out.Error()
 	})

@@ -43,7 +43,8 @@ func readJSONBody(r *http.Request, into any) error {
 		err = errors.New("it is empty")
 	}
 	if err != nil {
-		return cmp.Or(asTooLarge(err), fmt.Errorf("%w: the body must be a JSON object as in openapi.yaml, such as {}: %w", errBadRequest, err))
+		return cmp.Or(asTooLarge(err), fmt.Errorf("%w: the body must be a JSON object as in openapi.yaml, such as {}: %w",
+			errBadRequest, err))
 	}
 	return nil
 }

@@ -30,25 +30,29 @@ type Leadership interface {
 // Errors of Leadership. A *HintedError wraps them where a more specific hint exists.
 var (
 	// ErrNodeUnfit means that the intended leader cannot lead. Nothing was changed.
-	ErrNodeUnfit = newStatusError(http.StatusConflict, "no failover", "fix the problem named above; /maintenance shows what each node can do")
+	ErrNodeUnfit = newStatusError(http.StatusConflict, "no failover",
+		"fix the problem named above; /maintenance shows what each node can do")
 	// ErrLeaderAlive means that a takeover is pointless because the cluster has a leader.
 	ErrLeaderAlive = newStatusError(http.StatusConflict, "the cluster has a leader",
 		"no takeover is needed; for a planned failover, use transfer or maintenance")
 	// ErrForceRequired means that the request needs force. The wrapping error gives the reasons.
-	ErrForceRequired = newStatusError(http.StatusConflict, "force is required", "review the reasons; repeat with --force, or \"force\": true, to accept them")
+	ErrForceRequired = newStatusError(http.StatusConflict, "force is required",
+		"review the reasons; repeat with --force, or \"force\": true, to accept them")
 )
 
 // maintain puts a node into maintenance or takes it out. It serves both the API and the form.
 func (s *server) maintain(r *http.Request, by string, order v1.MaintenanceOrder) (writeResult, error) {
 	if order.Action != "enter" && order.Action != "leave" {
-		return writeResult{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errBadRequest, human.Clip(order.Action, 40))
+		return writeResult{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`,
+			errBadRequest, human.Clip(order.Action, 40))
 	}
 	status := s.deps.Status()
 	order.Node = cmp.Or(order.Node, status.Node)
 	if err := resolveNodeID(status, "node", &order.Node); err != nil {
 		return writeResult{}, err
 	}
-	auditText := "maintenance: " + order.Action + " " + order.Node + auditFlag(order.Force, "forced") + auditFlag(order.Action == "enter" && order.Sticky, "sticky")
+	auditText := "maintenance: " + order.Action + " " + order.Node + auditFlag(order.Force,
+		"forced") + auditFlag(order.Action == "enter" && order.Sticky, "sticky")
 	return leadershipResult(auditText)(s.deps.Leadership.SetMaintenance(r.Context(), order, by))
 }
 
@@ -58,11 +62,13 @@ func (s *server) transferTo(r *http.Request, by string, order v1.TransferOrder) 
 			return writeResult{}, err
 		}
 	}
-	return leadershipResult("transfer to " + cmp.Or(order.To, "the other node") + auditFlag(order.Force, "forced"))(s.deps.Leadership.Transfer(r.Context(), order, by))
+	return leadershipResult("transfer to " + cmp.Or(order.To, "the other node") + auditFlag(order.Force, "forced"))(
+		s.deps.Leadership.Transfer(r.Context(), order, by))
 }
 
 func (s *server) takeOver(r *http.Request, by string, order v1.TakeoverOrder) (writeResult, error) {
-	return leadershipResult("takeover by " + s.deps.Status().Node + auditFlag(order.Force, "forced"))(s.deps.Leadership.TakeOver(r.Context(), order, by))
+	return leadershipResult("takeover by " + s.deps.Status().Node + auditFlag(order.Force, "forced"))(
+		s.deps.Leadership.TakeOver(r.Context(), order, by))
 }
 
 // leadershipResult returns a function that converts the result of a Leadership method into a
@@ -73,7 +79,10 @@ func leadershipResult(auditText string) func(v1.Leadership, error) (writeResult,
 			return writeResult{auditText: auditText}, err
 		}
 		ensureNonNil(&l.Maintenance)
-		return writeResult{body: l, auditText: human.Join("; ", auditText, "leader: "+cmp.Or(l.Leader, "none"), l.Warning)}, nil
+		return writeResult{
+			body:      l,
+			auditText: human.Join("; ", auditText, "leader: "+cmp.Or(l.Leader, "none"), l.Warning),
+		}, nil
 	}
 }
 

@@ -62,7 +62,8 @@ func (l *limitListener) acquire(network string) bool {
 	if isFull && !isLoopbackNetwork(network) {
 		if l.lastLoggedAt.IsZero() || time.Since(l.lastLoggedAt) >= limitLogInterval {
 			l.lastLoggedAt = time.Now()
-			l.log.Warn("too many connections, new ones are closed", "from", network, "open", l.open, "from_there", l.openByNetwork[network])
+			l.log.Warn("too many connections, new ones are closed",
+				"from", network, "open", l.open, "from_there", l.openByNetwork[network])
 		}
 		return false
 	}

@@ -24,5 +24,8 @@ func (s *server) setLogLevel(r *http.Request, _ string, o v1.LogLevel) (writeRes
 		return writeResult{}, fmt.Errorf("%w: %w", errBadRequest, err)
 	}
 	after := s.deps.LogLevels.Level()
-	return writeResult{body: v1.LogLevel{Level: after}, auditText: fmt.Sprintf("log level: %s in place of %s", after, before)}, nil
+	return writeResult{
+		body:      v1.LogLevel{Level: after},
+		auditText: fmt.Sprintf("log level: %s in place of %s", after, before),
+	}, nil
 }

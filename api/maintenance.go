@@ -47,27 +47,37 @@ func (s *server) submitMaintenanceForm(w http.ResponseWriter, r *http.Request) {
 		timeout = takeoverTimeout
 	}
 
-	written, err := s.executeWrite(r, request.token, request.token != "", timeout, func(r *http.Request, by string) (writeResult, error) {
-		if formErr != nil {
-			return writeResult{}, formErr
-		}
-		if err := s.codes.redeem(request.code, request.formID(), r.RemoteAddr); err != nil {
-			return writeResult{}, err
-		}
-		if request.action == "takeover" {
-			return s.takeOver(r, by, v1.TakeoverOrder{Force: request.force})
-		}
-		return s.maintain(r, by, v1.MaintenanceOrder{Node: request.node, Action: request.action, Force: request.force, Sticky: request.sticky && request.action == "enter"})
-	})
+	written, err := s.executeWrite(r, request.token, request.token != "", timeout,
+		func(r *http.Request, by string) (writeResult, error) {
+			if formErr != nil {
+				return writeResult{}, formErr
+			}
+			if err := s.codes.redeem(request.code, request.formID(), r.RemoteAddr); err != nil {
+				return writeResult{}, err
+			}
+			if request.action == "takeover" {
+				return s.takeOver(r, by, v1.TakeoverOrder{Force: request.force})
+			}
+			return s.maintain(r, by, v1.MaintenanceOrder{
+				Node:   request.node,
+				Action: request.action,
+				Force:  request.force,
+				Sticky: request.sticky && request.action == "enter",
+			})
+		})
 	if err != nil {
-		s.rejectForm(w, r, request.token, err, func(code int, outcome *page.Outcome) { s.renderMaintenance(w, r, code, request, outcome) })
+		s.rejectForm(w, r, request.token, err, func(code int, outcome *page.Outcome) {
+			s.renderMaintenance(w, r, code, request, outcome)
+		})
 		return
 	}
 
 	result := written.body.(v1.Leadership)
 	outcome := page.Outcome{Warning: result.Warning}
-	outcome.Text, outcome.Next = page.MaintenanceResult(request.action, request.node, request.sticky, result, s.deps.Status())
-	s.renderMaintenance(w, r, http.StatusOK, maintenanceRequest{node: request.node}, &outcome) // without an action, the form offers to undo the change
+	outcome.Text, outcome.Next = page.MaintenanceResult(request.action, request.node, request.sticky,
+		result, s.deps.Status())
+	// Without an action, the form offers to undo the change.
+	s.renderMaintenance(w, r, http.StatusOK, maintenanceRequest{node: request.node}, &outcome)
 }
 
 // maintenanceRequest converts as much of the form as it can. It returns readErr if that is set, and
@@ -92,10 +102,18 @@ func (f formValues) checkbox(name string) (bool, error) {
 	}
 }
 
-func (s *server) renderMaintenance(w http.ResponseWriter, r *http.Request, code int, request maintenanceRequest, outcome *page.Outcome) {
+func (s *server) renderMaintenance(
+	w http.ResponseWriter, r *http.Request, code int, request maintenanceRequest, outcome *page.Outcome,
+) {
 	text, err := s.pages.Maintenance(page.Maintenance{
-		Frame: s.lenientFrame(r), Outcome: outcome, Node: request.node, Action: request.action, Sticky: outcome != nil && outcome.Refused && request.sticky,
-		Access: s.formAccess(r), Code: s.codes.issue("maintenance", r.RemoteAddr), TakeoverCode: s.codes.issue("takeover", r.RemoteAddr),
+		Frame:        s.lenientFrame(r),
+		Outcome:      outcome,
+		Node:         request.node,
+		Action:       request.action,
+		Sticky:       outcome != nil && outcome.Refused && request.sticky,
+		Access:       s.formAccess(r),
+		Code:         s.codes.issue("maintenance", r.RemoteAddr),
+		TakeoverCode: s.codes.issue("takeover", r.RemoteAddr),
 	})
 	writeFormPage(w, code, text, err)
 }

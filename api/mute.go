@@ -16,14 +16,16 @@ var (
 	// ErrInvalidMute means that the mute cannot be created. The wrapping error gives the reason.
 	ErrInvalidMute = newStatusError(http.StatusUnprocessableEntity, "nothing was muted", "fix the problem named above")
 	// ErrMuteNotFound means that no mute has the ID, which the wrapping error names.
-	ErrMuteNotFound = newStatusError(http.StatusNotFound, "there is no such mute", "scomconnector mute list and /api/v1/mutes list the mutes")
+	ErrMuteNotFound = newStatusError(http.StatusNotFound, "there is no such mute",
+		"scomconnector mute list and /api/v1/mutes list the mutes")
 	// ErrMuteWindow means that the mute is a weekly window. The wrapping error names its place in
 	// the settings.
 	ErrMuteWindow = newStatusError(http.StatusConflict, "a weekly window is part of the settings",
 		"delete or change its entry on the Settings page, or with scomconnector config edit")
 	// ErrWitnessMute is returned on a witness. A mute can silence as much as the settings can, and
 	// a witness may not change those either.
-	ErrWitnessMute = newStatusError(http.StatusForbidden, "a witness cannot change mutes", "use the Primary or the Secondary; nothing was changed")
+	ErrWitnessMute = newStatusError(http.StatusForbidden, "a witness cannot change mutes",
+		"use the Primary or the Secondary; nothing was changed")
 )
 
 func (s *server) mutes(w http.ResponseWriter, _ *http.Request) {
@@ -41,7 +43,8 @@ func (s *server) addMuteAs(ctx context.Context, author string, o v1.MuteOrder) (
 	if err != nil {
 		return writeResult{auditText: "mute " + requestedSelection(o)}, err
 	}
-	auditText := fmt.Sprintf("mute %s set: %s, from %s until %s", mute.ID, mute.MuteSelection, human.UTC(mute.From), human.UTC(mute.Until))
+	auditText := fmt.Sprintf("mute %s set: %s, from %s until %s",
+		mute.ID, mute.MuteSelection, human.UTC(mute.From), human.UTC(mute.Until))
 	if mute.AtEnd == v1.AtEndMonitors {
 		auditText += "; at its end: monitors"
 	}
@@ -54,7 +57,10 @@ func (s *server) addMuteAs(ctx context.Context, author string, o v1.MuteOrder) (
 func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (writeResult, error) {
 	preview, err := s.deps.Actions.PreviewMute(r.Context(), o)
 	ensureNonNil(&preview.Alerts)
-	return writeResult{body: preview, auditText: "preview of a mute of " + requestedSelection(o) + "; nothing was changed"}, err
+	return writeResult{
+		body:      preview,
+		auditText: "preview of a mute of " + requestedSelection(o) + "; nothing was changed",
+	}, err
 }
 
 func (s *server) endMute(r *http.Request, by string) (writeResult, error) {
@@ -66,7 +72,10 @@ func (s *server) endMuteByID(ctx context.Context, id, by string) (writeResult, e
 	if err != nil {
 		return writeResult{auditText: "end mute " + human.Clip(v1.OneLine(id), 40)}, err
 	}
-	return writeResult{body: m, auditText: fmt.Sprintf("mute %s ended at %s: %s", m.ID, human.UTC(m.Until), m.MuteSelection)}, nil
+	return writeResult{
+		body:      m,
+		auditText: fmt.Sprintf("mute %s ended at %s: %s", m.ID, human.UTC(m.Until), m.MuteSelection),
+	}, nil
 }
 
 // requestedSelection describes the selection of an unvalidated request for the audit log.

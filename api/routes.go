@@ -54,11 +54,13 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/events", s.requireReader(http.HandlerFunc(s.events)))
 
 	r.Handle(closePath, http.HandlerFunc(s.handleClose)).Methods(http.MethodPost)
-	r.Handle("/api/v1/parked-requests/{id}/retry", s.requireOperator(writeTimeout, s.retryRequest)).Methods(http.MethodPost)
+	r.Handle("/api/v1/parked-requests/{id}/retry",
+		s.requireOperator(writeTimeout, s.retryRequest)).Methods(http.MethodPost)
 	r.Handle("/api/v1/parked-requests/{id}", s.requireOperator(writeTimeout, s.discardRequest)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/config", s.requireOperator(writeTimeout, s.applyConfig)).Methods(http.MethodPut)
 	r.Handle("/api/v1/config/preview", s.requireOperator(writeTimeout, s.previewConfig)).Methods(http.MethodPost)
-	r.Handle("/api/v1/config/proxy-passwords", s.requireOperator(tryTimeout, withJSONBody(s.proxyPasswords))).Methods(http.MethodPost)
+	r.Handle("/api/v1/config/proxy-passwords",
+		s.requireOperator(tryTimeout, withJSONBody(s.proxyPasswords))).Methods(http.MethodPost)
 	r.Handle("/api/v1/config/test", s.requireOperator(tryTimeout, s.testConfig)).Methods(http.MethodPost)
 	r.Handle(parkedPath+"/retry", s.requireOperator(resendTimeout, s.retryParked)).Methods(http.MethodPost)
 	r.Handle(parkedPath, s.requireOperator(writeTimeout, s.removeParked)).Methods(http.MethodDelete)
@@ -75,7 +77,8 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/maintenance", s.requireOperator(writeTimeout, withJSONBody(s.maintain))).Methods(http.MethodPost)
 	r.Handle("/api/v1/transfer", s.requireOperator(writeTimeout, withJSONBody(s.transferTo))).Methods(http.MethodPost)
 	r.Handle("/api/v1/takeover", s.requireOperator(takeoverTimeout, withJSONBody(s.takeOver))).Methods(http.MethodPost)
-	r.Handle("/api/v1/loglevel", s.requireOperator(writeTimeout, withJSONBody(s.setLogLevel))).Methods(http.MethodPut, http.MethodPost)
+	r.Handle("/api/v1/loglevel", s.requireOperator(writeTimeout, withJSONBody(s.setLogLevel))).Methods(http.MethodPut,
+		http.MethodPost)
 	r.Handle("/api/v1/members/{id}", s.requireOperator(writeTimeout, s.removeMember)).Methods(http.MethodDelete)
 	r.Handle("/maintenance", http.HandlerFunc(s.submitMaintenanceForm)).Methods(http.MethodPost)
 	r.Handle("/act/{act}", http.HandlerFunc(s.submitActionForm)).Methods(http.MethodPost)

@@ -25,7 +25,8 @@ var (
 		"with scomconnector send, use --destination NAME")
 	// ErrNoSyncBack means that the request needs SyncBack at the destination, which the wrapping
 	// error names.
-	ErrNoSyncBack = newStatusError(http.StatusUnprocessableEntity, "it is unknown which alerts have ended at the destination",
+	ErrNoSyncBack = newStatusError(http.StatusUnprocessableEntity,
+		"it is unknown which alerts have ended at the destination",
 		"send single alerts with scomconnector send ID, or all open alerts with send --open")
 	// ErrSendUnconfirmed means that the leader has not confirmed that it sends the open alerts. The
 	// wrapping error gives the reason.
@@ -43,11 +44,15 @@ func (s *server) sendOpen(r *http.Request, _ string, order v1.OpenOrder) (writeR
 	}
 	switch {
 	case err != nil:
-		return writeResult{auditText: "send the " + which + " again to " + human.Clip(cmp.Or(order.Destination, "the destination"), 80)}, err
+		return writeResult{auditText: "send the " + which + " again to " +
+			human.Clip(cmp.Or(order.Destination, "the destination"), 80)}, err
 	case order.DryRun:
 		return writeResult{body: sent, auditText: which + " of " + sent.Destination + " counted; nothing was sent"}, nil
 	}
-	return writeResult{body: sent, auditText: fmt.Sprintf("%s are sent again to %s: %d", which, sent.Destination, sent.Open)}, nil
+	return writeResult{
+		body:      sent,
+		auditText: fmt.Sprintf("%s are sent again to %s: %d", which, sent.Destination, sent.Open),
+	}, nil
 }
 
 // sendAlert sends an alert regardless of the Filter.
@@ -56,9 +61,13 @@ func (s *server) sendAlert(r *http.Request, by string) (writeResult, error) {
 	sent, err := s.send(r.Context(), order, by)
 	if err != nil {
 		to := human.Clip(cmp.Or(order.Destination, "the destination"), 80)
-		return writeResult{auditText: "send alert " + human.Clip(order.Alert, 40) + " to " + to + ", bypassing the Filter"}, err
+		return writeResult{auditText: "send alert " + human.Clip(order.Alert,
+			40) + " to " + to + ", bypassing the Filter"}, err
 	}
-	return writeResult{body: sent, auditText: "alert " + sent.Alert + " sent to " + sent.Destination + ", bypassing the Filter: " + sent.Status}, nil
+	return writeResult{
+		body:      sent,
+		auditText: "alert " + sent.Alert + " sent to " + sent.Destination + ", bypassing the Filter: " + sent.Status,
+	}, nil
 }
 
 func (s *server) send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error) {

@@ -62,7 +62,8 @@ type ApplyResult struct {
 }
 
 // ErrWitnessSettings is returned when a witness receives a change or a test of the settings.
-var ErrWitnessSettings = newStatusError(http.StatusForbidden, "a witness cannot change the settings", "use the Primary or the Secondary; nothing was changed")
+var ErrWitnessSettings = newStatusError(http.StatusForbidden, "a witness cannot change the settings",
+	"use the Primary or the Secondary; nothing was changed")
 
 func (s *server) config(w http.ResponseWriter, r *http.Request) {
 	settings, err := s.requestedVersion(r)
@@ -118,13 +119,19 @@ func (s *server) applyConfig(r *http.Request, by string) (writeResult, error) {
 
 	auditText := fmt.Sprintf("settings: version %d is in use already", applied.Version)
 	if len(applied.ChangedKeys) > 0 {
-		auditText = fmt.Sprintf("settings: version %d in place of %d, changed: %s", applied.Version, expectedVersion, strings.Join(applied.ChangedKeys, ", "))
+		auditText = fmt.Sprintf("settings: version %d in place of %d, changed: %s",
+			applied.Version, expectedVersion, strings.Join(applied.ChangedKeys, ", "))
 	}
 	if len(applied.UncheckedMembers) > 0 {
 		auditText += "; not checked by " + strings.Join(applied.UncheckedMembers, ", ")
 	}
 
-	response := v1.SettingsApplied{Version: applied.Version, Unchecked: applied.UncheckedMembers, Moves: applied.Moves, Warnings: applied.Warnings}
+	response := v1.SettingsApplied{
+		Version:   applied.Version,
+		Unchecked: applied.UncheckedMembers,
+		Moves:     applied.Moves,
+		Warnings:  applied.Warnings,
+	}
 	ensureNonNil(&response.Unchecked)
 	return writeResult{body: response, auditText: auditText, warnings: applied.Warnings, etag: etag(applied.Version)}, nil
 }
@@ -153,7 +160,10 @@ func (s *server) previewConfig(r *http.Request, _ string) (writeResult, error) {
 func (s *server) proxyPasswords(r *http.Request, _ string, o v1.ProxyPasswordOrder) (writeResult, error) {
 	proxies, err := s.deps.Settings.ProxyPasswords(r.Context(), o)
 	ensureNonNil(&proxies)
-	return writeResult{body: v1.ProxyPasswords{Proxies: proxies}, auditText: "preview of the proxies' passwords; nothing was changed"}, err
+	return writeResult{
+		body:      v1.ProxyPasswords{Proxies: proxies},
+		auditText: "preview of the proxies' passwords; nothing was changed",
+	}, err
 }
 
 // ErrTestNotRun means that new addresses and secrets could not be tested. The wrapping error gives
@@ -182,7 +192,11 @@ func (s *server) testConfig(r *http.Request, _ string) (writeResult, error) {
 		auditText += fmt.Sprintf("; %s: %s", t.Server, t.Result)
 	}
 	ensureNonNil(&servers)
-	return writeResult{body: v1.SettingsTested{Servers: servers, Warnings: preview.Warnings}, auditText: auditText, warnings: preview.Warnings}, err
+	return writeResult{
+		body:      v1.SettingsTested{Servers: servers, Warnings: preview.Warnings},
+		auditText: auditText,
+		warnings:  preview.Warnings,
+	}, err
 }
 
 func readSettingsText(r *http.Request) ([]byte, error) {

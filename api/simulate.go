@@ -9,7 +9,8 @@ import (
 
 // ErrSimulationNotRun means that the settings could not be simulated. The wrapping error gives the
 // reason.
-var ErrSimulationNotRun = newStatusError(http.StatusServiceUnavailable, "the settings could not be simulated with SCOM's alerts",
+var ErrSimulationNotRun = newStatusError(http.StatusServiceUnavailable,
+	"the settings could not be simulated with SCOM's alerts",
 	"nothing was changed; the status page shows whether SCOM is reachable")
 
 // simulate reports what the settings in the body would do. It changes nothing, but needs write
@@ -31,5 +32,8 @@ func (s *server) simulate(r *http.Request, _ string) (writeResult, error) {
 
 	result, err := s.deps.Actions.Simulate(r.Context(), text, query)
 	ensureNonNil(&result.Moves)
-	return writeResult{body: result, auditText: fmt.Sprintf("settings simulated with %d alerts; nothing was changed", result.Tried)}, err
+	return writeResult{
+		body:      result,
+		auditText: fmt.Sprintf("settings simulated with %d alerts; nothing was changed", result.Tried),
+	}, err
 }

@@ -19,7 +19,8 @@ import (
 // Errors of Records.Trace.
 var (
 	// ErrTooManySearches means that the limit on concurrent searches is reached.
-	ErrTooManySearches = newStatusError(http.StatusTooManyRequests, "two searches are already running", "try again in a few seconds")
+	ErrTooManySearches = newStatusError(http.StatusTooManyRequests, "two searches are already running",
+		"try again in a few seconds")
 	// ErrInvalidQuery means that the search is not valid. The wrapping error gives the reason.
 	ErrInvalidQuery = newStatusError(http.StatusBadRequest, "the search is not valid",
 		"enter part of a host, alert name or object, or an alert ID, and optionally a time such as 02:10 or 2026-01-31T02:10")
@@ -56,7 +57,8 @@ func parseTraceQuery(form url.Values) (v1.TraceQuery, error) {
 		return query, fmt.Errorf("%w: it has %d characters; the limit is %d", ErrInvalidQuery, n, maxQueryLength)
 	}
 	if query.What != "" && !slices.Contains(v1.Traces, query.What) {
-		return query, fmt.Errorf("%w: what must be one of %s, not %q", ErrInvalidQuery, strings.Join(v1.Traces, ", "), human.Clip(query.What, 40))
+		return query, fmt.Errorf("%w: what must be one of %s, not %q",
+			ErrInvalidQuery, strings.Join(v1.Traces, ", "), human.Clip(query.What, 40))
 	}
 
 	for name, to := range map[string]*time.Time{"from": &query.From, "to": &query.To} {

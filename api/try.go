@@ -28,7 +28,8 @@ var (
 )
 
 // errNothingDown is shown instead of the form if there is nothing to retry.
-var errNothingDown = newStatusError(http.StatusConflict, "no server is down", "there is nothing to retry; see the status page")
+var errNothingDown = newStatusError(http.StatusConflict, "no server is down",
+	"there is nothing to retry; see the status page")
 
 // try makes the leader retry an unreachable server now.
 func (s *server) try(r *http.Request, _ string, o v1.TryOrder) (writeResult, error) {
@@ -61,7 +62,8 @@ func previewTry(_ *server, status v1.Status, f formValues) ([]string, error) {
 	case len(text) == 0:
 		return nil, fmt.Errorf("%w, as far as %s knows", errNothingDown, status.Node)
 	case f["what"] == v1.TryLAM:
-		return append(text, "The leader sends the oldest waiting alert now, and this page waits up to 30 s for the result."), nil
+		return append(text,
+			"The leader sends the oldest waiting alert now, and this page waits up to 30 s for the result."), nil
 	}
 	return append(text, "The leader queries SCOM now, and this page waits up to 30 s for the result."), nil
 }
@@ -69,8 +71,14 @@ func previewTry(_ *server, status v1.Status, f formValues) ([]string, error) {
 // unlockedCheckbox returns the checkbox that must be ticked before a rejected log-on is retried. If
 // f is nil it always returns the checkbox, so that the field is allowed in the form.
 func unlockedCheckbox(status v1.Status, f formValues) []page.Choice {
-	box := page.Choice{Name: "unlocked", Label: "The account was unlocked, or its password corrected in the directory.", Required: true}
-	logonRejected := slices.ContainsFunc(status.NextTries, func(n v1.NextTry) bool { return n.What == f["what"] && n.Account != "" })
+	box := page.Choice{
+		Name:     "unlocked",
+		Label:    "The account was unlocked, or its password corrected in the directory.",
+		Required: true,
+	}
+	logonRejected := slices.ContainsFunc(status.NextTries, func(n v1.NextTry) bool {
+		return n.What == f["what"] && n.Account != ""
+	})
 	if f == nil || logonRejected {
 		return []page.Choice{box}
 	}

@@ -34,7 +34,9 @@ type writeResult struct {
 
 // requireOperator turns a write handler into an http.Handler that authorises and audits the
 // request. The handler's parameter by names the operator.
-func (s *server) requireOperator(timeout time.Duration, h func(r *http.Request, by string) (writeResult, error)) http.Handler {
+func (s *server) requireOperator(
+	timeout time.Duration, h func(r *http.Request, by string) (writeResult, error),
+) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, hasToken := bearerToken(r)
 		result, err := s.executeWrite(r, token, hasToken, timeout, h)
@@ -67,10 +69,12 @@ func (s *server) executeWrite(r *http.Request, token string, hasToken bool, time
 	result, err := h(r.WithContext(ctx), by)
 
 	for _, warning := range result.warnings { // also after an error: a test that was cut off may have sent the secret
-		s.audit.log.Warn("operator write with a warning", "who", by, "from", r.RemoteAddr, "what", result.auditText, "warning", warning)
+		s.audit.log.Warn("operator write with a warning",
+			"who", by, "from", r.RemoteAddr, "what", result.auditText, "warning", warning)
 	}
 	if err != nil {
-		auditText := cmp.Or(result.auditText, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200)) // without the query, where somebody may have put a token
+		// Without the query, where somebody may have put a token.
+		auditText := cmp.Or(result.auditText, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200))
 		s.audit.log.Warn("operator write failed", "who", by, "from", r.RemoteAddr, "what", auditText, "error", err)
 		return writeResult{}, err
 	}

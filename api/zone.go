@@ -12,7 +12,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// zoneCookie is set by the pages' script to "OFFSET:NAME": minutes east of UTC, and the zone's name in the IANA database.
+// zoneCookie is set by the pages' script to "OFFSET:NAME": minutes east of UTC, and the zone's name
+// in the IANA database.
 const zoneCookie = "scomconnector_zone"
 
 var zoneNamePattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_+/-]{0,63}$`)
@@ -49,7 +50,8 @@ func parseZoneOffset(text string) (int, error) {
 	const minutesPerDay = 24 * 60
 	minutes, err := strconv.Atoi(text)
 	if err != nil || minutes < -minutesPerDay || minutes > minutesPerDay {
-		return 0, fmt.Errorf("%w: offset must be the minutes that your clock is ahead of UTC, not %q", ErrInvalidQuery, human.Clip(text, 40))
+		return 0, fmt.Errorf("%w: offset must be the minutes that your clock is ahead of UTC, not %q",
+			ErrInvalidQuery, human.Clip(text, 40))
 	}
 	return minutes, nil
 }

@@ -60,7 +60,11 @@ func (i Impasse) Cause() alert.Cause { return alert.Cause(impassePrefix + i) }
 // String returns the remedy as a clause. It is empty if there is no Impasse.
 func (a Advice) String() string {
 	return a.Impasse.Cause().Wording().Action.Fill(wording.Facts{
-		Subject: a.MaintenanceNode, Node: a.ActOn.NodeID, URL: a.ActOn.Url + "/maintenance", Away: strings.Join(a.DownNodes, " and "),
-		Time: a.TakeoverAt.UTC().Format("15:04:05 UTC"), Detail: a.Detail,
+		Subject: a.MaintenanceNode,
+		Node:    a.ActOn.NodeID,
+		URL:     a.ActOn.Url + "/maintenance",
+		Away:    strings.Join(a.DownNodes, " and "),
+		Time:    a.TakeoverAt.UTC().Format("15:04:05 UTC"),
+		Detail:  a.Detail,
 	})
 }

@@ -16,8 +16,9 @@ const (
 	LinkName        LinkCause = "name"        // the member's host name has no address
 	LinkNetwork     LinkCause = "network"     // the member's port times out or refuses connections
 	LinkCertificate LinkCause = "certificate" // a node's or the CA's certificate has expired or is not valid yet
-	LinkRetired     LinkCause = "retired"     // the member lists this machine as retired, but this node does not trust the list
-	LinkOther       LinkCause = "other"
+	// The member lists this machine as retired, but this node does not trust the list.
+	LinkRetired LinkCause = "retired"
+	LinkOther   LinkCause = "other"
 )
 
 // LeaderStall returns the Stall that results if the unreachable member is the leader: nothing can

@@ -64,7 +64,12 @@ func New(base, token string) *Client {
 		token:    strings.TrimSpace(token),
 		maxBytes: maxResponseBytes,
 		HTTP: &http.Client{
-			Transport: &http.Transport{DialContext: dial.DialContext, MaxIdleConns: 1, IdleConnTimeout: 30 * time.Second, ForceAttemptHTTP2: true},
+			Transport: &http.Transport{
+				DialContext:       dial.DialContext,
+				MaxIdleConns:      1,
+				IdleConnTimeout:   30 * time.Second,
+				ForceAttemptHTTP2: true,
+			},
 			// A node's API never redirects. A server that does is not a node, and must not get the
 			// token.
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -148,7 +153,11 @@ func (c *Client) do(ctx context.Context, req request) error {
 		return transportError(c.baseURL, err)
 	}
 	if int64(len(body)) > c.maxBytes {
-		return &Error{Code: resp.StatusCode, Message: fmt.Sprintf("the response of %s is larger than %d bytes", c.baseURL, c.maxBytes), Hint: wrongAddressHint}
+		return &Error{
+			Code:    resp.StatusCode,
+			Message: fmt.Sprintf("the response of %s is larger than %d bytes", c.baseURL, c.maxBytes),
+			Hint:    wrongAddressHint,
+		}
 	}
 
 	isExpectedEmpty := req.result == nil && resp.StatusCode == http.StatusNoContent
@@ -159,7 +168,12 @@ func (c *Client) do(ctx context.Context, req request) error {
 		return nil
 	}
 	if err := json.Unmarshal(body, req.result); err != nil {
-		return &Error{Code: resp.StatusCode, Message: c.baseURL + " does not respond like a scomconnector node", Hint: wrongAddressHint, Err: err}
+		return &Error{
+			Code:    resp.StatusCode,
+			Message: c.baseURL + " does not respond like a scomconnector node",
+			Hint:    wrongAddressHint,
+			Err:     err,
+		}
 	}
 	return nil
 }
@@ -180,7 +194,11 @@ func (c *Client) send(ctx context.Context, call request) (*http.Response, error)
 		req, err = http.NewRequestWithContext(ctx, call.method, c.baseURL+call.path, bytes.NewReader(call.body))
 	}
 	if err != nil {
-		return nil, &Error{Message: fmt.Sprintf("%q is not the address of a node", c.baseURL), Hint: "write it as http://HOST:8085", Err: err}
+		return nil, &Error{
+			Message: fmt.Sprintf("%q is not the address of a node", c.baseURL),
+			Hint:    "write it as http://HOST:8085",
+			Err:     err,
+		}
 	}
 
 	req.Header.Set("Accept", "application/json")
@@ -213,7 +231,11 @@ func (c *Client) send(ctx context.Context, call request) (*http.Response, error)
 // transportError describes a request that got no complete response.
 func transportError(base string, err error) *Error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return &Error{Message: base + " does not respond in time", Hint: "is the machine overloaded, or is a firewall blocking it?", Err: err}
+		return &Error{
+			Message: base + " does not respond in time",
+			Hint:    "is the machine overloaded, or is a firewall blocking it?",
+			Err:     err,
+		}
 	}
 	if errors.Is(err, http.ErrSchemeMismatch) {
 		return &Error{Message: base + " serves HTTP, not HTTPS", Hint: "write the address with http://", Err: err}
@@ -222,7 +244,11 @@ func transportError(base string, err error) *Error {
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err
 	}
-	return &Error{Message: fmt.Sprintf("cannot reach %s: %v", base, err), Hint: "is the node running, and is this its address?", Err: err}
+	return &Error{
+		Message: fmt.Sprintf("cannot reach %s: %v", base, err),
+		Hint:    "is the node running, and is this its address?",
+		Err:     err,
+	}
 }
 
 // responseError converts an error response, which may come from a server that is not a node.
@@ -231,8 +257,13 @@ func responseError(base string, code int, body []byte) *Error {
 	if json.Unmarshal(body, &apiErr) == nil && apiErr.Error != "" {
 		return &Error{Code: code, Message: apiErr.Error, Hint: apiErr.Hint, Cause: apiErr.Cause}
 	}
-	if code == http.StatusBadRequest && bytes.HasPrefix(body, []byte("Client sent an HTTP request to an HTTPS server")) { // from net/http
+	// From net/http.
+	if code == http.StatusBadRequest && bytes.HasPrefix(body, []byte("Client sent an HTTP request to an HTTPS server")) {
 		return &Error{Code: code, Message: base + " serves HTTPS, not HTTP", Hint: "write the address with https://"}
 	}
-	return &Error{Code: code, Message: fmt.Sprintf("%s returned %d %s", base, code, http.StatusText(code)), Hint: wrongAddressHint}
+	return &Error{
+		Code:    code,
+		Message: fmt.Sprintf("%s returned %d %s", base, code, http.StatusText(code)),
+		Hint:    wrongAddressHint,
+	}
 }

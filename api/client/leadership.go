@@ -33,7 +33,12 @@ func (c *Client) Transfer(ctx context.Context, o v1.TransferOrder) (v1.Leadershi
 
 // TakeOver makes this client's node the leader without a majority, and returns once it leads.
 func (c *Client) TakeOver(ctx context.Context, o v1.TakeoverOrder) (v1.Leadership, error) {
-	return fetch[v1.Leadership](ctx, c, request{method: http.MethodPost, path: "/api/v1/takeover", payload: o, timeout: takeoverTimeout})
+	return fetch[v1.Leadership](ctx, c, request{
+		method:  http.MethodPost,
+		path:    "/api/v1/takeover",
+		payload: o,
+		timeout: takeoverTimeout,
+	})
 }
 
 // Leads reports whether the node polls SCOM. It needs no token. A nil error means that the server

@@ -31,7 +31,12 @@ func (c *Client) EndMute(ctx context.Context, id string) (v1.Mute, error) {
 // PreviewMute validates a request as Mute does, and reports which of SCOM's alerts match. It
 // changes nothing.
 func (c *Client) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
-	req := request{method: http.MethodPost, path: "/api/v1/mutes/preview", payload: withoutDefaults(o), timeout: tryTimeout}
+	req := request{
+		method:  http.MethodPost,
+		path:    "/api/v1/mutes/preview",
+		payload: withoutDefaults(o),
+		timeout: tryTimeout,
+	}
 	preview, err := fetch[v1.MutePreview](ctx, c, req)
 	return preview, c.explainOldNode(ctx, o, err)
 }
@@ -49,7 +54,8 @@ func withoutDefaults(o v1.MuteOrder) v1.MuteOrder {
 // unknown, as 0.6.0 does. It returns any other error unchanged.
 func (c *Client) explainOldNode(ctx context.Context, o v1.MuteOrder, err error) error {
 	rejection, ok := errors.AsType[*Error](err)
-	if !ok || !o.IsExtended() || rejection.Code != http.StatusBadRequest || !strings.Contains(rejection.Message, "unknown field") {
+	if !ok || !o.IsExtended() || rejection.Code != http.StatusBadRequest ||
+		!strings.Contains(rejection.Message, "unknown field") {
 		return err
 	}
 
@@ -60,8 +66,9 @@ func (c *Client) explainOldNode(ctx context.Context, o v1.MuteOrder, err error) 
 		version = status.Version
 	}
 	return &Error{
-		Code:    rejection.Code,
-		Message: fmt.Sprintf("nothing was muted: %s runs %s, which knows neither --object nor --at-end monitors", node, version),
-		Hint:    "finish the upgrade of all members first; scomconnector members shows their versions",
+		Code: rejection.Code,
+		Message: fmt.Sprintf("nothing was muted: %s runs %s, which knows neither --object nor --at-end monitors",
+			node, version),
+		Hint: "finish the upgrade of all members first; scomconnector members shows their versions",
 	}
 }

@@ -33,7 +33,12 @@ func (c *Client) PublicKeys(ctx context.Context) ([]v1.MemberKey, error) {
 // ProxyPasswords computes new values for the ProxyUrls that contain a SCOM server's account. It
 // changes nothing.
 func (c *Client) ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([]v1.ProxyPassword, error) {
-	p, err := fetch[v1.ProxyPasswords](ctx, c, request{method: http.MethodPost, path: "/api/v1/config/proxy-passwords", payload: o, timeout: tryTimeout})
+	p, err := fetch[v1.ProxyPasswords](ctx, c, request{
+		method:  http.MethodPost,
+		path:    "/api/v1/config/proxy-passwords",
+		payload: o,
+		timeout: tryTimeout,
+	})
 	return p.Proxies, err
 }
 
@@ -43,12 +48,22 @@ func (c *Client) ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([
 // from is 0.
 func (c *Client) ApplySettings(ctx context.Context, text []byte, baseVersion, from uint64) (v1.SettingsApplied, error) {
 	path := withFromParam("/api/v1/config", from)
-	return fetch[v1.SettingsApplied](ctx, c, request{method: http.MethodPut, path: path, ifMatch: fmt.Sprintf("%q", fmt.Sprint(baseVersion)), body: text})
+	return fetch[v1.SettingsApplied](ctx, c, request{
+		method:  http.MethodPut,
+		path:    path,
+		ifMatch: fmt.Sprintf("%q", fmt.Sprint(baseVersion)),
+		body:    text,
+	})
 }
 
-// PreviewSettings returns the warnings that ApplySettings would give. It changes nothing, and sends no secret to any server.
+// PreviewSettings returns the warnings that ApplySettings would give. It changes nothing, and sends
+// no secret to any server.
 func (c *Client) PreviewSettings(ctx context.Context, text []byte, from uint64) (v1.SettingsPreview, error) {
-	return fetch[v1.SettingsPreview](ctx, c, request{method: http.MethodPost, path: withFromParam("/api/v1/config/preview", from), body: text})
+	return fetch[v1.SettingsPreview](ctx, c, request{
+		method: http.MethodPost,
+		path:   withFromParam("/api/v1/config/preview", from),
+		body:   text,
+	})
 }
 
 func withFromParam(path string, version uint64) string {
@@ -61,6 +76,11 @@ func withFromParam(path string, version uint64) string {
 // TestSettings makes the leader test those addresses and secrets in text that differ from the
 // settings in use. That may cost each account a failed logon.
 func (c *Client) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error) {
-	t, err := fetch[v1.SettingsTested](ctx, c, request{method: http.MethodPost, path: "/api/v1/config/test", body: text, timeout: tryTimeout})
+	t, err := fetch[v1.SettingsTested](ctx, c, request{
+		method:  http.MethodPost,
+		path:    "/api/v1/config/test",
+		body:    text,
+		timeout: tryTimeout,
+	})
 	return t.Servers, err
 }

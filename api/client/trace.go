@@ -47,7 +47,12 @@ func (c *Client) Send(ctx context.Context, o v1.SendOrder) (v1.Sent, error) {
 // SendOpen sends a destination all its open alerts again, as a new receiver would need. A pager
 // pages for each.
 func (c *Client) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
-	return fetch[v1.OpenSent](ctx, c, request{method: http.MethodPost, path: "/api/v1/alerts/send-open", payload: o, timeout: tryTimeout})
+	return fetch[v1.OpenSent](ctx, c, request{
+		method:  http.MethodPost,
+		path:    "/api/v1/alerts/send-open",
+		payload: o,
+		timeout: tryTimeout,
+	})
 }
 
 // Simulate reports what the settings in text would do with SCOM's alerts. It changes nothing.

@@ -41,7 +41,10 @@ func CheckPresent(status *v1.Status, m v1.Member) *Blocker {
 	case m.Part == v1.PartWithout:
 		return &Blocker{Reason: m.Label() + " cannot reach etcd", Remedy: "fix the network between " + m.Node + " and etcd"}
 	case !m.Voter:
-		return &Blocker{Reason: m.Label() + " has no vote yet: it is catching up", Remedy: "wait until it has a vote, usually for a few seconds"}
+		return &Blocker{
+			Reason: m.Label() + " has no vote yet: it is catching up",
+			Remedy: "wait until it has a vote, usually for a few seconds",
+		}
 	}
 	return nil
 }
@@ -67,13 +70,23 @@ func CheckLink(from, to v1.Member) *Blocker {
 func CheckTakeover(status *v1.Status, m v1.Member) *Blocker {
 	switch absent := CheckPresent(status, m); {
 	case m.Role == roleWitness:
-		return &Blocker{Reason: m.Label() + " is a witness, which cannot become leader", Remedy: "name the Primary or the Secondary"}
+		return &Blocker{
+			Reason: m.Label() + " is a witness, which cannot become leader",
+			Remedy: "name the Primary or the Secondary",
+		}
 	case m.Maintenance:
-		return &Blocker{Reason: m.Label() + " is in maintenance", Remedy: "end that first: scomconnector maintenance leave " + m.Node}
+		return &Blocker{
+			Reason: m.Label() + " is in maintenance",
+			Remedy: "end that first: scomconnector maintenance leave " + m.Node,
+		}
 	case absent != nil:
 		return absent
 	case m.NotReady != "":
-		return &Blocker{Reason: m.Label() + " is not ready for a failover: " + m.NotReady, Remedy: "fix that first", Forceable: true}
+		return &Blocker{
+			Reason:    m.Label() + " is not ready for a failover: " + m.NotReady,
+			Remedy:    "fix that first",
+			Forceable: true,
+		}
 	}
 	return nil
 }
@@ -106,7 +119,9 @@ func CheckStop(status *v1.Status, m v1.Member) *Blocker {
 // LeaderCandidates returns the members that may lead. It leaves out witnesses, and members that
 // have no role because no node.json lists them any more.
 func LeaderCandidates(s *v1.Status) []v1.Member {
-	return slices.DeleteFunc(slices.Clone(s.Members), func(m v1.Member) bool { return m.Role == roleWitness || m.Role == "" })
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m v1.Member) bool {
+		return m.Role == roleWitness || m.Role == ""
+	})
 }
 
 // Successor returns the member that would lead without the given node. It prefers the current
@@ -128,7 +143,11 @@ func checkQuorum(status *v1.Status, stopped, next v1.Member) *Blocker {
 	case next.Part != "", !stopped.Voter: // with etcd (Part is set), the quorum is etcd's; a non-voter takes no vote away
 		return nil
 	case isPair && next.ClaimFault != "":
-		return &Blocker{Reason: next.Label() + " could not continue alone: " + next.ClaimFault, Remedy: "restore its access to ClaimDir", Forceable: true}
+		return &Blocker{
+			Reason:    next.Label() + " could not continue alone: " + next.ClaimFault,
+			Remedy:    "restore its access to ClaimDir",
+			Forceable: true,
+		}
 	case isPair: // the leader of a pair continues alone
 		return nil
 	}
@@ -152,7 +171,11 @@ func checkQuorum(status *v1.Status, stopped, next v1.Member) *Blocker {
 	if missing == nil || 2*votes > voters {
 		return nil
 	}
-	return &Blocker{Reason: "the other nodes would have no majority, because " + missing.Reason, Remedy: missing.Remedy, Forceable: true}
+	return &Blocker{
+		Reason:    "the other nodes would have no majority, because " + missing.Reason,
+		Remedy:    missing.Remedy,
+		Forceable: true,
+	}
 }
 
 // MarkSafeToStop stores the result of CheckStop in each member.

@@ -51,7 +51,8 @@ type Shape []cluster.Member
 var (
 	One   = Shape{member("primary", cluster.Primary)}
 	Pair  = Shape{member("primary", cluster.Primary), member("secondary", cluster.Secondary)}
-	Three = Shape{member("primary", cluster.Primary), member("secondary", cluster.Secondary), member("witness", cluster.Witness)}
+	Three = Shape{member("primary", cluster.Primary), member("secondary", cluster.Secondary),
+		member("witness", cluster.Witness)}
 )
 
 func member(id string, role cluster.Role) cluster.Member {
@@ -86,7 +87,13 @@ type Memory struct {
 
 // NewMemory returns a backend whose nodes have empty disks.
 func NewMemory(shape Shape) *Memory {
-	b := &Memory{Net: pipenet.New(), Shape: shape, Claims: newClaims(), disks: map[string]*Disk{}, clockOffsets: map[string]time.Duration{}}
+	b := &Memory{
+		Net:          pipenet.New(),
+		Shape:        shape,
+		Claims:       newClaims(),
+		disks:        map[string]*Disk{},
+		clockOffsets: map[string]time.Duration{},
+	}
 	for _, m := range shape {
 		b.disks[m.NodeID] = newDisk()
 	}
@@ -119,7 +126,13 @@ func (b *Memory) Open(nodeID string) (Node, error) {
 		if err != nil {
 			return nil, err
 		}
-		return b.OpenOn(Setup{Member: m, Host: nodeID, Members: b.Shape, Listener: ln, Dial: b.Net.Dialer(cmp.Or(b.Host, nodeID))})
+		return b.OpenOn(Setup{
+			Member:   m,
+			Host:     nodeID,
+			Members:  b.Shape,
+			Listener: ln,
+			Dial:     b.Net.Dialer(cmp.Or(b.Host, nodeID)),
+		})
 	}
 	return nil, fmt.Errorf("the shape has no %q", nodeID)
 }

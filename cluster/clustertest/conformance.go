@@ -122,7 +122,8 @@ func (c *Cluster) describeStateDifference() string {
 		}
 		same = same && bytes.Equal(first, b.Bytes())
 		h := r.Health()
-		description += fmt.Sprintf("; %s: %d bytes, sum %08x, entry %d of %d committed, token %v", id, b.Len(), crc32.ChecksumIEEE(b.Bytes()), h.Applied, h.CommitIndex, r.View().Token)
+		description += fmt.Sprintf("; %s: %d bytes, sum %08x, entry %d of %d committed, token %v",
+			id, b.Len(), crc32.ChecksumIEEE(b.Bytes()), h.Applied, h.CommitIndex, r.View().Token)
 	}
 	if same {
 		return ""
@@ -162,7 +163,8 @@ func testOneLeader(t *testing.T, s Suite, c *Cluster) {
 	if got := c.Node(leader).View().State.Token(); got != leads[len(leads)-1].Token {
 		t.Errorf("the state is in term %v, lead was given %v", got, leads[len(leads)-1].Token)
 	}
-	if h := c.Node(leader).Health(); h.Voters != len(c.shape) || h.StoreFault != "" || h.LeaderSince.IsZero() || h.LastCommit.IsZero() {
+	if h := c.Node(leader).Health(); h.Voters != len(c.shape) || h.StoreFault != "" || h.LeaderSince.IsZero() ||
+		h.LastCommit.IsZero() {
 		t.Errorf("health of the leader: got %+v", h)
 	}
 	for _, m := range c.Node(leader).View().Members {
@@ -182,7 +184,11 @@ func testProposalsReachAll(t *testing.T, s Suite, c *Cluster) {
 		if m.Role == cluster.Witness {
 			want = cluster.ErrWitnessSettings
 		}
-		res, err := c.Node(m.NodeID).Propose(t.Context(), state.SetConfig{ExpectedVersion: 7, Text: []byte("x"), At: time.Now()})
+		res, err := c.Node(m.NodeID).Propose(t.Context(), state.SetConfig{
+			ExpectedVersion: 7,
+			Text:            []byte("x"),
+			At:              time.Now(),
+		})
 		if err != nil || !errors.Is(res.Err, want) {
 			t.Errorf("stale settings through %s: got %v, %v, want %v", m.NodeID, res.Err, err, want)
 		}
@@ -191,7 +197,11 @@ func testProposalsReachAll(t *testing.T, s Suite, c *Cluster) {
 		if m.Role == cluster.Witness {
 			continue
 		}
-		res, err := c.Node(m.NodeID).Propose(t.Context(), state.SetConfig{ExpectedVersion: uint64(want), Text: []byte("x"), At: time.Now()})
+		res, err := c.Node(m.NodeID).Propose(t.Context(), state.SetConfig{
+			ExpectedVersion: uint64(want),
+			Text:            []byte("x"),
+			At:              time.Now(),
+		})
 		if err != nil || res.Err != nil || res.Version != uint64(want)+1 {
 			t.Errorf("settings through %s: got %+v, %v, want version %d", m.NodeID, res, err, want+1)
 		}
@@ -271,7 +281,8 @@ func testStaleProposal(t *testing.T, s Suite, c *Cluster) {
 	c.AwaitLeader(s.Timeout)
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	if res, err := old.Propose(ctx, entryCommit(1)); !errors.Is(err, cluster.ErrTermOver) && !errors.Is(res.Err, cluster.ErrTermOver) {
+	if res, err := old.Propose(ctx, entryCommit(1)); !errors.Is(err, cluster.ErrTermOver) &&
+		!errors.Is(res.Err, cluster.ErrTermOver) {
 		t.Errorf("propose after the term: got %v, %v, want ErrTermOver", err, res.Err)
 	}
 	c.mustCommit(s.Timeout, 2, leader)
@@ -310,10 +321,12 @@ func testNoLeader(t *testing.T, s Suite, c *Cluster) {
 	}
 	c.Eventually(s.Timeout, "the last node knows no leader", func() bool {
 		leader := c.Node(survivor).View().Leader
-		continuesAlone := len(c.shape) == 2 && leader == survivor // the survivor of a pair may claim the leadership between two polls
+		// The survivor of a pair may claim the leadership between two polls.
+		continuesAlone := len(c.shape) == 2 && leader == survivor
 		return leader == "" || continuesAlone
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond) // ends before the survivor of a pair can claim the leadership
+	// Ends before the survivor of a pair can claim the leadership.
+	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer cancel()
 	err := proposeEntry(ctx, c.Node(survivor), 1)
 	if len(c.shape) == 2 && c.Node(survivor).View().Leader != "" {

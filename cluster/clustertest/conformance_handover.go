@@ -16,7 +16,8 @@ import (
 func testHandoverReasonIsKept(t *testing.T, s Suite, c *Cluster) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	if got := c.lastLeaderChange(); got.Cause != string(cluster.CauseFormed) || got.Node != c.shape[0].NodeID || got.Reason == "" {
+	if got := c.lastLeaderChange(); got.Cause != string(cluster.CauseFormed) || got.Node != c.shape[0].NodeID ||
+		got.Reason == "" {
 		t.Errorf("the first change: got %+v, want that %s formed the cluster", got, c.shape[0].NodeID)
 	}
 	if len(c.shape) < 2 {
@@ -28,14 +29,16 @@ func testHandoverReasonIsKept(t *testing.T, s Suite, c *Cluster) {
 		t.Fatal(err)
 	}
 	got := c.lastLeaderChange()
-	if got.Cause != string(why.Cause) || got.Reason != why.Text || got.Node != to || got.Token != c.Node(to).View().State.Token() {
+	if got.Cause != string(why.Cause) || got.Reason != why.Text || got.Node != to ||
+		got.Token != c.Node(to).View().State.Token() {
 		t.Errorf("after the handover: got %+v, want %+v", got, why)
 	}
 	if err := c.Stop(to); err != nil {
 		t.Errorf("stop: %v", err)
 	}
 	next := c.AwaitLeader(s.Timeout)
-	for _, ch := range c.Node(next).View().State.LeaderChanges() { // in a pair, the next leader may have begun another epoch since
+	// In a pair, the next leader may have begun another epoch since.
+	for _, ch := range c.Node(next).View().State.LeaderChanges() {
 		if ch.Node == to {
 			break
 		}
@@ -137,14 +140,21 @@ func testMaintenance(t *testing.T, s Suite, c *Cluster) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 		defer cancel()
-		res, err := c.Node(c.shape[0].NodeID).Propose(ctx, state.SetMaintenance{Node: node, On: on, Author: "alice", At: time.Now()})
+		res, err := c.Node(c.shape[0].NodeID).Propose(ctx, state.SetMaintenance{
+			Node:   node,
+			On:     on,
+			Author: "alice",
+			At:     time.Now(),
+		})
 		if err := errors.Join(err, res.Err); err != nil {
 			t.Fatalf("maintenance of %s: %v", node, err)
 		}
 	}
 	if len(c.shape) < 2 {
 		setMaintenance(leader, true)
-		c.Eventually(s.Timeout, "the node in maintenance stops leading", func() bool { return !c.Node(leader).View().Leading })
+		c.Eventually(s.Timeout, "the node in maintenance stops leading", func() bool {
+			return !c.Node(leader).View().Leading
+		})
 		setMaintenance(leader, false)
 		c.AwaitLeader(s.Timeout)
 		return
@@ -155,7 +165,8 @@ func testMaintenance(t *testing.T, s Suite, c *Cluster) {
 	c.AwaitSameState(s.Timeout)
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	if err := c.Node(other).Transfer(ctx, other, handoverReason); err == nil || !strings.Contains(err.Error(), "maintenance") {
+	if err := c.Node(other).Transfer(ctx, other, handoverReason); err == nil ||
+		!strings.Contains(err.Error(), "maintenance") {
 		t.Errorf("transfer to a node in maintenance: got %v, want the reason", err)
 	}
 	if got := c.AwaitLeader(s.Timeout); got != leader {
@@ -198,7 +209,8 @@ func testRequestsBetweenMembers(t *testing.T, s Suite, c *Cluster) {
 				t.Errorf("%s asks %s: got %q, %v, want %q", from.NodeID, to.NodeID, got, err, want)
 			}
 			if _, err := p.Request(ctx, to.NodeID, nil); err == nil || !strings.Contains(err.Error(), "empty request") {
-				t.Errorf("%s asks %s for nothing: got %v, want what that node's answering function said", from.NodeID, to.NodeID, err)
+				t.Errorf("%s asks %s for nothing: got %v, want what that node's answering function said",
+					from.NodeID, to.NodeID, err)
 			}
 		}
 	}
@@ -211,7 +223,8 @@ func testRequestsBetweenMembers(t *testing.T, s Suite, c *Cluster) {
 	c.Crash(gone)
 	short, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	if _, err := c.Node(from).(cluster.Peers).Request(short, gone, []byte("x")); err == nil || !strings.Contains(err.Error(), gone) {
+	if _, err := c.Node(from).(cluster.Peers).Request(short, gone, []byte("x")); err == nil ||
+		!strings.Contains(err.Error(), gone) {
 		t.Errorf("ask a member that is gone: got %v, want an error that names it", err)
 	}
 }

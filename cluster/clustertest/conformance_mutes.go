@@ -21,7 +21,9 @@ func testMutesReachAll(t *testing.T, s Suite, c *Cluster) {
 	awaitMutes := func(description string, want ...state.Mute) {
 		t.Helper()
 		for _, m := range c.shape {
-			c.Eventually(s.Timeout, m.NodeID+" has "+description, func() bool { return slices.Equal(c.Node(m.NodeID).View().State.Mutes(), want) })
+			c.Eventually(s.Timeout, m.NodeID+" has "+description, func() bool {
+				return slices.Equal(c.Node(m.NodeID).View().State.Mutes(), want)
+			})
 		}
 	}
 

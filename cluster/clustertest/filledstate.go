@@ -28,10 +28,21 @@ func FilledState(t testing.TB) *state.State {
 		}
 	}
 
-	apply(state.TermStart{Node: "primary", ClusterID: "0123456789abcdef0123456789abcdef", Cause: "formed", Reason: "the cluster was formed", At: at})
+	apply(state.TermStart{
+		Node:      "primary",
+		ClusterID: "0123456789abcdef0123456789abcdef",
+		Cause:     "formed",
+		Reason:    "the cluster was formed",
+		At:        at,
+	})
 	apply(state.SetManagementGroup{Name: "MG1"})
 	for v := range uint64(3) {
-		apply(state.SetConfig{ExpectedVersion: v, Text: fmt.Appendf(nil, `{"ConnectorName": "c%d"}`, v), Author: "anna", At: at})
+		apply(state.SetConfig{
+			ExpectedVersion: v,
+			Text:            fmt.Appendf(nil, `{"ConnectorName": "c%d"}`, v),
+			Author:          "anna",
+			At:              at,
+		})
 	}
 	apply(state.SetMaintenance{Node: "secondary", On: true, Sticky: true, Author: "anna", At: at})
 	apply(state.NoteLogon{
@@ -46,21 +57,52 @@ func FilledState(t testing.TB) *state.State {
 	})
 	apply(state.PasswordMark{Account: `CONTOSO\svc`, SecretHash: 8, At: at})
 	for _, host := range []string{"web01", "db*"} {
-		apply(state.SetMute{Mute: state.Mute{ID: fmt.Sprintf("%x", host), From: at, Until: at.Add(time.Hour), Host: host, By: "anna", Comment: "disk swap"}})
+		apply(state.SetMute{Mute: state.Mute{
+			ID:      fmt.Sprintf("%x", host),
+			From:    at,
+			Until:   at.Add(time.Hour),
+			Host:    host,
+			By:      "anna",
+			Comment: "disk swap",
+		}})
 	}
-	apply(state.AdoptNote{Node: "secondary", Epoch: state.Epoch{Number: 1, Node: "secondary"}, Text: "it had gone on alone", At: at})
+	apply(state.AdoptNote{
+		Node:  "secondary",
+		Epoch: state.Epoch{Number: 1, Node: "secondary"},
+		Text:  "it had gone on alone",
+		At:    at,
+	})
 
 	for pipelineIndex, name := range []string{"default", "second"} {
 		for i := range 40 {
 			now := alert.MillisOf(at.Add(time.Duration(i) * time.Minute))
-			c := state.Commit{Pipeline: name, Start: i == 0, Cursor: now, Floor: now - 1000, Raised: []string{fmt.Sprint("kind", i%3)}}
+			c := state.Commit{
+				Pipeline: name,
+				Start:    i == 0,
+				Cursor:   now,
+				Floor:    now - 1000,
+				Raised:   []string{fmt.Sprint("kind", i%3)},
+			}
 			for k := range 30 {
-				c.Sent = append(c.Sent, alert.Version{ID: alertID(pipelineIndex*10_000 + i*100 + k), LastModified: now - alert.Millis(k), State: uint8(k)})
+				c.Sent = append(c.Sent, alert.Version{
+					ID:           alertID(pipelineIndex*10_000 + i*100 + k),
+					LastModified: now - alert.Millis(k),
+					State:        uint8(k),
+				})
 			}
 			if i%8 == 0 {
 				v := alert.Version{ID: alertID(pipelineIndex*10_000 + i*100 + 99), LastModified: now}
 				c.Handled = append(c.Handled, v)
-				c.Parked = []state.Parked{{Key: v.ID, Version: v, At: at, Reason: "refused", Endpoint: "lam", Status: 400, ResponseText: "no", Payload: []byte{1, 2, 3}}}
+				c.Parked = []state.Parked{{
+					Key:          v.ID,
+					Version:      v,
+					At:           at,
+					Reason:       "refused",
+					Endpoint:     "lam",
+					Status:       400,
+					ResponseText: "no",
+					Payload:      []byte{1, 2, 3},
+				}}
 			}
 			apply(c)
 		}

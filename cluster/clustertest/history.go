@@ -146,7 +146,9 @@ func (h *History) Len() int {
 // RunClient runs up to 60 random operations one after another, until ctx ends. pickNode chooses the
 // node for each, and may return nil to skip it. Without useSettings, the client uses only the
 // management group. Several clients may run concurrently, each with its own number.
-func (h *History) RunClient(ctx context.Context, client int, rng *rand.Rand, useSettings bool, pickNode func() cluster.Coordinator) {
+func (h *History) RunClient(
+	ctx context.Context, client int, rng *rand.Rand, useSettings bool, pickNode func() cluster.Coordinator,
+) {
 	for n := 0; sleep(ctx, time.Duration(rng.IntN(600))*time.Millisecond) && n < 60; n++ {
 		node := pickNode()
 		if node == nil {

@@ -70,7 +70,8 @@ func (s *Site) Replace(old, next, partner string) {
 	s.AwaitHealthy()
 }
 
-// AddAt gives a member of a pair a new host: it restarts the partner with that address, and starts the new machine.
+// AddAt gives a member of a pair a new host: it restarts the partner with that address, and starts
+// the new machine.
 func (s *Site) AddAt(nodeID, host, partner string) {
 	s.tb.Helper()
 	members := s.hosts[partner].members.WithHost(nodeID, host)
@@ -117,7 +118,8 @@ func testBothReplaced(_ *testing.T, s *Site) {
 	s.Replace("primary", "new1", "secondary")
 	s.Copy("primary", "snapshot")
 	s.Replace("secondary", "new2", "new1")
-	for _, pause := range []time.Duration{0, 70 * time.Second} { // after a minute, the old machine no longer counts as running
+	// After a minute, the old machine no longer counts as running.
+	for _, pause := range []time.Duration{0, 70 * time.Second} {
 		time.Sleep(pause)
 		s.Copy("snapshot", "primary")
 		s.RequireStaysOut("primary", 7*time.Second)

@@ -120,7 +120,15 @@ func (s *Site) openOn(name string) (_ Node, err error) {
 		return s.net.Dialer(name)(ctx, network, address)
 	}
 	self, _ := cluster.FindMember(h.members, h.nodeID)
-	return s.disks.OpenOn(Setup{Member: self, Host: name, Members: h.members, DataDir: s.dataDir(name), Machines: h.machines, Listener: ln, Dial: dial})
+	return s.disks.OpenOn(Setup{
+		Member:   self,
+		Host:     name,
+		Members:  h.members,
+		DataDir:  s.dataDir(name),
+		Machines: h.machines,
+		Listener: ln,
+		Dial:     dial,
+	})
 }
 
 func (s *Site) dataDir(host string) string { return filepath.Join(s.dir, host) }
@@ -227,7 +235,8 @@ func (c *Cluster) Remove(through, nodeID string) error {
 	return c.Node(through).(cluster.MemberAdmin).Remove(ctx, nodeID)
 }
 
-// AwaitRetirement waits until the node on a Site's host has stopped as planned, and has recorded its retirement.
+// AwaitRetirement waits until the node on a Site's host has stopped as planned, and has recorded
+// its retirement.
 func (c *Cluster) AwaitRetirement(host string, within time.Duration) {
 	c.tb.Helper()
 	s := c.site

@@ -82,7 +82,8 @@ func (o *Turnover) IsKnownToAll(nodeID string) bool {
 // snapshotDeparting takes a snapshot of the member's machine, and returns the name of the host on
 // which that snapshot may boot later.
 func (o *Turnover) snapshotDeparting(nodeID string) (old string) {
-	o.stopBooted(o.bootedCluster.Crash) // this member may be the only one that could tell the booted machine of its retirement
+	// This member may be the only one that could tell the booted machine of its retirement.
+	o.stopBooted(o.bootedCluster.Crash)
 	old = fmt.Sprint("old", len(o.oldHosts))
 	o.Site.AllowRetirement(nodeID)
 	o.Site.Copy(nodeID, old+"-snapshot")
@@ -113,7 +114,8 @@ func (o *Turnover) installSuccessor(nodeID, old string) {
 	o.AwaitRetirementLists()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	s.Eventually(time.Minute, "a commit", func() bool { return proposeEntry(ctx, s.Node(nodeID), 0) == nil }) // with etcd, the retired machines are stored before this commit
+	// With etcd, the retired machines are stored before this commit.
+	s.Eventually(time.Minute, "a commit", func() bool { return proposeEntry(ctx, s.Node(nodeID), 0) == nil })
 }
 
 // AwaitRetirementLists requires that each member learns of all retirements. All members must be
@@ -122,7 +124,9 @@ func (o *Turnover) AwaitRetirementLists() {
 	s := o.Site
 	for _, m := range s.shape {
 		for _, old := range o.oldHosts {
-			s.Eventually(time.Minute, m.NodeID+" knows that "+old+" is retired", func() bool { return s.KnowsRetired(m.NodeID, old+"-snapshot") })
+			s.Eventually(time.Minute, m.NodeID+" knows that "+old+" is retired", func() bool {
+				return s.KnowsRetired(m.NodeID, old+"-snapshot")
+			})
 		}
 	}
 }

@@ -39,7 +39,8 @@ func RandomID() string {
 type ForeignError struct{ Dir, Owner, NodeID string }
 
 func (f *ForeignError) Error() string {
-	return fmt.Sprintf("the data folder %s belongs to node %q, not to %q: correct NodeID or DataDir", f.Dir, f.Owner, f.NodeID)
+	return fmt.Sprintf("the data folder %s belongs to node %q, not to %q: correct NodeID or DataDir",
+		f.Dir, f.Owner, f.NodeID)
 }
 
 // Lock creates the folder if needed, and locks it until the result is closed or the process exits.
@@ -78,9 +79,11 @@ func (l fileLock) Close() error { return errors.Join(unlockFile(l.file), l.file.
 func ExplainUnusable(dir string, err error) error {
 	switch {
 	case IsDiskFull(err):
-		return fmt.Errorf("the disk of the data folder %s is full: free some space and start again; nothing is lost: %w", dir, err)
+		return fmt.Errorf("the disk of the data folder %s is full: free some space and start again; nothing is lost: %w",
+			dir, err)
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, ErrReadOnly):
-		return fmt.Errorf("the data folder %s cannot be written to: give the account that runs scomconnector full access to it: %w", dir, err)
+		return fmt.Errorf(
+			"the data folder %s cannot be written to: give the account that runs scomconnector full access to it: %w", dir, err)
 	}
 	return fmt.Errorf("use the data folder %s: %w", dir, err)
 }

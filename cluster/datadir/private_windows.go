@@ -83,7 +83,8 @@ func create(path string, sd *windows.SECURITY_DESCRIPTOR) (*os.File, error) {
 		return nil, err
 	}
 	// Without FILE_FLAG_OPEN_REPARSE_POINT, Windows creates the missing target of a link.
-	h, err := windows.CreateFile(name, windows.GENERIC_WRITE, windows.FILE_SHARE_READ|windows.FILE_SHARE_WRITE, attributes(sd),
+	h, err := windows.CreateFile(name, windows.GENERIC_WRITE, windows.FILE_SHARE_READ|windows.FILE_SHARE_WRITE,
+		attributes(sd),
 		windows.CREATE_NEW, windows.FILE_ATTRIBUTE_NORMAL|windows.FILE_FLAG_OPEN_REPARSE_POINT, 0)
 	if err != nil {
 		return nil, &os.PathError{Op: "open", Path: path, Err: err}
@@ -103,7 +104,8 @@ func privateDescriptor(dir, inherit string) (*windows.SECURITY_DESCRIPTOR, error
 		return nil, fmt.Errorf("look up this account: %w", err)
 	}
 	list := fmt.Sprintf("D:P(A;%[1]s;FA;;;SY)(A;%[1]s;FA;;;BA)(A;%[1]s;FA;;;%s)", inherit, caller.User.Sid)
-	if folder, err := windows.GetNamedSecurityInfo(dir, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION); err == nil && folder != nil {
+	if folder, err := windows.GetNamedSecurityInfo(dir, windows.SE_FILE_OBJECT,
+		windows.DACL_SECURITY_INFORMATION); err == nil && folder != nil {
 		list += serviceEntries(folder.String(), hasNode(dir), inherit)
 	}
 	return windows.SecurityDescriptorFromString(list)

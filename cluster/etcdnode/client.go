@@ -76,7 +76,9 @@ func (c *client) Close() error {
 // tryEndpoints calls call with one endpoint after another, until an endpoint responds, even with a
 // rejection. Each attempt takes at most attemptTimeout. A transaction that writes must set
 // atMostOnce, because it must not be repeated if it may have been applied.
-func tryEndpoints[T any](ctx context.Context, c *client, atMostOnce bool, call func(context.Context, *clientv3.Client) (T, error)) (T, error) {
+func tryEndpoints[T any](
+	ctx context.Context, c *client, atMostOnce bool, call func(context.Context, *clientv3.Client) (T, error),
+) (T, error) {
 	var zero T
 	var lastErr error
 	start := int(c.preferred.Load())
@@ -138,7 +140,8 @@ var errLearner = rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)
 // isMemberUnavailable reports whether err concerns only this etcd member. The member has no vote,
 // has just started, or lags behind, as during a defragmentation.
 func isMemberUnavailable(err error) bool {
-	return errors.Is(err, errLearner) || errors.Is(err, rpctypes.ErrNotCapable) || errors.Is(err, rpctypes.ErrTooManyRequests)
+	return errors.Is(err, errLearner) || errors.Is(err, rpctypes.ErrNotCapable) ||
+		errors.Is(err, rpctypes.ErrTooManyRequests)
 }
 
 // translateError maps the library's errors to the sentinel errors of kv.
@@ -156,20 +159,21 @@ func translateError(err error) error {
 
 func (c *client) Txn(ctx context.Context, when []txnCondition, then, orElse []txnOp) (txnResult, error) {
 	isRead := len(then) == 0 || then[0].kind == opGet
-	resp, err := tryEndpoints(ctx, c, !isRead, func(ctx context.Context, conn *clientv3.Client) (*clientv3.TxnResponse, error) {
-		var comparisons []clientv3.Cmp
-		for _, condition := range when {
-			switch key := c.prefix + condition.key; condition.kind {
-			case condCreated:
-				comparisons = append(comparisons, clientv3.Compare(clientv3.CreateRevision(key), "=", condition.want))
-			case condModified:
-				comparisons = append(comparisons, clientv3.Compare(clientv3.ModRevision(key), "=", condition.want))
-			case condLease:
-				comparisons = append(comparisons, clientv3.Compare(clientv3.LeaseValue(key), "=", condition.want))
+	resp, err := tryEndpoints(ctx, c, !isRead,
+		func(ctx context.Context, conn *clientv3.Client) (*clientv3.TxnResponse, error) {
+			var comparisons []clientv3.Cmp
+			for _, condition := range when {
+				switch key := c.prefix + condition.key; condition.kind {
+				case condCreated:
+					comparisons = append(comparisons, clientv3.Compare(clientv3.CreateRevision(key), "=", condition.want))
+				case condModified:
+					comparisons = append(comparisons, clientv3.Compare(clientv3.ModRevision(key), "=", condition.want))
+				case condLease:
+					comparisons = append(comparisons, clientv3.Compare(clientv3.LeaseValue(key), "=", condition.want))
+				}
 			}
-		}
-		return conn.Txn(ctx).If(comparisons...).Then(c.etcdOps(then)...).Else(c.etcdOps(orElse)...).Commit()
-	})
+			return conn.Txn(ctx).If(comparisons...).Then(c.etcdOps(then)...).Else(c.etcdOps(orElse)...).Commit()
+		})
 	if err != nil {
 		return txnResult{}, err
 	}
@@ -191,7 +195,13 @@ func (c *client) Txn(ctx context.Context, when []txnCondition, then, orElse []tx
 
 // keyValue converts a key from etcd, and removes the cluster's prefix.
 func (c *client) keyValue(k *mvccpb.KeyValue) keyValue {
-	return keyValue{Key: strings.TrimPrefix(string(k.Key), c.prefix), Value: k.Value, Create: k.CreateRevision, Mod: k.ModRevision, Lease: k.Lease}
+	return keyValue{
+		Key:    strings.TrimPrefix(string(k.Key), c.prefix),
+		Value:  k.Value,
+		Create: k.CreateRevision,
+		Mod:    k.ModRevision,
+		Lease:  k.Lease,
+	}
 }
 
 func (c *client) etcdOps(list []txnOp) []clientv3.Op {
@@ -200,7 +210,8 @@ func (c *client) etcdOps(list []txnOp) []clientv3.Op {
 		key := c.prefix + o.key
 		switch o.kind {
 		case opPut:
-			out = append(out, clientv3.OpPut(key, string(o.value), clientv3.WithLease(clientv3.LeaseID(o.lease)))) // 0 is no lease
+			// 0 is no lease.
+			out = append(out, clientv3.OpPut(key, string(o.value), clientv3.WithLease(clientv3.LeaseID(o.lease))))
 		case opGet:
 			out = append(out, clientv3.OpGet(key))
 		case opDelete:
@@ -215,17 +226,19 @@ func (c *client) etcdOps(list []txnOp) []clientv3.Op {
 }
 
 func (c *client) Page(ctx context.Context, prefix, after string, limit int, revision int64) (page, error) {
-	resp, err := tryEndpoints(ctx, c, false, func(ctx context.Context, conn *clientv3.Client) (*clientv3.GetResponse, error) {
-		from := c.prefix + prefix
-		opts := []clientv3.OpOption{
-			clientv3.WithRange(clientv3.GetPrefixRangeEnd(c.prefix + prefix)), clientv3.WithLimit(int64(limit)), clientv3.WithRev(revision),
-			clientv3.WithSort(clientv3.SortByKey, clientv3.SortAscend),
-		}
-		if after != "" {
-			from = c.prefix + after + "\x00"
-		}
-		return conn.Get(ctx, from, opts...)
-	})
+	resp, err := tryEndpoints(ctx, c, false,
+		func(ctx context.Context, conn *clientv3.Client) (*clientv3.GetResponse, error) {
+			from := c.prefix + prefix
+			opts := []clientv3.OpOption{
+				clientv3.WithRange(clientv3.GetPrefixRangeEnd(c.prefix + prefix)), clientv3.WithLimit(int64(limit)),
+				clientv3.WithRev(revision),
+				clientv3.WithSort(clientv3.SortByKey, clientv3.SortAscend),
+			}
+			if after != "" {
+				from = c.prefix + after + "\x00"
+			}
+			return conn.Get(ctx, from, opts...)
+		})
 	if err != nil {
 		return page{}, err
 	}
@@ -269,7 +282,10 @@ func (c *client) Watch(ctx context.Context, prefix string, from int64) <-chan wa
 			}
 			resp := watchResponse{}
 			for _, e := range r.Events {
-				resp.Events = append(resp.Events, watchEvent{keyValue: c.keyValue(e.Kv), Deleted: e.Type == clientv3.EventTypeDelete})
+				resp.Events = append(resp.Events, watchEvent{
+					keyValue: c.keyValue(e.Kv),
+					Deleted:  e.Type == clientv3.EventTypeDelete,
+				})
 			}
 			if !send(resp) {
 				return
@@ -295,9 +311,10 @@ func (c *client) stopOnEndpointChange(ctx context.Context, index int32, stop fun
 const endpointChangePollInterval = 100 * time.Millisecond
 
 func (c *client) Grant(ctx context.Context, ttl time.Duration) (int64, time.Duration, error) {
-	r, err := tryEndpoints(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseGrantResponse, error) {
-		return cl.Grant(ctx, int64(ttl/time.Second))
-	})
+	r, err := tryEndpoints(ctx, c, false,
+		func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseGrantResponse, error) {
+			return cl.Grant(ctx, int64(ttl/time.Second))
+		})
 	if err != nil {
 		return 0, 0, err
 	}
@@ -344,12 +361,13 @@ func (c *client) leaderLease(ctx context.Context, conn *clientv3.Client) (int64,
 
 // TimeToLive first reads the leader key, for the same reason as Renew.
 func (c *client) TimeToLive(ctx context.Context, id int64) (time.Duration, error) {
-	r, err := tryEndpoints(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseTimeToLiveResponse, error) {
-		if _, err := c.leaderLease(ctx, cl); err != nil {
-			return nil, err
-		}
-		return cl.TimeToLive(ctx, clientv3.LeaseID(id))
-	})
+	r, err := tryEndpoints(ctx, c, false,
+		func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseTimeToLiveResponse, error) {
+			if _, err := c.leaderLease(ctx, cl); err != nil {
+				return nil, err
+			}
+			return cl.TimeToLive(ctx, clientv3.LeaseID(id))
+		})
 	if err != nil {
 		return 0, err
 	}
@@ -360,9 +378,10 @@ func (c *client) TimeToLive(ctx context.Context, id int64) (time.Duration, error
 }
 
 func (c *client) Revoke(ctx context.Context, id int64) error {
-	_, err := tryEndpoints(ctx, c, false, func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseRevokeResponse, error) {
-		return cl.Revoke(ctx, clientv3.LeaseID(id))
-	})
+	_, err := tryEndpoints(ctx, c, false,
+		func(ctx context.Context, cl *clientv3.Client) (*clientv3.LeaseRevokeResponse, error) {
+			return cl.Revoke(ctx, clientv3.LeaseID(id))
+		})
 	return err
 }
 

@@ -278,5 +278,9 @@ func stallForError(err error, cfg Config) cluster.Stall {
 	default:
 		return cluster.Stall{}
 	}
-	return cluster.Stall{Impasse: kind, Text: text, Remedy: cluster.Advice{Impasse: kind, Detail: cfg.explainResponse(err).Remedy}.String()}
+	return cluster.Stall{
+		Impasse: kind,
+		Text:    text,
+		Remedy:  cluster.Advice{Impasse: kind, Detail: cfg.explainResponse(err).Remedy}.String(),
+	}
 }

@@ -105,9 +105,15 @@ func callWithContext[T any](ctx context.Context, f func() (T, error), onLate fun
 // too old.
 func (c *client) connect(e *endpoint) (*clientv3.Client, error) {
 	cfg := clientv3.Config{
-		Endpoints: []string{e.url}, DialTimeout: attemptTimeout, DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 3 * time.Second,
-		MaxCallSendMsgSize: 4 << 20, Logger: zap.NewNop(), Username: c.cfg.User, Context: context.Background(),
-		DialOptions: []grpc.DialOption{redialOption()},
+		Endpoints:            []string{e.url},
+		DialTimeout:          attemptTimeout,
+		DialKeepAliveTime:    10 * time.Second,
+		DialKeepAliveTimeout: 3 * time.Second,
+		MaxCallSendMsgSize:   4 << 20,
+		Logger:               zap.NewNop(),
+		Username:             c.cfg.User,
+		Context:              context.Background(),
+		DialOptions:          []grpc.DialOption{redialOption()},
 	}
 	if !usesProxy(e.url) { // gRPC uses a proxy only with its own dialer
 		dial := func(ctx context.Context, addr string) (net.Conn, error) { return c.dialer.DialCached(ctx, "tcp", addr) }
@@ -159,7 +165,12 @@ func usesProxy(endpoint string) bool {
 
 func redialOption() grpc.DialOption {
 	return grpc.WithConnectParams(grpc.ConnectParams{
-		Backoff:           backoff.Config{BaseDelay: maxRedialDelay / 4, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxRedialDelay},
+		Backoff: backoff.Config{
+			BaseDelay:  maxRedialDelay / 4,
+			Multiplier: 1.6,
+			Jitter:     0.2,
+			MaxDelay:   maxRedialDelay,
+		},
 		MinConnectTimeout: connectTimeout,
 	})
 }

@@ -40,7 +40,8 @@ func (c *client) explain(ctx context.Context, endpoint string, err error) Fault 
 		return f
 	}
 	if isTransportError(err) {
-		return c.cfg.newFault(alert.CauseEtcdNoQuorum, "it accepts connections but does not respond in time: etcd has no majority or is overloaded")
+		return c.cfg.newFault(alert.CauseEtcdNoQuorum,
+			"it accepts connections but does not respond in time: etcd has no majority or is overloaded")
 	}
 	return c.cfg.newFault(alert.CauseEtcdOther, "%v", err)
 }
@@ -54,12 +55,14 @@ func (c Config) explainResponse(err error) Fault {
 	switch {
 	case is(errPassword):
 		return c.newFault(alert.CauseEtcdPasswordUnreadable, "%v", err)
-	case is(rpctypes.ErrNoLeader, rpctypes.ErrTimeout, rpctypes.ErrTimeoutDueToLeaderFail, rpctypes.ErrTimeoutDueToConnectionLost, rpctypes.ErrLeaderChanged, rpctypes.ErrGRPCNoLeader):
+	case is(rpctypes.ErrNoLeader, rpctypes.ErrTimeout, rpctypes.ErrTimeoutDueToLeaderFail,
+		rpctypes.ErrTimeoutDueToConnectionLost, rpctypes.ErrLeaderChanged, rpctypes.ErrGRPCNoLeader):
 		return c.newFault(alert.CauseEtcdNoQuorum, "its etcd has no majority")
 	case is(rpctypes.ErrPermissionDenied, rpctypes.ErrGRPCPermissionDenied) && c.User == "":
 		return c.newFault(alert.CauseEtcdUserRequired, "it requires authentication")
 	case is(rpctypes.ErrPermissionDenied, rpctypes.ErrGRPCPermissionDenied):
-		return c.newFault(alert.CauseEtcdPermission, "user %q may not read and write the keys that begin with %s", c.User, c.Prefix)
+		return c.newFault(alert.CauseEtcdPermission, "user %q may not read and write the keys that begin with %s",
+			c.User, c.Prefix)
 	case is(rpctypes.ErrUserEmpty, rpctypes.ErrGRPCUserEmpty):
 		return c.newFault(alert.CauseEtcdUserRequired, "it requires a user")
 	case is(rpctypes.ErrAuthFailed, rpctypes.ErrGRPCAuthFailed):
@@ -70,14 +73,16 @@ func (c Config) explainResponse(err error) Fault {
 		return c.newFault(alert.CauseEtcdFull, "its database is full, and it accepts no writes")
 	case is(rpctypes.ErrInvalidAuthToken, rpctypes.ErrGRPCInvalidAuthToken):
 		return c.newFault(alert.CauseEtcdTokenLost, "it no longer accepts this node's authentication token")
-	case is(rpctypes.ErrRequestTooLarge, rpctypes.ErrGRPCRequestTooLarge, rpctypes.ErrTooManyOps, rpctypes.ErrGRPCTooManyOps):
+	case is(rpctypes.ErrRequestTooLarge, rpctypes.ErrGRPCRequestTooLarge, rpctypes.ErrTooManyOps,
+		rpctypes.ErrGRPCTooManyOps):
 		return c.newFault(alert.CauseEtcdLimits, "its limits for the size of requests are too low")
 	case is(errLearner, rpctypes.ErrGRPCNotSupportedForLearner):
 		return c.newFault(alert.CauseEtcdLearner, "it is a learner, which serves no clients")
 	case is(rpctypes.ErrNotCapable, rpctypes.ErrGRPCNotCapable):
 		return c.newFault(alert.CauseEtcdBehind, "it has just started and has not joined its cluster yet")
 	case is(rpctypes.ErrTooManyRequests, rpctypes.ErrGRPCRequestTooManyRequests):
-		return c.newFault(alert.CauseEtcdBehind, "it is far behind the other members, as during a defragmentation or with a slow disk")
+		return c.newFault(alert.CauseEtcdBehind,
+			"it is far behind the other members, as during a defragmentation or with a slow disk")
 	case status.Code(err) == codes.Unimplemented:
 		return c.newFault(alert.CauseEtcdOtherService, "it responds, but is not etcd 3.4 or later")
 	}
@@ -197,7 +202,8 @@ func isMissingPort(err error) bool {
 func (c Config) explainHandshake(err error, clientCerts []tls.Certificate) Fault {
 	rejected := strings.Contains(err.Error(), "bad certificate") || strings.Contains(err.Error(), "expired certificate")
 	if rejected && len(clientCerts) > 0 && time.Now().After(clientCerts[0].Leaf.NotAfter) {
-		return c.newFault(alert.CauseEtcdTLSFiles, "Etcd.CertFile expired on %s", clientCerts[0].Leaf.NotAfter.UTC().Format(time.DateOnly))
+		return c.newFault(alert.CauseEtcdTLSFiles, "Etcd.CertFile expired on %s",
+			clientCerts[0].Leaf.NotAfter.UTC().Format(time.DateOnly))
 	}
 	return c.explainTLS(err)
 }
@@ -213,9 +219,11 @@ func (c Config) explainTLS(err error) Fault {
 		if unknown.Cert != nil {
 			issuer = fmt.Sprintf(" (it was issued by %q)", unknown.Cert.Issuer.CommonName)
 		}
-		return c.newFault(alert.CauseEtcdUnknownAuthority, "its certificate is signed by a CA that is not in Etcd.CaFile%s", issuer)
+		return c.newFault(alert.CauseEtcdUnknownAuthority,
+			"its certificate is signed by a CA that is not in Etcd.CaFile%s", issuer)
 	case isWrongName && len(wrongName.Certificate.DNSNames)+len(wrongName.Certificate.IPAddresses) == 0:
-		return c.newFault(alert.CauseEtcdWrongHost, "its certificate has no subject alternative name, and so is not for %s", wrongName.Host)
+		return c.newFault(alert.CauseEtcdWrongHost,
+			"its certificate has no subject alternative name, and so is not for %s", wrongName.Host)
 	case isWrongName:
 		return c.newFault(alert.CauseEtcdWrongHost, "its certificate is for %s and not for %s",
 			strings.Join(certfile.Names(wrongName.Certificate), ", "), wrongName.Host)
@@ -223,11 +231,13 @@ func (c Config) explainTLS(err error) Fault {
 		return c.newFault(alert.CauseEtcdCertInvalid, "its certificate cannot be used: %v", invalid)
 	case isPlainText:
 		return c.newFault(alert.CauseEtcdNoTLS, "it does not use TLS on this port")
-	case strings.Contains(err.Error(), "certificate required"), strings.Contains(err.Error(), "bad certificate"), strings.Contains(err.Error(), "unknown certificate authority"):
+	case strings.Contains(err.Error(), "certificate required"), strings.Contains(err.Error(), "bad certificate"),
+		strings.Contains(err.Error(), "unknown certificate authority"):
 		return c.newFault(alert.CauseEtcdNeedsClientCert, "it requires a client certificate from its own CA")
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, wsaConnReset) {
-		return c.newFault(alert.CauseEtcdNoTLS, "it closes the connection at the start of the TLS handshake, as etcd without TLS does")
+		return c.newFault(alert.CauseEtcdNoTLS,
+			"it closes the connection at the start of the TLS handshake, as etcd without TLS does")
 	}
 	return c.newFault(alert.CauseEtcdOther, "TLS failed: %v", err)
 }

@@ -20,9 +20,13 @@ type externalChange struct {
 // leads, it reverts them.
 func (n *Node) handleExternalChange(keys []string) {
 	now := time.Now()
-	n.lastExternalChange.Store(&externalChange{at: now, text: fmt.Sprintf("Keys in etcd were changed by hand at %s (%s%s), and put back.",
-		now.UTC().Format("15:04 UTC"), n.cfg.Prefix, strings.Join(keys[:min(3, len(keys))], ", "+n.cfg.Prefix))})
-	n.log.Error("keys in etcd were changed by something other than scomconnector; putting them back", "count", len(keys), "first", keys[0])
+	n.lastExternalChange.Store(&externalChange{
+		at: now,
+		text: fmt.Sprintf("Keys in etcd were changed by hand at %s (%s%s), and put back.",
+			now.UTC().Format("15:04 UTC"), n.cfg.Prefix, strings.Join(keys[:min(3, len(keys))], ", "+n.cfg.Prefix)),
+	})
+	n.log.Error("keys in etcd were changed by something other than scomconnector; putting them back",
+		"count", len(keys), "first", keys[0])
 	if t := n.term.Load(); t != nil {
 		t.queueRevert(keys)
 	}

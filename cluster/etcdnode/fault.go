@@ -33,9 +33,14 @@ func (c Config) newFault(cause alert.Cause, format string, args ...any) Fault {
 // requirementByCause maps a cause to the requirement that it violates. All other causes violate
 // RequireQuorum.
 var requirementByCause = map[alert.Cause]Requirement{
-	alert.CauseEtcdUserRequired: RequireLogOn, alert.CauseEtcdLogonRejected: RequireLogOn, alert.CauseEtcdPasswordUnreadable: RequireLogOn,
-	alert.CauseEtcdAuthDisabled: RequireLogOn, alert.CauseEtcdTokenLost: RequireLogOn, alert.CauseEtcdNeedsClientCert: RequireLogOn,
-	alert.CauseEtcdPermission: RequireReadAccess, alert.CauseEtcdOld: RequireRecentVersion,
+	alert.CauseEtcdUserRequired:       RequireLogOn,
+	alert.CauseEtcdLogonRejected:      RequireLogOn,
+	alert.CauseEtcdPasswordUnreadable: RequireLogOn,
+	alert.CauseEtcdAuthDisabled:       RequireLogOn,
+	alert.CauseEtcdTokenLost:          RequireLogOn,
+	alert.CauseEtcdNeedsClientCert:    RequireLogOn,
+	alert.CauseEtcdPermission:         RequireReadAccess,
+	alert.CauseEtcdOld:                RequireRecentVersion,
 }
 
 // unmetRequirement returns the requirement that the fault violates.
@@ -51,10 +56,12 @@ func (f Fault) unmetRequirement() Requirement {
 func (c Config) foreignKeysFault(clusterID string, members []string, local identity) Fault {
 	switch {
 	case local.ClusterID != "" && clusterID != local.ClusterID:
-		return c.newFault(alert.CauseEtcdOtherCluster, "the keys that begin with %s belong to another cluster, %s, and this node to %s",
+		return c.newFault(alert.CauseEtcdOtherCluster,
+			"the keys that begin with %s belong to another cluster, %s, and this node to %s",
 			c.Prefix, clusterID, local.ClusterID)
 	case local.ClusterID == "" && c.sharesNoMember(members):
-		return c.newFault(alert.CauseEtcdPrefixInUse, "the keys that begin with %s belong to another cluster, whose members are %v", c.Prefix, members)
+		return c.newFault(alert.CauseEtcdPrefixInUse,
+			"the keys that begin with %s belong to another cluster, whose members are %v", c.Prefix, members)
 	}
 	return Fault{}
 }

@@ -92,7 +92,8 @@ func (f *follower) run(ctx context.Context) {
 // rejection that an operator must fix.
 func (c Config) retryDelay(usual time.Duration, err error) time.Duration {
 	// An invalid token is no such rejection, because the next logon replaces it.
-	if err != nil && c.explainResponse(err).unmetRequirement() != RequireQuorum && !errors.Is(err, rpctypes.ErrInvalidAuthToken) {
+	if err != nil && c.explainResponse(err).unmetRequirement() != RequireQuorum &&
+		!errors.Is(err, rpctypes.ErrInvalidAuthToken) {
 		return max(usual, rejectedRetryDelay)
 	}
 	return usual
@@ -216,15 +217,24 @@ func (f *follower) verifyLoad(ctx context.Context, before revisions, rev int64, 
 		return fmt.Errorf("layout %d: %w", c.Format, state.ErrUnknownCommand)
 	}
 	if other := f.cfg.foreignKeysFault(c.ID, c.Members, local); !other.IsZero() {
-		return &contactFault{text: other.Text, advice: cluster.Advice{Impasse: cluster.ImpasseEtcdForeign, Detail: other.Remedy}, needsOperator: true}
+		return &contactFault{
+			text:          other.Text,
+			advice:        cluster.Advice{Impasse: cluster.ImpasseEtcdForeign, Detail: other.Remedy},
+			needsOperator: true,
+		}
 	}
 
 	read := stateProgress{Epoch: decodeValue[epochValue](found.epoch).Number, Revision: newestPartRevision(items)}
-	isComplete := found.commit != nil && found.epoch != nil // otherwise another node is uploading, or the keys were deleted by hand
+	// Otherwise another node is uploading, or the keys were deleted by hand.
+	isComplete := found.commit != nil && found.epoch != nil
 	if !f.replica.hasState() && isComplete && read.before(local.Progress) {
 		f.recordLoss(read, local.Progress)
 	}
-	if f.isRolledBack() || before.isAheadOf(revisions{revision: rev, commit: modRevision(found.commit), partRevision: newestPartRevision(items)}) {
+	if f.isRolledBack() || before.isAheadOf(revisions{
+		revision:     rev,
+		commit:       modRevision(found.commit),
+		partRevision: newestPartRevision(items),
+	}) {
 		return f.handleRollback(ctx, rev, c.ID, found)
 	}
 

@@ -61,7 +61,8 @@ func (f *follower) formerLeaderDeadline(v leaderVacancy) time.Time {
 	switch {
 	case f.identityFile.current().Token == f.replica.state.Token():
 		return time.Time{}
-	case v.lease == 0, check.lease != v.lease, v.since.Before(check.requestedAt.Add(check.left)), v.since.Sub(check.requestedAt) > maxLeaseCheckAge:
+	case v.lease == 0, check.lease != v.lease, v.since.Before(check.requestedAt.Add(check.left)),
+		v.since.Sub(check.requestedAt) > maxLeaseCheckAge:
 		return v.since.Add(v.lastLeader.ttl(f.cfg.TTL))
 	}
 	return check.respondedAt.Add(check.left + time.Second - leaseMargin(v.lastLeader.ttl(f.cfg.TTL)))

@@ -17,7 +17,8 @@ func (f *follower) probe(ctx context.Context) {
 	for wait := interval; retry.Sleep(ctx, wait); {
 		before := f.replica.controlKeys()
 		attemptCtx, cancel := context.WithTimeout(ctx, interval)
-		out, err := f.kv.Txn(attemptCtx, nil, []txnOp{get(keyCluster), get(keyLeader), get(keyCommit), get(keyEpoch), get(f.cfg.retiredKey())}, nil)
+		out, err := f.kv.Txn(attemptCtx,
+			nil, []txnOp{get(keyCluster), get(keyLeader), get(keyCommit), get(keyEpoch), get(f.cfg.retiredKey())}, nil)
 		wait = f.cfg.retryDelay(interval, err)
 		if err != nil {
 			cancel()
@@ -50,7 +51,8 @@ func (f *follower) probe(ctx context.Context) {
 		}
 		epochDiffers := modRevision(epochKey) <= before.revision && !sameKeyVersion(epochKey, before.epoch)
 		if modRevision(clusterKey) != modRevision(before.cluster) || epochDiffers {
-			f.log.Warn("etcd does not hold what this node has read there: reading everything again", "revision", out.Revision, "seen", before.revision)
+			f.log.Warn("etcd does not hold what this node has read there: reading everything again",
+				"revision", out.Revision, "seen", before.revision)
 			f.requestReload()
 			continue
 		}

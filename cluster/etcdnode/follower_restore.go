@@ -52,19 +52,33 @@ func (f *follower) handleEmptyPrefix(ctx context.Context, rev int64) error {
 		if !f.mayWriteBack() {
 			return f.writeBackWaitFault("etcd has lost its keys")
 		}
-		f.log.Error("etcd has lost its keys, for example after a deletion or with a new data folder; writing back this node's copy", "revision", rev)
+		f.log.Error(
+			"etcd has lost its keys, for example after a deletion or with a new data folder; writing back this node's copy",
+			"revision", rev)
 		return f.writeBack(ctx, nil, 0)
 	case id.ClusterID != "":
-		text := fmt.Sprintf("the keys that begin with %s are missing; they held the state of this node's cluster, %s", f.cfg.Prefix, id.ClusterID)
-		return &contactFault{needsOperator: true, text: text, advice: cluster.Advice{Impasse: cluster.ImpasseEtcdEmpty, Detail: f.identityFile.path}}
+		text := fmt.Sprintf("the keys that begin with %s are missing; they held the state of this node's cluster, %s",
+			f.cfg.Prefix, id.ClusterID)
+		return &contactFault{
+			needsOperator: true,
+			text:          text,
+			advice:        cluster.Advice{Impasse: cluster.ImpasseEtcdEmpty, Detail: f.identityFile.path},
+		}
 	case f.cfg.NodeID != cluster.BootstrapNode(f.cfg.Members) && time.Since(since) < bootstrapDelay:
-		return &contactFault{text: "waiting for the Primary to form the cluster", advice: transientAdvice("without it, this node forms the cluster after %v", bootstrapDelay)}
+		return &contactFault{
+			text:   "waiting for the Primary to form the cluster",
+			advice: transientAdvice("without it, this node forms the cluster after %v", bootstrapDelay),
+		}
 	}
 
 	fresh := state.New()
 	ctx, cancel := context.WithTimeout(ctx, uploadTimeout)
 	defer cancel()
-	if err := f.upload(ctx, stateUpload{state: fresh, clusterID: datadir.RandomID(), epoch: state.Epoch{Number: 1, Node: f.cfg.NodeID}}); err != nil {
+	if err := f.upload(ctx, stateUpload{
+		state:     fresh,
+		clusterID: datadir.RandomID(),
+		epoch:     state.Epoch{Number: 1, Node: f.cfg.NodeID},
+	}); err != nil {
 		return err
 	}
 	f.log.Info("a new cluster was created in etcd", "prefix", f.cfg.Prefix)
@@ -80,7 +94,8 @@ func (f *follower) handleRollback(ctx context.Context, rev int64, clusterID stri
 	token := f.replica.state.Token()
 	f.mu.Lock()
 	// The watch may have delivered the new epoch already.
-	hasLeftRollbackEpoch := f.rolledBack && f.rollbackEpoch > 0 && epoch.Number > f.rollbackEpoch && epoch.Number == token.Epoch.Number
+	hasLeftRollbackEpoch := f.rolledBack && f.rollbackEpoch > 0 && epoch.Number > f.rollbackEpoch &&
+		epoch.Number == token.Epoch.Number
 	writtenBack := epoch.Number > token.Epoch.Number || hasLeftRollbackEpoch
 	f.mu.Unlock()
 	if !f.replica.hasState() || writtenBack || f.leaderContinues(found, control, token) {
@@ -96,7 +111,10 @@ func (f *follower) handleRollback(ctx context.Context, rev int64, clusterID stri
 	// The backup may contain this node's leader key and lease, so the term would otherwise
 	// continue.
 	if f.depose(errHistoryDiverged) {
-		return &contactFault{text: "etcd has reverted to an older state; this node ends its term, to write back what is newer", advice: adviceToWait}
+		return &contactFault{
+			text:   "etcd has reverted to an older state; this node ends its term, to write back what is newer",
+			advice: adviceToWait,
+		}
 	}
 
 	localLease := int64(0)
@@ -106,8 +124,11 @@ func (f *follower) handleRollback(ctx context.Context, rev int64, clusterID stri
 	case found.leader != nil && holder.Process == f.process:
 		localLease = found.leader.Lease
 	case found.leader != nil:
-		return &contactFault{text: "etcd has reverted to an older state, and to the lease that " + holder.Node + " held then; " +
-			"waiting for it to expire before writing back the newer state", advice: adviceToWait}
+		return &contactFault{
+			text: "etcd has reverted to an older state, and to the lease that " + holder.Node + " held then; " +
+				"waiting for it to expire before writing back the newer state",
+			advice: adviceToWait,
+		}
 	}
 	f.log.Error("etcd has reverted to an older state, as after a restore from a backup; writing back what this node has; "+
 		"close requests that no running node has seen may be lost", "revision", rev, "seen", f.highestRevision())
@@ -117,7 +138,8 @@ func (f *follower) handleRollback(ctx context.Context, rev int64, clusterID stri
 // acceptRollback forgets the revisions that this node has seen, and continues from etcd's revision
 // rev. The caller holds loadLock.
 func (f *follower) acceptRollback(rev int64, clusterID string) {
-	f.log.Warn("etcd counts from an earlier revision: it was restored from a backup, or set up again", "revision", rev, "seen", f.highestRevision())
+	f.log.Warn("etcd counts from an earlier revision: it was restored from a backup, or set up again",
+		"revision", rev, "seen", f.highestRevision())
 	f.mu.Lock()
 	f.seenRevision = 0
 	f.rolledBack = false
@@ -170,12 +192,16 @@ func (f *follower) mayWriteBack() bool {
 // writeBackWaitFault returns the fault to report until mayWriteBack is true.
 func (f *follower) writeBackWaitFault(problem string) error {
 	if f.replica.state.Leader() == f.cfg.NodeID {
-		return &contactFault{text: problem + "; asking the other nodes for a newer copy before this one is written back", advice: adviceToWait}
+		return &contactFault{
+			text:   problem + "; asking the other nodes for a newer copy before this one is written back",
+			advice: adviceToWait,
+		}
 	}
 	// Starting the last leader would not help, because a replica exists only in memory.
 	return &contactFault{
-		text:   problem + "; waiting for the last leader to write back what is newer",
-		advice: transientAdvice("leave the nodes running; if that node is down, this one writes back its own copy after %v", max(writeBackDelay, f.cfg.TTL)),
+		text: problem + "; waiting for the last leader to write back what is newer",
+		advice: transientAdvice("leave the nodes running; if that node is down, this one writes back its own copy after %v",
+			max(writeBackDelay, f.cfg.TTL)),
 	}
 }
 
@@ -190,7 +216,8 @@ func (f *follower) leaderContinues(found *replica, control controlKeys, token st
 	if token.Term == 0 || found.leader == nil || since.IsZero() {
 		return false
 	}
-	otherHoldsTerm := uint64(found.leader.Create) == token.Term && decodeValue[leaderValue](found.leader).Process != f.process
+	otherHoldsTerm := uint64(found.leader.Create) == token.Term &&
+		decodeValue[leaderValue](found.leader).Process != f.process
 	hasAllCommits := modRevision(found.commit) >= modRevision(control.commit)
 	return otherHoldsTerm && hasAllCommits && time.Since(since) > writeBackDelay+f.cfg.TTL
 }
@@ -221,8 +248,11 @@ func (f *follower) writeBack(ctx context.Context, clusterKey *keyValue, localLea
 	defer cancel()
 	token := f.highestToken()
 	job := stateUpload{
-		state: f.replica.state, clusterID: f.replica.state.ClusterID(), clusterKeyRevision: modRevision(clusterKey), localLease: localLease,
-		epoch: state.Epoch{Number: token.Epoch.Number + 1, Node: f.cfg.NodeID},
+		state:              f.replica.state,
+		clusterID:          f.replica.state.ClusterID(),
+		clusterKeyRevision: modRevision(clusterKey),
+		localLease:         localLease,
+		epoch:              state.Epoch{Number: token.Epoch.Number + 1, Node: f.cfg.NodeID},
 	}
 	if err := f.upload(ctx, job); err != nil {
 		if errors.Is(err, errReload) {

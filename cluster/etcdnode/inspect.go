@@ -174,7 +174,9 @@ func (s *EndpointReport) setFailure(why Fault) {
 }
 
 // inspectKeys examines the cluster's keys, and the etcd as a whole, through a working endpoint.
-func (c *client) inspectKeys(ctx context.Context, conn *clientv3.Client, endpointReport EndpointReport) (report KeysReport) {
+func (c *client) inspectKeys(
+	ctx context.Context, conn *clientv3.Client, endpointReport EndpointReport,
+) (report KeysReport) {
 	ctx, cancel := context.WithTimeout(ctx, 3*attemptTimeout)
 	defer cancel()
 	// The condition never holds, but etcd still checks the permission to write.
@@ -215,7 +217,9 @@ func (c *client) foreignKeysFault(v clusterValue) Fault {
 	return c.cfg.foreignKeysFault(v.ID, v.Members, id)
 }
 
-func (c *client) detectCompaction(ctx context.Context, conn *clientv3.Client, revision int64, report EndpointReport) Compaction {
+func (c *client) detectCompaction(
+	ctx context.Context, conn *clientv3.Client, revision int64, report EndpointReport,
+) Compaction {
 	largeBySize := report.SizeBytes >= report.quota()/4 && revision >= manyRevisions
 	largeByRevisions := report.HidesStatus && revision >= veryManyRevisions
 	large := largeBySize || largeByRevisions

@@ -38,7 +38,9 @@ func (s Inspection) Findings() (findings []Finding, working []string) {
 			add(e.URL, false, "it reports: %s", e.Alarm)
 		}
 		if e.IsLarge() {
-			add(e.URL, false, "its database size is %s, and it accepts no writes once it reaches its quota (%s): compact and defragment it", human.Size(e.SizeBytes),
+			add(e.URL, false,
+				"its database size is %s, and it accepts no writes once it reaches its quota (%s): compact and defragment it",
+				human.Size(e.SizeBytes),
 				e.QuotaText())
 		}
 	}
@@ -65,7 +67,8 @@ func (s Inspection) Findings() (findings []Finding, working []string) {
 func (k KeysReport) HasTooFewMembers() bool { return k.EtcdMemberCount > 0 && k.EtcdMemberCount < 3 }
 
 func (k KeysReport) tooFewMembersText() string {
-	return "it has " + human.Count(k.EtcdMemberCount, "member", "members") + ": with fewer than three, the loss of one machine stops etcd and this cluster"
+	return "it has " + human.Count(k.EtcdMemberCount, "member",
+		"members") + ": with fewer than three, the loss of one machine stops etcd and this cluster"
 }
 
 // IsLarge reports whether the database uses more than half of its quota. At the quota, etcd rejects

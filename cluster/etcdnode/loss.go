@@ -39,7 +39,8 @@ func (k controlKeys) progress() stateProgress {
 // recordLoss records that a node that has just started found less in etcd than it had seen before.
 // Such a node has no replica to write back.
 func (f *follower) recordLoss(read, expected stateProgress) {
-	f.log.Error("etcd was restored to an older state while this node did not run: waiting close requests may be lost", "do", lossRemedy,
+	f.log.Error("etcd was restored to an older state while this node did not run: waiting close requests may be lost",
+		"do", lossRemedy,
 		"epoch", read.Epoch, "revision", read.Revision, "seen_epoch", expected.Epoch, "seen", expected.Revision)
 	f.identityFile.update(func(id *identity) {
 		id.Progress = read
@@ -54,7 +55,9 @@ func describeLoss(found time.Time) cluster.DataLoss {
 		return cluster.DataLoss{}
 	}
 	return cluster.DataLoss{
-		Text:   fmt.Sprintf("etcd was restored to an older state (noticed at %s): close requests that were waiting may be lost", found.Format("15:04 UTC")),
+		Text: fmt.Sprintf(
+			"etcd was restored to an older state (noticed at %s): close requests that were waiting may be lost",
+			found.Format("15:04 UTC")),
 		Remedy: lossRemedy,
 	}
 }

@@ -55,7 +55,9 @@ func memberView(m cluster.Member, status peer.MemberStatus) cluster.MemberView {
 // checkLeaderProcess compares holder, the process that has held the leader key since the given
 // time, with the process that responds at the member's address. If they differ, the holder is gone.
 // If its lease still does not expire, two processes use the same name, and cloned is true instead.
-func checkLeaderProcess(status peer.MemberStatus, holder leaderValue, since time.Time, ttl time.Duration) (gone, cloned bool) {
+func checkLeaderProcess(
+	status peer.MemberStatus, holder leaderValue, since time.Time, ttl time.Duration,
+) (gone, cloned bool) {
 	if !status.IsReachable() || status.Process == "" || status.Process == holder.Process || !status.LastSeen.After(since) {
 		return false, false
 	}
@@ -85,7 +87,8 @@ func (m *memberSet) recordGreeting(p *peer.Contact, g peer.Greeting) {
 // to accept it.
 func (m *memberSet) checkCaller(kind byte, theirs peer.Greeting) string {
 	_, isMember := cluster.FindMember(m.cfg.Members, theirs.NodeID)
-	if rejection := (peer.Greeting{NodeID: m.cfg.NodeID, Coordination: coordination}).RejectionOf(theirs, isMember); rejection != "" {
+	if rejection := (peer.Greeting{NodeID: m.cfg.NodeID, Coordination: coordination}).RejectionOf(theirs,
+		isMember); rejection != "" {
 		return rejection
 	}
 	switch clusterID := m.identityFile.current().ClusterID; {
@@ -99,7 +102,9 @@ func (m *memberSet) checkCaller(kind byte, theirs peer.Greeting) string {
 
 // watch polls the member's status until ctx ends.
 func (m *memberSet) watch(ctx context.Context, p *peer.Contact) {
-	p.Watch(ctx, m.port, func() bool { return retry.Sleep(ctx, peer.StatusInterval) }, func(g peer.Greeting, rejected bool) {
+	p.Watch(ctx, m.port, func() bool {
+		return retry.Sleep(ctx, peer.StatusInterval)
+	}, func(g peer.Greeting, rejected bool) {
 		if !rejected {
 			m.recordGreeting(p, g)
 		}
@@ -147,7 +152,8 @@ func (m *memberSet) checkSupports(nodeID string, op state.Op) error {
 	if member, _ := cluster.FindMember(m.cfg.Members, nodeID); m.cfg.Machines.RetirementOf(member) == cluster.Removed {
 		return nil
 	}
-	return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first", cluster.ErrOldMember, nodeID, s.Version)
+	return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first",
+		cluster.ErrOldMember, nodeID, s.Version)
 }
 
 // highestToken returns the greatest token that any other member has seen.

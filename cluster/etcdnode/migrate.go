@@ -63,15 +63,18 @@ func Export(ctx context.Context, cfg Config, log hclog.Logger) (ExportedState, e
 	c := decodeValue[clusterValue](control.cluster)
 	switch {
 	case control.cluster == nil:
-		return ExportedState{}, fmt.Errorf("the keys that begin with %s hold no cluster: correct Etcd.Prefix or Etcd.Endpoints", cfg.Prefix)
+		return ExportedState{}, fmt.Errorf(
+			"the keys that begin with %s hold no cluster: correct Etcd.Prefix or Etcd.Endpoints", cfg.Prefix)
 	case c.Format > layoutVersion:
 		return ExportedState{}, errors.New("the keys in etcd were written by a newer scomconnector: use that version")
 	case r.unknownKey != "":
 		return ExportedState{},
-			fmt.Errorf("the key %s%s belongs to a newer scomconnector: use that version, or delete the key if another program wrote it", cfg.Prefix,
+			fmt.Errorf("the key %s%s belongs to a newer scomconnector: use that version, or delete the key if another program wrote it",
+				cfg.Prefix,
 				r.unknownKey)
 	case cfg.sharesNoMember(c.Members):
-		return ExportedState{}, fmt.Errorf("the keys that begin with %s belong to another cluster, whose members are %v", cfg.Prefix, c.Members)
+		return ExportedState{}, fmt.Errorf("the keys that begin with %s belong to another cluster, whose members are %v",
+			cfg.Prefix, c.Members)
 	case control.leader != nil:
 		return ExportedState{}, cfg.leaderActiveError(control.leader)
 	}
@@ -82,7 +85,8 @@ func Export(ctx context.Context, cfg Config, log hclog.Logger) (ExportedState, e
 		out.Epoch = t.Epoch
 	}
 	if out.State.ClusterID() == "" {
-		return ExportedState{}, fmt.Errorf("the keys that begin with %s hold a cluster that has never had a leader: there is nothing to migrate", cfg.Prefix)
+		return ExportedState{}, fmt.Errorf(
+			"the keys that begin with %s hold a cluster that has never had a leader: there is nothing to migrate", cfg.Prefix)
 	}
 	if r.damageText != "" {
 		out.Warnings = append(out.Warnings, r.damageText)
@@ -93,7 +97,14 @@ func Export(ctx context.Context, cfg Config, log hclog.Logger) (ExportedState, e
 // Import writes the state of a stopped cluster, in the given epoch, below a prefix that holds no
 // cluster. The cluster key is written last, so an unfinished import has no effect and may be
 // repeated. progress, if not nil, receives the number of finished transactions and their total.
-func Import(ctx context.Context, cfg Config, log hclog.Logger, st *state.State, epoch state.Epoch, progress func(done, of int)) error {
+func Import(
+	ctx context.Context,
+	cfg Config,
+	log hclog.Logger,
+	st *state.State,
+	epoch state.Epoch,
+	progress func(done, of int),
+) error {
 	cfg, kv, err := connectEtcd(cfg, log)
 	if err != nil {
 		return err
@@ -102,7 +113,8 @@ func Import(ctx context.Context, cfg Config, log hclog.Logger, st *state.State, 
 	if id, err := loadIdentity(cfg.DataDir, cfg.NodeID); err != nil {
 		return err
 	} else if id.ClusterID != "" && id.ClusterID != st.ClusterID() {
-		return fmt.Errorf("this node belonged to another cluster on etcd, and would not join this one: delete %s on every node that has one",
+		return fmt.Errorf(
+			"this node belonged to another cluster on etcd, and would not join this one: delete %s on every node that has one",
 			identityPath(cfg.DataDir))
 	}
 
@@ -119,7 +131,13 @@ func Import(ctx context.Context, cfg Config, log hclog.Logger, st *state.State, 
 		return cfg.leaderActiveError(found)
 	}
 
-	err = stateUpload{state: st, clusterID: st.ClusterID(), epoch: epoch, offline: true, onProgress: progress}.write(ctx, cfg, kv, datadir.RandomID(), log)
+	err = stateUpload{
+		state:      st,
+		clusterID:  st.ClusterID(),
+		epoch:      epoch,
+		offline:    true,
+		onProgress: progress,
+	}.write(ctx, cfg, kv, datadir.RandomID(), log)
 	if errors.Is(err, errReload) {
 		return errors.New("another process has written to the same keys: is a node still running?")
 	}

@@ -70,7 +70,8 @@ func (n *Node) putRequest(ctx context.Context, accept state.Accept) (state.Resul
 			completedKey := state.Part{Kind: state.PartCompleted, Request: id}.String()
 			parkedKey := state.Part{Kind: state.PartParkedRequest, Request: id}.String()
 			key := part.Part.String()
-			out, err := n.kv.Txn(ctx, []txnCondition{ifModifiedAt(keyCluster, k.cluster.Mod), ifCreatedAt(key, 0), ifCreatedAt(completedKey, 0), ifCreatedAt(parkedKey, 0)},
+			out, err := n.kv.Txn(ctx, []txnCondition{ifModifiedAt(keyCluster, k.cluster.Mod), ifCreatedAt(key, 0),
+				ifCreatedAt(completedKey, 0), ifCreatedAt(parkedKey, 0)},
 				[]txnOp{put(key, part.Content)}, []txnOp{get(keyCluster)})
 			if err != nil {
 				inDoubt = inDoubt || stallForError(err, n.cfg).Text == ""

@@ -22,23 +22,24 @@ type replica struct {
 	synced       bool  // the watch is running
 	partRevision int64 // revision of the newest change of a part
 	// The control keys. Each is nil if it does not exist.
-	cluster          *keyValue
-	epoch            *keyValue
-	leader           *keyValue
-	leaderSince      time.Time // when the current leader key was first seen
-	handover         *keyValue
-	commit           *keyValue
-	stores           map[string]string         // pipeline -> store
-	deltas           map[string]map[uint64]int // store -> sequence number -> size in bytes
-	orphanStores     map[string]bool           // stores that belong to no pipeline
-	localRevisions   map[int64]bool            // this node's transactions that are applied, and that the watch has yet to deliver
-	vacancy          leaderVacancy             // zero while the leader key exists
-	drafts           map[*draft]struct{}       // drafts that must also receive new close requests
-	changed          chan struct{}             // closed and replaced when a control key or synced changes
-	damageText       string                    // describes an inconsistency for an operator; empty if there is none
-	lastCommitAt     time.Time                 // when a commit was last applied
-	unknownKey       string                    // a key that only a later release supports, or empty
-	onExternalChange func(keys []string)       // called with the externally changed keys; must not block
+	cluster      *keyValue
+	epoch        *keyValue
+	leader       *keyValue
+	leaderSince  time.Time // when the current leader key was first seen
+	handover     *keyValue
+	commit       *keyValue
+	stores       map[string]string         // pipeline -> store
+	deltas       map[string]map[uint64]int // store -> sequence number -> size in bytes
+	orphanStores map[string]bool           // stores that belong to no pipeline
+	// This node's transactions that are applied, and that the watch has yet to deliver.
+	localRevisions   map[int64]bool
+	vacancy          leaderVacancy       // zero while the leader key exists
+	drafts           map[*draft]struct{} // drafts that must also receive new close requests
+	changed          chan struct{}       // closed and replaced when a control key or synced changes
+	damageText       string              // describes an inconsistency for an operator; empty if there is none
+	lastCommitAt     time.Time           // when a commit was last applied
+	unknownKey       string              // a key that only a later release supports, or empty
+	onExternalChange func(keys []string) // called with the externally changed keys; must not block
 }
 
 // leaderVacancy describes a period without a leader key.
@@ -51,8 +52,14 @@ type leaderVacancy struct {
 
 func newReplica() *replica {
 	return &replica{
-		state: state.New(), stores: map[string]string{}, deltas: map[string]map[uint64]int{}, orphanStores: map[string]bool{},
-		localRevisions: map[int64]bool{}, drafts: map[*draft]struct{}{}, changed: make(chan struct{}), onExternalChange: func([]string) {},
+		state:            state.New(),
+		stores:           map[string]string{},
+		deltas:           map[string]map[uint64]int{},
+		orphanStores:     map[string]bool{},
+		localRevisions:   map[int64]bool{},
+		drafts:           map[*draft]struct{}{},
+		changed:          make(chan struct{}),
+		onExternalChange: func([]string) {},
 	}
 }
 

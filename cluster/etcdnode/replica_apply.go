@@ -37,7 +37,8 @@ func (r *replica) applyRevision(events []watchEvent) (reload bool, err error) {
 	rev := events[0].Mod
 	oldLeader := r.leader
 	controlKeyChanged := false
-	byLeader := r.localRevisions[rev] || slices.ContainsFunc(events, func(e watchEvent) bool { return e.Key == keyCommit && !e.Deleted })
+	byLeader := r.localRevisions[rev] ||
+		slices.ContainsFunc(events, func(e watchEvent) bool { return e.Key == keyCommit && !e.Deleted })
 
 	for i := range events {
 		e := &events[i]
@@ -217,7 +218,10 @@ func (r *replica) recordVacancy(before *keyValue, rev int64) {
 		r.vacancy = leaderVacancy{}
 	case before != nil:
 		r.vacancy = leaderVacancy{
-			since: time.Now(), resigned: r.handover != nil && r.handover.Mod == rev, lastLeader: decodeValue[leaderValue](before), lease: leaseOf(before),
+			since:      time.Now(),
+			resigned:   r.handover != nil && r.handover.Mod == rev,
+			lastLeader: decodeValue[leaderValue](before),
+			lease:      leaseOf(before),
 		}
 	}
 }
@@ -227,7 +231,9 @@ func (r *replica) recordVacancy(before *keyValue, rev int64) {
 //
 // reused means that the watch has passed rev without delivering the transaction, which shows that
 // etcd was restored.
-func (r *replica) applyLocalCommit(rev int64, commit *keyValue, install func(unapplied bool) error) (reused bool, err error) {
+func (r *replica) applyLocalCommit(
+	rev int64, commit *keyValue, install func(unapplied bool) error,
+) (reused bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	reused = rev <= r.revision && r.commit != nil && r.commit.Mod < rev

@@ -107,7 +107,8 @@ func (r *replica) lastTermReleased() bool {
 		return true
 	case r.handover == nil:
 		return false
-	case last.Epoch.Number < decodeValue[epochValue](r.epoch).Number: // the state was uploaded since, and the handover key written after it
+		// The state was uploaded since, and the handover key written after it.
+	case last.Epoch.Number < decodeValue[epochValue](r.epoch).Number:
 		return true
 	}
 	return r.handover.Mod > int64(last.Term)
@@ -134,7 +135,10 @@ func (r *replica) fill(items []keyValue) error {
 			if err != nil {
 				return fmt.Errorf("the key %s: %w", item.Key, err)
 			}
-			if err := r.state.Install(state.Stored{Part: state.Part{Kind: state.PartPipeline, Pipeline: name}, Content: v.content}); err != nil {
+			if err := r.state.Install(state.Stored{
+				Part:    state.Part{Kind: state.PartPipeline, Pipeline: name},
+				Content: v.content,
+			}); err != nil {
 				return err
 			}
 			pipelineByStore[v.store] = name
@@ -176,7 +180,8 @@ func (r *replica) fill(items []keyValue) error {
 	for name, want := range expectedCounts {
 		if p, _ := r.state.Pipeline(name); p.Remembered != want {
 			r.damageText = fmt.Sprintf("the keys of pipeline %s list %d sent alerts instead of %d: some were changed or deleted by hand; "+
-				"restore etcd from a backup, or continue, in which case the missing alerts may be sent again", name, p.Remembered, want)
+				"restore etcd from a backup, or continue, in which case the missing alerts may be sent again",
+				name, p.Remembered, want)
 		}
 	}
 	return nil

@@ -112,7 +112,9 @@ func (w *writeBatch) assignStores() (stores map[string]string, oldStores []strin
 
 // buildOps returns the operations for the earlier transactions and for the last one, and the parts
 // to install in the replica. It adds new pipelines to stores, and numbers the deltas.
-func (w *writeBatch) buildOps(stores map[string]string, oldStores []string) (earlier, last []txnOp, installs []state.Stored) {
+func (w *writeBatch) buildOps(
+	stores map[string]string, oldStores []string,
+) (earlier, last []txnOp, installs []state.Stored) {
 	t := w.term
 	last = append(last, w.extraOps...)
 	for _, p := range w.parts {
@@ -128,7 +130,11 @@ func (w *writeBatch) buildOps(stores map[string]string, oldStores []string) (ear
 				stores[p.Pipeline] = p.Pipeline
 			}
 			info, _ := t.draft.state.Pipeline(p.Pipeline)
-			write.value = pipelineValue{store: stores[p.Pipeline], deliveredCount: info.Remembered, content: stored.Content}.encode()
+			write.value = pipelineValue{
+				store:          stores[p.Pipeline],
+				deliveredCount: info.Remembered,
+				content:        stored.Content,
+			}.encode()
 		case stored.Content == nil:
 			write = remove(write.key)
 			if p.Kind == state.PartParked && stores[p.Pipeline] == "" {

@@ -68,7 +68,8 @@ func (n *Node) deleteStaleLeaderKey(ctx context.Context) {
 // deleteLeaderKey deletes the leader key if it has this lease, and writes the handover key to show
 // that the term is over.
 func (n *Node) deleteLeaderKey(ctx context.Context, lease int64) error {
-	_, err := n.kv.Txn(ctx, []txnCondition{ifLeaderLease(lease)}, []txnOp{remove(keyLeader), put(keyHandover, encodeJSON(handoverValue{From: n.cfg.NodeID}))}, nil)
+	_, err := n.kv.Txn(ctx, []txnCondition{ifLeaderLease(lease)},
+		[]txnOp{remove(keyLeader), put(keyHandover, encodeJSON(handoverValue{From: n.cfg.NodeID}))}, nil)
 	return err
 }
 
@@ -189,8 +190,12 @@ func (n *Node) acquireLeaderKey(ctx context.Context) (*term, error) {
 	}
 
 	leader := leaderValue{Node: n.cfg.NodeID, Process: n.process, TTL: int(ttl / time.Second)}
-	out, err := n.kv.Txn(ctx, []txnCondition{ifCreatedAt(keyLeader, 0), ifModifiedAt(keyCluster, modRevision(control.cluster)), ifCreatedAt(n.cfg.retiredKey(), 0)},
-		[]txnOp{{kind: opPut, key: keyLeader, value: encodeJSON(leader), lease: lease}, get(keyEpoch)}, []txnOp{get(keyEpoch), get(keyCluster)})
+	out, err := n.kv.Txn(ctx, []txnCondition{ifCreatedAt(keyLeader, 0),
+		ifModifiedAt(keyCluster, modRevision(control.cluster)), ifCreatedAt(n.cfg.retiredKey(), 0)},
+		[]txnOp{
+			{kind: opPut, key: keyLeader, value: encodeJSON(leader), lease: lease},
+			get(keyEpoch),
+		}, []txnOp{get(keyEpoch), get(keyCluster)})
 	createRevision := out.Revision
 	if err != nil { // the transaction may have been applied nevertheless
 		out, err = n.kv.Txn(ctx, nil, []txnOp{get(keyEpoch), get(keyLeader)}, nil)
@@ -218,9 +223,17 @@ func (n *Node) acquireLeaderKey(ctx context.Context) (*term, error) {
 		return nil, err
 	}
 	return &term{
-		follower: n.follower, onTxnDone: n.observeTxn, onExternalChange: n.handleExternalChange, deadline: newLeaseDeadline(context.Background(), sent, ttl),
-		lease: lease, createRevision: createRevision, epoch: out.Found[0], since: time.Now().UTC(),
-		proposals: make(chan *proposal), writerDone: make(chan struct{}), revertSignal: make(chan struct{}, 1),
+		follower:         n.follower,
+		onTxnDone:        n.observeTxn,
+		onExternalChange: n.handleExternalChange,
+		deadline:         newLeaseDeadline(context.Background(), sent, ttl),
+		lease:            lease,
+		createRevision:   createRevision,
+		epoch:            out.Found[0],
+		since:            time.Now().UTC(),
+		proposals:        make(chan *proposal),
+		writerDone:       make(chan struct{}),
+		revertSignal:     make(chan struct{}, 1),
 	}, nil
 }
 
@@ -279,7 +292,13 @@ func (n *Node) commitTermStart(ctx context.Context, t *term) error {
 	}
 
 	why := n.leaderChangeReason(n.replica.state.Leader(), control)
-	start := state.TermStart{Node: n.cfg.NodeID, ClusterID: n.identityFile.current().ClusterID, Cause: string(why.Cause), Reason: why.Text, At: t.since}
+	start := state.TermStart{
+		Node:      n.cfg.NodeID,
+		ClusterID: n.identityFile.current().ClusterID,
+		Cause:     string(why.Cause),
+		Reason:    why.Text,
+		At:        t.since,
+	}
 	p, err := newProposal(t.token, start)
 	if err == nil {
 		t.write([]*proposal{p}, ops)
@@ -311,7 +330,8 @@ func sameKeyVersion(a, b *keyValue) bool {
 func (n *Node) leaderChangeReason(previous string, control controlKeys) cluster.Reason {
 	handover := decodeValue[handoverValue](control.handover)
 	switch {
-	case handover.From == previous && previous != "" && handover.Cause != "" && modRevision(control.handover) > int64(n.replica.state.Token().Term):
+	case handover.From == previous && previous != "" && handover.Cause != "" &&
+		modRevision(control.handover) > int64(n.replica.state.Token().Term):
 		return cluster.Reason{Cause: handover.Cause, Text: handover.Text}
 	case previous == "":
 		return cluster.Reason{Cause: cluster.CauseFormed, Text: "the cluster was formed"}

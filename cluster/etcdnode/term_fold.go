@@ -52,9 +52,15 @@ func (t *term) foldStep() {
 	}
 	if current.nextShard == state.ShardCount {
 		t.folding = nil
-		deleteDeltas := txnOp{kind: opDeleteRange, key: deltaKey(current.store, 0), rangeEnd: deltaKey(current.store, current.lastSeq+1)}
+		deleteDeltas := txnOp{
+			kind:     opDeleteRange,
+			key:      deltaKey(current.store, 0),
+			rangeEnd: deltaKey(current.store, current.lastSeq+1),
+		}
 		t.stopOnError(t.txn([]txnOp{deleteDeltas}, func(bool) error {
-			maps.DeleteFunc(t.follower.replica.deltas[current.store], func(seq uint64, _ int) bool { return seq <= current.lastSeq })
+			maps.DeleteFunc(t.follower.replica.deltas[current.store], func(seq uint64, _ int) bool {
+				return seq <= current.lastSeq
+			})
 			return nil
 		}))
 		return
@@ -62,7 +68,8 @@ func (t *term) foldStep() {
 
 	var ops []txnOp
 	size := 0
-	for ; current.nextShard < state.ShardCount && len(ops) < maxShardsPerFoldStep && size < maxTxnBytes; current.nextShard++ {
+	for ; current.nextShard < state.ShardCount && len(ops) < maxShardsPerFoldStep &&
+		size < maxTxnBytes; current.nextShard++ {
 		key := shardKey(current.store, current.nextShard)
 		if b := t.draft.state.EncodeShard(current.pipeline, uint8(current.nextShard)); b != nil {
 			ops = append(ops, put(key, b))

@@ -97,7 +97,8 @@ func (t *term) renewLease() {
 			t.deadline.stop(fmt.Errorf("etcd: %w", err))
 			return
 		default:
-			t.follower.log.Debug("the lease was not renewed yet", "left", t.deadline.remaining().Round(time.Millisecond), "error", err)
+			t.follower.log.Debug("the lease was not renewed yet",
+				"left", t.deadline.remaining().Round(time.Millisecond), "error", err)
 			wait = etcdRetryDelay
 		}
 	}
@@ -117,7 +118,8 @@ func (t *term) watchClocks() {
 		lastMono = now
 		lastWall = wallNow
 		if (wallElapsed - monoElapsed).Abs() > limit {
-			t.follower.log.Warn("the clock jumped, or this machine was suspended", "by", (wallElapsed - monoElapsed).Round(time.Millisecond))
+			t.follower.log.Warn("the clock jumped, or this machine was suspended",
+				"by", (wallElapsed - monoElapsed).Round(time.Millisecond))
 			t.deadline.stop(errors.New("a leader steps down after a pause of its machine"))
 			return
 		}

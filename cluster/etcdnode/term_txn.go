@@ -101,7 +101,8 @@ func (t *term) writeResignation(handover handoverValue) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.deadline.ctx), lead.HandoverTimeout)
 	defer cancel()
 	for {
-		out, err := f.kv.Txn(ctx, []txnCondition{ifLeaderLease(t.lease)}, []txnOp{remove(keyLeader), put(keyHandover, value)}, []txnOp{get(keyHandover)})
+		out, err := f.kv.Txn(ctx, []txnCondition{ifLeaderLease(t.lease)},
+			[]txnOp{remove(keyLeader), put(keyHandover, value)}, []txnOp{get(keyHandover)})
 		if err != nil {
 			if !retry.Sleep(ctx, txnRetryDelay) {
 				t.deadline.stop(err)

@@ -65,7 +65,13 @@ func (b leadBackend) Call(ctx context.Context, nodeID string, r peer.Request) (p
 // resign deletes the leader key, after all earlier proposals are written. to names the successor,
 // and may be empty.
 func (t *term) resign(ctx context.Context, to string, why cluster.Reason) error {
-	handover := handoverValue{From: t.follower.cfg.NodeID, To: to, Cause: why.Cause, Text: why.Text, Until: time.Now().UTC().Add(successorTimeout)}
+	handover := handoverValue{
+		From:  t.follower.cfg.NodeID,
+		To:    to,
+		Cause: why.Cause,
+		Text:  why.Text,
+		Until: time.Now().UTC().Add(successorTimeout),
+	}
 	p := &proposal{resign: &handover, reply: make(chan proposalResult, 1)}
 	select {
 	case t.proposals <- p:

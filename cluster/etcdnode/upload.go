@@ -112,7 +112,8 @@ func (u stateUpload) finish(ctx context.Context, cfg Config, kv kv, guard []txnC
 // the listed folders.
 func (u stateUpload) steps() [][]txnOp {
 	deletions := []txnOp{remove(keyCommit)}
-	for _, dir := range []string{dirBase, dirDelta, dirParked, dirPipeline, "config/", "order/", "parked-request/", "settled/"} {
+	for _, dir := range []string{dirBase, dirDelta, dirParked, dirPipeline, "config/", "order/", "parked-request/",
+		"settled/"} {
 		deletions = append(deletions, txnOp{kind: opDeletePrefix, key: dir})
 	}
 	if u.offline {
@@ -123,7 +124,8 @@ func (u stateUpload) steps() [][]txnOp {
 	for _, part := range u.state.StoredParts() {
 		parts = append(parts, u.state.ExportPart(part))
 	}
-	slices.SortStableFunc(parts, func(a, b state.Stored) int { return cmp.Compare(a.Order, b.Order) }) // only pending requests have an Order
+	// Only pending requests have an Order.
+	slices.SortStableFunc(parts, func(a, b state.Stored) int { return cmp.Compare(a.Order, b.Order) })
 
 	var ops []txnOp
 	for _, st := range parts {

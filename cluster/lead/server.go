@@ -275,7 +275,8 @@ func (s *Server) handleEarlyReturn(ctx context.Context, t Term, w *work) {
 	to, whyNone := s.AwaitSuccessor(termCtx)
 	if to == "" {
 		if mayLead {
-			s.Log.Warn("the work of this term ended early and no other node can take over: starting it again", "error", w.err, "reason", whyNone)
+			s.Log.Warn("the work of this term ended early and no other node can take over: starting it again",
+				"error", w.err, "reason", whyNone)
 		} else {
 			retry.Sleep(termCtx, pollInterval) // a successor that has just stopped still seems eligible, and fails at once
 		}

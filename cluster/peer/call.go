@@ -59,7 +59,9 @@ func CallTimeout(ctx context.Context) time.Duration {
 
 // Exchange sends one request and reads the response. After an error, the request may or may not
 // have had an effect.
-func Exchange[Answer any](ctx context.Context, conn net.Conn, request any, timeout time.Duration) (response Answer, err error) {
+func Exchange[Answer any](
+	ctx context.Context, conn net.Conn, request any, timeout time.Duration,
+) (response Answer, err error) {
 	conn.SetDeadline(time.Now().Add(timeout))                                    //nolint:errcheck // a connection that is gone fails at the next write
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) }) //nolint:errcheck // as above
 	defer stop()
@@ -115,7 +117,9 @@ func CallContext(timeout time.Duration, closed <-chan struct{}) (context.Context
 }
 
 // SendRequest uses call to send body to another member's Serve function. See cluster.Peers.
-func SendRequest(ctx context.Context, nodeID string, body []byte, call func(context.Context, string, Request) (Response, error)) ([]byte, error) {
+func SendRequest(
+	ctx context.Context, nodeID string, body []byte, call func(context.Context, string, Request) (Response, error),
+) ([]byte, error) {
 	resp, err := call(ctx, nodeID, Request{Op: OpRequest, Body: body})
 	switch {
 	case errors.Is(err, ErrNoMember):
@@ -133,7 +137,12 @@ var ErrNoMember = errors.New("is no other member: correct the name")
 
 // ServeRequest passes the body of a SendRequest to serve. If serve is nil, it responds with a
 // fault.
-func ServeRequest(ctx context.Context, nodeID, from string, body []byte, serve func(context.Context, string, []byte) ([]byte, error)) Response {
+func ServeRequest(
+	ctx context.Context,
+	nodeID, from string,
+	body []byte,
+	serve func(context.Context, string, []byte) ([]byte, error),
+) Response {
 	if serve == nil {
 		return Response{Fault: nodeID + " answers no requests"}
 	}

@@ -31,7 +31,9 @@ type idleConn struct {
 // a TLS handshake costs many times as much as the request. Every other request gets a new
 // connection, because a reused one may have died unnoticed, which would leave the outcome of a
 // change unknown.
-func (c *Contact) Call(ctx context.Context, op string, connect func() (net.Conn, error), exchange func(net.Conn) (Response, error)) (Response, error) {
+func (c *Contact) Call(
+	ctx context.Context, op string, connect func() (net.Conn, error), exchange func(net.Conn) (Response, error),
+) (Response, error) {
 	reuse := c != nil && op == OpRequest
 	exchangeOn := func(idle idleConn) (Response, error) {
 		resp, err := exchange(idle.conn)

@@ -30,18 +30,20 @@ const saveTimeout = 5 * time.Second
 type Machine struct {
 	ID string `json:"ID"`
 	cluster.Member
-	Partners  []string           `json:"Partners,omitempty"` // the ClusterAddress of each other Primary or Secondary in its node.json
+	// The ClusterAddress of each other Primary or Secondary in its node.json.
+	Partners  []string           `json:"Partners,omitempty"`
 	Retired   cluster.Retirement `json:"Retired,omitempty"`
 	RetiredAt time.Time          `json:"RetiredAt,omitzero"`
 }
 
 // machineFile is the content of MachineFile.
 type machineFile struct {
-	ID        string             `json:"ID"`
-	NodeID    string             `json:"NodeID"`
-	Seen      map[string]Machine `json:"Seen"`               // by NodeID: the last machine that has joined under that name
-	Retired   []Machine          `json:"Retired"`            // only grows
-	PartnerAt time.Time          `json:"PartnerAt,omitzero"` // when a process of this node last completed minPartnerContact with another Primary or Secondary
+	ID      string             `json:"ID"`
+	NodeID  string             `json:"NodeID"`
+	Seen    map[string]Machine `json:"Seen"`    // by NodeID: the last machine that has joined under that name
+	Retired []Machine          `json:"Retired"` // only grows
+	// When a process of this node last completed minPartnerContact with another Primary or Secondary.
+	PartnerAt time.Time `json:"PartnerAt,omitzero"`
 }
 
 func (f *machineFile) findRetired(id string) (Machine, bool) {
@@ -87,7 +89,8 @@ func LoadMachines(dir, nodeID string) (*Machines, error) {
 
 	var stored machineFile
 	if err := json.Unmarshal(text, &stored); err != nil || stored.ID == "" || stored.NodeID == "" || stored.Seen == nil {
-		return nil, fmt.Errorf("%s is damaged: delete it, unless this machine was removed from its cluster or replaced", ms.path)
+		return nil, fmt.Errorf("%s is damaged: delete it, unless this machine was removed from its cluster or replaced",
+			ms.path)
 	}
 	if stored.NodeID == nodeID { // two nodes must never share an ID, even if one was made from a copy of the other
 		ms.file = stored
@@ -197,7 +200,13 @@ func (ms *Machines) Remove(nodeID string, members []cluster.Member) error {
 	if member, known := cluster.FindMember(members, nodeID); known && ms.RetirementOf(member) == "" {
 		// No machine has joined at that address, so the ID is made up. The entry only shows the
 		// other nodes which member was removed.
-		ms.AddRetired(Machine{ID: datadir.RandomID(), Member: member, Partners: partnersOf(nodeID, members), Retired: cluster.Removed, RetiredAt: now})
+		ms.AddRetired(Machine{
+			ID:        datadir.RandomID(),
+			Member:    member,
+			Partners:  partnersOf(nodeID, members),
+			Retired:   cluster.Removed,
+			RetiredAt: now,
+		})
 	}
 	return ms.Save()
 }

@@ -52,11 +52,13 @@ func CheckSelf(nodeID string, role cluster.Role, members []cluster.Member, secur
 	case i < 0:
 		faults = append(faults, fmt.Errorf("this node, NodeID %q, is not in Members", nodeID))
 	case members[i].Role != role:
-		faults = append(faults, fmt.Errorf("this node's Role is %q, but Members says %q for %q", role, members[i].Role, nodeID))
+		faults = append(faults,
+			fmt.Errorf("this node's Role is %q, but Members says %q for %q", role, members[i].Role, nodeID))
 	}
 	if len(members) > 1 && !secured && !allLoopback(members) {
-		faults = append(faults, errors.New("the members are on several machines, and ClusterTls is not set: anyone who reaches the cluster port could change the cluster; "+
-			"issue node-to-node certificates and set ClusterTls"))
+		faults = append(faults,
+			errors.New("the members are on several machines, and ClusterTls is not set: anyone who reaches the cluster port could change the cluster; "+
+				"issue node-to-node certificates and set ClusterTls"))
 	}
 	return faults
 }

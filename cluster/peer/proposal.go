@@ -31,7 +31,9 @@ func FaultOf(err error) string {
 
 // ProposeForwarded runs on the leader, and proposes a command that a member has forwarded. ctx ends
 // when that member stops waiting. A command that was not started by then may be retried.
-func ProposeForwarded(ctx context.Context, command []byte, propose func(context.Context, state.Op) (state.Result, error)) Response {
+func ProposeForwarded(
+	ctx context.Context, command []byte, propose func(context.Context, state.Op) (state.Result, error),
+) Response {
 	c, err := state.Decode(command)
 	if err != nil {
 		return Response{Fault: err.Error()}

@@ -128,8 +128,11 @@ func (r *retirements) trustsList(theirs Greeting, called cluster.Member) bool {
 
 	// If this node and its partner have worked together after a retirement without knowing of it,
 	// both were restored on purpose, and a list with that retirement is outdated.
-	undone := slices.ContainsFunc(theirs.Retired, func(m Machine) bool { return !r.machines.IsRetired(m.ID) && m.RetiredAt.Before(r.machines.partnerAt()) })
-	return !undone && time.Since(r.started) >= HandshakeTimeout // just after the start, a partner's first response may be on its way
+	undone := slices.ContainsFunc(theirs.Retired, func(m Machine) bool {
+		return !r.machines.IsRetired(m.ID) && m.RetiredAt.Before(r.machines.partnerAt())
+	})
+	// Just after the start, a partner's first response may be on its way.
+	return !undone && time.Since(r.started) >= HandshakeTimeout
 }
 
 func (g Greeting) listsAsRetired(id string) bool {
@@ -175,7 +178,8 @@ func (p *Port) recordMachine(member cluster.Member, theirs Greeting) {
 	} else if previous.ID == current.ID {
 		current.Partners = previous.Partners
 	}
-	unchanged := previous.ID == current.ID && previous.Member == current.Member && slices.Equal(previous.Partners, current.Partners)
+	unchanged := previous.ID == current.ID && previous.Member == current.Member &&
+		slices.Equal(previous.Partners, current.Partners)
 	if current.ID == "" || unchanged {
 		return
 	}
@@ -183,7 +187,8 @@ func (p *Port) recordMachine(member cluster.Member, theirs Greeting) {
 		return // it has not joined
 	}
 
-	if seen && previous.ID != current.ID && previous.ClusterAddress != current.ClusterAddress && r.self.Role != cluster.Witness {
+	if seen && previous.ID != current.ID && previous.ClusterAddress != current.ClusterAddress &&
+		r.self.Role != cluster.Witness {
 		previous.Retired = cluster.Replaced
 		previous.RetiredAt = time.Now().UTC()
 		r.machines.AddRetired(previous)
@@ -265,7 +270,8 @@ func (p *Port) dueCalls(retired []Machine, announced int) (to []cluster.Member) 
 	return slices.DeleteFunc(to, func(m cluster.Member) bool { return m.ClusterAddress == r.self.ClusterAddress })
 }
 
-// AddRetiredToView marks the members whose machines are retired, and raises an alarm for each such machine that keeps running.
+// AddRetiredToView marks the members whose machines are retired, and raises an alarm for each such
+// machine that keeps running.
 func (p *Port) AddRetiredToView(v *cluster.View) {
 	r := p.retirements
 	for i := range v.Members {
@@ -282,7 +288,9 @@ func (p *Port) AddRetiredToView(v *cluster.View) {
 	defer r.mu.Unlock()
 	for _, m := range retired {
 		if seen := r.running[m.ID]; seen.seenWithin(3*announceInterval) && seen.last.Sub(seen.first) >= announceInterval {
-			v.RaiseAlarm(cluster.AlarmClone, fmt.Sprintf("%s was %s, but keeps running, and may deliver too: uninstall it, or %s", m.Label(), m.Retired, alternative))
+			v.RaiseAlarm(cluster.AlarmClone,
+				fmt.Sprintf("%s was %s, but keeps running, and may deliver too: uninstall it, or %s",
+					m.Label(), m.Retired, alternative))
 		}
 	}
 }

@@ -102,11 +102,20 @@ func ExplainUnreachable(to cluster.Member, err error) cluster.Unreachable {
 		return explainInvalidDates(to.NodeID, e.Cert)
 	}
 	if e, ok := errors.AsType[*rejectedError](err); ok && e.retired {
-		remedy := "if this machine was restored on purpose, stop " + to.NodeID + ", empty its DataDir, and start it; otherwise uninstall this node"
-		return cluster.Unreachable{Cause: cluster.LinkRetired, Text: to.Label() + " refuses this machine as retired", Remedy: remedy}
+		remedy := "if this machine was restored on purpose, stop " + to.NodeID +
+			", empty its DataDir, and start it; otherwise uninstall this node"
+		return cluster.Unreachable{
+			Cause:  cluster.LinkRetired,
+			Text:   to.Label() + " refuses this machine as retired",
+			Remedy: remedy,
+		}
 	}
 	if e, ok := errors.AsType[*net.DNSError](err); ok {
-		why := cluster.Unreachable{Cause: cluster.LinkName, Text: "no DNS server responds for " + e.Name, Remedy: "check this machine's DNS servers"}
+		why := cluster.Unreachable{
+			Cause:  cluster.LinkName,
+			Text:   "no DNS server responds for " + e.Name,
+			Remedy: "check this machine's DNS servers",
+		}
 		if e.IsNotFound {
 			why.Text = "the name " + e.Name + " does not resolve"
 			why.Remedy = "correct the name in DNS, or in Members"
@@ -114,16 +123,25 @@ func ExplainUnreachable(to cluster.Member, err error) cluster.Unreachable {
 		return why
 	}
 
-	firewall := fmt.Sprintf("check that %s runs, and that firewalls let this machine connect to %s", to.NodeID, to.ClusterAddress)
+	firewall := fmt.Sprintf("check that %s runs, and that firewalls let this machine connect to %s",
+		to.NodeID, to.ClusterAddress)
 	const doctor = "run `scomconnector doctor` on this node to test the connection"
 	netErr, _ := errors.AsType[net.Error](err)
 	switch kind, words := netfault.Classify(err); {
 	case kind == netfault.ConnectionRefused:
 		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " " + words, Remedy: firewall}
 	case netErr != nil && netErr.Timeout():
-		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " does not respond", Remedy: firewall}
+		return cluster.Unreachable{
+			Cause:  cluster.LinkNetwork,
+			Text:   to.ClusterAddress + " does not respond",
+			Remedy: firewall,
+		}
 	case kind == netfault.NeedsClientCert:
-		return cluster.Unreachable{Cause: cluster.LinkOther, Text: to.NodeID + " rejects this node's certificate", Remedy: doctor}
+		return cluster.Unreachable{
+			Cause:  cluster.LinkOther,
+			Text:   to.NodeID + " rejects this node's certificate",
+			Remedy: doctor,
+		}
 	case words != "":
 		return cluster.Unreachable{Cause: cluster.LinkOther, Text: to.ClusterAddress + " " + words, Remedy: doctor}
 	}
@@ -140,7 +158,11 @@ func explainInvalidDates(owner string, cert *x509.Certificate) cluster.Unreachab
 	if time.Now().Before(cert.NotBefore) {
 		remedy = "correct the clocks of the machines"
 	}
-	return cluster.Unreachable{Cause: cluster.LinkCertificate, Text: subject + " " + describeInvalidDates(cert), Remedy: remedy}
+	return cluster.Unreachable{
+		Cause:  cluster.LinkCertificate,
+		Text:   subject + " " + describeInvalidDates(cert),
+		Remedy: remedy,
+	}
 }
 
 // AppendAlarm adds a sentence to the sorted alarms if a certificate or a retirement keeps this node

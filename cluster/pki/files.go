@@ -40,7 +40,8 @@ func certPEM(note string, cert *x509.Certificate) []byte {
 }
 
 func nodePEM(nodeID string, cert *x509.Certificate) []byte {
-	return certPEM(fmt.Sprintf(nodeCertNote, nodeID, formatDate(cert.NotAfter), strings.Join(certfile.Names(cert), ", ")), cert)
+	return certPEM(fmt.Sprintf(nodeCertNote, nodeID, formatDate(cert.NotAfter),
+		strings.Join(certfile.Names(cert), ", ")), cert)
 }
 
 func privatePEM(note string, key crypto.Signer) ([]byte, error) {

@@ -71,7 +71,9 @@ const authorityNamePrefix = "scomconnector nodes, "
 // several permanently.
 func IsReplacingAuthority(caFile string) bool {
 	all, _ := certfile.Certificates(caFile) // an unreadable file is reported elsewhere
-	all = slices.DeleteFunc(all, func(c *x509.Certificate) bool { return !strings.HasPrefix(c.Subject.CommonName, authorityNamePrefix) })
+	all = slices.DeleteFunc(all, func(c *x509.Certificate) bool {
+		return !strings.HasPrefix(c.Subject.CommonName, authorityNamePrefix)
+	})
 	return len(slices.CompactFunc(all, (*x509.Certificate).Equal)) > 1
 }
 
@@ -129,7 +131,10 @@ func (a *Authority) Files() ([]File, error) {
 }
 
 func (a *Authority) certFile() File {
-	return File{Name: AuthorityCertFile, Text: certPEM(fmt.Sprintf(authorityCertNote, formatDate(a.cert.NotAfter)), a.cert)}
+	return File{
+		Name: AuthorityCertFile,
+		Text: certPEM(fmt.Sprintf(authorityCertNote, formatDate(a.cert.NotAfter)), a.cert),
+	}
 }
 
 // NodeFiles holds the files that a CA has issued for one node.
@@ -175,7 +180,8 @@ func (a *Authority) signNodeKey(nodeID, host string, public crypto.PublicKey, no
 	}
 	now = now.UTC()
 	if now.After(a.cert.NotAfter) {
-		return nil, fmt.Errorf("the CA certificate expired on %s: create a new one with scomconnector cert ca", formatDate(a.cert.NotAfter))
+		return nil, fmt.Errorf("the CA certificate expired on %s: create a new one with scomconnector cert ca",
+			formatDate(a.cert.NotAfter))
 	}
 
 	template := &x509.Certificate{

@@ -54,7 +54,8 @@ func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) 
 		return Renewal{}, err
 	}
 	if err := verifyAt(cert, trusted, now); err != nil {
-		return Renewal{}, fmt.Errorf("a certificate from this CA %w by %s, so the other nodes would reject it: %w", ErrNotTrusted, caFile, err)
+		return Renewal{}, fmt.Errorf("a certificate from this CA %w by %s, so the other nodes would reject it: %w",
+			ErrNotTrusted, caFile, err)
 	}
 	if err := Replace(certFile, nodePEM(nodeID, cert)); err != nil {
 		return Renewal{}, fmt.Errorf("replace %s: %w", certFile, err)
@@ -147,7 +148,8 @@ func Print(w io.Writer, file string, now time.Time) error {
 		if n := certfile.Names(c); len(n) > 0 {
 			fmt.Fprintf(w, "  names      %s\n", strings.Join(n, ", "))
 		}
-		fmt.Fprintf(w, "  valid      %s to %s, %s\n", formatDate(c.NotBefore), formatDate(c.NotAfter), describeTimeLeft(c, now))
+		fmt.Fprintf(w, "  valid      %s to %s, %s\n",
+			formatDate(c.NotBefore), formatDate(c.NotAfter), describeTimeLeft(c, now))
 		fmt.Fprintf(w, "  signed by  %s\n", c.Issuer.CommonName)
 		fmt.Fprintf(w, "  serial     %x\n", c.SerialNumber)
 		fmt.Fprintf(w, "  SHA-256    %x\n", sha256.Sum256(c.Raw))
@@ -177,9 +179,15 @@ func Describe(file string) ([]CertificateInfo, error) {
 	out := make([]CertificateInfo, 0, len(all))
 	for _, c := range all {
 		out = append(out, CertificateInfo{
-			File: file, Subject: c.Subject.CommonName, IsAuthority: c.IsCA, Names: append([]string{}, certfile.Names(c)...),
-			NotBefore: c.NotBefore.UTC(), NotAfter: c.NotAfter.UTC(),
-			Issuer: c.Issuer.CommonName, Serial: fmt.Sprintf("%x", c.SerialNumber), SHA256: fmt.Sprintf("%x", sha256.Sum256(c.Raw)),
+			File:        file,
+			Subject:     c.Subject.CommonName,
+			IsAuthority: c.IsCA,
+			Names:       append([]string{}, certfile.Names(c)...),
+			NotBefore:   c.NotBefore.UTC(),
+			NotAfter:    c.NotAfter.UTC(),
+			Issuer:      c.Issuer.CommonName,
+			Serial:      fmt.Sprintf("%x", c.SerialNumber),
+			SHA256:      fmt.Sprintf("%x", sha256.Sum256(c.Raw)),
 		})
 	}
 	return out, nil

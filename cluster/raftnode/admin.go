@@ -57,7 +57,8 @@ func (n *Node) awaitLocalTerm(ctx context.Context, before state.Token) error {
 	for {
 		t := n.term.Load()
 		if n.cfg.Role == cluster.Witness {
-			if leader, ok := n.raft.leader(); ok && leader.NodeID != n.cfg.NodeID && n.terms.IsLeader(leader.NodeID) && n.state.Token().Compare(before) > 0 {
+			if leader, ok := n.raft.leader(); ok && leader.NodeID != n.cfg.NodeID && n.terms.IsLeader(leader.NodeID) &&
+				n.state.Token().Compare(before) > 0 {
 				return nil
 			}
 		} else if t != nil && t.token.Compare(before) > 0 {
@@ -65,7 +66,11 @@ func (n *Node) awaitLocalTerm(ctx context.Context, before state.Token) error {
 				if n.terms.Leading() {
 					return nil
 				}
-			} else if _, err := t.propose(ctx, state.SetMaintenance{Node: n.cfg.NodeID, Author: "takeover", At: time.Now().UTC()}); err != nil {
+			} else if _, err := t.propose(ctx, state.SetMaintenance{
+				Node:   n.cfg.NodeID,
+				Author: "takeover",
+				At:     time.Now().UTC(),
+			}); err != nil {
 				return fmt.Errorf("end the maintenance of this node: %w", err)
 			}
 		}
@@ -168,7 +173,8 @@ func (n *Node) checkRemoval(ctx context.Context, from, nodeID string) error {
 		if _, err := n.requestStatus(ctx, p.Member); err != nil {
 			return fmt.Errorf("delivery would stop, since %s is unreachable: start it, or remove it first", id)
 		}
-		if err := (backend{n}).CheckSuccessor(id); err != nil && !errors.Is(err, lead.ErrBehind) { // a voter that only lags can still commit
+		// A voter that only lags can still commit.
+		if err := (backend{n}).CheckSuccessor(id); err != nil && !errors.Is(err, lead.ErrBehind) {
 			return fmt.Errorf("delivery would stop, since %w", err)
 		}
 	}

@@ -92,7 +92,8 @@ func (b backend) HandOver(ctx context.Context, nodeID string, why cluster.Reason
 // transferTo runs Raft's leadership transfer, and waits until the term has ended.
 func (n *Node) transferTo(ctx context.Context, t *term, successor cluster.Member) error {
 	t.inst.transport.sentTimeoutNow.Store(false)
-	f := t.inst.raft.LeadershipTransferToServer(raft.ServerID(successor.NodeID), raft.ServerAddress(successor.ClusterAddress))
+	f := t.inst.raft.LeadershipTransferToServer(raft.ServerID(successor.NodeID),
+		raft.ServerAddress(successor.ClusterAddress))
 	if err := n.raft.awaitFuture(ctx, f); err != nil {
 		return err
 	}
@@ -108,7 +109,13 @@ func (n *Node) transferTo(ctx context.Context, t *term, successor cluster.Member
 // Call sends a request to a member, which may be listed only in Raft's configuration.
 func (b backend) Call(ctx context.Context, nodeID string, r peer.Request) (peer.Response, error) {
 	if m, known := cluster.FindMember(b.node.raft.allMembers(), nodeID); known && nodeID != b.node.cfg.NodeID {
-		return b.node.others.call(ctx, m, request{Op: r.Op, Command: r.Command, Target: r.Target, Reason: r.Reason, Body: r.Body})
+		return b.node.others.call(ctx, m, request{
+			Op:      r.Op,
+			Command: r.Command,
+			Target:  r.Target,
+			Reason:  r.Reason,
+			Body:    r.Body,
+		})
 	}
 	return peer.Response{}, errors.Join(peer.ErrNotSent, peer.ErrNoMember)
 }

@@ -16,7 +16,13 @@ import (
 
 // claimOf returns a claim in the name of the data folder with this identity.
 func claimOf(id folder.Identity) claims.Claim {
-	return claims.Claim{ClusterID: id.ClusterID, NodeID: id.NodeID, Incarnation: id.Incarnation, ID: id.ClaimID, At: time.Now().UTC()}
+	return claims.Claim{
+		ClusterID:   id.ClusterID,
+		NodeID:      id.NodeID,
+		Incarnation: id.Incarnation,
+		ID:          id.ClaimID,
+		At:          time.Now().UTC(),
+	}
 }
 
 // claim tries to win the right to continue alone in the epoch. It returns errClaimLost if the right
@@ -188,7 +194,8 @@ func (tk *takeover) claimForOperator(ctx context.Context, epoch uint64, force bo
 		case err == nil:
 			return epoch, nil
 		case !force:
-			return 0, fmt.Errorf("%w: %w; with force this node takes over anyway: make sure that the other one is shut down", cluster.ErrForceRequired, err)
+			return 0, fmt.Errorf("%w: %w; with force this node takes over anyway: make sure that the other one is shut down",
+				cluster.ErrForceRequired, err)
 		case !errors.Is(err, errClaimLost):
 			tk.log.Warn("taking over by force, although the claim could not be made", "epoch", epoch, "error", err)
 			return epoch, nil
@@ -207,7 +214,11 @@ func (tk *takeover) awaitClaimsAllowLeading(ctx context.Context) bool {
 	}
 	self, _ := cluster.FindMember(tk.cfg.Members, tk.cfg.NodeID)
 	reportWaiting := func(kind cluster.Impasse, text string) {
-		tk.status.setPending(text, cluster.Advice{Impasse: kind, DownNodes: []string{tk.peers[tk.partnerName()].Label()}, ActOn: self})
+		tk.status.setPending(text, cluster.Advice{
+			Impasse:   kind,
+			DownNodes: []string{tk.peers[tk.partnerName()].Label()},
+			ActOn:     self,
+		})
 	}
 
 	for {
@@ -222,11 +233,14 @@ func (tk *takeover) awaitClaimsAllowLeading(ctx context.Context) bool {
 
 		switch {
 		case err != nil:
-			reportWaiting(cluster.ImpasseClaimsUnreadable, "this node cannot become leader until it has read the claims: "+err.Error())
+			reportWaiting(cluster.ImpasseClaimsUnreadable,
+				"this node cannot become leader until it has read the claims: "+err.Error())
 		case found && owner.CheckCluster(tk.identity().ClusterID) != nil:
-			reportWaiting(cluster.ImpasseClaimsForeign, "this node cannot become leader: "+owner.CheckCluster(tk.identity().ClusterID).Error())
+			reportWaiting(cluster.ImpasseClaimsForeign,
+				"this node cannot become leader: "+owner.CheckCluster(tk.identity().ClusterID).Error())
 		case found && owner.NodeID == tk.cfg.NodeID && !owner.SameOwner(claimOf(tk.identity())):
-			reportWaiting(cluster.ImpasseClaimOutdated, "this node's claim is newer than its data: its data folder is an older copy, or was wiped")
+			reportWaiting(cluster.ImpasseClaimOutdated,
+				"this node's claim is newer than its data: its data folder is an older copy, or was wiped")
 		case found && !owner.SameOwner(claimOf(tk.identity())):
 			reportWaiting(cluster.ImpasseClaimLost, owner.NodeID+" holds the claim to continue alone: waiting for it")
 		default:

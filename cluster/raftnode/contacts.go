@@ -52,7 +52,9 @@ func (c *contacts) call(ctx context.Context, m cluster.Member, r request) (respo
 	if p := c.peers[m.NodeID]; p != nil {
 		contact = p.Contact
 	}
-	resp, err := contact.Call(ctx, r.Op, func() (net.Conn, error) { return c.connect(ctx, m) }, func(conn net.Conn) (response, error) {
+	resp, err := contact.Call(ctx, r.Op, func() (net.Conn, error) {
+		return c.connect(ctx, m)
+	}, func(conn net.Conn) (response, error) {
 		r.Timeout = peer.CallTimeout(ctx)
 		return peer.Exchange[response](ctx, conn, r, r.Timeout)
 	})
@@ -111,14 +113,16 @@ func (c *contacts) updateAlarms(g greeting) {
 		text = fmt.Sprintf("%s: %v", g.NodeID, errForeign)
 	}
 	if c.setAlarm(c.foreignAlarms, g.NodeID, text) && text != "" {
-		c.log.Error("a member belongs to another cluster: not exchanging data with it", "member", g.NodeID, "cluster", g.ClusterID, "own", c.identity().ClusterID,
+		c.log.Error("a member belongs to another cluster: not exchanging data with it",
+			"member", g.NodeID, "cluster", g.ClusterID, "own", c.identity().ClusterID,
 			"do", cluster.ImpasseTwoClusters.Cause().Remedy())
 	}
 }
 
 // errForeign leaves the repair to an operator, who alone knows which of the two clusters is the
 // right one.
-var errForeign = errors.New("it belongs to another cluster: stop the node whose data is not wanted, move its data folder away, and start it again")
+var errForeign = errors.New(
+	"it belongs to another cluster: stop the node whose data is not wanted, move its data folder away, and start it again")
 
 // isForeign reports whether the greeting comes from a member of another cluster.
 func (c *contacts) isForeign(g greeting) bool {
@@ -138,10 +142,13 @@ func (c *contacts) updateSettingsAlarm(g greeting) {
 	var differences []string
 	if c.pair != nil && g.PairTakeover != "" && g.PairTakeover != c.cfg.PairTakeover {
 		differences = append(differences,
-			fmt.Sprintf("PairTakeover is %s here and %s on %s, so both could become leader if they lose contact", c.cfg.PairTakeover, g.PairTakeover, g.NodeID))
+			fmt.Sprintf("PairTakeover is %s here and %s on %s, so both could become leader if they lose contact",
+				c.cfg.PairTakeover, g.PairTakeover, g.NodeID))
 	}
 	if g.Timing != "" && g.Timing != c.cfg.Timing {
-		differences = append(differences, fmt.Sprintf("Timing is %s here and %s on %s, so one may be elected before the other has stepped down", c.cfg.Timing, g.Timing, g.NodeID))
+		differences = append(differences,
+			fmt.Sprintf("Timing is %s here and %s on %s, so one may be elected before the other has stepped down",
+				c.cfg.Timing, g.Timing, g.NodeID))
 	}
 
 	text := strings.Join(differences, "; ")
@@ -153,7 +160,8 @@ func (c *contacts) updateSettingsAlarm(g greeting) {
 	case text == "":
 		c.log.Info("a member has the same settings again", "member", g.NodeID)
 	default:
-		c.log.Error("a member has different values for settings that must be the same on all nodes", "member", g.NodeID, "what", strings.Join(differences, "; "), "do",
+		c.log.Error("a member has different values for settings that must be the same on all nodes",
+			"member", g.NodeID, "what", strings.Join(differences, "; "), "do",
 			settingsRemedy)
 	}
 }
@@ -182,7 +190,8 @@ func (c *contacts) alarms() []string {
 	if len(c.foreignAlarms)+len(c.settingsAlarms) == 0 {
 		return linkAlarms
 	}
-	return slices.Concat(linkAlarms, slices.Sorted(maps.Values(c.foreignAlarms)), slices.Sorted(maps.Values(c.settingsAlarms)))
+	return slices.Concat(linkAlarms, slices.Sorted(maps.Values(c.foreignAlarms)),
+		slices.Sorted(maps.Values(c.settingsAlarms)))
 }
 
 // unreachableMembers lists the members to which the last request or connection failed.
@@ -216,7 +225,8 @@ func (c *contacts) checkMembersSupport(op state.Op) error {
 		}
 		tooOld := maxKind != 0 && maxKind < state.KindOf(op)
 		if tooOld && c.mustSupport(p, op) {
-			return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first", cluster.ErrOldMember, p.NodeID, version)
+			return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first",
+				cluster.ErrOldMember, p.NodeID, version)
 		}
 	}
 	return nil
@@ -245,7 +255,8 @@ func (c *contacts) higherEpoch() (*remote, bool) {
 	}
 	for _, p := range c.peers {
 		peerStatus := p.Status()
-		if peerStatus.IsFresh() && !peerStatus.Empty && peerStatus.ClusterID == id.ClusterID && peerStatus.Epoch.Compare(id.Epoch) > 0 {
+		if peerStatus.IsFresh() && !peerStatus.Empty && peerStatus.ClusterID == id.ClusterID &&
+			peerStatus.Epoch.Compare(id.Epoch) > 0 {
 			return p, true
 		}
 	}

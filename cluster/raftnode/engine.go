@@ -92,8 +92,13 @@ func (e *engine) electAlone(inst *instance) {
 	}
 	id := raft.ServerID(e.cfg.NodeID)
 	address := raft.ServerAddress(e.cfg.ClusterAddress)
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: inst.transport.EncodePeer(id, address)}
-	if err := inst.transport.NetworkTransport.TimeoutNow(id, address, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{}); err != nil {
+	header := raft.RPCHeader{
+		ProtocolVersion: raft.ProtocolVersionMax,
+		ID:              []byte(id),
+		Addr:            inst.transport.EncodePeer(id, address),
+	}
+	if err := inst.transport.NetworkTransport.TimeoutNow(id, address, &raft.TimeoutNowRequest{RPCHeader: header},
+		&raft.TimeoutNowResponse{}); err != nil {
 		e.log.Debug("the only voter waits for its election", "error", err)
 	}
 }
@@ -206,8 +211,15 @@ type instance struct {
 }
 
 func (e *engine) newInstance() *instance {
-	inst := &instance{started: time.Now(), notify: make(chan bool, 8), watcherDone: make(chan struct{}), done: make(chan struct{})}
-	inst.stream = newStream(e.cfg.ClusterAddress, func(ctx context.Context, address string) (net.Conn, error) { return e.dial(ctx, inst, address) })
+	inst := &instance{
+		started:     time.Now(),
+		notify:      make(chan bool, 8),
+		watcherDone: make(chan struct{}),
+		done:        make(chan struct{}),
+	}
+	inst.stream = newStream(e.cfg.ClusterAddress, func(ctx context.Context, address string) (net.Conn, error) {
+		return e.dial(ctx, inst, address)
+	})
 	log := newRaftLog(e.log.Named("raft"))
 	inst.transport = &transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{

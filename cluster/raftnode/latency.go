@@ -20,7 +20,9 @@ const farRoundTrip = 40 * time.Millisecond
 // needs one for heartbeats and one for entries, and its lease leaves no time to open one. Raft
 // opens a connection only while its others are busy, so this sends a concurrent pre-vote, which
 // changes nothing at the voter.
-func (t *transport) withSpareConn(id raft.ServerID, target raft.ServerAddress, spare raft.RequestPreVoteRequest, request func() error) error {
+func (t *transport) withSpareConn(
+	id raft.ServerID, target raft.ServerAddress, spare raft.RequestPreVoteRequest, request func() error,
+) error {
 	opened := make(chan struct{})
 	start := time.Now()
 	go func() { // limited by the timeouts of a connection and a message

@@ -110,17 +110,24 @@ func (t *term) reconcileMember(ctx context.Context, p *remote) error {
 // holds another history.
 func (t *term) mayPromote(p *remote, g greeting) bool {
 	r := t.inst.raft
-	return g.Applied+maxLagEntries >= r.LastIndex() && g.Applied >= t.startIndex && p.mayVoteAgain(g.Applied) && !slices.Contains(g.OlderCopies, t.cfg.NodeID)
+	return g.Applied+maxLagEntries >= r.LastIndex() && g.Applied >= t.startIndex && p.mayVoteAgain(g.Applied) &&
+		!slices.Contains(g.OlderCopies, t.cfg.NodeID)
 }
 
 // replaceOlderCopy demotes a member whose data folder is an older copy, and at the next call makes
 // it wipe its data. Such a member has forgotten votes and entries.
 func (t *term) replaceOlderCopy(ctx context.Context, p *remote, g greeting) error {
 	if t.raft.isVoter(p.NodeID) {
-		t.log.Warn("a member came back with an older copy of its data: it has no vote until it has caught up", "member", p.NodeID)
+		t.log.Warn("a member came back with an older copy of its data: it has no vote until it has caught up",
+			"member", p.NodeID)
 		return t.awaitMembershipChange(ctx, t.inst.raft.DemoteVoter(raft.ServerID(p.NodeID), 0, changeTimeout), "demote")
 	}
-	resp, err := t.others.call(ctx, p.Member, request{Op: opRejoin, ClusterID: t.identity().ClusterID, Epoch: t.token.Epoch, Body: []byte(g.Incarnation)})
+	resp, err := t.others.call(ctx, p.Member, request{
+		Op:        opRejoin,
+		ClusterID: t.identity().ClusterID,
+		Epoch:     t.token.Epoch,
+		Body:      []byte(g.Incarnation),
+	})
 	if err != nil {
 		return fmt.Errorf("tell it to start from nothing: %w", peer.RootCause(err))
 	}
@@ -135,7 +142,8 @@ func (t *term) replaceOlderCopy(ctx context.Context, p *remote, g greeting) erro
 // change.
 func (t *term) awaitMembershipChange(ctx context.Context, f raft.Future, action string) error {
 	err := t.raft.awaitFuture(ctx, f)
-	for _, transient := range []error{raft.ErrEnqueueTimeout, raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress} {
+	for _, transient := range []error{raft.ErrEnqueueTimeout, raft.ErrNotLeader, raft.ErrLeadershipLost,
+		raft.ErrLeadershipTransferInProgress} {
 		if errors.Is(err, transient) {
 			return nil
 		}
@@ -150,7 +158,8 @@ func (t *term) awaitMembershipChange(ctx context.Context, f raft.Future, action 
 // must not act on its log until it has all that is committed now, including this configuration.
 func (t *term) sendJoin(ctx context.Context, p *remote) error {
 	r := t.inst.raft
-	for last := r.LastIndex(); r.CommitIndex() < last; { // Raft always reports 0 as its configuration's index, so wait for all entries
+	// Raft always reports 0 as its configuration's index, so wait for all entries.
+	for last := r.LastIndex(); r.CommitIndex() < last; {
 		if !t.tick(ctx, checkInterval) {
 			return ctx.Err()
 		}
@@ -158,7 +167,12 @@ func (t *term) sendJoin(ctx context.Context, p *remote) error {
 
 	id := t.identity()
 	committed := r.CommitIndex()
-	resp, err := t.others.call(ctx, p.Member, request{Op: opJoin, ClusterID: id.ClusterID, Epoch: t.state.Token().Epoch, CatchUpIndex: committed})
+	resp, err := t.others.call(ctx, p.Member, request{
+		Op:           opJoin,
+		ClusterID:    id.ClusterID,
+		Epoch:        t.state.Token().Epoch,
+		CatchUpIndex: committed,
+	})
 	if err != nil {
 		return fmt.Errorf("tell it to join: %w", err)
 	}

@@ -54,8 +54,13 @@ func (n *Node) noLeaderReason(local greeting) peer.NoLeaderReason {
 		return peer.NoLeaderReason{}
 	}
 
-	if at := n.takeover.automaticTakeoverAt(n.takeover.lastObservation()); best.member.NodeID == n.cfg.NodeID && time.Now().Before(at) {
-		return peer.NewNoLeaderReason(missingDataText(all, away), cluster.Advice{Impasse: cluster.ImpasseTakeoverDue, ActOn: best.member, TakeoverAt: at})
+	if at := n.takeover.automaticTakeoverAt(n.takeover.lastObservation()); best.member.NodeID == n.cfg.NodeID &&
+		time.Now().Before(at) {
+		return peer.NewNoLeaderReason(missingDataText(all, away), cluster.Advice{
+			Impasse:    cluster.ImpasseTakeoverDue,
+			ActOn:      best.member,
+			TakeoverAt: at,
+		})
 	}
 	advice := cluster.Advice{Impasse: cluster.ImpasseDataLost, DownNodes: away, ActOn: best.member}
 	return peer.NewNoLeaderReason(missingDataText(all, away)+", so that no leader can be elected", advice)
@@ -66,7 +71,8 @@ func (n *Node) noLeaderReason(local greeting) peer.NoLeaderReason {
 func (n *Node) twoClustersReason() peer.NoLeaderReason {
 	for _, m := range n.cfg.Members {
 		if p := n.peers[m.NodeID]; p != nil && p.Status().IsFresh() && n.others.isForeign(p.Status().Greeting) {
-			return peer.NewNoLeaderReason(m.NodeID+": it belongs to another cluster", cluster.Advice{Impasse: cluster.ImpasseTwoClusters})
+			return peer.NewNoLeaderReason(m.NodeID+": it belongs to another cluster",
+				cluster.Advice{Impasse: cluster.ImpasseTwoClusters})
 		}
 	}
 	return peer.NoLeaderReason{}

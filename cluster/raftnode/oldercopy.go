@@ -50,7 +50,8 @@ func (c *contacts) hasCaughtUp(p *remote, g greeting) bool {
 	inst := c.raft.inst.Load()
 	leader, hasLeader := c.raft.leader()
 	suspectedFor := p.markSuspected()
-	if suspectedFor < olderCopyGracePeriod || !hasLeader || g.Leader != leader.NodeID || inst == nil || g.Applied < inst.raft.LastIndex() {
+	if suspectedFor < olderCopyGracePeriod || !hasLeader || g.Leader != leader.NodeID || inst == nil ||
+		g.Applied < inst.raft.LastIndex() {
 		return false
 	}
 	p.Log.Info("a member that seemed to have an older copy of its data has caught up: accepting it again")
@@ -63,7 +64,8 @@ func (c *contacts) hasCaughtUp(p *remote, g greeting) bool {
 func (c *contacts) olderLeader() (greeting, bool) {
 	id := c.identity()
 	for _, p := range c.peers {
-		if g, older := p.olderCopy(); older && g.ClusterID == id.ClusterID && g.Epoch == id.Epoch && p.olderLedFor() >= olderCopyGracePeriod {
+		if g, older := p.olderCopy(); older && g.ClusterID == id.ClusterID && g.Epoch == id.Epoch &&
+			p.olderLedFor() >= olderCopyGracePeriod {
 			return g, true
 		}
 	}
@@ -80,7 +82,8 @@ func (c *contacts) checkImpostor(g greeting) string {
 	if reason := c.recordDuplicate(g); reason != "" { // checked first, because a clone's folder may also look older
 		return reason
 	}
-	if reason := c.identity().LastSeen[g.NodeID].OlderCopyReason(g, p.highestAppliedBy(g)); reason != "" && !c.isInNewerEpoch(g) {
+	if reason := c.identity().LastSeen[g.NodeID].OlderCopyReason(g, p.highestAppliedBy(g)); reason != "" &&
+		!c.isInNewerEpoch(g) {
 		return "its data folder is an older copy that was put back: " + reason
 	}
 	return ""
@@ -94,7 +97,8 @@ func (c *contacts) recordDuplicate(g greeting) string {
 	}
 	p := c.peers[g.NodeID]
 	p.recordDuplicate(g)
-	if _, bothRun := p.runningDuplicate(); !bothRun { // after a quick restart, the stopped process's last response is still fresh
+	// After a quick restart, the stopped process's last response is still fresh.
+	if _, bothRun := p.runningDuplicate(); !bothRun {
 		return "the previous process of " + g.NodeID + " was in contact a moment ago; retrying"
 	}
 	return "another process called " + g.NodeID + " is in contact: was the machine or its data folder cloned?"

@@ -39,7 +39,12 @@ var pairTimings = map[string]struct {
 			commit:            250 * time.Millisecond,
 			heartbeatInterval: 200 * time.Millisecond,
 		},
-		pairTiming{rpcTimeout: 250 * time.Millisecond, maxSilence: 400 * time.Millisecond, maxStall: time.Second, claimTimeout: 200 * time.Millisecond},
+		pairTiming{
+			rpcTimeout:   250 * time.Millisecond,
+			maxSilence:   400 * time.Millisecond,
+			maxStall:     time.Second,
+			claimTimeout: 200 * time.Millisecond,
+		},
 	},
 	"relaxed": { // a pause of 0.8 s costs neither a connection nor the follower's vote
 		timing{
@@ -49,7 +54,12 @@ var pairTimings = map[string]struct {
 			commit:            400 * time.Millisecond,
 			heartbeatInterval: 50 * time.Millisecond,
 		},
-		pairTiming{rpcTimeout: time.Second, maxSilence: 1100 * time.Millisecond, maxStall: 2 * time.Second, claimTimeout: 500 * time.Millisecond},
+		pairTiming{
+			rpcTimeout:   time.Second,
+			maxSilence:   1100 * time.Millisecond,
+			maxStall:     2 * time.Second,
+			claimTimeout: 500 * time.Millisecond,
+		},
 	},
 }
 
@@ -204,7 +214,8 @@ func (t *term) continueAlone(ctx context.Context, p *remote, reason string) (err
 	next := state.Epoch{Number: t.state.Token().Epoch.Number + 1, Node: t.cfg.NodeID}
 	if t.takeover.claims != nil {
 		if err := t.takeover.claim(ctx, next.Number, t.pair.claimTimeout); err != nil {
-			t.log.Error("no longer leader: the other node is lost, and this node did not get the claim to continue alone", "member", p.NodeID, "lost", reason, "error",
+			t.log.Error("no longer leader: the other node is lost, and this node did not get the claim to continue alone",
+				"member", p.NodeID, "lost", reason, "error",
 				err)
 			t.drop("the claim was not won")
 			return errClaimLost

@@ -23,8 +23,12 @@ func (l raftLog) Warn(msg string, args ...any) { l.Debug(msg, args...) }
 // loggedElsewhere holds Raft's errors that this program reports itself, with the member's name and
 // a remedy: a member is unreachable, has not joined yet, or is in a newer term.
 var loggedElsewhere = map[string]bool{
-	"failed to heartbeat to": true, "failed to appendEntries to": true, "failed to pipeline appendEntries": true, "failed to start pipeline replication to": true,
-	"failed to make requestVote RPC": true, "peer has newer term, stopping replication": true,
+	"failed to heartbeat to":                    true,
+	"failed to appendEntries to":                true,
+	"failed to pipeline appendEntries":          true,
+	"failed to start pipeline replication to":   true,
+	"failed to make requestVote RPC":            true,
+	"peer has newer term, stopping replication": true,
 }
 
 // expectedErrors result from this node's own actions: it has closed the connection or the

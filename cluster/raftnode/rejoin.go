@@ -30,7 +30,8 @@ func (s *supervisor) rejoin(ctx context.Context, winner greeting) error {
 	winnerEpoch := winner.Epoch
 	s.log.Warn("another node has continued as leader without this one; archiving local state and rejoining",
 		"member", winner.NodeID, "epoch", winnerEpoch.Number, "own", localEpoch.Number)
-	s.status.setSupervisor(phaseRejoining, fmt.Sprintf("rejoining %s, the leader of epoch %d", winner.NodeID, winnerEpoch.Number), transientRemedy)
+	s.status.setSupervisor(phaseRejoining,
+		fmt.Sprintf("rejoining %s, the leader of epoch %d", winner.NodeID, winnerEpoch.Number), transientRemedy)
 
 	if err := s.stopRaft(); err != nil {
 		return err
@@ -46,12 +47,14 @@ func (s *supervisor) rejoin(ctx context.Context, winner greeting) error {
 		if err != nil {
 			return err
 		}
-		if local.Leader() != winnerEpoch.Node || !s.continuedWithLog(ctx, winnerEpoch.Node, local.Token().Epoch, content.Index) {
+		if local.Leader() != winnerEpoch.Node ||
+			!s.continuedWithLog(ctx, winnerEpoch.Node, local.Token().Epoch, content.Index) {
 			spare = ""
 			err = s.sendUnreplicated(ctx, local, winner.Settings, s.unsharedAlerts(ctx, winnerEpoch.Node, content))
 		}
 		if errors.Is(err, errWinnerGone) {
-			s.log.Warn("the node of the newer epoch is unreachable: continuing in the old epoch until it is reachable again", "member", winner.NodeID)
+			s.log.Warn("the node of the newer epoch is unreachable: continuing in the old epoch until it is reachable again",
+				"member", winner.NodeID)
 			return s.raft.start()
 		}
 		if err == nil && spare != "" {

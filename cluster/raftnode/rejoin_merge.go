@@ -74,7 +74,9 @@ func (s *supervisor) unsharedAlerts(ctx context.Context, winner string, local fo
 
 // sendUnreplicated makes the winner's cluster commit the data that only this node has. It retries
 // until ctx ends, and returns errWinnerGone if the winner stays out of contact.
-func (s *supervisor) sendUnreplicated(ctx context.Context, local *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool) error {
+func (s *supervisor) sendUnreplicated(
+	ctx context.Context, local *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool,
+) error {
 	// Send the alerts first. The settings may rename the alerts' pipelines, and the state.AdoptNote
 	// commands from state.Merge make the winner reconcile.
 	var ops []state.Op

@@ -205,8 +205,10 @@ func (p *remote) runningDuplicate() (from string, bothRun bool) {
 	peerStatus := p.Status()
 	// A restarted process can look like its own duplicate, because its first response may overtake
 	// its call.
-	calledRecently := !p.duplicateAt.IsZero() && time.Since(p.duplicateAt) < duplicateAlarmAge && p.duplicate.Process != p.original
-	return p.duplicate.RemoteAddress, calledRecently && peerStatus.Process == p.original && peerStatus.LastSeen.After(p.duplicateSince.Add(peer.StatusTimeout))
+	calledRecently := !p.duplicateAt.IsZero() && time.Since(p.duplicateAt) < duplicateAlarmAge &&
+		p.duplicate.Process != p.original
+	return p.duplicate.RemoteAddress, calledRecently && peerStatus.Process == p.original &&
+		peerStatus.LastSeen.After(p.duplicateSince.Add(peer.StatusTimeout))
 }
 
 func (p *remote) duplicateMachine() string {

@@ -117,11 +117,14 @@ func (s *slowness) report(at time.Time) cluster.Slowness {
 
 	var findings, remedies []string
 	if n, worst := s.pauses.recent(at); n >= minSlowEpisodes {
-		findings = append(findings, fmt.Sprintf("it was paused %d times for %v or longer, at worst %v", n, s.pauseLimit, worst.Round(10*time.Millisecond)))
-		remedies = append(remedies, "give that machine more CPU time (for a VM: a CPU reservation, a less busy host, no snapshots during the day)")
+		findings = append(findings, fmt.Sprintf("it was paused %d times for %v or longer, at worst %v",
+			n, s.pauseLimit, worst.Round(10*time.Millisecond)))
+		remedies = append(remedies,
+			"give that machine more CPU time (for a VM: a CPU reservation, a less busy host, no snapshots during the day)")
 	}
 	if n, worst := s.writes.recent(at); n >= minSlowEpisodes {
-		findings = append(findings, fmt.Sprintf("its disk took %v or longer for a write %d times, at worst %v", s.writeLimit, n, worst.Round(10*time.Millisecond)))
+		findings = append(findings, fmt.Sprintf("its disk took %v or longer for a write %d times, at worst %v",
+			s.writeLimit, n, worst.Round(10*time.Millisecond)))
 		remedies = append(remedies, "put DataDir on a faster disk, or take load from this one")
 	}
 	if len(findings) == 0 {
@@ -132,7 +135,8 @@ func (s *slowness) report(at time.Time) cluster.Slowness {
 		remedies = append(remedies, `or set Timing to "relaxed" in every node.json and restart one node at a time`)
 	}
 	return cluster.Slowness{
-		Text: fmt.Sprintf("is too slow for Timing %s: within %d minutes %s. This can cause needless failovers", s.timing, int(slowWindow/time.Minute),
+		Text: fmt.Sprintf("is too slow for Timing %s: within %d minutes %s. This can cause needless failovers",
+			s.timing, int(slowWindow/time.Minute),
 			strings.Join(findings, ", and ")),
 		Remedy: strings.Join(remedies, "; "),
 	}

@@ -106,7 +106,8 @@ func (s *supervisor) runDue(ctx context.Context) error {
 // leader would replace an older copy instead of rejoining it.
 func (s *supervisor) isLeaderless() bool {
 	_, hasLeader := s.raft.leader()
-	return !hasLeader && !s.raft.isSoleVoter() && time.Since(s.takeover.lastObservation().lastContact) >= olderCopyGracePeriod
+	return !hasLeader && !s.raft.isSoleVoter() &&
+		time.Since(s.takeover.lastObservation().lastContact) >= olderCopyGracePeriod
 }
 
 // submit runs do on the supervisor's goroutine, and returns its error.

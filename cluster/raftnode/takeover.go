@@ -95,7 +95,8 @@ func (tk *takeover) reset() {
 func (tk *takeover) takeOverIfDue(ctx context.Context) {
 	tk.resolvePendingClaim(ctx) //nolint:errcheck // it is tried again
 	observed := tk.observeLeader()
-	if tk.cfg.Role == cluster.Witness || !tk.cfg.isPair() || tk.cfg.PairTakeover == takeoverOperator || tk.identity().Forced.Pending() {
+	if tk.cfg.Role == cluster.Witness || !tk.cfg.isPair() || tk.cfg.PairTakeover == takeoverOperator ||
+		tk.identity().Forced.Pending() {
 		return
 	}
 	if tk.cfg.PairTakeover == takeoverAvailability && !observed.hasLeader && !tk.raft.isSoleVoter() {
@@ -103,7 +104,8 @@ func (tk *takeover) takeOverIfDue(ctx context.Context) {
 	}
 
 	now := time.Now()
-	due := !observed.hasLeader && tk.mayContinueAlone(observed) && !now.Before(tk.takeoverAt(observed).Add(-tk.checkLeadTime()))
+	due := !observed.hasLeader && tk.mayContinueAlone(observed) &&
+		!now.Before(tk.takeoverAt(observed).Add(-tk.checkLeadTime()))
 	mustWait := !due || now.Sub(observed.triedAt) < takeoverRetryInterval
 	if observed.wonEpoch == 0 && mustWait {
 		return
@@ -146,7 +148,8 @@ func (tk *takeover) observeLeader() observation {
 	defer tk.mu.Unlock()
 	w := &tk.watching
 	hasLeader := id != "" && (leads || string(id) != tk.cfg.NodeID)
-	if hasLeader && !contact.Before(w.lastContact) { // also if equal: the last check may have missed a vote that came with this contact
+	// Also if equal: the last check may have missed a vote that came with this contact.
+	if hasLeader && !contact.Before(w.lastContact) {
 		w.lastContact = contact
 		w.firstContact = cmp.Or(w.firstContact, contact)
 		if voter {
@@ -172,7 +175,11 @@ func (tk *takeover) readStored(old storedState) storedState {
 	}
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
-	tk.watching.stored = storedState{index: index, settings: content.State.Config(), maintenance: content.State.Maintenance()}
+	tk.watching.stored = storedState{
+		index:       index,
+		settings:    content.State.Config(),
+		maintenance: content.State.Maintenance(),
+	}
 	return tk.watching.stored
 }
 
@@ -186,11 +193,13 @@ func (tk *takeover) mayContinueAlone(observed observation) bool {
 		return false
 	}
 	if tk.cfg.PairTakeover == takeoverClaim {
-		return tk.raft.isVoter(tk.cfg.NodeID) && !observed.lastContactAsVoter.IsZero() && observed.lastContactAsVoter.Equal(observed.lastContact) && !tk.state.InMaintenance(tk.cfg.NodeID)
+		return tk.raft.isVoter(tk.cfg.NodeID) && !observed.lastContactAsVoter.IsZero() &&
+			observed.lastContactAsVoter.Equal(observed.lastContact) && !tk.state.InMaintenance(tk.cfg.NodeID)
 	}
 	// If Raft's configuration lists a third member, that member may have a vote by now, and could
 	// elect the partner. A sole voter leads without a takeover.
-	return tk.isCurrent(observed.stored) && !tk.inMaintenance(observed.stored) && len(tk.raft.allMembers()) == 2 && !tk.raft.isSoleVoter()
+	return tk.isCurrent(observed.stored) && !tk.inMaintenance(observed.stored) && len(tk.raft.allMembers()) == 2 &&
+		!tk.raft.isSoleVoter()
 }
 
 // isCurrent reports whether s was read, and the log has not changed since.
@@ -226,7 +235,8 @@ func (tk *takeover) takeoverAt(observed observation) time.Time {
 func (tk *takeover) takeoverReason(observed observation) cluster.Reason {
 	text := fmt.Sprintf("%s was lost for %v", tk.partnerName(), time.Since(observed.lastContact).Round(time.Second))
 	if observed.lastContact.IsZero() {
-		text = fmt.Sprintf("%s did not become leader within %v of the start of %s", tk.partnerName(), time.Since(tk.opened).Round(time.Second), tk.cfg.NodeID)
+		text = fmt.Sprintf("%s did not become leader within %v of the start of %s",
+			tk.partnerName(), time.Since(tk.opened).Round(time.Second), tk.cfg.NodeID)
 	}
 	return cluster.Reason{Cause: cluster.CauseTakeover, Text: fmt.Sprintf("%s (%s)", text, tk.cfg.PairTakeover)}
 }
@@ -321,7 +331,11 @@ func (tk *takeover) beginEpoch(number uint64, why cluster.Reason) error {
 		if err != nil {
 			return err
 		}
-		if err := tk.folder.SaveForcedEpoch(folder.ForcedEpoch{Epoch: epoch, Reason: why, Recover: true}, tk.folder.Epoch(content), content.Index); err != nil {
+		if err := tk.folder.SaveForcedEpoch(folder.ForcedEpoch{
+			Epoch:   epoch,
+			Reason:  why,
+			Recover: true,
+		}, tk.folder.Epoch(content), content.Index); err != nil {
 			return err
 		}
 		return tk.folder.Recover()
@@ -343,7 +357,8 @@ func (tk *takeover) lastObservation() observation {
 // automaticTakeoverAt returns when this node will take over by itself if nothing changes, or zero
 // if it will not.
 func (tk *takeover) automaticTakeoverAt(observed observation) time.Time {
-	if !tk.cfg.isPair() || tk.cfg.PairTakeover == takeoverOperator || tk.cfg.Role == cluster.Witness || !tk.mayContinueAlone(observed) {
+	if !tk.cfg.isPair() || tk.cfg.PairTakeover == takeoverOperator || tk.cfg.Role == cluster.Witness ||
+		!tk.mayContinueAlone(observed) {
 		return time.Time{}
 	}
 	return tk.takeoverAt(observed).UTC()

@@ -29,8 +29,11 @@ func (n *Node) leaderChangeReason(previousLeader string) cluster.Reason {
 	case previousLeader == n.cfg.NodeID && ledUntil.IsZero():
 		return cluster.Reason{Cause: cluster.CauseReelected, Text: n.cfg.NodeID + " was started again, and elected again"}
 	case previousLeader == n.cfg.NodeID:
-		return cluster.Reason{Cause: cluster.CauseReelected,
-			Text: fmt.Sprintf("%s was elected again, %v after it was paused or lost the majority", n.cfg.NodeID, roundedSince(ledUntil))}
+		return cluster.Reason{
+			Cause: cluster.CauseReelected,
+			Text: fmt.Sprintf("%s was elected again, %v after it was paused or lost the majority",
+				n.cfg.NodeID, roundedSince(ledUntil)),
+		}
 	case p != nil && p.Status().IsReachable():
 		return cluster.Reason{Cause: cluster.CauseLeaderLost, Text: previousLeader + " was restarted or lost its leadership"}
 	}
@@ -64,7 +67,8 @@ func (n *Node) restartedMember(previousLeader string, hasLed bool) string {
 // delayed request from a leader that has stepped down.
 func (n *Node) justRestarted() bool {
 	firstContact := n.takeover.lastObservation().firstContact
-	return n.cleanStart && (firstContact.IsZero() || time.Since(firstContact) < n.cfg.minSilenceBeforeVote()+4*n.timing.election+peer.MaxContactAge)
+	return n.cleanStart && (firstContact.IsZero() ||
+		time.Since(firstContact) < n.cfg.minSilenceBeforeVote()+4*n.timing.election+peer.MaxContactAge)
 }
 
 // succession is a leader's announcement that it is about to hand over to this node.

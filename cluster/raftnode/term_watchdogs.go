@@ -42,16 +42,21 @@ func (t *term) watchCommits(ctx context.Context) {
 			continue
 		}
 
-		t.log.Error("this leader could not commit anything for too long: failing over", "for", roundedSince(lastProgress), "error", err)
+		t.log.Error("this leader could not commit anything for too long: failing over",
+			"for", roundedSince(lastProgress), "error", err)
 		if target, _ := t.terms.Successor(); target != "" {
 			handoverCtx, cancel := context.WithTimeout(ctx, lead.HandoverTimeout)
-			err = t.terms.RequestHandover(handoverCtx, target, cluster.Reason{Cause: cluster.CauseDeliveryFailed, Text: t.cfg.NodeID + " could not commit"})
+			err = t.terms.RequestHandover(handoverCtx, target, cluster.Reason{
+				Cause: cluster.CauseDeliveryFailed,
+				Text:  t.cfg.NodeID + " could not commit",
+			})
 			cancel()
 			if err == nil || ctx.Err() != nil {
 				return
 			}
 		}
-		t.fail(fmt.Errorf("this leader has committed nothing for %v and could not fail over: %w", roundedSince(lastProgress), err))
+		t.fail(fmt.Errorf("this leader has committed nothing for %v and could not fail over: %w",
+			roundedSince(lastProgress), err))
 		return
 	}
 }

@@ -84,27 +84,47 @@ func (t *transport) forwardRPCs() {
 	}
 }
 
-func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *transport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	if t.skipsCampaign() {
 		return errNotCampaigning
 	}
-	spare := raft.RequestPreVoteRequest{RPCHeader: args.RPCHeader, Term: args.Term, LastLogIndex: args.LastLogIndex, LastLogTerm: args.LastLogTerm}
-	return t.withSpareConn(id, target, spare, func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+	spare := raft.RequestPreVoteRequest{
+		RPCHeader:    args.RPCHeader,
+		Term:         args.Term,
+		LastLogIndex: args.LastLogIndex,
+		LastLogTerm:  args.LastLogTerm,
+	}
+	return t.withSpareConn(id, target, spare, func() error {
+		return t.NetworkTransport.RequestVote(id, target, args, resp)
+	})
 }
 
-func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *transport) RequestPreVote(
+	id raft.ServerID,
+	target raft.ServerAddress,
+	args *raft.RequestPreVoteRequest,
+	resp *raft.RequestPreVoteResponse,
+) error {
 	if t.skipsCampaign() {
 		return errNotCampaigning
 	}
-	return t.withSpareConn(id, target, *args, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	return t.withSpareConn(id, target, *args, func() error {
+		return t.NetworkTransport.RequestPreVote(id, target, args, resp)
+	})
 }
 
-func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t *transport) TimeoutNow(
+	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	t.sentTimeoutNow.Store(true)
 	return t.NetworkTransport.TimeoutNow(id, target, args, resp)
 }
 
-func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *transport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	isHeartbeat := args.PrevLogEntry == 0 && args.PrevLogTerm == 0 && len(args.Entries) == 0 && args.LeaderCommitIndex == 0
 	p := t.peers[string(id)]
 	if p != nil && !isHeartbeat {
@@ -135,7 +155,13 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 // entries since the last one.
 const snapshotResendDelay = 500 * time.Millisecond
 
-func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *transport) InstallSnapshot(
+	id raft.ServerID,
+	target raft.ServerAddress,
+	args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse,
+	data io.Reader,
+) error {
 	if t.swapSentSnapshot(id, true) {
 		t.triggerSnapshot()
 		select {

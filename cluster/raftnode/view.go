@@ -26,8 +26,9 @@ func (n *Node) View() cluster.View {
 	v.RaiseAlarm(cluster.AlarmMemberMismatch, n.others.alarms()...)
 	for _, p := range n.peers {
 		if from, bothRun := p.runningDuplicate(); bothRun && !n.cfg.Machines.IsRetired(p.duplicateMachine()) {
-			v.RaiseAlarm(cluster.AlarmClone, fmt.Sprintf("%s: two processes of that name are running, on %s: stop the one that was cloned or replaced",
-				p.NodeID, human.Join(" and on ", p.Host(), from)))
+			v.RaiseAlarm(cluster.AlarmClone,
+				fmt.Sprintf("%s: two processes of that name are running, on %s: stop the one that was cloned or replaced",
+					p.NodeID, human.Join(" and on ", p.Host(), from)))
 		}
 	}
 
@@ -57,7 +58,8 @@ func (n *Node) View() cluster.View {
 	v.RaiseAlarm(cluster.AlarmSharedStore, n.shareAlarms()...)
 	n.port.AddRetiredToView(&v)
 	for i, m := range v.Members {
-		if raftAddress := string(addressOf(servers, m.NodeID)); m.Retired != "" && raftAddress != "" && raftAddress != m.ClusterAddress {
+		if raftAddress := string(addressOf(servers, m.NodeID)); m.Retired != "" && raftAddress != "" &&
+			raftAddress != m.ClusterAddress {
 			v.Members[i].Retired = cluster.Replaced // it was added again, so another removal would retire its new machine
 		}
 	}
@@ -98,7 +100,11 @@ func (n *Node) memberView(m cluster.Member, suffrage string) cluster.MemberView 
 
 // Health returns the latest measurements of Raft and the store.
 func (n *Node) Health() cluster.Health {
-	h := cluster.Health{Voters: n.raft.voterCount(), StoreWriteLatency: n.folder.Store.LastWriteLatency(), Slowness: n.slow.report(time.Now())}
+	h := cluster.Health{
+		Voters:            n.raft.voterCount(),
+		StoreWriteLatency: n.folder.Store.LastWriteLatency(),
+		Slowness:          n.slow.report(time.Now()),
+	}
 	if err := n.folder.Store.CurrentFault(); err != nil {
 		h.StoreFault = err.Error()
 	}
@@ -122,9 +128,11 @@ func (n *Node) shareAlarms() (alarms []string) {
 	}
 	dirID := n.share.DirID()
 	for _, p := range n.peers {
-		if peerStatus := p.Status(); dirID != "" && peerStatus.IsFresh() && peerStatus.ClaimDirID != "" && peerStatus.ClaimDirID != dirID {
-			alarms = append(alarms, fmt.Sprintf("%s and this node see different folders as ClaimDir, so both could become leader if they lose contact: "+
-				"mount the same share on both, and empty the folder that was not the share", p.NodeID))
+		if peerStatus := p.Status(); dirID != "" && peerStatus.IsFresh() && peerStatus.ClaimDirID != "" &&
+			peerStatus.ClaimDirID != dirID {
+			alarms = append(alarms,
+				fmt.Sprintf("%s and this node see different folders as ClaimDir, so both could become leader if they lose contact: "+
+					"mount the same share on both, and empty the folder that was not the share", p.NodeID))
 		}
 	}
 	return alarms
@@ -175,13 +183,15 @@ func (n *Node) takeoverWarnings(observed observation) (warnings []string) {
 	case observed.lastContact.IsZero():
 		warnings = append(warnings, "this node has not heard from a leader since it was started: its copy may be old")
 	case time.Since(observed.lastContact) > maxCopyAge && !observed.lastContactAsVoter.Equal(observed.lastContact):
-		warnings = append(warnings, fmt.Sprintf("this node's copy is %v old", time.Since(observed.lastContact).Round(time.Second)))
+		warnings = append(warnings,
+			fmt.Sprintf("this node's copy is %v old", time.Since(observed.lastContact).Round(time.Second)))
 	}
 	if n.raft.isCatchingUp() {
 		warnings = append(warnings, "this node was still receiving its first copy, and holds only part of the data")
 	}
 	if !n.raft.isVoter(n.cfg.NodeID) {
-		warnings = append(warnings, "this node had no vote: the other one continued without it, so its copy may lack later changes")
+		warnings = append(warnings,
+			"this node had no vote: the other one continued without it, so its copy may lack later changes")
 	}
 
 	all, _, _ := n.candidacies(n.describe(n.identity()))

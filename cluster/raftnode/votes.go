@@ -70,7 +70,8 @@ func (i *instance) observeVote(rpc raft.RPC) {
 // at once and then turned out to be needed, its next election would be up to two timeouts away.
 func (e *engine) skipsCampaign(inst *instance) bool {
 	for deadline := time.Now().Add(2 * e.timing.election); e.avoidsLeading(inst); {
-		if e.cfg.Role != cluster.Witness || e.inst.Load() != inst || inst.raft.State() != raft.Candidate || time.Now().After(deadline) {
+		if e.cfg.Role != cluster.Witness || e.inst.Load() != inst || inst.raft.State() != raft.Candidate ||
+			time.Now().After(deadline) {
 			return true
 		}
 		select {
@@ -96,7 +97,8 @@ func (e *engine) avoidsLeading(inst *instance) bool {
 	}
 
 	if time.Since(time.Unix(0, inst.neededAt.Load())) < 6*e.timing.election {
-		return time.Since(inst.raft.LastContact()) < timings[e.cfg.Timing].heartbeat+timerSlack // the others deny their votes until they miss the leader too
+		// The others deny their votes until they miss the leader too.
+		return time.Since(inst.raft.LastContact()) < timings[e.cfg.Timing].heartbeat+timerSlack
 	}
 	lastContact := inst.raft.LastContact()
 	if lastContact.IsZero() {

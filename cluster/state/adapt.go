@@ -66,7 +66,8 @@ type SettingsConflict struct {
 	FoundAt time.Time     // when the two sides merged
 }
 
-// SettingsConflict reports whether the last change of the settings was a merge of two sides that had both changed them.
+// SettingsConflict reports whether the last change of the settings was a merge of two sides that
+// had both changed them.
 func (s *State) SettingsConflict() (SettingsConflict, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -102,7 +103,8 @@ func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
 	missing := Commit{Pipeline: name, Rewinds: p.rewinds}
 	for _, v := range theirs.Handled {
 		switch own, known := p.delivered.get(v.ID); {
-		case !known && p.delivered.count+len(missing.Handled) < MaxRemembered: // a full map must not keep a node from rejoining
+		// A full map must not keep a node from rejoining.
+		case !known && p.delivered.count+len(missing.Handled) < MaxRemembered:
 			missing.Handled = append(missing.Handled, v)
 		case known && own.State == alert.StateClosed && v.Modified() > own.LastModified:
 			// The alert was reopened. It is unknown which side posted last, so it is sent again.

@@ -220,7 +220,9 @@ func (f *codec) parked(x *Parked) {
 	codeField(f, &x.Version, appendSingleVersion, (*reader).singleVersion)
 	f.time(&x.At)
 	f.string(&x.Reason, &x.Endpoint)
-	codeField(f, &x.Status, func(b []byte, n int) []byte { return binary.AppendVarint(b, int64(n)) }, func(r *reader) int { return int(r.varint()) })
+	codeField(f, &x.Status, func(b []byte, n int) []byte {
+		return binary.AppendVarint(b, int64(n))
+	}, func(r *reader) int { return int(r.varint()) })
 	f.string(&x.ResponseText)
 	f.bytes(&x.Payload)
 }

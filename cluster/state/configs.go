@@ -98,7 +98,11 @@ func (c *configHistory) set(op SetConfig) (Result, []Part) {
 	if op.ExpectedVersion != current {
 		return Result{Err: ErrStale, Version: current}, nil
 	}
-	return Result{Version: current + 1}, c.add(ConfigVersion{Text: bytes.Clone(op.Text), Author: truncateText(op.Author), At: op.At})
+	return Result{Version: current + 1}, c.add(ConfigVersion{
+		Text:   bytes.Clone(op.Text),
+		Author: truncateText(op.Author),
+		At:     op.At,
+	})
 }
 
 // add appends v as the next version, and drops the oldest version if the history is full.

@@ -122,7 +122,8 @@ func searchEntries(list []deliveredEntry, id alert.ID) (int, bool) {
 		return binary.BigEndian.Uint64(list[i].id[8:]) < wantLow
 	}
 
-	guess, _ := bits.Mul64(wantHigh*slicesPerShard, uint64(len(list))) // drops the first digit, which the whole slice shares
+	// Drops the first digit, which the whole slice shares.
+	guess, _ := bits.Mul64(wantHigh*slicesPerShard, uint64(len(list)))
 	lo := int(guess)
 	hi := len(list)
 	if lo < hi && before(lo) {

@@ -71,7 +71,8 @@ func (s *State) LogonBlock(account string, secret uint16) (l LogonBlock, ok bool
 }
 
 func compareLogons(l LogonBlock, m LogonBlock) int {
-	return cmp.Or(strings.Compare(strings.ToLower(l.Account), strings.ToLower(m.Account)), cmp.Compare(l.SecretHash, m.SecretHash))
+	return cmp.Or(strings.Compare(strings.ToLower(l.Account), strings.ToLower(m.Account)),
+		cmp.Compare(l.SecretHash, m.SecretHash))
 }
 
 // logonBlocks is a sorted list of at most maxLogons blocks. It is copied on write, because a
@@ -111,8 +112,16 @@ func (ls *logonBlocks) recordEvent(op *NoteLogon) (Result, Parts) {
 	case block.Rejections > 0 && !op.At.After(block.At):
 		return Result{}, nil
 	default:
-		block = LogonBlock{Account: op.Account, SecretHash: op.SecretHash, Rejections: block.Rejections + 1, At: op.At, Until: op.Until,
-			Reason: truncateText(op.Reason), Console: op.Console, Node: op.Node}
+		block = LogonBlock{
+			Account:    op.Account,
+			SecretHash: op.SecretHash,
+			Rejections: block.Rejections + 1,
+			At:         op.At,
+			Until:      op.Until,
+			Reason:     truncateText(op.Reason),
+			Console:    op.Console,
+			Node:       op.Node,
+		}
 	}
 	ls.put(block, op.At)
 	return Result{}, partsOf(Part{Kind: PartLogons})
@@ -162,7 +171,8 @@ func validateLogon(op *NoteLogon) error {
 	if op.Event < LogonBegun || op.Event > LogonUnchecked {
 		return fmt.Errorf("%d is nothing that happens to a log-on", op.Event)
 	}
-	return errors.Join(checkName("account", op.Account), checkOptionalName("console", op.Console), checkOptionalName("node", op.Node),
+	return errors.Join(checkName("account", op.Account), checkOptionalName("console", op.Console),
+		checkOptionalName("node", op.Node),
 		checkTime(op.At), checkTime(op.Until))
 }
 

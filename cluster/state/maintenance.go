@@ -61,7 +61,13 @@ func (f *maintenanceFlags) set(op SetMaintenance) (Result, Parts) {
 		}
 	}
 
-	m := Maintenance{Node: op.Node, Sticky: op.Sticky, StartCount: op.StartCount, Author: truncateText(op.Author), At: op.At}
+	m := Maintenance{
+		Node:       op.Node,
+		Sticky:     op.Sticky,
+		StartCount: op.StartCount,
+		Author:     truncateText(op.Author),
+		At:         op.At,
+	}
 	switch {
 	case known:
 		(*f)[i] = m

@@ -187,7 +187,8 @@ func (m *merger) noteRewinds() {
 func (m *merger) noteMaintenance() {
 	for _, f := range m.state.Maintenance() {
 		if m.isAfterFork(f.At) {
-			m.addNote(fmt.Sprintf("%s was put into maintenance there by %s at %s; set it again if it is still wanted.", f.Node, describeAuthor(f.Author), formatTime(f.At)))
+			m.addNote(fmt.Sprintf("%s was put into maintenance there by %s at %s; set it again if it is still wanted.",
+				f.Node, describeAuthor(f.Author), formatTime(f.At)))
 		}
 	}
 }
@@ -237,7 +238,10 @@ func (m *merger) addParkedRequests() {
 
 // longestToken is the token with the longest encoding. Ops are sized for it when the token under
 // which they will be proposed is unknown.
-var longestToken = Token{Epoch: Epoch{Number: math.MaxUint64, Node: strings.Repeat("n", MaxNameBytes)}, Term: math.MaxUint64}
+var longestToken = Token{
+	Epoch: Epoch{Number: math.MaxUint64, Node: strings.Repeat("n", MaxNameBytes)},
+	Term:  math.MaxUint64,
+}
 
 // shrinkToFit returns e, shortened if its encoding exceeds maxBytes. An entry that fitted into a
 // Commit may not fit into an AdoptPipeline, which also names the node and its epoch.

@@ -18,8 +18,12 @@ type outboxSnapshot struct {
 
 func (o *outbox) snapshot() outboxSnapshot {
 	return outboxSnapshot{
-		pendingCount: len(o.byID), chunks: slices.Clone(o.chunks), completed: o.completed,
-		parked: slices.SortedFunc(maps.Values(o.parked), func(a, b *ParkedRequest) int { return strings.Compare(a.Request.ID, b.Request.ID) }),
+		pendingCount: len(o.byID),
+		chunks:       slices.Clone(o.chunks),
+		completed:    o.completed,
+		parked: slices.SortedFunc(maps.Values(o.parked), func(a, b *ParkedRequest) int {
+			return strings.Compare(a.Request.ID, b.Request.ID)
+		}),
 	}
 }
 

@@ -54,7 +54,8 @@ func validateAdoptOutbox(op *AdoptOutbox) error {
 
 func checkOutboxLimits(entries, bytes int) error {
 	if entries < 1 || entries > MaxOutbox || bytes < 1 || bytes > MaxOutboxBytes {
-		return fmt.Errorf("the outbox may be limited to 1 to %d requests and 1 to %d bytes, not to %d and %d", MaxOutbox, MaxOutboxBytes, entries, bytes)
+		return fmt.Errorf("the outbox may be limited to 1 to %d requests and 1 to %d bytes, not to %d and %d",
+			MaxOutbox, MaxOutboxBytes, entries, bytes)
 	}
 	return nil
 }

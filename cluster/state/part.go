@@ -85,7 +85,8 @@ func (p Part) String() string {
 
 func (p Part) compare(q Part) int {
 	return cmp.Or(cmp.Compare(p.Kind, q.Kind), strings.Compare(p.Pipeline, q.Pipeline),
-		cmp.Compare(p.Version, q.Version), compareIDs(p.Key, q.Key), strings.Compare(p.Request, q.Request), strings.Compare(p.Mute, q.Mute))
+		cmp.Compare(p.Version, q.Version), compareIDs(p.Key, q.Key), strings.Compare(p.Request, q.Request),
+		strings.Compare(p.Mute, q.Mute))
 }
 
 // Parts is a sorted set of parts. When it lists changes, it may include a part whose content stayed

@@ -61,12 +61,24 @@ func (in *recordReader) readState() (contents, error) {
 
 	var errs [7]error
 	d.leaderChanges, errs[0] = readRecords(in, recordLeaderChange, counts.leaderChanges, (*codec).leaderChange, nil)
-	d.maintenance, errs[1] = readRecords(in, recordMaintenance, counts.maintenance, (*codec).maintenance, func(a, b *Maintenance) bool { return a.Node < b.Node })
+	d.maintenance, errs[1] = readRecords(in, recordMaintenance, counts.maintenance, (*codec).maintenance,
+		func(a, b *Maintenance) bool {
+			return a.Node < b.Node
+		})
 	d.notes, errs[2] = readRecords(in, recordNote, counts.notes, (*codec).note, nil)
-	d.configs, errs[3] = readRecords(in, recordConfig, counts.configs, (*codec).config, func(a, b *ConfigVersion) bool { return a.Version+1 == b.Version })
-	d.logons, errs[4] = readRecords(in, recordLogon, counts.logons, (*codec).logon, func(a, b *LogonBlock) bool { return compareLogons(*a, *b) < 0 })
-	d.passwordMarks, errs[5] = readRecords(in, recordPasswordMark, counts.passwordMarks, (*codec).passwordMark, func(a, b *PasswordMark) bool { return compareMarks(*a, *b) < 0 })
-	d.mutes, errs[6] = readRecords(in, recordMute, counts.mutes, (*codec).storedMute, func(a, b *Mute) bool { return a.ID < b.ID })
+	d.configs, errs[3] = readRecords(in, recordConfig, counts.configs, (*codec).config, func(a, b *ConfigVersion) bool {
+		return a.Version+1 == b.Version
+	})
+	d.logons, errs[4] = readRecords(in, recordLogon, counts.logons, (*codec).logon, func(a, b *LogonBlock) bool {
+		return compareLogons(*a, *b) < 0
+	})
+	d.passwordMarks, errs[5] = readRecords(in, recordPasswordMark, counts.passwordMarks, (*codec).passwordMark,
+		func(a, b *PasswordMark) bool {
+			return compareMarks(*a, *b) < 0
+		})
+	d.mutes, errs[6] = readRecords(in, recordMute, counts.mutes, (*codec).storedMute, func(a, b *Mute) bool {
+		return a.ID < b.ID
+	})
 	if err := cmp.Or(errs[:]...); err != nil {
 		return d, err
 	}
@@ -112,7 +124,9 @@ func (in *recordReader) decodeRecord(kind byte, code func(*codec)) error {
 
 // readRecords reads n records of one kind. If inOrder is not nil, it must hold for each pair of
 // neighbours.
-func readRecords[T any](in *recordReader, kind byte, n int, code func(*codec, *T), inOrder func(a, b *T) bool) (list []T, err error) {
+func readRecords[T any](
+	in *recordReader, kind byte, n int, code func(*codec, *T), inOrder func(a, b *T) bool,
+) (list []T, err error) {
 	for i := range n {
 		var x T
 		if err := in.decodeRecord(kind, func(f *codec) { code(f, &x) }); err != nil {
@@ -147,7 +161,9 @@ func (in *recordReader) readPipeline() (name string, p *pipeline, err error) {
 	if err := in.readVersions(&p.delivered, versionCount, p.amended); err != nil {
 		return "", nil, err
 	}
-	entries, err := readRecords(in, recordParked, parkedCount, (*codec).parked, func(a, b *Parked) bool { return compareIDs(a.Key, b.Key) < 0 })
+	entries, err := readRecords(in, recordParked, parkedCount, (*codec).parked, func(a, b *Parked) bool {
+		return compareIDs(a.Key, b.Key) < 0
+	})
 	for _, e := range entries {
 		p.parked[e.Key] = &e
 		p.parkedBytes += e.size()

@@ -57,7 +57,9 @@ func (s *State) SendRequestsChanged() <-chan struct{} { return s.sendRequestNoti
 type sendRequestList []SendRequest
 
 func (l sendRequestList) find(id alert.ID) (int, bool) {
-	return slices.BinarySearchFunc(l, id, func(request SendRequest, id alert.ID) int { return compareIDs(request.Alert, id) })
+	return slices.BinarySearchFunc(l, id, func(request SendRequest, id alert.ID) int {
+		return compareIDs(request.Alert, id)
+	})
 }
 
 func (l *sendRequestList) put(request SendRequest) {
@@ -146,7 +148,9 @@ func (f *codec) sendRequests(x *sendRequestList, version byte) {
 		return
 	}
 	codeList(f, (*[]SendRequest)(x), minSendRequestBytes, (*codec).sendRequest)
-	if f.in != nil && !slices.IsSortedFunc(*x, func(a, b SendRequest) int { return cmp.Or(compareIDs(a.Alert, b.Alert), 1) }) {
+	if f.in != nil && !slices.IsSortedFunc(*x, func(a, b SendRequest) int {
+		return cmp.Or(compareIDs(a.Alert, b.Alert), 1)
+	}) {
 		f.in.fail(errOrder)
 	}
 }
@@ -194,7 +198,8 @@ func (m *merger) noteSendRequests() {
 	for _, p := range m.state.Pipelines() {
 		for _, request := range m.state.SendRequests(p.Name) {
 			if m.isAfterFork(request.At) {
-				m.addNote("Alert " + request.Alert.String() + " was to be sent to " + p.Name + " whatever the Filter says, ordered by " + describeAuthor(request.From) + " at " + formatTime(request.At) +
+				m.addNote("Alert " + request.Alert.String() + " was to be sent to " + p.Name +
+					" whatever the Filter says, ordered by " + describeAuthor(request.From) + " at " + formatTime(request.At) +
 					"; it was not sent there. Send it here if that is still wanted.")
 			}
 		}

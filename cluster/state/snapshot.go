@@ -70,9 +70,18 @@ func (s *State) Snapshot() *Snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	snap := &Snapshot{contents: contents{
-		token: s.token, leader: s.leader, clusterID: s.clusterID, managementGroup: s.managementGroup, droppedTotals: s.droppedTotals,
-		leaderChanges: slices.Clone(s.leaderChanges), configs: slices.Clone(s.configs),
-		maintenance: slices.Clone(s.maintenance), notes: slices.Clone(s.notes), logons: s.logons, passwordMarks: s.passwordMarks, mutes: s.mutes,
+		token:           s.token,
+		leader:          s.leader,
+		clusterID:       s.clusterID,
+		managementGroup: s.managementGroup,
+		droppedTotals:   s.droppedTotals,
+		leaderChanges:   slices.Clone(s.leaderChanges),
+		configs:         slices.Clone(s.configs),
+		maintenance:     slices.Clone(s.maintenance),
+		notes:           slices.Clone(s.notes),
+		logons:          s.logons,
+		passwordMarks:   s.passwordMarks,
+		mutes:           s.mutes,
 	}, outbox: s.outbox.snapshot()}
 	for _, name := range slices.Sorted(maps.Keys(s.pipelines)) {
 		snap.pipelines = append(snap.pipelines, s.pipelines[name].snapshot(name))
@@ -110,8 +119,17 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	f := codec{out: out.body()}
 	f.meta(&s.contents)
 	f.counts(&recordCounts{
-		leaderChanges: len(s.leaderChanges), maintenance: len(s.maintenance), notes: len(s.notes), configs: len(s.configs), logons: len(s.logons), passwordMarks: len(s.passwordMarks),
-		mutes: len(s.mutes), requests: s.outbox.pendingCount, parkedRequests: len(s.outbox.parked), completed: len(s.outbox.completed), pipelines: len(s.pipelines),
+		leaderChanges:  len(s.leaderChanges),
+		maintenance:    len(s.maintenance),
+		notes:          len(s.notes),
+		configs:        len(s.configs),
+		logons:         len(s.logons),
+		passwordMarks:  len(s.passwordMarks),
+		mutes:          len(s.mutes),
+		requests:       s.outbox.pendingCount,
+		parkedRequests: len(s.outbox.parked),
+		completed:      len(s.outbox.completed),
+		pipelines:      len(s.pipelines),
 	}, version)
 	out.writeRecord(recordMeta, f.out)
 

@@ -33,7 +33,8 @@ func SplitCommit(token Token, c Commit) ([]Commit, error) {
 		return nil, fmt.Errorf("split commit: %w", err)
 	}
 
-	if len(c.Parked) == 0 && len(head)+2*binary.MaxVarintLen16+maxVersionBytes*(len(c.Sent)+len(c.Handled)) <= MaxCommandBytes {
+	if len(c.Parked) == 0 &&
+		len(head)+2*binary.MaxVarintLen16+maxVersionBytes*(len(c.Sent)+len(c.Handled)) <= MaxCommandBytes {
 		return []Commit{c}, nil // the usual case
 	}
 
@@ -75,7 +76,8 @@ type splitter struct {
 func (s *splitter) addParked(p *Parked) error {
 	s.scratch = appendEncoded(s.scratch[:0], p, (*codec).parked)
 	if len(s.scratch) > s.capacity {
-		return fmt.Errorf("parked alert %s has %d bytes, more than the %d there is room for: %w", p.Version.ID, len(s.scratch), s.capacity, ErrTooLarge)
+		return fmt.Errorf("parked alert %s has %d bytes, more than the %d there is room for: %w",
+			p.Version.ID, len(s.scratch), s.capacity, ErrTooLarge)
 	}
 	if len(s.scratch) > s.remaining {
 		s.startNextPiece()

@@ -150,7 +150,13 @@ func (s *State) startTerm(token Token, op TermStart) (Result, Parts) {
 	s.token = token
 	s.leader = op.Node
 	s.clusterID = cmp.Or(s.clusterID, op.ClusterID)
-	s.leaderChanges = append(s.leaderChanges, LeaderChange{At: op.At, Node: op.Node, Token: token, Cause: op.Cause, Reason: truncateText(op.Reason)})
+	s.leaderChanges = append(s.leaderChanges, LeaderChange{
+		At:     op.At,
+		Node:   op.Node,
+		Token:  token,
+		Cause:  op.Cause,
+		Reason: truncateText(op.Reason),
+	})
 	if n := len(s.leaderChanges) - maxLeaderChanges; n > 0 {
 		s.leaderChanges = append([]LeaderChange(nil), s.leaderChanges[n:]...)
 	}

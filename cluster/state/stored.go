@@ -43,21 +43,37 @@ type partCodec struct {
 // row here, and a path in Part.String.
 var partCodecs = []partCodec{
 	singlePartCodec(PartMeta, "meta", func(f *codec, s *State) { f.meta(&s.contents) }),
-	singlePartCodec(PartLeaders, "leaders", func(f *codec, s *State) { codeList(f, &s.leaderChanges, 1, (*codec).leaderChange) }),
-	singlePartCodec(PartMaintenance, "maintenance", func(f *codec, s *State) { codeList(f, (*[]Maintenance)(&s.maintenance), 1, (*codec).maintenance) }),
+	singlePartCodec(PartLeaders, "leaders", func(f *codec, s *State) {
+		codeList(f, &s.leaderChanges, 1, (*codec).leaderChange)
+	}),
+	singlePartCodec(PartMaintenance, "maintenance", func(f *codec, s *State) {
+		codeList(f, (*[]Maintenance)(&s.maintenance), 1, (*codec).maintenance)
+	}),
 	singlePartCodec(PartNotes, "notes", func(f *codec, s *State) { codeList(f, (*[]Note)(&s.notes), 1, (*codec).note) }),
-	singlePartCodec(PartLogons, "logons", func(f *codec, s *State) { codeList(f, (*[]LogonBlock)(&s.logons), 1, (*codec).logon) }),
+	singlePartCodec(PartLogons, "logons", func(f *codec, s *State) {
+		codeList(f, (*[]LogonBlock)(&s.logons), 1, (*codec).logon)
+	}),
 	passwordMarksCodec(),
 	multiPartCodec(PartMute, "mute/", parseMuteName, listMutes, findMute, (*codec).storedMute, putMute, removeMute),
-	multiPartCodec(PartConfig, "config/", parseConfigName, listConfigs, findConfig, (*codec).config, putConfig, removeConfig),
-	{PartPipeline, "pipe/", parsePipelineName, listPipelines, encodePipeline, putPipeline, func(s *State, p Part) { delete(s.pipelines, p.Pipeline) }},
-	multiPartCodec(PartParked, "parked/", parsePipelineAndKey, listParked, findParked, (*codec).parked, putParked, removeParked),
-	multiPartCodec(PartSendRequest, "order/", parsePipelineAndKey, listSendRequests, findSendRequest, (*codec).sendRequest, putSendRequest, removeSendRequest),
-	multiPartCodec(PartOutbox, "outbox/", parseRequestName, requestLister(PartOutbox, func(s *State) map[string]*pendingRequest { return s.outbox.byID }),
+	multiPartCodec(PartConfig, "config/", parseConfigName, listConfigs, findConfig, (*codec).config,
+		putConfig, removeConfig),
+	{PartPipeline, "pipe/", parsePipelineName, listPipelines, encodePipeline, putPipeline, func(s *State, p Part) {
+		delete(s.pipelines, p.Pipeline)
+	}},
+	multiPartCodec(PartParked, "parked/", parsePipelineAndKey, listParked, findParked, (*codec).parked,
+		putParked, removeParked),
+	multiPartCodec(PartSendRequest, "order/", parsePipelineAndKey, listSendRequests, findSendRequest, (*codec).sendRequest,
+		putSendRequest, removeSendRequest),
+	multiPartCodec(PartOutbox, "outbox/", parseRequestName,
+		requestLister(PartOutbox, func(s *State) map[string]*pendingRequest { return s.outbox.byID }),
 		findPending, (*codec).pendingRequest, putPending, removePending),
-	multiPartCodec(PartParkedRequest, "parked-request/", parseRequestName, requestLister(PartParkedRequest, func(s *State) map[string]*ParkedRequest { return s.outbox.parked }),
-		func(s *State, p Part) *ParkedRequest { return s.outbox.parked[p.Request] }, (*codec).parkedRequest, putParkedRequest, removeParkedRequest),
-	multiPartCodec(PartCompleted, "settled/", parseRequestName, requestLister(PartCompleted, func(s *State) map[string]*CompletedRequest { return s.outbox.completedByID }),
+	multiPartCodec(PartParkedRequest, "parked-request/", parseRequestName,
+		requestLister(PartParkedRequest, func(s *State) map[string]*ParkedRequest { return s.outbox.parked }),
+		func(s *State, p Part) *ParkedRequest {
+			return s.outbox.parked[p.Request]
+		}, (*codec).parkedRequest, putParkedRequest, removeParkedRequest),
+	multiPartCodec(PartCompleted, "settled/", parseRequestName,
+		requestLister(PartCompleted, func(s *State) map[string]*CompletedRequest { return s.outbox.completedByID }),
 		func(s *State, p Part) *CompletedRequest {
 			return s.outbox.completedByID[p.Request]
 		}, (*codec).storedCompletedRequest, putCompleted, func(s *State, p Part) { s.outbox.removeCompleted(p.Request) }),

@@ -45,10 +45,12 @@ func validate(c Command) error {
 	case SetMaintenance:
 		return validateMaintenance(&op)
 	case AdoptPipeline:
-		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkName("pipeline", op.Pipeline), checkAlarmKinds(op.Raised), checkParkedTimes(op.Parked))
+		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkName("pipeline", op.Pipeline),
+			checkAlarmKinds(op.Raised), checkParkedTimes(op.Parked))
 	case AdoptSettings:
 		if len(op.KnownVersions) > MaxConfigVersions {
-			return fmt.Errorf("%d known versions of the settings are more than the %d that are kept", len(op.KnownVersions), MaxConfigVersions)
+			return fmt.Errorf("%d known versions of the settings are more than the %d that are kept",
+				len(op.KnownVersions), MaxConfigVersions)
 		}
 		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkConfigText(op.Text), checkTime(op.At))
 	case AdoptNote:

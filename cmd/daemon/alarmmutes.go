@@ -34,7 +34,8 @@ type savedMute struct {
 
 func (m *alarmMutes) load() {
 	if err := m.file.read(&m.saved); err != nil {
-		m.log.Warn("the saved mutes of alarms cannot be read; until there is a leader, the no-leader alarm may be sent despite a mute", "error", err)
+		m.log.Warn("the saved mutes of alarms cannot be read; until there is a leader, the no-leader alarm may be sent despite a mute",
+			"error", err)
 	}
 }
 
@@ -49,7 +50,8 @@ func (m *alarmMutes) save() {
 
 	m.saved = current
 	if err := m.file.write(current, len(current)); err != nil {
-		m.log.Warn("the mutes of alarms cannot be saved; after a restart of this node, the no-leader alarm may be sent despite a mute", "error", err)
+		m.log.Warn("the mutes of alarms cannot be saved; after a restart of this node, the no-leader alarm may be sent despite a mute",
+			"error", err)
 	}
 }
 
@@ -73,7 +75,14 @@ func (m *alarmMutes) covers(cfg *settings.Cluster, destination string) bool {
 	for _, s := range slices.Concat(m.saved, m.replicated()) {
 		// Either copy may be outdated. A mute can only be shortened, so the earlier end applies.
 		if other, known := byID[s.ID]; !known || s.Until.Before(other.Until) {
-			byID[s.ID] = state.Mute{ID: s.ID, Destination: s.Destination, SettingsVersion: version, From: s.From, Until: s.Until, Alarms: true}
+			byID[s.ID] = state.Mute{
+				ID:              s.ID,
+				Destination:     s.Destination,
+				SettingsVersion: version,
+				From:            s.From,
+				Until:           s.Until,
+				Alarms:          true,
+			}
 		}
 	}
 

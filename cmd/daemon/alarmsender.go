@@ -27,7 +27,9 @@ type alarmSender struct {
 	sourceNode       string
 }
 
-func (s alarmSender) send(ctx context.Context, cfg *settings.Cluster, dest settings.Destination, event alert.SelfEvent) error {
+func (s alarmSender) send(
+	ctx context.Context, cfg *settings.Cluster, dest settings.Destination, event alert.SelfEvent,
+) error {
 	publisherCfg, err := cfg.ReadablePublisherConfig(dest)
 	if err != nil && len(publisherCfg.Endpoints) == 0 {
 		return err
@@ -35,7 +37,12 @@ func (s alarmSender) send(ctx context.Context, cfg *settings.Cluster, dest setti
 	publisherCfg.Dial = s.opts.Dial
 	publisherCfg.Lockout = s.opts.lockout
 
-	origin := normalise.Config{ManagementGroup: s.managementGroup, Cluster: s.clusterName, Node: s.sourceNode, ConnectorAddress: s.opts.Node.AdvertiseUrl}
+	origin := normalise.Config{
+		ManagementGroup:  s.managementGroup,
+		Cluster:          s.clusterName,
+		Node:             s.sourceNode,
+		ConnectorAddress: s.opts.Node.AdvertiseUrl,
+	}
 	switch result, err := dest.PostSelfEvent(ctx, publisherCfg, origin, event, s.publisherMetrics); {
 	case err != nil:
 		return err
@@ -52,7 +59,13 @@ func (s alarmSender) send(ctx context.Context, cfg *settings.Cluster, dest setti
 
 // sendAll posts to the destinations concurrently, and returns the error of each. It abandons its
 // goroutines at the timeout, because they may be reading secrets from a hung disk.
-func (s alarmSender) sendAll(ctx context.Context, timeout time.Duration, cfg *settings.Cluster, to []settings.Destination, event alert.SelfEvent) []error {
+func (s alarmSender) sendAll(
+	ctx context.Context,
+	timeout time.Duration,
+	cfg *settings.Cluster,
+	to []settings.Destination,
+	event alert.SelfEvent,
+) []error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	event.Class = "connector"

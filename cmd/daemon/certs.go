@@ -49,7 +49,9 @@ const certificatesCall rpc.Call[rpc.None, health.Certificate] = "certificates"
 
 func newCertWatcher(node *settings.Node, cluster rpc.Cluster, peers *rpc.Peers) *certWatcher {
 	c := &certWatcher{node: node, cluster: cluster, peers: peers, byMember: map[string]health.Certificate{}}
-	certificatesCall.Serve(peers, func(context.Context, rpc.None) (health.Certificate, error) { return c.firstToExpire(), nil })
+	certificatesCall.Serve(peers, func(context.Context, rpc.None) (health.Certificate, error) {
+		return c.firstToExpire(), nil
+	})
 	return c
 }
 

@@ -29,29 +29,40 @@ var (
 	descEpoch          = newDesc("epoch", "Epoch of the newest token this node knows.")
 	descVoters         = newDesc("voters", "Members that have a vote.")
 	descLeaderChanges  = newDesc("leader_changes_total", "Changes of leadership this node has seen since it started.")
-	descPeerContactAge = newDesc("peer_last_contact_seconds", "Age of the last contact with the member; NaN without any.", "peer")
-	descCommitAge      = newDesc("commit_age_seconds", "Age of the newest command this node has applied; NaN without any since the start.")
-	descConfig         = newDesc("config_version", "Version of the cluster-wide settings in use.")
-	descParked         = newDesc("parked", "Entries that were rejected permanently and wait for an operator.")
-	descOutboxOldest   = newDesc("outbox_oldest_timestamp_seconds", "When the oldest pending close request was accepted, as seconds since 1970; 0 without any.")
-	descVerdict        = newDesc("verdict", "1 for the level that the status page shows, 0 for the others.", "level")
-	descDisk           = newDesc("disk_free_bytes", "Free space for this process on the disk that holds DataDir; NaN if unknown.")
-	descOutbox         = newDesc("outbox_pending", "Accepted close requests not yet settled.")
-	descBuild          = newDesc("build_info", "Always 1; the labels say what runs.", "version", "revision", "go", "os", "arch")
-	descCursor         = newDesc("cursor_timestamp_seconds", "SCOM's time up to which the pipeline has delivered, as seconds since 1970.", "pipeline")
-	descCertExpiry     = newDesc("cert_expiry_timestamp_seconds", "When the first certificate in a file of this node or of its CA expires, "+
-		"as seconds since 1970; 0 where none is set up, NaN if the file cannot be read.", "certificate")
+	descPeerContactAge = newDesc("peer_last_contact_seconds",
+		"Age of the last contact with the member; NaN without any.", "peer")
+	descCommitAge = newDesc("commit_age_seconds",
+		"Age of the newest command this node has applied; NaN without any since the start.")
+	descConfig       = newDesc("config_version", "Version of the cluster-wide settings in use.")
+	descParked       = newDesc("parked", "Entries that were rejected permanently and wait for an operator.")
+	descOutboxOldest = newDesc("outbox_oldest_timestamp_seconds",
+		"When the oldest pending close request was accepted, as seconds since 1970; 0 without any.")
+	descVerdict = newDesc("verdict", "1 for the level that the status page shows, 0 for the others.", "level")
+	descDisk    = newDesc("disk_free_bytes",
+		"Free space for this process on the disk that holds DataDir; NaN if unknown.")
+	descOutbox = newDesc("outbox_pending", "Accepted close requests not yet settled.")
+	descBuild  = newDesc("build_info", "Always 1; the labels say what runs.",
+		"version", "revision", "go", "os", "arch")
+	descCursor = newDesc("cursor_timestamp_seconds",
+		"SCOM's time up to which the pipeline has delivered, as seconds since 1970.", "pipeline")
+	descCertExpiry = newDesc("cert_expiry_timestamp_seconds",
+		"When the first certificate in a file of this node or of its CA expires, "+
+			"as seconds since 1970; 0 where none is set up, NaN if the file cannot be read.", "certificate")
 	descServerExpiry = newDesc("server_cert_expiry_timestamp_seconds",
 		"When the certificate of a SCOM server or destination expires, as seconds since 1970. Only on the leader.", "server")
-	descMaintenance = newDesc("maintenance", "1 while the member is in maintenance; self says whether that member is this node.", "member", "self")
-	descLease       = newDesc("lease_left_seconds",
+	descMaintenance = newDesc("maintenance",
+		"1 while the member is in maintenance; self says whether that member is this node.", "member", "self")
+	descLease = newDesc("lease_left_seconds",
 		"Time until this node, the leader, steps down unless its lease in etcd is renewed; 0 otherwise, and with Coordination raft.")
 	descEndedAlerts = newDesc("syncback_ended_alerts",
-		"Alerts that have ended at the destination and are open in SCOM; 0 on a node that does not lead.", "destination", "cause")
-	descMutes        = newDesc("mutes_active", "Mutes and weekly windows that are active.")
-	descMutedAlerts  = newDesc("muted_alerts", "Open alerts that mutes hold back; NaN while the leader has not told.")
-	descEtcdUp       = newDesc("etcd_endpoint_up", "1 while the endpoint of the etcd can be used. Only with Coordination etcd.", "endpoint")
-	descEtcdSize     = newDesc("etcd_database_bytes", "Size of the database of that member of the etcd. Only with Coordination etcd.", "endpoint")
+		"Alerts that have ended at the destination and are open in SCOM; 0 on a node that does not lead.",
+		"destination", "cause")
+	descMutes       = newDesc("mutes_active", "Mutes and weekly windows that are active.")
+	descMutedAlerts = newDesc("muted_alerts", "Open alerts that mutes hold back; NaN while the leader has not told.")
+	descEtcdUp      = newDesc("etcd_endpoint_up",
+		"1 while the endpoint of the etcd can be used. Only with Coordination etcd.", "endpoint")
+	descEtcdSize = newDesc("etcd_database_bytes",
+		"Size of the database of that member of the etcd. Only with Coordination etcd.", "endpoint")
 	handoverReasons  = []string{"transfer", "maintenance", "stop", "failback", "work", "witness"}
 	handoverOutcomes = []string{"ok", "failed"}
 )
@@ -61,9 +72,12 @@ func newDesc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 func (c stateCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descIsLeader, descTerm, descEpoch, descVoters, descLeaderChanges, descPeerContactAge,
-		descCommitAge, descConfig, descParked, descOutbox, descOutboxOldest, descVerdict, descDisk, descBuild, descCursor, descCertExpiry,
-		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEndedAlerts, descHasLeader, descMaintenance, descMutes, descMutedAlerts} {
+	for _, d := range []*prometheus.Desc{descIsLeader, descTerm, descEpoch, descVoters, descLeaderChanges,
+		descPeerContactAge,
+		descCommitAge, descConfig, descParked, descOutbox, descOutboxOldest, descVerdict, descDisk, descBuild, descCursor,
+		descCertExpiry,
+		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEndedAlerts, descHasLeader, descMaintenance, descMutes,
+		descMutedAlerts} {
 		ch <- d
 	}
 }
@@ -96,7 +110,8 @@ func (c stateCollector) collectCluster(gauge gaugeFunc, view cluster.View) {
 		gauge(descEtcdSize, float64(e.SizeBytes), e.URL)
 	}
 	for _, m := range view.Members {
-		gauge(descMaintenance, oneIf(view.State.InMaintenance(m.NodeID)), m.NodeID, strconv.FormatBool(m.NodeID == view.NodeID))
+		gauge(descMaintenance, oneIf(view.State.InMaintenance(m.NodeID)), m.NodeID,
+			strconv.FormatBool(m.NodeID == view.NodeID))
 		if m.NodeID != view.NodeID {
 			gauge(descPeerContactAge, ageSeconds(m.LastContact), m.NodeID)
 		}
@@ -247,7 +262,9 @@ func (n *node) countHandover(cause cluster.Cause, err error) {
 // newHandoverCounter registers the counter of this node's handovers, with every series at zero.
 func newHandoverCounter(reg prometheus.Registerer) *prometheus.CounterVec {
 	handovers := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "scomconnector_handover_total", Help: "Planned failovers, by reason and outcome."}, []string{"reason", "outcome"})
+		Name: "scomconnector_handover_total",
+		Help: "Planned failovers, by reason and outcome.",
+	}, []string{"reason", "outcome"})
 	for _, r := range handoverReasons {
 		for _, o := range handoverOutcomes {
 			handovers.WithLabelValues(r, o)

@@ -55,7 +55,8 @@ func (m Migration) Run(ctx context.Context) (MigrationSummary, error) {
 		return MigrationSummary{}, err
 	}
 	if running := findRunningMember(ctx, m.Node.Members); running != "" {
-		return MigrationSummary{}, fmt.Errorf("%s: the state can only be migrated while no node runs, so stop all of them first", running)
+		return MigrationSummary{}, fmt.Errorf(
+			"%s: the state can only be migrated while no node runs, so stop all of them first", running)
 	}
 	if m.To == "etcd" {
 		return m.toEtcd(ctx)
@@ -71,7 +72,8 @@ func (m Migration) validate() error {
 		return fmt.Errorf("%s has no Etcd.Endpoints: add etcd's addresses there", m.Node.Path)
 	}
 	if m.To == "raft" && !m.Node.IsBootstrapNode() {
-		return errors.New("run it on the Primary, which then adds the other nodes; without a Primary, on the first Secondary by name")
+		return errors.New(
+			"run it on the Primary, which then adds the other nodes; without a Primary, on the first Secondary by name")
 	}
 	return nil
 }
@@ -112,7 +114,9 @@ func probeMember(ctx context.Context, m cluster.Member) string {
 func (m Migration) toEtcd(ctx context.Context) (summary MigrationSummary, err error) {
 	if hasState, err := folder.HasState(m.Node.DataDir); err != nil || !hasState {
 		return MigrationSummary{},
-			errors.Join(err, fmt.Errorf("the data folder %s holds no state: run it on a node of the cluster, with its node.json", m.Node.DataDir))
+			errors.Join(err,
+				fmt.Errorf("the data folder %s holds no state: run it on a node of the cluster, with its node.json",
+					m.Node.DataDir))
 	}
 
 	etcd := m.etcdConfig()
@@ -147,14 +151,22 @@ func (m Migration) toRaft(ctx context.Context) (MigrationSummary, error) {
 // etcdConfig returns the etcd configuration without the witness, which etcd makes unnecessary.
 func (m Migration) etcdConfig() etcdnode.Config {
 	cfg := m.Node.EtcdConfig(m.Version)
-	cfg.Members = slices.DeleteFunc(slices.Clone(cfg.Members), func(o cluster.Member) bool { return o.Role == cluster.Witness })
+	cfg.Members = slices.DeleteFunc(slices.Clone(cfg.Members), func(o cluster.Member) bool {
+		return o.Role == cluster.Witness
+	})
 	return cfg
 }
 
 func (m Migration) summarize(st *state.State, epoch state.Epoch, warnings []string) MigrationSummary {
 	waiting, _, _ := st.OutboxInfo()
 	return MigrationSummary{
-		Token: st.Token(), Leader: st.Leader(), Epoch: state.Epoch{Number: epoch.Number + 1, Node: m.Node.NodeID},
-		Pipelines: st.Pipelines(), Outbox: waiting, ParkedRequests: len(st.ParkedRequests()), SettingsVersion: st.ConfigVersionNumber(), Warnings: warnings,
+		Token:           st.Token(),
+		Leader:          st.Leader(),
+		Epoch:           state.Epoch{Number: epoch.Number + 1, Node: m.Node.NodeID},
+		Pipelines:       st.Pipelines(),
+		Outbox:          waiting,
+		ParkedRequests:  len(st.ParkedRequests()),
+		SettingsVersion: st.ConfigVersionNumber(),
+		Warnings:        warnings,
 	}
 }

@@ -79,9 +79,18 @@ type alarmRecipients struct {
 
 func newNoLeaderAlarm(n *node) *noLeaderAlarm {
 	return &noLeaderAlarm{
-		opts: n.opts, cluster: n.coord, settings: n.settings, publisherMetrics: n.publisherMetrics, stopping: &n.stopping, log: n.log, recorder: n.recorder,
-		lastAttemptAt: map[string]time.Time{}, leaderFinder: n.leaderFinder, settingsFile: n.settingsFile, file: newAlarmFile(n.opts, noLeaderFileName),
-		mutes: alarmMutes{store: n.delivery.Mutes, file: newAlarmFile(n.opts, alarmMutesFileName), log: n.log},
+		opts:             n.opts,
+		cluster:          n.coord,
+		settings:         n.settings,
+		publisherMetrics: n.publisherMetrics,
+		stopping:         &n.stopping,
+		log:              n.log,
+		recorder:         n.recorder,
+		lastAttemptAt:    map[string]time.Time{},
+		leaderFinder:     n.leaderFinder,
+		settingsFile:     n.settingsFile,
+		file:             newAlarmFile(n.opts, noLeaderFileName),
+		mutes:            alarmMutes{store: n.delivery.Mutes, file: newAlarmFile(n.opts, alarmMutesFileName), log: n.log},
 	}
 }
 
@@ -91,7 +100,8 @@ func (a *noLeaderAlarm) run(ctx context.Context) {
 		return // it has no destinations
 	}
 	if err := a.file.read(&a.recipients); err != nil {
-		a.log.Warn("it is not known whether a destination received the no-leader alarm; clear that alert by hand if it is open", "error", err)
+		a.log.Warn("it is not known whether a destination received the no-leader alarm; clear that alert by hand if it is open",
+			"error", err)
 	}
 	a.mutes.load()
 
@@ -177,7 +187,10 @@ func (a *noLeaderAlarm) raise(ctx context.Context, cfg *settings.Cluster, view c
 		}
 
 		if a.recipients.Cluster == "" {
-			a.recipients = alarmRecipients{Cluster: cfg.ClusterName(a.managementGroup(), a.opts.Node.Primary()), NotifiedAt: map[string]time.Time{}}
+			a.recipients = alarmRecipients{
+				Cluster:    cfg.ClusterName(a.managementGroup(), a.opts.Node.Primary()),
+				NotifiedAt: map[string]time.Time{},
+			}
 		}
 		if !known { // save before posting, because the outcome may stay unknown
 			a.recipients.NotifiedAt[dest.Name] = time.Time{}
@@ -265,17 +278,31 @@ func (a *noLeaderAlarm) usableSettings() *settings.Cluster {
 }
 
 // post sends the alarm or its clear, and returns the destinations that accepted it.
-func (a *noLeaderAlarm) post(ctx context.Context, cfg *settings.Cluster, to []settings.Destination, severity int, text string) (accepted []settings.Destination) {
-	sender := alarmSender{opts: a.opts, publisherMetrics: a.publisherMetrics, managementGroup: a.managementGroup(), clusterName: a.recipients.Cluster, sourceNode: a.opts.Node.NodeID}
+func (a *noLeaderAlarm) post(
+	ctx context.Context, cfg *settings.Cluster, to []settings.Destination, severity int, text string,
+) (accepted []settings.Destination) {
+	sender := alarmSender{
+		opts:             a.opts,
+		publisherMetrics: a.publisherMetrics,
+		managementGroup:  a.managementGroup(),
+		clusterName:      a.recipients.Cluster,
+		sourceNode:       a.opts.Node.NodeID,
+	}
 	began := time.Now()
-	event := alert.SelfEvent{Kind: noLeaderKind, Severity: severity, Headline: alert.CauseNoLeader.Headline("", ""), Description: text}
+	event := alert.SelfEvent{
+		Kind:        noLeaderKind,
+		Severity:    severity,
+		Headline:    alert.CauseNoLeader.Headline("", ""),
+		Description: text,
+	}
 	for i, err := range sender.sendAll(ctx, noLeaderPostTimeout, cfg, to, event) {
 		a.lastAttemptAt[to[i].Name] = began
 		if err == nil {
 			accepted = append(accepted, to[i])
 			continue
 		}
-		a.log.Warn("the no-leader alarm or its clear was not delivered to a destination; retrying", "destination", to[i].Name, "error", err)
+		a.log.Warn("the no-leader alarm or its clear was not delivered to a destination; retrying",
+			"destination", to[i].Name, "error", err)
 	}
 	return accepted
 }
@@ -287,6 +314,7 @@ func (a *noLeaderAlarm) managementGroup() string {
 // save writes the recipients to disk. A failure is only logged, so that the alarm is still raised.
 func (a *noLeaderAlarm) save() {
 	if err := a.file.write(a.recipients, len(a.recipients.NotifiedAt)); err != nil {
-		a.log.Warn("the state of the no-leader alarm cannot be saved; after a restart of this node it may not be cleared", "error", err)
+		a.log.Warn("the state of the no-leader alarm cannot be saved; after a restart of this node it may not be cleared",
+			"error", err)
 	}
 }

@@ -22,7 +22,8 @@ func (n *node) persistRejectedCloses(ctx context.Context) {
 
 	var saved []senders.Request
 	if err := file.read(&saved); err != nil {
-		n.log.Warn("the close requests that were refused before this start are unknown; look for them in the audit log", "error", err)
+		n.log.Warn("the close requests that were refused before this start are unknown; look for them in the audit log",
+			"error", err)
 		saved = nil
 		_ = file.write(nil, 0) // otherwise the next start warns again
 	}

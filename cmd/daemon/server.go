@@ -32,9 +32,19 @@ func (n *node) newAPIServer() (*http.Server, error) {
 	}
 
 	handler := api.New(cfg, api.Deps{
-		Status: n.status, LivenessProblems: n.livenessProblems, ReadinessProblems: n.readinessProblems, IsLeader: n.isLeader, HostNames: n.hostNames,
-		Gatherer: n.registry, Log: n.opts.Audit, LogLevels: n.opts.LogLevels,
-		Records: n.tracer, Actions: n.actions, Closes: n.closes, Leadership: n.leadership, Senders: n.senders,
+		Status:               n.status,
+		LivenessProblems:     n.livenessProblems,
+		ReadinessProblems:    n.readinessProblems,
+		IsLeader:             n.isLeader,
+		HostNames:            n.hostNames,
+		Gatherer:             n.registry,
+		Log:                  n.opts.Audit,
+		LogLevels:            n.opts.LogLevels,
+		Records:              n.tracer,
+		Actions:              n.actions,
+		Closes:               n.closes,
+		Leadership:           n.leadership,
+		Senders:              n.senders,
 		ExchangeMemberHeader: n.membership.exchangeIntroductions,
 		Settings:             operator.Settings{Cluster: n.cluster, Log: n.log},
 		Parked:               operator.Parked{Cluster: n.cluster, Titles: n.tracer.Title},

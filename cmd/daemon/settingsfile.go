@@ -63,7 +63,8 @@ func (f *settingsFile) compare(view cluster.View) (settings.FileState, string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	before := f.active
-	// Until there is a leader, a restarted node has only the state of its last snapshot. That must not replace a newer copy.
+	// Until there is a leader, a restarted node has only the state of its last snapshot. That must
+	// not replace a newer copy.
 	version := view.State.ConfigVersionNumber()
 	stateIsStale := view.Leader == "" && version < before.Version
 	if version == 0 || stateIsStale {
@@ -77,7 +78,8 @@ func (f *settingsFile) compare(view cluster.View) (settings.FileState, string) {
 			f.state, f.active.FileDigests = f.active.CompareFile(f.node)
 		}
 	}
-	if settingsChanged || before.FileDigests != f.active.FileDigests || before.ManagementGroup != f.active.ManagementGroup {
+	if settingsChanged || before.FileDigests != f.active.FileDigests ||
+		before.ManagementGroup != f.active.ManagementGroup {
 		retry.Wake(f.copyOutdated)
 	}
 	return f.state, f.state.Advice(f.path)

@@ -214,14 +214,19 @@ func (s *stopAlarms) raise(ctx context.Context, reason string) {
 	}
 	s.add(local)
 
-	text := alert.CauseNodeStopped.Wording().Alarm.Fill(wording.Facts{Node: local.Node, Detail: reason, Advice: alert.CauseNodeStopped.Remedy()})
+	text := alert.CauseNodeStopped.Wording().Alarm.Fill(wording.Facts{
+		Node:   local.Node,
+		Detail: reason,
+		Advice: alert.CauseNodeStopped.Remedy(),
+	})
 	_, err := s.post(ctx, stopPostTimeout, local, 5, text, nil)
 
 	ctx, cancel := context.WithTimeout(ctx, stopNotifyTimeout)
 	defer cancel()
 	for _, m := range n.opts.Node.Members {
 		if m.NodeID != local.Node && m.Role != cluster.Witness {
-			_, _ = clearStopCall.Request(ctx, n.peers, m.NodeID, clearStopRequest{local}) // on failure, this node clears the alarm after its restart
+			// On failure, this node clears the alarm after its restart.
+			_, _ = clearStopCall.Request(ctx, n.peers, m.NodeID, clearStopRequest{local})
 		}
 	}
 	if err != nil {
@@ -265,7 +270,9 @@ func (s *stopAlarms) clear(ctx context.Context) {
 
 // post sends the alarm or its clear to the destinations that get it, except those in skip. It
 // returns the names of the destinations that accepted it.
-func (s *stopAlarms) post(ctx context.Context, timeout time.Duration, alarm stopAlarm, severity int, text string, skip []string) (accepted []string, err error) {
+func (s *stopAlarms) post(
+	ctx context.Context, timeout time.Duration, alarm stopAlarm, severity int, text string, skip []string,
+) (accepted []string, err error) {
 	n := s.node
 	cfg, err := n.settings.Get()
 	if err != nil {
@@ -273,8 +280,11 @@ func (s *stopAlarms) post(ctx context.Context, timeout time.Duration, alarm stop
 	}
 
 	sender := alarmSender{
-		opts: n.opts, publisherMetrics: n.publisherMetrics,
-		managementGroup: n.state.ManagementGroup(), clusterName: cmp.Or(alarm.Cluster, s.clusterName(cfg)), sourceNode: alarm.Node,
+		opts:             n.opts,
+		publisherMetrics: n.publisherMetrics,
+		managementGroup:  n.state.ManagementGroup(),
+		clusterName:      cmp.Or(alarm.Cluster, s.clusterName(cfg)),
+		sourceNode:       alarm.Node,
 	}
 	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool {
 		return !d.AcceptsSelfEvents() || slices.Contains(skip, d.Name)
@@ -283,7 +293,12 @@ func (s *stopAlarms) post(ctx context.Context, timeout time.Duration, alarm stop
 		to = slices.DeleteFunc(to, func(d settings.Destination) bool { return !d.GetsAlarms() })
 	}
 
-	event := alert.SelfEvent{Kind: alarm.kind(), Severity: severity, Headline: alert.CauseNodeStopped.Headline("", alarm.Node), Description: text}
+	event := alert.SelfEvent{
+		Kind:        alarm.kind(),
+		Severity:    severity,
+		Headline:    alert.CauseNodeStopped.Headline("", alarm.Node),
+		Description: text,
+	}
 	for _, m := range n.opts.Node.Members {
 		if m.NodeID != alarm.Node { // a node that has stopped serves no page
 			event.PageURL = cmp.Or(event.PageURL, m.Url)

@@ -26,8 +26,8 @@ func openStopFile(opts Options) *stopFile {
 	return f
 }
 
-// save writes the alarms if they have changed, and reports whether they are on disk. It waits only briefly, so that a disk that
-// hangs cannot keep the process from ending.
+// save writes the alarms if they have changed, and reports whether they are on disk. It waits only
+// briefly, so that a disk that hangs cannot keep the process from ending.
 func (f *stopFile) save(alarms []stopAlarm) bool {
 	select {
 	case f.writeLock <- struct{}{}:

@@ -110,11 +110,13 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyResponse, error) 
 	node := s.node.opts.Node
 	resp := surveyResponse{Warnings: n.tokens.Warnings(node.NodeID), Handshakes: n.handshakes.Failures()}
 	if _, err := node.Etcd.Password.Resolve(); err != nil && node.Coordination == "etcd" {
-		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", node.NodeID, err))
+		resp.Warnings = append(resp.Warnings,
+			fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", node.NodeID, err))
 	}
 	cfg, _ := n.settings.Get() // nil without usable settings, which the status reports
 	for _, e := range node.ExpiringClientCertificates(cfg) {
-		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s %s of %s is valid only until %s: renew it", e.Key, e.Path, node.NodeID, e.At.Format(time.DateOnly)))
+		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s %s of %s is valid only until %s: renew it",
+			e.Key, e.Path, node.NodeID, e.At.Format(time.DateOnly)))
 	}
 	if cfg != nil {
 		for _, conflict := range cfg.PasswordConflicts() {
@@ -122,11 +124,13 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyResponse, error) 
 		}
 	}
 	if pki.IsReplacingAuthority(node.ClusterTls.CaFile) {
-		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s trusts more than one CA, so the old certificates are still valid: "+
-			"once all nodes have new ones, remove the old CA from %s", node.NodeID, node.ClusterTls.CaFile))
+		resp.Warnings = append(resp.Warnings,
+			fmt.Sprintf("%s trusts more than one CA, so the old certificates are still valid: "+
+				"once all nodes have new ones, remove the old CA from %s", node.NodeID, node.ClusterTls.CaFile))
 	}
 
-	if slices.Contains(node.LeaderCandidates(), rpc.Caller(ctx)) && n.state.ClusterID() != "" { // the cluster ID is the salt
+	// The cluster ID is the salt.
+	if slices.Contains(node.LeaderCandidates(), rpc.Caller(ctx)) && n.state.ClusterID() != "" {
 		resp.Fingerprints = n.tokens.Fingerprints(n.failover.Secrets.Fingerprint)
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -142,7 +146,8 @@ func (s *survey) fillSnapshot(snapshot *health.Snapshot) (callbacksDiffer bool) 
 	defer s.mu.Unlock()
 	// With a PipelineBlocker, the status already reports that the leader cannot work.
 	if s.secretsErr != nil && snapshot.View.Leading && snapshot.PipelineBlocker.Cause == "" {
-		snapshot.CredentialWarnings = append(snapshot.CredentialWarnings, fmt.Sprintf("%s would be unable to use the settings after a restart: %v", snapshot.View.NodeID, s.secretsErr))
+		snapshot.CredentialWarnings = append(snapshot.CredentialWarnings,
+			fmt.Sprintf("%s would be unable to use the settings after a restart: %v", snapshot.View.NodeID, s.secretsErr))
 	}
 	for _, key := range s.memberKeys {
 		if key.Replaced {
@@ -160,7 +165,11 @@ func (s *survey) fillSnapshot(snapshot *health.Snapshot) (callbacksDiffer bool) 
 		snapshot.CredentialWarnings = append(snapshot.CredentialWarnings, resp.Warnings...)
 		snapshot.FailedHandshakes = append(snapshot.FailedHandshakes, resp.Handshakes...)
 		if resp.Fingerprints != nil {
-			members = append(members, tokens.Member{Node: m.NodeID, IsWitness: m.Role == cluster.Witness, Fingerprints: resp.Fingerprints})
+			members = append(members, tokens.Member{
+				Node:         m.NodeID,
+				IsWitness:    m.Role == cluster.Witness,
+				Fingerprints: resp.Fingerprints,
+			})
 		}
 	}
 	snapshot.CredentialWarnings = append(snapshot.CredentialWarnings, tokens.Compare(members, s.operatorFingerprints)...)

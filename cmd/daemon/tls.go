@@ -17,7 +17,10 @@ import (
 // serverTLS returns the TLS configuration of the API. Renewed files are used without a restart.
 func serverTLS(t settings.Tls, log hclog.Logger) (*tls.Config, error) {
 	files := &certfile.Reloader{
-		Name: "Tls", Paths: []string{t.CertFile, t.KeyFile, t.CaFile}, Load: func() (*tls.Config, error) { return loadTLS(t) }, Log: log,
+		Name:  "Tls",
+		Paths: []string{t.CertFile, t.KeyFile, t.CaFile},
+		Load:  func() (*tls.Config, error) { return loadTLS(t) },
+		Log:   log,
 	}
 	return files.ServerConfig()
 }
@@ -27,10 +30,15 @@ func loadTLS(files settings.Tls) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("certificate of the API (Tls): %w", err)
 	}
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}, NextProtos: []string{"h2", "http/1.1"}}
+	cfg := &tls.Config{
+		MinVersion:   tls.VersionTLS12,
+		Certificates: []tls.Certificate{cert},
+		NextProtos:   []string{"h2", "http/1.1"},
+	}
 	if files.CaFile == "" {
 		if files.RequireClientCert {
-			return nil, errors.New("Tls.RequireClientCert needs Tls.CaFile: the CA certificate that signs the clients' certificates")
+			return nil, errors.New(
+				"Tls.RequireClientCert needs Tls.CaFile: the CA certificate that signs the clients' certificates")
 		}
 		return cfg, nil
 	}

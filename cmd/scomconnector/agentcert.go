@@ -13,13 +13,16 @@ import (
 )
 
 var agentCertCommand = command{
-	group: agentsGroup, name: "agentcert", short: "issue certificates for SCOM agents in untrusted domains",
+	group: agentsGroup,
+	name:  "agentcert",
+	short: "issue certificates for SCOM agents in untrusted domains",
 	about: `An agent in a domain that SCOM does not trust needs a certificate. You make the request on the agent's machine, where
 the private key stays. sign then writes an installer: a script that installs the certificate and the CA certificate, and
 restarts the agent. No network connection is needed.`,
 	subcommands: []command{
 		{
-			name: "ca", about: "creates a CA for agents in --out, once. Keep the folder safe, and away from the share with the requests",
+			name:  "ca",
+			about: "creates a CA for agents in --out, once. Keep the folder safe, and away from the share with the requests",
 			flags: func(fs *flag.FlagSet) action {
 				out := outFlag(fs)
 				roots := fs.String("server-root", "",
@@ -28,7 +31,9 @@ restarts the agent. No network connection is needed.`,
 			},
 		},
 		{
-			name: "request", arg: "NAME", about: "writes NAME.inf, from which certreq creates the key and the request on that machine, and prints the steps. " +
+			name: "request",
+			arg:  "NAME",
+			about: "writes NAME.inf, from which certreq creates the key and the request on that machine, and prints the steps. " +
 				"NAME is the machine's full name; in a workgroup, its computer name",
 			flags: func(fs *flag.FlagSet) action {
 				out := fs.String("out", ".", "`DIR` the folder for the file")
@@ -36,14 +41,16 @@ restarts the agent. No network connection is needed.`,
 			},
 		},
 		{
-			name: "sign", about: "lists the requests in --in, asks which to sign, and writes an installer for each signed one to --out",
+			name:  "sign",
+			about: "lists the requests in --in, asks which to sign, and writes an installer for each signed one to --out",
 			flags: func(fs *flag.FlagSet) action {
 				s := agentSigner{}
 				ca := agentCAFlag(fs)
 				fs.StringVar(&s.in, "in", "", "`PATH` a request, or a folder with requests (.req, .csr, .p10)")
 				fs.StringVar(&s.out, "out", "", "`DIR` the folder for the installers; without it, that of the requests")
 				names := fs.String("names", "", "`FILE` expected names, one per line; these are signed without confirmation")
-				watch := fs.String("watch", "", "`DIR` keep signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
+				watch := fs.String("watch", "",
+					"`DIR` keep signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
 				s.json = jsonFlag(fs)
 				return withCertHints(func(t terminal, _ string) error { return signAgentRequests(t, &s, *ca, *names, *watch) })
 			},
@@ -52,8 +59,10 @@ restarts the agent. No network connection is needed.`,
 			name: "list", about: "lists the certificates and their expiry dates",
 			flags: func(fs *flag.FlagSet) action {
 				ca := agentCAFlag(fs)
-				days := fs.Int("within", int(agentcert.RenewBefore/(24*time.Hour)), "`DAYS` exit code 1 if a certificate expires within this many days")
-				file := fs.String("metrics", "", "`FILE` also write the expiry dates for Prometheus' textfile collector, such as agentcert.prom in its folder")
+				days := fs.Int("within", int(agentcert.RenewBefore/(24*time.Hour)),
+					"`DAYS` exit code 1 if a certificate expires within this many days")
+				file := fs.String("metrics", "",
+					"`FILE` also write the expiry dates for Prometheus' textfile collector, such as agentcert.prom in its folder")
 				asJSON := jsonFlag(fs)
 				return withCertHints(func(t terminal, _ string) error { return listAgentCerts(t, *ca, *days, *file, *asJSON) })
 			},
@@ -174,9 +183,15 @@ func expiryState(expiresAt, soon time.Time) string {
 }
 
 func writeAgentMetrics(file string, caExpiresAt time.Time, all []agentcert.IssuedCert) error {
-	certExpiry := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "scomconnector_agentcert_expiry_timestamp_seconds", Help: "When the certificate of a SCOM agent expires."}, []string{"name"})
-	caExpiry := prometheus.NewGauge(prometheus.GaugeOpts{Name: "scomconnector_agentcert_authority_expiry_timestamp_seconds", Help: "When the CA certificate " +
-		"for SCOM's agents expires."})
+	certExpiry := prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "scomconnector_agentcert_expiry_timestamp_seconds",
+		Help: "When the certificate of a SCOM agent expires.",
+	}, []string{"name"})
+	caExpiry := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "scomconnector_agentcert_authority_expiry_timestamp_seconds",
+		Help: "When the CA certificate " +
+			"for SCOM's agents expires.",
+	})
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(certExpiry, caExpiry)
 	caExpiry.Set(float64(caExpiresAt.Unix()))

@@ -150,7 +150,8 @@ func (s *agentSigner) printRequests(t terminal, found []agentcert.FoundRequest) 
 	}
 	w := newTable(t.out, "FILE\tNAME\tSTATE\tMADE ON\tBY")
 	for _, f := range found {
-		printRow(w, v1.OneLine(filepath.Base(f.File)), cmp.Or(f.Name, "-"), string(f.State), cmp.Or(v1.OneLine(f.Machine), "-"), cmp.Or(v1.OneLine(f.User), "-"))
+		printRow(w, v1.OneLine(filepath.Base(f.File)), cmp.Or(f.Name, "-"), string(f.State),
+			cmp.Or(v1.OneLine(f.Machine), "-"), cmp.Or(v1.OneLine(f.User), "-"))
 	}
 	if err := w.Flush(); err != nil {
 		return // nobody reads the output
@@ -175,7 +176,8 @@ func printSkipped(t terminal, names []string) {
 	if len(names) > maxSkippedListed {
 		list += fmt.Sprintf(", and %d more", len(names)-maxSkippedListed)
 	}
-	fmt.Fprintf(t.out, "Skipped, because their names do not end with %s: %s\n", agentcert.RequestExtensions, v1.OneLine(list))
+	fmt.Fprintf(t.out, "Skipped, because their names do not end with %s: %s\n",
+		agentcert.RequestExtensions, v1.OneLine(list))
 }
 
 // watchInterval is how often a watched folder is scanned. File shares do not notify of new files.
@@ -230,7 +232,8 @@ func (s *agentSigner) scanAndSign(printOnce func(format string, args ...any)) er
 		case request.State == agentcert.StateWaiting && request.ConfirmReason != "":
 			printOnce("%s needs confirmation: %s", filepath.Base(request.File), request.ConfirmReason)
 		case request.State == agentcert.StateWaiting && !s.expectedNames[request.Name]:
-			printOnce("%s needs confirmation: %s is not on the list of expected names", filepath.Base(request.File), request.Name)
+			printOnce("%s needs confirmation: %s is not on the list of expected names",
+				filepath.Base(request.File), request.Name)
 		case !s.HasInstaller(request, s.out):
 			if err := s.IssueInstaller(request, s.out, time.Now()); err != nil {
 				return err

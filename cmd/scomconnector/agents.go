@@ -28,7 +28,9 @@ import (
 )
 
 var agentsCommand = command{
-	group: agentsGroup, name: "agents", short: "list SCOM's agents, or balance them across management servers",
+	group: agentsGroup,
+	name:  "agents",
+	short: "list SCOM's agents, or balance them across management servers",
 	about: `Spreads SCOM's Windows agents evenly over its management servers, moving as few as possible. Nothing is changed without
 --apply. It needs an account in SCOM's role Administrators, and SCOM's console on this Windows machine (--scom) or an
 SDK gateway (--url).`,
@@ -37,7 +39,8 @@ SDK gateway (--url).`,
 			name: "list", about: "shows each agent with its servers and its health",
 			flags: func(fs *flag.FlagSet) action {
 				conn := agentsConnectionFlags(fs)
-				metrics := fs.String("metrics", "", "`FILE` also write how many agents each server has for Prometheus' textfile collector, such as agents.prom in its folder")
+				metrics := fs.String("metrics", "",
+					"`FILE` also write how many agents each server has for Prometheus' textfile collector, such as agents.prom in its folder")
 				return func(t terminal, _ string) error { return conn.list(t, *metrics) }
 			},
 		},
@@ -52,8 +55,10 @@ SDK gateway (--url).`,
 				fs.Var(&exclude, "exclude", "`SERVER` a server that gets no agents; may be repeated")
 				fs.Var(&sites, "site",
 					"`GATEWAY,GATEWAY` SCOM gateway servers that fail over to each other; may be repeated. Agents of other gateway servers stay where they are")
-				fs.Var(&apart, "apart", "`AGENT,AGENT` agents that must not share a server, such as the nodes of a cluster; may be repeated")
-				file := fs.String("undo-file", "", "`FILE` the undo file, which --apply writes first (default agents-undo-TIME.json)")
+				fs.Var(&apart, "apart",
+					"`AGENT,AGENT` agents that must not share a server, such as the nodes of a cluster; may be repeated")
+				file := fs.String("undo-file", "",
+					"`FILE` the undo file, which --apply writes first (default agents-undo-TIME.json)")
 				run := applyFlags(fs)
 				return func(t terminal, _ string) error {
 					return conn.balance(t, run, *file, agents.Options{Exclude: exclude, Sites: sites, KeepApart: apart})
@@ -61,7 +66,8 @@ SDK gateway (--url).`,
 			},
 		},
 		{
-			name: "undo", arg: "FILE",
+			name:  "undo",
+			arg:   "FILE",
 			about: "shows which agents of an undo file would return to their old servers; --apply moves them. Agents that were changed since are left alone",
 			flags: func(fs *flag.FlagSet) action {
 				conn := agentsConnectionFlags(fs)
@@ -103,12 +109,14 @@ type applyOptions struct {
 
 func applyFlags(fs *flag.FlagSet) applyOptions {
 	settle := agents.DefaultSettleDelay
-	fs.Func("settle", "`TIME` how long agents have to report to their new server (default 5m, which is five of SCOM's heartbeats)", func(text string) (err error) {
-		if settle, err = time.ParseDuration(text); err != nil || settle < time.Second || settle > time.Hour {
-			return errors.New("expected a duration from 1s to 1h, such as 10m")
-		}
-		return nil
-	})
+	fs.Func("settle",
+		"`TIME` how long agents have to report to their new server (default 5m, which is five of SCOM's heartbeats)",
+		func(text string) (err error) {
+			if settle, err = time.ParseDuration(text); err != nil || settle < time.Second || settle > time.Hour {
+				return errors.New("expected a duration from 1s to 1h, such as 10m")
+			}
+			return nil
+		})
 	return applyOptions{apply: fs.Bool("apply", false, "apply the plan"), yes: yesFlag(fs), settleDelay: &settle}
 }
 
@@ -122,7 +130,8 @@ func agentsConnectionFlags(fs *flag.FlagSet) *agentsConnection {
 	var a agentsConnection
 	fs.StringVar(&a.scom, "scom", "", "`HOST` a management server; SCOM's console must be on this Windows machine")
 	fs.StringVar(&a.url, "url", "", "`URL` an SDK gateway (scomconnector gateway --help), from any machine")
-	fs.StringVar(&a.user, "user", "", "`DOMAIN\\USER` the account, in SCOM's role Administrators (default with --scom: your own)")
+	fs.StringVar(&a.user, "user", "",
+		"`DOMAIN\\USER` the account, in SCOM's role Administrators (default with --scom: your own)")
 	fs.StringVar(&a.passwordFile, "password-file", "", "`FILE` the password of --user")
 	fs.StringVar(&a.ca, "ca", "", "`FILE` the CA certificate of the SDK gateway, in PEM or DER")
 	a.json = jsonFlag(fs)
@@ -138,7 +147,8 @@ func (a *agentsConnection) open(t terminal) (*agents.Client, func() error, error
 	onlyOneCredential := (a.user == "") != (a.passwordFile == "")
 	gatewayWithoutUser := a.url != "" && a.user == ""
 	if onlyOneCredential || gatewayWithoutUser {
-		return nil, closeClient, usageError{errors.New("--user and --password-file must be used together, and --url needs them")}
+		return nil, closeClient, usageError{errors.New(
+			"--user and --password-file must be used together, and --url needs them")}
 	}
 
 	cfg := agents.ClientConfig{URL: a.url, User: a.user}
@@ -228,7 +238,9 @@ func (a *agentsConnection) list(t terminal, metrics string) error {
 			return err
 		}
 
-		slices.SortFunc(all, func(a, b agents.Agent) int { return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)) })
+		slices.SortFunc(all, func(a, b agents.Agent) int {
+			return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name))
+		})
 		if *a.json {
 			return printJSON(t, all)
 		}
@@ -252,8 +264,14 @@ func (a *agentsConnection) list(t terminal, metrics string) error {
 }
 
 func writeAgentCounts(file string, servers []agents.Server, all []agents.Agent) error {
-	count := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "scomconnector_agents", Help: "SCOM agents that have the server as their primary server."}, []string{"server"})
-	silent := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "scomconnector_agents_silent", Help: "Of them, those without a heartbeat."}, []string{"server"})
+	count := prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "scomconnector_agents",
+		Help: "SCOM agents that have the server as their primary server.",
+	}, []string{"server"})
+	silent := prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "scomconnector_agents_silent",
+		Help: "Of them, those without a heartbeat.",
+	}, []string{"server"})
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(count, silent)
 	for _, s := range servers { // export a zero for servers without agents
@@ -309,7 +327,8 @@ func (a *agentsConnection) undo(t terminal, apply applyOptions, file string) err
 		for _, m := range moves {
 			moved[m.ID] = true
 		}
-		if all, err = loadFailoverServers(ctx, t, c, slices.DeleteFunc(all, func(a agents.Agent) bool { return !moved[a.ID] })); err != nil {
+		if all, err = loadFailoverServers(ctx,
+			t, c, slices.DeleteFunc(all, func(a agents.Agent) bool { return !moved[a.ID] })); err != nil {
 			return err
 		}
 		return a.showAndApply(ctx, t, c, agents.PlanUndo(moves, all), apply, "")
@@ -318,7 +337,9 @@ func (a *agentsConnection) undo(t terminal, apply applyOptions, file string) err
 
 // showAndApply prints the plan, and with --apply applies it after confirmation. Unless undoFile is
 // empty, it writes that file before the first change.
-func (a *agentsConnection) showAndApply(ctx context.Context, t terminal, c *agents.Client, plan *agents.Plan, apply applyOptions, undoFile string) error {
+func (a *agentsConnection) showAndApply(
+	ctx context.Context, t terminal, c *agents.Client, plan *agents.Plan, apply applyOptions, undoFile string,
+) error {
 	changesNothing := !*apply.apply || len(plan.Moves) == 0
 	if *a.json && changesNothing {
 		return printJSON(t, plan)
@@ -400,7 +421,8 @@ func printAgentsPlan(out io.Writer, plan *agents.Plan) {
 		}
 	}
 	if plan.NeedsSecondPlan {
-		fmt.Fprintln(w, "Run it again afterwards: the excluded server is still a failover server of the agents that leave it.")
+		fmt.Fprintln(w,
+			"Run it again afterwards: the excluded server is still a failover server of the agents that leave it.")
 	}
 	_ = w.Flush() // fails only if nobody reads the output
 }

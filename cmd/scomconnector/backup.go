@@ -15,7 +15,10 @@ import (
 )
 
 var backupCommand = command{
-	group: setUpGroup, name: "backup", arg: "FILE", short: "back up this node's settings and secrets to an encrypted file",
+	group: setUpGroup,
+	name:  "backup",
+	arg:   "FILE",
+	short: "back up this node's settings and secrets to an encrypted file",
 	about: `Writes node.json, the settings in use, secret.key, and every file that the settings name into one encrypted file, from which
 scomconnector join rebuilds this node. DataDir is not included, and neither are mutes. The node may be running or stopped.
 It prints a new passphrase, unless you give one. An existing file is not overwritten.`,
@@ -25,7 +28,8 @@ example: scomconnector backup primary.backup`,
 	flags: func(fs *flag.FlagSet) action {
 		nodeFile := nodeFileFlag(fs)
 		asJSON := jsonFlag(fs)
-		passphraseFile := fs.String("passphrase-file", "", "`FILE` a passphrase of your own, on one line; - is the terminal or standard input")
+		passphraseFile := fs.String("passphrase-file", "",
+			"`FILE` a passphrase of your own, on one line; - is the terminal or standard input")
 		return func(t terminal, path string) error { return backUp(t, *nodeFile, path, *passphraseFile, *asJSON) }
 	},
 }

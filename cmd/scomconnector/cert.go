@@ -17,12 +17,16 @@ import (
 )
 
 var certCommand = command{
-	group: setUpGroup, name: "cert", short: "create, renew or show the cluster's certificates",
+	group: setUpGroup,
+	name:  "cert",
+	short: "create, renew or show the cluster's certificates",
 	about: `Manages the certificates with which the nodes authenticate each other (ClusterTls in node.json). init creates the first
 ones. These commands renew them, and create them for a new node or for a node.json that you wrote by hand.`,
 	subcommands: []command{
 		{
-			name: "ca", about: "creates a new CA in --out: " + pki.AuthorityCertFile + " for every node, and " + pki.AuthorityKeyFile + ", the CA's private key. " +
+			name: "ca",
+			about: "creates a new CA in --out: " + pki.AuthorityCertFile + " for every node, and " + pki.AuthorityKeyFile +
+				", the CA's private key. " +
 				"Keep the folder safe, and not on a node",
 			flags: func(fs *flag.FlagSet) action {
 				out := outFlag(fs)
@@ -41,7 +45,8 @@ ones. These commands renew them, and create them for a new node or for a node.js
 			},
 		},
 		{
-			name: "renew", about: "replaces the node's certificate by a new one for the same key; needs --ca. Run it on each node, which uses the certificate " +
+			name: "renew",
+			about: "replaces the node's certificate by a new one for the same key; needs --ca. Run it on each node, which uses the certificate " +
 				"without a restart. The key need not be there: you can also renew in a folder that init has written, and copy cluster.crt to the node",
 			flags: func(fs *flag.FlagSet) action {
 				ca := caFlag(fs)
@@ -50,7 +55,9 @@ ones. These commands renew them, and create them for a new node or for a node.js
 			},
 		},
 		{
-			name: "show", arg: "[FILE]", about: "lists the certificates in FILE with their expiry dates; without FILE, those that node.json names",
+			name:  "show",
+			arg:   "[FILE]",
+			about: "lists the certificates in FILE with their expiry dates; without FILE, those that node.json names",
 			flags: func(fs *flag.FlagSet) action {
 				nodeFile := certNodeFlag(fs)
 				asJSON := jsonFlag(fs)
@@ -80,14 +87,16 @@ type caSource struct{ path, passphraseFile *string }
 
 func caFlag(fs *flag.FlagSet) caSource {
 	return caSource{
-		path:           fs.String("ca", "", "`FILE` the cluster's CA: the encrypted "+joinfile.CAFileName+", or a folder such as nodes/ca"),
+		path: fs.String("ca",
+			"", "`FILE` the cluster's CA: the encrypted "+joinfile.CAFileName+", or a folder such as nodes/ca"),
 		passphraseFile: passphraseFlag(fs),
 	}
 }
 
 // open loads the CA from a folder or from an encrypted file.
 func (ca caSource) open(t terminal) (*pki.Authority, error) {
-	const hint = "--ca names the " + joinfile.CAFileName + " of init --install or members add, or the folder that init made as ca, or that cert ca made"
+	const hint = "--ca names the " + joinfile.CAFileName +
+		" of init --install or members add, or the folder that init made as ca, or that cert ca made"
 	if info, err := os.Stat(*ca.path); err != nil || info.IsDir() {
 		a, err := pki.ReadAuthority(*ca.path)
 		if err != nil {
@@ -103,7 +112,10 @@ func (ca caSource) open(t terminal) (*pki.Authority, error) {
 	case err != nil:
 		return nil, err
 	case f.Kind != joinfile.KindCA:
-		return nil, hintedError{err: fmt.Errorf("%s is a node's file, which never contains the CA's key", *ca.path), hint: hint}
+		return nil, hintedError{
+			err:  fmt.Errorf("%s is a node's file, which never contains the CA's key", *ca.path),
+			hint: hint,
+		}
 	}
 	return pki.ParseAuthority(f.Files, *ca.path)
 }
@@ -167,9 +179,10 @@ func certCA(t terminal, out string) error {
 	if err := pki.Write(out, files); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.out, "Created a CA in %s, valid until %s. Keep the folder safe, and not on a node: anyone with %s can\njoin the cluster. Next, "+
-		"for each node: scomconnector cert issue --ca %s --node ID --host HOST --out DIR\n"+
-		"If HTTPS uses the cluster's certificates, first make all its clients trust this CA too (docs/https.md).\n",
+	fmt.Fprintf(t.out,
+		"Created a CA in %s, valid until %s. Keep the folder safe, and not on a node: anyone with %s can\njoin the cluster. Next, "+
+			"for each node: scomconnector cert issue --ca %s --node ID --host HOST --out DIR\n"+
+			"If HTTPS uses the cluster's certificates, first make all its clients trust this CA too (docs/https.md).\n",
 		out, formatDate(authority.NotAfter()), pki.AuthorityKeyFile, out)
 	return nil
 }
@@ -189,9 +202,11 @@ func certIssue(t terminal, ca caSource, node, host, out string) error {
 	if err := pki.Write(out, issued.Files); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.out, "Made %s, %s and %s of node %s in %s, valid until %s.\nCopy them to the folder of its node.json, which names them:\n  %s\n",
+	fmt.Fprintf(t.out,
+		"Made %s, %s and %s of node %s in %s, valid until %s.\nCopy them to the folder of its node.json, which names them:\n  %s\n",
 		pki.NodeCertFile, pki.NodeKeyFile, pki.AuthorityCertFile, node, out, formatDate(issued.NotAfter),
-		fmt.Sprintf(`"ClusterTls": {"CertFile": %q, "KeyFile": %q, "CaFile": %q},`, pki.NodeCertFile, pki.NodeKeyFile, pki.AuthorityCertFile))
+		fmt.Sprintf(`"ClusterTls": {"CertFile": %q, "KeyFile": %q, "CaFile": %q},`,
+			pki.NodeCertFile, pki.NodeKeyFile, pki.AuthorityCertFile))
 	return nil
 }
 
@@ -201,7 +216,10 @@ func certRenew(t terminal, ca caSource, file string) error {
 	}
 	node, faults := settings.LoadNode(file)
 	if err := faults.Err(); err != nil {
-		return hintedError{err: fmt.Errorf("the settings are not usable:\n%w", err), hint: "scomconnector check --node " + file}
+		return hintedError{
+			err:  fmt.Errorf("the settings are not usable:\n%w", err),
+			hint: "scomconnector check --node " + file,
+		}
 	}
 	if node.ClusterTls.CertFile == "" {
 		return hintedError{
@@ -214,11 +232,13 @@ func certRenew(t terminal, ca caSource, file string) error {
 	if err != nil {
 		return err
 	}
-	renewal, err := authority.Renew(node.ClusterTls.CertFile, node.ClusterTls.CaFile, node.NodeID, certHost(node), time.Now())
+	renewal, err := authority.Renew(node.ClusterTls.CertFile, node.ClusterTls.CaFile, node.NodeID, certHost(node),
+		time.Now())
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(t.out, "Renewed %s of node %s: it was valid until %s, the new one is until %s. The key is the same.\nA running node uses it for its next connection, without a restart. If the node is on another machine,\ncopy this file there.\n",
+	fmt.Fprintf(t.out,
+		"Renewed %s of node %s: it was valid until %s, the new one is until %s. The key is the same.\nA running node uses it for its next connection, without a restart. If the node is on another machine,\ncopy this file there.\n",
 		node.ClusterTls.CertFile, node.NodeID, formatDate(renewal.OldNotAfter), formatDate(renewal.NotAfter))
 	if renewal.NotAfter.Equal(authority.NotAfter()) {
 		fmt.Fprintf(t.out,

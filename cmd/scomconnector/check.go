@@ -8,7 +8,9 @@ import (
 )
 
 var checkCommand = command{
-	group: setUpGroup, name: "check", short: "check both settings files for errors",
+	group: setUpGroup,
+	name:  "check",
+	short: "check both settings files for errors",
 	about: `Reads the settings and what they name on this machine (secrets, certificates, tokens, folders, ports), and prints every
 error and warning with its line. It starts nothing, and logs on only to etcd. Run by root or an administrator, it also
 tests whether the service's account can read the files.

@@ -105,7 +105,9 @@ func (c *command) unexpectedArgument(fs *flag.FlagSet, args []string) error {
 	resemblesSubcommand := len(c.subcommands) > 0 && didYouMean(word, c.name, c.subcommands) != ""
 	switch {
 	case flagName != "" && !resemblesSubcommand:
-		return usageError{fmt.Errorf("unexpected argument %q: --%s takes one value, and a value with blanks needs quotation marks", clip(word, 60), flagName)}
+		return usageError{fmt.Errorf(
+			"unexpected argument %q: --%s takes one value, and a value with blanks needs quotation marks",
+			clip(word, 60), flagName)}
 	case len(c.subcommands) > 0:
 		return c.subcommandError(fs.Args())
 	}
@@ -145,8 +147,11 @@ func (c *command) subcommandError(args []string) error {
 	case strings.HasPrefix(args[0], "-"):
 		return usageError{fmt.Errorf("%s needs a subcommand before the flags: %s", c.name, all)}
 	}
-	if slices.ContainsFunc(spellings(c.name, c.subcommands), func(s string) bool { return strings.HasPrefix(s, args[0]+"\t") }) {
+	if slices.ContainsFunc(spellings(c.name, c.subcommands), func(s string) bool {
+		return strings.HasPrefix(s, args[0]+"\t")
+	}) {
 		return usageError{fmt.Errorf("write %s before the flags: %s %[1]s", args[0], c.name)}
 	}
-	return usageError{fmt.Errorf("%s has no subcommand %q%s", c.name, clip(args[0], 40), cmp.Or(didYouMean(args[0], c.name, c.subcommands), ": it has "+all))}
+	return usageError{fmt.Errorf("%s has no subcommand %q%s",
+		c.name, clip(args[0], 40), cmp.Or(didYouMean(args[0], c.name, c.subcommands), ": it has "+all))}
 }

@@ -9,7 +9,9 @@ import (
 )
 
 var compactCommand = command{
-	group: operateGroup, name: "compact", short: "drop log entries that prevent going back to an earlier release",
+	group: operateGroup,
+	name:  "compact",
+	short: "drop log entries that prevent going back to an earlier release",
 	about: `Makes every member take a snapshot and drop the log entries that an earlier release cannot read, such as those of send
 and cursors rewind. Their effect stays, and delivery continues. Pending send requests for a destination that was removed
 from the settings are dropped, and so are the mark of the SCOM password that has worked and the mutes that have ended.

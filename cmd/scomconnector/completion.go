@@ -13,14 +13,32 @@ import (
 )
 
 var completionCommand = command{
-	group: setUpGroup, name: "completion", short: "print a shell completion script",
+	group: setUpGroup,
+	name:  "completion",
+	short: "print a shell completion script",
 	about: `Prints the script with which a shell completes scomconnector's commands and flags. The Linux packages install it for
 bash, zsh and fish.`,
 	subcommands: []command{
-		{name: "bash", about: "for ~/.bashrc: source <(scomconnector completion bash)", flags: printScriptCommand(bashScript)},
-		{name: "zsh", about: "for ~/.zshrc, after compinit: source <(scomconnector completion zsh)", flags: printScriptCommand(zshScript)},
-		{name: "fish", about: "for ~/.config/fish/config.fish: scomconnector completion fish | source", flags: printScriptCommand(fishScript)},
-		{name: "powershell", about: "for $PROFILE: scomconnector completion powershell | Out-String | Invoke-Expression", flags: printScriptCommand(powershellScript)},
+		{
+			name:  "bash",
+			about: "for ~/.bashrc: source <(scomconnector completion bash)",
+			flags: printScriptCommand(bashScript),
+		},
+		{
+			name:  "zsh",
+			about: "for ~/.zshrc, after compinit: source <(scomconnector completion zsh)",
+			flags: printScriptCommand(zshScript),
+		},
+		{
+			name:  "fish",
+			about: "for ~/.config/fish/config.fish: scomconnector completion fish | source",
+			flags: printScriptCommand(fishScript),
+		},
+		{
+			name:  "powershell",
+			about: "for $PROFILE: scomconnector completion powershell | Out-String | Invoke-Expression",
+			flags: printScriptCommand(powershellScript),
+		},
 	},
 	notes: `example: scomconnector completion bash > /etc/bash_completion.d/scomconnector`,
 }

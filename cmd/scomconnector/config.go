@@ -17,25 +17,32 @@ import (
 )
 
 var configCommand = command{
-	group: operateGroup, name: "config", short: "show, edit or roll back the cluster's settings",
+	group: operateGroup,
+	name:  "config",
+	short: "show, edit or roll back the cluster's settings",
 	about: `Shows and changes the settings that a running cluster shares. A witness can only show them. Passwords are never shown. They
 appear encrypted (sealed:...) or as plain:(hidden), and applying that text keeps the current password. Without the operator
 token, the text has neither comments nor sealed values.`,
 	subcommands: []command{
 		{
-			name: "edit", arg: "[FILE]", about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
+			name: "edit",
+			arg:  "[FILE]",
+			about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
 				"and FILE resumes it",
 			flags: forcibleSettingsCommand(editConfig),
 		},
 		{
-			name: "reload", about: "applies the edited " + settings.ClusterFileName + " of this machine's node, as systemctl reload and SIGHUP do. It refuses " +
+			name: "reload",
+			about: "applies the edited " + settings.ClusterFileName +
+				" of this machine's node, as systemctl reload and SIGHUP do. It refuses " +
 				"if the settings in use have changed since the node last loaded that file, or if a destination would no longer receive anything",
 			flags: plainReadCommand(reloadConfig),
 		},
 		{name: "show", about: "prints the settings in use, or writes them to a file", flags: func(fs *flag.FlagSet) action {
 			version := fs.String("version", "", "`N` another version than the one in use")
 			versions := fs.Bool("versions", false, "list the versions that are kept, with author and time")
-			out := fs.String("out", "", "`FILE` where to write the settings, instead of standard output; no existing file is overwritten, except the node's own")
+			out := fs.String("out", "",
+				"`FILE` where to write the settings, instead of standard output; no existing file is overwritten, except the node's own")
 			return readCommand(fs, func(t terminal, n *nodeClient, _ string) error {
 				if *out != "" && (*versions || n.json) {
 					return usageError{errors.New("--out writes the settings themselves: leave out --json and --versions")}
@@ -46,15 +53,23 @@ token, the text has neither comments nor sealed values.`,
 				return showConfig(t, n, *version, *out)
 			})
 		}},
-		{name: "diff", arg: "FILE", about: "shows what FILE would change, key by key, and the effects", flags: plainReadCommand(diffConfig)},
 		{
-			name: "apply", arg: "FILE", about: "shows the diff, asks for confirmation, has the leader test new addresses and secrets, and applies FILE on all nodes. " +
+			name:  "diff",
+			arg:   "FILE",
+			about: "shows what FILE would change, key by key, and the effects",
+			flags: plainReadCommand(diffConfig),
+		},
+		{
+			name: "apply",
+			arg:  "FILE",
+			about: "shows the diff, asks for confirmation, has the leader test new addresses and secrets, and applies FILE on all nodes. " +
 				"Every reachable node checks the text, and the " +
 				"secrets and certificates that it names; if anything is wrong, it is listed and nothing is changed",
 			flags: forcibleSettingsCommand(applyConfig),
 		},
 		{
-			name: "rollback", arg: "[N]",
+			name:  "rollback",
+			arg:   "[N]",
 			about: "applies version N again; without N, the previous version. Secrets from secret set are kept if their address and account are the same",
 			flags: func(fs *flag.FlagSet) action {
 				oldSecrets := fs.Bool("old-secrets", false, "also undo secret set")
@@ -64,7 +79,9 @@ token, the text has neither comments nor sealed values.`,
 			},
 		},
 		{
-			name: "import", arg: "FILE", about: "converts the SCOMConnectorConfig.json of Moogsoft's connector: it keeps the keys, replaces what cannot be used, with a " +
+			name: "import",
+			arg:  "FILE",
+			about: "converts the SCOMConnectorConfig.json of Moogsoft's connector: it keeps the keys, replaces what cannot be used, with a " +
 				"comment at each place, and reports what is left to do. That connector's last poll time, in SCOMLastPollTime.json next to FILE, becomes " +
 				"InitialLookback; its log levels, in SCOMConnector.exe.config, are shown in the form of node.json. No running node is needed",
 			flags: importFlags,
@@ -91,7 +108,8 @@ example: scomconnector config edit
 // flag --force, and rejects a witness.
 func forcibleSettingsCommand(do func(t terminal, n *nodeClient, file string, force bool) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
-		force := fs.Bool("force", false, "apply even if a new secret or group is rejected, or a destination would no longer receive anything")
+		force := fs.Bool("force", false,
+			"apply even if a new secret or group is rejected, or a destination would no longer receive anything")
 		return changeCommand(fs, func(t terminal, n *nodeClient, file string) error {
 			if err := n.rejectWitness(); err != nil {
 				return err
@@ -131,7 +149,8 @@ func showConfig(t terminal, n *nodeClient, typed, out string) error {
 		if !isNodeFile && filepath.Base(out) != settings.ClusterFileName {
 			joinfile.ChownToSudoUser(out)
 		}
-		fmt.Fprintf(t.out, "Wrote version %d, by %s, %s, to %s.\n", stored.Version, v1.OneLine(stored.Author), formatTime(stored.At), out)
+		fmt.Fprintf(t.out, "Wrote version %d, by %s, %s, to %s.\n",
+			stored.Version, v1.OneLine(stored.Author), formatTime(stored.At), out)
 		return nil
 	}
 

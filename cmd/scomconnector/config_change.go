@@ -83,7 +83,8 @@ func (p *settingsChange) computeDiff() error {
 	}
 	p.diff = d
 	if p.current.Version > 0 && p.changesKey([]string{"Destinations", "MoogServers"}) {
-		preview, _ := p.node.PreviewSettings(context.Background(), p.text, p.rollbackVersion) // empty with only the read token
+		// Empty with only the read token.
+		preview, _ := p.node.PreviewSettings(context.Background(), p.text, p.rollbackVersion)
 		p.diff.Notes = slices.Insert(d.Notes, 0, preview.Notes...)
 	}
 	return nil
@@ -92,15 +93,19 @@ func (p *settingsChange) computeDiff() error {
 // validate returns the errors for which the nodes would reject the text, as far as they can be
 // found locally. An invalid value that a stored version has too causes only a warning.
 func (p *settingsChange) validate(t terminal, errorPrefix string) error {
-	parsed, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithDummySecrets(p.text), settings.Options{})
+	parsed, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithDummySecrets(p.text),
+		settings.Options{})
 	if len(faults) == 0 {
 		faults = parsed.CheckKeepsDestination(settings.ClusterFileName, []byte(p.current.Text))
 	}
 
-	unchanged := parsed.UnchangedInvalidValues(func() []state.ConfigVersion { return settings.FetchHistory(context.Background(), p.node.Client) })
+	unchanged := parsed.UnchangedInvalidValues(func() []state.ConfigVersion {
+		return settings.FetchHistory(context.Background(), p.node.Client)
+	})
 	for _, f := range parsed.InvalidValues() {
 		switch excused := slices.Contains(unchanged, f); {
-		case f.IsAboutMask() && (excused || p.rollbackVersion > 0): // only the node knows whether a masked value hides a password
+		// Only the node knows whether a masked value hides a password.
+		case f.IsAboutMask() && (excused || p.rollbackVersion > 0):
 		case excused:
 			fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(f.WithoutLocation()))
 		default:
@@ -114,7 +119,9 @@ func (p *settingsChange) validate(t terminal, errorPrefix string) error {
 	hint := "nothing was changed; correct these lines and try again"
 	switch plaintextKeys := settings.PlaintextSecretKeys(p.text); {
 	case p.rollbackVersion > 0:
-		hint = fmt.Sprintf("nothing was changed; scomconnector config show --version %d --out FILE writes that version to a file, which you can correct and apply", p.rollbackVersion)
+		hint = fmt.Sprintf(
+			"nothing was changed; scomconnector config show --version %d --out FILE writes that version to a file, which you can correct and apply",
+			p.rollbackVersion)
 	case p.onlyRemoves:
 		hint = "nothing was changed; with scomconnector config edit, you can remove the destination and correct these values in one change"
 	case p.generated:
@@ -230,7 +237,9 @@ func (p *settingsChange) printApplied(t terminal, applied testedChange) error {
 	default:
 		fmt.Fprintf(t.out, "Version %d is in use; the leader uses it within a second.\n", applied.Version)
 		if unreachable := applied.Unchecked; len(unreachable) > 0 {
-			fmt.Fprintf(t.out, "warning: not checked by %s, which is unreachable: it may lack a file that the settings name\n", human.List(unreachable, "and"))
+			fmt.Fprintf(t.out,
+				"warning: not checked by %s, which is unreachable: it may lack a file that the settings name\n",
+				human.List(unreachable, "and"))
 		}
 		if !p.movesPrinted {
 			printMoves(t.out, applied.Moves)

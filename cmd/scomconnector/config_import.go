@@ -21,24 +21,28 @@ type importOptions struct {
 
 func importOptionFlags(fs *flag.FlagSet) *importOptions {
 	opts := importOptions{answers: pairsFlag{}}
-	fs.StringVar(&opts.pollTime, "poll-time", "", "`FILE` the old connector's SCOMLastPollTime.json, if it is not next to its settings")
+	fs.StringVar(&opts.pollTime, "poll-time", "",
+		"`FILE` the old connector's SCOMLastPollTime.json, if it is not next to its settings")
 	fs.StringVar(&opts.logConfig, "log-config", "", "`FILE` the old connector's SCOMConnector.exe.config, "+
 		"if it is neither next to its settings nor in the folder above")
-	fs.Func("api", "`rest|sdk` how to query SCOM: through its web console, or through SCOM's SDK on each node (default rest, "+
-		"or sdk where the imported file suggests it)", func(s string) error {
-		opts.api = strings.ToLower(s)
-		if opts.api != "rest" && opts.api != "sdk" {
-			return errors.New("must be rest or sdk")
-		}
-		return nil
-	})
-	fs.Var(opts.answers, "answer", "`KEY=VALUE` a value that the import needs, such as \"ScomServers[0].Password=env:SCOM_PASSWORD\"; may be repeated")
+	fs.Func("api",
+		"`rest|sdk` how to query SCOM: through its web console, or through SCOM's SDK on each node (default rest, "+
+			"or sdk where the imported file suggests it)", func(s string) error {
+			opts.api = strings.ToLower(s)
+			if opts.api != "rest" && opts.api != "sdk" {
+				return errors.New("must be rest or sdk")
+			}
+			return nil
+		})
+	fs.Var(opts.answers, "answer",
+		"`KEY=VALUE` a value that the import needs, such as \"ScomServers[0].Password=env:SCOM_PASSWORD\"; may be repeated")
 	return &opts
 }
 
 func importFlags(fs *flag.FlagSet) action {
 	opts := importOptionFlags(fs)
-	out := fs.String("out", "", "`FILE` where to write the settings, instead of standard output; an existing file is not overwritten")
+	out := fs.String("out", "",
+		"`FILE` where to write the settings, instead of standard output; an existing file is not overwritten")
 	return func(t terminal, file string) error { return importConfig(t, file, *out, opts) }
 }
 
@@ -82,7 +86,8 @@ func printImportFindings(t terminal, report []importer.Finding) {
 		fmt.Fprintf(t.err, "%s: %s\n", word, f)
 	}
 	if open > 0 {
-		fmt.Fprintf(t.err, "hint: %d left to answer: write them into the new file, or import again with --answer KEY=VALUE for each\n", open)
+		fmt.Fprintf(t.err,
+			"hint: %d left to answer: write them into the new file, or import again with --answer KEY=VALUE for each\n", open)
 	}
 }
 

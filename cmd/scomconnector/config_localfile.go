@@ -15,7 +15,9 @@ import (
 // applySettings applies the text on all nodes. It also updates the local node's settings file,
 // because a later reload must start from the settings in use. A file that holds an unapplied edit
 // is left unchanged.
-func (n *nodeClient) applySettings(t terminal, text []byte, expectedVersion, rollbackVersion uint64) (v1.SettingsApplied, error) {
+func (n *nodeClient) applySettings(
+	t terminal, text []byte, expectedVersion, rollbackVersion uint64,
+) (v1.SettingsApplied, error) {
 	applied, err := n.ApplySettings(context.Background(), text, expectedVersion, rollbackVersion)
 	if err != nil || n.localNode == nil {
 		return applied, err

@@ -13,7 +13,8 @@ import (
 // simulatedKeyPrefixes are the prefixes of the settings' keys that decide what is sent, and in
 // which form.
 var simulatedKeyPrefixes = []string{
-	"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping", "ManagementGroup", "ConnectorUrl", "WebConsoleUrl",
+	"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping", "ManagementGroup", "ConnectorUrl",
+	"WebConsoleUrl",
 	"IsActiveAlertPolling", "MuteWindows", "GlobalFilter",
 }
 
@@ -31,7 +32,8 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
 		return false
 	}
 
-	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{}) // masking does not hide the addresses
+	// Masking does not hide the addresses.
+	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{})
 	next, _ := settings.ParseCluster("", settings.Masked(p.text), settings.Options{})
 	origins := inUse.OriginsOf(next)
 	sameReceivers := len(origins.Moves(next)) == 0 && len(origins.Notes(inUse, next)) == 0

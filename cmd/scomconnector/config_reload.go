@@ -20,7 +20,8 @@ import (
 // reloadConfig applies the edited file of this machine's node, as config apply --yes would.
 func reloadConfig(t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
-		return usageError{errors.New("config reload is for this machine's node: name its node.json with --node, and leave out --url")}
+		return usageError{errors.New(
+			"config reload is for this machine's node: name its node.json with --node, and leave out --url")}
 	}
 	warnIfRestartNeeded(t, n.localNode)
 	status, err := waitForStartup(n)
@@ -49,7 +50,8 @@ func reloadConfig(t terminal, n *nodeClient, _ string) error {
 		return n.printResult(t, unchanged, fmt.Sprintf("%s equals version %d, which is in use.", file, active.Version))
 	case state != settings.FileEdited || change.current.Version != active.Version:
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed: %s is not based on version %d, by %s, and would undo it", file, change.current.Version, v1.OneLine(change.current.Author)),
+			err: fmt.Errorf("nothing was changed: %s is not based on version %d, by %s, and would undo it",
+				file, change.current.Version, v1.OneLine(change.current.Author)),
 			hint: fmt.Sprintf("%s; scomconnector config show --out %s updates the file", editHint, file),
 		}
 	}

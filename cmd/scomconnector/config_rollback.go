@@ -80,7 +80,9 @@ func (p *settingsChange) loadRollback(ctx context.Context) error {
 func (p *settingsChange) nothingToUndoError() error {
 	if p.keptSecrets {
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed: version %d differs from the settings in use only in secrets, which a rollback keeps", p.rollbackVersion),
+			err: fmt.Errorf(
+				"nothing was changed: version %d differs from the settings in use only in secrets, which a rollback keeps",
+				p.rollbackVersion),
 			hint: fmt.Sprintf("scomconnector config rollback %d --old-secrets also undoes secret set", p.rollbackVersion),
 		}
 	}
@@ -99,14 +101,17 @@ func (p *settingsChange) keepSecrets(t terminal) error {
 		notes = t.err
 	}
 	for _, field := range rollback.Kept {
-		fmt.Fprintf(notes, "note: %s keeps the secret from secret set; --old-secrets undoes that too\n", v1.OneLine(field.String()))
+		fmt.Fprintf(notes, "note: %s keeps the secret from secret set; --old-secrets undoes that too\n",
+			v1.OneLine(field.String()))
 	}
 	for _, field := range rollback.Reverted {
-		fmt.Fprintf(notes, "warning: %s gets its secret of version %d, because destination, address or account differ from those in use; "+
-			"if it is outdated, run secret set for that key\n", v1.OneLine(field.String()), p.rollbackVersion)
+		fmt.Fprintf(notes,
+			"warning: %s gets its secret of version %d, because destination, address or account differ from those in use; "+
+				"if it is outdated, run secret set for that key\n", v1.OneLine(field.String()), p.rollbackVersion)
 	}
 	for _, field := range rollback.Dropped {
-		fmt.Fprintf(notes, "warning: the secret from secret set in %s is dropped: version %d does not have that key for this address and account\n",
+		fmt.Fprintf(notes,
+			"warning: the secret from secret set in %s is dropped: version %d does not have that key for this address and account\n",
 			v1.OneLine(field.String()), p.rollbackVersion)
 	}
 

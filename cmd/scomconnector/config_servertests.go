@@ -35,7 +35,8 @@ func (n *nodeClient) testServers(t terminal, text []byte, force bool) ([]v1.Serv
 		case s.NeedsForce && !force:
 			rejections = append(rejections, errors.New(line))
 		case s.NeedsForce, s.Result == v1.TestRejected, s.Result == v1.TestFailed:
-			fmt.Fprintf(t.err, "warning: %s\nwarning: alerts that depend on %s wait until it works; the status may not show that until there is one\n",
+			fmt.Fprintf(t.err,
+				"warning: %s\nwarning: alerts that depend on %s wait until it works; the status may not show that until there is one\n",
 				line, v1.OneLine(s.Server))
 		case s.Result == v1.NotTested:
 			fmt.Fprintln(t.err, "warning:", line)

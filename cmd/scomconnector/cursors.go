@@ -12,20 +12,30 @@ import (
 )
 
 var cursorsCommand = command{
-	group: deliverGroup, name: "cursors", short: "show each pipeline's cursor, or rewind it to send alerts again",
+	group: deliverGroup,
+	name:  "cursors",
+	short: "show each pipeline's cursor, or rewind it to send alerts again",
 	about: `A cursor is the time up to which a pipeline has delivered. If a destination has lost alerts, for example because its
 database was restored, rewind the cursor to send them again.`,
 	subcommands: []command{
-		{name: "show", about: "shows each pipeline's cursor, and how far it can be rewound", flags: plainReadCommand(showCursors)},
 		{
-			name: "rewind", arg: "[PIPELINE]", about: "shows what will be sent again, asks for confirmation, and rewinds the cursor to --to; " +
+			name:  "show",
+			about: "shows each pipeline's cursor, and how far it can be rewound",
+			flags: plainReadCommand(showCursors),
+		},
+		{
+			name: "rewind",
+			arg:  "[PIPELINE]",
+			about: "shows what will be sent again, asks for confirmation, and rewinds the cursor to --to; " +
 				"PIPELINE is needed if there are several. " +
 				"Everything in SCOM that has changed since then is sent again, the oldest first; new alerts may wait until that is done. " +
 				"Events keep their signatures. " +
 				"A cursor cannot be moved forward, so nothing is skipped. At most 7 days back: by default SCOM deletes resolved alerts after that",
 			flags: func(fs *flag.FlagSet) action {
 				to := fs.String("to", "", "`TIME` 2026-01-02T03:04:05Z, or how long ago: 90m, 6h, 7d, 1d12h")
-				return changeCommand(fs, func(t terminal, n *nodeClient, pipeline string) error { return rewindCursor(t, n, pipeline, *to) })
+				return changeCommand(fs, func(t terminal, n *nodeClient, pipeline string) error {
+					return rewindCursor(t, n, pipeline, *to)
+				})
 			},
 		},
 	},
@@ -49,7 +59,8 @@ func showCursors(t terminal, n *nodeClient, _ string) error {
 	}
 	w := newTable(t.out, "PIPELINE\tDELIVERED UP TO\tREMEMBERED\tREWOUND\tREWIND LIMIT")
 	for _, p := range list {
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", cell(p.Pipeline, 80), formatTime(p.Cursor), p.Remembered, p.Rewinds, formatTime(p.Earliest))
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", cell(p.Pipeline, 80), formatTime(p.Cursor), p.Remembered,
+			p.Rewinds, formatTime(p.Earliest))
 	}
 	return w.Flush()
 }
@@ -86,19 +97,25 @@ func rewindCursor(t terminal, n *nodeClient, pipeline, typed string) error {
 	if err != nil {
 		return err
 	}
-	return n.printResult(t, rewound, fmt.Sprintf("Rewound to %s; cursors show and the status page show its progress.", formatTime(rewound.To)))
+	return n.printResult(t,
+		rewound, fmt.Sprintf("Rewound to %s; cursors show and the status page show its progress.", formatTime(rewound.To)))
 }
 
 // printRewindPreview explains which alerts or events a rewind will send again.
 func printRewindPreview(t terminal, cursor v1.Cursor, to time.Time) {
 	fmt.Fprintf(t.out, "%s has delivered up to %s.\n", cell(cursor.Pipeline, 80), formatTime(cursor.Cursor))
 	if cursor.OfEvents() {
-		fmt.Fprintf(t.out, "All events that SCOM has collected since %s are sent again. The destination counts them again.\n", formatTime(to))
+		fmt.Fprintf(t.out,
+			"All events that SCOM has collected since %s are sent again. The destination counts them again.\n", formatTime(to))
 		return
 	}
-	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the open alerts that were sent before,\n", formatTime(to), cursor.Again)
-	fmt.Fprintln(t.out, "and the alerts that were closed since. A destination that merges by signature shows no duplicates.")
-	fmt.Fprintln(t.out, "But a pager can page for these alerts, and a chat posts them again. Alerts of that time that FirstStart has skipped are also sent.")
+	fmt.Fprintf(t.out,
+		"Everything that changed in SCOM since %s is sent again: %d of the open alerts that were sent before,\n",
+		formatTime(to), cursor.Again)
+	fmt.Fprintln(t.out,
+		"and the alerts that were closed since. A destination that merges by signature shows no duplicates.")
+	fmt.Fprintln(t.out,
+		"But a pager can page for these alerts, and a chat posts them again. Alerts of that time that FirstStart has skipped are also sent.")
 }
 
 // selectCursor returns the cursor of the named pipeline. If name is empty, it returns the only
@@ -124,7 +141,10 @@ func selectCursor(list []v1.Cursor, name string) (v1.Cursor, error) {
 	if name == "" {
 		return v1.Cursor{}, usageError{fmt.Errorf("there are several pipelines; name one after rewind:%s", names)}
 	}
-	return v1.Cursor{}, hintedError{err: fmt.Errorf("no pipeline is called %q", clip(name, 100)), hint: "there are:" + names}
+	return v1.Cursor{}, hintedError{
+		err:  fmt.Errorf("no pipeline is called %q", clip(name, 100)),
+		hint: "there are:" + names,
+	}
 }
 
 // parseRewindTime parses the value of --to, which is a time or a duration before now.

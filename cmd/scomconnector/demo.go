@@ -34,7 +34,9 @@ type demoOptions struct {
 }
 
 var demoCommand = command{
-	group: runGroup, name: "demo", short: "try it out: three nodes with a simulated SCOM, Moogsoft, pager and chat",
+	group: runGroup,
+	name:  "demo",
+	short: "try it out: three nodes with a simulated SCOM, Moogsoft, pager and chat",
 	about: `Runs a cluster of three nodes (Primary, Secondary, witness) on this machine, and prints the address of its pages.
 A simulated SCOM keeps raising and closing alerts. Moogsoft and Slack receive all of them, and PagerDuty and
 ServiceNow only errors. These are simulated too. A second address shows what people would see in Moogsoft,
@@ -46,11 +48,13 @@ folder that is removed at the end. Ctrl-C stops the demo.`,
 	flags: func(fs *flag.FlagSet) action {
 		var opts demoOptions
 		fs.BoolVar(&opts.azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as another destination")
-		fs.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+describeDemoFaults(), func(s string) (err error) {
-			opts.fault, err = findDemoFault(s)
-			return err
-		})
-		fs.Func("listen", "`IP:PORT` loopback address of the Primary's pages; by default 127.0.0.1:8085. If the port is in use, a free one is chosen",
+		fs.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+describeDemoFaults(),
+			func(s string) (err error) {
+				opts.fault, err = findDemoFault(s)
+				return err
+			})
+		fs.Func("listen",
+			"`IP:PORT` loopback address of the Primary's pages; by default 127.0.0.1:8085. If the port is in use, a free one is chosen",
 			func(s string) (err error) {
 				opts.listen, err = netip.ParseAddrPort(s)
 				if err != nil || !opts.listen.Addr().IsLoopback() {
@@ -58,21 +62,24 @@ folder that is removed at the end. Ctrl-C stops the demo.`,
 				}
 				return nil
 			})
-		fs.Func("simulators", "`IP` run only the simulators, for nodes that run elsewhere, as in deploy/compose.yaml: at this address, SCOM has port 8080 and "+
-			"the LAM 8081; port 8082 shows which alerts have arrived and which are missing", func(s string) error {
-			opts.simulatorsIP = s
-			if net.ParseIP(s) == nil {
-				return errors.New("accepted is an IP address of this machine, such as 127.0.0.1 or 0.0.0.0")
-			}
-			return nil
-		})
-		fs.Func("storm", "`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty and Slack do not get them", func(s string) (err error) {
-			opts.storm, err = strconv.Atoi(s)
-			if err != nil || opts.storm < 0 || opts.storm > maxStorm {
-				return fmt.Errorf("accepted are 0 to %d", maxStorm)
-			}
-			return nil
-		})
+		fs.Func("simulators",
+			"`IP` run only the simulators, for nodes that run elsewhere, as in deploy/compose.yaml: at this address, SCOM has port 8080 and "+
+				"the LAM 8081; port 8082 shows which alerts have arrived and which are missing", func(s string) error {
+				opts.simulatorsIP = s
+				if net.ParseIP(s) == nil {
+					return errors.New("accepted is an IP address of this machine, such as 127.0.0.1 or 0.0.0.0")
+				}
+				return nil
+			})
+		fs.Func("storm",
+			"`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty and Slack do not get them",
+			func(s string) (err error) {
+				opts.storm, err = strconv.Atoi(s)
+				if err != nil || opts.storm < 0 || opts.storm > maxStorm {
+					return fmt.Errorf("accepted are 0 to %d", maxStorm)
+				}
+				return nil
+			})
 		fs.Func("for", "`TIME` stop after this time, such as 30s", func(s string) (err error) {
 			opts.duration, err = time.ParseDuration(s)
 			if err != nil || opts.duration <= 0 {

@@ -20,7 +20,10 @@ const (
 
 // startAzureWorkspace is the demoDestination for Azure Monitor Logs.
 func (s *demoEnvironment) startAzureWorkspace(dir string, ip netip.Addr) (entry string, err error) {
-	cert, err := publishertest.SelfSigned(publishertest.LeafOptions{Hosts: []string{ip.String()}, NotAfter: time.Now().AddDate(1, 0, 0)})
+	cert, err := publishertest.SelfSigned(publishertest.LeafOptions{
+		Hosts:    []string{ip.String()},
+		NotAfter: time.Now().AddDate(1, 0, 0),
+	})
 	if err != nil {
 		return "", err
 	}
@@ -30,7 +33,10 @@ func (s *demoEnvironment) startAzureWorkspace(dir string, ip netip.Addr) (entry 
 	}
 
 	workspace, err := publishertest.ListenAzure(netip.AddrPortFrom(ip, 0).String(), publishertest.AzureOptions{
-		TLS: &tls.Config{Certificates: []tls.Certificate{cert.TLS}, MinVersion: tls.VersionTLS12}, TenantID: demoTenant, ClientID: demoApp, Secret: "simulated",
+		TLS:      &tls.Config{Certificates: []tls.Certificate{cert.TLS}, MinVersion: tls.VersionTLS12},
+		TenantID: demoTenant,
+		ClientID: demoApp,
+		Secret:   "simulated",
 	})
 	if err != nil {
 		return "", err

@@ -51,7 +51,8 @@ func (s *demoEnvironment) startSlack(_ string, ip netip.Addr) (string, error) {
 	s.chat = publishertest.NewSlack()
 	s.chat.Serve(ln)
 	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "Slack", demoSimulator: s.chat})
-	return fmt.Sprintf(`{"Name": "slack", "Type": "slack", "Url": "http://%s", "UrlSecret": "plain:%s", "RemindMinutes": 60,
+	return fmt.Sprintf(
+		`{"Name": "slack", "Type": "slack", "Url": "http://%s", "UrlSecret": "plain:%s", "RemindMinutes": 60,
       %s}`, ln.Addr(), s.chat.URL(), siteSelectionKeys()), nil
 }
 

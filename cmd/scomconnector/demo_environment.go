@@ -89,7 +89,11 @@ func newDemoEnvironment(dir string, listen netip.AddrPort, destinations ...demoD
 		return nil, err
 	}
 
-	for i, node := range []demoNode{{id: "primary", role: cluster.Primary}, {id: "secondary", role: cluster.Secondary}, {id: "witness", role: cluster.Witness}} {
+	for i, node := range []demoNode{
+		{id: "primary", role: cluster.Primary},
+		{id: "secondary", role: cluster.Secondary},
+		{id: "witness", role: cluster.Witness},
+	} {
 		port := uint16(0)
 		if i == 0 {
 			port = listen.Port()
@@ -152,7 +156,8 @@ func (s *demoEnvironment) writeNodeFiles(n *demoNode, scomAddress, lamAddress, d
 	}
 	members := ""
 	for _, m := range s.nodes {
-		members += fmt.Sprintf("    {\"NodeID\": %q, \"Role\": %q, \"ClusterAddress\": %q, \"Url\": %q},\n", m.id, m.role, m.clusterListener.Addr(), m.url)
+		members += fmt.Sprintf("    {\"NodeID\": %q, \"Role\": %q, \"ClusterAddress\": %q, \"Url\": %q},\n",
+			m.id, m.role, m.clusterListener.Addr(), m.url)
 	}
 	node := fmt.Sprintf(`{
   "NodeID": %q, "Role": %q,
@@ -178,7 +183,8 @@ func (s *demoEnvironment) writeNodeFiles(n *demoNode, scomAddress, lamAddress, d
   "ConnectorName": "demo", "Destinations": [%s],
   "WebConsoleUrl": %q,
 }
-`, "http://"+scomAddress+"/OperationsManager", "http://"+lamAddress+"/events/scom_lam", destinationEntries, s.pageURL()+receiving.ConsolePath))
+`, "http://"+scomAddress+"/OperationsManager", "http://"+lamAddress+"/events/scom_lam", destinationEntries,
+		s.pageURL()+receiving.ConsolePath))
 }
 
 func (n *demoNode) run(ctx context.Context) error {

@@ -17,16 +17,27 @@ type demoFault struct {
 }
 
 var demoFaults = []demoFault{
-	{"lam", "Moogsoft's LAM returns HTTP 502", func(s *demoEnvironment) { s.lam.SetFaults(publishertest.Faults{Status: 502}) }},
-	{"scom", "SCOM's web console returns HTTP 503", func(s *demoEnvironment) { s.console.SetFaults(scomtest.Faults{Status: 503}) }},
+	{"lam", "Moogsoft's LAM returns HTTP 502", func(s *demoEnvironment) {
+		s.lam.SetFaults(publishertest.Faults{Status: 502})
+	}},
+	{"scom", "SCOM's web console returns HTTP 503", func(s *demoEnvironment) {
+		s.console.SetFaults(scomtest.Faults{Status: 503})
+	}},
 	{"logon", "authentication to SCOM fails", func(s *demoEnvironment) {
 		s.console.SetFaults(scomtest.Faults{WrongPassword: true})
 		s.console.DropSessions()
 	}},
 	{"alert", "the LAM rejects one alert and accepts all others", func(s *demoEnvironment) {
 		const name = "Report with a text that is rejected"
-		s.lam.SetFaults(publishertest.Faults{RejectIf: func(event []byte) bool { return bytes.Contains(event, []byte(name)) }})
-		s.group.Raise(scomtest.Alert{Name: name, Description: "DROP TABLE reports", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
+		s.lam.SetFaults(publishertest.Faults{RejectIf: func(event []byte) bool {
+			return bytes.Contains(event, []byte(name))
+		}})
+		s.group.Raise(scomtest.Alert{
+			Name:          name,
+			Description:   "DROP TABLE reports",
+			Severity:      scomtest.Error,
+			PrincipalName: "sql07.contoso.com",
+		})
 	}},
 }
 

@@ -12,7 +12,13 @@ import (
 // createPage creates the page that shows what the destinations have received. The page starts to
 // observe the simulators, so call this before the nodes run.
 func (s *demoEnvironment) createPage() {
-	s.page = receiving.New(receiving.Options{SCOM: s.group, LAM: s.lam, Pager: s.pager, Chat: s.chat, Node: s.nodes[0].url})
+	s.page = receiving.New(receiving.Options{
+		SCOM:  s.group,
+		LAM:   s.lam,
+		Pager: s.pager,
+		Chat:  s.chat,
+		Node:  s.nodes[0].url,
+	})
 }
 
 // pageURL returns the address of the page that shows what the destinations have received.

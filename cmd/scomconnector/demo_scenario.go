@@ -35,8 +35,11 @@ func (s *demoEnvironment) runScenario(ctx context.Context, out *demoScreen, opts
 		return err
 	}
 	out.printLine("\nOpen %s in a browser. Ctrl-C stops the demo.", s.nodes[0].url)
-	out.printLine("That is the Primary, which is the leader. The other nodes are at\n%s (Secondary) and %s (witness).", s.nodes[1].url, s.nodes[2].url)
-	out.printLine("\nOpen %s to see what Moogsoft, PagerDuty and Slack show.\nClose an alert there, and SCOM and the others follow.", s.pageURL())
+	out.printLine("That is the Primary, which is the leader. The other nodes are at\n%s (Secondary) and %s (witness).",
+		s.nodes[1].url, s.nodes[2].url)
+	out.printLine(
+		"\nOpen %s to see what Moogsoft, PagerDuty and Slack show.\nClose an alert there, and SCOM and the others follow.",
+		s.pageURL())
 
 	if err := s.playExamples(ctx, out, servers); err != nil {
 		return err
@@ -98,7 +101,9 @@ func (s *demoEnvironment) playExamples(ctx context.Context, out *demoScreen, ser
 
 func awaitDelivery(ctx context.Context, id string, to []demoReceiver) error {
 	for _, r := range to {
-		if err := demoAwait(ctx, "an alert did not reach "+r.name, func(context.Context) bool { return r.hasReceived(id) }); err != nil {
+		if err := demoAwait(ctx, "an alert did not reach "+r.name, func(context.Context) bool {
+			return r.hasReceived(id)
+		}); err != nil {
 			return err
 		}
 	}
@@ -133,7 +138,8 @@ func (s *demoEnvironment) raiseStorm(ctx context.Context, out *demoScreen, n int
 		}
 	}
 	took := time.Since(start).Seconds()
-	out.printLine("Storm: %s delivered in %.1f s (%s/s), %s.", human.Count(n, "alert", "alerts"), took, human.Number(int(float64(n)/took)),
+	out.printLine("Storm: %s delivered in %.1f s (%s/s), %s.",
+		human.Count(n, "alert", "alerts"), took, human.Number(int(float64(n)/took)),
 		human.Count(s.lam.Counts().Duplicates, "duplicate", "duplicates"))
 	return <-raised
 }
@@ -179,7 +185,9 @@ func (s *demoEnvironment) receivers() []demoReceiver {
 // hasReceived reports whether the destination has accepted an event for the alert. It searches the
 // whole body, because each type of destination has the ID in a different field.
 func (r demoReceiver) hasReceived(id string) bool {
-	return slices.ContainsFunc(r.Received(), func(e publishertest.Event) bool { return bytes.Contains(e.Body, []byte(id)) })
+	return slices.ContainsFunc(r.Received(), func(e publishertest.Event) bool {
+		return bytes.Contains(e.Body, []byte(id))
+	})
 }
 
 // awaitLeader waits until the node at url is the leader, using the same check as a load balancer.

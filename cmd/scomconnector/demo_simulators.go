@@ -30,19 +30,26 @@ const maxDemoEvents = 250_000
 
 // runSimulators runs only the simulators, for nodes that run elsewhere, until ctx is done.
 func runSimulators(ctx context.Context, out io.Writer, host string) error {
-	env := &demoEnvironment{group: scomtest.New(scomtest.Options{Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoVersionLog: true})}
+	env := &demoEnvironment{group: scomtest.New(scomtest.Options{
+		Name:         "DEMO-MG",
+		Seed:         uint64(time.Now().UnixNano()),
+		NoVersionLog: true,
+	})}
 	env.console = env.group.Console(scomtest.ConsoleOptions{})
 	env.lam = publishertest.New(publishertest.Options{})
 	defer env.Close()
 
 	moogsoft := publishertest.NewMoogsoft(env.lam, nil)
-	tally := &http.Server{ReadHeaderTimeout: 5 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/graze/") {
-			moogsoft.ServeHTTP(w, r)
-			return
-		}
-		env.serveTally(w)
-	})}
+	tally := &http.Server{
+		ReadHeaderTimeout: 5 * time.Second,
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasPrefix(r.URL.Path, "/graze/") {
+				moogsoft.ServeHTTP(w, r)
+				return
+			}
+			env.serveTally(w)
+		}),
+	}
 
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -92,7 +99,8 @@ func runSimulators(ctx context.Context, out io.Writer, host string) error {
 func printSimulatorAddresses(out io.Writer, host string) {
 	at := func(port string) string { return "http://" + net.JoinHostPort(host, port) }
 	fmt.Fprintf(out, "Simulated SCOM:       %s/OperationsManager\n", at(simScomPort))
-	fmt.Fprintf(out, "                      account %s, password %s\n", scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
+	fmt.Fprintf(out, "                      account %s, password %s\n",
+		scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
 	fmt.Fprintf(out, "Simulated LAM:        %s/events/scom_lam\n", at(simLamPort))
 	fmt.Fprintf(out, "Simulated Graze API:  %s (for doctor and simulate with --moogsoft)\n", at(simTallyPort))
 	fmt.Fprintf(out, "                      user %s, password %s\n", publishertest.GrazeUser, publishertest.GrazePassword)
@@ -112,7 +120,8 @@ func (s *demoEnvironment) waitForShutdown(ctx context.Context, failed <-chan err
 			return err
 		case <-tick.C:
 			if s.lam.Counts().Events > maxDemoEvents {
-				return fmt.Errorf("the simulated LAM has accepted %d events, and keeps them all in memory: restart it", maxDemoEvents)
+				return fmt.Errorf("the simulated LAM has accepted %d events, and keeps them all in memory: restart it",
+					maxDemoEvents)
 			}
 		}
 	}
@@ -136,7 +145,8 @@ func (s *demoEnvironment) serveTally(w http.ResponseWriter) {
 		id := strings.ToLower(alert.ID)
 		e, ok := s.lam.Latest(id)
 		at, err := time.Parse(time.RFC3339Nano, e.LastModified)
-		if !ok || e.ResolutionState != alert.ResolutionState || err != nil || at.UnixMilli() != alert.LastModified.UnixMilli() {
+		if !ok || e.ResolutionState != alert.ResolutionState || err != nil ||
+			at.UnixMilli() != alert.LastModified.UnixMilli() {
 			tally.Missing = append(tally.Missing, id)
 		}
 	}

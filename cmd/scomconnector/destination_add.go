@@ -35,10 +35,13 @@ func addDestinationFlags(fs *flag.FlagSet) action {
 	var a destinationAdder
 	fs.StringVar(&a.name, "name", "", "`NAME` of the destination (default: its type)")
 	fs.StringVar(&a.address, "address", "", "`URL` of the destination; --url is that of a node")
-	fs.Func("filter", "`FILTER` selects its alerts, instead of the shared Filter; an empty one selects all that pass the GlobalFilter",
+	fs.Func("filter",
+		"`FILTER` selects its alerts, instead of the shared Filter; an empty one selects all that pass the GlobalFilter",
 		func(s string) error { a.filter = &s; return nil })
-	fs.Var(&a.values, "set", "`KEY=VALUE` any other key of its entry, such as Username=scom or, for a list, SyncBack=close,ticket; may be repeated")
-	fs.Var(&a.secrets, "secret", "`KEY[=FILE]` a secret to ask for, or to read from FILE, such as Headers.X-Key; may be repeated")
+	fs.Var(&a.values, "set",
+		"`KEY=VALUE` any other key of its entry, such as Username=scom or, for a list, SyncBack=close,ticket; may be repeated")
+	fs.Var(&a.secrets, "secret",
+		"`KEY[=FILE]` a secret to ask for, or to read from FILE, such as Headers.X-Key; may be repeated")
 	return forcibleSettingsCommand(a.run)(fs)
 }
 
@@ -51,7 +54,8 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 		return usageError{fmt.Errorf("the type must be %s", human.List(settings.TypeNames(), "or"))}
 	}
 	if typ == settings.TypeLAM && a.filter != nil && *a.filter != "" {
-		return usageError{errors.New("a LAM with a Filter of its own needs entries in both MoogServers and Destinations: use config edit")}
+		return usageError{errors.New(
+			"a LAM with a Filter of its own needs entries in both MoogServers and Destinations: use config edit")}
 	}
 
 	current, err := n.Settings(context.Background(), 0)
@@ -144,7 +148,8 @@ func (a *destinationAdder) applyFlags(t terminal, n *nodeClient) error {
 	for _, pair := range a.secrets {
 		key, file, _ := strings.Cut(pair, "=")
 		if !a.entry.IsSecret(key) {
-			return usageError{errors.New("--secret needs the key of a secret that this type has, such as RoutingKey or Headers.X-Key")}
+			return usageError{errors.New(
+				"--secret needs the key of a secret that this type has, such as RoutingKey or Headers.X-Key")}
 		}
 		source := t
 		if file != "" {
@@ -157,7 +162,9 @@ func (a *destinationAdder) applyFlags(t terminal, n *nodeClient) error {
 			}
 			source.in = strings.NewReader(string(content))
 		}
-		if err := a.promptUntilValid(source, key, func() error { return a.readAndSealSecret(source, n, key, file != "") }); err != nil {
+		if err := a.promptUntilValid(source, key, func() error {
+			return a.readAndSealSecret(source, n, key, file != "")
+		}); err != nil {
 			return err
 		}
 	}
@@ -166,14 +173,16 @@ func (a *destinationAdder) applyFlags(t terminal, n *nodeClient) error {
 
 func (a *destinationAdder) promptForMissingKeys(t terminal, n *nodeClient, typ string) error {
 	product := settings.ProductName(typ)
-	syncBack := "Shall SCOM follow when people resolve or acknowledge in " + product + ", and get the incident's number? That needs read access there."
+	syncBack := "Shall SCOM follow when people resolve or acknowledge in " + product +
+		", and get the incident's number? That needs read access there."
 	if a.entry.OffersSyncBack() && n.offerStep(t, syncBack, false) {
 		a.entry.Set("SyncBack", "close,acknowledge,ticket")
 	}
 
 	for key, accepted := a.entry.NextMissingKey(); key != ""; key, accepted = a.entry.NextMissingKey() {
 		if typ == settings.TypeServiceNow && key == "ApiKey" && isTerminal(t.in) {
-			fmt.Fprintln(t.err, "For a user and password instead, repeat the command with --set Username=NAME; for OAuth, with --set ClientId=ID.")
+			fmt.Fprintln(t.err,
+				"For a user and password instead, repeat the command with --set Username=NAME; for OAuth, with --set ClientId=ID.")
 		}
 		if err := a.promptUntilValid(t, key, func() error { return a.promptForKey(t, n, key, accepted) }); err != nil {
 			return err
@@ -182,7 +191,8 @@ func (a *destinationAdder) promptForMissingKeys(t terminal, n *nodeClient, typ s
 
 	c, _ := a.entry.Parse("") // errors are reported when the change is validated
 	filter := proposedFilter(c.Filter)
-	question := "Proposed Filter: " + v1.OneLine(filter) + "\nPage only for errors (Critical in SCOM) outside maintenance mode?"
+	question := "Proposed Filter: " + v1.OneLine(filter) +
+		"\nPage only for errors (Critical in SCOM) outside maintenance mode?"
 	if typ == settings.TypePagerDuty && !a.entry.Has("Filter") && n.offerStep(t, question, true) {
 		a.entry.Set("Filter", filter)
 	}
@@ -266,7 +276,11 @@ func (a *destinationAdder) readAndSealSecret(t terminal, n *nodeClient, key stri
 	// A key is usually pasted, so it is not typed a second time, as a password is. With --yes the
 	// prompt always comes twice, because scripts that drive a terminal expect that from earlier
 	// releases.
-	secret, err := secretInput{key: key, prompt: "Enter the " + a.entry.Label(key), typeTwice: n.yes || strings.HasSuffix(key, "Password")}.readRequired(t)
+	secret, err := secretInput{
+		key:       key,
+		prompt:    "Enter the " + a.entry.Label(key),
+		typeTwice: n.yes || strings.HasSuffix(key, "Password"),
+	}.readRequired(t)
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}
@@ -346,7 +360,8 @@ func (a *destinationAdder) offerTestMessage(t terminal, n *nodeClient, force boo
 	c, _ := a.entry.Parse(local.Dir) // the change has already been validated
 	all := c.AllDestinations()
 	if err := doctor.PostTestEvent(context.Background(), c, all[len(all)-1], local.NodeID); err != nil {
-		fmt.Fprintf(t.err, "warning: the test message from this machine has failed: %s\n", v1.OneLine(rewriteSecretAdvice(err)))
+		fmt.Fprintf(t.err, "warning: the test message from this machine has failed: %s\n",
+			v1.OneLine(rewriteSecretAdvice(err)))
 		if force {
 			return nil
 		}

@@ -11,7 +11,8 @@ import (
 )
 
 var destinationRemoveCommand = command{
-	name: "remove", arg: "NAME",
+	name: "remove",
+	arg:  "NAME",
 	about: "shows what would change, asks for confirmation, and removes the destination on all nodes, with its LAMs and the " +
 		"MuteWindows that name it. Its open alerts stay open at the receiver. The last destination cannot be removed. " +
 		"config rollback undoes the removal",
@@ -32,7 +33,10 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 	inUse, _ := settings.ParseCluster("", settings.WithDummySecrets([]byte(current.Text)), settings.Options{})
 	destination, err := inUse.DestinationNamed(typedName)
 	if err != nil {
-		return hintedError{err: err, hint: "nothing was changed; scomconnector destination list shows each destination's type and state"}
+		return hintedError{
+			err:  err,
+			hint: "nothing was changed; scomconnector destination list shows each destination's type and state",
+		}
 	}
 	if len(inUse.AllDestinations()) == 1 {
 		return hintedError{
@@ -45,7 +49,14 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 	if err != nil {
 		return err
 	}
-	change := &settingsChange{node: n, current: current, name: "without destination " + destination.Name, text: text, generated: true, onlyRemoves: true}
+	change := &settingsChange{
+		node:        n,
+		current:     current,
+		name:        "without destination " + destination.Name,
+		text:        text,
+		generated:   true,
+		onlyRemoves: true,
+	}
 	if err := change.computeDiff(); err != nil {
 		return err
 	}
@@ -58,7 +69,8 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 	if err != nil && !isNotFound(err) { // an earlier release has no mutes
 		return err
 	}
-	change.diff.Notes = slices.Concat(change.diff.Notes, notesOnAlertsLeft(destination.Name, status), notesOnMutesLeft(destination.Name, inUse, mutes))
+	change.diff.Notes = slices.Concat(change.diff.Notes, notesOnAlertsLeft(destination.Name, status),
+		notesOnMutesLeft(destination.Name, inUse, mutes))
 	return change.apply(t)
 }
 
@@ -76,7 +88,8 @@ func notesOnAlertsLeft(name string, status v1.Status) []string {
 		case *pipeline.Open == 0:
 			notes = append(notes, "no alert is open at "+name)
 		default:
-			notes = append(notes, fmt.Sprintf("%s has %s, and will get no close from the connector", name, formatOpenAlerts(*pipeline.Open)))
+			notes = append(notes,
+				fmt.Sprintf("%s has %s, and will get no close from the connector", name, formatOpenAlerts(*pipeline.Open)))
 		}
 		if undelivered := pipeline.Flow.Waiting + pipeline.OnHold + pipeline.Parked; undelivered > 0 {
 			notes = append(notes, fmt.Sprintf("%s will not get %s", name,
@@ -98,8 +111,9 @@ func notesOnMutesLeft(name string, inUse *settings.Cluster, mutes []v1.Mute) []s
 	}
 	for _, mute := range mutes {
 		if mute.Destination == name && mute.Schedule == "" {
-			notes = append(notes, fmt.Sprintf("mute %s stays until %s, and applies again if a destination is named %s before then",
-				mute.ID, formatMuteTime(mute.Until), name))
+			notes = append(notes,
+				fmt.Sprintf("mute %s stays until %s, and applies again if a destination is named %s before then",
+					mute.ID, formatMuteTime(mute.Until), name))
 		}
 	}
 	return notes

@@ -13,7 +13,9 @@ import (
 )
 
 var doctorCommand = command{
-	group: setUpGroup, name: "doctor", short: "test the connections to SCOM, the destinations and the other nodes",
+	group: setUpGroup,
+	name:  "doctor",
+	short: "test the connections to SCOM, the destinations and the other nodes",
 	about: `Tests the path from SCOM to the destinations from this machine, and prints a line for each check with its result and
 what to do. It checks DNS, TCP, TLS and certificate expiry, logon, permissions, SCOM's version, clocks, a poll of the
 last hour, each destination, the other nodes, etcd if it is used, and the disk. It reads the open alerts, finds one again
@@ -35,13 +37,17 @@ exit code: 1 if a failure prevents delivery, else 0`,
 		f := settingsPathFlags(fs)
 		opt := doctor.Options{Version: version}
 		fs.StringVar(&opt.URL, "url", "", "`URL` the running node's address (default: from node.json)")
-		tokenFile := fs.String("token-file", "", "`FILE` the read token, if the node requires one (default: ReadTokenFile of node.json)")
-		fs.StringVar(&opt.ProbeWriteAlert, "probe-write", "", "`ID` close this alert in SCOM, to test the account's permission")
-		fs.BoolVar(&opt.ProbeEvent, "probe-event", false, "post a test alert's close to each destination that takes one, and a large one to a LAM")
+		tokenFile := fs.String("token-file", "",
+			"`FILE` the read token, if the node requires one (default: ReadTokenFile of node.json)")
+		fs.StringVar(&opt.ProbeWriteAlert, "probe-write", "",
+			"`ID` close this alert in SCOM, to test the account's permission")
+		fs.BoolVar(&opt.ProbeEvent, "probe-event", false,
+			"post a test alert's close to each destination that takes one, and a large one to a LAM")
 		fs.BoolVar(&opt.ProbeEvent, "probe-lam", false, "the same as --probe-event")
 		fs.BoolVar(&opt.ForceLogOn, "force", false, "log on even while logons are paused; this may lock the account")
-		bundle := fs.String("bundle", "", "`FILE` also write a support bundle (zip): this result, each node's status, the settings without "+
-			"secrets, the log, and the structure of SCOM's responses. It is sent nowhere")
+		bundle := fs.String("bundle", "",
+			"`FILE` also write a support bundle (zip): this result, each node's status, the settings without "+
+				"secrets, the log, and the structure of SCOM's responses. It is sent nowhere")
 		moogsoftOptions := readBackFlags(fs)
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) (err error) {

@@ -14,7 +14,9 @@ import (
 
 // runDoctorWithBundle implements doctor --bundle. It lists the bundle's files on standard error, so
 // that standard output is the same as without the flag.
-func runDoctorWithBundle(ctx context.Context, t terminal, opt doctor.Options, path string, progress *progressLine, asJSON bool) error {
+func runDoctorWithBundle(
+	ctx context.Context, t terminal, opt doctor.Options, path string, progress *progressLine, asJSON bool,
+) error {
 	bundle, err := collectBundle(ctx, opt, path)
 	progress.finish()
 	if err != nil {

@@ -22,7 +22,13 @@ type watchedFlag struct {
 // watchFlags wraps each flag of fs in a watchedFlag. Call it before fs.Parse.
 func watchFlags(fs *flag.FlagSet, warnings io.Writer) {
 	fs.VisitAll(func(f *flag.Flag) {
-		f.Value = &watchedFlag{Value: f.Value, name: "--" + f.Name, flags: fs, warnings: warnings, lastValues: map[string]string{}}
+		f.Value = &watchedFlag{
+			Value:      f.Value,
+			name:       "--" + f.Name,
+			flags:      fs,
+			warnings:   warnings,
+			lastValues: map[string]string{},
+		}
 	})
 }
 

@@ -19,7 +19,9 @@ import (
 )
 
 var gatewayCommand = command{
-	group: runGroup, name: "gateway", short: "run the SDK gateway, through which other machines use SCOM's SDK",
+	group: runGroup,
+	name:  "gateway",
+	short: "run the SDK gateway, through which other machines use SCOM's SDK",
 	about: `Runs the SDK gateway until it is stopped. It lets nodes without SCOM's SDK, such as those on Linux, read SCOM 2012 and
 later: to them it looks like a SCOM web console. It is unrelated to SCOM's own gateway servers.
 
@@ -47,13 +49,18 @@ const defaultGatewayAddress = "0.0.0.0:8087"
 
 func gatewayFlags(fs *flag.FlagSet) *gatewayOptions {
 	var g gatewayOptions
-	fs.StringVar(&g.listen, "listen", defaultGatewayAddress, "`HOST:PORT` the address to listen on (default "+defaultGatewayAddress+")")
+	fs.StringVar(&g.listen, "listen", defaultGatewayAddress,
+		"`HOST:PORT` the address to listen on (default "+defaultGatewayAddress+")")
 	fs.StringVar(&g.scom, "scom", "localhost", "`HOST` the management server (default this machine)")
-	fs.StringVar(&g.cert, "cert", "", "`FILE` the SDK gateway's certificate, in PEM or DER; may be left out if --listen is a loopback address")
+	fs.StringVar(&g.cert, "cert", "",
+		"`FILE` the SDK gateway's certificate, in PEM or DER; may be left out if --listen is a loopback address")
 	fs.StringVar(&g.key, "key", "", "`FILE` the certificate's private key, in PEM")
-	fs.StringVar(&g.folder, "sdk", "", "`FOLDER` the files of SCOM's SDK (default those of SCOM's console or management server on this machine)")
-	fs.StringVar(&g.bridge, "bridge", "", "`COMMAND` the program that calls the SDK (default scomsdk.exe next to this program)")
-	fs.StringVar(&g.logFile, "log", "", "`FILE` the log (default standard error; for a service on Windows a file in %ProgramData%\\scomconnector-gateway)")
+	fs.StringVar(&g.folder, "sdk", "",
+		"`FOLDER` the files of SCOM's SDK (default those of SCOM's console or management server on this machine)")
+	fs.StringVar(&g.bridge, "bridge", "",
+		"`COMMAND` the program that calls the SDK (default scomsdk.exe next to this program)")
+	fs.StringVar(&g.logFile, "log", "",
+		"`FILE` the log (default standard error; for a service on Windows a file in %ProgramData%\\scomconnector-gateway)")
 	fs.StringVar(&g.level, "log-level", "INFO", "`LEVEL` ERROR, WARN, INFO or DEBUG (default INFO)")
 	return &g
 }
@@ -64,7 +71,12 @@ func (g *gatewayOptions) options() (gateway.Options, error) {
 	if err != nil {
 		return gateway.Options{}, usageError{fmt.Errorf("--bridge %.60q %w", g.bridge, err)}
 	}
-	o := gateway.Options{Listen: g.listen, Cert: g.cert, Key: g.key, SDK: sdk.Config{Server: g.scom, Folder: g.folder, BridgeCommand: bridge}}
+	o := gateway.Options{
+		Listen: g.listen,
+		Cert:   g.cert,
+		Key:    g.key,
+		SDK:    sdk.Config{Server: g.scom, Folder: g.folder, BridgeCommand: bridge},
+	}
 	if err := o.Check(); err != nil {
 		return o, usageError{err}
 	}
@@ -157,7 +169,14 @@ func fillGatewaySpec(spec *service.Spec, flags *gatewayOptions) error {
 
 	spec.Arguments = []string{"gateway"}
 	for _, flagAndValue := range [][2]string{
-		{"--listen", flags.listen}, {"--scom", flags.scom}, {"--cert", flags.cert}, {"--key", flags.key}, {"--sdk", flags.folder}, {"--bridge", flags.bridge}, {"--log", flags.logFile}, {"--log-level", flags.level},
+		{"--listen", flags.listen},
+		{"--scom", flags.scom},
+		{"--cert", flags.cert},
+		{"--key", flags.key},
+		{"--sdk", flags.folder},
+		{"--bridge", flags.bridge},
+		{"--log", flags.logFile},
+		{"--log-level", flags.level},
 	} {
 		if flagAndValue[1] != "" {
 			spec.Arguments = append(spec.Arguments, flagAndValue[0], flagAndValue[1])

@@ -21,13 +21,15 @@ func printHelp(w io.Writer) {
 	section := func(title string, names []string) {
 		fmt.Fprintf(w, "\n%s\n", title)
 		for _, name := range names {
-			fmt.Fprintf(w, commandRowFormat, name, all[slices.IndexFunc(all, func(c command) bool { return c.name == name })].short)
+			fmt.Fprintf(w, commandRowFormat,
+				name, all[slices.IndexFunc(all, func(c command) bool { return c.name == name })].short)
 		}
 	}
 	fmt.Fprint(w, helpHead)
 	section("The first day", firstDayCommands)
 	section("Every day", everydayCommands)
-	fmt.Fprint(w, "\nscomconnector COMMAND --help shows its own flags and an example.\nscomconnector help all lists all commands.\n")
+	fmt.Fprint(w,
+		"\nscomconnector COMMAND --help shows its own flags and an example.\nscomconnector help all lists all commands.\n")
 }
 
 func printAllHelp(w io.Writer) {
@@ -64,7 +66,8 @@ func (c *command) printHelp(w io.Writer) {
 
 	fmt.Fprintf(w, "usage: scomconnector %s [flags]\n\n%s\n", strings.TrimSpace(c.name+" "+args), c.about)
 	for _, sub := range c.subcommands {
-		fmt.Fprintf(w, "\n  %s\n      %s\n", strings.TrimSpace(c.name+" "+sub.name+" "+sub.arg), human.Wrap(sub.about, 6, helpWidth))
+		fmt.Fprintf(w, "\n  %s\n      %s\n", strings.TrimSpace(c.name+" "+sub.name+" "+sub.arg),
+			human.Wrap(sub.about, 6, helpWidth))
 	}
 	fmt.Fprintln(w)
 	if same := c.otherSpellings(); same != "" {
@@ -103,8 +106,11 @@ func (c *command) printFlags(w io.Writer) {
 	owners := map[flagKey][]string{}
 	shared := []*sharedFlags{{flags: addressFlags(), reference: "the node to connect to, see scomconnector help all"}}
 	if c.name != gatewayCommand.name {
-		shared = append(shared, &sharedFlags{flags: flag.NewFlagSet("", flag.ContinueOnError), reference: "of the SDK gateway, " +
-			"see scomconnector gateway --help"})
+		shared = append(shared, &sharedFlags{
+			flags: flag.NewFlagSet("", flag.ContinueOnError),
+			reference: "of the SDK gateway, " +
+				"see scomconnector gateway --help",
+		})
 		gatewayFlags(shared[1].flags)
 	}
 
@@ -164,5 +170,6 @@ func printFlag(w io.Writer, f *flag.Flag, owners []string) {
 	if len(owners) > 0 {
 		usage = strings.Join(owners, ", ") + ": " + usage
 	}
-	fmt.Fprintf(w, "  %-*s %s\n", flagColumn-3, strings.TrimSpace("--"+f.Name+" "+value), human.Wrap(usage, flagColumn, helpWidth))
+	fmt.Fprintf(w, "  %-*s %s\n", flagColumn-3, strings.TrimSpace("--"+f.Name+" "+value),
+		human.Wrap(usage, flagColumn, helpWidth))
 }

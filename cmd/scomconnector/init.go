@@ -11,7 +11,9 @@ import (
 )
 
 var initCommand = command{
-	group: setUpGroup, name: "init", short: "install the first node, or write ready-to-copy files for each node",
+	group: setUpGroup,
+	name:  "init",
+	short: "install the first node, or write ready-to-copy files for each node",
 	about: `With --install it installs the Primary on this machine: it asks for what is missing, writes the node's folder, runs doctor,
 starts the service, and prints the address of the status page. It also writes a join file for each other node, the CA's
 encrypted key, and for a LAM a moobot with the callback token. After a failure, run it again. With --import there is no callback
@@ -42,28 +44,36 @@ example: scomconnector init --install
 		fs.StringVar(&opts.Primary, "primary", "", "`HOST` the Primary's machine (default with --install: this one)")
 		fs.StringVar(&opts.Secondary, "secondary", "", "`HOST` the Secondary's machine")
 		fs.StringVar(&opts.Witness, "witness", "", "`HOST` the witness's machine; never patch it together with another node")
-		fs.Var(&etcd, "etcd", "`URL` an etcd endpoint, to use etcd instead of a witness; for several, repeat it or use commas")
+		fs.Var(&etcd, "etcd",
+			"`URL` an etcd endpoint, to use etcd instead of a witness; for several, repeat it or use commas")
 		fs.Var(&scom, "scom", "`HOST` the SCOM web console; for several, repeat it or use commas, the preferred one first")
 		fs.StringVar(&opts.ScomUser, "scom-user", "", "`USER` the account that reads SCOM, as DOMAIN\\user")
 		fs.StringVar(&opts.Auth, "auth", "",
 			"`METHOD` how to log on to the web consoles: network, windows or kerberos (default network; with --install, windows for Mixed mode)")
-		fs.Var(&lam, "lam", "`URL` Moogsoft's SCOM LAM, https://HOST/events/NAME; for several, repeat it, the preferred one first")
+		fs.Var(&lam, "lam",
+			"`URL` Moogsoft's SCOM LAM, https://HOST/events/NAME; for several, repeat it, the preferred one first")
 		fs.StringVar(&opts.Import, "import", "",
 			"`FILE` the SCOMConnectorConfig.json of Moogsoft's connector, to import its settings, last poll time and log levels. "+
 				"--scom and --lam then add servers to those in the file")
 		fs.StringVar(&opts.Out, "out", "",
 			"`DIR` where to create the nodes' folders; with --install, the files for other machines (default ./scomconnector-setup)")
-		fs.StringVar(&opts.Name, "name", "", "`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
-		fs.IntVar(&opts.Port, "port", 0, "`N` the port of the status page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
-		fs.BoolVar(&opts.HTTPS, "https", false, "serve the pages and the API over HTTPS, with certificates from the cluster's CA; a single node gets a CA too")
-		fs.BoolVar(&opts.ReadToken, "read-token", false, "create a token that is needed to read the pages, the metrics and the API")
+		fs.StringVar(&opts.Name, "name", "",
+			"`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
+		fs.IntVar(&opts.Port, "port", 0,
+			"`N` the port of the status page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
+		fs.BoolVar(&opts.HTTPS, "https", false,
+			"serve the pages and the API over HTTPS, with certificates from the cluster's CA; a single node gets a CA too")
+		fs.BoolVar(&opts.ReadToken, "read-token", false,
+			"create a token that is needed to read the pages, the metrics and the API")
 		var azure scaffold.Azure
-		toAzure := fs.Bool("azure", false, "instead write the scripts that set up Azure Monitor Logs; needs --workspace, --location and --out")
+		toAzure := fs.Bool("azure", false,
+			"instead write the scripts that set up Azure Monitor Logs; needs --workspace, --location and --out")
 		fs.StringVar(&azure.Workspace, "workspace", "", "`ID` with --azure: the resource id of the Log Analytics workspace")
 		fs.StringVar(&azure.Location, "location", "", "`REGION` with --azure: the workspace's region, such as westeurope")
 		importOpts := importOptionFlags(fs)
 		installHere := fs.Bool("install", false, "install the Primary on this machine and start it")
-		passwordFile := fs.String("password-file", "", "`FILE` with --install: SCOM's password; with --import, a line for each password that it asks for")
+		passwordFile := fs.String("password-file", "",
+			"`FILE` with --install: SCOM's password; with --import, a line for each password that it asks for")
 		installer := installerFlags(fs, "with --install: ")
 		return func(t terminal, _ string) error {
 			if *installHere && *toAzure {

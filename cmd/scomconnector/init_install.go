@@ -45,7 +45,8 @@ func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passw
 	oldCA := filepath.Join(opts.Out, joinfile.CAFileName)
 	// Warn before the prompts. CheckOutputDir would fail only after the user has answered them.
 	if _, err := os.Stat(oldCA); err == nil && first.Draft == nil && isTerminal(t.in) {
-		fmt.Fprintf(t.err, "warning: %s is from an earlier installation: move its folder away first, or name another with --out\n", oldCA)
+		fmt.Fprintf(t.err,
+			"warning: %s is from an earlier installation: move its folder away first, or name another with --out\n", oldCA)
 	}
 	if err := chooseDraft(s, first, opts); err != nil {
 		return err
@@ -70,7 +71,8 @@ func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passw
 	if errors.Is(err, errDoctor) {
 		return hintedError{
 			err: err,
-			hint: "the node was not started. Correct the password, the flags or " + filepath.Join(s.Dir, settings.ClusterFileName) +
+			hint: "the node was not started. Correct the password, the flags or " + filepath.Join(s.Dir,
+				settings.ClusterFileName) +
 				", and run this command again: with the same flags it keeps your edits. --force continues despite the failure",
 		}
 	}
@@ -135,7 +137,8 @@ func importChecksum(file, dir string) string {
 // compared.
 func flagsFingerprint(o scaffold.Options) string {
 	text, _ := json.Marshal([]any{ // strings and numbers cannot fail to marshal
-		o.Primary, o.Secondary, o.Witness, o.Etcd, o.Port, o.Scom, o.ScomUser, o.Lam, o.Api, o.Import, o.PollTime, o.LogConfig, fmt.Sprint(o.Answers),
+		o.Primary, o.Secondary, o.Witness, o.Etcd, o.Port, o.Scom, o.ScomUser, o.Lam, o.Api, o.Import,
+		o.PollTime, o.LogConfig, fmt.Sprint(o.Answers),
 	})
 	// These flags stay outside the list, so that the fingerprint of an earlier release's unfinished
 	// installation still matches.
@@ -159,7 +162,8 @@ func promptToStartOver(s *nodeInstaller, first *install.FirstNode, o scaffold.Op
 	if !isTerminal(s.term.in) || !hadPrompts {
 		return false
 	}
-	return !promptYesNo(s.term.in, s.term.out, "Keep the earlier answers, and the files in "+s.Dir+"? Answer n to correct a host or the account.", true)
+	return !promptYesNo(s.term.in, s.term.out,
+		"Keep the earlier answers, and the files in "+s.Dir+"? Answer n to correct a host or the account.", true)
 }
 
 func promptsForPassword(t terminal, file string) bool {
@@ -211,12 +215,15 @@ func passwordsHint(wanted []install.Password) string {
 	for _, p := range wanted {
 		order = append(order, p.What)
 	}
-	return "nothing was changed. Without a terminal, --password-file FILE or standard input has one line for each of: " + strings.Join(order, "; ")
+	return "nothing was changed. Without a terminal, --password-file FILE or standard input has one line for each of: " +
+		strings.Join(order, "; ")
 }
 
 // finishFirstNode writes the files for the other machines, starts the node, and prints the files'
 // passphrases. The files are written first, because the start cannot be undone.
-func finishFirstNode(t terminal, s *nodeInstaller, first *install.FirstNode, node *settings.Node, opts scaffold.Options) error {
+func finishFirstNode(
+	t terminal, s *nodeInstaller, first *install.FirstNode, node *settings.Node, opts scaffold.Options,
+) error {
 	files, err := first.WriteExports(node, opts.Name, opts.Out)
 	if err != nil {
 		return err
@@ -266,7 +273,9 @@ func addFirstDestination(s *nodeInstaller, local *settings.Node, typ string, sta
 		return nil
 	}
 
-	fmt.Fprintf(s.term.out, "\nThe node is installed. The next step adds the destination. If it fails or you cancel it, repeat only that step:\n    %s\n\n", command)
+	fmt.Fprintf(s.term.out,
+		"\nThe node is installed. The next step adds the destination. If it fails or you cancel it, repeat only that step:\n    %s\n\n",
+		command)
 	fs := flag.NewFlagSet("", flag.ContinueOnError)
 	add := addDestinationFlags(fs)
 	if err := cmp.Or(fs.Set("node", local.Path), waitUntilJoined(local)); err != nil {
@@ -275,18 +284,25 @@ func addFirstDestination(s *nodeInstaller, local *settings.Node, typ string, sta
 	return add(s.term, typ)
 }
 
-func printExportedFiles(w io.Writer, files []install.ExportedFile, style members.CommandStyle, serviceName string, hasLAM bool) {
+func printExportedFiles(
+	w io.Writer, files []install.ExportedFile, style members.CommandStyle, serviceName string, hasLAM bool,
+) {
 	for _, file := range files {
 		switch file.Kind {
 		case string(joinfile.KindNode):
-			fmt.Fprintf(w, "\nCopy %s to %s, and run there:\n    %s\n", file.Path, file.Host, style.JoinCommand(file.Path, file.Node))
+			fmt.Fprintf(w, "\nCopy %s to %s, and run there:\n    %s\n",
+				file.Path, file.Host, style.JoinCommand(file.Path, file.Node))
 		case string(joinfile.KindCA):
-			fmt.Fprintf(w, "\nMove %s to a safe place off the nodes. It has the CA's key, which members add and cert renew need.\n", file.Path)
+			fmt.Fprintf(w,
+				"\nMove %s to a safe place off the nodes. It has the CA's key, which members add and cert renew need.\n", file.Path)
 		case install.KindCACert:
 			fmt.Fprintf(w, "\n%s\n", scaffold.TrustAdvice(file.Path, serviceName, hasLAM))
 		case install.KindMoobot:
-			fmt.Fprintf(w, "\nInstall the moobot %s in Moogsoft (docs/moogsoft.md). It closes alerts in SCOM through these nodes.\n", file.Path)
-			fmt.Fprintln(w, "To retry closes while no node answers, also run it in Moogsoft's moolet Scheduler (scheduler.conf).")
+			fmt.Fprintf(w,
+				"\nInstall the moobot %s in Moogsoft (docs/moogsoft.md). It closes alerts in SCOM through these nodes.\n",
+				file.Path)
+			fmt.Fprintln(w,
+				"To retry closes while no node answers, also run it in Moogsoft's moolet Scheduler (scheduler.conf).")
 		}
 		if file.Passphrase != "" {
 			fmt.Fprintf(w, "    passphrase: %s\n", file.Passphrase)

@@ -37,8 +37,11 @@ type nodeInstaller struct {
 // installerFlags defines the installer's flags. usagePrefix says in their help when they apply.
 func installerFlags(fs *flag.FlagSet, usagePrefix string) *nodeInstaller {
 	s := &nodeInstaller{asJSON: jsonFlag(fs)}
-	fs.StringVar(&s.customDir, "dir", "", "`DIR` "+usagePrefix+"write the node's folder there and install no service, as for a container or a trial")
-	fs.BoolVar(&s.force, "force", false, usagePrefix+"continue although doctor fails, the node's host name is not an address of this machine, or a file seems outdated")
+	fs.StringVar(&s.customDir, "dir", "",
+		"`DIR` "+usagePrefix+"write the node's folder there and install no service, as for a container or a trial")
+	fs.BoolVar(&s.force, "force", false,
+		usagePrefix+
+			"continue although doctor fails, the node's host name is not an address of this machine, or a file seems outdated")
 	return s
 }
 
@@ -216,7 +219,8 @@ func isIrrelevantToInstall(check doctor.Check) bool {
 	ignoredPeer := check.Part == "peer" && !peerMisconfigured
 	// init adds the first destination later, after it has written the join files.
 	noDestinationYet := strings.HasSuffix(check.Observed, settings.NoDestinationWarning)
-	return check.Result == doctor.ResultOK || skippedWithoutRemedy || check.Part == "node" || ignoredPeer || noDestinationYet
+	return check.Result == doctor.ResultOK || skippedWithoutRemedy || check.Part == "node" || ignoredPeer ||
+		noDestinationYet
 }
 
 // start starts the service. If that fails, it stops the service, because the service manager would
@@ -229,7 +233,8 @@ func (s *nodeInstaller) start() error {
 		return nil
 	}
 
-	ctx, cancel = context.WithTimeout(context.Background(), service.StopTimeout) // the start may have used up the first timeout
+	// The start may have used up the first timeout.
+	ctx, cancel = context.WithTimeout(context.Background(), service.StopTimeout)
 	defer cancel()
 	if s.autostartPostponed { // on Windows, Start has already made the service automatic
 		err = errors.Join(err, service.PostponeAutostart(ctx, s.serviceName))
@@ -293,7 +298,8 @@ func (s *nodeInstaller) printNextSteps(w io.Writer, node *settings.Node, started
 	}
 	fmt.Fprintln(w, ".")
 	if runtime.GOOS == "windows" {
-		fmt.Fprintf(w, "    netsh advfirewall firewall add rule name=%s dir=in action=allow protocol=TCP localport=%q\n", s.serviceName, ports)
+		fmt.Fprintf(w, "    netsh advfirewall firewall add rule name=%s dir=in action=allow protocol=TCP localport=%q\n",
+			s.serviceName, ports)
 	}
 
 	if s.NodeFile() != defaultNodeFile() {
@@ -303,7 +309,8 @@ func (s *nodeInstaller) printNextSteps(w io.Writer, node *settings.Node, started
 	case started:
 		fmt.Fprintf(w, "The node %s is running.\n", node.NodeID)
 	case awaitsCutOver:
-		fmt.Fprintf(w, "The node %s is installed, and stays stopped, also after a reboot. At the cut-over (docs/migrate.md), start it:\n    %s\n",
+		fmt.Fprintf(w,
+			"The node %s is installed, and stays stopped, also after a reboot. At the cut-over (docs/migrate.md), start it:\n    %s\n",
 			node.NodeID, s.startCommand())
 	default:
 		fmt.Fprintf(w, "The node %s is ready. Start it:\n    %s\n", node.NodeID, s.startCommand())

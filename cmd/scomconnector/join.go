@@ -16,7 +16,10 @@ import (
 )
 
 var joinCommand = command{
-	group: setUpGroup, name: "join", arg: "FILE", short: "install this machine's node from a join file or a backup",
+	group: setUpGroup,
+	name:  "join",
+	arg:   "FILE",
+	short: "install this machine's node from a join file or a backup",
 	about: `Installs this machine's node from the file that init --install or members add wrote for it, or rebuilds it from a backup.
 It asks for the file's passphrase, writes the node's folder, runs doctor, starts the service, and prints the address of the
 status page. After a failure, run it again: it keeps your edits. It never replaces another node, or one that has data:
@@ -73,7 +76,9 @@ func joinNode(t terminal, s *nodeInstaller, file *joinfile.File) error {
 	}
 	if !s.force && len(node.Members) == 1 && !install.HasRun(node.DataDir) && install.IsContactedByMembers(node) {
 		return hintedError{
-			err:  fmt.Errorf("this backup is of a single node, but other nodes are trying to reach %s: it would start a second cluster", node.NodeID),
+			err: fmt.Errorf(
+				"this backup is of a single node, but other nodes are trying to reach %s: it would start a second cluster",
+				node.NodeID),
 			hint: "nothing was changed. Use a newer backup, or run members add with this host on the node that is left",
 		}
 	}
@@ -109,7 +114,9 @@ func joinNode(t terminal, s *nodeInstaller, file *joinfile.File) error {
 	if err != nil {
 		return err
 	}
-	return printOutcome(t, *s.asJSON, s.result(node, started), true, func() { s.printNextSteps(t.out, node, started, awaitsCutOver) })
+	return printOutcome(t, *s.asJSON, s.result(node, started), true, func() {
+		s.printNextSteps(t.out, node, started, awaitsCutOver)
+	})
 }
 
 func runDoctorThenStart(s *nodeInstaller, fresh freshness, start bool) error {
@@ -181,7 +188,8 @@ func waitUntilJoined(local *settings.Node) error {
 // the leader compares them with its own.
 func freshnessAfterJoin(local *settings.Node) freshness {
 	text, err := install.ReadSettings(local)
-	if c, _ := settings.ParseCluster(settings.InUseName, text, settings.Options{Dir: local.Dir}); err != nil || len(c.LocalSecrets()) > 0 {
+	if c, _ := settings.ParseCluster(settings.InUseName, text, settings.Options{Dir: local.Dir}); err != nil ||
+		len(c.LocalSecrets()) > 0 {
 		return settingsCurrent
 	}
 	return allCurrent

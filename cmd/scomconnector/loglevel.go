@@ -10,7 +10,10 @@ import (
 )
 
 var logLevelCommand = command{
-	group: operateGroup, name: "log-level", arg: "[LEVEL]", short: "show or change the log level of a running node",
+	group: operateGroup,
+	name:  "log-level",
+	arg:   "[LEVEL]",
+	short: "show or change the log level of a running node",
 	about: `Shows a node's log level, or changes it until the node restarts. A node starts with Log.Level of its node.json. Changes
 made by operators are logged at every level.
 

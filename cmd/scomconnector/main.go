@@ -71,8 +71,10 @@ func isTerminal(stream any) bool {
 func commands() []command {
 	return []command{
 		runCommand, gatewayCommand, demoCommand, versionCommand,
-		initCommand, joinCommand, backupCommand, checkCommand, doctorCommand, certCommand, secretCommand, serviceCommand, completionCommand, migrateCommand,
-		statusCommand, muteCommand, configCommand, destinationCommand, simulateCommand, membersCommand, maintenanceCommand, transferCommand, takeoverCommand,
+		initCommand, joinCommand, backupCommand, checkCommand, doctorCommand, certCommand, secretCommand, serviceCommand,
+		completionCommand, migrateCommand,
+		statusCommand, muteCommand, configCommand, destinationCommand, simulateCommand, membersCommand, maintenanceCommand,
+		transferCommand, takeoverCommand,
 		upgradeCommand, compactCommand, logsCommand, logLevelCommand,
 		traceCommand, sendCommand, tryCommand, parkedCommand, outboxCommand, cursorsCommand, reconcileCommand,
 		agentsCommand, agentCertCommand,
@@ -138,7 +140,8 @@ func dispatch(args []string, t terminal) int {
 			return reportError(t, &c, c.run(t, rest))
 		}
 	}
-	fmt.Fprintf(t.err, "error: there is no command %q%s\nhint: scomconnector help all lists the commands\n", name, didYouMean(name, "", commands()))
+	fmt.Fprintf(t.err, "error: there is no command %q%s\nhint: scomconnector help all lists the commands\n",
+		name, didYouMean(name, "", commands()))
 	return exitUsage
 }
 

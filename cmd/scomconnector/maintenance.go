@@ -13,19 +13,26 @@ import (
 )
 
 var maintenanceCommand = command{
-	group: operateGroup, name: "maintenance", short: "put a node into maintenance, so that it can be stopped",
+	group: operateGroup,
+	name:  "maintenance",
+	short: "put a node into maintenance, so that it can be stopped",
 	about: `A node in maintenance is never the leader, so it can be stopped. If it is the leader, a planned failover to the standby
 comes first, in which nothing is lost. The page /maintenance of each node does the same in a browser.
 It is refused if stopping the node would stop delivery. NODE is a node's name or its host.`,
 	flags: plainReadCommand(showMaintenance),
 	subcommands: []command{
-		{name: "show", about: "shows the leader and the nodes in maintenance; this is the default", flags: plainReadCommand(showMaintenance)},
+		{
+			name:  "show",
+			about: "shows the leader and the nodes in maintenance; this is the default",
+			flags: plainReadCommand(showMaintenance),
+		},
 		{
 			name: "enter", arg: "[NODE]", about: "puts NODE into maintenance; without NODE, the node that you connect to. " +
 				"Maintenance ends when the node restarts after a clean stop, or has been healthy for 5 minutes after a crash",
 			flags: func(fs *flag.FlagSet) action {
 				request := v1.MaintenanceOrder{Action: "enter"}
-				fs.BoolVar(&request.Force, "force", false, "even if delivery will stop, because the standby is not ready or the other nodes would have no majority")
+				fs.BoolVar(&request.Force, "force", false,
+					"even if delivery will stop, because the standby is not ready or the other nodes would have no majority")
 				fs.BoolVar(&request.Sticky, "sticky", false, "stay in maintenance after a restart")
 				return changeMaintenance(fs, &request)
 			},
@@ -104,7 +111,8 @@ func changeMaintenance(fs *flag.FlagSet, request *v1.MaintenanceOrder) action {
 			return printJSON(t, leadership)
 		}
 		fmt.Fprintln(t.out, leaderSentence(leadership.Leader), maintenanceSentence(leadership.Maintenance))
-		if request.Action == "enter" && leadership.Warning == "" && leadership.Leader != "" && leadership.Leader != request.Node {
+		if request.Action == "enter" && leadership.Warning == "" && leadership.Leader != "" &&
+			leadership.Leader != request.Node {
 			fmt.Fprintf(t.out, "%s may be stopped now.\n", v1.OneLine(request.Node))
 		}
 		return nil

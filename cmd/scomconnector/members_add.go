@@ -24,7 +24,9 @@ import (
 )
 
 var membersAddCommand = command{
-	name: "add", arg: "HOST", about: "adds a node on HOST, or replaces the member that has --role; also for a node that has lost its disk. Run it on the " +
+	name: "add",
+	arg:  "HOST",
+	about: "adds a node on HOST, or replaces the member that has --role; also for a node that has lost its disk. Run it on the " +
 		"Primary or the Secondary. It changes Members in this node.json, writes a join file for each other node, and prints the steps. It restarts " +
 		"nothing. It needs --ca, except that a single node without a CA makes one",
 	flags: func(fs *flag.FlagSet) action {
@@ -33,8 +35,10 @@ var membersAddCommand = command{
 		ca := caFlag(fs)
 		asJSON := jsonFlag(fs)
 		role := fs.String("role", "", "`ROLE` primary, secondary or witness; a member that has the role is replaced")
-		fs.StringVar(&opts.Witness, "witness", "", "`HOST` also add a witness there, which grows a single node to three; --role then defaults to secondary")
-		fs.StringVar(&opts.LocalHost, "own-host", "", "`HOST` the name of this machine, for a single node whose address is localhost")
+		fs.StringVar(&opts.Witness, "witness", "",
+			"`HOST` also add a witness there, which grows a single node to three; --role then defaults to secondary")
+		fs.StringVar(&opts.LocalHost, "own-host", "",
+			"`HOST` the name of this machine, for a single node whose address is localhost")
 		fs.StringVar(&opts.Out, "out", "", "`DIR` the folder for the join files (default: a new one, such as add-secondary)")
 		return func(t terminal, host string) (err error) {
 			opts.Role, err = parseRole(*role, opts.Witness != "")
@@ -62,7 +66,8 @@ func parseRole(text string, withWitness bool) (cluster.Role, error) {
 			return role, nil
 		}
 	}
-	return "", usageError{errors.New("members add needs --role with secondary, witness or primary; --witness HOST adds a Secondary and a witness")}
+	return "", usageError{errors.New(
+		"members add needs --role with secondary, witness or primary; --witness HOST adds a Secondary and a witness")}
 }
 
 func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) error {
@@ -86,7 +91,8 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 		for _, f := range r.Files {
 			paths = append(paths, f.Path)
 		}
-		spoolAuditEntry(t, local, fmt.Sprintf("members add: %s on %s; keys and tokens written to %s", r.Node, r.Host, strings.Join(paths, ", ")))
+		spoolAuditEntry(t, local,
+			fmt.Sprintf("members add: %s on %s; keys and tokens written to %s", r.Node, r.Host, strings.Join(paths, ", ")))
 		if asJSON {
 			return printJSON(t, r)
 		}
@@ -96,7 +102,8 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 	if errors.Is(err, members.ErrNoCA) {
 		return hintedError{
 			err: err,
-			hint: "add --ca with the " + joinfile.CAFileName + " that init --install or the first members add wrote, or with init's folder nodes/ca; " +
+			hint: "add --ca with the " + joinfile.CAFileName +
+				" that init --install or the first members add wrote, or with init's folder nodes/ca; " +
 				"if it is lost, see docs/lost-disk.md",
 		}
 	}
@@ -106,7 +113,8 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 // hasService reports whether the connector's service runs this node.json. A container has the
 // default folder, but no service manager.
 func hasService(local *settings.Node, connector string) bool {
-	file := cmp.Or(service.NodeFileOf(service.NameOf(connector)), filepath.Join(service.HomeOf(connector), joinfile.NodeFile))
+	file := cmp.Or(service.NodeFileOf(service.NameOf(connector)),
+		filepath.Join(service.HomeOf(connector), joinfile.NodeFile))
 	return strings.EqualFold(file, local.Path) && !errors.Is(service.CheckCanInstall(), service.ErrNoManager)
 }
 
@@ -194,7 +202,8 @@ func restartAndRejoin(s *nodeInstaller, local *settings.Node) error {
 	for retry.Sleep(ctx, 200*time.Millisecond) {
 		status, _ := fetchLocalStatus(local) // empty until the node responds
 		if hasJoined(status) {
-			s.Printf("The node %s was restarted, and has its vote again. Before you restart the next one, %s.", local.NodeID, members.BeforeRestartAdvice)
+			s.Printf("The node %s was restarted, and has its vote again. Before you restart the next one, %s.",
+				local.NodeID, members.BeforeRestartAdvice)
 			return nil
 		}
 	}

@@ -14,7 +14,9 @@ import (
 )
 
 var membersRemoveCommand = command{
-	name: "remove", arg: "ID", about: "asks for confirmation, removes a member, retires its machine, and takes it out of this node.json. " +
+	name: "remove",
+	arg:  "ID",
+	about: "asks for confirmation, removes a member, retires its machine, and takes it out of this node.json. " +
 		"The member may be running or gone. Run it on each node that stays, the witness last, and then restart those nodes one at a time",
 	flags: plainChangeCommand(removeMember),
 }
@@ -59,16 +61,20 @@ func removeMember(t terminal, n *nodeClient, name string) error {
 			return err
 		}
 		if !members.HasSeen(n.localNode, member.Node) {
-			fmt.Fprintln(t.err, "warning: this node does not know that member's machine, and cannot retire it: if it is installed, uninstall it first")
+			fmt.Fprintln(t.err,
+				"warning: this node does not know that member's machine, and cannot retire it: if it is installed, uninstall it first")
 		}
 		connector := service.ConnectorIn(n.localNode.Dir)
-		nextSteps = members.StepsAfterRemoval(n.localNode, member.Node, connector, commandStyleFor(n.localNode.Path, hasService(n.localNode, connector)))
+		nextSteps = members.StepsAfterRemoval(n.localNode, member.Node, connector,
+			commandStyleFor(n.localNode.Path, hasService(n.localNode, connector)))
 	}
 
 	if s, err := n.Status(context.Background()); err == nil && s.Leader != "" && s.Verdict.Level == v1.Stopped {
-		fmt.Fprintf(t.err, "warning: the leader is not delivering (%s), and a removed node cannot take its place\n", v1.OneLine(s.Verdict.Headline))
+		fmt.Fprintf(t.err, "warning: the leader is not delivering (%s), and a removed node cannot take its place\n",
+			v1.OneLine(s.Verdict.Headline))
 	}
-	if err := n.confirm(t, "Remove "+member.Label()+" from the cluster? Its machine can only return as a new installation."); err != nil {
+	if err := n.confirm(t,
+		"Remove "+member.Label()+" from the cluster? Its machine can only return as a new installation."); err != nil {
 		return err
 	}
 

@@ -16,7 +16,9 @@ import (
 )
 
 var migrateCommand = command{
-	group: setUpGroup, name: "migrate", short: "move a stopped cluster's state to or from etcd",
+	group: setUpGroup,
+	name:  "migrate",
+	short: "move a stopped cluster's state to or from etcd",
 	about: `Moves the cluster's state to or from the etcd that node.json names: cursors, sent and parked alerts, close requests, and
 the settings with their history. All nodes must be stopped. It shows what it has read, and asks for confirmation.
 
@@ -90,7 +92,8 @@ func (n *nodeClient) confirmMigration(t terminal, summary daemon.MigrationSummar
 			remedy = "restore etcd from a backup"
 		}
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(summary.Warnings, "; "))),
+			err: fmt.Errorf("nothing was changed, since this needs --force: %s",
+				v1.Harmless(strings.Join(summary.Warnings, "; "))),
 			hint: remedy + "; or use --force and accept that newer changes are lost, or sent again",
 		}
 	}
@@ -98,9 +101,11 @@ func (n *nodeClient) confirmMigration(t terminal, summary daemon.MigrationSummar
 }
 
 func printMigrationSummary(t terminal, summary daemon.MigrationSummary) {
-	fmt.Fprintf(t.out, "from %s: the last leader was %s, in epoch %d\n", summary.From, orNone(v1.Harmless(summary.Leader)), summary.Token.Epoch.Number)
+	fmt.Fprintf(t.out, "from %s: the last leader was %s, in epoch %d\n",
+		summary.From, orNone(v1.Harmless(summary.Leader)), summary.Token.Epoch.Number)
 	for _, p := range summary.Pipelines {
-		fmt.Fprintf(t.out, "  pipeline %s: delivered up to %s; %d alerts remembered, %d parked\n", v1.Harmless(p.Name), p.Cursor, p.Remembered, p.ParkedNow)
+		fmt.Fprintf(t.out, "  pipeline %s: delivered up to %s; %d alerts remembered, %d parked\n",
+			v1.Harmless(p.Name), p.Cursor, p.Remembered, p.ParkedNow)
 	}
 	fmt.Fprintf(t.out, "  close requests: %d waiting, %d parked\n", summary.Outbox, summary.ParkedRequests)
 	fmt.Fprintf(t.out, "  settings: version %d\n", summary.SettingsVersion)

@@ -21,10 +21,13 @@ func moogsoftFlags(fs *flag.FlagSet, purpose string) *moogsoftOptions {
 	m := &moogsoftOptions{flags: fs}
 	fs.StringVar(&m.url, "moogsoft", "", "`URL` Moogsoft's web interface: "+purpose)
 	fs.StringVar(&m.user, "moogsoft-user", "graze", "`USER` a user of Moogsoft with the role Grazer (default graze)")
-	fs.StringVar(&m.passwordFile, "moogsoft-password-file", "", "`FILE` the password of --moogsoft-user (default: asked for on a terminal, "+
-		"else standard input)")
-	fs.StringVar(&m.ca, "moogsoft-ca", "", "`FILE` Moogsoft's certificate or its CA certificate (default: MoogPublicKey of a LAM at the same address)")
-	fs.StringVar(&m.destination, "moogsoft-destination", "", "`NAME` the destination that feeds this Moogsoft, if there are several")
+	fs.StringVar(&m.passwordFile, "moogsoft-password-file",
+		"", "`FILE` the password of --moogsoft-user (default: asked for on a terminal, "+
+			"else standard input)")
+	fs.StringVar(&m.ca, "moogsoft-ca", "",
+		"`FILE` Moogsoft's certificate or its CA certificate (default: MoogPublicKey of a LAM at the same address)")
+	fs.StringVar(&m.destination, "moogsoft-destination", "",
+		"`NAME` the destination that feeds this Moogsoft, if there are several")
 	return m
 }
 
@@ -63,8 +66,10 @@ func (m *moogsoftOptions) config(t terminal) (cfg graze.Config, err error) {
 // readBackFlags defines the doctor's flags for reading a test event back from Moogsoft. The
 // returned function turns them into options, which are nil if --moogsoft is not given.
 func readBackFlags(fs *flag.FlagSet) func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
-	m := moogsoftFlags(fs, "--probe-lam then posts one event of severity 1 to each LAM, reads it back through the Graze API, compares and clears it")
-	wait := fs.Duration("moogsoft-wait", 30*time.Second, "`DURATION` how long the event may take to show, up to 90s (default 30s)")
+	m := moogsoftFlags(fs,
+		"--probe-lam then posts one event of severity 1 to each LAM, reads it back through the Graze API, compares and clears it")
+	wait := fs.Duration("moogsoft-wait", 30*time.Second,
+		"`DURATION` how long the event may take to show, up to 90s (default 30s)")
 	return func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
 		switch {
 		case m.url != "" && !probeLAM:

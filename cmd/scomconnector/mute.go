@@ -14,7 +14,9 @@ import (
 )
 
 var muteCommand = command{
-	group: operateGroup, name: "mute", short: "keep a server's alerts, or one alert, from being sent for a while",
+	group: operateGroup,
+	name:  "mute",
+	short: "keep a server's alerts, or one alert, from being sent for a while",
 	about: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent. With --at-end monitors, a
 rule that failed during the mute pages only at its next failure. An alert that was sent before is still updated and
 closed, but a rule's repeats of it are dropped.
@@ -25,7 +27,11 @@ through any Primary or Secondary.
 
 A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
 	subcommands: []command{
-		{name: "list", about: "lists the mutes and weekly windows, and how many open alerts are sent when each ends", flags: plainReadCommand(listMutes)},
+		{
+			name:  "list",
+			about: "lists the mutes and weekly windows, and how many open alerts are sent when each ends",
+			flags: plainReadCommand(listMutes),
+		},
 		{
 			name:  "remove",
 			arg:   "ID",
@@ -63,9 +69,11 @@ type muteFlags struct {
 }
 
 func (f *muteFlags) define(fs *flag.FlagSet) {
-	fs.Var(&f.host, "host", "`HOST` the server, as in Computers: a name without a domain matches in any domain, and * replaces any part")
+	fs.Var(&f.host, "host",
+		"`HOST` the server, as in Computers: a name without a domain matches in any domain, and * replaces any part")
 	fs.Var(&f.alert, "alert", "`NAME` the alert's whole name, in any letter case")
-	fs.Var(&f.object, "object", "`OBJECT` the whole object, such as a disk or a database, as the alert's title shows it, in any letter case")
+	fs.Var(&f.object, "object",
+		"`OBJECT` the whole object, such as a disk or a database, as the alert's title shows it, in any letter case")
 	fs.Var(&f.destination, "destination", "`NAME` only at this destination; alone, it selects all alerts there")
 	fs.BoolVar(&f.all, "all", false, "every alert")
 	fs.BoolVar(&f.alarms, "alarms", false,
@@ -74,7 +82,8 @@ func (f *muteFlags) define(fs *flag.FlagSet) {
 	fs.Var(&f.length, "for", "`DURATION` how long, such as 90m, 8h, 2d, 1d12h or 1w")
 	fs.Var(&f.from, "from", "`TIME` when it begins, written as for --until; the default is now")
 	fs.Var(&f.until, "until", "`TIME` when it ends, instead of --for: "+muteTimeForms)
-	fs.Var(&f.atEnd, "at-end", "`all|monitors` which of the held-back alerts a pager gets when the mute ends (default all)")
+	fs.Var(&f.atEnd, "at-end",
+		"`all|monitors` which of the held-back alerts a pager gets when the mute ends (default all)")
 	fs.StringVar(&f.comment, "comment", "", "`TEXT` why, for the other operators")
 }
 
@@ -94,7 +103,8 @@ func (f *muteFlags) request(now time.Time) (request v1.MuteOrder, err error) {
 	until := string(f.until)
 	switch {
 	case request.MuteSelection == v1.MuteSelection{}:
-		return request, errors.New("mute needs --host, --alert, --object, --destination, --alarms or --all; mute list shows the mutes")
+		return request, errors.New(
+			"mute needs --host, --alert, --object, --destination, --alarms or --all; mute list shows the mutes")
 	case length == "" && until == "":
 		return request, errors.New("mute needs --for or --until, such as --for 8h")
 	case length != "" && until != "":
@@ -171,7 +181,8 @@ func addMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
 		return explainOldNode(n, err)
 	}
 	printMuteWarning(t, m)
-	return n.printResult(t, m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
+	return n.printResult(t,
+		m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
 }
 
 func confirmMute(t terminal, n *nodeClient, request v1.MuteOrder) error {

@@ -56,7 +56,8 @@ func listMutes(t terminal, n *nodeClient, _ string) error {
 		if m.Schedule != "" {
 			by = "the settings: " + m.Schedule
 		}
-		printRow(table, m.ID, m.String(), begins, formatMuteTime(m.Until), string(cmp.Or(m.AtEnd, v1.AtEndAll)), held, by, m.Comment)
+		printRow(table, m.ID, m.String(), begins, formatMuteTime(m.Until), string(cmp.Or(m.AtEnd, v1.AtEndAll)), held, by,
+			m.Comment)
 	}
 	if err := table.Flush(); err != nil {
 		return err
@@ -143,7 +144,8 @@ func describeEarlyEnd(m v1.Mute, all []v1.Mute) string {
 		}
 	}
 	if m.Alarms {
-		sentences = append(sentences, "If SCOM cannot be read, a destination is down, or there is no leader, that alarm is sent.")
+		sentences = append(sentences,
+			"If SCOM cannot be read, a destination is down, or there is no leader, that alarm is sent.")
 	}
 	return strings.Join(sentences, " ")
 }

@@ -64,7 +64,8 @@ func printEndOfPeriods(w io.Writer, plan settings.MutePlan) {
 	case len(plan.Windows):
 		text = v1.AtEndMonitors.Effect()
 	default:
-		text = fmt.Sprintf("%s But a rule that fails during %s pages only at its next failure.", v1.AtEndAll.Effect(), human.List(withMonitors, "or"))
+		text = fmt.Sprintf("%s But a rule that fails during %s pages only at its next failure.",
+			v1.AtEndAll.Effect(), human.List(withMonitors, "or"))
 	}
 	fmt.Fprintln(w, human.Wrap(v1.OneLine(text), 0, helpWidth))
 }

@@ -70,7 +70,9 @@ func parseAbbreviation(abbreviation string, now time.Time) (typedZone, error) {
 			}
 		}
 	}
-	return typedZone{}, fmt.Errorf("%s is not this machine's zone, and such abbreviations are ambiguous: give UTC or an offset such as +01:00", abbreviation)
+	return typedZone{}, fmt.Errorf(
+		"%s is not this machine's zone, and such abbreviations are ambiguous: give UTC or an offset such as +01:00",
+		abbreviation)
 }
 
 // checkSeason rejects an abbreviation that is not in use at t. People write CET in summer too, and
@@ -80,7 +82,8 @@ func (z typedZone) checkSeason(t time.Time) error {
 		return nil
 	}
 	if inUse, _ := t.In(z.region).Zone(); inUse != z.abbreviation {
-		return fmt.Errorf("at that time the clocks show %s, not %s: write %[1]s, or an offset such as +01:00", inUse, z.abbreviation)
+		return fmt.Errorf("at that time the clocks show %s, not %s: write %[1]s, or an offset such as +01:00",
+			inUse, z.abbreviation)
 	}
 	return nil
 }

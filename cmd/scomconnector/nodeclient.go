@@ -33,7 +33,8 @@ type nodeClient struct {
 
 // defineAddressFlags defines the flags that select the node to connect to.
 func (n *nodeClient) defineAddressFlags(fs *flag.FlagSet) {
-	fs.StringVar(&n.nodeFile, "node", "", "`FILE` node.json of the local node, which is used unless --url is given "+nodeFileDefaultNote)
+	fs.StringVar(&n.nodeFile, "node", "",
+		"`FILE` node.json of the local node, which is used unless --url is given "+nodeFileDefaultNote)
 	fs.StringVar(&n.url, "url", "", "`URL` connect to this node instead of the local one")
 	fs.StringVar(&n.tokenFile, "token-file", "",
 		"`FILE` the operator token for --url, or the read token for read-only commands. The local node's token is found through its node.json")
@@ -67,7 +68,8 @@ func readCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string
 			return err
 		}
 		if n.tokenFile != "" && settings.IsUnencrypted(n.url) {
-			fmt.Fprintln(t.err, "warning: with http:// the token is sent unencrypted: run this on the node without --url, or turn on HTTPS (docs/https.md)")
+			fmt.Fprintln(t.err,
+				"warning: with http:// the token is sent unencrypted: run this on the node without --url, or turn on HTTPS (docs/https.md)")
 		}
 		return withHint(do(t, &n, arg))
 	}
@@ -109,7 +111,8 @@ func (n *nodeClient) connect(t terminal) (*client.Client, error) {
 
 	if n.url == "" {
 		if n.ca+n.cert+n.key != "" {
-			return nil, usageError{errors.New("--ca, --cert and --key need --url; the local node's certificates are in its node.json")}
+			return nil, usageError{errors.New(
+				"--ca, --cert and --key need --url; the local node's certificates are in its node.json")}
 		}
 		return n.connectLocal(token)
 	}
@@ -214,7 +217,8 @@ func tlsHint(err error) string {
 	}
 	// A node rejects a client certificate with one of these TLS alerts. crypto/tls does not export
 	// their types, so the text is compared.
-	if opErr, is := errors.AsType[*net.OpError](err); is && opErr.Op == "remote error" && slices.Contains([]string{"tls: bad certificate", "tls: certificate required"}, opErr.Err.Error()) {
+	if opErr, is := errors.AsType[*net.OpError](err); is && opErr.Op == "remote error" &&
+		slices.Contains([]string{"tls: bad certificate", "tls: certificate required"}, opErr.Err.Error()) {
 		return "the node requires a client certificate from a CA in its Tls.CaFile (Tls.RequireClientCert): name yours with --cert FILE and --key FILE"
 	}
 	return ""

@@ -11,13 +11,16 @@ import (
 )
 
 var outboxCommand = command{
-	group: deliverGroup, name: "outbox", short: "list the close requests that are waiting for SCOM",
+	group: deliverGroup,
+	name:  "outbox",
+	short: "list the close requests that are waiting for SCOM",
 	about: `Lists the close requests from destinations that are waiting for SCOM, with their sender, time and progress. Requests
 that SCOM has rejected permanently are parked: parked list shows them.`,
 	notes: `example: scomconnector outbox
          scomconnector outbox --settled --url http://scomc1.contoso.com:8085`,
 	flags: func(fs *flag.FlagSet) action {
-		settled := fs.Bool("settled", false, "also show the last 100 finished requests with their outcome; --json always has them")
+		settled := fs.Bool("settled", false,
+			"also show the last 100 finished requests with their outcome; --json always has them")
 		return readCommand(fs, func(t terminal, n *nodeClient, _ string) error {
 			list, err := n.Outbox(context.Background())
 			if err != nil {
@@ -42,13 +45,15 @@ func printOutbox(t terminal, list v1.OutboxList) error {
 		fmt.Fprintln(t.out, "No close requests are waiting for SCOM.")
 		return nil
 	}
-	fmt.Fprintf(t.out, "Close requests waiting for SCOM: %d, the oldest since %s.\n", list.Pending, formatTime(list.Oldest))
+	fmt.Fprintf(t.out, "Close requests waiting for SCOM: %d, the oldest since %s.\n",
+		list.Pending, formatTime(list.Oldest))
 	if list.Pending > len(list.Entries) {
 		fmt.Fprintf(t.out, "The oldest %d of them:\n", len(list.Entries))
 	}
 	w := newTable(t.out, "ID\tALERT\tACTION\tBY\tACCEPTED\tON\tPROGRESS")
 	for _, e := range list.Entries {
-		printRow(w, cell(e.ID, 40), cell(e.Alert, 40), requestedAction(e), cell(e.From, 60), formatTime(e.At), cell(e.Node, 40), cell(e.Stands, 100))
+		printRow(w, cell(e.ID, 40), cell(e.Alert, 40), requestedAction(e), cell(e.From, 60), formatTime(e.At),
+			cell(e.Node, 40), cell(e.Stands, 100))
 	}
 	return w.Flush()
 }
@@ -63,7 +68,8 @@ func printSettled(t terminal, settled []v1.SettledEntry) error {
 	for _, e := range settled {
 		outcome := human.Join(": ", e.Status, e.Reason)
 		requested := requestedAction(v1.OutboxEntry{State: e.State, Fields: e.Fields})
-		printRow(w, cell(e.ID, 40), cell(e.Alert, 40), requested, cell(e.From, 60), formatTime(e.Asked), formatTime(e.At), cell(outcome, 160))
+		printRow(w, cell(e.ID, 40), cell(e.Alert, 40), requested, cell(e.From, 60), formatTime(e.Asked), formatTime(e.At),
+			cell(outcome, 160))
 	}
 	return w.Flush()
 }

@@ -19,7 +19,8 @@ func systemCommands() []command {
 func adoptExistingNode(t terminal, _ string) error {
 	oldUnit, ok := service.PrePackageUnit()
 	if !ok {
-		fmt.Fprintln(t.err, "The unit in /etc/systemd/system was not written by scomconnector: it is left unchanged, and overrides the package's unit.")
+		fmt.Fprintln(t.err,
+			"The unit in /etc/systemd/system was not written by scomconnector: it is left unchanged, and overrides the package's unit.")
 		return errReported
 	}
 	paths := settingsPaths{node: oldUnit.NodeFile, cluster: oldUnit.ConfigFile}

@@ -37,7 +37,8 @@ func packageInstalled(ctx context.Context, s service.Spec, report func(string)) 
 		return nil
 	}
 	if err := repeatInstall(ctx, s.Name, nodeFile); err != nil {
-		err = fmt.Errorf("the access lists of the node's folders may not be set; correct this, and run scomconnector service install: %w", err)
+		err = fmt.Errorf(
+			"the access lists of the node's folders may not be set; correct this, and run scomconnector service install: %w", err)
 		report(err.Error())
 		service.ReportToEventLog(s.Name, err) // Windows' installer shows no output
 	}
@@ -69,8 +70,12 @@ func packageAction(do func(context.Context, service.Spec, func(string)) error) f
 			}
 			home := filepath.Dir(defaultNodeFile())
 			s := service.Spec{
-				Name: service.DefaultName, Program: program, NodeFile: defaultNodeFile(), Home: home, DataDir: filepath.Join(home, "data"),
-				Ports: []string{"8085", "8086"},
+				Name:     service.DefaultName,
+				Program:  program,
+				NodeFile: defaultNodeFile(),
+				Home:     home,
+				DataDir:  filepath.Join(home, "data"),
+				Ports:    []string{"8085", "8086"},
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
 			defer cancel()

@@ -14,13 +14,20 @@ import (
 )
 
 var parkedCommand = command{
-	group: deliverGroup, name: "parked", short: "list, retry or remove rejected alerts and close requests",
+	group: deliverGroup,
+	name:  "parked",
+	short: "list, retry or remove rejected alerts and close requests",
 	about: `Whatever is rejected permanently is parked: it is kept until you retry or remove it, and everything else continues. This
 applies to events that a destination rejects, rows from SCOM that cannot be parsed, and close requests that SCOM
 rejects.`,
 	subcommands: []command{
 		{name: "list", about: "lists the parked entries, newest first", flags: plainReadCommand(listParked)},
-		{name: "show", arg: "KEY", about: "shows one entry, with who rejected it and why", flags: plainReadCommand(showParked)},
+		{
+			name:  "show",
+			arg:   "KEY",
+			about: "shows one entry, with who rejected it and why",
+			flags: plainReadCommand(showParked),
+		},
 		{
 			name: "retry", arg: "[KEY]", about: "retries the entry, once you have fixed the cause. " +
 				"An alert is read from SCOM again and sent with the current Mapping. If the destination rejects it again, " +
@@ -39,7 +46,12 @@ rejects.`,
 				})
 			},
 		},
-		{name: "remove", arg: "KEY", about: "asks for confirmation, and removes the entry; it is not sent again", flags: plainChangeCommand(removeParked)},
+		{
+			name:  "remove",
+			arg:   "KEY",
+			about: "asks for confirmation, and removes the entry; it is not sent again",
+			flags: plainChangeCommand(removeParked),
+		},
 	},
 	notes: `If several pipelines have the same KEY, write the pipeline before it, as in alerts/default/KEY. The parked copy is sent for
 an event, and for an alert that SCOM no longer has. A row that could not be parsed cannot be retried: fix the cause, remove
@@ -93,10 +105,12 @@ func listParked(t terminal, n *nodeClient, _ string) error {
 		return slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == e.Pipeline })
 	})
 	if len(orphaned) < len(all.Entries) {
-		fmt.Fprintln(t.out, "Once the cause is fixed: scomconnector parked retry KEY sends one again, scomconnector parked remove KEY drops it.")
+		fmt.Fprintln(t.out,
+			"Once the cause is fixed: scomconnector parked retry KEY sends one again, scomconnector parked remove KEY drops it.")
 	}
 	if len(orphaned) > 0 {
-		fmt.Fprintf(t.out, "An entry of a removed destination, such as %s, cannot be sent again: scomconnector parked remove KEY drops it.\n",
+		fmt.Fprintf(t.out,
+			"An entry of a removed destination, such as %s, cannot be sent again: scomconnector parked remove KEY drops it.\n",
 			cell(orphaned[0].Pipeline, 40))
 	}
 
@@ -119,7 +133,8 @@ func printParkedEvents(t terminal, entries []v1.ParkedEntry) {
 	}
 	fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", "KEY", pipelineWidth, "PIPELINE", "PARKED", "HTTP", "ALERT")
 	for _, e := range entries {
-		fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", cell(e.Key, 40), pipelineWidth, cell(e.Pipeline, 40), formatTime(e.At), httpStatus(e), e.Title())
+		fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n",
+			cell(e.Key, 40), pipelineWidth, cell(e.Pipeline, 40), formatTime(e.At), httpStatus(e), e.Title())
 		reason := cell(e.Reason, 200)
 		if e.LAM != "" {
 			reason = cell(e.LAM, 80) + " rejected it: " + cell(cmp.Or(e.Answer, e.Reason), 200)
@@ -139,9 +154,11 @@ func printRetrying(t terminal, s v1.SetAside) {
 	}
 	fmt.Fprintf(t.out, "\nretrying (rejected by a destination, not parked yet): %d\n", s.Count)
 	for _, r := range s.Oldest {
-		fmt.Fprintf(t.out, "  %s, since %s\n    alert %s; %s: %s\n", r.Title(), formatTime(r.Since), cell(r.Alert, 40), cell(r.Reason, 200), cell(r.Answer, 200))
+		fmt.Fprintf(t.out, "  %s, since %s\n    alert %s; %s: %s\n",
+			r.Title(), formatTime(r.Since), cell(r.Alert, 40), cell(r.Reason, 200), cell(r.Answer, 200))
 	}
-	fmt.Fprintln(t.out, "Each is parked once that destination has accepted another alert; then parked retry sends it again, and parked remove drops it.")
+	fmt.Fprintln(t.out,
+		"Each is parked once that destination has accepted another alert; then parked retry sends it again, and parked remove drops it.")
 }
 
 func httpStatus(e v1.ParkedEntry) string {
@@ -222,9 +239,17 @@ func (p parkedItem) printDetails(t terminal) {
 	lines := requestDetails(p.request)
 	if e := p.event; e != nil {
 		lines = [][2]string{
-			{"key", e.Key}, {"pipeline", e.Pipeline}, {"alert", e.Alert}, {"name", e.Name}, {"host", e.Host}, {"object", e.Object},
-			{"parked", formatTime(e.At)}, {"reason", e.Reason},
-			{"rejected by", e.LAM}, {"HTTP status", strings.Trim(httpStatus(*e), "-")}, {"response", e.Answer},
+			{"key", e.Key},
+			{"pipeline", e.Pipeline},
+			{"alert", e.Alert},
+			{"name", e.Name},
+			{"host", e.Host},
+			{"object", e.Object},
+			{"parked", formatTime(e.At)},
+			{"reason", e.Reason},
+			{"rejected by", e.LAM},
+			{"HTTP status", strings.Trim(httpStatus(*e), "-")},
+			{"response", e.Answer},
 		}
 	}
 	for _, line := range lines {

@@ -15,7 +15,8 @@ func printParkedRequests(t terminal, requests []v1.ParkedRequest) error {
 	}
 	w := newTable(t.out, "CLOSE REQUEST\tALERT\tACTION\tBY\tREJECTED\tREASON")
 	for _, r := range requests {
-		printRow(w, cell(r.ID, 40), cell(r.Alert, 40), requestedAction(r.OutboxEntry), cell(r.From, 60), formatTime(r.ParkedAt), cell(r.Reason, 100))
+		printRow(w, cell(r.ID, 40), cell(r.Alert, 40), requestedAction(r.OutboxEntry), cell(r.From, 60),
+			formatTime(r.ParkedAt), cell(r.Reason, 100))
 	}
 	return w.Flush()
 }
@@ -27,8 +28,14 @@ func requestDetails(r *v1.ParkedRequest) [][2]string {
 		return nil
 	}
 	lines := [][2]string{
-		{"request", r.ID}, {"alert", r.Alert}, {"action", requestedAction(r.OutboxEntry)}, {"by", r.From}, {"accepted", formatTime(r.At) + " by " + r.Node},
-		{"rejected", formatTime(r.ParkedAt)}, {"reason", r.Reason}, {"comment", r.Comment},
+		{"request", r.ID},
+		{"alert", r.Alert},
+		{"action", requestedAction(r.OutboxEntry)},
+		{"by", r.From},
+		{"accepted", formatTime(r.At) + " by " + r.Node},
+		{"rejected", formatTime(r.ParkedAt)},
+		{"reason", r.Reason},
+		{"comment", r.Comment},
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Fields)) {
 		lines = append(lines, [2]string{name, r.Fields[name]})
@@ -47,7 +54,9 @@ func retryParked(t terminal, n *nodeClient, key string) error {
 	if err := n.RetryRequest(context.Background(), item.request.ID); err != nil {
 		return err
 	}
-	return n.printResult(t, item.request, fmt.Sprintf("The close request %s is waiting for SCOM again; scomconnector outbox shows its progress.", item.request.ID))
+	return n.printResult(t, item.request,
+		fmt.Sprintf("The close request %s is waiting for SCOM again; scomconnector outbox shows its progress.",
+			item.request.ID))
 }
 
 func retryEvent(t terminal, n *nodeClient, e *v1.ParkedEntry) error {
@@ -98,7 +107,8 @@ func retryAllRequests(t terminal, n *nodeClient) error {
 func reportRetried(t terminal, n *nodeClient, requests []v1.ParkedRequest) error {
 	text := "No close request is parked."
 	if len(requests) > 0 {
-		text = fmt.Sprintf("Close requests waiting for SCOM again: %d; scomconnector outbox shows their progress.", len(requests))
+		text = fmt.Sprintf("Close requests waiting for SCOM again: %d; scomconnector outbox shows their progress.",
+			len(requests))
 	}
 	return n.printResult(t, v1.ParkedRequestList{Count: len(requests), Requests: requests}, text)
 }

@@ -7,7 +7,9 @@ import (
 )
 
 var reconcileCommand = command{
-	group: deliverGroup, name: "reconcile", short: "confirm that many alerts have disappeared from SCOM, or that skipped ones stay unsent",
+	group: deliverGroup,
+	name:  "reconcile",
+	short: "confirm that many alerts have disappeared from SCOM, or that skipped ones stay unsent",
 	about: `Alerts that were sent and that SCOM no longer shows are closed at the destinations. If many disappear at once (more than
 20 and more than 5 %, or at least 5 and more than half), none is closed, because a change of the SCOM account's scope
 looks the same. The status page shows how many. With several consoles, one that shows none of the alerts is not used at
@@ -17,7 +19,8 @@ That covers the alerts that the last reconcile found missing. If a restart inter
 After a cluster was rebuilt from a backup, its status is degraded while a pager or chat has skipped open alerts. The same
 command accepts that they are not sent.`,
 	subcommands: []command{{
-		name: "confirm", about: "closes the missing alerts at the destinations, and accepts the skipped ones; run it on the leader",
+		name:  "confirm",
+		about: "closes the missing alerts at the destinations, and accepts the skipped ones; run it on the leader",
 		flags: plainChangeCommand(func(t terminal, n *nodeClient, _ string) error {
 			const question = "Close at the destinations all alerts that the last reconcile found missing, and leave unsent any that were skipped after a restore?"
 			if err := n.confirm(t, question); err != nil {
@@ -30,11 +33,13 @@ command accepts that they are not sent.`,
 
 			var sentences []string
 			if confirmed.Vanished > 0 || confirmed.Skipped == 0 {
-				sentences = append(sentences, fmt.Sprintf("Confirmed for %d alerts, summed over the destinations.", confirmed.Vanished),
+				sentences = append(sentences,
+					fmt.Sprintf("Confirmed for %d alerts, summed over the destinations.", confirmed.Vanished),
 					"A reconcile begins now, and closes those that are still missing from SCOM.")
 			}
 			if confirmed.Skipped > 0 {
-				sentences = append(sentences, fmt.Sprintf("Accepted: %s, skipped after the restore, will not be sent.", formatOpenAlerts(confirmed.Skipped)))
+				sentences = append(sentences, fmt.Sprintf("Accepted: %s, skipped after the restore, will not be sent.",
+					formatOpenAlerts(confirmed.Skipped)))
 			}
 			return n.printResult(t, confirmed, strings.Join(sentences, " "))
 		}),

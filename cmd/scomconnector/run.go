@@ -27,7 +27,9 @@ import (
 )
 
 var runCommand = command{
-	group: runGroup, name: "run", short: "run this node until it is stopped",
+	group: runGroup,
+	name:  "run",
+	short: "run this node until it is stopped",
 	about: `Runs this node until SIGINT or SIGTERM. Then it finishes the requests in progress, fails over if it is the leader, and
 stops within 10 seconds. A second signal stops it at once.
 
@@ -168,7 +170,8 @@ func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
 	default:
 		text = settings.AsUTF8(text) // the text becomes the cluster's copy, and older nodes read only UTF-8
 		opts.ClusterText = text
-		if _, faults := settings.ParseCluster(paths.cluster, text, settings.Options{Dir: filepath.Dir(paths.node)}); len(faults) > 0 {
+		if _, faults := settings.ParseCluster(paths.cluster,
+			text, settings.Options{Dir: filepath.Dir(paths.node)}); len(faults) > 0 {
 			problems = append(problems, faults.Error())
 		}
 	}
@@ -187,7 +190,10 @@ func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
 		if paths.permissionDenied() {
 			hint = ownerHint(runtime.GOOS, isService)
 		}
-		return opts, hintedError{err: fmt.Errorf("the settings are not usable:\n%s", strings.Join(problems, "\n")), hint: hint}
+		return opts, hintedError{
+			err:  fmt.Errorf("the settings are not usable:\n%s", strings.Join(problems, "\n")),
+			hint: hint,
+		}
 	}
 	return opts, nil
 }

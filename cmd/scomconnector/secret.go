@@ -14,23 +14,29 @@ import (
 )
 
 var secretCommand = command{
-	group: setUpGroup, name: "secret", short: "change a password or key on all nodes; encrypt secrets",
+	group: setUpGroup,
+	name:  "secret",
+	short: "change a password or key on all nodes; encrypt secrets",
 	about: `Both settings files can hold passwords and tokens in encrypted form: "Password": "sealed:...". Only a machine with a key
 that they were encrypted for can read them; its key is in the file secret.key next to node.json.`,
 	subcommands: []command{
 		{
-			name: "set", arg: "KEY", about: "changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is a key of " +
+			name: "set",
+			arg:  "KEY",
+			about: "changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is a key of " +
 				"the settings, with the index or the name of its entry. The secret is typed without echo, or read from standard input with --yes, and is " +
 				"encrypted before it is sent. The leader tests it first",
 			flags: forcibleSettingsCommand(secretSet),
 		},
 		{
-			name: "rotate", about: "puts a new key first in this node's key file, and seals the secrets in the settings for the current keys of " +
+			name: "rotate",
+			about: "puts a new key first in this node's key file, and seals the secrets in the settings for the current keys of " +
 				"Primary and Secondary. Run it on both, while both are running. The earlier keys stay for reading. If it is interrupted, run it again",
 			flags: plainChangeCommand(secretRotate),
 		},
 		{
-			name: "keygen", about: "creates this node's key file, and prints the public key. Only this account can read the file; if root makes it, " +
+			name: "keygen",
+			about: "creates this node's key file, and prints the public key. Only this account can read the file; if root makes it, " +
 				"only the owner of the node's folder",
 			flags: func(fs *flag.FlagSet) action {
 				node := nodeFileFlag(fs)
@@ -38,7 +44,8 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 			},
 		},
 		{
-			name: "seal", about: "reads a secret, from a terminal without showing it, else from standard input, and prints the sealed:... " +
+			name: "seal",
+			about: "reads a secret, from a terminal without showing it, else from standard input, and prints the sealed:... " +
 				"value for the settings. It is sealed (encrypted) for this machine's key and those of --for",
 			flags: func(fs *flag.FlagSet) action {
 				var to listFlag

@@ -29,7 +29,8 @@ type rotateResult struct {
 // its node, because each node encrypts for the others' public keys.
 func secretRotate(t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
-		return usageError{errors.New("secret rotate is for this machine's node: run it with sudo, name its node.json with --node, and leave out --url")}
+		return usageError{errors.New(
+			"secret rotate is for this machine's node: run it with sudo, name its node.json with --node, and leave out --url")}
 	}
 	if err := n.rejectWitness(); err != nil {
 		return err
@@ -49,7 +50,8 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 	if err != nil {
 		return err
 	}
-	if err := n.confirm(t, "Make a new key for "+n.localNode.NodeID+", and seal the secrets in the settings again?"); err != nil {
+	if err := n.confirm(t,
+		"Make a new key for "+n.localNode.NodeID+", and seal the secrets in the settings again?"); err != nil {
 		return err
 	}
 
@@ -61,7 +63,8 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 	spoolAuditEntry(t, n.localNode, "secret rotate: new key "+result.PublicKey)
 
 	err = result.reseal(t, n)
-	if apiErr, is := errors.AsType[*client.Error](err); is && apiErr.Code == http.StatusPreconditionFailed { // the other node has just rotated its key
+	// The other node has just rotated its key.
+	if apiErr, is := errors.AsType[*client.Error](err); is && apiErr.Code == http.StatusPreconditionFailed {
 		err = result.reseal(t, n)
 	}
 	if err != nil {
@@ -70,7 +73,9 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 			hint: "the earlier key still opens them; repeat this command",
 		}
 	}
-	return printOutcome(t, n.json, result, len(result.Unreadable) == 0, func() { result.print(t, secretKeyFile(n.localNode.Path), others) })
+	return printOutcome(t, n.json, result, len(result.Unreadable) == 0, func() {
+		result.print(t, secretKeyFile(n.localNode.Path), others)
+	})
 }
 
 // rotationError adds a remedy to a failed key rotation. It advises moving the key file only if that
@@ -149,12 +154,14 @@ func (r *rotateResult) reseal(t terminal, n *nodeClient) error {
 }
 
 func (r *rotateResult) print(t terminal, keyFile string, others []v1.MemberKey) {
-	fmt.Fprintf(t.out, "%s has a new key, and keeps the earlier ones for reading.\nVersion %d is in use, with %s sealed again for %s.\n",
+	fmt.Fprintf(t.out,
+		"%s has a new key, and keeps the earlier ones for reading.\nVersion %d is in use, with %s sealed again for %s.\n",
 		keyFile, r.Version, human.Count(len(r.Keys), "secret", "secrets"), v1.OneLine(human.List(r.EncryptedFor, "and")))
 	for _, m := range others {
 		fmt.Fprintf(t.out, "Run this command on %s too, unless you have just done so.\n", v1.OneLine(m.Node))
 	}
-	fmt.Fprintln(t.out, "The secrets themselves are the same. If somebody else has an earlier key, then change each with secret set. Finally, make a new backup.")
+	fmt.Fprintln(t.out,
+		"The secrets themselves are the same. If somebody else has an earlier key, then change each with secret set. Finally, make a new backup.")
 	if len(r.Unreadable) > 0 {
 		reportError(t, nil, hintedError{
 			err:  fmt.Errorf("no key of this node opens %s", human.List(r.Unreadable, "and")),

@@ -103,12 +103,14 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	if !n.json && len(preview.Moves) == 0 { // only an earlier release reports changed receivers here but not in its preview
+	// Only an earlier release reports changed receivers here but not in its preview.
+	if !n.json && len(preview.Moves) == 0 {
 		printMoves(t.out, result.Moves)
 	}
 	if slices.ContainsFunc(result.Tests, func(s v1.ServerTest) bool { return s.Result == v1.TestRejected }) {
 		advice := rejectedSecretAdvice(fields)
-		return n.printResult(t, result, fmt.Sprintf("Version %d is in use, with the new secret. But that secret was rejected: %s.", result.Version, advice))
+		return n.printResult(t, result,
+			fmt.Sprintf("Version %d is in use, with the new secret. But that secret was rejected: %s.", result.Version, advice))
 	}
 	return n.printResult(t, result, fmt.Sprintf("Version %d is in use, with the new secret.", result.Version))
 }
@@ -206,8 +208,9 @@ func fetchRecipients(t terminal, n *nodeClient) (recipients []age.Recipient, nod
 	var seenKeys, keyless, unreachable []string
 	for _, member := range members {
 		if member.Replaced {
-			fmt.Fprintf(t.err, "warning: %s still uses a key that the other node has replaced, so that key opens the new secret: "+
-				"first run scomconnector secret rotate there\n", v1.OneLine(member.Node))
+			fmt.Fprintf(t.err,
+				"warning: %s still uses a key that the other node has replaced, so that key opens the new secret: "+
+					"first run scomconnector secret rotate there\n", v1.OneLine(member.Node))
 		}
 		recipient, err := settings.ParseRecipient(member.PublicKey)
 		switch {
@@ -238,8 +241,9 @@ func fetchRecipients(t terminal, n *nodeClient) (recipients []age.Recipient, nod
 		}
 	}
 	for _, s := range unreachable {
-		fmt.Fprintf(t.err, "warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready for failover: "+
-			"run scomconnector secret set once it is reachable and upgraded. A node that is not installed yet gets that key from its join file.\n",
+		fmt.Fprintf(t.err,
+			"warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready for failover: "+
+				"run scomconnector secret set once it is reachable and upgraded. A node that is not installed yet gets that key from its join file.\n",
 			v1.OneLine(s), settings.SecretKeyFileName, v1.OneLine(nodes[0]))
 	}
 	return recipients, nodes, nil

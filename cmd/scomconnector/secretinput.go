@@ -18,7 +18,8 @@ import (
 )
 
 func passphraseFlag(fs *flag.FlagSet) *string {
-	return fs.String("passphrase-file", "", "`FILE` the passphrase, on one line (default: asked for on a terminal, else standard input)")
+	return fs.String("passphrase-file", "",
+		"`FILE` the passphrase, on one line (default: asked for on a terminal, else standard input)")
 }
 
 // readJoinFile decrypts a join file, a backup or the CA's file.
@@ -130,15 +131,18 @@ func (in secretInput) check(t terminal, raw []byte) (string, error) {
 		fmt.Fprintln(t.err, "warning:", settings.SeveralWordsWarning)
 	}
 	if strings.TrimSpace(used) != used || settings.InQuotes(used) {
-		fmt.Fprintln(t.err, "warning: the secret has a space or quotation marks around it, as echo leaves them in cmd.exe; they are taken as part of it")
+		fmt.Fprintln(t.err,
+			"warning: the secret has a space or quotation marks around it, as echo leaves them in cmd.exe; they are taken as part of it")
 	}
 	if joinfile.StripInvisible(secret) != secret {
-		fmt.Fprintln(t.err, "warning: the secret has an invisible character, as text from a web page may; it is ignored only in a passphrase")
+		fmt.Fprintln(t.err,
+			"warning: the secret has an invisible character, as text from a web page may; it is ignored only in a passphrase")
 	}
 	piped := in.usesStdin() && !isTerminal(t.in)
 	mayBeURL := strings.Contains(secret, "/")
 	if piped && strings.Contains(secret, "?") && !mayBeURL {
-		fmt.Fprintln(t.err, "warning: the secret has a question mark, which PowerShell 5.1 pipes in place of a letter such as ü; if so, type it on the terminal")
+		fmt.Fprintln(t.err,
+			"warning: the secret has a question mark, which PowerShell 5.1 pipes in place of a letter such as ü; if so, type it on the terminal")
 	}
 	return secret, nil
 }
@@ -189,7 +193,10 @@ func readNewSecret(t terminal, key string) (string, error) {
 func (in secretInput) readRequired(t terminal) (string, error) {
 	secret, err := in.read(t)
 	if err == nil && secret == "" {
-		err = hintedError{err: errors.New("no secret was given"), hint: "type it on the terminal, or pipe it into this command"}
+		err = hintedError{
+			err:  errors.New("no secret was given"),
+			hint: "type it on the terminal, or pipe it into this command",
+		}
 	}
 	return secret, err
 }

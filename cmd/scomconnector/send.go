@@ -15,7 +15,10 @@ import (
 )
 
 var sendCommand = command{
-	group: deliverGroup, name: "send", arg: "[ID]", short: "send an alert that was filtered out, or send open alerts again",
+	group: deliverGroup,
+	name:  "send",
+	arg:   "[ID]",
+	short: "send an alert that was filtered out, or send open alerts again",
 	about: `Sends one alert as SCOM shows it now, even if it is filtered out. Later changes of this alert and its close are sent
 too. The Filter is not changed. ID is the alert's id in SCOM, which scomconnector trace shows. The command works through
 any node. If SCOM or the destination is down, the cluster keeps the request and sends the alert later, also after a
@@ -33,8 +36,10 @@ Such a timer starts again. One run sends a pager at most 1,000 Acknowledged aler
 exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 once the cluster has saved the request`,
 	flags: func(fs *flag.FlagSet) action {
 		to := fs.String("destination", "", "`NAME` where to send it; needed if the settings have several destinations")
-		open := fs.Bool("open", false, "instead of one alert, send all that are open at the destination; asks for confirmation")
-		ended := fs.Bool("ended", false, "instead of one alert, send all that have ended at the destination and are open in SCOM; asks for confirmation")
+		open := fs.Bool("open", false,
+			"instead of one alert, send all that are open at the destination; asks for confirmation")
+		ended := fs.Bool("ended", false,
+			"instead of one alert, send all that have ended at the destination and are open in SCOM; asks for confirmation")
 		send := changeCommand(fs, func(t terminal, n *nodeClient, id string) error {
 			if id == "" {
 				return sendOpen(t, n, v1.OpenOrder{Destination: *to, Ended: *ended, DryRun: true})
@@ -43,7 +48,9 @@ exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 			if err != nil {
 				return err
 			}
-			return printOutcome(t, n.json, sent, sent.Status == v1.SentDelivered, func() { fmt.Fprintln(t.out, v1.OneLine(sent.Text)) })
+			return printOutcome(t, n.json, sent, sent.Status == v1.SentDelivered, func() {
+				fmt.Fprintln(t.out, v1.OneLine(sent.Text))
+			})
 		})
 		return func(t terminal, id string) error {
 			sendsMany := *open || *ended
@@ -62,7 +69,8 @@ exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 	sent, err := n.SendOpen(context.Background(), dryRun)
 	if sent.Uncompared > 0 {
-		fmt.Fprintf(t.err, "warning: SyncBack has %s left to compare, so more may have ended\n", human.Count(sent.Uncompared, "alert", "alerts"))
+		fmt.Fprintf(t.err, "warning: SyncBack has %s left to compare, so more may have ended\n",
+			human.Count(sent.Uncompared, "alert", "alerts"))
 	}
 	apiErr, isAPIErr := errors.AsType[*client.Error](err)
 	badRequest := isAPIErr && apiErr.Code == http.StatusBadRequest
@@ -80,23 +88,31 @@ func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 	case err != nil:
 		return err
 	case sent.Open == 0 && sent.Ended:
-		return n.printResult(t, sent, fmt.Sprintf("No alert is known to have ended at %s while it is open in SCOM: nothing was sent.", sent.Destination))
+		return n.printResult(t,
+			sent, fmt.Sprintf("No alert is known to have ended at %s while it is open in SCOM: nothing was sent.",
+				sent.Destination))
 	case sent.Open == 0:
 		return n.printResult(t, sent, fmt.Sprintf("No alert is open at %s: nothing was sent.", sent.Destination))
 	case !n.json && sent.Ended:
-		fmt.Fprintf(t.out, "%s ended at %s, but not in SCOM. This sends each again, whatever has ended it. A pager pages for each.\n",
+		fmt.Fprintf(t.out,
+			"%s ended at %s, but not in SCOM. This sends each again, whatever has ended it. A pager pages for each.\n",
 			human.Count(sent.Open, "alert has", "alerts have"), v1.OneLine(sent.Destination))
 	case !n.json:
-		fmt.Fprintf(t.out, "This sends %s to %s again. A pager pages for each, and a chat posts each.\n", formatOpenAlerts(sent.Open), v1.OneLine(sent.Destination))
+		fmt.Fprintf(t.out, "This sends %s to %s again. A pager pages for each, and a chat posts each.\n",
+			formatOpenAlerts(sent.Open), v1.OneLine(sent.Destination))
 	}
 
 	if err := n.confirm(t, "Send them?"); err != nil {
 		return err
 	}
-	if sent, err = n.SendOpen(context.Background(), v1.OpenOrder{Destination: sent.Destination, Ended: dryRun.Ended}); err != nil {
+	if sent, err = n.SendOpen(context.Background(), v1.OpenOrder{
+		Destination: sent.Destination,
+		Ended:       dryRun.Ended,
+	}); err != nil {
 		return err
 	}
-	return n.printResult(t, sent, fmt.Sprintf("The request is saved: the leader reads %s from SCOM, and sends each to %s.", formatOpenAlerts(sent.Open), sent.Destination))
+	return n.printResult(t, sent, fmt.Sprintf("The request is saved: the leader reads %s from SCOM, and sends each to %s.",
+		formatOpenAlerts(sent.Open), sent.Destination))
 }
 
 func formatOpenAlerts(n int) string {
@@ -117,9 +133,10 @@ func printMoves(w io.Writer, moves []v1.Move) {
 		if m.Open != nil {
 			open = formatOpenAlerts(*m.Open)
 		}
-		fmt.Fprintf(w, "Warning: destination %s gets a new address or key. The old receiver keeps %s, which the connector will not close there.\n"+
-			"They do not move with the destination. Once the change is in use, this sends each of them to the new receiver:\n"+
-			"  scomconnector send --open --destination %[1]s\n", name, open)
+		fmt.Fprintf(w,
+			"Warning: destination %s gets a new address or key. The old receiver keeps %s, which the connector will not close there.\n"+
+				"They do not move with the destination. Once the change is in use, this sends each of them to the new receiver:\n"+
+				"  scomconnector send --open --destination %[1]s\n", name, open)
 	}
 }
 
@@ -128,7 +145,9 @@ func printMoves(w io.Writer, moves []v1.Move) {
 func printRewinds(w io.Writer, moves []v1.Move, until time.Time) {
 	const margin = 5 * time.Minute // for changes that were still undelivered then
 	for _, m := range moves {
-		fmt.Fprintf(w, "If another receiver got the changes of %s meanwhile, this one lacks them, including closes. This sends them:\n"+
-			"  scomconnector cursors rewind alerts/%[1]s --to %s\n", v1.OneLine(m.Destination), until.Add(-margin).UTC().Format(time.RFC3339))
+		fmt.Fprintf(w,
+			"If another receiver got the changes of %s meanwhile, this one lacks them, including closes. This sends them:\n"+
+				"  scomconnector cursors rewind alerts/%[1]s --to %s\n", v1.OneLine(m.Destination),
+			until.Add(-margin).UTC().Format(time.RFC3339))
 	}
 }

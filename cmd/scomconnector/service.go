@@ -18,32 +18,42 @@ import (
 )
 
 var serviceCommand = command{
-	group: setUpGroup, name: "service", short: "run this node as a system service",
+	group: setUpGroup,
+	name:  "service",
+	short: "run this node as a system service",
 	about: `Runs this node as a service of the operating system, which starts it with the machine, restarts it after failures and
 stops it cleanly. With --gateway it manages the SDK gateway's service instead, and install takes the flags of
 scomconnector gateway.`,
 	subcommands: []command{
 		{
-			name: "install", about: "installs the service and does not start it; node.json says which folders and ports it needs. On Linux: the program in " +
+			name: "install",
+			about: "installs the service and does not start it; node.json says which folders and ports it needs. On Linux: the program in " +
 				"/usr/local/bin, an account and folders of its own, and a hardened systemd unit; run it again after an upgrade. On Windows: a service with " +
 				"delayed start, restart after failures and an event source; only SYSTEM, Administrators and the service's account can read the node's " +
 				"folders; the firewall rule that you need is printed; run it again after a change of DataDir",
 			flags: serviceInstallFlags,
 		},
-		{name: "uninstall", about: "stops and removes the service; settings and data stay", flags: func(fs *flag.FlagSet) action {
-			name, _ := serviceNameFlags(fs)
-			dryRun := dryRunFlag(fs)
-			return func(t terminal, _ string) error {
-				plan, err := service.HostManager().PlanUninstall(*name)
-				if err != nil {
-					return err
-				}
-				return executePlan(t, plan, *dryRun, "Removed. Settings and data are still there.")
-			}
-		}},
 		{
-			name: "start", about: "starts the service, and returns once the node is ready; succeeds if it is already running",
-			flags: serviceControlCommand(service.Manager.Start, service.StartTimeout, func(subject string) string { return "Started: the " + subject + " is running." }),
+			name:  "uninstall",
+			about: "stops and removes the service; settings and data stay",
+			flags: func(fs *flag.FlagSet) action {
+				name, _ := serviceNameFlags(fs)
+				dryRun := dryRunFlag(fs)
+				return func(t terminal, _ string) error {
+					plan, err := service.HostManager().PlanUninstall(*name)
+					if err != nil {
+						return err
+					}
+					return executePlan(t, plan, *dryRun, "Removed. Settings and data are still there.")
+				}
+			},
+		},
+		{
+			name:  "start",
+			about: "starts the service, and returns once the node is ready; succeeds if it is already running",
+			flags: serviceControlCommand(service.Manager.Start, service.StartTimeout, func(subject string) string {
+				return "Started: the " + subject + " is running."
+			}),
 		},
 		{
 			name:  "stop",
@@ -51,11 +61,18 @@ scomconnector gateway.`,
 			flags: serviceControlCommand(service.Manager.Stop, service.StopTimeout, func(string) string { return "Stopped." }),
 		},
 		{
-			name: "restart", about: "stops and starts the service, as is needed after an edit of node.json",
-			flags: serviceControlCommand(restartService, service.StopTimeout+service.StartTimeout, func(subject string) string { return "Restarted: the " + subject + " is running." }),
+			name:  "restart",
+			about: "stops and starts the service, as is needed after an edit of node.json",
+			flags: serviceControlCommand(restartService, service.StopTimeout+service.StartTimeout, func(subject string) string {
+				return "Restarted: the " + subject + " is running."
+			}),
 		},
-		{name: "status", about: "says whether the service is running, and exits with 1 if not, or if its machine is retired; " +
-			"scomconnector status shows the delivery", flags: serviceStatus},
+		{
+			name: "status",
+			about: "says whether the service is running, and exits with 1 if not, or if its machine is retired; " +
+				"scomconnector status shows the delivery",
+			flags: serviceStatus,
+		},
 	},
 	notes: `example: scomconnector service install --dry-run
          sudo ./scomconnector service restart`,
@@ -66,18 +83,20 @@ scomconnector gateway.`,
 func serviceNameFlags(fs *flag.FlagSet) (name *string, isGateway *bool) {
 	name = new(string)
 	isGateway = new(bool)
-	fs.StringVar(name, "name", service.DefaultName, "`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+
-		service.NameOf("emea"))
-	fs.BoolFunc("gateway", "manage the SDK gateway's service, by default called "+service.GatewayName, func(value string) error {
-		if on, err := strconv.ParseBool(value); err == nil && !on {
+	fs.StringVar(name, "name", service.DefaultName,
+		"`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+
+			service.NameOf("emea"))
+	fs.BoolFunc("gateway", "manage the SDK gateway's service, by default called "+service.GatewayName,
+		func(value string) error {
+			if on, err := strconv.ParseBool(value); err == nil && !on {
+				return nil
+			}
+			*isGateway = true
+			if *name == service.DefaultName {
+				*name = service.GatewayName
+			}
 			return nil
-		}
-		*isGateway = true
-		if *name == service.DefaultName {
-			*name = service.GatewayName
-		}
-		return nil
-	})
+		})
 	return name, isGateway
 }
 
@@ -91,8 +110,9 @@ func serviceInstallFlags(fs *flag.FlagSet) action {
 	dryRun := dryRunFlag(fs)
 	gatewayOpts := gatewayFlags(fs)
 	name, isGateway := serviceNameFlags(fs)
-	fs.StringVar(&spec.Account, "account", "", "`NAME` the account that runs it (default scomconnector, on Windows NT SERVICE\\scomconnector, which "+
-		"file servers and web consoles know as the machine's own account, DOMAIN\\MACHINE$)")
+	fs.StringVar(&spec.Account, "account",
+		"", "`NAME` the account that runs it (default scomconnector, on Windows NT SERVICE\\scomconnector, which "+
+			"file servers and web consoles know as the machine's own account, DOMAIN\\MACHINE$)")
 	passwordFile := fs.String("password-file", "", "`FILE` the password of a Windows account that has one")
 	return func(t terminal, _ string) error {
 		if oldUnit, ok := service.PrePackageUnit(); ok && paths.node == "" && *name == service.DefaultName {
@@ -208,7 +228,11 @@ func executePlan(t terminal, plan service.Plan, dryRun bool, successText string)
 
 // serviceControlCommand returns a subcommand that starts, stops or restarts the service by calling
 // do.
-func serviceControlCommand(do func(service.Manager, context.Context, string) error, timeout time.Duration, successText func(subject string) string) func(*flag.FlagSet) action {
+func serviceControlCommand(
+	do func(service.Manager, context.Context, string) error,
+	timeout time.Duration,
+	successText func(subject string) string,
+) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
 		name, isGateway := serviceNameFlags(fs)
 		return func(t terminal, _ string) error {
@@ -248,7 +272,8 @@ func serviceStatus(fs *flag.FlagSet) action {
 			return errReported
 		}
 		if !running {
-			fmt.Fprintf(t.out, "The service %s is not running. Start it: %s\n", *name, startCommand(sudoPrefix()+typedProgram(), *name))
+			fmt.Fprintf(t.out, "The service %s is not running. Start it: %s\n",
+				*name, startCommand(sudoPrefix()+typedProgram(), *name))
 			return errReported
 		}
 		fmt.Fprintf(t.out, "The service %s is running.\n", *name)
@@ -282,8 +307,9 @@ func installPlanHint(err error) error {
 		return hintedError{err: err, hint: "--name gives the service another name; the default is " + service.DefaultName}
 	case errors.Is(err, service.ErrPackaged):
 		return hintedError{
-			err:  err,
-			hint: "upgrade the package instead; sudo " + service.PackagedProgram + " service install adapts its service to node.json",
+			err: err,
+			hint: "upgrade the package instead; sudo " + service.PackagedProgram +
+				" service install adapts its service to node.json",
 		}
 	case errors.Is(err, service.ErrInvalidLocation):
 		return hintedError{

@@ -33,7 +33,8 @@ type settingsPaths struct{ node, cluster string }
 func settingsPathFlags(fs *flag.FlagSet) *settingsPaths {
 	var f settingsPaths
 	fs.StringVar(&f.node, "node", "", nodeFileUsage)
-	fs.StringVar(&f.cluster, "config", "", "`FILE` the cluster's settings (default "+settings.ClusterFileName+" next to node.json)")
+	fs.StringVar(&f.cluster, "config", "",
+		"`FILE` the cluster's settings (default "+settings.ClusterFileName+" next to node.json)")
 	return &f
 }
 

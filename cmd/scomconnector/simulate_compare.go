@@ -30,12 +30,16 @@ func printComparison(t terminal, c *trial.ComparisonResult, s *simulation) {
 		fmt.Fprintf(t.out, "Left out: %s that scomconnector itself has sent.\n", human.Count(c.SentByUs, "alert", "alerts"))
 	}
 	if c.Read == 0 {
-		fmt.Fprintf(t.out, "NOTHING TO COMPARE: no open alert of another connector matches the filter %s. --moogsoft-filter sets another one.\n", s.filter)
+		fmt.Fprintf(t.out,
+			"NOTHING TO COMPARE: no open alert of another connector matches the filter %s. --moogsoft-filter sets another one.\n",
+			s.filter)
 		return
 	}
-	fmt.Fprintf(t.out, "Of %s of the old connector, we would send %d.\n", human.Count(c.Read, "open alert", "open alerts"), c.Sent)
+	fmt.Fprintf(t.out, "Of %s of the old connector, we would send %d.\n",
+		human.Count(c.Read, "open alert", "open alerts"), c.Sent)
 	if c.New > 0 {
-		fmt.Fprintf(t.out, "We would also send %s that Moogsoft does not have open.\n", human.Count(c.New, "open alert", "open alerts"))
+		fmt.Fprintf(t.out, "We would also send %s that Moogsoft does not have open.\n",
+			human.Count(c.New, "open alert", "open alerts"))
 	}
 	if c.Sent == 0 {
 		fmt.Fprintln(t.out, "\nNO FIELD WAS COMPARED, since we would send none of them.")
@@ -60,7 +64,8 @@ func printDifferences(t terminal, c *trial.ComparisonResult) {
 			fmt.Fprintf(t.out, "  %s\n", human.Wrap(text, 2, helpWidth))
 		}
 	}
-	fmt.Fprintln(t.out, "No other field differs. This assumes that the LAM stores our fields unchanged: doctor --probe-lam --moogsoft URL tests that.")
+	fmt.Fprintln(t.out,
+		"No other field differs. This assumes that the LAM stores our fields unchanged: doctor --probe-lam --moogsoft URL tests that.")
 }
 
 // printNotSent prints the alerts that would not be sent, grouped by reason. They must be sorted by
@@ -78,7 +83,8 @@ func printNotSent(t terminal, all []trial.UnsentAlert, listAll bool) {
 				fmt.Fprintf(t.out, "  and %d more, which --list shows\n", groupSize-i)
 				break
 			}
-			fmt.Fprintf(t.out, "  alert %d  %s\n", a.AlertID, v1.OneLine(human.Join("  ", a.ExternalID, a.Source, clip(a.Description, 60))))
+			fmt.Fprintf(t.out, "  alert %d  %s\n", a.AlertID,
+				v1.OneLine(human.Join("  ", a.ExternalID, a.Source, clip(a.Description, 60))))
 		}
 		all = all[groupSize:]
 	}

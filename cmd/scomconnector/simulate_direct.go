@@ -43,7 +43,10 @@ type directResult struct {
 // nil if no node responds.
 func (s *simulation) runDirectly(t terminal, n *nodeClient, local *settings.Node, status *v1.Status) error {
 	if local.Role == cluster.Witness {
-		return hintedError{err: errors.New("a witness has no account for SCOM"), hint: "run this on the Primary or the Secondary"}
+		return hintedError{
+			err:  errors.New("a witness has no account for SCOM"),
+			hint: "run this on the Primary or the Secondary",
+		}
 	}
 	if status != nil && doctor.LogOnPauseReason(*status) != "" {
 		return hintedError{
@@ -155,7 +158,9 @@ func (s *simulation) loadSettings(local *settings.Node) (inUse, proposed *settin
 	if len(faults) == 0 && s.file != "" {
 		name = s.file
 		proposed, faults = settings.ParseCluster(name, settings.Unmasked(s.text, text), settings.Options{Dir: local.Dir})
-		faults = append(faults, local.CheckLeaksNodeSecrets(proposed, name, func() []state.ConfigVersion { return []state.ConfigVersion{{Text: text}} })...)
+		faults = append(faults, local.CheckLeaksNodeSecrets(proposed, name, func() []state.ConfigVersion {
+			return []state.ConfigVersion{{Text: text}}
+		})...)
 	}
 	if len(faults) > 0 {
 		return nil, nil, "", invalidSettingsError(faults)
@@ -165,7 +170,9 @@ func (s *simulation) loadSettings(local *settings.Node) (inUse, proposed *settin
 
 // readAndSimulate reads Moogsoft's alerts if --moogsoft is given, and then simulates on SCOM's
 // alerts. Moogsoft comes first, so that a mistake in its flags wastes no logon to SCOM.
-func (s *simulation) readAndSimulate(ctx context.Context, progress *progressLine, local *settings.Node, inUse, proposed *settings.Cluster) (directResult, error) {
+func (s *simulation) readAndSimulate(
+	ctx context.Context, progress *progressLine, local *settings.Node, inUse, proposed *settings.Cluster,
+) (directResult, error) {
 	result := directResult{Direct: true}
 	var moogsoftAlerts delivery.MoogsoftAlerts
 	if s.graze.URL != nil {

@@ -28,7 +28,9 @@ func printMessages(w io.Writer, s v1.Simulation) {
 	for i, d := range all {
 		message := d.Message
 		name := v1.OneLine(d.Name)
-		first := slices.IndexFunc(all, func(other v1.SimulatedDestination) bool { return reflect.DeepEqual(other.Message, message) })
+		first := slices.IndexFunc(all, func(other v1.SimulatedDestination) bool {
+			return reflect.DeepEqual(other.Message, message)
+		})
 		if first < i {
 			fmt.Fprintf(w, "\nThe message to %s is the same as that to %s.\n", name, v1.OneLine(all[first].Name))
 			continue
@@ -43,7 +45,8 @@ func printMessages(w io.Writer, s v1.Simulation) {
 			fmt.Fprintf(w, "\nThe message to %s for %s would be:\n", name, title)
 		}
 		for line := range strings.SplitSeq(v1.Harmless(message.Text), "\n") {
-			fmt.Fprintf(w, "  | %s\n", v1.OneLine(line)) // the bar keeps an alert's text from being mistaken for this command's output
+			// The bar keeps an alert's text from being mistaken for this command's output.
+			fmt.Fprintf(w, "  | %s\n", v1.OneLine(line))
 		}
 		printDroppedFields(w, d)
 	}
@@ -70,7 +73,8 @@ func printDroppedFields(w io.Writer, d v1.SimulatedDestination) {
 func (p *settingsChange) printMessages(t terminal, s v1.Simulation, expectsMessage bool) {
 	switch all := destinationsWithMessage(s); {
 	case len(all) == 0 && expectsMessage:
-		fmt.Fprintln(t.out, "No message is shown, because a node runs an earlier release. scomconnector simulate FILE --alert ID shows one alert's event.")
+		fmt.Fprintln(t.out,
+			"No message is shown, because a node runs an earlier release. scomconnector simulate FILE --alert ID shows one alert's event.")
 	case p.outputIsLogged:
 		for _, d := range all {
 			printDroppedFields(t.out, d)

@@ -17,7 +17,9 @@ import (
 
 // readNoise reads the report for --noise. It has no overall timeout, because reading a week of a
 // large site takes long, and the user can press Ctrl-C.
-func (s *simulation) readNoise(ctx context.Context, progress *progressLine, local *settings.Node, inUse, proposed *settings.Cluster) (trial.NoiseReport, error) {
+func (s *simulation) readNoise(
+	ctx context.Context, progress *progressLine, local *settings.Node, inUse, proposed *settings.Cluster,
+) (trial.NoiseReport, error) {
 	defer progress.finish()
 	progress.show("logging on to SCOM")
 	run, err := delivery.OpenDryRun(ctx, local, inUse, proposed)
@@ -31,12 +33,15 @@ func (s *simulation) readNoise(ctx context.Context, progress *progressLine, loca
 }
 
 func printNoise(w io.Writer, report trial.NoiseReport, settingsName string) {
-	fmt.Fprintf(w, "Read %s raised since %s, with %s. Nothing was sent or changed.\n", human.Count(report.Read, "alert", "alerts"), human.UTC(report.Since), settingsName)
+	fmt.Fprintf(w, "Read %s raised since %s, with %s. Nothing was sent or changed.\n",
+		human.Count(report.Read, "alert", "alerts"), human.UTC(report.Since), settingsName)
 	if report.Truncated {
-		fmt.Fprintln(w, "INCOMPLETE: SCOM has too many alerts, and the latest were not read. Each count is a minimum. Try fewer --days.")
+		fmt.Fprintln(w,
+			"INCOMPLETE: SCOM has too many alerts, and the latest were not read. Each count is a minimum. Try fewer --days.")
 	}
 	if report.Unreadable > 0 {
-		fmt.Fprintf(w, "Not counted: at least %s that cannot be decoded.\n", human.Count(report.Unreadable, "alert", "alerts"))
+		fmt.Fprintf(w, "Not counted: at least %s that cannot be decoded.\n",
+			human.Count(report.Unreadable, "alert", "alerts"))
 	}
 	fmt.Fprintln(w, "ALERTS and ERRORS are what a line would remove. Lines overlap, so their counts do not add up.")
 	fmt.Fprintln(w, "Clauses are escaped for the settings file (config edit), and are not for --filter.")

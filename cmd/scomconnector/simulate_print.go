@@ -51,7 +51,8 @@ func printSimulatedAlerts(t terminal, destinations []v1.SimulatedDestination, it
 func printSimulatedEvent(t terminal, s v1.Simulation, file string) {
 	for _, d := range s.Destinations {
 		for _, a := range d.Alerts {
-			fmt.Fprintf(t.out, "%s\nDestination %s: %s", a.Title(), v1.OneLine(d.Name), outcomeLabels[[2]bool{a.SentNow, a.SentThen}])
+			fmt.Fprintf(t.out, "%s\nDestination %s: %s", a.Title(), v1.OneLine(d.Name),
+				outcomeLabels[[2]bool{a.SentNow, a.SentThen}])
 			if a.Part != "" {
 				fmt.Fprintf(t.out, ", filtered out by %s", v1.OneLine(a.Part))
 			}
@@ -66,7 +67,8 @@ func printSimulatedEvent(t terminal, s v1.Simulation, file string) {
 				fmt.Fprintf(t.out, "\n\nIts event, now and with %s:\n%s\n", file, prettyEvent(a.EventNow))
 				continue
 			}
-			fmt.Fprintf(t.out, "\n\nIts event now:\n%s\n\nWith %s:\n%s\n", prettyEvent(a.EventNow), file, prettyEvent(a.EventThen))
+			fmt.Fprintf(t.out, "\n\nIts event now:\n%s\n\nWith %s:\n%s\n",
+				prettyEvent(a.EventNow), file, prettyEvent(a.EventThen))
 		}
 	}
 }
@@ -99,16 +101,19 @@ func printEffects(t terminal, s v1.Simulation) {
 		}
 		fmt.Fprintf(t.out, "%s: %s %s now.", name, count, human.Plural(effect.Opened, singular, plural))
 		if effect.Waiting > 0 {
-			fmt.Fprintf(t.out, " %s already %s still sent.", formatOpenAlerts(effect.Waiting), human.Plural(effect.Waiting, "waits, and is", "wait, and are"))
+			fmt.Fprintf(t.out, " %s already %s still sent.",
+				formatOpenAlerts(effect.Waiting), human.Plural(effect.Waiting, "waits, and is", "wait, and are"))
 		}
 		if effect.Muted > 0 {
 			fmt.Fprintf(t.out, " Mutes hold back %s until they end.", formatOpenAlerts(effect.Muted))
 		}
 		if effect.Reminded > 0 {
-			fmt.Fprintf(t.out, " Reminders follow for %s of monitors. Each notifies people unless its incident is open.", formatOpenAlerts(effect.Reminded))
+			fmt.Fprintf(t.out, " Reminders follow for %s of monitors. Each notifies people unless its incident is open.",
+				formatOpenAlerts(effect.Reminded))
 		}
 		if effect.Outdated > 0 {
-			fmt.Fprintf(t.out, " The event of %s changes, but is not sent again until you run: scomconnector send --open --destination %s",
+			fmt.Fprintf(t.out,
+				" The event of %s changes, but is not sent again until you run: scomconnector send --open --destination %s",
 				formatOpenAlerts(effect.Outdated), name)
 		}
 		fmt.Fprintln(t.out)
@@ -120,9 +125,11 @@ func printEffects(t terminal, s v1.Simulation) {
 // simulated.
 func printSimulation(t terminal, s v1.Simulation, settingsName string, detailed bool) {
 	if s.Tried == 0 {
-		fmt.Fprintf(t.out, "SCOM shows no alert that is open or changed in the last %d hours: there is nothing to simulate.\n", s.Hours)
+		fmt.Fprintf(t.out,
+			"SCOM shows no alert that is open or changed in the last %d hours: there is nothing to simulate.\n", s.Hours)
 	} else {
-		fmt.Fprintf(t.out, "Simulated %d alerts, as if each were new: %d that are open, and %d that were closed in the last %d hours.\n",
+		fmt.Fprintf(t.out,
+			"Simulated %d alerts, as if each were new: %d that are open, and %d that were closed in the last %d hours.\n",
 			s.Tried, s.Open, s.Tried-s.Open, s.Hours)
 		if s.More {
 			fmt.Fprintln(t.out, "SCOM has more than these.")
@@ -150,7 +157,9 @@ func printSimulation(t terminal, s v1.Simulation, settingsName string, detailed 
 	}
 }
 
-func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Move, total int, noun, settingsName string, detailed bool) {
+func printDestinations(
+	t terminal, all []v1.SimulatedDestination, moves []v1.Move, total int, noun, settingsName string, detailed bool,
+) {
 	for _, d := range all {
 		if len(all) > 1 {
 			fmt.Fprintf(t.out, "\nDestination %s\n", v1.OneLine(d.Name))
@@ -159,13 +168,17 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Mov
 		mayDiffer := d.HoldSeconds > 0 || mayMove || len(d.Warnings) > 0 || affectsOpenAlerts(d.Effect)
 		switch same := d.Held+d.Freed+len(d.Fields) == 0; {
 		case settingsName == "":
-			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d filtered out.\n", d.SentThen, total, noun, total-d.SentThen)
+			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d filtered out.\n",
+				d.SentThen, total, noun, total-d.SentThen)
 		case d.StartsNow:
-			fmt.Fprintf(t.out, "None of these %d %s is sent at the start, because FirstStart is \"now\". If they were new, %d would be sent.\n", total, noun, d.SentThen)
+			fmt.Fprintf(t.out,
+				"None of these %d %s is sent at the start, because FirstStart is \"now\". If they were new, %d would be sent.\n",
+				total, noun, d.SentThen)
 		case same && mayDiffer:
 			fmt.Fprintf(t.out, "%s selects the same %d %s as the settings in use.\n", settingsName, d.SentThen, noun)
 		case same:
-			fmt.Fprintf(t.out, "For %s, %s does the same as the settings in use to all %d %s.\n", v1.OneLine(d.Name), settingsName, total, noun)
+			fmt.Fprintf(t.out, "For %s, %s does the same as the settings in use to all %d %s.\n",
+				v1.OneLine(d.Name), settingsName, total, noun)
 		default:
 			printCounts(t, total, &d, settingsName)
 			if detailed {
@@ -173,7 +186,8 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Mov
 			}
 		}
 		if d.Acknowledged > 0 && !d.StartsNow {
-			fmt.Fprintf(t.out, "Acknowledged alerts open no incident: %d of the %d that are selected", d.Acknowledged, d.SentThen)
+			fmt.Fprintf(t.out, "Acknowledged alerts open no incident: %d of the %d that are selected",
+				d.Acknowledged, d.SentThen)
 			if d.Freed > 0 {
 				fmt.Fprintf(t.out, ", and %d of the %d that are newly selected", d.FreedAcknowledged, d.Freed)
 			}
@@ -209,7 +223,8 @@ func printChanges(t terminal, d *v1.SimulatedDestination) {
 		fmt.Fprintf(t.out, "%d that are sent now would be filtered out:\n", d.Held)
 	}
 	for _, r := range d.Reasons {
-		fmt.Fprintf(t.out, "  by %s  %d, such as %s\n", v1.OneLine(r.Part), r.Count, v1.OneLine(human.Join(", ", r.Name, r.Host)))
+		fmt.Fprintf(t.out, "  by %s  %d, such as %s\n",
+			v1.OneLine(r.Part), r.Count, v1.OneLine(human.Join(", ", r.Name, r.Host)))
 	}
 	if d.Freed > 0 {
 		fmt.Fprintf(t.out, "%d that are filtered out now would be sent.\n", d.Freed)
@@ -218,7 +233,8 @@ func printChanges(t terminal, d *v1.SimulatedDestination) {
 		fmt.Fprintln(t.out, "For those that are sent with both settings, these fields change:")
 	}
 	for _, f := range d.Fields {
-		fmt.Fprintf(t.out, "  %s  %d, such as %s -> %s\n", v1.OneLine(f.Field), f.Count, displayValue(f.Now), displayValue(f.Then))
+		fmt.Fprintf(t.out, "  %s  %d, such as %s -> %s\n",
+			v1.OneLine(f.Field), f.Count, displayValue(f.Now), displayValue(f.Then))
 	}
 }
 

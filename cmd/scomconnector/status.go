@@ -15,7 +15,9 @@ import (
 )
 
 var statusCommand = command{
-	group: operateGroup, name: "status", short: "show the state of delivery, SCOM, the destinations and the nodes",
+	group: operateGroup,
+	name:  "status",
+	short: "show the state of delivery, SCOM, the destinations and the nodes",
 	about: `Prints the status of a running node. The first line is OK, DEGRADED or STOPPED (not delivering) with a headline; the
 cause and the action follow. The tables show the destinations, the SCOM servers, the nodes and the pipelines.
 Times are in UTC.`,
@@ -95,7 +97,8 @@ func printNodeSummary(t terminal, s *v1.Status) {
 		total = "total alerts processed"
 	}
 	fmt.Fprintf(t.out, "\nnode %s (%s), %s, settings version %d\n%s: %d%s, parked: %d\n\n",
-		v1.OneLine(s.Node), v1.OneLine(s.Role), node, s.Config.Version, total, s.Totals.Processed, events, s.Parked.Count+s.Refused.Count)
+		v1.OneLine(s.Node), v1.OneLine(s.Role), node, s.Config.Version, total, s.Totals.Processed, events,
+		s.Parked.Count+s.Refused.Count)
 }
 
 func printNotesAndWarnings(t terminal, s *v1.Status) {
@@ -123,7 +126,8 @@ func printVerdict(t terminal, s *v1.Status) {
 		if verdict.Level == v1.Stopped { // make clear that the node itself is still running
 			state = "not delivering "
 		}
-		headline += fmt.Sprintf(" (%sfor %s, since %s)", state, human.Duration(s.Time.Sub(verdict.Since)), formatTime(verdict.Since))
+		headline += fmt.Sprintf(" (%sfor %s, since %s)", state, human.Duration(s.Time.Sub(verdict.Since)),
+			formatTime(verdict.Since))
 	}
 	fmt.Fprintf(t.out, "%s: %s\n", strings.ToUpper(v1.OneLine(string(verdict.Level))), v1.OneLine(headline))
 	if verdict.Explanation != "" {
@@ -143,12 +147,14 @@ func printServers(w io.Writer, s *v1.Status) {
 	if page.HasLAM(*s) { // other destinations have one server each, which the first table shows
 		fmt.Fprintln(w, "\n"+heading+"\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
 		for _, l := range s.LAMs {
-			printRow(w, l.Name, page.EndpointState(s, l), yesOrDash(l.InUse), formatLastResponse(l.LastOK), formatLastError(l.LastError, l.LastFailed))
+			printRow(w, l.Name, page.EndpointState(s, l), yesOrDash(l.InUse), formatLastResponse(l.LastOK),
+				formatLastError(l.LastError, l.LastFailed))
 		}
 	}
 	fmt.Fprintln(w, "\nSCOM SERVER\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
 	for _, c := range s.SCOM {
-		printRow(w, c.Name, page.SCOMState(s, c), yesOrDash(c.InUse), formatLastResponse(c.LastOK), formatLastError(c.LastError, c.LastFailed)+formatLastRetry(c))
+		printRow(w, c.Name, page.SCOMState(s, c), yesOrDash(c.InUse), formatLastResponse(c.LastOK),
+			formatLastError(c.LastError, c.LastFailed)+formatLastRetry(c))
 	}
 }
 
@@ -184,7 +190,8 @@ func printFilterCounts(t terminal, s *v1.Status) {
 				setting = "EventFilter"
 				noun = "events"
 			}
-			fmt.Fprintf(t.out, "\n%s of %s since %s: %d %s filtered out, %d passed\n", setting, v1.OneLine(p.Name), formatTime(f.Since), f.Held, noun, f.Passed)
+			fmt.Fprintf(t.out, "\n%s of %s since %s: %d %s filtered out, %d passed\n",
+				setting, v1.OneLine(p.Name), formatTime(f.Since), f.Held, noun, f.Passed)
 		}
 	}
 	if !anyFilteredOut { // the examples may include older alerts, which the counts leave out
@@ -252,7 +259,8 @@ func printTakeoverPreview(t terminal, s *v1.Status) {
 // entries, and the alerts that are being retried.
 func printWaitingAndParked(t terminal, s *v1.Status) {
 	if s.Outbox.Pending > 0 {
-		fmt.Fprintf(t.out, "\nclose requests waiting: %d, the oldest since %s: scomconnector outbox\n", s.Outbox.Pending, formatTime(s.Outbox.Oldest))
+		fmt.Fprintf(t.out, "\nclose requests waiting: %d, the oldest since %s: scomconnector outbox\n",
+			s.Outbox.Pending, formatTime(s.Outbox.Oldest))
 	}
 	for _, from := range s.RefusedSenders {
 		fmt.Fprintf(t.out, "close requests refused: %d from %s, the last at %s: %s\n",
@@ -260,7 +268,8 @@ func printWaitingAndParked(t terminal, s *v1.Status) {
 	}
 	printRetrying(t, s.SetAside)
 	if s.Refused.Count > 0 || s.Parked.Count > 0 {
-		fmt.Fprintf(t.out, "\nparked: %d close requests, %d alerts: scomconnector parked list\n", s.Refused.Count, s.Parked.Count)
+		fmt.Fprintf(t.out, "\nparked: %d close requests, %d alerts: scomconnector parked list\n",
+			s.Refused.Count, s.Parked.Count)
 		printParkedEvents(t, s.Parked.Newest[:min(len(s.Parked.Newest), 3)])
 	}
 }

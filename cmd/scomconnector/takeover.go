@@ -18,7 +18,9 @@ import (
 )
 
 var takeoverCommand = command{
-	group: operateGroup, name: "takeover", short: "make a node the leader without a majority",
+	group: operateGroup,
+	name:  "takeover",
+	short: "make a node the leader without a majority",
 	about: `Makes a node the leader although it has no majority: the survivor of a pair without a witness, or the last node of a
 pair with a witness. It first contacts the other nodes. If one of them is the leader, the takeover is refused even with
 --force; use transfer instead. It shows what may be lost, and asks for confirmation.
@@ -51,7 +53,8 @@ func takeOver(t terminal, n *nodeClient, force bool) error {
 		}
 	}
 
-	passedOn := status.Role == string(cluster.Witness) && leadership.Leader != "" // a witness cannot lead, and passes its data to a node that can
+	// A witness cannot lead, and passes its data to a node that can.
+	passedOn := status.Role == string(cluster.Witness) && leadership.Leader != ""
 	switch {
 	case leadership.Leader != status.Node && !passedOn:
 		return hintedError{
@@ -90,7 +93,8 @@ func (n *nodeClient) confirmTakeover(t terminal, status v1.Status, force bool) e
 	}
 	if len(status.Takeover.Warnings) > 0 && !force {
 		return hintedError{
-			err:  fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(status.Takeover.Warnings, "; "))),
+			err: fmt.Errorf("nothing was changed, since this needs --force: %s",
+				v1.Harmless(strings.Join(status.Takeover.Warnings, "; "))),
 			hint: "start the other node if you can: then nothing is lost; if not, accept the loss with --force",
 		}
 	}
@@ -149,7 +153,8 @@ func queryLeader(ctx context.Context, m v1.Member) string {
 }
 
 func printTakeoverRisks(t terminal, s v1.Status) {
-	fmt.Fprintf(t.out, "%s would become the leader without a majority. Make sure that the other nodes are really down.\n", v1.OneLine(s.Node))
+	fmt.Fprintf(t.out, "%s would become the leader without a majority. Make sure that the other nodes are really down.\n",
+		v1.OneLine(s.Node))
 	if !s.Takeover.At.IsZero() {
 		fmt.Fprintf(t.out, "It takes over automatically at %s if nothing changes.\n", formatTime(s.Takeover.At))
 	}

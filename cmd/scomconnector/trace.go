@@ -15,7 +15,10 @@ import (
 )
 
 var traceCommand = command{
-	group: deliverGroup, name: "trace", arg: "[TEXT...]", short: "find an alert: delivered, filtered out or late, and why",
+	group: deliverGroup,
+	name:  "trace",
+	arg:   "[TEXT...]",
+	short: "find an alert: delivered, filtered out or late, and why",
 	about: `Finds alerts and shows their outcome at each destination: delivered, not delivered or unconfirmed, with the recorded cause.
 TEXT is part of a host, alert name or object, or an alert ID from SCOM, in any letter case. * matches any text, and all words
 must match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 searches 30 minutes before and after it. Times are in this
@@ -54,7 +57,8 @@ exit code: 0 if the search ran, even if nothing matched`,
 				*f.at = at
 			}
 			if query.Text == "" && query.What == "" && query.From.IsZero() && query.To.IsZero() {
-				return usageError{fmt.Errorf("trace needs something to search for: part of a host, alert name or object, an ID, a time, or --last")}
+				return usageError{fmt.Errorf(
+					"trace needs something to search for: part of a host, alert name or object, an ID, a time, or --last")}
 			}
 
 			zone, offset := time.Now().Zone()
@@ -88,7 +92,8 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 	}
 	fmt.Fprintf(t.out, "%s\n", wrapTraceText(found.Summary, 0))
 	for i, alert := range found.Alerts {
-		fmt.Fprintf(t.out, "\n%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(alert.Word)), wrapTraceText(alert.Title(), traceIndent))
+		fmt.Fprintf(t.out, "\n%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(alert.Word)),
+			wrapTraceText(alert.Title(), traceIndent))
 		printLine := func(text string) {
 			if text != "" {
 				fmt.Fprintf(t.out, "%*s%s\n", traceIndent, "", wrapTraceText(text, traceIndent))

@@ -10,7 +10,10 @@ import (
 )
 
 var transferCommand = command{
-	group: operateGroup, name: "transfer", arg: "[NODE]", short: "make another node the leader (planned failover)",
+	group: operateGroup,
+	name:  "transfer",
+	arg:   "[NODE]",
+	short: "make another node the leader (planned failover)",
 	about: `Makes another node the leader in a planned failover. It continues where the old leader stopped, so nothing is lost.
 To keep the Primary on standby, use maintenance instead: after a transfer it becomes the leader again
 automatically (Failback).`,
@@ -18,8 +21,10 @@ automatically (Failback).`,
 exit code: 0 once that node is the leader; 1 if it was refused`,
 	flags: func(fs *flag.FlagSet) action {
 		var request v1.TransferOrder
-		fs.StringVar(&request.To, "to", "", "`NODE` the same as NODE: the new leader or its host; not needed if there is only one standby")
-		fs.BoolVar(&request.Force, "force", false, "even if that node cannot reach SCOM or a destination, or has a different password; all other checks still apply")
+		fs.StringVar(&request.To, "to", "",
+			"`NODE` the same as NODE: the new leader or its host; not needed if there is only one standby")
+		fs.BoolVar(&request.Force, "force", false,
+			"even if that node cannot reach SCOM or a destination, or has a different password; all other checks still apply")
 		return changeCommand(fs, func(t terminal, n *nodeClient, to string) error {
 			request.To = cmp.Or(request.To, to)
 			if to != "" && to != request.To {

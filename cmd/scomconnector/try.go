@@ -10,7 +10,10 @@ import (
 )
 
 var tryCommand = command{
-	group: deliverGroup, name: "try", arg: "NAME|lam|scom", short: "retry a destination or SCOM server that is down, without waiting",
+	group: deliverGroup,
+	name:  "try",
+	arg:   "NAME|lam|scom",
+	short: "retry a destination or SCOM server that is down, without waiting",
 	about: `Makes the leader retry a failed destination or SCOM server immediately, and shows the result. This takes up to 30
 seconds, works through any node, and is limited to once in 5 seconds. scomconnector status shows the next automatic
 retry.
@@ -21,8 +24,9 @@ retry.
 	notes: `example: scomconnector try pagerduty
 exit code: 0 if it works, 1 if it fails or could not be retried`,
 	flags: func(fs *flag.FlagSet) action {
-		unlocked := fs.Bool("unlocked", false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
-			"Without this flag, only a password that has worked is retried, to avoid a lockout")
+		unlocked := fs.Bool("unlocked",
+			false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
+				"Without this flag, only a password that has worked is retried, to avoid a lockout")
 		return readCommand(fs, func(t terminal, n *nodeClient, target string) error {
 			request := v1.TryOrder{What: target, Unlocked: *unlocked}
 			if target != v1.TryLAM && target != v1.TrySCOM {
@@ -54,7 +58,8 @@ func (n *nodeClient) findDestination(typed string) (name string, err error) {
 		}
 	}
 	if name == "" && err == nil {
-		err = usageError{fmt.Errorf("try %q: expected lam, scom or a destination: %s", clip(typed, 40), strings.Join(names, ", "))}
+		err = usageError{fmt.Errorf("try %q: expected lam, scom or a destination: %s",
+			clip(typed, 40), strings.Join(names, ", "))}
 	}
 	return name, err
 }

@@ -20,7 +20,9 @@ import (
 )
 
 var upgradeCommand = command{
-	group: operateGroup, name: "upgrade-check", short: "show which node to upgrade next in a rolling upgrade",
+	group: operateGroup,
+	name:  "upgrade-check",
+	short: "show which node to upgrade next in a rolling upgrade",
 	about: `Shows which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby, then the witness,
 and last the leader, which fails over when it is stopped. It changes nothing. Run it before each node, against a node
 that is running: it waits until the previous node has rejoined, caught up and got its vote.
@@ -73,7 +75,9 @@ func fetchFreshStatus(ctx context.Context, c *client.Client) (v1.Status, error) 
 			return s, err
 		}
 		s.Time = first.Time
-		pending := slices.ContainsFunc(s.Members, func(m v1.Member) bool { return lacksFreshContact(m, s) || m.NotReady != "" })
+		pending := slices.ContainsFunc(s.Members, func(m v1.Member) bool {
+			return lacksFreshContact(m, s) || m.NotReady != ""
+		})
 		if time.Now().After(deadline) || !pending {
 			return s, nil
 		}
@@ -198,7 +202,8 @@ func (u *upgradeProgress) print(t terminal, s v1.Status) {
 		if m.Node == s.Leader {
 			suffix += ", leader"
 		}
-		fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node), v1.OneLine(human.Join(", on ", cmp.Or(m.Version, "version unknown")+suffix, m.Machine())))
+		fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node),
+			v1.OneLine(human.Join(", on ", cmp.Or(m.Version, "version unknown")+suffix, m.Machine())))
 	}
 
 	u.printCompatibility(t)
@@ -210,13 +215,17 @@ func (u *upgradeProgress) print(t terminal, s v1.Status) {
 		fmt.Fprintf(t.out, "All nodes run %s; nothing is left to do.\n", u.To)
 		return
 	case u.Leads && len(safety.LeaderCandidates(&s)) == 1:
-		fmt.Fprintf(t.out, "Stop next: %s. There is no standby: alerts wait in SCOM until it runs again, and arrive late.\n", v1.OneLine(u.Next))
+		fmt.Fprintf(t.out,
+			"Stop next: %s. There is no standby: alerts wait in SCOM until it runs again, and arrive late.\n",
+			v1.OneLine(u.Next))
 	case u.Leads:
-		fmt.Fprintf(t.out, "Stop next: %s. It is the leader, and fails over when it is stopped: nothing is lost.\n", v1.OneLine(u.Next))
+		fmt.Fprintf(t.out, "Stop next: %s. It is the leader, and fails over when it is stopped: nothing is lost.\n",
+			v1.OneLine(u.Next))
 	default:
 		fmt.Fprintf(t.out, "Stop next: %s. It is not the leader, so alerts are not affected.\n", v1.OneLine(u.Next))
 	}
-	fmt.Fprint(t.out, `There install the new package, which restarts the service. Without a package, in the folder of the unpacked new program, with the flags
+	fmt.Fprint(t.out,
+		`There install the new package, which restarts the service. Without a package, in the folder of the unpacked new program, with the flags
 that the service was first installed with, if any (--account, --name, --node):
   Linux    sudo ./scomconnector service install && sudo ./scomconnector service stop && sudo ./scomconnector service start
   Windows  .\scomconnector.exe service stop, replace scomconnector.exe and scomsdk.exe with the new ones, .\scomconnector.exe service start

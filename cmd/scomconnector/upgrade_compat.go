@@ -66,7 +66,8 @@ func (u *upgradeProgress) printCompatibility(t terminal) {
 		for _, r := range compat.Releases() {
 			names = append(names, r.Name)
 		}
-		fmt.Fprintf(t.out, "warning: compatibility was not checked: this program knows only itself and the releases %s\n", strings.Join(names, ", "))
+		fmt.Fprintf(t.out, "warning: compatibility was not checked: this program knows only itself and the releases %s\n",
+			strings.Join(names, ", "))
 	case len(result.Blockers) == 0 && u.Next != "":
 		fmt.Fprintf(t.out, "%s can read the stored state and the settings in use.\n", u.To)
 	}

@@ -18,9 +18,15 @@ var versionCommand = command{
 		return func(t terminal, _ string) error {
 			platform := runtime.GOOS + "/" + runtime.GOARCH
 			if *asJSON {
-				return printJSON(t, map[string]string{"version": version, "revision": revision, "go": runtime.Version(), "platform": platform})
+				return printJSON(t, map[string]string{
+					"version":  version,
+					"revision": revision,
+					"go":       runtime.Version(),
+					"platform": platform,
+				})
 			}
-			fmt.Fprintf(t.out, "scomconnector %s (%s, %s) commit %s\n", version, runtime.Version(), platform, cmp.Or(revision, "unknown"))
+			fmt.Fprintf(t.out, "scomconnector %s (%s, %s) commit %s\n",
+				version, runtime.Version(), platform, cmp.Or(revision, "unknown"))
 			return nil
 		}
 	},

@@ -39,8 +39,9 @@ func (c *checker) warnOfNoAlarms(s *Cluster) {
 
 	pagesForAlarms := func(d Destination) bool { return d.Pages() && d.GetsAlarms() }
 	if s.hasPager() && !slices.ContainsFunc(s.AllDestinations(), pagesForAlarms) {
-		c.warn("Destinations", `no destination that pages gets the connector's own alarms, so an outage of SCOM pages nobody: `+
-			`remove "%s": false from the entry of one that pages`, AlarmsKey)
+		c.warn("Destinations",
+			`no destination that pages gets the connector's own alarms, so an outage of SCOM pages nobody: `+
+				`remove "%s": false from the entry of one that pages`, AlarmsKey)
 	}
 }
 

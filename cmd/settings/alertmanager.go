@@ -13,7 +13,11 @@ const TypeAlertmanager = "alertmanager"
 
 func alertmanagerType() destinationType {
 	return destinationType{
-		name: TypeAlertmanager, product: "Alertmanager", paging: PagesAsCluster, shape: alertmanager.Shape, lifeCycle: alertmanager.LifeCycle,
+		name:      TypeAlertmanager,
+		product:   "Alertmanager",
+		paging:    PagesAsCluster,
+		shape:     alertmanager.Shape,
+		lifeCycle: alertmanager.LifeCycle,
 		keys: func(e *DestinationEntry) []keySpec {
 			return e.addressKeys(e.usernameKey(), e.passwordKey(), e.clientCertKey(), e.headersKey())
 		},
@@ -21,7 +25,8 @@ func alertmanagerType() destinationType {
 			e.checkBasicAuth(r, path)
 			e.checkHeaders(r, path)
 			if slices.Contains(e.Streams, StreamEvents) && !r.hasFault(path+".Streams") {
-				r.addFault(path+".Streams", `["alerts"]`, "includes events, which are never closed, so Alertmanager could not resolve them")
+				r.addFault(path+".Streams", `["alerts"]`,
+					"includes events, which are never closed, so Alertmanager could not resolve them")
 			}
 		},
 		kind: func(e *DestinationEntry, _ string) (publisher.Kind, error) {
@@ -38,7 +43,9 @@ func (e *DestinationEntry) checkSharedAlertmanager(r *reader, path string, earli
 	for _, other := range earlier {
 		sameTenant := e.Username == other.Username && reflect.DeepEqual(e.Headers, other.Headers)
 		if e.Type == TypeAlertmanager && other.Type == e.Type && sameAddress(e.Url, other.Url) && sameTenant {
-			r.warn(path+".Url", "is also that of destination %s: if both select an alert, each resolves the other's copy. Use one entry", other.Name)
+			r.warn(path+".Url",
+				"is also that of destination %s: if both select an alert, each resolves the other's copy. Use one entry",
+				other.Name)
 		}
 	}
 }

@@ -14,8 +14,15 @@ const TypeAzure = "azure-logs"
 
 func azureType() destinationType {
 	return destinationType{
-		name: TypeAzure, product: "Azure Monitor Logs", paging: NeverPages, shape: azure.Shape, certIsForLogon: true, usualSecret: "ClientSecret",
-		keys: (*DestinationEntry).azureKeys, check: (*DestinationEntry).checkAzure, kind: (*DestinationEntry).azureKind,
+		name:           TypeAzure,
+		product:        "Azure Monitor Logs",
+		paging:         NeverPages,
+		shape:          azure.Shape,
+		certIsForLogon: true,
+		usualSecret:    "ClientSecret",
+		keys:           (*DestinationEntry).azureKeys,
+		check:          (*DestinationEntry).checkAzure,
+		kind:           (*DestinationEntry).azureKind,
 		labels: map[string]string{
 			"Url": "ingestion endpoint", "RuleId": "immutable ID of the data collection rule", "Stream": "stream name",
 			"TenantId": "Directory (tenant) ID", "ClientId": "Application (client) ID", "ClientSecret": "client secret value",
@@ -47,11 +54,13 @@ func (e *DestinationEntry) checkAzure(r *reader, path string) {
 	e.requireKey(r, path, "RuleId", "dcr- and 32 digits", e.RuleId != "")
 	e.requireKey(r, path, "Stream", "a name such as Custom-ScomAlerts", e.Stream != "")
 	if e.RuleId != "" && !ruleIDPattern.MatchString(e.RuleId) {
-		r.addFault(path+".RuleId", "dcr- and 32 digits", "%q is not the immutableId of a data collection rule, which is not its name", ClipRedacted(e.RuleId))
+		r.addFault(path+".RuleId", "dcr- and 32 digits",
+			"%q is not the immutableId of a data collection rule, which is not its name", ClipRedacted(e.RuleId))
 	}
 	for key, name := range map[string]string{"Stream": e.Stream, "EventStream": e.EventStream} {
 		if name != "" && !streamNamePattern.MatchString(name) {
-			r.addFault(path+"."+key, "a name such as Custom-ScomAlerts", "%q is not the name of a stream in a data collection rule", ClipRedacted(name))
+			r.addFault(path+"."+key, "a name such as Custom-ScomAlerts",
+				"%q is not the name of a stream in a data collection rule", ClipRedacted(name))
 		}
 	}
 

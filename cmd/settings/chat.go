@@ -54,7 +54,8 @@ func (e *DestinationEntry) checkChat(r *reader, path string) {
 	switch {
 	case err != nil:
 	case slices.Contains(secretPathHosts, u.Hostname()) && len(pathSegments(u.Path)) > 2:
-		r.addFault(path+".Url", "", "has the key in its path, and would be shown on the pages and in the log: give the whole address in UrlSecret instead")
+		r.addFault(path+".Url", "",
+			"has the key in its path, and would be shown on the pages and in the log: give the whole address in UrlSecret instead")
 	case slices.Contains(secretPathHosts, u.Hostname()), len(pathSegments(u.Path)) == 0:
 		e.requireKey(r, path, "UrlSecret", AcceptedSecretForms, !e.UrlSecret.IsZero())
 	case e.UrlSecret.IsZero():
@@ -82,8 +83,10 @@ func (e *DestinationEntry) postsTo(pattern *regexp.Regexp) bool {
 func (e *DestinationEntry) checkChatAddress(c *checker, path string) {
 	switch {
 	case e.postsTo(slackWorkflow):
-		c.warn(path+".UrlSecret", "starts a Slack workflow, which shows alerts only if it posts a variable named text: use an incoming webhook (/services/...)")
+		c.warn(path+".UrlSecret",
+			"starts a Slack workflow, which shows alerts only if it posts a variable named text: use an incoming webhook (/services/...)")
 	case e.postsTo(teamsConnector):
-		c.warn(path+".Url", "is an Office 365 connector, which Microsoft is retiring: use the URL of a workflow from the Workflows app")
+		c.warn(path+".Url",
+			"is an Office 365 connector, which Microsoft is retiring: use the URL of a workflow from the Workflows app")
 	}
 }

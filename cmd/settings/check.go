@@ -64,7 +64,8 @@ func (r *Report) Print(w io.Writer) {
 	}
 	switch {
 	case !r.OK():
-		fmt.Fprintf(w, "hint: correct the %s above, then check again\n", human.Plural(len(r.Faults), "error", human.Number(len(r.Faults))+" errors"))
+		fmt.Fprintf(w, "hint: correct the %s above, then check again\n",
+			human.Plural(len(r.Faults), "error", human.Number(len(r.Faults))+" errors"))
 	case len(r.Warnings) > 0:
 		fmt.Fprintf(w, "The settings are valid; see the %s above.\n", human.Count(len(r.Warnings), "warning", "warnings"))
 	default:
@@ -85,11 +86,21 @@ type checker struct {
 }
 
 func (c *checker) addFault(key, format string, args ...any) {
-	c.report.Faults = append(c.report.Faults, Fault{File: c.file, Line: c.lineOfKey(key), Key: key, Message: fmt.Sprintf(format, args...)})
+	c.report.Faults = append(c.report.Faults, Fault{
+		File:    c.file,
+		Line:    c.lineOfKey(key),
+		Key:     key,
+		Message: fmt.Sprintf(format, args...),
+	})
 }
 
 func (c *checker) warn(key, format string, args ...any) {
-	c.report.Warnings = append(c.report.Warnings, Fault{File: c.file, Line: c.lineOfKey(key), Key: key, Message: fmt.Sprintf(format, args...)})
+	c.report.Warnings = append(c.report.Warnings, Fault{
+		File:    c.file,
+		Line:    c.lineOfKey(key),
+		Key:     key,
+		Message: fmt.Sprintf(format, args...),
+	})
 }
 
 func (c *checker) addNote(format string, args ...any) {
@@ -170,7 +181,12 @@ func (r *Report) check(nodePath, clusterPath string, nodeClient *client.Client, 
 
 	if len(faults) == 0 {
 		r.Cluster = cfg
-		c := &checker{report: r, file: tested.name, lineOfKey: lineFinder(cfg.Text, new(Cluster).table()), dataDir: node.DataDir}
+		c := &checker{
+			report:    r,
+			file:      tested.name,
+			lineOfKey: lineFinder(cfg.Text, new(Cluster).table()),
+			dataDir:   node.DataDir,
+		}
 		c.checkCluster(cfg)
 		c.checkSDKInstalled(node, cfg)
 		files := cfg.files()
@@ -195,7 +211,12 @@ func (c *Cluster) CheckLocalFiles(name string) Faults {
 }
 
 func (c *Cluster) localFilesReport(name string) (report Report) {
-	fileChecker := &checker{report: &report, file: name, lineOfKey: lineFinder(c.Text, new(Cluster).table()), checksChange: true}
+	fileChecker := &checker{
+		report:       &report,
+		file:         name,
+		lineOfKey:    lineFinder(c.Text, new(Cluster).table()),
+		checksChange: true,
+	}
 	fileChecker.checkCluster(c)
 	return report
 }
@@ -260,7 +281,8 @@ func lineFinder(text []byte, table []keySpec) func(key string) int {
 
 func (c *checker) checkCluster(cfg *Cluster) {
 	c.addNote("%s: %s, %s", ClusterFileName,
-		human.Count(len(cfg.ScomServers), "SCOM server", "SCOM servers"), human.Count(len(cfg.AllDestinations()), "destination", "destinations"))
+		human.Count(len(cfg.ScomServers), "SCOM server", "SCOM servers"), human.Count(len(cfg.AllDestinations()),
+			"destination", "destinations"))
 	if !cfg.HasDestination() && len(cfg.ScomServers) > 0 { // a file that is not JSON has neither
 		c.warn("Destinations", NoDestinationWarning)
 	}

@@ -45,7 +45,8 @@ func (c *checker) checkServiceAccess(checkAccess service.AccessChecker, running 
 		switch denial := checkAccess(path); {
 		case denial == nil, denial.FixedAtNextStart && !running:
 		case denial.Uncertain:
-			c.warn(f.Key, "the service's account, %s, can read %s only if one of its groups can: %s", denial.Account, path, denial.Remedy)
+			c.warn(f.Key, "the service's account, %s, can read %s only if one of its groups can: %s",
+				denial.Account, path, denial.Remedy)
 		default:
 			c.addFault(f.Key, "the service's account, %s, cannot read %s: %s", denial.Account, path, denial.Remedy)
 		}

@@ -53,7 +53,8 @@ func (c *checker) checkHTTPS(n *Node) {
 	}
 	certs, readErr := certfile.Certificates(n.Tls.CertFile)
 	if u, err := url.Parse(n.AdvertiseUrl); readErr == nil && err == nil && certs[0].VerifyHostname(u.Hostname()) != nil {
-		c.warn("Tls.CertFile", "the certificate does not name %s, so clients reject it, unless that is a proxy: %s", u.Hostname(), remedy)
+		c.warn("Tls.CertFile", "the certificate does not name %s, so clients reject it, unless that is a proxy: %s",
+			u.Hostname(), remedy)
 	}
 }
 
@@ -84,7 +85,8 @@ func (c *checker) checkCertFile(key, path string) *x509.Certificate {
 		return nil
 	}
 	if skipped > 0 {
-		c.warn(key, "%d of the %d certificates in %s cannot be read: replace or remove the broken ones", skipped, skipped+len(certs), path)
+		c.warn(key, "%d of the %d certificates in %s cannot be read: replace or remove the broken ones",
+			skipped, skipped+len(certs), path)
 	}
 	return certs[0]
 }
@@ -130,7 +132,11 @@ func (c *checker) checkPeerCert(n *Node) {
 func (c *checker) checkAuthorityExpiry(path string, leaf *x509.Certificate, roots, chain *x509.CertPool) {
 	// CaFile may hold two authorities while one replaces the other. Only the authority that signed
 	// the leaf matters.
-	chains, err := leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: chain, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	chains, err := leaf.Verify(x509.VerifyOptions{
+		Roots:         roots,
+		Intermediates: chain,
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	})
 	if err != nil {
 		return // checkPeerCert reports this error
 	}
@@ -186,7 +192,8 @@ func (c *checker) checkExpiry(key, path string, cert *x509.Certificate, warningP
 // because the file may work without that certificate.
 func (c *checker) warnOfEarliestExpiry(key, path string, warningPeriod time.Duration) {
 	certs, err := certfile.Certificates(path)
-	if err != nil || slices.ContainsFunc(c.report.Expiries, func(e CertExpiry) bool { return e.Key == key && e.ExpiresSoon }) {
+	if err != nil ||
+		slices.ContainsFunc(c.report.Expiries, func(e CertExpiry) bool { return e.Key == key && e.ExpiresSoon }) {
 		return
 	}
 	if expiry := certfile.FirstExpiry(certs); time.Until(expiry) < warningPeriod {

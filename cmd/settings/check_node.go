@@ -58,7 +58,8 @@ func (c *checker) checkDataOwner(n *Node) *datadir.Owner {
 	owner, err := n.dataOwner()
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		c.warn("DataDir", "this account may not read it, so it is not known which node it belongs to: run check with the account that runs the node, or with sudo")
+		c.warn("DataDir",
+			"this account may not read it, so it is not known which node it belongs to: run check with the account that runs the node, or with sudo")
 		return nil
 	case errors.Is(err, syscall.ENOTDIR):
 		return nil // checkFolder reports this error
@@ -103,7 +104,8 @@ func (c *checker) checkPorts(n *Node, owner *datadir.Owner) {
 			return // the cluster port is then in use by this node too
 		}
 		if other != "" {
-			c.warn("ListenAddress", "%s is running at %s, so this node cannot start: stop the other one, or use another port", other, n.LocalURL())
+			c.warn("ListenAddress",
+				"%s is running at %s, so this node cannot start: stop the other one, or use another port", other, n.LocalURL())
 			apiInUse = false
 		}
 	}
@@ -143,8 +145,9 @@ func (c *checker) checkClaimDir(n *Node) {
 	if err := claims.Check(ctx, n.ClaimDir); err != nil {
 		c.addFault("ClaimDir", "%v", err)
 	} else if !n.isOnOneMachine() && onLocalDisk(n.ClaimDir) {
-		c.addFault("ClaimDir", "%s is on a disk of this machine, so the other node could not see a claim there, and both would become leaders: "+
-			"name a folder on a share that both reach", n.ClaimDir)
+		c.addFault("ClaimDir",
+			"%s is on a disk of this machine, so the other node could not see a claim there, and both would become leaders: "+
+				"name a folder on a share that both reach", n.ClaimDir)
 	}
 }
 

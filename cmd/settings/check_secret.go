@@ -43,7 +43,8 @@ func (c *checker) checkSecret(ref SecretRef) {
 	switch {
 	case trimmed(text) == text:
 	case inFile:
-		c.warn(ref.Key, "the text in %s begins or ends with a space, which `echo WORD > FILE` adds in cmd.exe: remove it, unless it is part of the secret", path)
+		c.warn(ref.Key,
+			"the text in %s begins or ends with a space, which `echo WORD > FILE` adds in cmd.exe: remove it, unless it is part of the secret", path)
 	default:
 		c.warn(ref.Key, "the secret begins or ends with a space: remove it, unless it is part of the secret")
 	}
@@ -51,10 +52,13 @@ func (c *checker) checkSecret(ref SecretRef) {
 		c.warn(ref.Key, SeveralWordsWarning)
 	}
 	if InQuotes(text) {
-		c.warn(ref.Key, "the secret begins and ends with a quotation mark, which `echo \"WORD\" > FILE` keeps in cmd.exe: remove them, unless they are part of the secret")
+		c.warn(ref.Key,
+			"the secret begins and ends with a quotation mark, which `echo \"WORD\" > FILE` keeps in cmd.exe: remove them, unless they are part of the secret")
 	}
 	if !utf8.ValidString(text) {
-		c.warn(ref.Key, "%v; until then its bytes are sent unchanged, and only a server with the same code page accepts them", notUTF8Error(cmp.Or(path, "the secret")))
+		c.warn(ref.Key,
+			"%v; until then its bytes are sent unchanged, and only a server with the same code page accepts them",
+			notUTF8Error(cmp.Or(path, "the secret")))
 	}
 
 	switch proxy := parseProxy(text); {
@@ -68,11 +72,13 @@ func (c *checker) checkSecret(ref SecretRef) {
 	if keyFile, ok := ref.Secret.sealed(); ok {
 		c.warnIfNotPrivate(ref.Key, keyFile)
 		if c.dataDir != "" && isWithin(keyFile, c.dataDir) {
-			c.warn(ref.Key, "its key %s is in DataDir, so a backup would contain both: move node.json and %s elsewhere", keyFile, SecretKeyFileName)
+			c.warn(ref.Key, "its key %s is in DataDir, so a backup would contain both: move node.json and %s elsewhere",
+				keyFile, SecretKeyFileName)
 		}
 	}
 	if ref.Secret.isPlain() {
-		if file, _ := readFile(c.file); Digest(file) != Digest(Masked(AsUTF8(file))) { // the file may have masks in place of its plain secrets
+		// The file may have masks in place of its plain secrets.
+		if file, _ := readFile(c.file); Digest(file) != Digest(Masked(AsUTF8(file))) {
 			c.warnIfNotPrivate(ref.Key, c.file)
 		}
 	}
@@ -114,7 +120,8 @@ func (c *checker) checkTokenFile(key, path string) {
 		err = notUTF8Error(path)
 	}
 	if err == nil && StrayTextWarning(tokens[0]) != "" {
-		c.warn(key, "the whole first line of %s is the token, although %s: leave only the token in that line", path, StrayTextWarning(tokens[0]))
+		c.warn(key, "the whole first line of %s is the token, although %s: leave only the token in that line",
+			path, StrayTextWarning(tokens[0]))
 	}
 	if problem := StrayLineWarning(tokens); problem != "" {
 		c.warn(key, "a starting node ignores the second line of %s, because %s: remove that line", path, problem)

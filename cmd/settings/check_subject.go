@@ -37,9 +37,15 @@ func (r *Report) chooseSubject(n *Node, namedPath string, active *Active, inUseE
 	// Releases that store no NodeDigest had no reload, so their files may always have differed from
 	// the settings in use. That must not stop an upgrade.
 	case fileState == FileDiverged && namedPath == "" && !r.lenient && active.NodeDigest != "":
-		r.Faults = append(r.Faults, Fault{File: nodeFilePath, Message: "it was edited, and a reload would refuse it: " + fileState.Advice(nodeFilePath)})
+		r.Faults = append(r.Faults, Fault{
+			File:    nodeFilePath,
+			Message: "it was edited, and a reload would refuse it: " + fileState.Advice(nodeFilePath),
+		})
 	case fileState.HasUnappliedEdit():
-		r.Warnings = append(r.Warnings, Fault{File: nodeFilePath, Message: "it was edited and is not in use: " + fileState.Advice(nodeFilePath)})
+		r.Warnings = append(r.Warnings, Fault{
+			File:    nodeFilePath,
+			Message: "it was edited and is not in use: " + fileState.Advice(nodeFilePath),
+		})
 	}
 	if namedPath == "" && fileState == FileEdited && !r.lenient {
 		namedPath = nodeFilePath

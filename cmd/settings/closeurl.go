@@ -19,7 +19,8 @@ const (
 
 func (e *DestinationEntry) closeURLKey() keySpec {
 	const accepted = "none, or an address in which {FIELD} stands for a field of Mapping"
-	return parsedKey("CloseUrl", accepted, &e.CloseUrl, parseCloseURLValue).matching(`|[Nn][Oo][Nn][Ee]|[hH][tT][tT][pP][sS]?://[^?#@/{}][^#]*`)
+	return parsedKey("CloseUrl", accepted,
+		&e.CloseUrl, parseCloseURLValue).matching(`|[Nn][Oo][Nn][Ee]|[hH][tT][tT][pP][sS]?://[^?#@/{}][^#]*`)
 }
 
 // parseCloseURLValue returns the value to store, or the problem with the text.
@@ -55,7 +56,8 @@ func (e *DestinationEntry) checkCloseURL(r *reader, path string) {
 	}
 	key := path + ".CloseUrl"
 	if !e.UrlSecret.IsZero() {
-		r.addFault(key, "", "cannot be used with UrlSecret, since it would lack the secret part of the address: give the key in Headers or BodySecrets")
+		r.addFault(key, "",
+			"cannot be used with UrlSecret, since it would lack the secret part of the address: give the key in Headers or BodySecrets")
 	}
 	if e.Url != "" && !closeURL.HasSameServer(e.Url) {
 		r.addFault(key, "", "must have the scheme, host and port of Url, since it gets the same credentials")
@@ -77,7 +79,8 @@ func (e *DestinationEntry) checkCloseURL(r *reader, path string) {
 	for _, field := range closeURL.Fields() {
 		if _, isMapped := e.Mapping[field]; !isMapped {
 			mapped := strings.Join(slices.Sorted(maps.Keys(e.Mapping)), ", ")
-			r.addFault(key, ClipRedacted(mapped), "has the field {%s}, which is not in this entry's Mapping", ClipRedacted(field))
+			r.addFault(key, ClipRedacted(mapped), "has the field {%s}, which is not in this entry's Mapping",
+				ClipRedacted(field))
 			return
 		}
 	}

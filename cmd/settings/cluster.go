@@ -26,19 +26,20 @@ type Cluster struct {
 	MinPollCycleTime     time.Duration
 	IsActiveEventPolling bool
 	EventPollCycleTime   time.Duration
-	EventStart           string            // time from which events are first read, overriding FirstStart; see EventLookback
-	EventFilter          string            // like Filter, for SCOM's events
-	EventMapping         map[string]string // like Mapping, for SCOM's events
-	LowerTimeoutBound    time.Duration
-	UpperTimeoutBound    time.Duration
-	AmountOfTimeouts     int // -1: no limit
-	OutageAlertAfter     time.Duration
-	MaxPollRetryAttempt  int
-	QuickLogonRetry      bool // if false, no password is remembered as known to work
-	WinAuthOverride      bool
-	AuthTokenRequired    bool
-	AuthTokenCode        Secret
-	MaxPayloadSizeInMB   float64 // see MaxPayloadBytes
+	// Time from which events are first read, overriding FirstStart; see EventLookback.
+	EventStart          string
+	EventFilter         string            // like Filter, for SCOM's events
+	EventMapping        map[string]string // like Mapping, for SCOM's events
+	LowerTimeoutBound   time.Duration
+	UpperTimeoutBound   time.Duration
+	AmountOfTimeouts    int // -1: no limit
+	OutageAlertAfter    time.Duration
+	MaxPollRetryAttempt int
+	QuickLogonRetry     bool // if false, no password is remembered as known to work
+	WinAuthOverride     bool
+	AuthTokenRequired   bool
+	AuthTokenCode       Secret
+	MaxPayloadSizeInMB  float64 // see MaxPayloadBytes
 
 	PollCriteriaDateFormat string // displayed, but has no effect
 	CriteriaDateForm       string // "iso", "space"

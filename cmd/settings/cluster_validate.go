@@ -29,7 +29,12 @@ func (c *Cluster) check(r *reader, opts Options) {
 	c.checkPolling(r)
 	c.checkTimeouts(r)
 	c.checkAuth(r, opts.GOOS)
-	checkExpressions(r, "", normalise.Config{SeverityMap: c.SeverityMap, Filter: c.Filter, GlobalFilter: c.GlobalFilter, Mapping: c.Mapping})
+	checkExpressions(r, "", normalise.Config{
+		SeverityMap:  c.SeverityMap,
+		Filter:       c.Filter,
+		GlobalFilter: c.GlobalFilter,
+		Mapping:      c.Mapping,
+	})
 	c.checkEvents(r)
 	c.checkEntries(r)
 	c.checkGlobalFilter(r)
@@ -80,7 +85,8 @@ func (s *ScomServer) check(r *reader, path string, winAuth bool) {
 	case host == "" && s.Url == "" && !r.isSet(path+".Url"):
 		r.addFault(path, "", "needs a ScomAddressHost or a Url")
 	case host != "" && (linkProblem(scheme+"://"+host) != "" || strings.Contains(host, "/")):
-		r.addFault(path+".ScomAddressHost", "HOST or HOST:PORT; a full address goes into Url", "%q is not a host", ClipRedacted(s.ScomAddressHost))
+		r.addFault(path+".ScomAddressHost", "HOST or HOST:PORT; a full address goes into Url",
+			"%q is not a host", ClipRedacted(s.ScomAddressHost))
 	case host != "" && s.Url == "":
 		s.Url = scheme + "://" + host + "/OperationsManager"
 	}
@@ -104,7 +110,8 @@ func (s *ScomServer) check(r *reader, path string, winAuth bool) {
 		r.warn(path, "%s is not encrypted: others on the network can read %s", s.Url, exposed)
 	}
 	if s.InsecureSkipVerify {
-		r.warn(path+".InsecureSkipVerify", "the console's certificate is not verified, so somebody on the network could intercept the password; set CaFile instead")
+		r.warn(path+".InsecureSkipVerify",
+			"the console's certificate is not verified, so somebody on the network could intercept the password; set CaFile instead")
 	}
 	s.checkCredentials(r, path, winAuth)
 }
@@ -227,10 +234,12 @@ func (c *Cluster) checkLAMs(r *reader) {
 			continue
 		}
 		if names[lam.PreviousName] {
-			r.addFault(path+".PreviousName", "", "%q is still the name of a destination, which keeps its cursor", lam.PreviousName)
+			r.addFault(path+".PreviousName", "", "%q is still the name of a destination, which keeps its cursor",
+				lam.PreviousName)
 		}
 		if p, ok := previousNames[lam.Destination]; ok && p != lam.PreviousName {
-			r.addFault(path+".PreviousName", "", "destination %q has two previous names, %q and %q", lam.Destination, p, lam.PreviousName)
+			r.addFault(path+".PreviousName", "", "destination %q has two previous names, %q and %q",
+				lam.Destination, p, lam.PreviousName)
 		}
 		for other, p := range previousNames {
 			if p == lam.PreviousName && other != lam.Destination {
@@ -263,7 +272,11 @@ func (c *Cluster) CheckKeepsDestination(name string, inUse []byte) Faults {
 	if before, _ := ParseCluster("", inUse, Options{}); c.HasDestination() || !before.HasDestination() {
 		return nil
 	}
-	return Faults{{File: name, Key: "Destinations", Message: "the last destination cannot be removed: first add another with scomconnector destination add"}}
+	return Faults{{
+		File:    name,
+		Key:     "Destinations",
+		Message: "the last destination cannot be removed: first add another with scomconnector destination add",
+	}}
 }
 
 func (c *Cluster) checkPolling(r *reader) {
@@ -293,7 +306,8 @@ func (c *Cluster) checkTimeouts(r *reader) {
 	case hasUpper && !hasLower:
 		c.LowerTimeoutBound = c.UpperTimeoutBound
 	default:
-		r.addFault("LowerTimeoutBound", "0.1 seconds to UpperTimeoutBound, here "+c.UpperTimeoutBound.String(), "is longer than UpperTimeoutBound")
+		r.addFault("LowerTimeoutBound", "0.1 seconds to UpperTimeoutBound, here "+c.UpperTimeoutBound.String(),
+			"is longer than UpperTimeoutBound")
 	}
 }
 
@@ -303,11 +317,13 @@ func (c *Cluster) checkAuth(r *reader, goos string) {
 	}
 	for _, s := range c.ScomServers {
 		if c.WinAuthOverride && goos == "windows" && s.UserId != "" {
-			r.warn(fmt.Sprintf("ScomServers[%d].UserId", s.index), "is not used, since WinAuthOverride is true: the service logs on with its own account")
+			r.warn(fmt.Sprintf("ScomServers[%d].UserId", s.index),
+				"is not used, since WinAuthOverride is true: the service logs on with its own account")
 		}
 	}
 	if c.AuthTokenRequired && c.AuthTokenCode.IsZero() && !r.hasFault("AuthTokenCode") {
-		r.addFaultAt(r.offset("AuthTokenRequired"), "AuthTokenCode", AcceptedSecretForms, "is empty although AuthTokenRequired is true")
+		r.addFaultAt(r.offset("AuthTokenRequired"), "AuthTokenCode", AcceptedSecretForms,
+			"is empty although AuthTokenRequired is true")
 	}
 	if !c.AuthTokenRequired && !c.AuthTokenCode.IsZero() {
 		r.warn("AuthTokenCode", "is not sent, since AuthTokenRequired is false")
@@ -320,7 +336,12 @@ func checkExpressions(r *reader, prefix string, cfg normalise.Config) {
 	compiled, err := normalise.Compile(cfg)
 	if err == nil {
 		for _, warning := range compiled.Warnings() {
-			r.addWarning(Fault{Key: prefix + warning.Key, Message: warning.Text, invalid: warning.Invalid, mayBeIntended: warning.Guess})
+			r.addWarning(Fault{
+				Key:           prefix + warning.Key,
+				Message:       warning.Text,
+				invalid:       warning.Invalid,
+				mayBeIntended: warning.Guess,
+			})
 		}
 		return
 	}

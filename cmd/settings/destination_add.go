@@ -202,7 +202,8 @@ func (n *EntryBuilder) SetSecret(path, secret, reference string) {
 		n.Set("Url", u.Scheme+"://"+u.Host)
 	}
 	n.Set(path, reference)
-	n.plainReplacements = append(n.plainReplacements, string(hujson.String(reference)), string(hujson.String("plain:"+secret)))
+	n.plainReplacements = append(n.plainReplacements, string(hujson.String(reference)),
+		string(hujson.String("plain:"+secret)))
 }
 
 // Parse parses the settings with the new entry. The entry's secrets can be resolved without a

@@ -68,7 +68,8 @@ func (e *DestinationEntry) resolveProxy() (host, user, password string, err erro
 	}
 	u := parseProxy(text)
 	if u == nil || u.Scheme != "http" {
-		return "", "", "", errors.New("ProxyUrl is not http://HOST:PORT") // do not quote the address, which may hold a password
+		// Do not quote the address, which may hold a password.
+		return "", "", "", errors.New("ProxyUrl is not http://HOST:PORT")
 	}
 	host = u.Host
 	if u.Port() == "" {

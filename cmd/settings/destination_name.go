@@ -32,7 +32,8 @@ func (c *Cluster) DestinationNamed(typed string) (Destination, error) {
 	}
 
 	names := destinationNames(all)
-	problem := fmt.Sprintf("there is no destination %q: the settings have %s", ClipRedacted(typed), human.List(names, "and"))
+	problem := fmt.Sprintf("there is no destination %q: the settings have %s",
+		ClipRedacted(typed), human.List(names, "and"))
 	if meant := probablyMeant(all, typed); len(meant) > 0 {
 		problem += "; did you mean " + human.List(meant, "or") + "?"
 	}

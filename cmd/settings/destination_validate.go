@@ -39,7 +39,8 @@ func (c *Cluster) checkEntries(r *reader) {
 		hasAddress, isLAMName := lamHasAddress[e.Name]
 		switch {
 		case e.Type != TypeLAM && isLAMName:
-			r.addFault(path+".Name", "", "%q is a Destination in MoogServers: choose another name, or leave Type out if its LAMs are meant", e.Name)
+			r.addFault(path+".Name", "",
+				"%q is a Destination in MoogServers: choose another name, or leave Type out if its LAMs are meant", e.Name)
 		case e.Type != TypeLAM:
 			e.checkAddress(r, path)
 			c.checkSyncBack(r, path, e)
@@ -56,7 +57,8 @@ func (c *Cluster) checkEntries(r *reader) {
 
 	c.checkPreviousNames(r)
 	if n := len(c.Pipelines()); n > maxPipelines && c.IsActiveEventPolling {
-		r.addFault("IsActiveEventPolling", "", "needs %d cursors for alerts and events, but a cluster keeps at most %d: remove events from some Streams",
+		r.addFault("IsActiveEventPolling", "",
+			"needs %d cursors for alerts and events, but a cluster keeps at most %d: remove events from some Streams",
 			n, maxPipelines)
 	}
 }

@@ -118,7 +118,9 @@ func (w *differ) compareLists(path, name string, oldElements, newElements []*huj
 	oldIndexOf := make([]int, len(newElements))
 	paired := make([]bool, len(oldElements))
 	for i, n := range newElements {
-		oldIndexOf[i] = slices.IndexFunc(oldElements, func(o *hujson.Value) bool { return elementIdentity(name, o) == elementIdentity(name, n) })
+		oldIndexOf[i] = slices.IndexFunc(oldElements, func(o *hujson.Value) bool {
+			return elementIdentity(name, o) == elementIdentity(name, n)
+		})
 		if j := oldIndexOf[i]; j >= 0 && paired[j] {
 			oldIndexOf[i] = -1
 		} else if j >= 0 {
@@ -150,14 +152,22 @@ func (w *differ) compareLists(path, name string, oldElements, newElements []*huj
 		}
 	}
 	if reordered {
-		w.result.Changes = append(w.result.Changes, Change{Key: path, Old: "in another order", New: "in the order of the new text"})
+		w.result.Changes = append(w.result.Changes, Change{
+			Key: path,
+			Old: "in another order",
+			New: "in the order of the new text",
+		})
 	}
 }
 
 // elementIdentity returns the text that identifies an element of the named list: a server's
 // address, a destination's name, or else the whole element.
 func elementIdentity(list string, v *hujson.Value) string {
-	keys := map[string][]string{"ScomServers": {"ScomAddressHost", "Url"}, "MoogServers": {"MoogUrl", "MoogIp", "MoogPort"}, "Destinations": {"Name"}}[list]
+	keys := map[string][]string{
+		"ScomServers":  {"ScomAddressHost", "Url"},
+		"MoogServers":  {"MoogUrl", "MoogIp", "MoogPort"},
+		"Destinations": {"Name"},
+	}[list]
 	if keys == nil {
 		return compactJSON(v)
 	}
@@ -182,10 +192,12 @@ func consequences(old, text []byte) []string {
 	switch {
 	case before.ManagementGroup == after.ManagementGroup || !hadDestinations:
 	case after.ManagementGroup == "":
-		notes = append(notes, fmt.Sprintf("signatures keep the name %q, and a console that reports another management group may be refused: "+
-			"to return to an earlier name, set ManagementGroup to it", before.ManagementGroup))
+		notes = append(notes,
+			fmt.Sprintf("signatures keep the name %q, and a console that reports another management group may be refused: "+
+				"to return to an earlier name, set ManagementGroup to it", before.ManagementGroup))
 	default:
-		notes = append(notes, "ManagementGroup is part of every signature: if its value changes, alerts that are open at a destination will not be closed")
+		notes = append(notes,
+			"ManagementGroup is part of every signature: if its value changes, alerts that are open at a destination will not be closed")
 	}
 	return append(notes, after.Warnings.withoutInvalidValues().without(before.Warnings)...)
 }
@@ -199,14 +211,33 @@ func unaffectedNotes(before, after *Cluster) (notes []string) {
 		changed      bool
 		isOverridden func(*DestinationEntry) bool
 	}{
-		{key: "Filter", hint: "; a GlobalFilter would", changed: before.Filter != after.Filter, isOverridden: func(e *DestinationEntry) bool { return e.setsFilter }},
-		{key: "Mapping", changed: !maps.Equal(before.Mapping, after.Mapping), isOverridden: func(e *DestinationEntry) bool { return e.setsMapping }},
-		{key: "EventFilter", changed: before.EventFilter != after.EventFilter, isOverridden: func(e *DestinationEntry) bool { return e.setsEventFilter }},
-		{key: "EventMapping", changed: !maps.Equal(before.EventMapping, after.EventMapping), isOverridden: func(e *DestinationEntry) bool { return e.setsEventMapping }},
+		{
+			key:          "Filter",
+			hint:         "; a GlobalFilter would",
+			changed:      before.Filter != after.Filter,
+			isOverridden: func(e *DestinationEntry) bool { return e.setsFilter },
+		},
+		{
+			key:          "Mapping",
+			changed:      !maps.Equal(before.Mapping, after.Mapping),
+			isOverridden: func(e *DestinationEntry) bool { return e.setsMapping },
+		},
+		{
+			key:          "EventFilter",
+			changed:      before.EventFilter != after.EventFilter,
+			isOverridden: func(e *DestinationEntry) bool { return e.setsEventFilter },
+		},
+		{
+			key:          "EventMapping",
+			changed:      !maps.Equal(before.EventMapping, after.EventMapping),
+			isOverridden: func(e *DestinationEntry) bool { return e.setsEventMapping },
+		},
 	} {
 		for i := range after.Destinations {
 			if e := &after.Destinations[i]; shared.changed && shared.isOverridden(e) {
-				notes = append(notes, fmt.Sprintf("%s has its own %s, so the change of the shared %[2]s does not affect it%s", e.Name, shared.key, shared.hint))
+				notes = append(notes,
+					fmt.Sprintf("%s has its own %s, so the change of the shared %[2]s does not affect it%s",
+						e.Name, shared.key, shared.hint))
 			}
 		}
 	}

@@ -96,7 +96,10 @@ func normaliseSpaces(text []byte) ([]byte, *Fault) {
 		case rest[0] == '{', rest[0] == '[':
 			depth++
 			if depth > maxDepth {
-				return nil, &Fault{Line: lineOf(text, i), Message: fmt.Sprintf("brackets are nested more than %d deep: is it the right file?", maxDepth)}
+				return nil, &Fault{
+					Line:    lineOf(text, i),
+					Message: fmt.Sprintf("brackets are nested more than %d deep: is it the right file?", maxDepth),
+				}
 			}
 		case rest[0] == '}', rest[0] == ']':
 			depth--

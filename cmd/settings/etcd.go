@@ -25,7 +25,8 @@ func (n *Node) checkEtcd(r *reader) {
 	}
 
 	if len(etcd.Endpoints) == 0 {
-		r.addFaultAt(r.offset("Coordination"), "Etcd.Endpoints", "", "Coordination etcd needs the addresses of your etcd, such as https://etcd1.contoso.com:2379")
+		r.addFaultAt(r.offset("Coordination"), "Etcd.Endpoints", "",
+			"Coordination etcd needs the addresses of your etcd, such as https://etcd1.contoso.com:2379")
 	}
 	if n.countRole(cluster.Witness) > 0 {
 		r.addFault("Members", "", "with Coordination etcd there is no Witness, since etcd elects the leader: remove it")
@@ -45,9 +46,18 @@ func (n *Node) checkEtcd(r *reader) {
 func (n *Node) EtcdConfig(version string) etcdnode.Config {
 	e := n.Etcd
 	cfg := etcdnode.Config{
-		NodeID: n.NodeID, Role: n.Role, Members: n.Members, ClusterAddress: n.ClusterAddress, DataDir: n.DataDir, Version: version,
-		Endpoints: e.Endpoints, Prefix: e.Prefix, TTL: e.TTLSeconds, TLS: etcdnode.FileTLS(e.CaFile, e.CertFile, e.KeyFile),
-		User: e.User, Password: e.Password.Resolve,
+		NodeID:         n.NodeID,
+		Role:           n.Role,
+		Members:        n.Members,
+		ClusterAddress: n.ClusterAddress,
+		DataDir:        n.DataDir,
+		Version:        version,
+		Endpoints:      e.Endpoints,
+		Prefix:         e.Prefix,
+		TTL:            e.TTLSeconds,
+		TLS:            etcdnode.FileTLS(e.CaFile, e.CertFile, e.KeyFile),
+		User:           e.User,
+		Password:       e.Password.Resolve,
 	}
 	if t := n.ClusterTls; t.CertFile != "" {
 		cfg.ClusterTLS = clusterport.FileTLS(t.CertFile, t.KeyFile, t.CaFile)

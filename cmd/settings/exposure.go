@@ -13,12 +13,18 @@ func (n *Node) ExposureWarnings() Warnings {
 	}
 	var all Warnings
 	if n.Tls.CertFile == "" {
-		all = append(all, Fault{Key: "Tls", Message: fmt.Sprintf("is not set, so tokens and pages on %s cross the network unencrypted: "+
-			"see docs/https.md, or use init --https", n.ListenAddress)})
+		all = append(all, Fault{
+			Key: "Tls",
+			Message: fmt.Sprintf("is not set, so tokens and pages on %s cross the network unencrypted: "+
+				"see docs/https.md, or use init --https", n.ListenAddress),
+		})
 	}
 	if n.Auth.ReadTokenFile == "" && !n.Tls.RequireClientCert {
-		all = append(all, Fault{Key: "Auth.ReadTokenFile", Message: fmt.Sprintf("is not set, so anybody who reaches %s can read alerts and settings: "+
-			"see docs/https.md, or use init --read-token", n.ListenAddress)})
+		all = append(all, Fault{
+			Key: "Auth.ReadTokenFile",
+			Message: fmt.Sprintf("is not set, so anybody who reaches %s can read alerts and settings: "+
+				"see docs/https.md, or use init --read-token", n.ListenAddress),
+		})
 	}
 	return all
 }

@@ -26,14 +26,16 @@ func bracketed(expression string) string {
 	return "(" + expression + ")"
 }
 
-// checkGlobalFilter warns of each destination whose Filter selects only alerts that the GlobalFilter excludes.
+// checkGlobalFilter warns of each destination whose Filter selects only alerts that the
+// GlobalFilter excludes.
 func (c *Cluster) checkGlobalFilter(r *reader) {
 	if c.GlobalFilter == "" {
 		return
 	}
 	for _, d := range c.AlertPipelines() {
 		if normalise.FiltersContradict(d.Filter, d.GlobalFilter) {
-			r.warn(normalise.GlobalFilterKey, "excludes every open alert that the Filter of destination %s selects, so it would be sent none", d.Name)
+			r.warn(normalise.GlobalFilterKey,
+				"excludes every open alert that the Filter of destination %s selects, so it would be sent none", d.Name)
 		}
 	}
 }

@@ -35,7 +35,8 @@ func (c *Cluster) NewGrazeClient(cfg graze.Config, name string) (Destination, *g
 		}
 	}
 	if len(found) != 1 {
-		return Destination{}, nil, fmt.Errorf("--moogsoft-destination must name the destination that feeds this Moogsoft: %s", human.List(names, "or"))
+		return Destination{}, nil, fmt.Errorf(
+			"--moogsoft-destination must name the destination that feeds this Moogsoft: %s", human.List(names, "or"))
 	}
 
 	lams, err := c.PublisherConfig(found[0])

@@ -43,8 +43,9 @@ type Active struct {
 	// Running is set if the node responded.
 	Running bool `json:"-"`
 	// History returns the stored versions, newest first. Those of a running node are masked.
-	History        func() []state.ConfigVersion `json:"-"`
-	secretsGuessed bool                         // the plain: secrets were taken from a file that may differ from the settings in use
+	History func() []state.ConfigVersion `json:"-"`
+	// The plain: secrets were taken from a file that may differ from the settings in use.
+	secretsGuessed bool
 }
 
 // activeCopyName is the file in DataDir that holds the node's copy of Active.
@@ -159,7 +160,8 @@ func (n *Node) readFromRunningNode(c *client.Client, config v1.ConfigState) (Act
 }
 
 func (n *Node) hiddenSecretsError() error {
-	return fmt.Errorf("the settings in use have hidden secrets, and this account finds no current copy in %s: use sudo, or restart the node",
+	return fmt.Errorf(
+		"the settings in use have hidden secrets, and this account finds no current copy in %s: use sudo, or restart the node",
 		filepath.Join(n.DataDir, activeCopyName))
 }
 
@@ -181,7 +183,8 @@ func (n *Node) readFromStoppedNode() (Active, error) {
 	switch {
 	case err != nil && copyErr != nil && n.Coordination != "etcd":
 		// The store of a running node looks damaged, so err would be misleading.
-		return Active{}, fmt.Errorf("the node is unreachable at %s, and the settings in use cannot be read from %s", n.LocalURL(), n.DataDir)
+		return Active{}, fmt.Errorf("the node is unreachable at %s, and the settings in use cannot be read from %s",
+			n.LocalURL(), n.DataDir)
 	case err != nil && copyErr != nil:
 		return Active{}, fmt.Errorf("read the settings in use: %w", err)
 	case err != nil:

@@ -97,7 +97,10 @@ func (t destinationType) schema() *jsonSchema {
 		isType.Properties["Type"].Type = []string{"string"}
 	}
 	absent := &jsonSchema{Type: []string{"null"}, Description: "does not belong to the Type " + t.name}
-	return &jsonSchema{If: isType, Then: &jsonSchema{PatternProperties: map[string]*jsonSchema{"^(" + strings.Join(foreignKeys, "|") + ")$": absent}}}
+	return &jsonSchema{
+		If:   isType,
+		Then: &jsonSchema{PatternProperties: map[string]*jsonSchema{"^(" + strings.Join(foreignKeys, "|") + ")$": absent}},
+	}
 }
 
 // memberSchema returns the schema of the key's value in an object, where null means "not set".
@@ -159,7 +162,13 @@ func wordSchema(value string, words []string) *jsonSchema {
 // numberSchema describes a number from lo to hi, which may also be written as a text that matches
 // inQuotes. kind is "integer" or "number".
 func numberSchema(kind, inQuotes string, value, lo, hi float64) *jsonSchema {
-	return &jsonSchema{Type: []string{kind, "string"}, Default: value, Minimum: &lo, Maximum: &hi, Pattern: padded(inQuotes)}
+	return &jsonSchema{
+		Type:    []string{kind, "string"},
+		Default: value,
+		Minimum: &lo,
+		Maximum: &hi,
+		Pattern: padded(inQuotes),
+	}
 }
 
 // orValue makes the schema also accept one number outside its range.

@@ -68,7 +68,10 @@ func ensureMember(v *hujson.Value, name string) *hujson.Value {
 		v.Value = obj
 	}
 
-	added := hujson.ObjectMember{Name: hujson.Value{Value: hujson.String(name)}, Value: hujson.Value{BeforeExtra: []byte(" "), Value: hujson.Literal("null")}}
+	added := hujson.ObjectMember{
+		Name:  hujson.Value{Value: hujson.String(name)},
+		Value: hujson.Value{BeforeExtra: []byte(" "), Value: hujson.Literal("null")},
+	}
 	if n := len(obj.Members); n > 0 {
 		last := obj.Members[n-1]
 		// Comments at the end of the object are about the last member, and stay behind that member.

@@ -41,16 +41,23 @@ func listKey[T any](name, accepted string, target *[]T, limit int, element func(
 
 // linkListKey specifies a list of at most limit web addresses.
 func linkListKey(name string, p *[]string, limit int) keySpec {
-	return listKey(name, fmt.Sprintf("a list of at most %d web addresses", limit), p, limit, func(s *string) keySpec { return linkKey(name, s) })
+	return listKey(name, fmt.Sprintf("a list of at most %d web addresses", limit), p, limit, func(s *string) keySpec {
+		return linkKey(name, s)
+	})
 }
 
 // expressionMapKey specifies an object of at most 64 expressions.
 func expressionMapKey(name string, target *map[string]string) keySpec {
 	const entries, limit = 64, normalise.MaxExpressionBytes
-	k := keySpec{name: name, accepted: fmt.Sprintf(`an object of at most %d texts, such as {"class": "category"}`, entries)}
+	k := keySpec{
+		name:     name,
+		accepted: fmt.Sprintf(`an object of at most %d texts, such as {"class": "category"}`, entries),
+	}
 	k.schema = func() *jsonSchema { return mapSchema(multilineKey("", new(string), limit), entries) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
-		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, func(word string, s *string) keySpec { return multilineKey(word, s, limit) }); ok {
+		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, func(word string, s *string) keySpec {
+			return multilineKey(word, s, limit)
+		}); ok {
 			*target = withoutNulls(r, at, m)
 		}
 	}
@@ -83,7 +90,9 @@ func intMapKey(name string, target *map[string]int, lo, hi int, words ...string)
 		if len(words) > 0 {
 			names = words
 		}
-		if m, ok := readMap(r, at, k.accepted, v, names, 64, func(word string, n *int) keySpec { return intKey(word, n, lo, hi) }); ok {
+		if m, ok := readMap(r, at, k.accepted, v, names, 64, func(word string, n *int) keySpec {
+			return intKey(word, n, lo, hi)
+		}); ok {
 			*target = withOverrides(*target, withoutNulls(r, at, m))
 		}
 	}
@@ -92,7 +101,9 @@ func intMapKey(name string, target *map[string]int, lo, hi int, words ...string)
 
 // readMap reads an object of at most limit members with the given names. row returns the
 // specification of one member. A member that is null or missing gets the zero value.
-func readMap[T any](r *reader, path, accepted string, v *hujson.Value, names []string, limit int, row func(string, *T) keySpec) (map[string]T, bool) {
+func readMap[T any](
+	r *reader, path, accepted string, v *hujson.Value, names []string, limit int, row func(string, *T) keySpec,
+) (map[string]T, bool) {
 	obj, ok := v.Value.(*hujson.Object)
 	if !ok || len(obj.Members) > limit {
 		r.addFault(path, accepted, "is not such an object")
@@ -139,7 +150,12 @@ func objectKey(name string, children []keySpec) keySpec {
 // objectListKey specifies a list of lo to hi objects. table returns the keys of one element, and
 // sets that element's defaults.
 func objectListKey[T any](name string, target *[]T, lo, hi int, table func(*T) []keySpec) keySpec {
-	k := keySpec{name: name, accepted: fmt.Sprintf("a list of %d to %d objects: [ {...} ]", lo, hi), children: table(new(T)), isObjectList: true}
+	k := keySpec{
+		name:         name,
+		accepted:     fmt.Sprintf("a list of %d to %d objects: [ {...} ]", lo, hi),
+		children:     table(new(T)),
+		isObjectList: true,
+	}
 	k.schema = func() *jsonSchema { return listSchema(objectSchema(k.children), lo, hi) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		arr, ok := v.Value.(*hujson.Array)
@@ -171,12 +187,15 @@ func objectListKey[T any](name string, target *[]T, lo, hi int, table func(*T) [
 func textListKey(name string, target *[]string, maxEntries, maxBytes int) keySpec {
 	accepted := fmt.Sprintf(`a list of at most %d texts: ["...", "..."]`, maxEntries)
 	return listKey(name, accepted, target, maxEntries, func(s *string) keySpec {
-		return keySpec{schema: textKey(name, s, maxBytes).matching(`\S.*`).schema, read: func(r *reader, at string, v *hujson.Value) {
-			textKey(name, s, maxBytes).read(r, at, v)
-			if *s == "" && !r.hasFault(at) {
-				r.addFault(at, accepted, "is empty")
-			}
-		}}
+		return keySpec{
+			schema: textKey(name, s, maxBytes).matching(`\S.*`).schema,
+			read: func(r *reader, at string, v *hujson.Value) {
+				textKey(name, s, maxBytes).read(r, at, v)
+				if *s == "" && !r.hasFault(at) {
+					r.addFault(at, accepted, "is empty")
+				}
+			},
+		}
 	})
 }
 
@@ -210,12 +229,19 @@ func choiceListKey(name string, target *[]string, allowed ...string) keySpec {
 
 // statusListKey specifies a list of HTTP statuses.
 func statusListKey(name string, p *[]int) keySpec {
-	return listKey(name, "a list of HTTP statuses from 200 to 599", p, 100, func(n *int) keySpec { return intKey(name, n, 200, 599) })
+	return listKey(name, "a list of HTTP statuses from 200 to 599", p, 100, func(n *int) keySpec {
+		return intKey(name, n, 200, 599)
+	})
 }
 
 // secretMapKey specifies an object whose values are references to secrets.
 func secretMapKey(name string, p *map[string]Secret, maxEntries int) keySpec {
-	k := keySpec{name: name, accepted: `an object such as {"X-Key": "file:hook-key"}, each value ` + AcceptedSecretForms, isSecret: true, isSecretMap: true}
+	k := keySpec{
+		name:        name,
+		accepted:    `an object such as {"X-Key": "file:hook-key"}, each value ` + AcceptedSecretForms,
+		isSecret:    true,
+		isSecretMap: true,
+	}
 	k.schema = func() *jsonSchema { return mapSchema(secretKey("", new(Secret)), maxEntries) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), maxEntries, secretKey); ok {

@@ -101,7 +101,12 @@ func durationKey(name string, target *time.Duration, unit, lo, hi time.Duration)
 	if unit == time.Minute {
 		unitName = "minutes"
 	}
-	k := keySpec{name: name, accepted: fmt.Sprintf("%g to %g %s", inUnits(lo), inUnits(hi), unitName), unit: unitName, specialValue: noSpecialValue()}
+	k := keySpec{
+		name:         name,
+		accepted:     fmt.Sprintf("%g to %g %s", inUnits(lo), inUnits(hi), unitName),
+		unit:         unitName,
+		specialValue: noSpecialValue(),
+	}
 	if hi >= 24*time.Hour {
 		k.accepted += fmt.Sprintf(", that is %gh", hi.Hours())
 	}

@@ -45,7 +45,9 @@ func identityKey(name string, target *string, limit int) keySpec {
 	}, name, target, limit)
 }
 
-func textKeyWith(read func(*reader, string, string, *hujson.Value) (string, bool), name string, target *string, limit int) keySpec {
+func textKeyWith(
+	read func(*reader, string, string, *hujson.Value) (string, bool), name string, target *string, limit int,
+) keySpec {
 	k := keySpec{name: name, accepted: fmt.Sprintf("text of at most %d bytes", limit)}
 	k.schema = func() *jsonSchema {
 		return &jsonSchema{Type: []string{"string"}, MaxLength: limit, Default: textSchema(*target).Default}
@@ -90,7 +92,13 @@ func (r *reader) checkEscapes(path, s string) {
 		return
 	}
 	c, _ := utf8.DecodeRuneInString(s[i:])
-	description, named := map[rune]string{'\b': `a \b`, '\f': `a \f`, '\n': `a line break, \n,`, '\r': `a line break, \r,`, '\t': `a tab, \t,`}[c]
+	description, named := map[rune]string{
+		'\b': `a \b`,
+		'\f': `a \f`,
+		'\n': `a line break, \n,`,
+		'\r': `a line break, \r,`,
+		'\t': `a tab, \t,`,
+	}[c]
 	if !named {
 		description = fmt.Sprintf("the character %U", c)
 	}
@@ -289,7 +297,11 @@ func secretKey(name string, target *Secret) keySpec {
 
 // secretLinkKey specifies a proxy's address, or a reference to an address that contains a password.
 func secretLinkKey(name string, target *Secret) keySpec {
-	k := keySpec{name: name, accepted: "http://HOST:PORT, or for one with a password a reference to the whole address: " + AcceptedSecretForms, isSecret: true}
+	k := keySpec{
+		name:     name,
+		accepted: "http://HOST:PORT, or for one with a password a reference to the whole address: " + AcceptedSecretForms,
+		isSecret: true,
+	}
 	k.schema = func() *jsonSchema {
 		return &jsonSchema{Type: []string{"string"}, Pattern: padded(referenceForm + linkForm)}
 	}

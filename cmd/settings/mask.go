@@ -132,7 +132,8 @@ func maskedReference(key, s string) string {
 		return "plain:" + hiddenMarker
 	case key != "ProxyUrl" || linkProblem(s) != "":
 		return hiddenMarker
-	case strings.Contains(s, "@"): // linkProblem reads user:123/password@host as a port and a path, but parseProxy does not
+		// linkProblem reads user:123/password@host as a port and a path, but parseProxy does not.
+	case strings.Contains(s, "@"):
 		return "plain:" + hiddenMarker
 	}
 	return s // a proxy without a password
@@ -147,7 +148,8 @@ var plainInComment = regexp.MustCompile(`(\PL)plain:(?:[^"\r\n*]|\*+[^/*"\r\n])*
 // such a match, including the colon after a key's name.
 var (
 	secretInComment = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`"(?:` + strings.Join(SecretKeys(), "|") + `)"\s*:\s*(?:"(?:[^"\\\r\n]|\\.)*"|\{[^{}]*\}|\[[^\[\]]*\])`)
+		return regexp.MustCompile(`"(?:` + strings.Join(SecretKeys(),
+			"|") + `)"\s*:\s*(?:"(?:[^"\\\r\n]|\\.)*"|\{[^{}]*\}|\[[^\[\]]*\])`)
 	})
 	textInComment = regexp.MustCompile(`"(?:[^"\\\r\n]|\\.)*"(?:\s*:)?`)
 )

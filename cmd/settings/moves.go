@@ -16,7 +16,8 @@ type Move struct {
 // receivers whose alerts expire, because these are sent all open alerts repeatedly anyway.
 func (o Origins) Moves(next *Cluster) (all []Move) {
 	for _, to := range next.AlertPipelines() {
-		if from, known := o.ByPipeline[to.Pipeline()]; known && !to.LifeCycle().NeedsRefresh && !to.SameReceiver(from.Destination) {
+		if from, known := o.ByPipeline[to.Pipeline()]; known && !to.LifeCycle().NeedsRefresh &&
+			!to.SameReceiver(from.Destination) {
 			all = append(all, Move{From: from, To: to})
 		}
 	}
@@ -36,7 +37,8 @@ func (d Destination) SameReceiver(other Destination) bool {
 
 	a := d.entry
 	b := other.entry
-	sameAccount := a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey) && strings.EqualFold(a.RuleId, b.RuleId)
+	sameAccount := a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey) &&
+		strings.EqualFold(a.RuleId, b.RuleId)
 	if sameAccount && d.Type == TypeApex {
 		return a.ApiKey.sameAs(b.ApiKey)
 	}

@@ -95,7 +95,8 @@ func (c *Cluster) warnOfPeriods(r *reader, plan MutePlan) {
 	endsAtGap := func(w MuteWindow) bool { return w.Week != nil && plan.includes(w) && w.Week.EndsAt(gap.From) }
 	r.addWarning(Fault{
 		Key: windowPath(slices.IndexFunc(c.MuteWindows, endsAtGap)) + ".Hours",
-		Message: fmt.Sprintf("leaves a gap from %s%s. The mute ends there, and what it has held back is sent. ", gap, others) +
+		Message: fmt.Sprintf("leaves a gap from %s%s. The mute ends there, and what it has held back is sent. ",
+			gap, others) +
 			"End a period when the next one begins; the end of a day is 24:00",
 		mayBeIntended: true,
 	})
@@ -117,7 +118,8 @@ func warnOfReversedZone(r *reader, path, zone string) {
 	}
 	r.addWarning(Fault{
 		Key: path,
-		Message: fmt.Sprintf("%q means UTC%s%s, because these names reverse the sign, and it has no summer time: ", zone, sign, hours) +
+		Message: fmt.Sprintf("%q means UTC%s%s, because these names reverse the sign, and it has no summer time: ",
+			zone, sign, hours) +
 			"name a city, such as Europe/Berlin",
 		mayBeIntended: true,
 	})

@@ -94,7 +94,8 @@ type Log struct {
 
 // Text formats the level, the size limits and EventLog as a section of node.json.
 func (l *Log) Text() string {
-	return fmt.Sprintf(`"Log": {"Level": %q, "MaxSizeMB": %d, "MaxBackups": %d, "EventLog": %v}`, l.Level, l.MaxSizeMB, l.MaxBackups, l.EventLog)
+	return fmt.Sprintf(`"Log": {"Level": %q, "MaxSizeMB": %d, "MaxBackups": %d, "EventLog": %v}`,
+		l.Level, l.MaxSizeMB, l.MaxBackups, l.EventLog)
 }
 
 // NodeDefaults returns the default values of node.json.

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	localDialTimeout     = 5 * time.Second // for connecting to this machine's node
-	localResponseTimeout = 2 * time.Second // the node responds from memory, but another program on the port may never respond
+	localDialTimeout = 5 * time.Second // for connecting to this machine's node
+	// The node responds from memory, but another program on the port may never respond.
+	localResponseTimeout = 2 * time.Second
 )
 
 // ServiceLogFile returns the file to which the node logs when it runs as a service.
@@ -53,7 +54,8 @@ func (n *Node) LocalTLS() (*tls.Config, error) {
 		return nil, fmt.Errorf("read the node's certificate: %w", err)
 	}
 
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true} // VerifyConnection replaces the usual verification
+	// VerifyConnection replaces the usual verification.
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true}
 	conf.VerifyConnection = func(s tls.ConnectionState) error {
 		if len(s.PeerCertificates) == 0 || !s.PeerCertificates[0].Equal(certs[0]) {
 			return errors.New("its certificate is not the one in Tls.CertFile: is it another program, or was the file renewed without Tls.KeyFile?")

@@ -69,7 +69,8 @@ func (n *Node) checkMembers(r *reader) {
 		r.addFault("Members", "", "at most one member can have the Role Witness, here %d have it", k)
 	}
 	if len(n.Members) == 2 && n.countRole(cluster.Witness) == 1 {
-		r.warn("Members", "a witness with only one other node makes the cluster less safe, not safer: add a node, or remove the witness")
+		r.warn("Members",
+			"a witness with only one other node makes the cluster less safe, not safer: add a node, or remove the witness")
 	}
 
 	ids := map[string]int{}
@@ -114,7 +115,9 @@ func (n *Node) checkLocalMember(r *reader) {
 	i := n.selfIndex()
 	if i < 0 {
 		hint := ""
-		if i := slices.IndexFunc(n.Members, func(m cluster.Member) bool { return strings.EqualFold(m.NodeID, n.NodeID) }); i >= 0 {
+		if i := slices.IndexFunc(n.Members, func(m cluster.Member) bool {
+			return strings.EqualFold(m.NodeID, n.NodeID)
+		}); i >= 0 {
 			hint = fmt.Sprintf(": Members[%d] has %q, and letter case counts", i, n.Members[i].NodeID)
 		}
 		r.addFault("NodeID", "", "no entry of Members has the NodeID %q%s", n.NodeID, hint)
@@ -125,8 +128,10 @@ func (n *Node) checkLocalMember(r *reader) {
 	if member.Role != "" && n.Role != "" && member.Role != n.Role {
 		r.addFault("Role", "", "is %s, but Members[%d].Role says %s", n.Role, i, member.Role)
 	}
-	if member.ClusterAddress != "" && n.ClusterAddress != "" && !strings.EqualFold(member.ClusterAddress, n.ClusterAddress) {
-		r.addFault("ClusterAddress", "", "is %s, but Members[%d].ClusterAddress says %s", n.ClusterAddress, i, member.ClusterAddress)
+	if member.ClusterAddress != "" && n.ClusterAddress != "" &&
+		!strings.EqualFold(member.ClusterAddress, n.ClusterAddress) {
+		r.addFault("ClusterAddress", "", "is %s, but Members[%d].ClusterAddress says %s",
+			n.ClusterAddress, i, member.ClusterAddress)
 	}
 }
 
@@ -170,7 +175,8 @@ func (n *Node) checkAdvertisedAddresses(r *reader) {
 	}
 	if loopbackIndex >= 0 && remoteIndex >= 0 {
 		r.warnInvalid(fmt.Sprintf("Members[%d].ClusterAddress", loopbackIndex), "the machine's name, as the others know it",
-			"%s always means the local machine, but Members[%d] is on another one", n.Members[loopbackIndex].ClusterAddress, remoteIndex)
+			"%s always means the local machine, but Members[%d] is on another one",
+			n.Members[loopbackIndex].ClusterAddress, remoteIndex)
 	}
 }
 
@@ -182,7 +188,8 @@ func (n *Node) checkScheme(r *reader, path, link string) {
 	case u.Port() == portOf(n.ListenAddress) && sameHost(u.Host, n.ClusterAddress):
 		r.warnInvalid(path, "", "begins with %s://, but this node uses %s on port %s", u.Scheme, n.scheme(), u.Port())
 	case u.Scheme == "http":
-		r.warn(path, "begins with http://, but Tls is set: write https://, unless this is a proxy or another node without Tls")
+		r.warn(path,
+			"begins with http://, but Tls is set: write https://, unless this is a proxy or another node without Tls")
 	}
 }
 
@@ -195,7 +202,11 @@ func sameHost(a, b string) bool {
 // checkPaths reports paths that cannot work on this operating system, or that both nodes of a pair
 // cannot share.
 func (n *Node) checkPaths(r *reader) {
-	for _, f := range []struct{ key, path string }{{"DataDir", n.DataDir}, {"ClaimDir", n.ClaimDir}, {"Log.File", n.Log.File}} {
+	for _, f := range []struct{ key, path string }{
+		{"DataDir", n.DataDir},
+		{"ClaimDir", n.ClaimDir},
+		{"Log.File", n.Log.File},
+	} {
 		if problem := pathProblem(runtime.GOOS, f.key, f.path); problem != "" {
 			r.warnInvalid(f.key, "", "%s", problem)
 		}
@@ -218,7 +229,9 @@ func pathProblem(goos, key, path string) string {
 
 // isOnOneMachine reports whether all nodes are on the same machine, as in a trial installation.
 func (n *Node) isOnOneMachine() bool {
-	return !slices.ContainsFunc(n.Members, func(m cluster.Member) bool { return !sameHost(m.ClusterAddress, n.ClusterAddress) })
+	return !slices.ContainsFunc(n.Members, func(m cluster.Member) bool {
+		return !sameHost(m.ClusterAddress, n.ClusterAddress)
+	})
 }
 
 // checkTls rejects a certificate without its key, and unencrypted connections between machines.
@@ -242,8 +255,9 @@ func (n *Node) checkTls(r *reader) {
 	case hasAny && !hasAll:
 		r.addFault("ClusterTls", "", "needs all of CertFile, KeyFile and CaFile, or none of them")
 	case !hasAll && len(n.Members) > 1 && !n.allMembersOnLoopback():
-		r.addFaultAt(r.offset("Members"), "ClusterTls", "", "nodes on several machines need CertFile, KeyFile and CaFile here, to encrypt their connections. "+
-			"scomconnector init makes these files; if you write node.json yourself, scomconnector cert ca and cert issue do")
+		r.addFaultAt(r.offset("Members"), "ClusterTls", "",
+			"nodes on several machines need CertFile, KeyFile and CaFile here, to encrypt their connections. "+
+				"scomconnector init makes these files; if you write node.json yourself, scomconnector cert ca and cert issue do")
 	}
 }
 

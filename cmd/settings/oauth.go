@@ -24,7 +24,8 @@ func (e *DestinationEntry) oauthKeys() []keySpec {
 }
 
 func (e *DestinationEntry) usesOAuth() bool {
-	return e.TokenUrl != "" || e.ClientId != "" || !e.ClientSecret.IsZero() || e.Scope != "" || e.Audience != "" || e.Resource != ""
+	return e.TokenUrl != "" || e.ClientId != "" || !e.ClientSecret.IsZero() || e.Scope != "" || e.Audience != "" ||
+		e.Resource != ""
 }
 
 // checkOAuth checks the OAuth2 keys, if any of them is set. needsURL means that TokenUrl has no
@@ -48,7 +49,8 @@ func (e *DestinationEntry) checkOAuth(r *reader, path string, needsURL bool) {
 	}
 	isAuthorization := func(name string) bool { return strings.EqualFold(name, "Authorization") }
 	if e.Username != "" || slices.ContainsFunc(slices.Collect(maps.Keys(e.Headers)), isAuthorization) {
-		r.addFault(path+".ClientId", "", "logs on with OAuth2, whose token needs the header Authorization: remove Username, or that header")
+		r.addFault(path+".ClientId", "",
+			"logs on with OAuth2, whose token needs the header Authorization: remove Username, or that header")
 	}
 }
 

@@ -68,11 +68,14 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 	}
 
 	removed := h.removedPipelines(stored)
-	candidates := slices.DeleteFunc(slices.Clone(removed), func(r Origin) bool { return h.isRecreated(findStored(stored, r.Pipeline), r.removedIn) })
+	candidates := slices.DeleteFunc(slices.Clone(removed), func(r Origin) bool {
+		return h.isRecreated(findStored(stored, r.Pipeline), r.removedIn)
+	})
 	h.matchRemoved(unmatched, candidates, origins.ByPipeline)
 
 	for _, r := range removed {
-		if _, reused := h.settingsAt(0).pipeline(r.Pipeline); !reused || origins.ByPipeline[r.Pipeline].Pipeline == r.Pipeline {
+		if _, reused := h.settingsAt(0).pipeline(r.Pipeline); !reused ||
+			origins.ByPipeline[r.Pipeline].Pipeline == r.Pipeline {
 			continue
 		}
 		name := displacedName(r.Pipeline, r.removedIn)
@@ -124,7 +127,9 @@ func (h History) matchRemoved(appeared []Destination, removed []Origin, into map
 	}
 	byReceiver := func(d Destination, r Origin) bool {
 		return sameReceiver(d, r) &&
-			!slices.ContainsFunc(removed, func(other Origin) bool { return other.Pipeline != r.Pipeline && sameReceiver(d, other) }) &&
+			!slices.ContainsFunc(removed, func(other Origin) bool {
+				return other.Pipeline != r.Pipeline && sameReceiver(d, other)
+			}) &&
 			!slices.ContainsFunc(appeared, func(other Destination) bool { return competes(other, d) && sameReceiver(other, r) })
 	}
 

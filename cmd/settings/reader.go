@@ -152,7 +152,8 @@ func (r *reader) reportUnknownKey(offset int, path, keyName string, table []keyS
 		return // the report is full, and finding the nearest key is slow
 	}
 	if keyName == "$schema" { // earlier releases would reject settings with this key
-		r.addFaultAt(offset, path, "", "is not accepted: name the schema in the editor's settings instead, see docs/settings.md")
+		r.addFaultAt(offset, path, "",
+			"is not accepted: name the schema in the editor's settings instead, see docs/settings.md")
 		return
 	}
 	if other, ok := foreign[keyName]; ok {
@@ -216,7 +217,13 @@ func (r *reader) addFaultAt(offset int, path, accepted, format string, args ...a
 		return
 	}
 	path = human.Clip(path, maxDisplayedKey)
-	r.faults = append(r.faults, Fault{File: r.file, Line: r.line(offset), Key: path, Message: fmt.Sprintf(format, args...), Accepted: accepted})
+	r.faults = append(r.faults, Fault{
+		File:     r.file,
+		Line:     r.line(offset),
+		Key:      path,
+		Message:  fmt.Sprintf(format, args...),
+		Accepted: accepted,
+	})
 }
 
 func (r *reader) warn(path, format string, args ...any) {

@@ -39,5 +39,7 @@ func (c *checker) suggestReminders(s *Cluster, e *DestinationEntry, path string)
 }
 
 func (c *Cluster) syncsAcknowledged() bool {
-	return slices.ContainsFunc(c.Destinations, func(e DestinationEntry) bool { return slices.Contains(e.SyncBack, string(syncback.ActionAcknowledge)) })
+	return slices.ContainsFunc(c.Destinations, func(e DestinationEntry) bool {
+		return slices.Contains(e.SyncBack, string(syncback.ActionAcknowledge))
+	})
 }

@@ -43,14 +43,16 @@ func linkedNames(d Destination, versions History) []string {
 	return names[1:]
 }
 
-// BlockedRenames explains each PreviousName in next that cannot take effect, because another receiver still has the new name.
+// BlockedRenames explains each PreviousName in next that cannot take effect, because another
+// receiver still has the new name.
 func (c *Cluster) BlockedRenames(next *Cluster) (all []string) {
 	for _, d := range next.Pipelines() {
 		holder, taken := c.pipeline(d.Pipeline())
 		previous, _ := c.pipeline(Destination{Name: d.PreviousName, Stream: d.Stream}.Pipeline())
 		if taken && d.SameReceiver(previous) && !d.SameReceiver(holder) {
-			all = append(all, fmt.Sprintf("PreviousName: %s cannot be renamed to %s, which is in use: remove %[2]s first, and rename in a second change",
-				d.PreviousName, d.Name))
+			all = append(all,
+				fmt.Sprintf("PreviousName: %s cannot be renamed to %s, which is in use: remove %[2]s first, and rename in a second change",
+					d.PreviousName, d.Name))
 		}
 	}
 	slices.Sort(all)

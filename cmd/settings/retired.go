@@ -27,7 +27,8 @@ func (n *Node) RetirementNotice(self peer.Machine) RetirementNotice {
 		uninstall = "stop this node, uninstall its service if it has one"
 	}
 	return RetirementNotice{
-		Text: fmt.Sprintf("this machine is retired, and delivers nothing: its node %s was %s on %s", n.NodeID, self.Retired, human.UTC(self.RetiredAt)),
+		Text: fmt.Sprintf("this machine is retired, and delivers nothing: its node %s was %s on %s",
+			n.NodeID, self.Retired, human.UTC(self.RetiredAt)),
 		Remedy: uninstall + ", and delete this node's folder and its DataDir. " +
 			"To use the machine again after that, run `scomconnector members add` on the cluster's Primary or Secondary. " +
 			"If no other node is left, keep the folder: docs/high-availability.md says how to undo a retirement",

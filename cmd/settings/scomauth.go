@@ -13,7 +13,8 @@ import (
 // CONTOSO\svc. It reports a malformed or contradictory account.
 func (s *ScomServer) normaliseAccount(r *reader, path string) {
 	if strings.Contains(s.UserId, "/") && s.Auth != scom.AuthKerberos {
-		r.warnInvalid(path+".UserId", "the account's name alone, with its domain in Domain", "%q contains a /, which no account name does", ClipRedacted(s.UserId))
+		r.warnInvalid(path+".UserId", "the account's name alone, with its domain in Domain",
+			"%q contains a /, which no account name does", ClipRedacted(s.UserId))
 		return
 	}
 	if s.Domain == "" {
@@ -76,7 +77,8 @@ func (s *ScomServer) checkCredentials(r *reader, path string, useCurrentUser boo
 	service, host, ok := strings.Cut(s.ServicePrincipalName, "/")
 	isMalformed := !ok || service == "" || host == "" || strings.ContainsAny(host, "/@ ")
 	if s.ServicePrincipalName != "" && isMalformed {
-		r.addFault(path+".ServicePrincipalName", "SERVICE/HOST, such as HTTP/scom1.contoso.com", "%q is not the name of a service", ClipRedacted(s.ServicePrincipalName))
+		r.addFault(path+".ServicePrincipalName", "SERVICE/HOST, such as HTTP/scom1.contoso.com",
+			"%q is not the name of a service", ClipRedacted(s.ServicePrincipalName))
 	}
 	if useCurrentUser {
 		return
@@ -110,7 +112,8 @@ func (s *ScomServer) checkKerberos(r *reader, path string, noPassword bool) {
 		r.addFault(path+".Domain", "", "is empty: with Auth kerberos it is the realm, such as CONTOSO.COM")
 	}
 	if strings.ContainsAny(s.UserId, `@\`) {
-		r.addFault(path+".UserId", "the account's name alone", `%q contains an @ or a \: the realm belongs in Domain`, ClipRedacted(s.UserId))
+		r.addFault(path+".UserId", "the account's name alone", `%q contains an @ or a \: the realm belongs in Domain`,
+			ClipRedacted(s.UserId))
 	}
 	switch {
 	case s.KeytabFile == "" && noPassword:

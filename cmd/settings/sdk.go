@@ -91,7 +91,8 @@ func (s *ScomServer) checkSDK(r *reader, path string, useCurrentUser bool) {
 	case host == "":
 		r.addFault(path+".ScomAddressHost", "", "is empty: with Api sdk it is the management server")
 	case linkProblem("https://"+host) != "", strings.Contains(host, "/"), isHostPort(host):
-		r.addFault(path+".ScomAddressHost", "HOST", "%q is not a management server's name: the SDK has one port, 5724", ClipRedacted(s.ScomAddressHost))
+		r.addFault(path+".ScomAddressHost", "HOST", "%q is not a management server's name: the SDK has one port, 5724",
+			ClipRedacted(s.ScomAddressHost))
 	default:
 		s.Url = "sdk://" + host
 	}
@@ -99,13 +100,15 @@ func (s *ScomServer) checkSDK(r *reader, path string, useCurrentUser bool) {
 	if r.isSet(path + ".Url") {
 		r.addFault(path+".Url", "", "is only used with Api rest, also for an SDK gateway: remove it, or remove Api")
 	}
-	for _, key := range []string{"KeytabFile", "Krb5ConfFile", "ServicePrincipalName", "LoginForm", "CaFile", "InsecureSkipVerify", "ProxyUrl"} {
+	for _, key := range []string{"KeytabFile", "Krb5ConfFile", "ServicePrincipalName", "LoginForm",
+		"CaFile", "InsecureSkipVerify", "ProxyUrl"} {
 		if r.isSet(path + "." + key) {
 			r.addFault(path+"."+key, "", "is only used with Api rest: remove it")
 		}
 	}
 	if s.Auth != scom.AuthNetwork {
-		r.addFault(path+".Auth", scom.AuthNetwork, "is only used with Api rest: the SDK takes UserId and Password, or with WinAuthOverride the service's own account")
+		r.addFault(path+".Auth", scom.AuthNetwork,
+			"is only used with Api rest: the SDK takes UserId and Password, or with WinAuthOverride the service's own account")
 	}
 
 	s.Auth = scom.AuthNetwork
@@ -162,7 +165,8 @@ func (c *checker) checkSDKInstalled(n *Node, s *Cluster) {
 	found, err := sdk.Find(n.SDKConfig(servers[0].Name, hclog.NewNullLogger()))
 	switch {
 	case err == nil:
-		c.addNote("SCOM's SDK %s in %s is called through %s", found.Version, found.Folder, strings.Join(found.BridgeCommand, " "))
+		c.addNote("SCOM's SDK %s in %s is called through %s",
+			found.Version, found.Folder, strings.Join(found.BridgeCommand, " "))
 	case hasOthers:
 		c.warn(key, "this node cannot query %s: %v", servers[0].Name, err)
 	default:

@@ -76,7 +76,8 @@ func unseal(encoded, keyFile string) (string, error) {
 	}
 	r, err := age.Decrypt(bytes.NewReader(sealed), identities...)
 	if _, isWrongKey := errors.AsType[*age.NoIdentityMatchError](err); isWrongKey {
-		return "", fmt.Errorf("%w: it was not sealed for the key in %s: run scomconnector secret set again, or secret seal with --for %s",
+		return "", fmt.Errorf(
+			"%w: it was not sealed for the key in %s: run scomconnector secret set again, or secret seal with --for %s",
 			errNoKey, keyFile, keys[0].Recipient())
 	}
 	if err != nil {
@@ -98,7 +99,8 @@ func ReadSecretKey(path string) ([]*age.X25519Identity, error) {
 	text, err := ReadBounded(path, maxSecretBytes)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return nil, fmt.Errorf("there is no key file %s: copy it from the node on which it was made, or make one with scomconnector secret keygen", path)
+		return nil, fmt.Errorf(
+			"there is no key file %s: copy it from the node on which it was made, or make one with scomconnector secret keygen", path)
 	case err != nil:
 		return nil, fmt.Errorf("key file %s: %s", path, fileErrorText(err))
 	}
@@ -111,7 +113,8 @@ func ReadSecretKey(path string) ([]*age.X25519Identity, error) {
 		}
 		k, err := age.ParseX25519Identity(line)
 		if err != nil { // age's own error may quote the line
-			return nil, fmt.Errorf("%w %s holds something other than keys, which begin with AGE-SECRET-KEY-1", ErrDamagedKey, path)
+			return nil, fmt.Errorf("%w %s holds something other than keys, which begin with AGE-SECRET-KEY-1",
+				ErrDamagedKey, path)
 		}
 		keys = append(keys, k)
 	}

@@ -42,7 +42,8 @@ const maxSecretBytes = 16 << 10
 const bareSecretMessage = "must say where the secret is kept, and not be the secret itself"
 
 var (
-	errBareSecret  = errors.New(bareSecretMessage + ". Text that another program encrypted cannot be read: enter the password again")
+	errBareSecret = errors.New(bareSecretMessage +
+		". Text that another program encrypted cannot be read: enter the password again")
 	errEmptySecret = errors.New("has nothing after the colon")
 )
 

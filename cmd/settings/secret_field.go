@@ -57,7 +57,9 @@ func secretFieldsIn(root *hujson.Value) []SecretField {
 		}
 	}
 
-	for _, s := range slices.SortedFunc(slices.Values(c.ScomServers), func(a, b ScomServer) int { return a.index - b.index }) {
+	for _, s := range slices.SortedFunc(slices.Values(c.ScomServers), func(a, b ScomServer) int {
+		return a.index - b.index
+	}) {
 		add(SecretField{list: "ScomServers", index: s.index, Entry: s.Name}, scomTable(new(ScomServer)))
 	}
 	for i, m := range c.MoogServers {
@@ -130,7 +132,8 @@ func FindSecretFields(text []byte, typed string) ([]SecretField, error) {
 		if len(listed) == 0 {
 			return nil, fmt.Errorf("the argument %s, and the settings in use have no secret yet", problem)
 		}
-		return nil, fmt.Errorf("the argument %s. The settings in use have these secrets:%s", problem, strings.Join(listed, ""))
+		return nil, fmt.Errorf("the argument %s. The settings in use have these secrets:%s",
+			problem, strings.Join(listed, ""))
 	}
 
 	for _, p := range all {
@@ -150,7 +153,9 @@ func matchTypedKey(all []SecretField, typed string) []SecretField {
 		func(p SecretField) bool { return strings.EqualFold(p.Key, typed) },
 		func(p SecretField) bool { return strings.EqualFold(p.keyWithEntry(p.Entry), typed) },
 	} {
-		if found := slices.DeleteFunc(slices.Clone(all), func(p SecretField) bool { return p.isUnnamed() || !matches(p) }); len(found) > 0 {
+		if found := slices.DeleteFunc(slices.Clone(all), func(p SecretField) bool {
+			return p.isUnnamed() || !matches(p)
+		}); len(found) > 0 {
 			return found
 		}
 	}

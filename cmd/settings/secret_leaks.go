@@ -16,7 +16,8 @@ import (
 // first starts are not checked.
 func (n *Node) CheckLeaksNodeSecrets(c *Cluster, name string, stored func() []state.ConfigVersion) (faults Faults) {
 	nodeFiles := slices.Clone(n.dependencies)
-	for _, path := range []string{n.Path, filepath.Join(n.Dir, SecretKeyFileName), filepath.Join(n.Dir, ClusterFileName), filepath.Join(n.DataDir, activeCopyName)} {
+	for _, path := range []string{n.Path, filepath.Join(n.Dir, SecretKeyFileName), filepath.Join(n.Dir, ClusterFileName),
+		filepath.Join(n.DataDir, activeCopyName)} {
 		nodeFiles = append(nodeFiles, Dependency{Key: filepath.Base(path), Path: path})
 	}
 
@@ -25,8 +26,11 @@ func (n *Node) CheckLeaksNodeSecrets(c *Cluster, name string, stored func() []st
 		i := slices.IndexFunc(nodeFiles, func(o Dependency) bool { return sameFile(o.Path, path) })
 		if i >= 0 && !slices.ContainsFunc(stored(), func(v state.ConfigVersion) bool { return r.isIn(v.Text, n.Dir) }) {
 			faults = append(faults, Fault{
-				File: name, Line: r.Line, Key: r.Key,
-				Message: "names the node's own " + nodeFiles[i].Key + ", which must not be sent to a server: give the server a secret of its own",
+				File: name,
+				Line: r.Line,
+				Key:  r.Key,
+				Message: "names the node's own " + nodeFiles[i].Key +
+					", which must not be sent to a server: give the server a secret of its own",
 			})
 		}
 	}
@@ -45,6 +49,7 @@ func sameFile(a, b string) bool {
 func (r SecretRef) isIn(text []byte, dir string) bool {
 	c, _ := ParseCluster("", text, Options{Dir: dir})
 	return slices.ContainsFunc(c.secrets, func(old SecretRef) bool {
-		return old.Secret.String() == r.Secret.String() && listIndex.ReplaceAllString(old.Key, "") == listIndex.ReplaceAllString(r.Key, "")
+		return old.Secret.String() == r.Secret.String() &&
+			listIndex.ReplaceAllString(old.Key, "") == listIndex.ReplaceAllString(r.Key, "")
 	})
 }

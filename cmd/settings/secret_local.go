@@ -13,7 +13,8 @@ type LocalSecret struct {
 	Key    string // such as ScomServers[0].Password
 	Source string // where this node reads it, such as "the file /etc/scomconnector/scom-password"
 	Value  Secret // the content that was read
-	// Server and Account are set for the password of a SCOM account: the name of the server, and DOMAIN\user.
+	// Server and Account are set for the password of a SCOM account: the name of the server, and
+	// DOMAIN\user.
 	Server, Account string
 }
 
@@ -61,8 +62,12 @@ func asSecret(text string) Secret {
 // isUnusedSecret reports whether another key switches the secret off.
 func (c *Cluster) isUnusedSecret(secret Secret) bool {
 	isUnusedToken := secret == c.AuthTokenCode && !c.AuthTokenRequired
-	isUnusedPassword := c.WinAuthOverride && slices.ContainsFunc(c.ScomServers, func(s ScomServer) bool { return s.Password == secret })
-	isUnusedProxyPassword := slices.ContainsFunc(c.MoogServers, func(m MoogServer) bool { return m.ProxyPassword == secret && !m.IsProxyRequired })
+	isUnusedPassword := c.WinAuthOverride && slices.ContainsFunc(c.ScomServers, func(s ScomServer) bool {
+		return s.Password == secret
+	})
+	isUnusedProxyPassword := slices.ContainsFunc(c.MoogServers, func(m MoogServer) bool {
+		return m.ProxyPassword == secret && !m.IsProxyRequired
+	})
 	return isUnusedToken || isUnusedPassword || isUnusedProxyPassword
 }
 

@@ -21,7 +21,8 @@ func (n NewReceiver) String() string {
 	if n.Key != n.PreviousKey {
 		as = ", as " + n.Key
 	}
-	return fmt.Sprintf("this change sends the secret of %s to a new receiver%s: %s", n.PreviousKey, as, human.List(n.Receivers, "and"))
+	return fmt.Sprintf("this change sends the secret of %s to a new receiver%s: %s",
+		n.PreviousKey, as, human.List(n.Receivers, "and"))
 }
 
 // NewReceivers returns the secrets that c would send to new receivers. versions are the earlier
@@ -70,7 +71,9 @@ func (u secretUse) compareWith(others []secretUse) NewReceiver {
 }
 
 func addedReceivers(now, before []string) []string {
-	return filterSlice(now, func(r string) bool { return !slices.Contains(before, r) && !slices.Contains(before, withoutTLS(r)) })
+	return filterSlice(now, func(r string) bool {
+		return !slices.Contains(before, r) && !slices.Contains(before, withoutTLS(r))
+	})
 }
 
 // withoutTLS changes https to http, for a comparison with an earlier address. Turning TLS on adds

@@ -34,7 +34,10 @@ func isFromSecretSet(reference string) bool {
 
 // SealedSecrets returns the SecretRefs that are sealed.
 func (c *Cluster) SealedSecrets() []SecretRef {
-	return slices.DeleteFunc(slices.Clone(c.secrets), func(r SecretRef) bool { _, isSealed := r.Secret.sealed(); return !isSealed })
+	return slices.DeleteFunc(slices.Clone(c.secrets), func(r SecretRef) bool {
+		_, isSealed := r.Secret.sealed()
+		return !isSealed
+	})
 }
 
 // SecretsFromSecretSet returns the secrets that "secret set" has written.
@@ -45,7 +48,8 @@ func (c *Cluster) SecretsFromSecretSet() []SecretRef {
 // IsDecryptionFault reports whether a node's fault says that it cannot decrypt this secret.
 // Releases up to 0.3.0 send only the fault's text, without a code.
 func (r SecretRef) IsDecryptionFault(text, code string) bool {
-	return code == Fault{Key: r.Key, lacksSecretKey: true}.Code() || strings.Contains(text, ": "+r.Key+": "+errNoKey.Error())
+	return code == Fault{Key: r.Key, lacksSecretKey: true}.Code() ||
+		strings.Contains(text, ": "+r.Key+": "+errNoKey.Error())
 }
 
 // SecretRollback describes what a rollback does with the secrets that "secret set" has written.
@@ -76,7 +80,8 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 		added := addedBySecretSet(current, fieldsByVersion)
 		matched := false
 		for _, field := range old {
-			if field.isUnnamed() && field.path[0] == current.path[0] && !containsKey(old, field.withPath(nil, current.path...).Key) {
+			if field.isUnnamed() && field.path[0] == current.path[0] &&
+				!containsKey(old, field.withPath(nil, current.path...).Key) {
 				field = field.withPath(nil, current.path...)
 			}
 			staysUnset := field.Reference == "" && !added
@@ -95,7 +100,9 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 	}
 
 	for _, p := range old {
-		unchanged := slices.ContainsFunc(inUse, func(now SecretField) bool { return p.correspondsTo(now) && now.Reference == p.Reference })
+		unchanged := slices.ContainsFunc(inUse, func(now SecretField) bool {
+			return p.correspondsTo(now) && now.Reference == p.Reference
+		})
 		outdated := slices.ContainsFunc(inUse, func(current SecretField) bool {
 			related := current.sameKey(p) || current.owner.sameAccount(p.owner)
 			return isFromSecretSet(current.Reference) && current.Reference != p.Reference && related
@@ -106,7 +113,10 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 	}
 
 	rollback.Dropped = slices.DeleteFunc(unmatched, func(now SecretField) bool {
-		return containsKey(rollback.Reverted, now.Key) || slices.ContainsFunc(slices.Concat(old, rollback.Kept), func(p SecretField) bool { return p.Reference == now.Reference })
+		return containsKey(rollback.Reverted, now.Key) ||
+			slices.ContainsFunc(slices.Concat(old, rollback.Kept), func(p SecretField) bool {
+				return p.Reference == now.Reference
+			})
 	})
 	return rollback
 }
@@ -132,9 +142,13 @@ func withEarlierNames(current SecretField, newestFirst [][]SecretField) SecretFi
 		renamed := filterSlice(before, func(old SecretField) bool {
 			gone := !slices.ContainsFunc(after, func(p SecretField) bool { return p.Entry == old.Entry })
 			return gone && old.Reference != "" && old.sameOwner(current) &&
-				slices.ContainsFunc(after, func(p SecretField) bool { return p.correspondsTo(current) && p.Reference == old.Reference })
+				slices.ContainsFunc(after, func(p SecretField) bool {
+					return p.correspondsTo(current) && p.Reference == old.Reference
+				})
 		})
-		if len(renamed) == 1 && !slices.ContainsFunc(before, func(old SecretField) bool { return old.correspondsTo(current) }) {
+		if len(renamed) == 1 && !slices.ContainsFunc(before, func(old SecretField) bool {
+			return old.correspondsTo(current)
+		}) {
 			current.owner.names = append(slices.Clip(current.owner.names), renamed[0].Entry)
 		}
 	}
@@ -149,7 +163,9 @@ func containsKey(fields []SecretField, key string) bool {
 // "config apply" added is removed by a rollback.
 func addedBySecretSet(current SecretField, newestFirst [][]SecretField) bool {
 	for _, version := range slices.Backward(newestFirst) {
-		if i := slices.IndexFunc(version, func(p SecretField) bool { return p.Reference != "" && p.correspondsTo(current) }); i >= 0 {
+		if i := slices.IndexFunc(version, func(p SecretField) bool {
+			return p.Reference != "" && p.correspondsTo(current)
+		}); i >= 0 {
 			return isFromSecretSet(version[i].Reference)
 		}
 	}

@@ -73,7 +73,8 @@ func (m *MoogServer) ownerOf(key string) secretOwner {
 		proxy := hostPort(m.MoogProxyIP, m.MoogProxyPort)
 		return proxySecretOwner(proxySecretFor(proxy), proxy).withAccount(m.ProxyUsername, proxy)
 	}
-	return serverSecretOwner(proxySecretFor(m.Proxy), m.Address).withAccount(m.Username, hostOf(m.Address), "destination "+m.Destination)
+	return serverSecretOwner(proxySecretFor(m.Proxy), m.Address).withAccount(m.Username, hostOf(m.Address),
+		"destination "+m.Destination)
 }
 
 func (e *DestinationEntry) ownerOf(key string) secretOwner {

@@ -25,7 +25,9 @@ const maxPipelines = 56
 // alerts, then those of events, if events are polled.
 func (c *Cluster) Pipelines() []Destination {
 	all := c.AllDestinations()
-	out := slices.DeleteFunc(slices.Clone(all), func(d Destination) bool { return !slices.Contains(d.streams, StreamAlerts) })
+	out := slices.DeleteFunc(slices.Clone(all), func(d Destination) bool {
+		return !slices.Contains(d.streams, StreamAlerts)
+	})
 	for _, d := range all {
 		if c.IsActiveEventPolling && slices.Contains(d.streams, StreamEvents) {
 			d.Stream = StreamEvents
@@ -103,8 +105,9 @@ func (c *Cluster) checkEvents(r *reader) {
 		return
 	}
 	if len(c.ScomServers) > 0 && !c.HasEvents() && !r.hasFault("ScomServers") {
-		r.addFault("IsActiveEventPolling", "false, or true with a server that has events", "no server in ScomServers has events: a web console has alerts only. "+
-			`Set Api of a management server to "sdk", or Url to an SDK gateway's address (scomconnector gateway)`)
+		r.addFault("IsActiveEventPolling", "false, or true with a server that has events",
+			"no server in ScomServers has events: a web console has alerts only. "+
+				`Set Api of a management server to "sdk", or Url to an SDK gateway's address (scomconnector gateway)`)
 	}
 }
 

@@ -23,7 +23,8 @@ func (c *Cluster) warnOfSurprisingValues(r *reader) {
 			r.warn(path+".CaFile", "is not used, since the address begins with http://")
 		}
 		if strings.Contains(s.UserId, "@") && s.Domain != "" && s.Auth != "kerberos" {
-			r.warn(path+".UserId", `SCOM gets %s\%s: write the account's name without the @, or leave Domain empty`, ClipRedacted(s.Domain), ClipRedacted(s.UserId))
+			r.warn(path+".UserId", `SCOM gets %s\%s: write the account's name without the @, or leave Domain empty`,
+				ClipRedacted(s.Domain), ClipRedacted(s.UserId))
 		}
 		if InQuotes(s.Domain+s.UserId) || InQuotes(s.Domain) || InQuotes(s.UserId) {
 			r.warn(path+".UserId", "SCOM gets the account with the quotation marks in Domain or UserId: remove them")
@@ -69,7 +70,8 @@ func (c *Cluster) warnOfSurprisingValues(r *reader) {
 		r.warnInvalid("CallbackActions.Closed", "255", "is 0, New: a request to close an alert would reopen it in SCOM")
 	}
 	if isLoopbackLink(c.ConnectorUrl) {
-		r.warn("ConnectorUrl", "always means the local machine: a destination finds the connector there only if both run on the same one")
+		r.warn("ConnectorUrl",
+			"always means the local machine: a destination finds the connector there only if both run on the same one")
 	}
 }
 
@@ -77,13 +79,18 @@ func (n *Node) warnOfSurprisingValues(r *reader) {
 	if n.Coordination != "etcd" && len(n.Etcd.Endpoints) > 0 {
 		r.warn("Etcd.Endpoints", "is not used, since Coordination is raft: to use etcd, set Coordination to etcd")
 	}
-	if u, err := url.Parse(n.AdvertiseUrl); err == nil && u.Port() == portOf(n.ListenAddress) && isLoopback(n.ListenAddress) && !isLoopback(u.Host) && u.Host != "" {
-		r.warn("ListenAddress", "is %s, which only this machine can reach, but AdvertiseUrl sends others to %s", n.ListenAddress, n.AdvertiseUrl)
+	if u, err := url.Parse(n.AdvertiseUrl); err == nil && u.Port() == portOf(n.ListenAddress) &&
+		isLoopback(n.ListenAddress) && !isLoopback(u.Host) && u.Host != "" {
+		r.warn("ListenAddress", "is %s, which only this machine can reach, but AdvertiseUrl sends others to %s",
+			n.ListenAddress, n.AdvertiseUrl)
 	}
 	if isLoopbackLink(n.AdvertiseUrl) && len(n.Members) > 0 && !n.allMembersOnLoopback() {
 		r.warn("AdvertiseUrl", "always means the local machine: the other nodes and destinations cannot find this one there")
 	}
-	for key, file := range map[string]string{"Auth.CallbackTokenFile": n.Auth.CallbackTokenFile, "Auth.ReadTokenFile": n.Auth.ReadTokenFile} {
+	for key, file := range map[string]string{
+		"Auth.CallbackTokenFile": n.Auth.CallbackTokenFile,
+		"Auth.ReadTokenFile":     n.Auth.ReadTokenFile,
+	} {
 		if file != "" && file == n.Auth.OperatorTokenFile {
 			r.warn(key, "is the operator token's file: everyone who has that token may change everything")
 		}

@@ -42,7 +42,12 @@ func (c *Cluster) SyncBackDestinations() []Destination {
 func (c *Cluster) SyncBackConfig(d Destination) (cfg SyncBackConfig, err error) {
 	entry := d.entry
 	typ := typeNamed(d.Type)
-	cfg.Config = syncback.Config{Destination: d.Name, Product: typ.product, Server: entry.apiURL(), SendsFields: entry.Changes == "all"}
+	cfg.Config = syncback.Config{
+		Destination: d.Name,
+		Product:     typ.product,
+		Server:      entry.apiURL(),
+		SendsFields: entry.Changes == "all",
+	}
 	for _, action := range entry.SyncBack {
 		cfg.Actions = append(cfg.Actions, syncback.Action(action))
 	}
@@ -67,7 +72,8 @@ func (e *DestinationEntry) apiURL() string {
 
 func (e *DestinationEntry) syncBackKeys() []keySpec {
 	return []keySpec{
-		choiceListKey("SyncBack", &e.SyncBack, string(syncback.ActionClose), string(syncback.ActionAcknowledge), string(syncback.ActionTicket)),
+		choiceListKey("SyncBack", &e.SyncBack, string(syncback.ActionClose), string(syncback.ActionAcknowledge),
+			string(syncback.ActionTicket)),
 		publicLinkKey("ApiUrl", &e.ApiUrl),
 	}
 }
@@ -80,8 +86,11 @@ func (c *Cluster) checkSyncBack(r *reader, path string, e *DestinationEntry) {
 	if e.setsMapping {
 		mapping = e.Mapping
 	}
-	if slices.ContainsFunc(slices.Collect(maps.Keys(mapping)), func(field string) bool { return strings.EqualFold(field, "signature") }) {
-		r.addFault(path+".SyncBack", "", "finds alerts by their default signature: give this destination a Mapping without signature")
+	if slices.ContainsFunc(slices.Collect(maps.Keys(mapping)), func(field string) bool {
+		return strings.EqualFold(field, "signature")
+	}) {
+		r.addFault(path+".SyncBack", "",
+			"finds alerts by their default signature: give this destination a Mapping without signature")
 	}
 	if !slices.Contains(e.Streams, StreamAlerts) {
 		r.addFault(path+".SyncBack", "", "needs alerts in Streams")

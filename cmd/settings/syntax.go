@@ -83,7 +83,8 @@ func ParseJSON(file string, text []byte) (hujson.Value, *Fault) {
 	}
 
 	if i := bytes.IndexByte(text, 0); i >= 0 {
-		return fault(lineOf(text, i), "there is a NUL character: PowerShell's >> may have added text in UTF-16; save the whole file as UTF-8")
+		return fault(lineOf(text, i),
+			"there is a NUL character: PowerShell's >> may have added text in UTF-16; save the whole file as UTF-8")
 	}
 	if lines := bytes.TrimSpace(text); bytes.ContainsRune(lines, '\r') && !bytes.ContainsRune(lines, '\n') {
 		return fault(0, "the lines end with CR alone, which does not end a comment: save the file with LF or CRLF")
@@ -95,7 +96,8 @@ func ParseJSON(file string, text []byte) (hujson.Value, *Fault) {
 	}
 	line, _ := strconv.Atoi(match[1])
 	if strings.Contains(match[3], "EOF") {
-		return fault(lineOf(text, len(text)), "is not JSON: the file ends too early: a bracket, a quotation mark or a comment is not closed")
+		return fault(lineOf(text, len(text)),
+			"is not JSON: the file ends too early: a bracket, a quotation mark or a comment is not closed")
 	}
 	return fault(line, "is not JSON, near column %s: %s", match[2], explainSyntaxError(match[3]))
 }
@@ -114,9 +116,11 @@ var commonSyntaxMistakes = []struct {
 	parserMessage *regexp.Regexp
 	explanation   string
 }{
-	{regexp.MustCompile(`^invalid literal: "`), `the text in quotes is not valid JSON: a backslash is written \\, a quotation mark \"`},
+	{regexp.MustCompile(`^invalid literal: "`),
+		`the text in quotes is not valid JSON: a backslash is written \\, a quotation mark \"`},
 	{regexp.MustCompile(`^invalid literal`), "is neither a number nor true, false or null: text goes in quotes"},
-	{regexp.MustCompile(`character '[“”„‘’«»]'`), `text goes in straight quotation marks, "...", not in those of a word processor`},
+	{regexp.MustCompile(`character '[“”„‘’«»]'`),
+		`text goes in straight quotation marks, "...", not in those of a word processor`},
 	{regexp.MustCompile(`character '\\''`), `text goes in double quotation marks, "..."`},
 	{regexp.MustCompile("character '`'"), "the lines with ``` are not part of the settings: delete them"},
 	{regexp.MustCompile(`character '#'`), "a comment begins with //"},

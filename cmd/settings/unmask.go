@@ -34,7 +34,8 @@ func hasMasks(text []byte) bool {
 
 // errMaskedSecret rejects "(hidden)", which would otherwise be tried as a password until the
 // account is locked.
-var errMaskedSecret = errors.New(hiddenMarker + " is shown instead of a secret: write where the secret is kept, or plain: and the secret itself. " +
+var errMaskedSecret = errors.New(hiddenMarker +
+	" is shown instead of a secret: write where the secret is kept, or plain: and the secret itself. " +
 	"It is kept only for the same addresses, proxy and account. Or seal it first, as in scomconnector secret set AuthTokenCode " +
 	"or secret set Destinations[NAME].ApiKey, and begin the change again with the operator token")
 
@@ -83,11 +84,14 @@ func restoreSecrets(root, from *hujson.Value) {
 			wasHidden := inlineSecret(old.value) != "" || wasPlainProxy
 			return isMasked(p.value) && wasHidden && p.sameOwner(old)
 		})
-		if named := filterSlice(found, func(old SecretField) bool { return overlap(p.owner.names, []string{old.Entry}) }); len(named) > 0 {
+		if named := filterSlice(found, func(old SecretField) bool {
+			return overlap(p.owner.names, []string{old.Entry})
+		}); len(named) > 0 {
 			found = named
 		}
 		keepsReceivers := slices.ContainsFunc(found, func(old SecretField) bool { return !p.owner.addsReceiver(old.owner) })
-		if keepsReceivers && len(slices.CompactFunc(found, func(a, b SecretField) bool { return a.Reference == b.Reference })) == 1 {
+		if keepsReceivers &&
+			len(slices.CompactFunc(found, func(a, b SecretField) bool { return a.Reference == b.Reference })) == 1 {
 			p.value.Value = found[0].value.Value
 		}
 	}

@@ -13,7 +13,8 @@ import (
 // maskedAccount is the text that Masked puts in place of the user name and password in an address.
 const maskedAccount = redact.HiddenAccount
 
-const maskedAccountMessage = "contains " + maskedAccount + ", which is only shown in place of a user name or password: write the real text before the @"
+const maskedAccountMessage = "contains " + maskedAccount +
+	", which is only shown in place of a user name or password: write the real text before the @"
 
 // IsAboutMask reports whether the fault is about a masked account in a value. Such a fault is
 // expected in a text that a node has masked.
@@ -103,7 +104,8 @@ func (p textSpan) walk(v *hujson.Value, change func(textSpan) string) {
 	case *hujson.Object:
 		inner := p
 		if p.key == "Destinations" {
-			inner.destinationNames = []string{compactJSON(objectMembers(v)["Name"]), compactJSON(objectMembers(v)["PreviousName"])}
+			inner.destinationNames = []string{compactJSON(objectMembers(v)["Name"]),
+				compactJSON(objectMembers(v)["PreviousName"])}
 		}
 		for i := range c.Members {
 			m := &c.Members[i]
@@ -131,7 +133,12 @@ func (p textSpan) walk(v *hujson.Value, change func(textSpan) string) {
 func (p textSpan) walkComments(e *hujson.Extra, change func(textSpan) string) {
 	lines := strings.Split(string(*e), "\n")
 	for i, line := range lines {
-		lines[i] = change(textSpan{key: commentKey, destinationNames: p.destinationNames, text: line, masked: strings.TrimSpace(line)})
+		lines[i] = change(textSpan{
+			key:              commentKey,
+			destinationNames: p.destinationNames,
+			text:             line,
+			masked:           strings.TrimSpace(line),
+		})
 	}
 	changed := hujson.Extra(strings.Join(lines, "\n"))
 	// Keep the change only if it masks to the same text. After an edit of the surrounding lines, a

@@ -16,9 +16,15 @@ const TypeWebhook = "webhook"
 
 func webhookType() destinationType {
 	return destinationType{
-		name: TypeWebhook, product: "Webhook", paging: MayPage, shape: normalise.MoogsoftShape, mappingListsFields: true,
-		lifeCycle: decide.LifeCycle{PeopleReadEnds: true},
-		keys:      (*DestinationEntry).webhookKeys, check: (*DestinationEntry).checkWebhook, kind: (*DestinationEntry).webhookKind,
+		name:               TypeWebhook,
+		product:            "Webhook",
+		paging:             MayPage,
+		shape:              normalise.MoogsoftShape,
+		mappingListsFields: true,
+		lifeCycle:          decide.LifeCycle{PeopleReadEnds: true},
+		keys:               (*DestinationEntry).webhookKeys,
+		check:              (*DestinationEntry).checkWebhook,
+		kind:               (*DestinationEntry).webhookKind,
 	}
 }
 
@@ -44,8 +50,10 @@ var secretPathHosts = []string{"hooks.slack.com", "discord.com"}
 func (e *DestinationEntry) checkWebhook(r *reader, path string) {
 	e.checkBasicAuth(r, path)
 	e.checkOAuth(r, path, true)
-	if u, err := url.Parse(e.Url); err == nil && slices.Contains(secretPathHosts, u.Hostname()) && len(pathSegments(u.Path)) > 2 {
-		r.warn(path+".Url", "has a key in its path, and is shown on the pages and in the log: give the secret part in UrlSecret")
+	if u, err := url.Parse(e.Url); err == nil && slices.Contains(secretPathHosts, u.Hostname()) &&
+		len(pathSegments(u.Path)) > 2 {
+		r.warn(path+".Url",
+			"has a key in its path, and is shown on the pages and in the log: give the secret part in UrlSecret")
 	}
 	if e.WrapName != "events" && e.Body != publisher.BodyWrapped {
 		r.warn(path+".WrapName", "is not used, since Body is %s", e.Body)

@@ -28,7 +28,9 @@ var (
 // escape sequence, as in 'CONTOSO\tom'. It skips strings that the expression only outputs, because
 // line breaks are common there.
 func backslashWarnings(source string, root *ast.Node, uses []string) []string {
-	usesMultilineField := slices.ContainsFunc(uses, func(field string) bool { return strings.HasSuffix(field, "description") || field == "data" })
+	usesMultilineField := slices.ContainsFunc(uses, func(field string) bool {
+		return strings.HasSuffix(field, "description") || field == "data"
+	})
 	runes := []rune(source)
 	var warnings []string
 

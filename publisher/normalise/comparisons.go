@@ -28,14 +28,27 @@ type enumValue []string
 var enumValues = map[string][]enumValue{
 	"severity": {{"Information", "Informational"}, {"Warning"}, {"Unknown"}, {"Error", "Critical"}},
 	"priority": {{"Low", "0"}, {"Normal", "Medium", "1"}, {"High", "2"}},
-	"level":    {{"Unknown"}, {"Audit success", "SuccessAudit"}, {"Information"}, {"Audit failure", "FailureAudit"}, {"Warning"}, {"Error"}}, // a field of SCOM events
+	// A field of SCOM events.
+	"level": {
+		{"Unknown"},
+		{"Audit success", "SuccessAudit"},
+		{"Information"},
+		{"Audit failure", "FailureAudit"},
+		{"Warning"},
+		{"Error"},
+	},
 }
 
 // standardStates are the resolution states of a new SCOM installation. A site may add others, whose
 // names are unknown here.
 var standardStates = map[string]int{
-	"new": int(alert.StateNew), "awaiting evidence": 247, "assigned to engineering": 248, "acknowledged": int(alert.StateAcknowledged), "scheduled": 250,
-	"resolved": int(alert.StateResolved), "closed": int(alert.StateClosed),
+	"new":                     int(alert.StateNew),
+	"awaiting evidence":       247,
+	"assigned to engineering": 248,
+	"acknowledged":            int(alert.StateAcknowledged),
+	"scheduled":               250,
+	"resolved":                int(alert.StateResolved),
+	"closed":                  int(alert.StateClosed),
 }
 
 // comparisonRewriter is an ast.Visitor that rewrites comparisons between fields and constants to
@@ -54,7 +67,8 @@ func (c *comparisonRewriter) Visit(node *ast.Node) {
 	if !ok {
 		return
 	}
-	if flipped, is := swappedOperators[comparison.Operator]; is && fieldIn(comparison.Left) == "" && fieldIn(comparison.Right) != "" {
+	if flipped, is := swappedOperators[comparison.Operator]; is && fieldIn(comparison.Left) == "" &&
+		fieldIn(comparison.Right) != "" {
 		comparison.Left, comparison.Right = comparison.Right, comparison.Left
 		comparison.Operator = flipped
 	}
@@ -158,7 +172,9 @@ func (c *comparisonRewriter) rewriteEnum(node *ast.Node, comparison *ast.BinaryN
 
 // rewriteAsList replaces the comparison with "field in [...]", listing the values whose index
 // isSelected accepts.
-func (c *comparisonRewriter) rewriteAsList(node *ast.Node, comparison *ast.BinaryNode, field string, isSelected func(i int) bool) {
+func (c *comparisonRewriter) rewriteAsList(
+	node *ast.Node, comparison *ast.BinaryNode, field string, isSelected func(i int) bool,
+) {
 	list := &ast.ArrayNode{}
 	for i, v := range enumValues[field] {
 		if isSelected(i) {
@@ -166,7 +182,8 @@ func (c *comparisonRewriter) rewriteAsList(node *ast.Node, comparison *ast.Binar
 		}
 	}
 	if len(list.Nodes) == 0 {
-		c.reportNeverTrue("%s %s %s is never true (accepted: %s)", field, comparison.Operator, comparison.Right, formatValues(enumValues[field]))
+		c.reportNeverTrue("%s %s %s is never true (accepted: %s)",
+			field, comparison.Operator, comparison.Right, formatValues(enumValues[field]))
 		return
 	}
 	ast.Patch(node, &ast.BinaryNode{Operator: "in", Left: &ast.IdentifierNode{Value: field}, Right: list})
@@ -263,7 +280,8 @@ func (c *comparisonRewriter) rewriteState(operator string, n *ast.Node) {
 		if !known {
 			var err error
 			if number, err = strconv.Atoi(name); err != nil {
-				c.reportNeverTrue("resolutionState is a number, and %s is not the name of a standard state (accepted: %s)", x, accepted)
+				c.reportNeverTrue("resolutionState is a number, and %s is not the name of a standard state (accepted: %s)",
+					x, accepted)
 				return
 			}
 		}
@@ -279,7 +297,8 @@ func (c *comparisonRewriter) rewriteState(operator string, n *ast.Node) {
 		if slices.Contains([]string{"==", "!=", "in"}, operator) {
 			operator = ""
 		}
-		c.reportNeverTrue("resolutionState is never %s (accepted: %s)", strings.TrimSpace(fmt.Sprint(operator, " ", x)), accepted)
+		c.reportNeverTrue("resolutionState is never %s (accepted: %s)",
+			strings.TrimSpace(fmt.Sprint(operator, " ", x)), accepted)
 	}
 }
 
@@ -313,8 +332,9 @@ func (c *comparisonRewriter) checkInternalName(field, operator string, n ast.Nod
 		return
 	}
 	if strings.ContainsFunc(x.Value, unicode.IsSpace) {
-		c.warnings = append(c.warnings, fmt.Sprintf("%s is an internal name, which has no blanks, so a display name such as %s will not match: "+
-			"scomconnector trace ID shows an alert's internal names", field, x))
+		c.warnings = append(c.warnings,
+			fmt.Sprintf("%s is an internal name, which has no blanks, so a display name such as %s will not match: "+
+				"scomconnector trace ID shows an alert's internal names", field, x))
 	}
 }
 
@@ -343,8 +363,10 @@ func (c *comparisonRewriter) checkUnlikelyTexts(field string, comparison *ast.Bi
 	})
 
 	if len(patterns) > 0 {
-		c.guesses = append(c.guesses, fmt.Sprintf("* and %% are not wildcards in %s: leave them out and use contains, startsWith or endsWith, or use matches",
-			strings.Join(patterns, ", ")))
+		c.guesses = append(c.guesses,
+			fmt.Sprintf(
+				"* and %% are not wildcards in %s: leave them out and use contains, startsWith or endsWith, or use matches",
+				strings.Join(patterns, ", ")))
 	}
 	if len(shortNames) > 0 {
 		const text = "%s is normally a full name, which does not match %s: add the domain, or compare split(%[1]s, '.')[0] instead"

@@ -15,7 +15,8 @@ const (
 	maxTypeChecks  = 2_000_000 // enough for 17 nested calls of replace()
 )
 
-var errTooComplex = errors.New("expression is too complex: nest less deeply (let gives a part a name), or shorten its patterns")
+var errTooComplex = errors.New(
+	"expression is too complex: nest less deeply (let gives a part a name), or shorten its patterns")
 
 // checkComplexity rejects a tree that would take too much time or memory to compile. A rejected
 // tree is left pruned, and must not be used.

@@ -27,9 +27,11 @@ func parseComputer(text string) (Computer, error) {
 	case !utf8.ValidString(text):
 		return Computer{}, errors.New("is not a host name: it is not valid UTF-8")
 	case strings.ContainsAny(text, `\/`):
-		return Computer{}, errors.New("is not a host name: it has a slash or backslash; give only the server, such as web01 or web01.contoso.com")
+		return Computer{}, errors.New(
+			"is not a host name: it has a slash or backslash; give only the server, such as web01 or web01.contoso.com")
 	case strings.ContainsAny(text, " ,;"):
-		return Computer{}, errors.New("is not a host name: give each host an entry of its own; * may replace any part, also a blank")
+		return Computer{}, errors.New(
+			"is not a host name: give each host an entry of its own; * may replace any part, also a blank")
 	}
 	return Computer{pattern: newWildcardPattern(text), hasNoDomain: !strings.Contains(text, ".")}, nil
 }

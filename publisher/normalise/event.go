@@ -86,7 +86,15 @@ func (n *Normaliser) defaultEvent(a *alert.Alert) Event {
 		}
 	}
 
-	e := Event{normaliser: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severities.ofAlert(a), AgentTime: unixSeconds(a.LastModified), descriptionTail: a.Description}
+	e := Event{
+		normaliser:      n,
+		Alert:           a,
+		ID:              a.ID,
+		hostRule:        rule,
+		Severity:        n.severities.ofAlert(a),
+		AgentTime:       unixSeconds(a.LastModified),
+		descriptionTail: a.Description,
+	}
 	if n.cfg.Shape.RestampsReminders && !a.RemindedAt.IsZero() {
 		e.AgentTime = max(e.AgentTime, unixSeconds(a.RemindedAt))
 	}
@@ -134,7 +142,8 @@ func appendMoogsoft(dst []byte, e *Event) []byte {
 	}
 	dst = appendEscaped(dst, e.descriptionTail)
 	dst = strconv.AppendInt(append(dst, `","agent_time":`...), e.AgentTime, 10)
-	dst = AppendString(append(dst, `,"custom_info":{"MoogConnector":{"ConnectorAddress":`...), e.normaliser.cfg.ConnectorAddress)
+	dst = AppendString(append(dst, `,"custom_info":{"MoogConnector":{"ConnectorAddress":`...),
+		e.normaliser.cfg.ConnectorAddress)
 	dst = AppendString(append(dst, `,"Node":`...), e.normaliser.cfg.Node)
 	dst = append(dst, '}')
 	dst = appendSCOM(dst, e)

@@ -145,7 +145,8 @@ func OneLine(s string) string {
 	if isPlainLine(s) {
 		return s
 	}
-	if s == strings.TrimSpace(s) && !strings.Contains(s, "  ") && !strings.ContainsFunc(s, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
+	if s == strings.TrimSpace(s) && !strings.Contains(s, "  ") &&
+		!strings.ContainsFunc(s, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
 		return s // a Filter calls this for each comparison, which must not allocate
 	}
 	return strings.Join(strings.Fields(s), " ")

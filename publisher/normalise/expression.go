@@ -47,9 +47,11 @@ func (l *language) compileFilter(text string) (*expression, error) {
 		return nil, err
 	}
 	if len(parsed.neverTrue) == 0 && !isSatisfiable(tree) {
-		parsed.neverTrue = append(parsed.neverTrue, errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
+		parsed.neverTrue = append(parsed.neverTrue,
+			errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
 	}
-	return l.compile(parsed, text, []rewrite{l.matchInAnyDomain, ignoreSpaces, ignoreCase}, expr.Env(l.filterEnv), expr.AsBool())
+	return l.compile(parsed, text, []rewrite{l.matchInAnyDomain, ignoreSpaces, ignoreCase}, expr.Env(l.filterEnv),
+		expr.AsBool())
 }
 
 func (l *language) compileMappingValue(text string) (*expression, error) {
@@ -72,9 +74,12 @@ func (l *language) compileMappingValue(text string) (*expression, error) {
 type rewrite func(root *ast.Node)
 
 // compile sets the program of an expression that inspect has returned.
-func (l *language) compile(parsed *expression, text string, rewrites []rewrite, options ...expr.Option) (_ *expression, err error) {
+func (l *language) compile(
+	parsed *expression, text string, rewrites []rewrite, options ...expr.Option,
+) (_ *expression, err error) {
 	options = append(options, expr.DisableBuiltin("now"), expr.MaxNodes(maxExpressionNodes))
-	options = append(options, expr.Patch(visitor(renameVariable)), expr.Patch(&comparisonRewriter{fieldKinds: l.fieldKinds()}))
+	options = append(options, expr.Patch(visitor(renameVariable)),
+		expr.Patch(&comparisonRewriter{fieldKinds: l.fieldKinds()}))
 	parsed.program, err = buildProgram(text, rewrites, options)
 	switch {
 	case err != nil && len(parsed.neverTrue) > 0: // neverTrue explains more than expr's type mismatch
@@ -193,7 +198,8 @@ func (v *inspector) Visit(node *ast.Node) {
 	}
 }
 
-// HasShortHost reports whether a Filter compares host with a name without a dot, which matches in any domain.
+// HasShortHost reports whether a Filter compares host with a name without a dot, which matches in
+// any domain.
 func HasShortHost(filter string) bool {
 	x, _, err := alertLanguage.inspect(filter, alertLanguage.fieldNames())
 	return err == nil && len(x.shortHostWarnings) > 0 && slices.Contains(x.uses, "host")

@@ -95,7 +95,11 @@ type language struct {
 
 var (
 	alertLanguage     = language{filterEnv: &fields{}, mappingEnv: &mappingFields{}, rowType: reflect.TypeFor[fields]()}
-	scomEventLanguage = language{filterEnv: &entryFields{}, mappingEnv: &entryMappingFields{}, rowType: reflect.TypeFor[entryFields]()}
+	scomEventLanguage = language{
+		filterEnv:  &entryFields{},
+		mappingEnv: &entryMappingFields{},
+		rowType:    reflect.TypeFor[entryFields](),
+	}
 )
 
 // FieldNames returns the sorted names of the fields that an expression about alerts may use. It

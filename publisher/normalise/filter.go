@@ -106,7 +106,8 @@ func retryWithInstance(node ast.Node, evaluate conditionFunc) conditionFunc {
 		if input.withInstance == "" || matches {
 			return result
 		}
-		if instance := input.withInstance[len(input.host)+1:]; !isComparison && !strings.Contains(text, strings.ToUpper(instance)) {
+		if instance := input.withInstance[len(input.host)+1:]; !isComparison &&
+			!strings.Contains(text, strings.ToUpper(instance)) {
 			return result
 		}
 

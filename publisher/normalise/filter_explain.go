@@ -90,7 +90,8 @@ func (n *Normaliser) failedConditions(s *selector, a *alert.Alert, limit int) []
 		if a.Workflow == nil && cond.filter.workflowNeed() != alert.NeedNothing {
 			continue
 		}
-		if result, err := ev.evaluateFilter(cond.filter, filterInput{hostNames: names}); err != nil || result != mayBeFalse || len(failed) == limit {
+		if result, err := ev.evaluateFilter(cond.filter, filterInput{hostNames: names}); err != nil ||
+			result != mayBeFalse || len(failed) == limit {
 			continue
 		}
 		// If the condition is true for the plain host, it failed for the host's name with its
@@ -98,7 +99,11 @@ func (n *Normaliser) failedConditions(s *selector, a *alert.Alert, limit int) []
 		if isTrueForServer, _ := ev.evalBool(cond.filter.expression); isTrueForServer {
 			ev.alertEnv.Host = names.withInstance
 		}
-		failed = append(failed, FailedCondition{Condition: cond.text, Values: ev.fieldValues(cond.filter.uses, len(cond.text)+maxExtraValueBytes), Global: s.key == GlobalFilterKey})
+		failed = append(failed, FailedCondition{
+			Condition: cond.text,
+			Values:    ev.fieldValues(cond.filter.uses, len(cond.text)+maxExtraValueBytes),
+			Global:    s.key == GlobalFilterKey,
+		})
 		ev.alertEnv.Host = names.host
 	}
 	return failed

@@ -15,7 +15,8 @@ import (
 
 // caselessFields are the fields that a Filter compares without regard to case. They hold the name
 // of a host or its domain, or the internal name of a rule or management pack.
-var caselessFields = []string{"host", "principalName", "netbiosComputer", "netbiosDomain", "computer", "ruleName", "managementPack"}
+var caselessFields = []string{"host", "principalName", "netbiosComputer", "netbiosDomain", "computer",
+	"ruleName", "managementPack"}
 
 // ignoreCase rewrites a type-checked filter so that comparisons with one of caselessFields, or with
 // a value derived from one, ignore case. Mappings are not rewritten, because a changed signature
@@ -148,7 +149,9 @@ func caselessComparison(x *ast.BinaryNode) ast.Node {
 		wantsEqual := x.Operator == "=="
 		return callNode(x, func(a, b any) bool { return equalLower(a, b) == wantsEqual }, x.Left, x.Right)
 	case "startsWith", "endsWith", "contains":
-		return callNode(x, func(a, b any) bool { return a != nil && b != nil && compareLower(x.Operator, a.(string), b.(string)) }, x.Left, x.Right)
+		return callNode(x, func(a, b any) bool {
+			return a != nil && b != nil && compareLower(x.Operator, a.(string), b.(string))
+		}, x.Left, x.Right)
 	case "in":
 		if isListed := caselessList(x.Right); isListed != nil {
 			return callNode(x, isListed, x.Left)

@@ -9,7 +9,8 @@ import (
 
 // displayFields hold the names that people copy from a screen, where surplus white space is
 // invisible.
-var displayFields = []string{"name", "displayName", "objectName", "monitorName", "alertSource", "siteName", "rule", "targetClass"}
+var displayFields = []string{"name", "displayName", "objectName", "monitorName", "alertSource", "siteName",
+	"rule", "targetClass"}
 
 // ignoreSpaces rewrites a type-checked filter so that comparisons with one of displayFields, or
 // with a value derived from one, ignore surplus white space. With ==, != and in, both sides pass
@@ -70,7 +71,8 @@ func inEitherSpelling(x *ast.BinaryNode) ast.Node {
 	// Keep the blanks around a search string such as ' SQL ', which are meant to match a whole
 	// word.
 	if part, is := x.Right.(*ast.StringNode); is && x.Operator != "matches" {
-		displayed.Right = &ast.StringNode{Value: strings.Replace(part.Value, strings.TrimSpace(part.Value), OneLine(part.Value), 1)}
+		displayed.Right = &ast.StringNode{Value: strings.Replace(part.Value, strings.TrimSpace(part.Value),
+			OneLine(part.Value), 1)}
 	}
 	return search
 }

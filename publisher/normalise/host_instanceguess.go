@@ -62,7 +62,9 @@ func (s *selector) serverInNamedDomain(a *alert.Alert) string {
 
 	filter := strings.ToUpper(s.text)
 	labels := strings.Split(strings.ToUpper(server), ".")
-	endsStringLiteral := func(end string) bool { return strings.Contains(filter, end+"'") || strings.Contains(filter, end+`"`) }
+	endsStringLiteral := func(end string) bool {
+		return strings.Contains(filter, end+"'") || strings.Contains(filter, end+`"`)
+	}
 	if endsStringLiteral(instance) || !endsStringLiteral(strings.Join(labels[len(labels)-2:], ".")) {
 		return ""
 	}

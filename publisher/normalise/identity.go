@@ -71,7 +71,9 @@ func (m mappingEntry) isKeyText() bool {
 
 // explicitKeySpec returns the keySpec of a Mapping whose key fields are known.
 func explicitKeySpec(fields []string, mapping []mappingEntry) keySpec {
-	needsRow := slices.ContainsFunc(mapping, func(m mappingEntry) bool { return slices.Contains(fields, m.field) && m.usesRow() })
+	needsRow := slices.ContainsFunc(mapping, func(m mappingEntry) bool {
+		return slices.Contains(fields, m.field) && m.usesRow()
+	})
 	return keySpec{fields: fields, byID: !needsRow}
 }
 

@@ -62,9 +62,23 @@ func LogEntryOf(a *alert.Alert) *alert.LogEntry {
 func entryFieldsOf(a *alert.Alert, host, group string) entryFields {
 	entry := LogEntryOf(a)
 	return entryFields{
-		ID: a.ID.String(), Number: int(entry.Number), Channel: entry.Channel, Source: entry.Publisher, Level: entry.Level.String(), User: entry.User,
-		Description: a.Description, Data: entry.Data, Host: host, Computer: a.PrincipalName, ObjectID: a.ObjectID, DisplayName: a.ObjectDisplayName,
-		Path: a.ObjectPath, RuleID: entry.RuleID, ManagementGroup: group, TimeAdded: a.LastModified.UTC(), TimeGenerated: entry.Generated.UTC(),
+		ID:              a.ID.String(),
+		Number:          int(entry.Number),
+		Channel:         entry.Channel,
+		Source:          entry.Publisher,
+		Level:           entry.Level.String(),
+		User:            entry.User,
+		Description:     a.Description,
+		Data:            entry.Data,
+		Host:            host,
+		Computer:        a.PrincipalName,
+		ObjectID:        a.ObjectID,
+		DisplayName:     a.ObjectDisplayName,
+		Path:            a.ObjectPath,
+		RuleID:          entry.RuleID,
+		ManagementGroup: group,
+		TimeAdded:       a.LastModified.UTC(),
+		TimeGenerated:   entry.Generated.UTC(),
 	}
 }
 
@@ -83,13 +97,31 @@ func (n *Normaliser) defaultLogEvent(a *alert.Alert) Event {
 		eventTime = a.LastModified
 	}
 
-	e := Event{normaliser: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severities.ofEvent(a.Severity), AgentTime: unixSeconds(eventTime), descriptionTail: a.Description}
+	e := Event{
+		normaliser:      n,
+		Alert:           a,
+		ID:              a.ID,
+		hostRule:        rule,
+		Severity:        n.severities.ofEvent(a.Severity),
+		AgentTime:       unixSeconds(eventTime),
+		descriptionTail: a.Description,
+	}
 	number := strconv.FormatInt(entry.Number, 10)
 	e.Text = [textCount]string{
-		TextSignature:  boundedSignature(n.signaturePrefix + EventIDPrefix + entry.Channel + "::" + entry.Publisher + "::" + number + "::" + host),
-		TextExternalID: EventIDPrefix + a.ID.String(), TextSource: host, TextSourceID: a.ObjectID, TextManager: "SCOM", TextAgent: "SCOM",
-		TextAgentLocation: n.cfg.ManagementGroup, TextClass: entry.Channel, TextType: name, TextDescription: name,
-		TextPath: a.ObjectPath, TextObject: objectName(a), TextEventData: entry.Data,
+		TextSignature: boundedSignature(n.signaturePrefix + EventIDPrefix + entry.Channel + "::" + entry.Publisher +
+			"::" + number + "::" + host),
+		TextExternalID:    EventIDPrefix + a.ID.String(),
+		TextSource:        host,
+		TextSourceID:      a.ObjectID,
+		TextManager:       "SCOM",
+		TextAgent:         "SCOM",
+		TextAgentLocation: n.cfg.ManagementGroup,
+		TextClass:         entry.Channel,
+		TextType:          name,
+		TextDescription:   name,
+		TextPath:          a.ObjectPath,
+		TextObject:        objectName(a),
+		TextEventData:     entry.Data,
 	}
 	return e
 }

@@ -95,7 +95,8 @@ func (l *language) resolveTarget(shape *Shape, field string) (mappingEntry, erro
 			return entry, errors.New("is written by the connector itself and needed to close alerts: choose another name")
 		}
 		if !customNamePattern.MatchString(name) {
-			return entry, fmt.Errorf("%q is not a valid field name (accepted: up to 64 letters, digits, _ and -, not beginning with a digit)", name)
+			return entry, fmt.Errorf(
+				"%q is not a valid field name (accepted: up to 64 letters, digits, _ and -, not beginning with a digit)", name)
 		}
 		entry.customName = name
 	} else if entry.textIndex < 0 && field != "severity" && field != "agent_time" {
@@ -180,10 +181,18 @@ func (n *Normaliser) applyMapping(e *Event, a *alert.Alert) {
 func (n *Normaliser) eventFieldsOf(e *Event) eventFields {
 	id := e.ID.String()
 	defaults := eventFields{
-		Signature: cmp.Or(e.Text[TextSignature], n.signaturePrefix+id), ExternalID: cmp.Or(e.Text[TextExternalID], id),
-		Source: e.Text[TextSource], SourceID: e.Text[TextSourceID],
-		Manager: e.Text[TextManager], Agent: e.Text[TextAgent], AgentLocation: e.Text[TextAgentLocation], Class: e.Text[TextClass],
-		Type: e.Text[TextType], Severity: e.Severity, Description: e.FullDescription(), AgentTime: int(e.AgentTime),
+		Signature:     cmp.Or(e.Text[TextSignature], n.signaturePrefix+id),
+		ExternalID:    cmp.Or(e.Text[TextExternalID], id),
+		Source:        e.Text[TextSource],
+		SourceID:      e.Text[TextSourceID],
+		Manager:       e.Text[TextManager],
+		Agent:         e.Text[TextAgent],
+		AgentLocation: e.Text[TextAgentLocation],
+		Class:         e.Text[TextClass],
+		Type:          e.Text[TextType],
+		Severity:      e.Severity,
+		Description:   e.FullDescription(),
+		AgentTime:     int(e.AgentTime),
 	}
 	if n.readsTitle {
 		defaults.Title = n.defaultTitle(e)

@@ -224,9 +224,16 @@ func (n *Normaliser) AppendSelfEvent(dst []byte, self alert.SelfEvent) ([]byte, 
 	}
 
 	e.Text = [textCount]string{
-		TextSignature: signature, TextExternalID: signature, TextSource: n.cfg.Node, TextSourceID: n.cfg.Node, TextManager: "SCOM",
-		TextAgent: "scomconnector", TextAgentLocation: n.cfg.ManagementGroup, TextClass: self.Class, TextType: self.Class,
-		TextDescription: self.Description,
+		TextSignature:     signature,
+		TextExternalID:    signature,
+		TextSource:        n.cfg.Node,
+		TextSourceID:      n.cfg.Node,
+		TextManager:       "SCOM",
+		TextAgent:         "scomconnector",
+		TextAgentLocation: n.cfg.ManagementGroup,
+		TextClass:         self.Class,
+		TextType:          self.Class,
+		TextDescription:   self.Description,
 	}
 	if n.cfg.Shape == ListedShape {
 		n.applyToSelfEvent(&e, self)
@@ -265,7 +272,8 @@ func (n *Normaliser) appendBounded(dst []byte, e *Event) ([]byte, error) {
 		if n.cfg.MaxEventBytes == MaxEventBytes {
 			remedy = "see what Mapping adds to it"
 		}
-		return dst, fmt.Errorf("event has %d bytes and cannot be shortened to the %d allowed: %s", size, n.cfg.MaxEventBytes, remedy)
+		return dst, fmt.Errorf("event has %d bytes and cannot be shortened to the %d allowed: %s",
+			size, n.cfg.MaxEventBytes, remedy)
 	}
 	return dst, nil
 }

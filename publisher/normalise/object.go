@@ -86,7 +86,8 @@ func objectOnHost(host string, a *alert.Alert) string {
 	// An object inside a container is not the host, even if it has the host's short name.
 	object = cmp.Or(object, name)
 	parts = slices.DeleteFunc(parts, func(part string) bool {
-		return strings.EqualFold(part, defaultInstance) || strings.EqualFold(part, labelAfter(host, unmappedHost)) || hasWord(object, part)
+		return strings.EqualFold(part, defaultInstance) || strings.EqualFold(part, labelAfter(host, unmappedHost)) ||
+			hasWord(object, part)
 	})
 	if len(parts) == 0 {
 		return object

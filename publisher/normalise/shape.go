@@ -90,7 +90,8 @@ var listedNamePattern = regexp.MustCompile(`^[A-Za-z0-9_@$-]{1,64}(\.[A-Za-z0-9_
 
 func checkListedField(name string) (bool, error) {
 	if !listedNamePattern.MatchString(name) {
-		return false, fmt.Errorf("%q is not a valid field name (accepted: letters, digits, _ and -, and dots between the names of objects)", name)
+		return false, fmt.Errorf(
+			"%q is not a valid field name (accepted: letters, digits, _ and -, and dots between the names of objects)", name)
 	}
 	return true, nil
 }

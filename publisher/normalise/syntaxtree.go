@@ -15,7 +15,8 @@ type visitor func(*ast.Node)
 
 // Visit implements ast.Visitor.
 func (v visitor) Visit(node *ast.Node) {
-	if x, is := (*node).(*ast.BuiltinNode); is { // ast.Walk leaves out a map() that the optimizer has merged into a filter()
+	// ast.Walk leaves out a map() that the optimizer has merged into a filter().
+	if x, is := (*node).(*ast.BuiltinNode); is {
 		ast.Walk(&x.Map, v)
 	}
 	v(node)

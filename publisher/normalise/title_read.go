@@ -69,8 +69,11 @@ func ReadRowTitle(row io.Reader) (name, host, object string) {
 	var columns struct{ Name, PrincipalName, NetbiosComputerName, MonitoringObjectDisplayName, MonitoringObjectName, MonitoringObjectPath string }
 	decodeLeniently(row, &columns)
 	a := alert.Alert{
-		PrincipalName: columns.PrincipalName, NetbiosComputer: columns.NetbiosComputerName,
-		ObjectDisplayName: columns.MonitoringObjectDisplayName, ObjectName: columns.MonitoringObjectName, ObjectPath: columns.MonitoringObjectPath,
+		PrincipalName:     columns.PrincipalName,
+		NetbiosComputer:   columns.NetbiosComputerName,
+		ObjectDisplayName: columns.MonitoringObjectDisplayName,
+		ObjectName:        columns.MonitoringObjectName,
+		ObjectPath:        columns.MonitoringObjectPath,
 	}
 	host = HostOf(&a)
 	if a.HostRule == ruleUnknown {

@@ -59,14 +59,25 @@ func (n *Normaliser) entryWarnings(entry *mappingEntry) []Warning {
 		warnings = append(warnings, entry.keyWarnings(key)...)
 	}
 	if entry.field == "signature" && !entry.usesID() && !n.cfg.Shape.FixedKey {
-		warnings = append(warnings, Warning{Key: key, Text: "lacks id, so several open alerts can share it: the first close ends all of them at the destination"})
+		warnings = append(warnings, Warning{
+			Key:  key,
+			Text: "lacks id, so several open alerts can share it: the first close ends all of them at the destination",
+		})
 	}
-	if entry.field == "agent" && n.cfg.Shape == MoogsoftShape && !slices.Contains([]string{"SCOM", "event.agent"}, strings.Trim(n.cfg.Mapping[entry.field], `'" `)) {
-		warnings = append(warnings, Warning{Key: key, Text: "is how the moobot recognises SCOM's alerts: it passes on no close unless its filter has the same agent"})
+	if entry.field == "agent" && n.cfg.Shape == MoogsoftShape &&
+		!slices.Contains([]string{"SCOM", "event.agent"}, strings.Trim(n.cfg.Mapping[entry.field], `'" `)) {
+		warnings = append(warnings, Warning{
+			Key:  key,
+			Text: "is how the moobot recognises SCOM's alerts: it passes on no close unless its filter has the same agent",
+		})
 	}
-	if entry.field == "external_id" && !slices.Contains([]string{"id", "event.external_id"}, strings.TrimSpace(n.cfg.Mapping[entry.field])) {
-		warnings = append(warnings, Warning{Key: key, Text: "is what the destination sends back as the alert's id when a person closes it there: " +
-			"with anything but id, SCOM's alert is not found and stays open"})
+	if entry.field == "external_id" &&
+		!slices.Contains([]string{"id", "event.external_id"}, strings.TrimSpace(n.cfg.Mapping[entry.field])) {
+		warnings = append(warnings, Warning{
+			Key: key,
+			Text: "is what the destination sends back as the alert's id when a person closes it there: " +
+				"with anything but id, SCOM's alert is not found and stays open",
+		})
 	}
 	return warnings
 }
@@ -74,7 +85,9 @@ func (n *Normaliser) entryWarnings(entry *mappingEntry) []Warning {
 // keyWithoutIDWarnings warns if none of the fields in CloseUrl uses the alert's id.
 func (n *Normaliser) keyWithoutIDWarnings() []Warning {
 	fields := n.cfg.Closes.KeyFields
-	hasID := slices.ContainsFunc(n.mapping, func(m mappingEntry) bool { return slices.Contains(fields, m.field) && m.usesID() })
+	hasID := slices.ContainsFunc(n.mapping, func(m mappingEntry) bool {
+		return slices.Contains(fields, m.field) && m.usesID()
+	})
 	if len(fields) == 0 || hasID {
 		return nil
 	}
@@ -89,7 +102,11 @@ func (n *Normaliser) keyWithoutIDWarnings() []Warning {
 func (n *Normaliser) agentOnlyFieldWarnings(s *selector) (warnings []Warning) {
 	for _, field := range []string{"netbiosComputer", "principalName"} {
 		if !n.cfg.ForSCOMEvents && slices.Contains(s.uses, field) {
-			warnings = append(warnings, Warning{Key: s.key, Guess: true, Text: field + " is empty in the alerts of dead servers and of SQL Server: use host instead"})
+			warnings = append(warnings, Warning{
+				Key:   s.key,
+				Guess: true,
+				Text:  field + " is empty in the alerts of dead servers and of SQL Server: use host instead",
+			})
 		}
 	}
 	return warnings
@@ -101,7 +118,8 @@ func (n *Normaliser) agentOnlyFieldWarnings(s *selector) (warnings []Warning) {
 var fieldsKnownWithoutRow = slices.Concat(idFields, commonFields, []string{linkField})
 
 // fieldsChangedByClose are the fields that closing an alert changes.
-var fieldsChangedByClose = []string{"closed", "resolutionState", "lastModified", "lastModifiedBy", "resolvedBy", "event.severity", "event.agent_time"}
+var fieldsChangedByClose = []string{"closed", "resolutionState", "lastModified", "lastModifiedBy", "resolvedBy",
+	"event.severity", "event.agent_time"}
 
 // keyWarnings checks an entry by which the destination identifies an alert. The entry must have the
 // same value in the alert's close.
@@ -117,11 +135,18 @@ func (m *mappingEntry) keyWarnings(key string) []Warning {
 
 	switch {
 	case len(changed) > 0:
-		return []Warning{{Key: key, Invalid: true, Text: "is made of " + strings.Join(changed, ", ") + ", which closing an alert changes: " +
-			"no close would find its alert at the destination"}}
+		return []Warning{{
+			Key:     key,
+			Invalid: true,
+			Text: "is made of " + strings.Join(changed, ", ") + ", which closing an alert changes: " +
+				"no close would find its alert at the destination",
+		}}
 	case len(fromRow) > 0:
-		return []Warning{{Key: key, Text: "is made of " + strings.Join(fromRow, ", ") + ", which SCOM no longer shows once it has removed an alert: " +
-			"if the leader has changed shortly before, a person must close such an alert at the destination; id and managementGroup are always known"}}
+		return []Warning{{
+			Key: key,
+			Text: "is made of " + strings.Join(fromRow, ", ") + ", which SCOM no longer shows once it has removed an alert: " +
+				"if the leader has changed shortly before, a person must close such an alert at the destination; id and managementGroup are always known",
+		}}
 	}
 	return nil
 }

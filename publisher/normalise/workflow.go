@@ -13,7 +13,11 @@ import (
 // it. They are not in SCOM's row, and must be looked up. Until then they are empty in a Mapping,
 // and undecided in a Filter.
 var workflowFields = map[string]alert.WorkflowNeed{
-	"rule": alert.NeedRule, "ruleName": alert.NeedRule, "managementPack": alert.NeedRule, "targetClass": alert.NeedRule, "knowledge": alert.NeedKnowledge,
+	"rule":           alert.NeedRule,
+	"ruleName":       alert.NeedRule,
+	"managementPack": alert.NeedRule,
+	"targetClass":    alert.NeedRule,
+	"knowledge":      alert.NeedKnowledge,
 }
 
 // workflowNeed returns the look-up that the expression's fields require.

@@ -32,8 +32,9 @@ type AzureOptions struct {
 
 // AzureFaults are the faults that only Azure has, in addition to Faults.
 type AzureFaults struct {
-	NoRole      bool          // nobody has a role on the rule, or the role is not in effect yet
-	StoresNone  bool          // returns 204 but stores nothing, as with a wrong table, a failing transformation or the daily cap
+	NoRole bool // nobody has a role on the rule, or the role is not in effect yet
+	// Returns 204 but stores nothing, as with a wrong table, a failing transformation or the daily cap.
+	StoresNone  bool
 	LogOnStatus int           // if set, the logon server responds to every request with this status
 	ClockAhead  time.Duration // how far the logon server's clock is ahead of the test's
 	NoIdentity  bool          // the machine has no managed identity
@@ -201,8 +202,12 @@ func timeGenerated(modified string, now time.Time) time.Time {
 }
 
 var azureCodes = map[int]string{
-	http.StatusBadRequest: "InvalidRequest", http.StatusUnauthorized: "Unauthorized", http.StatusForbidden: "OperationFailed",
-	http.StatusNotFound: "NotFound", http.StatusRequestEntityTooLarge: "ContentLengthLimitExceeded", http.StatusTooManyRequests: "TooManyRequests",
+	http.StatusBadRequest:            "InvalidRequest",
+	http.StatusUnauthorized:          "Unauthorized",
+	http.StatusForbidden:             "OperationFailed",
+	http.StatusNotFound:              "NotFound",
+	http.StatusRequestEntityTooLarge: "ContentLengthLimitExceeded",
+	http.StatusTooManyRequests:       "TooManyRequests",
 }
 
 func (a *AzureWorkspace) writeResponse(w http.ResponseWriter, status int, message string) int {

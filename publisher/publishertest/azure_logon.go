@@ -22,7 +22,8 @@ const azureScope = "https://monitor.azure.com/.default"
 func (a *AzureWorkspace) serveOther(w http.ResponseWriter, r *http.Request) bool {
 	root := "/" + a.opts.TenantID
 	isTenantMetadata := r.URL.Path == root+"/v2.0/.well-known/openid-configuration"
-	if !isTenantMetadata && !strings.HasSuffix(r.URL.Path, "/oauth2/v2.0/token") && !strings.HasSuffix(r.URL.Path, "/openid-configuration") {
+	if !isTenantMetadata && !strings.HasSuffix(r.URL.Path, "/oauth2/v2.0/token") &&
+		!strings.HasSuffix(r.URL.Path, "/openid-configuration") {
 		return false
 	}
 
@@ -34,7 +35,11 @@ func (a *AzureWorkspace) serveOther(w http.ResponseWriter, r *http.Request) bool
 	case faults.LogOnStatus != 0:
 		w.WriteHeader(faults.LogOnStatus)
 	case isTenantMetadata:
-		json.NewEncoder(w).Encode(map[string]any{"issuer": tenantURL + "/v2.0", "token_endpoint": tenantURL + "/oauth2/v2.0/token", "authorization_endpoint": tenantURL + "/oauth2/v2.0/authorize"})
+		json.NewEncoder(w).Encode(map[string]any{
+			"issuer":                 tenantURL + "/v2.0",
+			"token_endpoint":         tenantURL + "/oauth2/v2.0/token",
+			"authorization_endpoint": tenantURL + "/oauth2/v2.0/authorize",
+		})
 	case r.URL.Path != root+"/oauth2/v2.0/token":
 		rejectLogOn(w, http.StatusBadRequest, "invalid_tenant", "AADSTS90002: Tenant '"+strings.Split(r.URL.Path, "/")[1]+
 			"' not found. Check to make sure you have the correct tenant ID.")
@@ -54,23 +59,32 @@ func (a *AzureWorkspace) logOn(w http.ResponseWriter, r *http.Request, audience 
 			r.PostForm.Get("client_id")+"' was not found in the directory.")
 		return
 	case !strings.HasPrefix(strings.Replace(r.PostForm.Get("scope"), "com//", "com/", 1), azureScope):
-		rejectLogOn(w, http.StatusBadRequest, "invalid_scope", "AADSTS1002012: The provided value for scope "+r.PostForm.Get("scope")+" is not valid.")
+		rejectLogOn(w, http.StatusBadRequest, "invalid_scope",
+			"AADSTS1002012: The provided value for scope "+r.PostForm.Get("scope")+" is not valid.")
 		return
 	case r.PostForm.Get("client_assertion") != "":
 		credentialError = a.checkAssertion(r.PostForm.Get("client_assertion"), audience, now)
 	case a.opts.Secret == "" || r.PostForm.Get("client_secret") != a.opts.Secret:
-		credentialError = "AADSTS7000215: Invalid client secret provided. Ensure the secret being sent in the request is the client secret value, not the client secret ID, for a secret added to app '" + a.opts.ClientID + "'."
+		credentialError = "AADSTS7000215: Invalid client secret provided. Ensure the secret being sent in the request is the client secret value, not the client secret ID, for a secret added to app '" +
+			a.opts.ClientID + "'."
 	}
 	if credentialError != "" {
 		rejectLogOn(w, http.StatusUnauthorized, "invalid_client", credentialError)
 		return
 	}
-	json.NewEncoder(w).Encode(map[string]any{"token_type": "Bearer", "expires_in": int(a.opts.TokenLife.Seconds()), "access_token": a.issueToken()})
+	json.NewEncoder(w).Encode(map[string]any{
+		"token_type":   "Bearer",
+		"expires_in":   int(a.opts.TokenLife.Seconds()),
+		"access_token": a.issueToken(),
+	})
 }
 
 func rejectLogOn(w http.ResponseWriter, status int, code, text string) {
 	w.WriteHeader(status)
-	json.NewEncoder(w).Encode(map[string]any{"error": code, "error_description": text + " Trace ID: 0 Correlation ID: 0 Timestamp: 2026-01-02 03:04:05Z"})
+	json.NewEncoder(w).Encode(map[string]any{
+		"error":             code,
+		"error_description": text + " Trace ID: 0 Correlation ID: 0 Timestamp: 2026-01-02 03:04:05Z",
+	})
 }
 
 // azureClockTolerance is by how much the client's clock may differ from the logon server's.
@@ -98,10 +112,12 @@ func (a *AzureWorkspace) checkAssertion(jwt, audience string, now time.Time) str
 		Aud, Iss, Sub string
 		Nbf, Exp      int64
 	}
-	if err := json.Unmarshal(text, &claims); err != nil || claims.Aud != audience || claims.Iss != a.opts.ClientID || claims.Sub != a.opts.ClientID {
+	if err := json.Unmarshal(text, &claims); err != nil || claims.Aud != audience || claims.Iss != a.opts.ClientID ||
+		claims.Sub != a.opts.ClientID {
 		return "AADSTS50027: JWT token is invalid or malformed."
 	}
-	if now.Add(azureClockTolerance).Before(time.Unix(claims.Nbf, 0)) || now.Add(-azureClockTolerance).After(time.Unix(claims.Exp, 0)) {
+	if now.Add(azureClockTolerance).Before(time.Unix(claims.Nbf, 0)) ||
+		now.Add(-azureClockTolerance).After(time.Unix(claims.Exp, 0)) {
 		return "AADSTS700024: Client assertion is not within its valid time range."
 	}
 	return ""
@@ -131,6 +147,15 @@ func (s identityService) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 
 	body, err := json.Marshal(response)
-	return &http.Response{Status: http.StatusText(status), StatusCode: status, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Request: r,
-		Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body))}, err
+	return &http.Response{
+		Status:        http.StatusText(status),
+		StatusCode:    status,
+		Proto:         "HTTP/1.1",
+		ProtoMajor:    1,
+		ProtoMinor:    1,
+		Request:       r,
+		Header:        http.Header{"Content-Type": {"application/json"}},
+		Body:          io.NopCloser(bytes.NewReader(body)),
+		ContentLength: int64(len(body)),
+	}, err
 }

@@ -18,13 +18,14 @@ type Faults struct {
 	Delay time.Duration // wait before handling each request
 	// FailEvery makes every nth request fail with FailEveryStatus, or 502 if that is 0.
 	FailEvery, FailEveryStatus int
-	Status                     int    // respond to every request with this status
-	Body, ContentType          string // for Status and FailEvery; the default is nginx's page for 500 and above, otherwise JSON
-	RetryAfter                 string // the Retry-After header, for Status and FailEvery
-	HTMLLogin                  bool   // respond with 200 and a login page, as nginx does for a wrong path
-	MaxBodyBytes               int64  // reject a larger body with TooLargeStatus
-	TooLargeStatus             int    // default 413
-	SuccessFalse               bool   // respond with 200 and "success":false, and record nothing
+	Status                     int // respond to every request with this status
+	// For Status and FailEvery; the default is nginx's page for 500 and above, otherwise JSON.
+	Body, ContentType string
+	RetryAfter        string // the Retry-After header, for Status and FailEvery
+	HTMLLogin         bool   // respond with 200 and a login page, as nginx does for a wrong path
+	MaxBodyBytes      int64  // reject a larger body with TooLargeStatus
+	TooLargeStatus    int    // default 413
+	SuccessFalse      bool   // respond with 200 and "success":false, and record nothing
 	// RejectIf makes a whole request fail with 400 if it returns true for one of its events.
 	RejectIf func(event []byte) bool
 	// RejectRules are other ways in which one event makes a whole request fail. The first matching
@@ -47,8 +48,12 @@ type RejectRule struct {
 // FirewallBlocks rejects events that contain text, as a web firewall does: with an HTML page and
 // the given status. Real firewalls use 403 or, in some setups, 200.
 func FirewallBlocks(text string, status int) RejectRule {
-	return RejectRule{If: contains(text), Status: status, ContentType: "text/html; charset=utf-8",
-		Body: "<html><head><title>Request Rejected</title></head><body>The requested URL was rejected. Please consult with your administrator.<br><br>Your support ID is: 4711</body></html>"}
+	return RejectRule{
+		If:          contains(text),
+		Status:      status,
+		ContentType: "text/html; charset=utf-8",
+		Body:        "<html><head><title>Request Rejected</title></head><body>The requested URL was rejected. Please consult with your administrator.<br><br>Your support ID is: 4711</body></html>",
+	}
 }
 
 // MappingFailsOn simulates a LAM whose mapping script (LAMbot) fails on events that contain text.

@@ -78,7 +78,11 @@ func parseMattermostPost(body []byte) (text string, err error) {
 
 func (m *Mattermost) writeResponse(w http.ResponseWriter, status int, message string) int {
 	if status != http.StatusOK {
-		return respondJSON(w, status, object{"id": "web.incoming_webhook.general.app_error", "message": message, "status_code": status})
+		return respondJSON(w, status, object{
+			"id":          "web.incoming_webhook.general.app_error",
+			"message":     message,
+			"status_code": status,
+		})
 	}
 	w.Header().Set("Content-Type", "text/plain")
 	w.WriteHeader(status)
@@ -111,8 +115,9 @@ var (
 	markdownCode   = regexp.MustCompile("(?ms)^```[^`\n]*\n(.*?)(?:\n``` *$|\\z)|\\\\[[:punct:]]|`([^`\n]+)`")
 	markdownEscape = regexp.MustCompile(`\\([[:punct:]])`)
 	markdownLink   = regexp.MustCompile(`\[([^\]\n]+)\]\(([^)\s]+)\)|https?://\S+`)
-	markdownStyle  = regexp.MustCompile(`(?m)\*[^*\s][^*\n]*\*|\b__?[^_\n]+__?\b|~~[^~\n]+~~|!\[|^ *(#{1,6} |>|[*+-] |\d+\. |[-=]{3,}$)`)
-	atMention      = regexp.MustCompile(`(?:^|[^\pL\pN@])@([\pL\pN]+(?:[._-][\pL\pN]+)*)`)
+	markdownStyle  = regexp.MustCompile(
+		`(?m)\*[^*\s][^*\n]*\*|\b__?[^_\n]+__?\b|~~[^~\n]+~~|!\[|^ *(#{1,6} |>|[*+-] |\d+\. |[-=]{3,}$)`)
+	atMention = regexp.MustCompile(`(?:^|[^\pL\pN@])@([\pL\pN]+(?:[._-][\pL\pN]+)*)`)
 )
 
 // renderMarkdown converts Markdown to the message that users see. It handles only the common

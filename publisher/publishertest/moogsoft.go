@@ -47,7 +47,9 @@ func MappingFromRules(conf string) Mapping {
 				event[rule[1]] = value
 				continue
 			}
-			event[rule[1]] = mappingVariable.ReplaceAllStringFunc(rule[2], func(name string) string { return asText(posted[name[1:]]) })
+			event[rule[1]] = mappingVariable.ReplaceAllStringFunc(rule[2], func(name string) string {
+				return asText(posted[name[1:]])
+			})
 		}
 		return event
 	}
@@ -149,8 +151,15 @@ func (m *Moogsoft) processDueEvents() {
 func (m *Moogsoft) merge(event Fields) int {
 	alert := m.open[asText(event["signature"])]
 	if alert == nil {
-		alert = Fields{"alert_id": len(m.alerts) + 1, "state": stateOpened, "count": 0, "custom_info": event["custom_info"], "active_sitn_list": []int{}}
-		for _, field := range []string{"signature", "external_id", "source", "source_id", "class", "type", "agent", "agent_location", "manager"} {
+		alert = Fields{
+			"alert_id":         len(m.alerts) + 1,
+			"state":            stateOpened,
+			"count":            0,
+			"custom_info":      event["custom_info"],
+			"active_sitn_list": []int{},
+		}
+		for _, field := range []string{"signature", "external_id", "source", "source_id", "class", "type",
+			"agent", "agent_location", "manager"} {
 			alert[field] = asText(event[field])
 		}
 		m.alerts = append(m.alerts, alert)
@@ -237,7 +246,9 @@ func parseGrazeFilter(query string) (func(Fields) bool, error) {
 			if err != nil {
 				return nil, err
 			}
-			conditions = append(conditions, func(a Fields) bool { return value.MatchString(asText(a[parts[1]])) != (parts[2] == "!=") })
+			conditions = append(conditions, func(a Fields) bool {
+				return value.MatchString(asText(a[parts[1]])) != (parts[2] == "!=")
+			})
 		}
 		alternatives = append(alternatives, conditions)
 	}

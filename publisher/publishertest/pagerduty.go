@@ -73,8 +73,13 @@ func NewPagerDuty(routingKey string) *PagerDuty { return newPagerAccount(0, rout
 
 func newPagerAccount(number int, routingKey string) *PagerDuty {
 	p := &PagerDuty{
-		accountNumber: number, services: map[string]*PagerService{}, otherAccounts: map[string]*PagerDuty{}, usage: map[string]apiKeyUsage{},
-		byID: map[string]*pagerIncident{}, byService: map[string][]*pagerIncident{}, byKey: map[string][]*pagerAlert{},
+		accountNumber: number,
+		services:      map[string]*PagerService{},
+		otherAccounts: map[string]*PagerDuty{},
+		usage:         map[string]apiKeyUsage{},
+		byID:          map[string]*pagerIncident{},
+		byService:     map[string][]*pagerIncident{},
+		byKey:         map[string][]*pagerAlert{},
 	}
 	p.Receiver = New(Options{dialect: p, path: PagerDutyPath, maxBodyBytes: maxPagerEventBytes})
 	p.account = account{inbox: p.Receiver, process: p.processEvent, runJobs: p.runTimers}

@@ -24,11 +24,13 @@ type PagerSetup struct {
 	APIKey      string   // of the REST API; if empty, it matches no request
 	MoreAPIKeys []string // further keys of the account, each with its own rate limit
 
-	Group        bool                                  // a new alert joins the service's newest open incident, without a log entry
-	NobodyOnCall bool                                  // triggers are accepted and dropped
-	Suppress     func(key string, p PagerPayload) bool // an event rule: if true, the alert gets no incident; it must not call the account
-	ResolveAfter time.Duration                         // auto_resolve_timeout, for later incidents; 0 means off
-	AckTimeout   time.Duration                         // acknowledgement_timeout, for later acknowledgements; 0 means off
+	// A new alert joins the service's newest open incident, without a log entry.
+	Group        bool
+	NobodyOnCall bool // triggers are accepted and dropped
+	// An event rule: if true, the alert gets no incident; it must not call the account.
+	Suppress     func(key string, p PagerPayload) bool
+	ResolveAfter time.Duration // auto_resolve_timeout, for later incidents; 0 means off
+	AckTimeout   time.Duration // acknowledgement_timeout, for later acknowledgements; 0 means off
 
 	// PagerDuty's reference does not specify the following, so a client must work with any value.
 	EntryDelay       time.Duration // until a new log entry is listed; it keeps the time of its change
@@ -175,7 +177,10 @@ func (p *PagerDuty) joinOrOpenIncident(s *PagerService, e pagerEvent) *pagerInci
 
 func (p *PagerDuty) addIncident(service string, e pagerEvent) *pagerIncident {
 	p.incidentCount++
-	incident := &pagerIncident{Incident: Incident{Number: p.incidentCount, Key: e.Key, Service: service, PagerPayload: e.Payload}, created: p.now()}
+	incident := &pagerIncident{
+		Incident: Incident{Number: p.incidentCount, Key: e.Key, Service: service, PagerPayload: e.Payload},
+		created:  p.now(),
+	}
 	incident.id = fmt.Sprintf("Q%d%012d", p.accountNumber, incident.Number)
 	for _, l := range e.Links {
 		incident.Links = append(incident.Links, l.Href)
@@ -220,7 +225,11 @@ func (p *PagerDuty) merge(source, target *pagerIncident, person string) bool {
 	return true
 }
 
-var pagerActions = map[string]string{pagerTriggered: "trigger", pagerAcknowledged: "acknowledge", pagerResolved: "resolve"}
+var pagerActions = map[string]string{
+	pagerTriggered:    "trigger",
+	pagerAcknowledged: "acknowledge",
+	pagerResolved:     "resolve",
+}
 
 func (p *PagerDuty) setStatus(incident *pagerIncident, status string, by pagerAgent) {
 	entry := p.addLogEntry(incident, pagerActions[status], by)
@@ -254,7 +263,14 @@ func (p *PagerDuty) triggerAgain(i *pagerIncident, action string, by pagerAgent)
 
 func (p *PagerDuty) addLogEntry(i *pagerIncident, action string, by pagerAgent) *pagerLogEntry {
 	p.entryCount++
-	e := &pagerLogEntry{pagerAgent: by, number: p.entryCount, action: action, incident: i, created: p.now(), visibleAt: p.simulatedTime.Add(p.setup.EntryDelay)}
+	e := &pagerLogEntry{
+		pagerAgent: by,
+		number:     p.entryCount,
+		action:     action,
+		incident:   i,
+		created:    p.now(),
+		visibleAt:  p.simulatedTime.Add(p.setup.EntryDelay),
+	}
 	p.entries = append(p.entries, e)
 	i.entries = append(i.entries, e)
 	i.updated = e.created

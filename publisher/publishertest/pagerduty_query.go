@@ -23,11 +23,16 @@ type pagerChoices map[string][]string
 
 var (
 	incidentChoices = pagerChoices{
-		"statuses[]": {pagerTriggered, pagerAcknowledged, pagerResolved}, "date_range": {"all"}, "urgencies[]": {"high", "low"},
-		"sort_by": {"incident_number", "created_at", "resolved_at", "urgency"},
+		"statuses[]":  {pagerTriggered, pagerAcknowledged, pagerResolved},
+		"date_range":  {"all"},
+		"urgencies[]": {"high", "low"},
+		"sort_by":     {"incident_number", "created_at", "resolved_at", "urgency"},
 	}
 	alertChoices = pagerChoices{"statuses[]": {pagerTriggered, pagerResolved}, "sort_by": {"created_at", "resolved_at"}}
-	entryChoices = pagerChoices{"is_overview": {"true", "false"}, "include[]": {"incidents", "services", "channels", "teams"}}
+	entryChoices = pagerChoices{
+		"is_overview": {"true", "false"},
+		"include[]":   {"incidents", "services", "channels", "teams"},
+	}
 )
 
 func parsePagerQuery(params url.Values, choices pagerChoices) (pagerQuery, error) {
@@ -122,7 +127,13 @@ func pagerPage[T any](q pagerQuery, name string, all []T, render func(T) object)
 	for _, item := range pageOf(all, q.offset, q.limit) {
 		items = append(items, render(item))
 	}
-	response := object{name: items, "limit": q.limit, "offset": q.offset, "more": q.offset+q.limit < len(all), "total": nil}
+	response := object{
+		name:     items,
+		"limit":  q.limit,
+		"offset": q.offset,
+		"more":   q.offset+q.limit < len(all),
+		"total":  nil,
+	}
 	if q.Get("total") == "true" {
 		response["total"] = len(all)
 	}

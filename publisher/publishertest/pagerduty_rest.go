@@ -46,7 +46,8 @@ func (p *PagerDuty) handleRead(header http.Header, r *http.Request) (int, object
 		return pagerError(http.StatusTooManyRequests, 2020, "the key has used its quota")
 	case r.Method != http.MethodGet:
 		return pagerError(http.StatusForbidden, 2010, "the key is read-only")
-	case mediaType != "application/vnd.pagerduty+json" || parameters["version"] != "2": // the real API would choose a version by the key
+		// The real API would choose a version by the key.
+	case mediaType != "application/vnd.pagerduty+json" || parameters["version"] != "2":
 		return pagerError(http.StatusBadRequest, 2001, "Accept does not name version 2")
 	}
 
@@ -104,7 +105,8 @@ func (p *PagerDuty) listEntries(q pagerQuery, all []*pagerLogEntry) object {
 
 func (p *PagerDuty) listIncidents(q pagerQuery) object {
 	found := slices.DeleteFunc(p.candidates(q), func(i *pagerIncident) bool {
-		return !q.covers(i.created) || !q.allows("statuses[]", i.Status) || !q.allows("service_ids[]", i.Service) || !q.allows("urgencies[]", "high")
+		return !q.covers(i.created) || !q.allows("statuses[]", i.Status) || !q.allows("service_ids[]", i.Service) ||
+			!q.allows("urgencies[]", "high")
 	})
 	sortBy(q, found, func(i *pagerIncident, field string) int64 {
 		switch {
@@ -157,8 +159,13 @@ func (i *pagerIncident) listAlerts(q pagerQuery) object {
 
 func (q pagerQuery) renderEntry(e *pagerLogEntry) object {
 	entry := object{
-		"id": fmt.Sprintf("R%025d", e.number), "type": e.action + "_log_entry", "created_at": e.created.In(accountZone),
-		"agent": e.agent(), "channel": object{"type": e.channel}, "service": serviceReference(e.incident.Service), "incident": e.incident.reference(),
+		"id":         fmt.Sprintf("R%025d", e.number),
+		"type":       e.action + "_log_entry",
+		"created_at": e.created.In(accountZone),
+		"agent":      e.agent(),
+		"channel":    object{"type": e.channel},
+		"service":    serviceReference(e.incident.Service),
+		"incident":   e.incident.reference(),
 	}
 	if q.Get("time_zone") == "UTC" {
 		entry["created_at"] = e.created
@@ -198,10 +205,24 @@ func (i *pagerIncident) render() object {
 	reference := i.reference()
 	last := i.lastChange
 	rendered := object{
-		"id": i.id, "type": "incident", "summary": reference["summary"], "html_url": reference["html_url"], "service": serviceReference(i.Service),
-		"incident_number": i.Number, "title": i.Summary, "status": i.Status, "created_at": i.created, "alert_counts": counts,
-		"last_status_change_at": last.created, "last_status_change_by": last.agent(), "updated_at": i.updated, "urgency": "high",
-		"incident_key": nil, "resolved_at": nil, "resolve_reason": nil, "acknowledgements": []object{},
+		"id":                    i.id,
+		"type":                  "incident",
+		"summary":               reference["summary"],
+		"html_url":              reference["html_url"],
+		"service":               serviceReference(i.Service),
+		"incident_number":       i.Number,
+		"title":                 i.Summary,
+		"status":                i.Status,
+		"created_at":            i.created,
+		"alert_counts":          counts,
+		"last_status_change_at": last.created,
+		"last_status_change_by": last.agent(),
+		"updated_at":            i.updated,
+		"urgency":               "high",
+		"incident_key":          nil,
+		"resolved_at":           nil,
+		"resolve_reason":        nil,
+		"acknowledgements":      []object{},
 	}
 	switch i.Status {
 	case pagerTriggered: // as PagerDuty's API reference specifies

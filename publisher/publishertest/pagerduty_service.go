@@ -23,7 +23,10 @@ type PagerService struct {
 func (p *PagerDuty) AddService(routingKey string) *PagerService {
 	defer p.lockAndUpdate()()
 	s := &PagerService{
-		owner: p, id: fmt.Sprintf("PS%d%04d", p.accountNumber, len(p.services)+1), quota: quota{maxRequests: 120, period: time.Minute}, newest: map[string]*pagerAlert{},
+		owner:  p,
+		id:     fmt.Sprintf("PS%d%04d", p.accountNumber, len(p.services)+1),
+		quota:  quota{maxRequests: 120, period: time.Minute},
+		newest: map[string]*pagerAlert{},
 	}
 	p.services[routingKey] = s
 	return s
@@ -51,13 +54,15 @@ func (s *PagerService) IncidentOf(key string) (incident Incident, open bool) {
 	return Incident{}, false
 }
 
-// Acknowledge has a person acknowledge the incident of an open alert. It returns the keys of the alerts that this affects.
+// Acknowledge has a person acknowledge the incident of an open alert. It returns the keys of the
+// alerts that this affects.
 func (s *PagerService) Acknowledge(key, person string) []string {
 	defer s.owner.lockAndUpdate()()
 	return s.setIncidentStatus(key, pagerAcknowledged, byPerson(person))
 }
 
-// Resolve has a person resolve the incident of an open alert. It returns the keys of the alerts that this resolves.
+// Resolve has a person resolve the incident of an open alert. It returns the keys of the alerts
+// that this resolves.
 func (s *PagerService) Resolve(key, person string) []string {
 	defer s.owner.lockAndUpdate()()
 	return s.setIncidentStatus(key, pagerResolved, byPerson(person))
@@ -110,7 +115,8 @@ func (s *PagerService) Reassign(key, person string) bool {
 	})
 }
 
-// Merge has a person merge the incident of one open alert into that of another. The log entry looks like that of Resolve.
+// Merge has a person merge the incident of one open alert into that of another. The log entry looks
+// like that of Resolve.
 func (s *PagerService) Merge(key, intoKey, person string) bool {
 	return s.changeOpenAlert(key, func(a *pagerAlert) bool {
 		into := s.openAlert(intoKey)
@@ -137,7 +143,8 @@ func (s *PagerService) Move(key string, to *PagerService) bool {
 	}
 	return s.changeOpenAlert(key, func(a *pagerAlert) bool {
 		i := a.incident
-		p.byService[i.Service] = slices.DeleteFunc(p.byService[i.Service], func(other *pagerIncident) bool { return other == i })
+		p.byService[i.Service] = slices.DeleteFunc(p.byService[i.Service],
+			func(other *pagerIncident) bool { return other == i })
 		i.Service = service
 		i.updated = p.now()
 		p.byService[service] = append(p.byService[service], i)

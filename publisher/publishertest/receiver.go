@@ -65,7 +65,12 @@ type Counts struct {
 
 // New returns a simulated LAM. Call Serve to start it.
 func New(o Options) *Receiver {
-	recv := &Receiver{opts: o, faultsChanged: make(chan struct{}), countsChanged: make(chan struct{}), conns: map[net.Conn]struct{}{}}
+	recv := &Receiver{
+		opts:          o,
+		faultsChanged: make(chan struct{}),
+		countsChanged: make(chan struct{}),
+		conns:         map[net.Conn]struct{}{},
+	}
 	recv.store.lightweight = o.Lightweight
 	recv.store.expectedEvents = o.ExpectedEvents
 	recv.store.reset()

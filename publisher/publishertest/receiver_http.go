@@ -224,10 +224,12 @@ func (recv *Receiver) writeHTMLPage(w http.ResponseWriter, status int) {
 	w.Header().Set("Content-Type", "text/html;charset=UTF-8")
 	w.WriteHeader(status)
 	if status == http.StatusOK {
-		io.WriteString(w, "<!DOCTYPE html>\n<html><body><form action=\"/moog/Login.php\" method=\"post\">User name</form></body></html>\n")
+		io.WriteString(w,
+			"<!DOCTYPE html>\n<html><body><form action=\"/moog/Login.php\" method=\"post\">User name</form></body></html>\n")
 		return
 	}
-	fmt.Fprintf(w, "<html>\r\n<head><title>%d %[2]s</title></head>\r\n<body>\r\n<center><h1>%[1]d %[2]s</h1></center>\r\n<hr><center>nginx</center>\r\n</body>\r\n</html>\r\n",
+	fmt.Fprintf(w,
+		"<html>\r\n<head><title>%d %[2]s</title></head>\r\n<body>\r\n<center><h1>%[1]d %[2]s</h1></center>\r\n<hr><center>nginx</center>\r\n</body>\r\n</html>\r\n",
 		status, http.StatusText(status))
 }
 

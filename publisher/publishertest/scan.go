@@ -129,7 +129,8 @@ type scanner struct {
 var errTruncated = errors.New("JSON ends too early")
 
 func (s *scanner) skipSpace() {
-	for s.pos < len(s.data) && (s.data[s.pos] == ' ' || s.data[s.pos] == '\n' || s.data[s.pos] == '\r' || s.data[s.pos] == '\t') {
+	for s.pos < len(s.data) &&
+		(s.data[s.pos] == ' ' || s.data[s.pos] == '\n' || s.data[s.pos] == '\r' || s.data[s.pos] == '\t') {
 		s.pos++
 	}
 }

@@ -110,7 +110,8 @@ func parseRecord(raw []byte) (event ServiceNowAlert, err error) {
 
 func (s *ServiceNow) writeResponse(w http.ResponseWriter, status int, message string) int {
 	if status == http.StatusOK {
-		return respondJSON(w, status, map[string]any{"result": map[string]string{"Default Bulk Endpoint": "events were inserted"}})
+		return respondJSON(w,
+			status, map[string]any{"result": map[string]string{"Default Bulk Endpoint": "events were inserted"}})
 	}
 	return respondJSON(w, status, snowError(message))
 }

@@ -10,27 +10,30 @@ import (
 const (
 	activeInterval   = time.Hour        // an event reopens a closed row for this long after the row's last update
 	closeJobInterval = 11 * time.Second // of the job that closes the alerts of resolved incidents
-	closeJobMinAge   = 5 * time.Second  // the job skips an alert that changed more recently; the incident's age does not count
+	// The job skips an alert that changed more recently; the incident's age does not count.
+	closeJobMinAge = 5 * time.Second
 )
 
 // ServiceNowSetup configures an instance.
 type ServiceNowSetup struct {
-	NoReadRole   bool                  // the user lacks evt_mgmt_user, and a read gets 403
-	HideRow      func(key string) bool // an access rule, which applies after the limit; it must not call the instance
-	HiddenFields []string              // omitted from rows, and conditions on them are ignored; "incident.*" hides all of the incident's
-	NoConditions bool                  // ignore every condition of a query, and apply only its order
+	NoReadRole bool                  // the user lacks evt_mgmt_user, and a read gets 403
+	HideRow    func(key string) bool // an access rule, which applies after the limit; it must not call the instance
+	// Omitted from rows, and conditions on them are ignored; "incident.*" hides all of the incident's.
+	HiddenFields []string
+	NoConditions bool // ignore every condition of a query, and apply only its order
 
 	AlwaysNewRow bool         // an event never reopens a closed row
 	OnReopen     IncidentRule // evt_mgmt.alert_reopens_incident
 	NoAckOnClose bool         // evt_mgmt.alert_ack_on_close is off
 
 	// ServiceNow's reference does not specify the following, so a client must work with any value.
-	JobUser              string // sys_updated_by for events and jobs; default "system"
-	ClearKeepsFields     bool   // a closing event leaves description and additional_info as they were
-	PlatformTime         bool   // last_remote_time is the time of processing instead of time_of_event
-	NoteOnClose          bool   // whoever closes an alert adds a work note to its resolved incident, and so becomes its last writer
-	JobClosesSecondaries bool   // the job, not whoever closed the primary alert, is recorded as closing its secondaries
-	HiddenAreEmpty       bool   // HiddenFields appear in rows, with empty values
+	JobUser          string // sys_updated_by for events and jobs; default "system"
+	ClearKeepsFields bool   // a closing event leaves description and additional_info as they were
+	PlatformTime     bool   // last_remote_time is the time of processing instead of time_of_event
+	// Whoever closes an alert adds a work note to its resolved incident, and so becomes its last writer.
+	NoteOnClose          bool
+	JobClosesSecondaries bool // the job, not whoever closed the primary alert, is recorded as closing its secondaries
+	HiddenAreEmpty       bool // HiddenFields appear in rows, with empty values
 }
 
 // IncidentRule determines what happens to an alert's incident when the alert reopens.
@@ -139,7 +142,8 @@ func (s *ServiceNow) OpenIncident(key, person string) (number string) {
 	return number
 }
 
-// ResolveIncident has a person resolve the incident of an open alert. A job closes the alert within 16 seconds, in its own name.
+// ResolveIncident has a person resolve the incident of an open alert. A job closes the alert within
+// 16 seconds, in its own name.
 func (s *ServiceNow) ResolveIncident(key, person string) (done bool) {
 	s.changeOpenAlert(key, func(r *snowAlertRow) { done = r.resolveIncident(s.updateBy(person)) })
 	return done
@@ -158,7 +162,8 @@ func (s *ServiceNow) EditIncident(key, person string) bool {
 	return true
 }
 
-// ReopenIncident has a person reopen the incident of the newest alert with this key. The alert stays as it is.
+// ReopenIncident has a person reopen the incident of the newest alert with this key. The alert
+// stays as it is.
 func (s *ServiceNow) ReopenIncident(key, person string) {
 	defer s.lockAndUpdate()()
 	if r := s.newest[key]; r != nil && r.incident != nil {
@@ -217,7 +222,12 @@ func (s *ServiceNow) CloseIdle(idle time.Duration) (keys []string) {
 // AddForeignAlert processes an event of another tool.
 func (s *ServiceNow) AddForeignAlert(key string) {
 	defer s.lockAndUpdate()()
-	s.applyEvent(ServiceNowAlert{Fields: map[string]string{"message_key": key, "source": "Another tool", "severity": "2", "additional_info": "not JSON"}})
+	s.applyEvent(ServiceNowAlert{Fields: map[string]string{
+		"message_key":     key,
+		"source":          "Another tool",
+		"severity":        "2",
+		"additional_info": "not JSON",
+	}})
 }
 
 // AddOldRows adds n alerts that were closed the time age ago. Each key is the prefix followed by a
@@ -264,7 +274,12 @@ func (s *ServiceNow) applyEvent(event ServiceNowAlert) {
 		s.closeRow(row, s.updateBy(""))
 	case row == nil, row.closed() && !s.mayReopen(row):
 		number := fmt.Sprintf("Alert%07d", 10_001+len(s.rows))
-		row = &snowAlertRow{id: sysID(number), number: number, state: "Open", columns: map[string]string{"sys_created_on": s.now().Format(time.DateTime)}}
+		row = &snowAlertRow{
+			id:      sysID(number),
+			number:  number,
+			state:   "Open",
+			columns: map[string]string{"sys_created_on": s.now().Format(time.DateTime)},
+		}
 		row.columns["sys_created_by"] = s.updateBy("").by
 		s.rows = append(s.rows, row)
 		s.newest[key] = row
@@ -301,7 +316,8 @@ func (s *ServiceNow) fillColumns(columns map[string]string, event ServiceNowAler
 		columns["severity"] = event.Fields["severity"]
 	}
 	if !event.Closed || !s.setup.ClearKeepsFields {
-		for _, name := range []string{"message_key", "source", "event_class", "node", "type", "resource", "metric_name", "description", "additional_info"} {
+		for _, name := range []string{"message_key", "source", "event_class", "node", "type", "resource", "metric_name",
+			"description", "additional_info"} {
 			columns[name] = event.Fields[name]
 		}
 	}

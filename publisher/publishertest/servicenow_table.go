@@ -38,7 +38,8 @@ func (s *ServiceNow) handleRead(header http.Header, r *http.Request) (int, objec
 		return http.StatusForbidden, snowError("User Not Authorized")
 	case offsetErr != nil, limitErr != nil, offset < 0, limit < 1:
 		return http.StatusBadRequest, snowError("sysparm_offset or sysparm_limit is out of range")
-	case cmp.Or(query.Get("sysparm_display_value"), "false") != "false", strings.Contains(query.Get("sysparm_query"), "^NQ"):
+	case cmp.Or(query.Get("sysparm_display_value"), "false") != "false",
+		strings.Contains(query.Get("sysparm_query"), "^NQ"):
 		return http.StatusNotImplemented, snowError("display values and NQ are not simulated")
 	}
 
@@ -149,7 +150,8 @@ func (s *ServiceNow) sortRows(rows []*snowAlertRow, orders []string) {
 }
 
 var (
-	snowConditionPattern    = regexp.MustCompile(`^([a-z_.]+)(!=|>=|<=|=|>|<|STARTSWITH|ENDSWITH|LIKE|IN|ISEMPTY|ISNOTEMPTY|RELATIVEGT|RELATIVELT)`)
+	snowConditionPattern = regexp.MustCompile(
+		`^([a-z_.]+)(!=|>=|<=|=|>|<|STARTSWITH|ENDSWITH|LIKE|IN|ISEMPTY|ISNOTEMPTY|RELATIVEGT|RELATIVELT)`)
 	snowRelativeTimePattern = regexp.MustCompile(`^@(minute|hour)@ago@(\d+)$`)
 )
 
@@ -208,7 +210,8 @@ func conditionMatches(got, operator, want string) bool {
 
 // eventColumns are the fields that events fill.
 var eventColumns = []string{
-	"message_key", "source", "event_class", "node", "type", "resource", "metric_name", "description", "additional_info", "severity",
+	"message_key", "source", "event_class", "node", "type", "resource", "metric_name", "description", "additional_info",
+	"severity",
 	"last_event_time", "last_remote_time", "initial_event_time", "initial_remote_time", "sys_created_on", "sys_created_by",
 }
 
@@ -223,9 +226,11 @@ var rowFields = map[string]func(*snowAlertRow) string{
 	"assigned_to":      noValue,
 	"assigned_to.name": noValue,
 
-	"incident":                ofIncident(func(i *snowIncident) string { return sysID(i.number) }),
-	"incident.number":         ofIncident(func(i *snowIncident) string { return i.number }),
-	"incident.state":          ofIncident(func(i *snowIncident) string { return map[bool]string{false: "1", true: "6"}[i.resolved()] }),
+	"incident":        ofIncident(func(i *snowIncident) string { return sysID(i.number) }),
+	"incident.number": ofIncident(func(i *snowIncident) string { return i.number }),
+	"incident.state": ofIncident(func(i *snowIncident) string {
+		return map[bool]string{false: "1", true: "6"}[i.resolved()]
+	}),
 	"incident.sys_updated_by": ofIncident(func(i *snowIncident) string { return i.updated.by }),
 	"incident.sys_updated_on": ofIncident(func(i *snowIncident) string { return i.updated.stamp() }),
 	"incident.resolved_at":    ofIncident(func(i *snowIncident) string { return i.resolution.stamp() }),

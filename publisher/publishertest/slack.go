@@ -73,7 +73,8 @@ func ReadSlackPost(body []byte) (m Message, err error) {
 
 	m = Message{Markup: m.Markup} // a mention in the text still notifies
 	var blocks []slackBlock
-	if decodeStrict(post.Blocks, &blocks) != nil || len(blocks) > slackBlocks || checkLength("blocks", string(post.Blocks), slackAllBlockChars) != nil {
+	if decodeStrict(post.Blocks, &blocks) != nil || len(blocks) > slackBlocks ||
+		checkLength("blocks", string(post.Blocks), slackAllBlockChars) != nil {
 		return m, errors.New("invalid_blocks")
 	}
 	for _, b := range blocks {

@@ -70,7 +70,14 @@ func (s *store) add(e *scannedEvent, request int, now time.Time) (isDuplicate bo
 	}
 
 	s.latest[v.id] = int32(len(s.rows))
-	s.rows = append(s.rows, compactEvent{version: v, severity: int8(e.severity), isDuplicate: isDuplicate, request: int32(request), previous: previous, at: now.UnixNano()})
+	s.rows = append(s.rows, compactEvent{
+		version:     v,
+		severity:    int8(e.severity),
+		isDuplicate: isDuplicate,
+		request:     int32(request),
+		previous:    previous,
+		at:          now.UnixNano(),
+	})
 	if !s.lightweight {
 		s.full = append(s.full, Event{
 			ExternalID: unquote(e.externalID), LastModified: unquote(e.lastModified), ResolutionState: e.resolutionState,

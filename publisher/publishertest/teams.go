@@ -74,7 +74,8 @@ func ReadTeamsCard(body []byte) (m Message, ok bool) {
 
 	card := post.Attachments[0]
 	var elements []cardElement
-	isCard := card.ContentType == "application/vnd.microsoft.card.adaptive" && card.Content.Type == "AdaptiveCard" && card.Content.Version != ""
+	isCard := card.ContentType == "application/vnd.microsoft.card.adaptive" && card.Content.Type == "AdaptiveCard" &&
+		card.Content.Version != ""
 	ok = isCard && decodeStrict(card.Content.Body, &elements) == nil && m.addElements(elements)
 	return m, ok && m.Text != ""
 }

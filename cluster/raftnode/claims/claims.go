@@ -43,5 +43,7 @@ func (c Claim) CheckCluster(clusterID string) error {
 	if c.ClusterID == clusterID {
 		return nil
 	}
-	return fmt.Errorf("this folder is used by another cluster, %s, whose node %s has made a claim here: give each cluster a ClaimDir of its own", c.ClusterID, c.NodeID)
+	return fmt.Errorf(
+		"this folder is used by another cluster, %s, whose node %s has made a claim here: give each cluster a ClaimDir of its own",
+		c.ClusterID, c.NodeID)
 }

@@ -141,7 +141,8 @@ func awaitShare(ctx context.Context, dir string, do func() error) error {
 // writeClaim creates the file, or fails with fs.ErrExist. After any other error the file may or may
 // not exist.
 func writeClaim(path string, text []byte) error {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644) // the other node may run under another account
+	// The other node may run under another account.
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
@@ -191,7 +192,9 @@ func explainUnwritable(dir string, err error) error {
 		return fmt.Errorf("write to %s: %w", dir, err)
 	}
 	host, _ := os.Hostname() //nolint:errcheck // the sentence does without
-	return fmt.Errorf("%s cannot be written to: give the account that runs scomconnector the right to make files there%s: %w", dir, accountHint(runtime.GOOS, dir, host), err)
+	return fmt.Errorf(
+		"%s cannot be written to: give the account that runs scomconnector the right to make files there%s: %w",
+		dir, accountHint(runtime.GOOS, dir, host), err)
 }
 
 // accountHint names the account under which a file server sees a Windows service, since the share's
@@ -201,7 +204,9 @@ func accountHint(goos, dir, host string) string {
 		return ""
 	}
 	name, _, _ := strings.Cut(strings.ToUpper(host), ".")
-	return fmt.Sprintf(` (on a share, a service under a virtual account, LocalSystem or NetworkService is its computer, DOMAIN\%s$)`, name[:min(len(name), 15)])
+	return fmt.Sprintf(
+		` (on a share, a service under a virtual account, LocalSystem or NetworkService is its computer, DOMAIN\%s$)`,
+		name[:min(len(name), 15)])
 }
 
 // driveHint warns, for a Windows path with a drive letter, that a service does not see a user's
@@ -210,14 +215,16 @@ func driveHint(goos, dir string) string {
 	if goos != "windows" || len(dir) < 2 || dir[1] != ':' {
 		return ""
 	}
-	return fmt.Sprintf(`; a service does not see the drive letters that people have mapped: if %s is one, name the share itself, \\SERVER\SHARE`, dir[:2])
+	return fmt.Sprintf(`; a service does not see the drive letters that people have mapped: if %s is one, name the share itself, \\SERVER\SHARE`,
+		dir[:2])
 }
 
 func checkFolder(dir string) error {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("the folder %s is not there: mount the share, and make the folder if it is new%s: %w", dir, driveHint(runtime.GOOS, dir), err)
+		return fmt.Errorf("the folder %s is not there: mount the share, and make the folder if it is new%s: %w",
+			dir, driveHint(runtime.GOOS, dir), err)
 	case err != nil:
 		return fmt.Errorf("use the folder %s: %w", dir, err)
 	case !info.IsDir():

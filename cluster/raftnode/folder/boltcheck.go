@@ -90,7 +90,8 @@ func (w *boltWalk) readMetaPages() error {
 	w.freelist = binary.NativeEndian.Uint64(newer[32:])
 	w.pageCount = binary.NativeEndian.Uint64(newer[40:])
 	if w.pageCount < 4 || w.pageCount > uint64(w.size/w.pageSize) {
-		return fmt.Errorf("it is cut off: %d pages of %d bytes are in use, but it has %d bytes", w.pageCount, w.pageSize, w.size)
+		return fmt.Errorf("it is cut off: %d pages of %d bytes are in use, but it has %d bytes",
+			w.pageCount, w.pageSize, w.size)
 	}
 	return nil
 }

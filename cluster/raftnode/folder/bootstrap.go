@@ -71,7 +71,8 @@ func (f *Folder) Recover() error {
 
 // writeSnapshot writes c as a snapshot in which this node is the only member.
 func (f *Folder) writeSnapshot(c Content) error {
-	sink, err := f.snapshots.Create(raft.SnapshotVersionMax, c.Index, c.Term, f.soloConfiguration(), 1, f.encodingTransport())
+	sink, err := f.snapshots.Create(raft.SnapshotVersionMax, c.Index, c.Term, f.soloConfiguration(),
+		1, f.encodingTransport())
 	if err != nil {
 		return err
 	}
@@ -80,7 +81,10 @@ func (f *Folder) writeSnapshot(c Content) error {
 
 // soloConfiguration returns a Raft configuration with this node as the only member.
 func (f *Folder) soloConfiguration() raft.Configuration {
-	return raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(f.opts.NodeID), Address: raft.ServerAddress(f.opts.Address)}}}
+	return raft.Configuration{Servers: []raft.Server{{
+		ID:      raft.ServerID(f.opts.NodeID),
+		Address: raft.ServerAddress(f.opts.Address),
+	}}}
 }
 
 // encodingTransport returns a transport that Raft needs only to encode addresses.

@@ -135,7 +135,10 @@ func (d *disk) createStore() error {
 }
 
 func openBolt(path string, readOnly bool) (*raftboltdb.BoltStore, error) {
-	return raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: time.Second, ReadOnly: readOnly}})
+	return raftboltdb.New(raftboltdb.Options{
+		Path:        path,
+		BoltOptions: &bbolt.Options{Timeout: time.Second, ReadOnly: readOnly},
+	})
 }
 
 func (d *disk) Close() error {

@@ -79,7 +79,13 @@ func Open(o Options) (*Folder, error) {
 	if f.opts.OnWrite == nil {
 		f.opts.OnWrite = func(time.Duration) {}
 	}
-	f.Store = &Store{deadline: o.WriteDeadline, beforeWrite: o.BeforeWrite, onFault: o.OnFault, onWrite: f.opts.OnWrite, SnapshotDue: make(chan struct{}, 1)}
+	f.Store = &Store{
+		deadline:    o.WriteDeadline,
+		beforeWrite: o.BeforeWrite,
+		onFault:     o.OnFault,
+		onWrite:     f.opts.OnWrite,
+		SnapshotDue: make(chan struct{}, 1),
+	}
 	if err := f.open(); err != nil {
 		if f.medium != nil {
 			f.medium.Close() //nolint:errcheck // the first error is the one to report
@@ -197,7 +203,9 @@ func (f *Folder) SaveEpoch(clusterID string, epoch state.Epoch) (begun bool, err
 	var mismatch error
 	err = f.UpdateIdentity(func(id *Identity) {
 		if clusterID != "" && id.ClusterID != "" && clusterID != id.ClusterID {
-			mismatch = fmt.Errorf("the data folder is of cluster %s, but its log is of cluster %s: parts of two folders were mixed", id.ClusterID, clusterID)
+			mismatch = fmt.Errorf(
+				"the data folder is of cluster %s, but its log is of cluster %s: parts of two folders were mixed",
+				id.ClusterID, clusterID)
 			return
 		}
 		if clusterID != "" {

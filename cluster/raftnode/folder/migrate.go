@@ -27,13 +27,17 @@ func (f *Folder) Export() (ExportedState, error) {
 	case err != nil:
 		return ExportedState{}, fmt.Errorf("read the data folder %s: %w", f.opts.Dir, err)
 	case content.Index == 0:
-		return ExportedState{}, fmt.Errorf("the data folder %s holds no state: this node never belonged to a cluster", f.opts.Dir)
+		return ExportedState{}, fmt.Errorf("the data folder %s holds no state: this node never belonged to a cluster",
+			f.opts.Dir)
 	case id.CatchUpIndex > 0:
-		return ExportedState{}, fmt.Errorf("the data folder %s holds only the beginning of what the cluster has: use another node's", f.opts.Dir)
+		return ExportedState{}, fmt.Errorf(
+			"the data folder %s holds only the beginning of what the cluster has: use another node's", f.opts.Dir)
 	case id.Forced.Pending():
-		return ExportedState{}, errors.New("this node was stopped during a takeover: start it, wait until it is the leader, and stop it again")
+		return ExportedState{}, errors.New(
+			"this node was stopped during a takeover: start it, wait until it is the leader, and stop it again")
 	case content.State.ClusterID() == "":
-		return ExportedState{}, fmt.Errorf("the data folder %s holds no state: the cluster has never had a leader", f.opts.Dir)
+		return ExportedState{}, fmt.Errorf("the data folder %s holds no state: the cluster has never had a leader",
+			f.opts.Dir)
 	}
 
 	out := ExportedState{State: content.State, Epoch: f.Epoch(content)}
@@ -42,10 +46,12 @@ func (f *Folder) Export() (ExportedState, error) {
 	}
 	if leader := content.State.Leader(); leader != f.opts.NodeID {
 		out.Warnings = append(out.Warnings,
-			fmt.Sprintf("as far as this node knows, %s was the last leader and not %s: %s may have what is missing here", leader, f.opts.NodeID, leader))
+			fmt.Sprintf("as far as this node knows, %s was the last leader and not %s: %s may have what is missing here",
+				leader, f.opts.NodeID, leader))
 	}
 	if !id.CleanStop {
-		out.Warnings = append(out.Warnings, f.opts.NodeID+" was not shut down cleanly: another node may have been the leader after it")
+		out.Warnings = append(out.Warnings,
+			f.opts.NodeID+" was not shut down cleanly: another node may have been the leader after it")
 	}
 	return out, nil
 }
@@ -57,7 +63,9 @@ func (f *Folder) Import(st *state.State, epoch state.Epoch) error {
 	if last, err := f.LastIndex(); err != nil {
 		return err
 	} else if last > 0 || id.ClusterID != "" {
-		return fmt.Errorf("the data folder %s holds the state of a cluster already, and nothing is written over it: move its identity.json and its folder raft away", f.opts.Dir)
+		return fmt.Errorf(
+			"the data folder %s holds the state of a cluster already, and nothing is written over it: move its identity.json and its folder raft away",
+			f.opts.Dir)
 	}
 
 	id.Wiping = true // after an interruption, the next start empties the folder
@@ -78,7 +86,10 @@ func (f *Folder) Import(st *state.State, epoch state.Epoch) error {
 	id.ClusterID = st.ClusterID()
 	id.Epoch = st.Token().Epoch
 	id.CleanStop = true
-	id.Forced = ForcedEpoch{Epoch: epoch, Reason: cluster.Reason{Cause: cluster.CauseFormed, Text: "the state was brought from an etcd"}}
+	id.Forced = ForcedEpoch{
+		Epoch:  epoch,
+		Reason: cluster.Reason{Cause: cluster.CauseFormed, Text: "the state was brought from an etcd"},
+	}
 	return f.saveIdentity(id)
 }
 

@@ -57,7 +57,13 @@ func metadataChecksum(index, term uint64, conf raft.Configuration, confIndex uin
 	return binary.BigEndian.AppendUint64(nil, crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)))
 }
 
-func (s checksummedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+func (s checksummedSnapshots) Create(
+	version raft.SnapshotVersion,
+	index, term uint64,
+	conf raft.Configuration,
+	confIndex uint64,
+	trans raft.Transport,
+) (raft.SnapshotSink, error) {
 	var inner raft.SnapshotSink
 	err := s.store.runLargeWrite("snapshot", 0, func() (err error) {
 		inner, err = s.SnapshotStore.Create(version, index, term, conf, confIndex, trans)
@@ -142,7 +148,8 @@ const unfinishedSuffix = ".tmp"
 // dropUnfinished removes the snapshots and archives that a crash or a full disk has left
 // unfinished. The folder must be locked, and Raft must not be running.
 func (d *disk) dropUnfinished() error {
-	return errors.Join(removeBySuffix(d.snapshotPath(), unfinishedSuffix), removeBySuffix(d.archivePath(), datadir.UnfinishedSuffix))
+	return errors.Join(removeBySuffix(d.snapshotPath(), unfinishedSuffix),
+		removeBySuffix(d.archivePath(), datadir.UnfinishedSuffix))
 }
 
 func removeBySuffix(dir, suffix string) error {
@@ -164,7 +171,13 @@ type fileSnapshots struct {
 	dir string
 }
 
-func (s fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+func (s fileSnapshots) Create(
+	version raft.SnapshotVersion,
+	index, term uint64,
+	conf raft.Configuration,
+	confIndex uint64,
+	trans raft.Transport,
+) (raft.SnapshotSink, error) {
 	sink, err := s.FileSnapshotStore.Create(version, index, term, conf, confIndex, trans)
 	if err != nil {
 		return nil, err

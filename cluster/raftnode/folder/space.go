@@ -53,7 +53,8 @@ func (w *SpaceWatch) Check() {
 	case isLow:
 		w.warning = fmt.Sprintf("the disk that holds DataDir has only %d MB left", space.Free>>20)
 		if !wasLow {
-			w.Log.Error("the disk is nearly full: this node stops when it is full", "free_mb", space.Free>>20, "do", "free space on the disk that holds DataDir")
+			w.Log.Error("the disk is nearly full: this node stops when it is full",
+				"free_mb", space.Free>>20, "do", "free space on the disk that holds DataDir")
 		}
 	case wasLow:
 		w.warning = ""

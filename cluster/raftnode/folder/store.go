@@ -103,7 +103,9 @@ func (s *Store) recordDiskFull(err error) {
 	}
 	time.AfterFunc(diskFullGracePeriod, func() {
 		if p := s.diskFullErr.Load(); p == thisErr {
-			s.fail(fmt.Errorf("%w: the disk that holds DataDir has been full for %v; free space there and start this node again", *p, diskFullGracePeriod))
+			s.fail(fmt.Errorf(
+				"%w: the disk that holds DataDir has been full for %v; free space there and start this node again",
+				*p, diskFullGracePeriod))
 		}
 	})
 }
@@ -316,7 +318,8 @@ func (s *Store) Get(key []byte) ([]byte, error) {
 		}
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
-	if len(checksummed) < 4 || binary.BigEndian.Uint32(checksummed[len(checksummed)-4:]) != crcOf(key, checksummed[:len(checksummed)-4]) {
+	if len(checksummed) < 4 ||
+		binary.BigEndian.Uint32(checksummed[len(checksummed)-4:]) != crcOf(key, checksummed[:len(checksummed)-4]) {
 		return nil, fmt.Errorf("read %s: its checksum is wrong", key)
 	}
 	return checksummed[:len(checksummed)-4], nil

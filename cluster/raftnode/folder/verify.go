@@ -48,7 +48,8 @@ func explainDamage(err error, dir string, members int) error {
 		return err
 	}
 	if members > 1 {
-		return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node rejoins from the others", err, dir)
+		return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node rejoins from the others",
+			err, dir)
 	}
 	return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node begins again with its settings file; "+
 		"parked entries, pending close requests and settings that are not in that file are lost; "+
@@ -168,7 +169,8 @@ func checkLog(s *Store, snapshotIndex uint64) (hasEntries bool, err error) {
 		return false, err
 	}
 	if recordedIndex > snapshotIndex {
-		return false, fmt.Errorf("the snapshot up to entry %d is missing, the newest one there ends at %d", recordedIndex, snapshotIndex)
+		return false, fmt.Errorf("the snapshot up to entry %d is missing, the newest one there ends at %d",
+			recordedIndex, snapshotIndex)
 	}
 
 	first, err := s.FirstIndex()

@@ -32,7 +32,12 @@ func MutesAndMarks(prefix string) []state.Op {
 		state.SetMute{Mute: longest},
 		state.SetMute{Mute: endedEarly},
 		state.SetMute{Mute: state.Mute{ID: endedEarly.ID, Until: at.Add(time.Minute)}},
-		state.SetMute{Mute: state.Mute{ID: prefix + "-forgotten", From: at.AddDate(0, 0, -9), Until: at.AddDate(0, 0, -8), Host: "web01"}},
+		state.SetMute{Mute: state.Mute{
+			ID:    prefix + "-forgotten",
+			From:  at.AddDate(0, 0, -9),
+			Until: at.AddDate(0, 0, -8),
+			Host:  "web01",
+		}},
 		state.SetMute{ForgetBefore: at.Add(-state.MuteRetention)},
 	}
 

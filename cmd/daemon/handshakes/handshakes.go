@@ -32,7 +32,9 @@ type FailureCounter struct {
 // New returns a FailureCounter for the node, and registers its metric.
 func New(node string, reg prometheus.Registerer) *FailureCounter {
 	c := &FailureCounter{counter: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "scomconnector_tls_handshake_failed_total", Help: "Failed TLS handshakes on this node's API port, by cause."}, []string{"cause"})}
+		Name: "scomconnector_tls_handshake_failed_total",
+		Help: "Failed TLS handshakes on this node's API port, by cause.",
+	}, []string{"cause"})}
 	for _, cause := range v1.HandshakeFaults() {
 		c.counter.WithLabelValues(string(cause))
 		c.byCause = append(c.byCause, v1.FailedHandshakes{Node: node, Cause: cause})
@@ -84,7 +86,8 @@ func causeOf(err error, afterHello bool) v1.HandshakeFault {
 		return ""
 	case disconnected:
 		return v1.HandshakeAborted
-	case isHeader && slices.Contains([]string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI"}, string(header.RecordHeader[:4])):
+	case isHeader &&
+		slices.Contains([]string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI"}, string(header.RecordHeader[:4])):
 		return v1.HandshakePlainHTTP
 	case isOp && strings.Contains(err.Error(), "certificate"), strings.Contains(err.Error(), "bad record MAC"):
 		// The client has rejected the server's certificate. OpenSSL does not encrypt that alert, so

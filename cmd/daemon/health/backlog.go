@@ -138,7 +138,8 @@ func withheldText(pipes []poller.Status) string {
 		if sum == 0 {
 			return ""
 		}
-		return phrase.Fill(wording.Facts{Count: highest, More: sum > highest}) // several destinations may count the same alerts
+		// Several destinations may count the same alerts.
+		return phrase.Fill(wording.Facts{Count: highest, More: sum > highest})
 	}
 	return human.Join(", and ",
 		describe(wording.ExceptQueued, routinelyQueued),

@@ -51,7 +51,8 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 		}
 	}
 	for _, m := range in.View.Members {
-		if c := in.MemberCertificates[m.NodeID]; m.NodeID != in.View.NodeID && c.Source != "" && c.ExpiresAt.Sub(now) < settings.NodeCertWarningPeriod {
+		if c := in.MemberCertificates[m.NodeID]; m.NodeID != in.View.NodeID && c.Source != "" &&
+			c.ExpiresAt.Sub(now) < settings.NodeCertWarningPeriod {
 			out = append(out, fmt.Sprintf("node %s: %s; %s", m.NodeID, c.expiryText(now), c.renewalAdvice()))
 		}
 	}
@@ -76,7 +77,11 @@ func (in *Snapshot) httpsFindings() []finding {
 				since:           c.ExpiresAt,
 				stillDelivering: true,
 			}
-			return []finding{f.withWording(wording.Facts{Node: in.Node.NodeID, Detail: c.expiryText(time.Now()), Advice: c.renewalAdvice()})}
+			return []finding{f.withWording(wording.Facts{
+				Node:   in.Node.NodeID,
+				Detail: c.expiryText(time.Now()),
+				Advice: c.renewalAdvice(),
+			})}
 		}
 	}
 	return nil
@@ -112,7 +117,11 @@ func (c Certificate) Alarm(kind, node string, now time.Time) alarms.Alarm {
 	key, _, _ := strings.Cut(c.Source, " ")
 	a.Headline = settings.ExpiryCause(key).Headline("", node)
 	if a.Raised {
-		a.Text = wording.CertificateAlarm.Fill(wording.Facts{Node: node, Detail: c.expiryText(now), Advice: c.renewalAdvice()})
+		a.Text = wording.CertificateAlarm.Fill(wording.Facts{
+			Node:   node,
+			Detail: c.expiryText(now),
+			Advice: c.renewalAdvice(),
+		})
 	}
 	return a
 }
@@ -124,7 +133,11 @@ func (c Certificate) expiryText(now time.Time) string {
 	if left <= 0 {
 		phrase = wording.CertificateExpired
 	}
-	return phrase.Fill(wording.Facts{Subject: c.Source, Time: c.ExpiresAt.Format(time.DateOnly), Count: int(left / (24 * time.Hour))})
+	return phrase.Fill(wording.Facts{
+		Subject: c.Source,
+		Time:    c.ExpiresAt.Format(time.DateOnly),
+		Count:   int(left / (24 * time.Hour)),
+	})
 }
 
 func (c Certificate) renewalAdvice() string {

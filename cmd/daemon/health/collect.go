@@ -75,7 +75,10 @@ func storeFindings(s *v1.Status, in verdictInput) []finding {
 		return []finding{f.withWording(wording.Facts{Leader: in.View.Leader, Detail: fault})}
 	}
 	if free := s.Store.FreeBytes; free >= 0 && free < minFreeBytes {
-		return []finding{degradedFinding(Key{Area: AreaNode, Cause: alert.CauseDiskLow}, wording.Facts{Count: int(free >> 20)})}
+		return []finding{degradedFinding(Key{
+			Area:  AreaNode,
+			Cause: alert.CauseDiskLow,
+		}, wording.Facts{Count: int(free >> 20)})}
 	}
 	return nil
 }
@@ -162,14 +165,22 @@ func pipelineFindings(p poller.Status) []finding {
 	}
 
 	if p.Vanished > 0 {
-		out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseVanished, Subject: p.Name}, wording.Facts{Count: p.Vanished}))
+		out = append(out, degradedFinding(Key{
+			Area:    AreaOther,
+			Cause:   alert.CauseVanished,
+			Subject: p.Name,
+		}, wording.Facts{Count: p.Vanished}))
 	}
 	if l := p.Lookups; l.LongestWait >= maxRoutineDelay {
 		facts := wording.Facts{Count: len(l.Waiting), Sent: l.SentWithout, Alert: l.Example.String(), Detail: l.Error}
 		out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseLookupsDelayed, Subject: p.Name}, facts))
 	}
 	if p.Unrepeated > 0 {
-		out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseUnrepeated, Subject: p.Name}, wording.Facts{Count: p.Unrepeated, Receiver: p.Receiver}))
+		out = append(out, degradedFinding(Key{
+			Area:    AreaOther,
+			Cause:   alert.CauseUnrepeated,
+			Subject: p.Name,
+		}, wording.Facts{Count: p.Unrepeated, Receiver: p.Receiver}))
 	}
 	out = append(out, missingGroupFindings(p)...)
 	return append(out, unknownHostFindings(p)...)

@@ -52,7 +52,8 @@ func destinationDownFinding(p poller.Status) finding {
 // Only the pipeline of a pager provokes such a post, with a test event.
 func (in *Snapshot) withIdleOutage(p poller.Status) poller.Status {
 	for _, l := range in.Endpoints {
-		if l.Destination == destinationOf(p.Name) && l.InUse && !l.UnreachableSince.IsZero() && p.DestinationDownSince.IsZero() {
+		if l.Destination == destinationOf(p.Name) && l.InUse && !l.UnreachableSince.IsZero() &&
+			p.DestinationDownSince.IsZero() {
 			p.DestinationDownSince = l.UnreachableSince.UTC()
 			p.LastEndpoint = l.Name
 			p.DestinationCause = l.Cause
@@ -64,7 +65,9 @@ func (in *Snapshot) withIdleOutage(p poller.Status) poller.Status {
 }
 
 func hasNonLAMDestination(cfg *settings.Cluster) bool {
-	return cfg != nil && slices.ContainsFunc(cfg.AllDestinations(), func(d settings.Destination) bool { return d.Type != settings.TypeLAM })
+	return cfg != nil && slices.ContainsFunc(cfg.AllDestinations(), func(d settings.Destination) bool {
+		return d.Type != settings.TypeLAM
+	})
 }
 
 // gradeOutages sets the level of each finding that stops a single destination: Stopped if pages are
@@ -80,7 +83,9 @@ func gradeOutages(cfg *settings.Cluster, findings []finding) {
 	// now.
 	workingAt := func(at time.Time) []settings.Destination {
 		return slices.DeleteFunc(slices.Clone(all), func(d settings.Destination) bool {
-			return slices.ContainsFunc(ungraded, func(f finding) bool { return f.stopsOnly(d) && (at.IsZero() || !f.since.After(at)) })
+			return slices.ContainsFunc(ungraded, func(f finding) bool {
+				return f.stopsOnly(d) && (at.IsZero() || !f.since.After(at))
+			})
 		})
 	}
 

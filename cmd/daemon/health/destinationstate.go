@@ -15,7 +15,8 @@ import (
 // EvaluateDestinations derives each destination's state from the rest of the status, including the
 // verdict. It needs no other input, so it also works on a status from an older release.
 func EvaluateDestinations(s *v1.Status) []v1.Destination {
-	names := slices.Concat(mapSlice(s.LAMs, func(l v1.LAM) string { return l.Destination }), mapSlice(s.Pipelines, v1.Pipeline.Destination))
+	names := slices.Concat(mapSlice(s.LAMs, func(l v1.LAM) string { return l.Destination }),
+		mapSlice(s.Pipelines, v1.Pipeline.Destination))
 	all := []v1.Destination{}
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
@@ -29,7 +30,8 @@ func EvaluateDestinations(s *v1.Status) []v1.Destination {
 		}
 		d.Condition, d.State, d.Detail = destinationState(s, servers, sumProgress(s, pipelines))
 		if back := s.SyncBackOf(name); back != nil && back.Uncompared > 0 {
-			d.Detail = human.Join(" · ", "SyncBack: "+human.Number(back.Uncompared)+" left to compare", d.Detail) // first, because the Overview page clips the text
+			// First, because the Overview page clips the text.
+			d.Detail = human.Join(" · ", "SyncBack: "+human.Number(back.Uncompared)+" left to compare", d.Detail)
 		}
 		all = append(all, d)
 	}
@@ -75,7 +77,9 @@ func (f finding) affects(p *v1.Pipeline) bool {
 
 // destinationState returns how a destination is displayed. Without a fault the state is "Up to
 // date", "Connected" or "Idle". The pages display the three alike, but scripts may depend on them.
-func destinationState(s *v1.Status, servers []v1.LAM, progress destinationProgress) (_ v1.Condition, state, detail string) {
+func destinationState(
+	s *v1.Status, servers []v1.LAM, progress destinationProgress,
+) (_ v1.Condition, state, detail string) {
 	failing := slices.DeleteFunc(slices.Clone(servers), func(l v1.LAM) bool { return l.State != "failing" })
 	last := "no alert sent yet"
 	if !progress.lastSent.IsZero() {

@@ -68,7 +68,9 @@ func eventFindings(events, alerts []poller.Status) []finding {
 			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.DestinationErrorSummary)}))
 		}
 
-		if !slices.ContainsFunc(alerts, func(a poller.Status) bool { return destinationOf(a.Name) == destinationOf(p.Name) }) {
+		if !slices.ContainsFunc(alerts, func(a poller.Status) bool {
+			return destinationOf(a.Name) == destinationOf(p.Name)
+		}) {
 			out = append(out, missingGroupFindings(p)...)
 		}
 
@@ -110,7 +112,11 @@ const eventsAlarmKind = "events-outage"
 // unchanged.
 func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluster) []alarms.Alarm {
 	row := alert.CauseEventsUnread.Wording()
-	alarm := alarms.Alarm{Kind: eventsAlarmKind, Headline: alert.CauseEventsUnread.Headline("", ""), ClearedText: row.AlarmCleared.Fill(wording.Facts{})}
+	alarm := alarms.Alarm{
+		Kind:        eventsAlarmKind,
+		Headline:    alert.CauseEventsUnread.Headline("", ""),
+		ClearedText: row.AlarmCleared.Fill(wording.Facts{}),
+	}
 	receiver := statusOf(pipeline, running)
 	events := statusOf(poller.StreamEvents+"/"+destinationOf(pipeline), running)
 	since := eventsUnreadSince(events)
@@ -121,7 +127,8 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 		return []alarms.Alarm{alarm}
 	case since.IsZero(), events.SCOMDownFor() < cfg.OutageAlertAfter:
 		return nil
-	case receiver.SCOMTries > 0, events.SCOMLastTry.Before(receiver.SCOMRecovered): // an outage of all of SCOM has its own alarm
+		// An outage of all of SCOM has its own alarm.
+	case receiver.SCOMTries > 0, events.SCOMLastTry.Before(receiver.SCOMRecovered):
 		return nil
 	}
 
@@ -130,7 +137,8 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 	alarm.LastTry = events.SCOMLastTry
 	// Only destinations of events get this alarm. If none of them takes general alarms, it must go
 	// to the affected destination itself, as an alarm about its Groups does.
-	alarm.DestinationOnly = events.SCOMCause.IsAboutGroups() || !slices.ContainsFunc(cfg.EventPipelines(), settings.Destination.GetsAlarms)
+	alarm.DestinationOnly = events.SCOMCause.IsAboutGroups() ||
+		!slices.ContainsFunc(cfg.EventPipelines(), settings.Destination.GetsAlarms)
 	alarm.Text = row.Alarm.Fill(wording.Facts{
 		Time:   since.Add(-events.EarlierOutages.SCOM).UTC().Format(alarmTimeLayout),
 		Detail: human.Sentence(cmp.Or(events.SCOMErrorSummary, events.SCOMError)), Advice: ConsoleRemedy(events.SCOMCause),

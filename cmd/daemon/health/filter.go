@@ -89,7 +89,11 @@ func (m *Monitor) updateFilterTotals(s *v1.Status, selected filterTexts, pipes [
 func filterWarnings(pipelines []v1.Pipeline) (all []string) {
 	for _, p := range pipelines {
 		if !p.OfEvents() && p.Filter.Passed == 0 && p.Filter.Held >= minFilteredToWarn { // excluding all events is common
-			all = append(all, wording.AllFiltered.Fill(wording.Facts{Subject: p.Destination(), Count: p.Filter.Held, Time: clockTime(p.Filter.Since)}))
+			all = append(all, wording.AllFiltered.Fill(wording.Facts{
+				Subject: p.Destination(),
+				Count:   p.Filter.Held,
+				Time:    clockTime(p.Filter.Since),
+			}))
 		}
 	}
 	return all
@@ -112,10 +116,12 @@ func (l *filterLogger) observe(now time.Time, log hclog.Logger, pipelines []v1.P
 		}
 	}
 
-	if highest.Held == l.loggedCount || highest.Held == 0 || now.Sub(highest.Since) < time.Minute || now.Sub(l.loggedAt) < filteredLogInterval {
+	if highest.Held == l.loggedCount || highest.Held == 0 || now.Sub(highest.Since) < time.Minute ||
+		now.Sub(l.loggedAt) < filteredLogInterval {
 		return
 	}
 	l.loggedAt = now
 	l.loggedCount = highest.Held
-	log.Info("alerts were filtered out", "held", highest.Held, "passed", highest.Passed, "since", highest.Since.UTC().Format(time.RFC3339))
+	log.Info("alerts were filtered out",
+		"held", highest.Held, "passed", highest.Passed, "since", highest.Since.UTC().Format(time.RFC3339))
 }

@@ -86,7 +86,13 @@ func (f *flowMeter) flowOf(now time.Time, p poller.Status) v1.Flow {
 	mayHaveUnread := p.Starting && p.Undelivered == 0
 	more := p.MoreWaiting || mayHaveUnread
 	return v1.Flow{
-		Polls: step(p.Flow.Polls, old.flow.Polls), Read: step(p.Flow.Read, old.flow.Read), Sent: step(p.Flow.Posted, old.flow.Posted),
-		Accepted: step(p.Flow.Accepted, old.flow.Accepted), Waiting: p.Undelivered, MoreWaiting: more, Since: f.startedAt[p.Name].UTC(), RatesKnown: ratesKnown,
+		Polls:       step(p.Flow.Polls, old.flow.Polls),
+		Read:        step(p.Flow.Read, old.flow.Read),
+		Sent:        step(p.Flow.Posted, old.flow.Posted),
+		Accepted:    step(p.Flow.Accepted, old.flow.Accepted),
+		Waiting:     p.Undelivered,
+		MoreWaiting: more,
+		Since:       f.startedAt[p.Name].UTC(),
+		RatesKnown:  ratesKnown,
 	}
 }

@@ -25,7 +25,8 @@ func healthyFinding(in verdictInput) finding {
 	if !in.View.Leading {
 		suffix := "; " + wording.SeeLeader.Fill(wording.Facts{})
 		if in.leaderReport.from != "" {
-			suffix = " " + wording.LeaderReports.Fill(wording.Facts{Detail: cmp.Or(in.leaderReport.Explanation, in.leaderReport.Text)})
+			suffix = " " +
+				wording.LeaderReports.Fill(wording.Facts{Detail: cmp.Or(in.leaderReport.Explanation, in.leaderReport.Text)})
 		}
 		f := followerFinding(in.View, suffix)
 		f.Key = relayedKey(f.Cause, in.View.Leader, decodeKey(in.leaderReport.Cause))
@@ -38,7 +39,10 @@ func healthyFinding(in verdictInput) finding {
 	f := finding{Key: key, level: v1.OK}.withWording(facts)
 	f.text += eventsLagText(in.events)
 	if !in.Failback.DueAt.IsZero() {
-		f.text += " " + wording.FailbackDue.Fill(wording.Facts{Node: in.Failback.To, Time: in.Failback.DueAt.UTC().Format("15:04:05 UTC")})
+		f.text += " " + wording.FailbackDue.Fill(wording.Facts{
+			Node: in.Failback.To,
+			Time: in.Failback.DueAt.UTC().Format("15:04:05 UTC"),
+		})
 	}
 	for _, m := range in.View.Members {
 		if in.View.State.InMaintenance(m.NodeID) {
@@ -99,7 +103,12 @@ func leaderState(in verdictInput) (Key, wording.Facts) {
 	}
 	onlyNew := slices.ContainsFunc(in.Pipelines, Pipeline.hidesSkipped)
 	except := human.Join(", and ", withheldText(in.main), exceptMuted(in.Mutes))
-	return deliveringKey, wording.Facts{OnlyNew: onlyNew, Filtered: len(in.filters) > 0, NotLAM: hasNonLAMDestination(in.Settings), Detail: except}
+	return deliveringKey, wording.Facts{
+		OnlyNew:  onlyNew,
+		Filtered: len(in.filters) > 0,
+		NotLAM:   hasNonLAMDestination(in.Settings),
+		Detail:   except,
+	}
 }
 
 // behindReason explains why some changes are not delivered yet. It returns "" if all are.
@@ -115,7 +124,11 @@ func behindReason(in verdictInput) string {
 			return explain(rateLimitCause(p), wording.Facts{Server: p.RateLimitedBy, Detail: backlogText(p)})
 		}
 		if p.Undelivered > 0 && p.Lag >= maxRoutineDelay {
-			return wording.InFlight.Fill(wording.Facts{Count: p.Undelivered, NotLAM: hasNonLAMDestination(in.Settings), Duration: human.Duration(p.Lag)})
+			return wording.InFlight.Fill(wording.Facts{
+				Count:    p.Undelivered,
+				NotLAM:   hasNonLAMDestination(in.Settings),
+				Duration: human.Duration(p.Lag),
+			})
 		}
 	}
 	for _, p := range in.main {

@@ -69,7 +69,11 @@ func noLeaderReasonOf(v cluster.View) noLeaderReason {
 	case v.Leader != "":
 		reason = census.reasonWithLeader(v.Leader)
 	case v.Remedy != "":
-		reason = noLeaderReason{dedupKey: dedupKey{impasse: v.Impasse}, explanation: trimPeriod(v.WaitingFor), remedy: v.Remedy}
+		reason = noLeaderReason{
+			dedupKey:    dedupKey{impasse: v.Impasse},
+			explanation: trimPeriod(v.WaitingFor),
+			remedy:      v.Remedy,
+		}
 	default:
 		reason = census.reasonWithoutLeader(v.TakeoverPreview)
 		reason.explanation = cmp.Or(trimPeriod(v.WaitingFor), reason.explanation)
@@ -155,12 +159,20 @@ func takeCensus(v cluster.View) memberCensus {
 func (r memberCensus) reasonWithLeader(leader string) noLeaderReason {
 	switch {
 	case slices.Contains(r.inMaintenance, leader), !r.hasEligible && len(r.inMaintenance) > 0:
-		return newNoLeaderReason(noEligibleText(r.unavailableText()), cluster.Advice{Impasse: cluster.ImpasseMaintenance, MaintenanceNode: r.inMaintenance[0], ActOn: r.self})
+		return newNoLeaderReason(noEligibleText(r.unavailableText()), cluster.Advice{
+			Impasse:         cluster.ImpasseMaintenance,
+			MaintenanceNode: r.inMaintenance[0],
+			ActOn:           r.self,
+		})
 	case !r.hasEligible:
-		return newNoLeaderReason(noEligibleText(wording.OnlyWitness.Fill(wording.Facts{})), cluster.Advice{Impasse: cluster.ImpasseNodesDown, DownNodes: r.unreachable})
+		return newNoLeaderReason(noEligibleText(wording.OnlyWitness.Fill(wording.Facts{})), cluster.Advice{
+			Impasse:   cluster.ImpasseNodesDown,
+			DownNodes: r.unreachable,
+		})
 	}
 	// A witness leads until another node has caught up.
-	return newNoLeaderReason(explain(cluster.ImpasseTransient.Cause(), wording.Facts{Leader: leader}), cluster.Advice{Impasse: cluster.ImpasseTransient})
+	return newNoLeaderReason(explain(cluster.ImpasseTransient.Cause(), wording.Facts{Leader: leader}),
+		cluster.Advice{Impasse: cluster.ImpasseTransient})
 }
 
 // noEligibleText explains that none of the reachable nodes may lead.
@@ -195,11 +207,18 @@ func (r memberCensus) reasonWithoutLeader(takeover cluster.TakeoverPreview) noLe
 			MaintenanceNode: r.self.NodeID,
 		})
 	case takeover.Possible:
-		return newNoLeaderReason(r.unavailableText(), cluster.Advice{Impasse: cluster.ImpasseLeaderLost, DownNodes: r.unreachable, ActOn: r.self})
+		return newNoLeaderReason(r.unavailableText(), cluster.Advice{
+			Impasse:   cluster.ImpasseLeaderLost,
+			DownNodes: r.unreachable,
+			ActOn:     r.self,
+		})
 	case r.needsUnlisted():
 		return newNoLeaderReason("", cluster.Advice{Impasse: cluster.ImpasseVoteNeeded, DownNodes: r.unlisted})
 	}
-	return newNoLeaderReason(r.unavailableText(), cluster.Advice{Impasse: cluster.ImpasseNodesDown, DownNodes: r.unreachable})
+	return newNoLeaderReason(r.unavailableText(), cluster.Advice{
+		Impasse:   cluster.ImpasseNodesDown,
+		DownNodes: r.unreachable,
+	})
 }
 
 // unavailableText describes which nodes cannot lead, and why.

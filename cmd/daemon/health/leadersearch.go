@@ -44,14 +44,21 @@ func noLeaderFinding(s *v1.Status, in verdictInput) finding {
 		}
 		return f.withWording(wording.Facts{Detail: human.Sentence(reason.explanation), Advice: reason.remedy})
 	}
-	f := finding{Key: noLeaderKey, dedupKey: reason.dedupKey, level: v1.Stopped, since: view.TakeoverPreview.LastLeaderContact, logFields: unreachableLogFields(s)}
+	f := finding{
+		Key:       noLeaderKey,
+		dedupKey:  reason.dedupKey,
+		level:     v1.Stopped,
+		since:     view.TakeoverPreview.LastLeaderContact,
+		logFields: unreachableLogFields(s),
+	}
 	return f.withWording(wording.Facts{Detail: reason.explanation, Advice: reason.remedy})
 }
 
 // localImpasses lists the impasses whose remedy stays valid if another node turns out to lead. The
 // remedies of the others assume that the missing nodes are down.
 var localImpasses = []cluster.Impasse{
-	cluster.ImpasseMembersDiffer, cluster.ImpasseTwoClusters, cluster.ImpasseEtcdUnusable, cluster.ImpasseEtcdForeign, cluster.ImpasseEtcdEmpty,
+	cluster.ImpasseMembersDiffer, cluster.ImpasseTwoClusters, cluster.ImpasseEtcdUnusable, cluster.ImpasseEtcdForeign,
+	cluster.ImpasseEtcdEmpty,
 }
 
 // notFollowingReason explains why this node does not follow the given leader.

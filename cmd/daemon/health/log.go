@@ -133,7 +133,8 @@ func (l *FindingLogger) Observe(now time.Time, assessment Assessment) {
 			}
 			delete(l.faults, key)
 		}
-		if !fault.active && fault.lastLine == lineEnded && fault.occurrences == 0 && now.Sub(fault.loggedAt) >= repeatInterval {
+		if !fault.active && fault.lastLine == lineEnded && fault.occurrences == 0 &&
+			now.Sub(fault.loggedAt) >= repeatInterval {
 			delete(l.faults, key)
 		}
 	}
@@ -257,7 +258,8 @@ func (l *FindingLogger) logIfChanged(now time.Time, fault *trackedFault, assessm
 		if fault.occurrences > 0 && now.Sub(fault.loggedAt) >= repeatInterval {
 			l.logFault(now, fault, lineFlapping, assessment)
 		}
-	case fault.active && now.Sub(fault.variantSince) < logDelay && stateAge < maxLogDelay: // the variant may change again in a moment
+		// The variant may change again in a moment.
+	case fault.active && now.Sub(fault.variantSince) < logDelay && stateAge < maxLogDelay:
 	case fault.active && fault.lastLine == lineActive:
 		if !fault.loggedRecently(now) {
 			l.logFault(now, fault, lineActive, assessment)
@@ -280,7 +282,8 @@ func (l *FindingLogger) logFault(now time.Time, fault *trackedFault, kind lineKi
 		if fault.lastLine != lineFlapping {
 			fault.bursts++
 		}
-		l.write(fault.level, fault.flappingLine(assessment), append(fault.logFields, occurrenceLogFields(fault.occurrences)...))
+		l.write(fault.level, fault.flappingLine(assessment),
+			append(fault.logFields, occurrenceLogFields(fault.occurrences)...))
 	case kind == lineActive:
 		if fault.lastLine != lineActive {
 			clear(fault.loggedVariants)
@@ -289,7 +292,10 @@ func (l *FindingLogger) logFault(now time.Time, fault *trackedFault, kind lineKi
 		fault.loggedVariants[fault.variant] = now
 		l.write(fault.level, fault.activeLine(assessment), append(fault.logFields, occurrenceLogFields(fault.occurrences)...))
 	case fault.lastLine == lineEnded: // its beginning was not logged
-		l.write(v1.Degraded, wording.Brief.Fill(wording.Facts{Subject: trimPeriod(fault.text), Detail: fault.recoveryText()}), append(fault.logFields, occurrenceLogFields(fault.occurrences)...))
+		l.write(v1.Degraded, wording.Brief.Fill(wording.Facts{
+			Subject: trimPeriod(fault.text),
+			Detail:  fault.recoveryText(),
+		}), append(fault.logFields, occurrenceLogFields(fault.occurrences)...))
 	default:
 		fields := occurrenceLogFields(fault.occurrences)
 		if fault.inherited {
@@ -317,7 +323,11 @@ func (l *FindingLogger) recoveryLine(fault *trackedFault, assessment Assessment)
 		if !assessment.leading {
 			l.healthy.loggedCause = assessment.healthy.faultKey() // the line also names the leader
 		}
-		return fault.Cause.Wording().OverLog.Fill(wording.Facts{Leading: assessment.leading, Leader: assessment.leader, Duration: lasted})
+		return fault.Cause.Wording().OverLog.Fill(wording.Facts{
+			Leading:  assessment.leading,
+			Leader:   assessment.leader,
+			Duration: lasted,
+		})
 	}
 
 	text := wording.Ended.Fill(wording.Facts{Detail: fault.recoveryText(), Duration: lasted, Count: fault.tries})

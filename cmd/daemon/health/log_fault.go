@@ -11,17 +11,18 @@ import (
 
 // trackedFault is the logging state of one current or recent fault.
 type trackedFault struct {
-	finding                // as last seen
-	seen              bool // found by the current call of Observe
-	active            bool
-	lastLine          lineKind
-	beganAt           time.Time
-	changedAt         time.Time              // when active last changed
-	maxDuration       map[bool]time.Duration // longest completed period for each value of active, since the last quiet period
-	occurrences       int                    // since the last line
-	lines             int                    // since the last quiet period
-	bursts            int                    // times logged as flapping, since a state last held for repeatInterval
-	loggedAt          time.Time              // time of the last line
+	finding        // as last seen
+	seen      bool // found by the current call of Observe
+	active    bool
+	lastLine  lineKind
+	beganAt   time.Time
+	changedAt time.Time // when active last changed
+	// Longest completed period for each value of active, since the last quiet period.
+	maxDuration       map[bool]time.Duration
+	occurrences       int       // since the last line
+	lines             int       // since the last quiet period
+	bursts            int       // times logged as flapping, since a state last held for repeatInterval
+	loggedAt          time.Time // time of the last line
 	variant           faultVariant
 	variantSince      time.Time
 	loggedVariants    map[faultVariant]time.Time // when each was logged

@@ -43,7 +43,12 @@ func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 			if f.reason == alert.CauseOtherManagementGroup || f.reason == alert.CauseManagementGroupUnverified {
 				f.Cause = alert.CauseSpareConsoleForeign
 			}
-			out = append(out, f.withWording(wording.Facts{Time: clockTime(later(c.LastTry, c.LastFailed)), Detail: c.Brief, Answer: c.LastError, Advice: c.Do}))
+			out = append(out, f.withWording(wording.Facts{
+				Time:   clockTime(later(c.LastTry, c.LastFailed)),
+				Detail: c.Brief,
+				Answer: c.LastError,
+				Advice: c.Do,
+			}))
 		}
 	}
 	for _, l := range s.LAMs {
@@ -57,12 +62,15 @@ func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 		}
 		f.server = l.Name
 		f.destination = lamDestinationLabel(l.Destination)
-		if i := slices.IndexFunc(endpoints, func(o Endpoint) bool { return o.Destination == l.Destination && o.Name == l.Name }); i >= 0 {
+		if i := slices.IndexFunc(endpoints, func(o Endpoint) bool {
+			return o.Destination == l.Destination && o.Name == l.Name
+		}); i >= 0 {
 			f.reason = endpoints[i].Cause
 			f.httpStatus = endpoints[i].HTTPStatus
 			f.logFields = responseLogFields(endpoints[i].ResponseText)
 		}
-		out = append(out, f.withWording(wording.Facts{Time: clockTime(l.LastFailed), Detail: l.Brief, Answer: l.LastError, Advice: l.Do}))
+		out = append(out,
+			f.withWording(wording.Facts{Time: clockTime(l.LastFailed), Detail: l.Brief, Answer: l.LastError, Advice: l.Do}))
 	}
 	return out
 }
@@ -83,9 +91,17 @@ func etcdFindings(s *v1.Status, endpoints []cluster.EtcdEndpoint) []finding {
 		switch {
 		case e.Fault != "" && e.Version == "" && e.Latency == 0: // not queried yet
 		case e.Fault != "":
-			out = append(out, degradedFinding(Key{Area: AreaOther, Cause: down, Subject: e.URL}, wording.Facts{Detail: human.Sentence(e.Fault)}))
+			out = append(out, degradedFinding(Key{
+				Area:    AreaOther,
+				Cause:   down,
+				Subject: e.URL,
+			}, wording.Facts{Detail: human.Sentence(e.Fault)}))
 		case e.Alarm != "" && !e.IsFull(): // a full etcd stops everything, and has its own finding
-			out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseEtcdEndpointAlarm, Subject: e.URL}, wording.Facts{Detail: human.Sentence(e.Alarm)}))
+			out = append(out, degradedFinding(Key{
+				Area:    AreaOther,
+				Cause:   alert.CauseEtcdEndpointAlarm,
+				Subject: e.URL,
+			}, wording.Facts{Detail: human.Sentence(e.Alarm)}))
 		}
 	}
 	return out

@@ -23,7 +23,13 @@ func (in *Snapshot) membershipFindings() []finding {
 	add := func(cause alert.Cause, subject string, others []string) {
 		self, _ := in.View.Member(in.View.NodeID)
 		listed := human.List(mapSlice(in.Node.Members, cluster.Member.Label), "and")
-		facts := wording.Facts{Subject: subject, Node: self.Label(), Away: human.List(others, "and"), Count: len(others), Detail: listed}
+		facts := wording.Facts{
+			Subject: subject,
+			Node:    self.Label(),
+			Away:    human.List(others, "and"),
+			Count:   len(others),
+			Detail:  listed,
+		}
 		f := degradedFinding(Key{Area: AreaNode, Cause: cause, Subject: subject}, facts)
 		// The headline omits this node's name, because this node may be the correct one.
 		f.headline = cause.Wording().Headline.Fill(facts)

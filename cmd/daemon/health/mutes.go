@@ -41,7 +41,8 @@ func mutedCounts(mutes []v1.Mute) map[string]int {
 	return counts
 }
 
-// applyMutedCounts adds the leader's counts to this node's mutes. A mute that is newer than the report has none.
+// applyMutedCounts adds the leader's counts to this node's mutes. A mute that is newer than the
+// report has none.
 func (r Report) applyMutedCounts(mutes []v1.Mute) {
 	for i := range mutes {
 		if count, ok := r.MutedCounts[mutes[i].ID]; ok {

@@ -46,7 +46,9 @@ func (c *openCounts) fill(pipelines []v1.Pipeline, st *state.State, cfg *setting
 		count := c.last[name]
 		if now := time.Now(); !now.Before(count.expires) {
 			lifeCycle := d.LifeCycle()
-			count.alerts = st.CountDelivered(name, func(v alert.Version) bool { return lifeCycle.IsOpen(decide.Known{Last: v, HasLast: true}) })
+			count.alerts = st.CountDelivered(name, func(v alert.Version) bool {
+				return lifeCycle.IsOpen(decide.Known{Last: v, HasLast: true})
+			})
 			count.expires = now.Add(time.Duration(pipelines[i].Remembered) * cacheTimePerEntry)
 		}
 		next[name] = count

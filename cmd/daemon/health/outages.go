@@ -42,7 +42,9 @@ func (o outageHistory) applyLeaderReport(r Report) {
 
 	var facts wording.Facts
 	name := destinationOf(key.Subject)
-	if slices.ContainsFunc(r.Endpoints, func(l v1.LAM) bool { return l.Destination == name && l.Type != settings.TypeLAM }) {
+	if slices.ContainsFunc(r.Endpoints, func(l v1.LAM) bool {
+		return l.Destination == name && l.Type != settings.TypeLAM
+	}) {
 		facts.Receiver = name
 	}
 	f := finding{Key: key, level: r.Level, since: r.Since}.withWording(facts)
@@ -110,7 +112,9 @@ func recoveredFaults(s *v1.Status, pipes, events []poller.Status) map[Key]bool {
 	}
 	recovered[scomKey("")] = allRead
 	if len(events) > 0 {
-		recovered[eventsLogKey] = !slices.ContainsFunc(events, func(p poller.Status) bool { return !eventsUnreadSince(p).IsZero() || p.LastPoll.IsZero() })
+		recovered[eventsLogKey] = !slices.ContainsFunc(events, func(p poller.Status) bool {
+			return !eventsUnreadSince(p).IsZero() || p.LastPoll.IsZero()
+		})
 	}
 	return recovered
 }
@@ -190,7 +194,9 @@ func lastResponseAt(consoles []scom.ConsoleStatus) (last time.Time) {
 // trackPipelineFindings returns the pipelines' findings, dated from their beginning in any term,
 // and updates the history. lastResponse is when a console last completed a query. m.mu must be
 // held.
-func (m *Monitor) trackPipelineFindings(v cluster.View, leader Report, pipes []poller.Status, lastResponse time.Time) []finding {
+func (m *Monitor) trackPipelineFindings(
+	v cluster.View, leader Report, pipes []poller.Status, lastResponse time.Time,
+) []finding {
 	if m.outages == nil {
 		m.outages = outageHistory{}
 	}
@@ -228,7 +234,12 @@ func (o outageHistory) earlierOutageFindings(leader string, now time.Time) []fin
 	var out []finding
 	for key, old := range o {
 		if now.Sub(old.lastSeen) < maxOutageGap {
-			f := finding{Key: relayedKey(alert.CauseEarlierOutage, leader, key), level: v1.Degraded, since: old.since, loggedElsewhere: true}
+			f := finding{
+				Key:             relayedKey(alert.CauseEarlierOutage, leader, key),
+				level:           v1.Degraded,
+				since:           old.since,
+				loggedElsewhere: true,
+			}
 			out = append(out, f.withWording(wording.Facts{Node: leader, Detail: old.finding.text, Advice: old.finding.remedy}))
 		}
 	}

@@ -21,7 +21,9 @@ type TitleFunc func(pipeline string, id alert.ID, stored io.Reader, isRow bool) 
 
 // ParkedEntries returns up to limit parked entries of the pipelines, newest first, and their total
 // count.
-func ParkedEntries(st *state.State, pipelines []state.PipelineInfo, limit int, titles TitleFunc) (newest []v1.ParkedEntry, count int) {
+func ParkedEntries(
+	st *state.State, pipelines []state.PipelineInfo, limit int, titles TitleFunc,
+) (newest []v1.ParkedEntry, count int) {
 	type entry struct {
 		pipeline string
 		state.Parked
@@ -43,13 +45,20 @@ func ParkedEntries(st *state.State, pipelines []state.PipelineInfo, limit int, t
 // ParkedEntry converts a parked entry to its API form.
 func ParkedEntry(pipeline string, e state.Parked, titles TitleFunc) v1.ParkedEntry {
 	entry := v1.ParkedEntry{
-		Key: e.Key.String(), Pipeline: pipeline, At: e.At, Reason: e.Reason, LAM: e.Endpoint, Status: e.Status, Answer: e.ResponseText,
+		Key:      e.Key.String(),
+		Pipeline: pipeline,
+		At:       e.At,
+		Reason:   e.Reason,
+		LAM:      e.Endpoint,
+		Status:   e.Status,
+		Answer:   e.ResponseText,
 	}
 	if !e.Version.ID.IsZero() {
 		entry.Alert = e.Version.ID.String()
 		entry.Close = e.Version.State == alert.StateClosed && !v1.Pipeline{Name: pipeline}.OfEvents()
 	}
-	entry.Name, entry.Host, entry.Object = titles(pipeline, e.Version.ID, state.NewInflateReader(e.Payload), e.Endpoint == "")
+	entry.Name, entry.Host, entry.Object = titles(pipeline, e.Version.ID, state.NewInflateReader(e.Payload),
+		e.Endpoint == "")
 	return entry
 }
 
@@ -60,7 +69,14 @@ func retryingAlerts(pipes []Pipeline, titles TitleFunc) v1.SetAside {
 		retrying.Count += p.Retrying
 		for _, r := range p.Rejected {
 			entry := v1.RefusedAlert{
-				Pipeline: p.Name, Alert: r.ID.String(), Since: r.Since, LAM: r.Endpoint, Status: r.HTTPStatus, Answer: r.ResponseText, Reason: r.Summary, Do: r.Remedy,
+				Pipeline: p.Name,
+				Alert:    r.ID.String(),
+				Since:    r.Since,
+				LAM:      r.Endpoint,
+				Status:   r.HTTPStatus,
+				Answer:   r.ResponseText,
+				Reason:   r.Summary,
+				Do:       r.Remedy,
 			}
 			entry.Name, entry.Host, entry.Object = titles(p.Name, r.ID, bytes.NewReader(r.Event), false)
 			retrying.Oldest = append(retrying.Oldest, entry)
@@ -79,14 +95,16 @@ func rejectionFindings(s *v1.Status, st *state.State, leading bool) []finding {
 		r := s.SetAside.Oldest[0]
 		n := countRetriedAlerts(s.SetAside)
 		f := finding{Key: Key{Cause: alert.CauseRetrying}, level: v1.Degraded, stillDelivering: true}
-		f.logFields = []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said", r.Answer, "do", r.Do}
+		f.logFields = []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said",
+			r.Answer, "do", r.Do}
 		out = append(out, f.withWording(wording.Facts{Count: n, Alert: r.Title(), Detail: r.Reason, Advice: r.Do}))
 	}
 	if n := s.Parked.Count; n > 0 {
 		e := s.Parked.Newest[0]
 		f := finding{Key: Key{Cause: alert.CauseParked}, level: v1.Degraded, stillDelivering: true}
 		f.logFields = []any{
-			"count", n, "alert", e.Alert, "name", e.Name, "host", e.Host, "reason", e.Reason, "lam", e.LAM, "status", e.Status, "said", e.Answer, "key", e.Key,
+			"count", n, "alert", e.Alert, "name", e.Name, "host", e.Host, "reason", e.Reason, "lam",
+			e.LAM, "status", e.Status, "said", e.Answer, "key", e.Key,
 		}
 		out = append(out, f.withWording(wording.Facts{Count: countParkedAlerts(st), Alert: e.Title(), Detail: e.Reason}))
 	}

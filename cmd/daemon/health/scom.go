@@ -38,7 +38,11 @@ func missingGroupFindings(p poller.Status) []finding {
 	if p.MissingGroups == "" {
 		return nil
 	}
-	return []finding{degradedFinding(Key{Area: AreaOther, Cause: alert.CauseGroupsMissing, Subject: p.Name}, wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)})}
+	return []finding{degradedFinding(Key{
+		Area:    AreaOther,
+		Cause:   alert.CauseGroupsMissing,
+		Subject: p.Name,
+	}, wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)})}
 }
 
 // unknownHostFindings reports a pipeline that selects alerts by server, and cannot determine the
@@ -46,7 +50,11 @@ func missingGroupFindings(p poller.Status) []finding {
 func unknownHostFindings(p poller.Status) (out []finding) {
 	add := func(cause alert.Cause, fault string) {
 		if fault != "" {
-			out = append(out, degradedFinding(Key{Area: AreaOther, Cause: cause, Subject: p.Name}, wording.Facts{Detail: fault, Receiver: destinationOf(p.Name)}))
+			out = append(out, degradedFinding(Key{
+				Area:    AreaOther,
+				Cause:   cause,
+				Subject: p.Name,
+			}, wording.Facts{Detail: fault, Receiver: destinationOf(p.Name)}))
 		}
 	}
 	add(alert.CauseNoWatchers, p.HostStatus.WatchersFault)
@@ -112,16 +120,29 @@ func localNotReadyFinding(err error) finding {
 // password is known to have worked.
 func LogonAlarm(rejected []scom.RejectedAccount, atOnce bool) alarms.Alarm {
 	const cause = alert.CauseAccountRejected
-	a := alarms.Alarm{Kind: alarms.KindSCOMLogon, Raised: atOnce, ClearedText: cause.Wording().AlarmCleared.Fill(wording.Facts{})}
+	a := alarms.Alarm{
+		Kind:        alarms.KindSCOMLogon,
+		Raised:      atOnce,
+		ClearedText: cause.Wording().AlarmCleared.Fill(wording.Facts{}),
+	}
 	var all []string
 	for _, r := range rejected {
 		if r.Inconclusive {
 			continue
 		}
-		facts := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Count, Time: r.Until.UTC().Format("15:04:05 UTC")}
+		facts := wording.Facts{
+			Subject: r.Account,
+			Server:  r.Console,
+			Detail:  r.Reason,
+			Count:   r.Count,
+			Time:    r.Until.UTC().Format("15:04:05 UTC"),
+		}
 		all = append(all, cause.Wording().Alarm.Fill(facts))
 		a.Headline = cause.Headline(r.RemedyCause(), r.Console)
-		a.Text = wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: r.RemedyCause().RemedyAt(r.Console)})
+		a.Text = wording.WhatToDo.Fill(wording.Facts{
+			Detail: strings.Join(all, " "),
+			Advice: r.RemedyCause().RemedyAt(r.Console),
+		})
 	}
 	return a
 }
@@ -140,7 +161,12 @@ func logonFindings(rejected []scom.RejectedAccount) []finding {
 			level: v1.Degraded,
 			tries: r.Count,
 		}
-		facts := wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: r.RemedyCause().RemedyAt(r.Console)}
+		facts := wording.Facts{
+			Server: r.Console,
+			Detail: r.Brief(),
+			Time:   r.Until.UTC().Format("15:04 UTC"),
+			Advice: r.RemedyCause().RemedyAt(r.Console),
+		}
 		out = append(out, f.withWording(facts))
 	}
 	return out

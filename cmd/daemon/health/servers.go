@@ -37,17 +37,39 @@ func (in *Snapshot) servers() ([]v1.Console, []v1.LAM) {
 			remedy = cmp.Or(c.Cause.RemedyAt(c.Name), ConsoleRemedy(c.Cause))
 		}
 		consoles = append(consoles, v1.Console{
-			Name: c.Name, URL: c.URL, Priority: c.Priority, InUse: c.InUse, State: provenState(string(c.State), c.LastOK), LastOK: c.LastOK,
-			LatencyMS: milliseconds(c.Latency), LastError: c.LastError, Brief: c.BriefError, Do: remedy, Cause: string(c.Cause),
-			LastFailed: c.LastFailed.UTC(), Warning: c.Warning,
-			LastTry: c.LastTry.UTC(), NextTry: c.NextTry.UTC(), Features: consoleFeatures(c),
+			Name:       c.Name,
+			URL:        c.URL,
+			Priority:   c.Priority,
+			InUse:      c.InUse,
+			State:      provenState(string(c.State), c.LastOK),
+			LastOK:     c.LastOK,
+			LatencyMS:  milliseconds(c.Latency),
+			LastError:  c.LastError,
+			Brief:      c.BriefError,
+			Do:         remedy,
+			Cause:      string(c.Cause),
+			LastFailed: c.LastFailed.UTC(),
+			Warning:    c.Warning,
+			LastTry:    c.LastTry.UTC(),
+			NextTry:    c.NextTry.UTC(),
+			Features:   consoleFeatures(c),
 		})
 	}
 	for _, l := range in.Endpoints {
 		lams = append(lams, v1.LAM{
-			Name: l.Name, URL: l.URL, Destination: l.Destination, Type: l.Type, InUse: l.InUse, State: provenState(l.State, l.LastOK),
-			LastOK: l.LastOK, LatencyMS: milliseconds(l.Latency), LastError: l.LastError, Brief: l.ShortError, Do: l.Cause.RemedyAt(l.Name),
-			LastFailed: l.LastFailed.UTC(), Warning: l.Warning,
+			Name:        l.Name,
+			URL:         l.URL,
+			Destination: l.Destination,
+			Type:        l.Type,
+			InUse:       l.InUse,
+			State:       provenState(l.State, l.LastOK),
+			LastOK:      l.LastOK,
+			LatencyMS:   milliseconds(l.Latency),
+			LastError:   l.LastError,
+			Brief:       l.ShortError,
+			Do:          l.Cause.RemedyAt(l.Name),
+			LastFailed:  l.LastFailed.UTC(),
+			Warning:     l.Warning,
 		})
 	}
 	return consoles, lams
@@ -68,9 +90,18 @@ func consoleFeatures(c scom.ConsoleStatus) *v1.ConsoleFeatures {
 		return nil
 	}
 	return &v1.ConsoleFeatures{
-		LogOn: f.LoggedOnAt.UTC(), Version: f.Version(), Role: f.Role, Group: c.ManagementGroup, CSRF: string(f.CSRF), AlertColumns: string(f.AlertColumns),
-		ManagementGroup: string(f.ManagementGroup), AlertDetails: string(f.AlertDetails), ResetMonitor: string(f.ResetMonitor),
-		UTCColumns: string(f.UTCColumns), DateForm: f.DateForm, Times: f.TimeCheck,
+		LogOn:           f.LoggedOnAt.UTC(),
+		Version:         f.Version(),
+		Role:            f.Role,
+		Group:           c.ManagementGroup,
+		CSRF:            string(f.CSRF),
+		AlertColumns:    string(f.AlertColumns),
+		ManagementGroup: string(f.ManagementGroup),
+		AlertDetails:    string(f.AlertDetails),
+		ResetMonitor:    string(f.ResetMonitor),
+		UTCColumns:      string(f.UTCColumns),
+		DateForm:        f.DateForm,
+		Times:           f.TimeCheck,
 	}
 }
 
@@ -89,12 +120,21 @@ func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 		if p.ConsolesDownSince.IsZero() && p.PollsFailingSince.IsZero() {
 			continue
 		}
-		next := v1.NextTry{What: v1.TrySCOM, Name: p.SCOMConsole, Pipeline: p.Name, At: p.SCOMNextTry, Try: p.SCOMTries + 1, OnlyGroups: p.SCOMCause.IsAboutGroups()}
+		next := v1.NextTry{
+			What:       v1.TrySCOM,
+			Name:       p.SCOMConsole,
+			Pipeline:   p.Name,
+			At:         p.SCOMNextTry,
+			Try:        p.SCOMTries + 1,
+			OnlyGroups: p.SCOMCause.IsAboutGroups(),
+		}
 		if p.SCOMFault == alert.FaultAuth {
 			next = withRejectedAccount(next, rejected)
 		}
 		// Pipelines share the consoles, so list each console once, with its earliest retry.
-		if i := slices.IndexFunc(out, func(o v1.NextTry) bool { return o.What == v1.TrySCOM && o.Name == next.Name }); i >= 0 {
+		if i := slices.IndexFunc(out, func(o v1.NextTry) bool {
+			return o.What == v1.TrySCOM && o.Name == next.Name
+		}); i >= 0 {
 			out[i].At = earlier(out[i].At, next.At)
 			out[i].OnlyGroups = out[i].OnlyGroups && next.OnlyGroups
 			continue
@@ -149,7 +189,8 @@ func (m *Monitor) mergeLastSuccess(s *v1.Status) {
 
 	known := lastSuccessTimes{}
 	merge := func(key successKey, at *time.Time) {
-		if before := m.lastSuccess[key]; before.After(*at) && !before.After(s.Time) { // a future time comes from a clock that is ahead
+		// A future time comes from a clock that is ahead.
+		if before := m.lastSuccess[key]; before.After(*at) && !before.After(s.Time) {
 			*at = before
 		}
 		*at = at.UTC()

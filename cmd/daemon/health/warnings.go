@@ -77,18 +77,23 @@ func (in *Snapshot) clusterWarnings() []string {
 		out = append(out, loss.Text+"; "+loss.Remedy)
 	}
 	if c, ok := in.View.State.SettingsConflict(); ok && time.Since(c.FoundAt) < maxConflictAge {
-		out = append(out, fmt.Sprintf("both nodes changed the settings while they were disconnected: version %d, by %s, is kept but not in use; "+
-			"`scomconnector config show --version %[1]d` shows it, and `scomconnector config rollback %[1]d` applies it", c.Kept.Version, c.Kept.Author))
+		out = append(out,
+			fmt.Sprintf("both nodes changed the settings while they were disconnected: version %d, by %s, is kept but not in use; "+
+				"`scomconnector config show --version %[1]d` shows it, and `scomconnector config rollback %[1]d` applies it",
+				c.Kept.Version, c.Kept.Author))
 	}
 
 	n := in.Node
-	if len(n.Members) == 2 && len(n.LeaderCandidates()) == 2 && n.Coordination == "raft" && n.PairTakeover == "availability" && in.View.Leading {
-		out = append(out, fmt.Sprintf("this pair has no witness: if the nodes lose contact for %v while both reach SCOM and a destination, "+
-			"both deliver until they reconnect, so changes arrive twice. A third member with Role Witness prevents that, "+
-			"and allows a failover within seconds", n.TakeoverAfter))
+	if len(n.Members) == 2 && len(n.LeaderCandidates()) == 2 && n.Coordination == "raft" &&
+		n.PairTakeover == "availability" && in.View.Leading {
+		out = append(out,
+			fmt.Sprintf("this pair has no witness: if the nodes lose contact for %v while both reach SCOM and a destination, "+
+				"both deliver until they reconnect, so changes arrive twice. A third member with Role Witness prevents that, "+
+				"and allows a failover within seconds", n.TakeoverAfter))
 	}
 	if in.Failback.Blocker != "" {
-		out = append(out, fmt.Sprintf("the planned failover back to %s is postponed: %s", in.Failback.To, in.Failback.Blocker))
+		out = append(out,
+			fmt.Sprintf("the planned failover back to %s is postponed: %s", in.Failback.To, in.Failback.Blocker))
 	}
 	return out
 }

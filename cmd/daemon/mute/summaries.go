@@ -20,8 +20,14 @@ func (l *List) Summaries(now time.Time, heldBack map[string]int) []v1.Mute {
 			continue
 		}
 		m := v1.Mute{
-			ID: r.ID, MuteSelection: v1.MuteSelection(r.MuteSelection), From: p.From.UTC(), Until: p.Until.UTC(), Active: r.IsActive(now),
-			Schedule: r.Schedule, By: r.By, Comment: r.Comment,
+			ID:            r.ID,
+			MuteSelection: v1.MuteSelection(r.MuteSelection),
+			From:          p.From.UTC(),
+			Until:         p.Until.UTC(),
+			Active:        r.IsActive(now),
+			Schedule:      r.Schedule,
+			By:            r.By,
+			Comment:       r.Comment,
 		}
 		if r.AtEnd == settings.AtEndMonitors {
 			m.AtEnd = v1.AtEndMonitors

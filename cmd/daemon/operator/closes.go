@@ -57,8 +57,16 @@ func (c Closes) Submit(ctx context.Context, req api.CloseRequest) (string, error
 
 	op := state.Accept{
 		Request: state.CloseRequest{
-			ID: newID(), IdempotencyKey: req.IdempotencyKey, Alert: id, State: req.State, KeepState: req.KeepState, Comment: req.Comment, Fields: sortedFields(req.Fields),
-			From: req.From, Node: c.Node.NodeID, At: time.Now().UTC(),
+			ID:             newID(),
+			IdempotencyKey: req.IdempotencyKey,
+			Alert:          id,
+			State:          req.State,
+			KeepState:      req.KeepState,
+			Comment:        req.Comment,
+			Fields:         sortedFields(req.Fields),
+			From:           req.From,
+			Node:           c.Node.NodeID,
+			At:             time.Now().UTC(),
 		},
 		MaxEntries: cfg.OutboxMaxEntries, MaxBytes: cfg.OutboxMaxMB << 20,
 	}
@@ -90,7 +98,10 @@ func (c Closes) checkUnsent(r api.CloseRequest, cfg *settings.Cluster) error {
 		reason := fmt.Sprintf("its management group is %q, and this connector reads %q", human.Clip(r.OnlyForGroup, 64), ours)
 		return &api.MisdirectedError{Reason: reason, Addresses: c.Node.Addresses(cfg)}
 	case r.OnlyIfSent:
-		return &api.MisdirectedError{Reason: "this connector has not sent it, or it is closed already", Addresses: c.Node.Addresses(cfg)}
+		return &api.MisdirectedError{
+			Reason:    "this connector has not sent it, or it is closed already",
+			Addresses: c.Node.Addresses(cfg),
+		}
 	case cfg.CloseUnknownIds == "refuse":
 		return fmt.Errorf("alert %s: %w", r.Alert, api.ErrUnknownAlert)
 	}
@@ -217,7 +228,15 @@ func (c Closes) LimitedOutbox(maxPending, maxSettled int) v1.OutboxList {
 			status = "skipped"
 		}
 		list.Settled = append(list.Settled, v1.SettledEntry{
-			ID: e.ID, Alert: e.Alert, State: e.State, Fields: e.Fields, From: e.From, Status: status, Reason: s.Reason, Asked: e.At, At: s.At,
+			ID:     e.ID,
+			Alert:  e.Alert,
+			State:  e.State,
+			Fields: e.Fields,
+			From:   e.From,
+			Status: status,
+			Reason: s.Reason,
+			Asked:  e.At,
+			At:     s.At,
 		})
 	}
 	return list
@@ -264,7 +283,11 @@ func (c Closes) Retry(ctx context.Context, id string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", api.ErrNoLeader, err)
 	}
-	return c.unpark(ctx, id, state.Retry{IDs: []string{id}, MaxEntries: cfg.OutboxMaxEntries, MaxBytes: cfg.OutboxMaxMB << 20})
+	return c.unpark(ctx, id, state.Retry{
+		IDs:        []string{id},
+		MaxEntries: cfg.OutboxMaxEntries,
+		MaxBytes:   cfg.OutboxMaxMB << 20,
+	})
 }
 
 // Discard implements api.CloseSubmitter.

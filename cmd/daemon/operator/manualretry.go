@@ -45,7 +45,8 @@ type tryResponse struct {
 func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
 	named := func(d v1.Destination) bool { return d.Name == o.Destination }
 	if o.Destination != "" && !slices.ContainsFunc(a.status().Destinations, named) {
-		return v1.Tried{}, fmt.Errorf("%w: there is no destination %q", api.ErrUnknownDestination, human.Clip(o.Destination, 80))
+		return v1.Tried{}, fmt.Errorf("%w: there is no destination %q",
+			api.ErrUnknownDestination, human.Clip(o.Destination, 80))
 	}
 
 	req := jobRequest{ID: newID(), What: o.What, Unlocked: o.Unlocked, Destination: o.Destination}
@@ -79,7 +80,9 @@ func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
 
 // serveTry starts or polls a manual retry.
 func (a *Actions) serveTry(_ context.Context, req jobRequest) (tryResponse, error) {
-	resp, pending := a.manualRetries.startOrPoll(req.ID, func() (func() tryResponse, tryResponse) { return a.beginTry(req) })
+	resp, pending := a.manualRetries.startOrPoll(req.ID, func() (func() tryResponse, tryResponse) {
+		return a.beginTry(req)
+	})
 	resp.Pending = pending
 	return resp, nil
 }
@@ -89,7 +92,10 @@ func (a *Actions) beginTry(req jobRequest) (run func() tryResponse, rejection tr
 	if req.What == v1.TrySCOM && !req.Unlocked {
 		for _, next := range a.status().NextTries {
 			if next.Account != "" {
-				return nil, tryResponse{Fault: faultLogOn, Text: "SCOM authentication failed for " + next.Account + ". " + v1.LogOnWarning(next.LogOn)}
+				return nil, tryResponse{
+					Fault: faultLogOn,
+					Text:  "SCOM authentication failed for " + next.Account + ". " + v1.LogOnWarning(next.LogOn),
+				}
 			}
 		}
 	}
@@ -138,7 +144,9 @@ func tryAll(ctx context.Context, req jobRequest, running []*poller.Pipeline) try
 	idleText := "All destinations accept events: there is nothing to retry."
 	if req.Destination != "" {
 		idleText = "No delivery to " + req.Destination + " is failing. If its logons were paused, the next one is allowed."
-		running = slices.DeleteFunc(running, func(p *poller.Pipeline) bool { return !strings.HasSuffix(p.Status().Name, "/"+req.Destination) })
+		running = slices.DeleteFunc(running, func(p *poller.Pipeline) bool {
+			return !strings.HasSuffix(p.Status().Name, "/"+req.Destination)
+		})
 	}
 	if req.What == v1.TrySCOM {
 		tryOne = trySCOM
@@ -184,7 +192,8 @@ func tryDestination(ctx context.Context, p *poller.Pipeline) tryResponse {
 			}
 			return tryResponse{Works: true, Text: text + "."}, true
 		case failedAgain(before.DestinationTries, s.DestinationTries, before.DestinationNextTry, s.DestinationNextTry):
-			return tryResponse{Text: retryFailedText(s.DestinationErrorSummary, " The next retry is", s.DestinationNextTry)}, true
+			return tryResponse{Text: retryFailedText(s.DestinationErrorSummary, " The next retry is",
+				s.DestinationNextTry)}, true
 		}
 		return tryResponse{Text: before.LastEndpoint + " has not responded yet; the status page will show the result."}, false
 	})

@@ -28,7 +28,8 @@ func (a *Actions) Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute,
 	if err := checkMuteTexts(o); err != nil { // check here, because JSON would replace invalid UTF-8
 		return v1.Mute{}, err
 	}
-	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1) // the author is displayed on other nodes too
+	// The author is displayed on other nodes too.
+	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1)
 	req := muteRequest{ID: newID()[:muteIDLength], Request: o, By: human.Clip(v1.OneLine(by), maxMuteAuthorBytes)}
 	return a.changeMute(ctx, muteCall, req)
 }
@@ -39,11 +40,15 @@ func (a *Actions) EndMute(ctx context.Context, id, _ string) (v1.Mute, error) {
 }
 
 func (a *Actions) serveMute(ctx context.Context, req muteRequest) (muteResponse, error) {
-	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) { return a.addMute(ctx, req, now) }), nil
+	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) {
+		return a.addMute(ctx, req, now)
+	}), nil
 }
 
 func (a *Actions) serveEndMute(ctx context.Context, req muteRequest) (muteResponse, error) {
-	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) { return a.endMute(ctx, req.ID, now) }), nil
+	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) {
+		return a.endMute(ctx, req.ID, now)
+	}), nil
 }
 
 func (a *Actions) addMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
@@ -62,7 +67,9 @@ func (a *Actions) addMute(ctx context.Context, req muteRequest, now time.Time) (
 	m.By = req.By
 
 	stored := a.State.Mutes()
-	if i := slices.IndexFunc(stored, func(earlier state.Mute) bool { return isRepeat(m, earlier, req.Request, now) }); i >= 0 {
+	if i := slices.IndexFunc(stored, func(earlier state.Mute) bool {
+		return isRepeat(m, earlier, req.Request, now)
+	}); i >= 0 {
 		return a.listedMute(stored[i], now), nil
 	}
 	if err := checkMuteCapacity(stored, now); err != nil {

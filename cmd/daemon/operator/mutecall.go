@@ -52,8 +52,13 @@ type muteRejection struct {
 }
 
 var muteErrorsByCode = map[string]error{
-	"order": api.ErrInvalidMute, "no mute": api.ErrMuteNotFound, "window": api.ErrMuteWindow, "witness": api.ErrWitnessMute, "stalled": api.ErrStalled,
-	faultTermOver: api.ErrNoLeader, faultUnknown: api.ErrUnknownOutcome,
+	"order":       api.ErrInvalidMute,
+	"no mute":     api.ErrMuteNotFound,
+	"window":      api.ErrMuteWindow,
+	"witness":     api.ErrWitnessMute,
+	"stalled":     api.ErrStalled,
+	faultTermOver: api.ErrNoLeader,
+	faultUnknown:  api.ErrUnknownOutcome,
 }
 
 func (r *muteRejection) Error() string { return r.Text }
@@ -83,7 +88,9 @@ func muteRejectionResponse(err error) muteResponse {
 
 // changeMute makes the leader add or end a mute, and waits briefly for this node to apply the
 // change.
-func (a *Actions) changeMute(ctx context.Context, call rpc.Call[muteRequest, muteResponse], req muteRequest) (v1.Mute, error) {
+func (a *Actions) changeMute(
+	ctx context.Context, call rpc.Call[muteRequest, muteResponse], req muteRequest,
+) (v1.Mute, error) {
 	resp, err := a.callLeaderForMute(ctx, call, req)
 	if err != nil {
 		return v1.Mute{}, err
@@ -119,12 +126,15 @@ func (a *Actions) partitionWarning(call rpc.Call[muteRequest, muteResponse]) str
 	if call == endMuteCall {
 		effect = "keeps the mute"
 	}
-	return fmt.Sprintf("not received by %s, which is unreachable: if it leads too, it %s until the nodes are in contact again",
+	return fmt.Sprintf(
+		"not received by %s, which is unreachable: if it leads too, it %s until the nodes are in contact again",
 		human.List(unreachable, "and"), effect)
 }
 
 // callLeaderForMute repeats the call until the leader returns a result or a rejection, or ctx ends.
-func (a *Actions) callLeaderForMute(ctx context.Context, call rpc.Call[muteRequest, muteResponse], req muteRequest) (muteResponse, error) {
+func (a *Actions) callLeaderForMute(
+	ctx context.Context, call rpc.Call[muteRequest, muteResponse], req muteRequest,
+) (muteResponse, error) {
 	if a.Node.Role == cluster.Witness {
 		return muteResponse{}, api.ErrWitnessMute
 	}
@@ -140,7 +150,10 @@ func (a *Actions) callLeaderForMute(ctx context.Context, call rpc.Call[muteReque
 		rejection := cmp.Or(resp.Rejection, &muteRejection{})
 		switch {
 		case err != nil && strings.Contains(err.Error(), "does not know the request"): // the text in every older release
-			return resp, &api.HintedError{Err: fmt.Errorf("%w: %s", api.ErrStalled, a.oldLeaderText(leader, req.Request)), Hint: upgradeFirstHint}
+			return resp, &api.HintedError{
+				Err:  fmt.Errorf("%w: %s", api.ErrStalled, a.oldLeaderText(leader, req.Request)),
+				Hint: upgradeFirstHint,
+			}
 		case err != nil:
 			mayBeDone = mayBeDone || leader != ""
 		case rejection.Code == faultUnknown:
@@ -179,7 +192,9 @@ func (a *Actions) oldLeaderText(leader string, o v1.MuteOrder) string {
 }
 
 // withMuteLock runs change on the leader, one at a time and within rpc.Timeout.
-func (a *Actions) withMuteLock(ctx context.Context, change func(ctx context.Context, now time.Time) (v1.Mute, error)) muteResponse {
+func (a *Actions) withMuteLock(
+	ctx context.Context, change func(ctx context.Context, now time.Time) (v1.Mute, error),
+) muteResponse {
 	if a.calledByWitness(ctx) {
 		return muteRejectionResponse(api.ErrWitnessMute)
 	}

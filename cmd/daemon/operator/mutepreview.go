@@ -117,7 +117,11 @@ func (a *Actions) readRecent(ctx context.Context, now time.Time, onRow func(aler
 	if err != nil {
 		return err
 	}
-	result, err := source.Poll(ctx, alert.Query{From: alert.MillisOf(now.Add(-previewLookback)), Open: true, OpenOrChanged: true}, onRow)
+	result, err := source.Poll(ctx, alert.Query{
+		From:          alert.MillisOf(now.Add(-previewLookback)),
+		Open:          true,
+		OpenOrChanged: true,
+	}, onRow)
 	switch {
 	case errors.Is(err, errTooManyMatches):
 		return errTooManyMatches
@@ -146,7 +150,11 @@ func newMuteMatches(m v1.Mute) (*muteMatches, error) {
 	if err != nil {
 		return nil, err
 	}
-	matches := &muteMatches{preview: v1.MutePreview{Mute: m, Alerts: []v1.MuteMatch{}}, rule: rule, seen: map[alert.ID]bool{}}
+	matches := &muteMatches{
+		preview: v1.MutePreview{Mute: m, Alerts: []v1.MuteMatch{}},
+		rule:    rule,
+		seen:    map[alert.ID]bool{},
+	}
 	if s.Object != "" {
 		matches.objects, err = newObjectSuggestions(s)
 		if err != nil {
@@ -197,7 +205,12 @@ func (m *muteMatches) isMissingDomain(a *alert.Alert) bool {
 
 func (m *muteMatches) count(a *alert.Alert) {
 	p := &m.preview
-	match := v1.MuteMatch{Alert: a.ID.String(), Severity: a.Severity.String(), Open: a.ResolutionState != alert.StateClosed, Modified: a.LastModified}
+	match := v1.MuteMatch{
+		Alert:    a.ID.String(),
+		Severity: a.Severity.String(),
+		Open:     a.ResolutionState != alert.StateClosed,
+		Modified: a.LastModified,
+	}
 	if match.Open {
 		p.Open++
 	} else {
@@ -208,7 +221,8 @@ func (m *muteMatches) count(a *alert.Alert) {
 	if index == maxPreviewListed {
 		return
 	}
-	clone := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitleLength)) } // the row's memory is reused
+	// The row's memory is reused.
+	clone := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitleLength)) }
 	match.Name = clone(a.Name)
 	match.Host = clone(normalise.HostOf(a))
 	match.Object = clone(normalise.ObjectOf(a))

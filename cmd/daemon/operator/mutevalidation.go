@@ -71,7 +71,8 @@ func checkMuteTexts(o v1.MuteOrder) error {
 	} {
 		blank := field.text != "" && strings.TrimSpace(field.text) == ""
 		switch {
-		case strings.ContainsRune(field.text, utf8.RuneError): // an invalid byte, or its replacement by a client's JSON encoder
+		// An invalid byte, or its replacement by a client's JSON encoder.
+		case strings.ContainsRune(field.text, utf8.RuneError):
 			return invalidMuteError("%s is not valid UTF-8", field.name)
 		case len(field.text) > field.maxBytes:
 			return invalidMuteError("%s has %d bytes, and may have %d", field.name, len(field.text), field.maxBytes)
@@ -100,13 +101,17 @@ func checkMuteSelection(s settings.MuteSelection, cfg *settings.Cluster) error {
 	matchesAllImplicitly := s.MatchesEveryAlert() && !s.All
 	switch {
 	case !s.MutesAlerts() && !s.Alarms:
-		return invalidMuteError("it selects nothing: give a host, an alert's name, an object or a destination, or --alarms or --all")
+		return invalidMuteError(
+			"it selects nothing: give a host, an alert's name, an object or a destination, or --alarms or --all")
 	case s.All && narrowed:
 		return invalidMuteError("--all means every alert, so it cannot be combined with a host, an alert's name or an object")
 	case matchesAllImplicitly && s.Destination == "":
-		return invalidMuteError("the host %q matches every alert: if you mean that, use --all instead", settings.ClipRedacted(s.Host))
+		return invalidMuteError("the host %q matches every alert: if you mean that, use --all instead",
+			settings.ClipRedacted(s.Host))
 	case matchesAllImplicitly && len(cfg.AlertPipelines()) == 1:
-		return invalidMuteError("%s is the only destination of alerts, so no alert would be sent anywhere: if you mean that, use --all", s.Destination)
+		return invalidMuteError(
+			"%s is the only destination of alerts, so no alert would be sent anywhere: if you mean that, use --all",
+			s.Destination)
 	}
 	return nil
 }
@@ -118,7 +123,8 @@ func checkAtEnd(atEnd v1.AtEnd, s settings.MuteSelection) error {
 	case atEnd != v1.AtEndMonitors:
 		return invalidMuteError("%q is no choice for its end: give all or monitors", settings.ClipRedacted(string(atEnd)))
 	case !s.MutesAlerts():
-		return invalidMuteError("it mutes only alarms, so --at-end monitors would have no effect: leave that out, or select alerts too")
+		return invalidMuteError(
+			"it mutes only alarms, so --at-end monitors would have no effect: leave that out, or select alerts too")
 	}
 	return nil
 }
@@ -140,7 +146,8 @@ func mutePeriod(o v1.MuteOrder, now time.Time) (from, until time.Time, err error
 	case o.Seconds < 0:
 		return from, until, invalidMuteError("its duration is negative")
 	case o.Seconds > int64(mute.MaxDuration/time.Second):
-		return from, until, invalidMuteError("it would last more than %d days: to exclude alerts for good, use a Filter or the GlobalFilter", maxMuteDays)
+		return from, until, invalidMuteError(
+			"it would last more than %d days: to exclude alerts for good, use a Filter or the GlobalFilter", maxMuteDays)
 	default:
 		until = from.Add(time.Duration(o.Seconds) * time.Second)
 	}
@@ -151,7 +158,9 @@ func mutePeriod(o v1.MuteOrder, now time.Time) (from, until time.Time, err error
 	case !until.After(from):
 		err = invalidMuteError("its end, %s, is not after its start, %s", human.UTC(until), human.UTC(from))
 	case until.After(now.Add(mute.MaxDuration)):
-		err = invalidMuteError("its end, %s, is more than %d days from now: to exclude alerts for good, use a Filter or the GlobalFilter", human.UTC(until), maxMuteDays)
+		err = invalidMuteError(
+			"its end, %s, is more than %d days from now: to exclude alerts for good, use a Filter or the GlobalFilter",
+			human.UTC(until), maxMuteDays)
 	}
 	if from.Before(now) {
 		from = now

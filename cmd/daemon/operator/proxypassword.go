@@ -74,7 +74,9 @@ func (s Settings) unseal(reference string) (string, error) {
 
 // sealProxyURL returns the sealed ProxyUrl with the new password, or an error if the ProxyUrl must
 // stay unchanged. Without a password it only checks.
-func (s Settings) sealProxyURL(ctx context.Context, p settings.AccountProxy, password string, members []v1.MemberKey) (string, error) {
+func (s Settings) sealProxyURL(
+	ctx context.Context, p settings.AccountProxy, password string, members []v1.MemberKey,
+) (string, error) {
 	if p.ReadErr != nil {
 		return "", fmt.Errorf("%s cannot read it: %w", s.Node.NodeID, p.ReadErr)
 	}
@@ -102,7 +104,9 @@ func (s Settings) sealProxyURL(ctx context.Context, p settings.AccountProxy, pas
 
 // compareProxy returns an error unless the member has the same value. The member may use another
 // proxy, which a single sealed value would replace.
-func (s Settings) compareProxy(ctx context.Context, p settings.AccountProxy, m v1.MemberKey, recipients []age.Recipient) error {
+func (s Settings) compareProxy(
+	ctx context.Context, p settings.AccountProxy, m v1.MemberKey, recipients []age.Recipient,
+) error {
 	if m.Unanswered != "" {
 		return fmt.Errorf("its value on %s is unknown: %s", m.Node, m.Unanswered)
 	}

@@ -24,7 +24,9 @@ func (c Cluster) PublicKeys(ctx context.Context) []v1.MemberKey {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	view := c.View()
-	members := slices.DeleteFunc(slices.Clone(view.Members), func(m cluster.MemberView) bool { return m.Role == cluster.Witness })
+	members := slices.DeleteFunc(slices.Clone(view.Members), func(m cluster.MemberView) bool {
+		return m.Role == cluster.Witness
+	})
 	responses := make([]publicKeyResponse, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
@@ -44,7 +46,9 @@ func (c Cluster) PublicKeys(ctx context.Context) []v1.MemberKey {
 
 	var keys []v1.MemberKey
 	for _, a := range responses {
-		a.Replaced = slices.ContainsFunc(responses, func(other publicKeyResponse) bool { return slices.Contains(other.Earlier, a.PublicKey) })
+		a.Replaced = slices.ContainsFunc(responses, func(other publicKeyResponse) bool {
+			return slices.Contains(other.Earlier, a.PublicKey)
+		})
 		keys = append(keys, a.MemberKey)
 	}
 	return keys
@@ -70,13 +74,17 @@ func (c Cluster) servePublicKey(context.Context, rpc.None) (publicKeyResponse, e
 //   - all secrets already in use, if the change seals a new one, because after the loss of a key
 //     they are set one by one;
 //   - new secrets from `secret set`, for a standby whose release does not report its public key.
-func (s Settings) withoutMissedSecrets(ctx context.Context, member string, cfg *settings.Cluster, faults []reportedFault) []reportedFault {
+func (s Settings) withoutMissedSecrets(
+	ctx context.Context, member string, cfg *settings.Cluster, faults []reportedFault,
+) []reportedFault {
 	if len(faults) == 0 {
 		return nil
 	}
 	inUse := s.parse(s.State.Config().Text).SealedSecrets()
 	isNew := func(r settings.SecretRef) bool {
-		return !slices.ContainsFunc(inUse, func(old settings.SecretRef) bool { return old.Secret.String() == r.Secret.String() })
+		return !slices.ContainsFunc(inUse, func(old settings.SecretRef) bool {
+			return old.Secret.String() == r.Secret.String()
+		})
 	}
 
 	missed := cfg.SecretsFromSecretSet()

@@ -35,7 +35,8 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 	case errors.Is(err, cluster.ErrUnknownOutcome), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w: %w", api.ErrUnknownOutcome, err)
 	case err != nil:
-		return rejectRemoval(id, "correct that, and run this again; if the leader runs an older version, upgrade it first", err.Error())
+		return rejectRemoval(id, "correct that, and run this again; if the leader runs an older version, upgrade it first",
+			err.Error())
 	}
 
 	if !l.State.InMaintenance(id) {
@@ -48,7 +49,10 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 }
 
 func rejectRemoval(id, hint, reason string) error {
-	return &api.HintedError{Err: failover.WithSentinel(api.ErrNodeUnfit, fmt.Errorf("%s was not removed: %s", id, reason)), Hint: hint}
+	return &api.HintedError{
+		Err:  failover.WithSentinel(api.ErrNodeUnfit, fmt.Errorf("%s was not removed: %s", id, reason)),
+		Hint: hint,
+	}
 }
 
 // moveLeadershipFrom makes this node the leader if the member leads, unless this node is a witness.
@@ -58,10 +62,12 @@ func (l Leadership) moveLeadershipFrom(ctx context.Context, id, by string) error
 		return err
 	}
 	if _, seen := l.Machines.LastSeen(id); !seen { // the removal would be refused after the handover
-		return rejectRemoval(id, "upgrade or stop it, and run this again", "it runs an older version, or has only just joined")
+		return rejectRemoval(id, "upgrade or stop it, and run this again",
+			"it runs an older version, or has only just joined")
 	}
 	if _, err := l.Failover.CheckSuccessor(ctx, l.Node.NodeID, false); err != nil {
-		return rejectRemoval(id, "correct that, or first run scomconnector transfer --force", "it is the leader, and there is "+err.Error())
+		return rejectRemoval(id, "correct that, or first run scomconnector transfer --force",
+			"it is the leader, and there is "+err.Error())
 	}
 	reason := cluster.Reason{Cause: cluster.CauseTransfer, Text: fmt.Sprintf("removal of %s, requested by %s", id, by)}
 	return l.Failover.HandOver(ctx, l.Node.NodeID, reason)

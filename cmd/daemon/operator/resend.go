@@ -36,8 +36,12 @@ type resendResponse struct {
 
 // resendErrorsByCode maps the failures of a resend to API errors.
 var resendErrorsByCode = map[string]error{
-	faultNotParked: api.ErrNotFound, faultNoEvent: api.ErrNoEvent, faultDestinationDown: api.ErrDestinationDown, faultRejected: api.ErrRejectedAgain,
-	faultNoPipeline: api.ErrDestinationDown, faultUnknown: api.ErrUnknownOutcome,
+	faultNotParked:       api.ErrNotFound,
+	faultNoEvent:         api.ErrNoEvent,
+	faultDestinationDown: api.ErrDestinationDown,
+	faultRejected:        api.ErrRejectedAgain,
+	faultNoPipeline:      api.ErrDestinationDown,
+	faultUnknown:         api.ErrUnknownOutcome,
 }
 
 // serveResend starts or polls the resending of a parked event.
@@ -51,7 +55,10 @@ func (a *Actions) serveResend(_ context.Context, req jobRequest) (resendResponse
 		i := slices.IndexFunc(running, func(p *poller.Pipeline) bool { return p.Status().Name == req.Pipeline })
 		if i < 0 {
 			done()
-			return nil, resendResponse{Fault: faultNoPipeline, Text: a.Node.NodeID + " is the leader, and runs no pipeline of this name"}
+			return nil, resendResponse{
+				Fault: faultNoPipeline,
+				Text:  a.Node.NodeID + " is the leader, and runs no pipeline of this name",
+			}
 		}
 		return func() resendResponse {
 			defer done()
@@ -78,7 +85,10 @@ func resendResponseOf(r poller.ResendResult, err error) resendResponse {
 	case err != nil:
 		return fault(faultTermOver)
 	case r.Outcome == poller.ResendRejected:
-		return resendResponse{Fault: faultRejected, Text: fmt.Sprintf("%s returned %d: %s", r.Endpoint, r.Status, r.ResponseText)}
+		return resendResponse{
+			Fault: faultRejected,
+			Text:  fmt.Sprintf("%s returned %d: %s", r.Endpoint, r.Status, r.ResponseText),
+		}
 	case r.Outcome == poller.ResendSuperseded:
 		return resendResponse{Status: v1.RetryOvertaken}
 	}

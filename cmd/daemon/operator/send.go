@@ -37,14 +37,19 @@ func (a *Actions) Send(ctx context.Context, order v1.SendOrder, by string) (v1.S
 		return v1.Sent{}, fmt.Errorf("%w: %s", api.ErrAlertNotFound, id)
 	}
 
-	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1) // the author is displayed on other nodes too
+	// The author is displayed on other nodes too.
+	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1)
 	pipeline := dest.Pipeline()
 	before := a.newestParked(pipeline, id)
 	changed := a.State.SendRequestsChanged()
-	res, err := a.Propose(ctx, state.Send{Pipeline: pipeline, Request: state.SendRequest{Alert: id, From: by, At: time.Now().UTC()}})
+	res, err := a.Propose(ctx, state.Send{
+		Pipeline: pipeline,
+		Request:  state.SendRequest{Alert: id, From: by, At: time.Now().UTC()},
+	})
 	switch err := proposalError(res, err); {
 	case errors.Is(err, api.ErrNotFound):
-		return v1.Sent{}, fmt.Errorf("%w: destination %s is still being renamed, or nothing was read for it yet", api.ErrStalled, dest.Name)
+		return v1.Sent{}, fmt.Errorf("%w: destination %s is still being renamed, or nothing was read for it yet",
+			api.ErrStalled, dest.Name)
 	case errors.Is(err, state.ErrFull):
 		return v1.Sent{}, fmt.Errorf("%w: too many alerts wait to be sent to %s already", api.ErrDestinationDown, dest.Name)
 	case err != nil:
@@ -77,7 +82,9 @@ func (a *Actions) discardParkedCloses(ctx context.Context, id alert.ID) bool {
 }
 
 // sendOutcome derives the outcome of a send request from this node's copy of the state.
-func (a *Actions) sendOutcome(ctx context.Context, order v1.SendOrder, dest settings.Destination, id alert.ID, parkedBefore state.Parked) (v1.Sent, error) {
+func (a *Actions) sendOutcome(
+	ctx context.Context, order v1.SendOrder, dest settings.Destination, id alert.ID, parkedBefore state.Parked,
+) (v1.Sent, error) {
 	out := v1.Sent{SendOrder: order}
 	pipeline := dest.Pipeline()
 	var sent, closed, waiting bool
@@ -97,7 +104,8 @@ func (a *Actions) sendOutcome(ctx context.Context, order v1.SendOrder, dest sett
 	switch _, known := a.State.Pipeline(pipeline); {
 	case waiting:
 		out.Status = v1.SentWaiting
-		out.Text = "It is not sent yet. The request is saved: the alert is sent as soon as SCOM is reachable and " + order.Destination + " accepts " +
+		out.Text = "It is not sent yet. The request is saved: the alert is sent as soon as SCOM is reachable and " +
+			order.Destination + " accepts " +
 			"events. The status page shows what is down."
 	case wasParked:
 		out.Status = v1.SentParked
@@ -151,7 +159,8 @@ func (a *Actions) findDestination(name string) (settings.Destination, error) {
 		names = append(names, d.Name)
 	}
 	if name == "" {
-		return settings.Destination{}, fmt.Errorf("%w: name one of the destinations %s", api.ErrUnknownDestination, strings.Join(names, ", "))
+		return settings.Destination{}, fmt.Errorf("%w: name one of the destinations %s",
+			api.ErrUnknownDestination, strings.Join(names, ", "))
 	}
 	return settings.Destination{}, fmt.Errorf("%w: there is no destination %q; the settings have %s",
 		api.ErrUnknownDestination, human.Clip(v1.OneLine(name), 80), strings.Join(names, ", "))

@@ -25,9 +25,10 @@ const (
 
 // sendOpenResponse is the leader's response to a request to send the open alerts.
 type sendOpenResponse struct {
-	Open       int  `json:"open"`
-	Uncompared int  `json:"uncompared,omitempty"`
-	Pending    bool `json:"pending,omitempty"` // nothing was done, because the pipeline is not running with the current settings
+	Open       int `json:"open"`
+	Uncompared int `json:"uncompared,omitempty"`
+	// Nothing was done, because the pipeline is not running with the current settings.
+	Pending bool `json:"pending,omitempty"`
 }
 
 // SendOpen implements api.Actions. After a change of the settings, it waits until the old pipeline
@@ -107,7 +108,9 @@ func (a *Actions) serveSendOpen(ctx context.Context, order v1.OpenOrder) (sendOp
 // requestAcknowledgedSends removes a pager's Acknowledged alerts from ended, and requests each as
 // `send ID` does. ResendOpen would acknowledge their new incidents at once. Alerts beyond the limit
 // of send requests are not counted, and stay listed as ended.
-func (a *Actions) requestAcknowledgedSends(ctx context.Context, d settings.Destination, ended map[alert.ID]bool) (n int, err error) {
+func (a *Actions) requestAcknowledgedSends(
+	ctx context.Context, d settings.Destination, ended map[alert.ID]bool,
+) (n int, err error) {
 	for id := range ended {
 		if v, _ := a.State.Sent(d.Pipeline(), id); v.State != alert.StateAcknowledged || !d.LifeCycle().IsPager {
 			continue

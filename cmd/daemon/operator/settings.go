@@ -164,7 +164,12 @@ func (s Settings) Apply(ctx context.Context, change api.SettingsChange) (api.App
 		return api.ApplyResult{}, err
 	}
 
-	res, err := s.Propose(ctx, state.SetConfig{ExpectedVersion: change.ExpectedVersion, Text: text, Author: change.Author, At: time.Now().UTC()})
+	res, err := s.Propose(ctx, state.SetConfig{
+		ExpectedVersion: change.ExpectedVersion,
+		Text:            text,
+		Author:          change.Author,
+		At:              time.Now().UTC(),
+	})
 	if errors.Is(res.Err, state.ErrStale) { // this node's state was outdated
 		s.awaitVersion(ctx, res.Version) // so that the client can start again at once
 		return api.ApplyResult{}, staleVersionError(res.Version, change.ExpectedVersion)

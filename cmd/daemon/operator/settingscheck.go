@@ -52,7 +52,8 @@ func (c SettingsCheck) faults() []reportedFault {
 func CheckSettings(node *settings.Node, text []byte, stored func() []state.ConfigVersion) SettingsCheck {
 	cfg, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: node.Dir})
 	if len(faults) == 0 && node.Role != cluster.Witness {
-		faults = append(node.CheckLeaksNodeSecrets(cfg, settings.ClusterFileName, stored), cfg.CheckLocalFiles(settings.ClusterFileName)...)
+		faults = append(node.CheckLeaksNodeSecrets(cfg, settings.ClusterFileName, stored),
+			cfg.CheckLocalFiles(settings.ClusterFileName)...)
 	}
 	var check SettingsCheck
 	for _, f := range faults {
@@ -66,7 +67,9 @@ func CheckSettings(node *settings.Node, text []byte, stored func() []state.Confi
 
 // blockingFaults returns the member's faults that keep cfg from being used. It drops the faults of
 // unchanged values here, because members of older releases do not.
-func (s Settings) blockingFaults(ctx context.Context, member string, check SettingsCheck, cfg *settings.Cluster, unchanged settings.Faults) []string {
+func (s Settings) blockingFaults(
+	ctx context.Context, member string, check SettingsCheck, cfg *settings.Cluster, unchanged settings.Faults,
+) []string {
 	faults := slices.DeleteFunc(check.faults(), func(r reportedFault) bool {
 		// Match this node's faults by text alone, which is exact even if one key has two faults.
 		return slices.ContainsFunc(unchanged, func(f settings.Fault) bool {

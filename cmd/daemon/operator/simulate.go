@@ -51,7 +51,10 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, query v1.SimulateQu
 		case err != nil:
 			return v1.Simulation{}, fmt.Errorf("%w: %w", api.ErrSimulationNotRun, err)
 		case resp.Fault != "":
-			return v1.Simulation{}, &api.HintedError{Err: fmt.Errorf("%w: %s", api.ErrSimulationNotRun, resp.Fault), Cause: resp.Cause}
+			return v1.Simulation{}, &api.HintedError{
+				Err:   fmt.Errorf("%w: %s", api.ErrSimulationNotRun, resp.Fault),
+				Cause: resp.Cause,
+			}
 		case resp.Result != nil:
 			resp.Result.Moves = a.moves(ctx, text)
 			return *resp.Result, nil

@@ -70,7 +70,9 @@ func (a *Actions) serveTest(ctx context.Context, req dryRunRequest) (testRespons
 		}
 		return testResponse{Servers: servers}
 	}
-	resp, pending := a.settingsTests.startOrPoll(req.ID, func() (func() testResponse, testResponse) { return run, testResponse{} })
+	resp, pending := a.settingsTests.startOrPoll(req.ID, func() (func() testResponse, testResponse) {
+		return run, testResponse{}
+	})
 	resp.Pending = pending
 	return resp, nil
 }

@@ -34,7 +34,12 @@ func (r *Recorder) Observe(status *v1.Status, assessment health.Assessment, lead
 		return // the cluster is not formed yet
 	}
 
-	sample := history.Sample{Level: history.OK, Leader: status.Leader, SettingsVersion: status.Config.Version, CauseKey: assessment.FaultID}
+	sample := history.Sample{
+		Level:           history.OK,
+		Leader:          status.Leader,
+		SettingsVersion: status.Config.Version,
+		CauseKey:        assessment.FaultID,
+	}
 	switch {
 	case status.Leader == "" && leaderlessSeconds > 1: // a handover takes less
 		sample.Level = history.Stopped
@@ -90,7 +95,13 @@ func (r *Recorder) History(ctx context.Context) v1.History {
 }
 
 func (r *Recorder) buildHistory(now time.Time, currentLevel history.Level) v1.History {
-	summary := v1.History{Time: now, Since: r.history.Since(), Spans: []v1.HistorySpan{}, Slots: []v1.HistorySlot{}, Faults: []v1.HistoryFault{}}
+	summary := v1.History{
+		Time:   now,
+		Since:  r.history.Since(),
+		Spans:  []v1.HistorySpan{},
+		Slots:  []v1.HistorySlot{},
+		Faults: []v1.HistoryFault{},
+	}
 	if summary.Since.IsZero() {
 		return summary
 	}
@@ -131,8 +142,14 @@ func (r *Recorder) listFaults(minutes []history.Minute, currentLevel history.Lev
 	faults := []v1.HistoryFault{}
 	for _, f := range history.FindFaults(minutes) {
 		fault := v1.HistoryFault{
-			From: f.From, To: f.To, Level: levelOf(f.Level), Seconds: f.Seconds, Late: f.Late, DelaySeconds: f.MaxDelay.Seconds(),
-			Now: f.To.Equal(end) && f.Level == currentLevel, CaughtUp: deliveredUntil.After(f.To),
+			From:         f.From,
+			To:           f.To,
+			Level:        levelOf(f.Level),
+			Seconds:      f.Seconds,
+			Late:         f.Late,
+			DelaySeconds: f.MaxDelay.Seconds(),
+			Now:          f.To.Equal(end) && f.Level == currentLevel,
+			CaughtUp:     deliveredUntil.After(f.To),
 		}
 		for _, cause := range f.Causes {
 			switch {
@@ -166,7 +183,8 @@ func (r *Recorder) oldestCursor() time.Time {
 // period between from and to, or "". It ignores a failback, which can follow soon after a takeover.
 func (r *Recorder) leaderlessReason(from, to time.Time) string {
 	for _, c := range r.state.LeaderChanges() {
-		if !c.At.Before(from) && c.At.Before(to.Add(time.Minute)) && c.Reason != "" && c.Cause != string(cluster.CauseFailback) {
+		if !c.At.Before(from) && c.At.Before(to.Add(time.Minute)) && c.Reason != "" &&
+			c.Cause != string(cluster.CauseFailback) {
 			return ": " + v1.OneLine(c.Reason)
 		}
 	}
@@ -174,7 +192,12 @@ func (r *Recorder) leaderlessReason(from, to time.Time) string {
 }
 
 func levelOf(l history.Level) v1.Level {
-	return map[history.Level]v1.Level{history.Unknown: v1.NoNode, history.OK: v1.OK, history.Degraded: v1.Degraded, history.Stopped: v1.Stopped}[l]
+	return map[history.Level]v1.Level{
+		history.Unknown:  v1.NoNode,
+		history.OK:       v1.OK,
+		history.Degraded: v1.Degraded,
+		history.Stopped:  v1.Stopped,
+	}[l]
 }
 
 // spansOf merges consecutive minutes that have the same level and leaders.
@@ -186,7 +209,12 @@ func spansOf(minutes []history.Minute) []v1.HistorySpan {
 			spans[last].To = m.At.Add(time.Minute)
 			continue
 		}
-		spans = append(spans, v1.HistorySpan{From: m.At, To: m.At.Add(time.Minute), Level: level, Leaders: append([]string{}, m.Leaders...)})
+		spans = append(spans, v1.HistorySpan{
+			From:    m.At,
+			To:      m.At.Add(time.Minute),
+			Level:   level,
+			Leaders: append([]string{}, m.Leaders...),
+		})
 	}
 	return spans
 }
@@ -238,7 +266,10 @@ func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
 					From: m.At, Level: levelOf(m.Level), Delivered: m.Delivered, HeldBack: m.Filtered, Late: m.Late,
 					DelaySeconds: m.MaxDelay.Seconds(), Settings: int(m.SettingsVersion),
 				},
-				StoppedSeconds: m.StoppedSeconds, DegradedSeconds: m.DegradedSeconds, Leaders: m.Leaders, Why: strings.ReplaceAll(m.Cause, storedNoLeaderCause, "No leader"),
+				StoppedSeconds:  m.StoppedSeconds,
+				DegradedSeconds: m.DegradedSeconds,
+				Leaders:         m.Leaders,
+				Why:             strings.ReplaceAll(m.Cause, storedNoLeaderCause, "No leader"),
 			})
 			if err != nil {
 				return err

@@ -31,7 +31,12 @@ type PipelineRecorder struct {
 // ForPipeline returns the recorder for a pipeline that starts now, under the given version of the
 // settings.
 func (r *Recorder) ForPipeline(d settings.Destination, version uint64) *PipelineRecorder {
-	p := &PipelineRecorder{recorder: r, pipeline: d.Pipeline(), carriesEvents: d.Stream == settings.StreamEvents, createdAt: time.Now()}
+	p := &PipelineRecorder{
+		recorder:      r,
+		pipeline:      d.Pipeline(),
+		carriesEvents: d.Stream == settings.StreamEvents,
+		createdAt:     time.Now(),
+	}
 	p.SetSettingsVersion(version)
 	return p
 }
@@ -69,8 +74,16 @@ func factsOf(a *alert.Alert) alert.Facts {
 		}
 	}
 	return alert.Facts{
-		Host: normalise.HostOf(a), Name: a.Name, ChangedBy: a.LastModifiedBy, Severity: a.Severity, Priority: a.Priority, InMaintenance: a.InMaintenance,
-		Object: normalise.ObjectOf(a), RepeatCount: a.RepeatCount, RaisedAt: alert.MillisOf(a.TimeAdded), IsMonitorAlert: a.IsMonitorAlert,
+		Host:           normalise.HostOf(a),
+		Name:           a.Name,
+		ChangedBy:      a.LastModifiedBy,
+		Severity:       a.Severity,
+		Priority:       a.Priority,
+		InMaintenance:  a.InMaintenance,
+		Object:         normalise.ObjectOf(a),
+		RepeatCount:    a.RepeatCount,
+		RaisedAt:       alert.MillisOf(a.TimeAdded),
+		IsMonitorAlert: a.IsMonitorAlert,
 	}
 }
 
@@ -120,7 +133,9 @@ func (p *PipelineRecorder) inFirstRead(c *alert.Change) bool {
 
 // RecordFiltered records that the Filter excludes an alert. It writes one entry for each change and
 // version of the settings.
-func (p *PipelineRecorder) RecordFiltered(a *alert.Alert, failedConditions func(*alert.Alert) []normalise.FailedCondition) {
+func (p *PipelineRecorder) RecordFiltered(
+	a *alert.Alert, failedConditions func(*alert.Alert) []normalise.FailedCondition,
+) {
 	if !p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, p.settingsVersion.Load()) {
 		return
 	}
@@ -143,8 +158,16 @@ func (p *PipelineRecorder) RecordFiltered(a *alert.Alert, failedConditions func(
 	facts := p.Facts(a)
 	facts.ReadAt = at
 	p.recorder.record.Append(record.Entry{
-		Change:   alert.Change{Version: a.Version(), Facts: facts, Outcome: alert.OutcomeFiltered, At: at, Delay: max(at.Sub(alert.MillisOf(a.LastModified)), 0)},
-		Pipeline: p.pipeline, SettingsVersion: p.settingsVersion.Load(), FilterReason: strings.Join(lines, "\n"),
+		Change: alert.Change{
+			Version: a.Version(),
+			Facts:   facts,
+			Outcome: alert.OutcomeFiltered,
+			At:      at,
+			Delay:   max(at.Sub(alert.MillisOf(a.LastModified)), 0),
+		},
+		Pipeline:        p.pipeline,
+		SettingsVersion: p.settingsVersion.Load(),
+		FilterReason:    strings.Join(lines, "\n"),
 	})
 }
 
@@ -153,7 +176,12 @@ func (p *PipelineRecorder) RecordFiltered(a *alert.Alert, failedConditions func(
 func (p *PipelineRecorder) RecordSendRequest(request state.SendRequest) {
 	version := alert.Version{ID: request.Alert, LastModified: alert.MillisOf(request.At)}
 	if p.recorder.cache.MarkSeen(version, alert.OutcomeSendRequested, p.pipeline, 0) {
-		change := alert.Change{Version: version, Facts: alert.Facts{ChangedBy: request.From}, Outcome: alert.OutcomeSendRequested, At: alert.MillisOf(time.Now())}
+		change := alert.Change{
+			Version: version,
+			Facts:   alert.Facts{ChangedBy: request.From},
+			Outcome: alert.OutcomeSendRequested,
+			At:      alert.MillisOf(time.Now()),
+		}
 		p.recorder.record.Append(record.Entry{Change: change, Pipeline: p.pipeline})
 	}
 }

@@ -52,8 +52,13 @@ func New(cfg Config) *Recorder {
 	}
 	if cfg.Dir != "" && node.RecordDays > 0 && node.Role != cluster.Witness {
 		r.record = record.Open(record.Config{
-			Dir: cfg.Dir, Node: node.NodeID, Retention: time.Duration(node.RecordDays) * 24 * time.Hour, MaxBytes: int64(node.RecordMB) << 20,
-			Cache: r.cache, Log: cfg.Log.Named("record"), DiskFull: r.diskSpaceWarning,
+			Dir:       cfg.Dir,
+			Node:      node.NodeID,
+			Retention: time.Duration(node.RecordDays) * 24 * time.Hour,
+			MaxBytes:  int64(node.RecordMB) << 20,
+			Cache:     r.cache,
+			Log:       cfg.Log.Named("record"),
+			DiskFull:  r.diskSpaceWarning,
 		})
 	}
 	r.history = history.Open(historyDir, node.NodeID, cfg.Log.Named("history"))
@@ -84,7 +89,8 @@ func (r *Recorder) Warnings() []string {
 	if fault.Err == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("The record of alerts cannot be written (%v): alerts since %s cannot be searched.", fault.Err, fault.Since.Format("15:04 UTC"))}
+	return []string{fmt.Sprintf("The record of alerts cannot be written (%v): alerts since %s cannot be searched.",
+		fault.Err, fault.Since.Format("15:04 UTC"))}
 }
 
 // Titles returns the names, hosts and objects of alerts, for poller.Deps. It also searches the
@@ -96,7 +102,10 @@ func (r *Recorder) Titles(ctx context.Context, ids map[alert.ID]bool) map[alert.
 // RecordNoLeader records a period without a leader, and its reason.
 func (r *Recorder) RecordNoLeader(from, to time.Time, why string) {
 	r.record.Append(record.Entry{Change: alert.Change{
-		Version: alert.Version{LastModified: alert.MillisOf(from)}, Outcome: alert.OutcomeNoLeader, At: alert.MillisOf(to), Detail: why,
+		Version: alert.Version{LastModified: alert.MillisOf(from)},
+		Outcome: alert.OutcomeNoLeader,
+		At:      alert.MillisOf(to),
+		Detail:  why,
 	}})
 }
 
@@ -106,7 +115,8 @@ func (r *Recorder) PrepareSettlements(results []writeback.RequestResult) (write 
 	var entries []record.Entry
 	for _, result := range results {
 		request, known := r.state.PendingRequest(result.ID)
-		if skipped, repeated := r.state.CompletedRequest(result.ID); repeated { // SyncBack repeats a close that was skipped for an unhealthy monitor
+		// SyncBack repeats a close that was skipped for an unhealthy monitor.
+		if skipped, repeated := r.state.CompletedRequest(result.ID); repeated {
 			request = skipped.Request
 		} else if !known {
 			continue
@@ -134,7 +144,11 @@ func (r *Recorder) PrepareSettlements(results []writeback.RequestResult) (write 
 func requestEntry(r state.CloseRequest) record.Entry {
 	at := alert.MillisOf(r.At)
 	return record.Entry{
-		Change:     alert.Change{Version: alert.Version{ID: r.Alert, State: r.State}, Facts: alert.Facts{ChangedBy: r.From, ReadAt: at}, At: at},
+		Change: alert.Change{
+			Version: alert.Version{ID: r.Alert, State: r.State},
+			Facts:   alert.Facts{ChangedBy: r.From, ReadAt: at},
+			At:      at,
+		},
 		FieldsOnly: r.KeepState,
 	}
 }

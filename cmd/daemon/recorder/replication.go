@@ -30,7 +30,8 @@ const (
 )
 
 type copyRequest struct {
-	After uint64 `json:"after,omitempty"` // where to continue: an entry's number for the record, or a minute since 1970 for the history
+	// Where to continue: an entry's number for the record, or a minute since 1970 for the history.
+	After uint64 `json:"after,omitempty"`
 }
 
 // copyResponse carries a part of a node's record.
@@ -98,7 +99,9 @@ func (r *Recorder) copyRecord(ctx context.Context, member string) (more bool, er
 // otherRecordingMembers returns the other members, except witnesses, which keep no record.
 func (r *Recorder) otherRecordingMembers() []cluster.MemberView {
 	members := slices.Clone(r.Cluster.View().Members)
-	return slices.DeleteFunc(members, func(m cluster.MemberView) bool { return m.NodeID == r.Node.NodeID || m.Role == cluster.Witness })
+	return slices.DeleteFunc(members, func(m cluster.MemberView) bool {
+		return m.NodeID == r.Node.NodeID || m.Role == cluster.Witness
+	})
 }
 
 // staleCopies lists the nodes whose newest entries may be missing from this node's copies.

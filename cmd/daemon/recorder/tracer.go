@@ -75,8 +75,11 @@ type Tracer struct {
 	ruleLookups lookupCache
 }
 
-// NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the node's status.
-func NewTracer(r *Recorder, inUse *settings.Current, mutes *mute.Store, delivery Delivery, status func() v1.Status) *Tracer {
+// NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the
+// node's status.
+func NewTracer(
+	r *Recorder, inUse *settings.Current, mutes *mute.Store, delivery Delivery, status func() v1.Status,
+) *Tracer {
 	t := &Tracer{
 		Recorder: r, settings: inUse, mutes: mutes, delivery: delivery, status: status,
 		searches: make(chan struct{}, maxSearches),
@@ -124,7 +127,9 @@ func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 }
 
 // forwardSearch returns the result of the first other node that can run the search.
-func (t *Tracer) forwardSearch(ctx context.Context, call rpc.Call[traceRequest, v1.Trace], q v1.TraceQuery) (v1.Trace, error) {
+func (t *Tracer) forwardSearch(
+	ctx context.Context, call rpc.Call[traceRequest, v1.Trace], q v1.TraceQuery,
+) (v1.Trace, error) {
 	var others []string
 	for _, m := range t.Cluster.View().Members {
 		if m.NodeID == t.Node.NodeID || m.Role == cluster.Witness {
@@ -186,5 +191,6 @@ func (t *Tracer) Title(pipeline string, id alert.ID, stored io.Reader, isRow boo
 			}
 		}
 	}
-	return human.Clip(name, alert.MaxTitleLength), human.Clip(host, alert.MaxTitleLength), human.Clip(object, alert.MaxTitleLength)
+	return human.Clip(name, alert.MaxTitleLength), human.Clip(host, alert.MaxTitleLength), human.Clip(object,
+		alert.MaxTitleLength)
 }

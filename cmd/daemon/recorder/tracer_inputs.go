@@ -24,9 +24,13 @@ func (t *Tracer) traceInputs(ctx context.Context) trace.Inputs {
 	mutes := &muteResolver{list: t.mutes.List(), history: history}
 
 	inputs := trace.Inputs{
-		ManagementGroup: t.state.ManagementGroup(), DownServers: status.NextTries, DeliveredVersion: t.state.Sent, Leaderless: status.Leader == "", IsPair: len(status.Members) == 2,
-		ParkedKey: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
-		Lookup:    func(id alert.ID) trace.LookupResult { return t.lookup(ctx, lookupRequest{Key: id.String()}) },
+		ManagementGroup:  t.state.ManagementGroup(),
+		DownServers:      status.NextTries,
+		DeliveredVersion: t.state.Sent,
+		Leaderless:       status.Leader == "",
+		IsPair:           len(status.Members) == 2,
+		ParkedKey:        func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
+		Lookup:           func(id alert.ID) trace.LookupResult { return t.lookup(ctx, lookupRequest{Key: id.String()}) },
 		LookupWithRule: func(id alert.ID) trace.LookupResult {
 			return t.lookup(ctx, lookupRequest{Key: id.String(), WithRule: true})
 		},
@@ -51,15 +55,30 @@ func (t *Tracer) traceInputs(ctx context.Context) trace.Inputs {
 		vanished := stored.DecodeFlags(position.Raised).Vanished
 		policy := reminderPolicy(cfg, d)
 		inputs.Destinations = append(inputs.Destinations, trace.Destination{
-			Pipeline: name, IsLAM: d.Type == settings.TypeLAM, MapsSignature: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.SelectionText(),
-			Cursor: position.Cursor, Floor: position.Floor, SendsRepeatCounts: cfg.SendPolicy(d).SendRepeatCounts,
-			SendsSkipped: cfg.SendPolicy(d).SendSkipped, Vanished: vanished, AddedAt: alert.MillisOf(added[name].At), Restored: added[name].IsRestored(),
-			IsPager:          d.LifeCycle().IsPager,
-			InterruptsPeople: d.LifeCycle().InterruptsPeople,
-			NeedsRefresh:     d.LifeCycle().NeedsRefresh,
-			RateLimited:      slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && isRateLimited(p) }),
-			WaitsForSCOM:     slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseSCOMDown }),
-			Behind:           slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting }),
+			Pipeline:          name,
+			IsLAM:             d.Type == settings.TypeLAM,
+			MapsSignature:     d.Mapping["signature"] != "",
+			Groups:            d.Groups,
+			Selection:         d.SelectionText(),
+			Cursor:            position.Cursor,
+			Floor:             position.Floor,
+			SendsRepeatCounts: cfg.SendPolicy(d).SendRepeatCounts,
+			SendsSkipped:      cfg.SendPolicy(d).SendSkipped,
+			Vanished:          vanished,
+			AddedAt:           alert.MillisOf(added[name].At),
+			Restored:          added[name].IsRestored(),
+			IsPager:           d.LifeCycle().IsPager,
+			InterruptsPeople:  d.LifeCycle().InterruptsPeople,
+			NeedsRefresh:      d.LifeCycle().NeedsRefresh,
+			RateLimited: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
+				return p.Name == name && isRateLimited(p)
+			}),
+			WaitsForSCOM: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
+				return p.Name == name && p.Phase == poller.PhaseSCOMDown
+			}),
+			Behind: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
+				return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting
+			}),
 
 			RemindInterval:             policy.RemindInterval,
 			QuietInterval:              policy.QuietInterval(),

@@ -31,7 +31,14 @@ func (m *muteResolver) find(e *record.Entry) (_ v1.Mute, known bool) {
 	}
 
 	rule := &rules[i]
-	found := v1.Mute{ID: rule.ID, MuteSelection: v1.MuteSelection(rule.MuteSelection), Until: rule.Until, Schedule: rule.Schedule, By: rule.By, Comment: rule.Comment}
+	found := v1.Mute{
+		ID:            rule.ID,
+		MuteSelection: v1.MuteSelection(rule.MuteSelection),
+		Until:         rule.Until,
+		Schedule:      rule.Schedule,
+		By:            rule.By,
+		Comment:       rule.Comment,
+	}
 	if at := e.At.Time(); rule.Schedule != "" && rule.IsActive(at) {
 		period, _ := rule.Period(at)
 		found.Until = period.Until

@@ -63,14 +63,20 @@ func (t *Tracer) localUnrecorded(ctx context.Context, words []string) unrecorded
 				c.Host = human.Clip(c.Host, maxTitlePartLength)
 				c.Name = human.Clip(c.Name, maxTitlePartLength)
 				c.Object = human.Clip(c.Object, maxTitlePartLength)
-				state.Waiting = append(state.Waiting, trace.QueuedChange{Pipeline: status.Name, Version: c.Version, Facts: c.Facts, AwaitsLookup: i >= queued})
+				state.Waiting = append(state.Waiting, trace.QueuedChange{
+					Pipeline:     status.Name,
+					Version:      c.Version,
+					Facts:        c.Facts,
+					AwaitsLookup: i >= queued,
+				})
 			}
 		}
 	}
 	done()
 
 	slices.SortFunc(state.Waiting, func(a, b trace.QueuedChange) int {
-		return cmp.Or(cmp.Compare(a.Version.LastModified, b.Version.LastModified), slices.Compare(a.Version.ID[:], b.Version.ID[:]))
+		return cmp.Or(cmp.Compare(a.Version.LastModified, b.Version.LastModified),
+			slices.Compare(a.Version.ID[:], b.Version.ID[:]))
 	})
 	state.MoreWaiting = len(state.Waiting) > maxWaiting
 	if state.MoreWaiting {

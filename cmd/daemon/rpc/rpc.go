@@ -43,12 +43,18 @@ type Cluster interface {
 type Peers struct {
 	cluster       Cluster
 	self, version string
-	handlers      map[string]func(ctx context.Context, request []byte) ([]byte, error) // by name; read-only once Handle is in use
+	// By name; read-only once Handle is in use.
+	handlers map[string]func(ctx context.Context, request []byte) ([]byte, error)
 }
 
 // New returns the Peers of the node self, which runs the given release. It has no handlers yet.
 func New(c Cluster, self, version string) *Peers {
-	return &Peers{cluster: c, self: self, version: version, handlers: map[string]func(context.Context, []byte) ([]byte, error){}}
+	return &Peers{
+		cluster:  c,
+		self:     self,
+		version:  version,
+		handlers: map[string]func(context.Context, []byte) ([]byte, error){},
+	}
 }
 
 // Serve registers the call's handler, which must be safe for concurrent use. Call Serve before the
@@ -81,7 +87,8 @@ func (c Call[Req, Resp]) Request(ctx context.Context, p *Peers, member string, r
 		return resp, err
 	}
 	if err := json.Unmarshal(body, &resp); err != nil {
-		return resp, fmt.Errorf("%s sent a response that this node does not understand: %w; run the same version on all nodes", member, err)
+		return resp, fmt.Errorf(
+			"%s sent a response that this node does not understand: %w; run the same version on all nodes", member, err)
 	}
 	return resp, nil
 }
@@ -131,7 +138,8 @@ func (p *Peers) Handle(ctx context.Context, from string, request []byte) ([]byte
 	}
 	handler := p.handlers[head.Ask]
 	if handler == nil {
-		return nil, fmt.Errorf("%s runs version %s, which does not know the request %q: run the same version on all nodes", p.self, p.version, head.Ask)
+		return nil, fmt.Errorf("%s runs version %s, which does not know the request %q: run the same version on all nodes",
+			p.self, p.version, head.Ask)
 	}
 	return handler(context.WithValue(ctx, callerKey{}, from), request)
 }

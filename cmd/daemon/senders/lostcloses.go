@@ -64,7 +64,9 @@ func (t *Tracker) RequestsToSave(saved []Request) []Request {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.DeleteFunc(slices.SortedFunc(maps.Values(t.requests), newestFirst), func(r Request) bool { return !r.Rejected && !wasSaved[r.Alert.ID] })
+	return slices.DeleteFunc(slices.SortedFunc(maps.Values(t.requests), newestFirst), func(r Request) bool {
+		return !r.Rejected && !wasSaved[r.Alert.ID]
+	})
 }
 
 func newestFirst(a, b Request) int {

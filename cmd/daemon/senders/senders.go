@@ -70,18 +70,28 @@ func (e entry) ignoringOtherNodes() entry {
 // New returns a Tracker for the node. isOpen reports whether an alert is open at a destination.
 func New(node string, isOpen func(alert.ID) bool, reg prometheus.Registerer) *Tracker {
 	counter := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "scomconnector_close_refused_total", Help: "Close requests that this node has refused, by cause."}, []string{"cause"})
+		Name: "scomconnector_close_refused_total",
+		Help: "Close requests that this node has refused, by cause.",
+	}, []string{"cause"})
 	for _, cause := range v1.CloseRefusals() {
 		counter.WithLabelValues(string(cause))
 	}
 	reg.MustRegister(counter)
-	return &Tracker{node: node, isOpen: isOpen, counter: counter, rejected: map[route]entry{}, accepted: map[string]time.Time{}, requests: map[alert.ID]Request{}}
+	return &Tracker{
+		node:     node,
+		isOpen:   isOpen,
+		counter:  counter,
+		rejected: map[route]entry{},
+		accepted: map[string]time.Time{},
+		requests: map[alert.ID]Request{},
+	}
 }
 
 // RecordRejected implements api.Senders.
 func (t *Tracker) RecordRejected(address string, cause v1.CloseRefusal, alertIDs []alert.ID) {
 	t.counter.WithLabelValues(string(cause)).Inc()
-	losesClose := cause != v1.RefusedMalformed && slices.ContainsFunc(alertIDs, t.isOpen) // a malformed request had a valid token
+	// A malformed request had a valid token.
+	losesClose := cause != v1.RefusedMalformed && slices.ContainsFunc(alertIDs, t.isOpen)
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -98,7 +108,14 @@ func (t *Tracker) RecordRejected(address string, cause v1.CloseRefusal, alertIDs
 		cause = e.Cause // keep the cause that must be fixed
 	}
 
-	e.RefusedSender = v1.RefusedSender{Address: address, Node: t.node, Cause: cause, Count: e.Count + 1, Last: now.UTC(), Blocked: losesClose || e.isBlocked()}
+	e.RefusedSender = v1.RefusedSender{
+		Address: address,
+		Node:    t.node,
+		Cause:   cause,
+		Count:   e.Count + 1,
+		Last:    now.UTC(),
+		Blocked: losesClose || e.isBlocked(),
+	}
 	e.blockedAtNode = losesClose || e.ignoringOtherNodes().isBlocked()
 	e.lastAt = now
 	t.put(e)
@@ -112,7 +129,9 @@ func (t *Tracker) RecordAccepted(address string, id alert.ID) {
 	t.accepted[address] = time.Now()
 	t.unblock(address, time.Now(), true)
 	if len(t.accepted) > maxSenders {
-		delete(t.accepted, slices.MinFunc(slices.Collect(maps.Keys(t.accepted)), func(a, b string) int { return t.accepted[a].Compare(t.accepted[b]) }))
+		delete(t.accepted, slices.MinFunc(slices.Collect(maps.Keys(t.accepted)), func(a, b string) int {
+			return t.accepted[a].Compare(t.accepted[b])
+		}))
 	}
 }
 
@@ -161,7 +180,9 @@ func byImportance(a, b entry) int {
 func (t *Tracker) put(e entry) {
 	t.rejected[route{address: e.Address, node: e.Node}] = e
 	if len(t.rejected) > maxSenders {
-		evicted := slices.MaxFunc(slices.Collect(maps.Values(t.rejected)), func(a, b entry) int { return byImportance(a.ignoringOtherNodes(), b.ignoringOtherNodes()) })
+		evicted := slices.MaxFunc(slices.Collect(maps.Values(t.rejected)), func(a, b entry) int {
+			return byImportance(a.ignoringOtherNodes(), b.ignoringOtherNodes())
+		})
 		delete(t.rejected, route{address: evicted.Address, node: evicted.Node})
 	}
 }

@@ -36,10 +36,13 @@ type Member struct {
 // that the Primary and the Secondary are known to have had.
 func Compare(members []Member, operatorTokens map[uint16]bool) []string {
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.IsWitness })
-	out := slices.Concat(differenceWarnings(OperatorKey, candidates), differenceWarnings(CallbackKey, members), differenceWarnings(ReadKey, members))
+	out := slices.Concat(differenceWarnings(OperatorKey, candidates), differenceWarnings(CallbackKey, members),
+		differenceWarnings(ReadKey, members))
 	for _, m := range members {
 		if own := m.Fingerprints[OperatorKey]; m.IsWitness && len(own) > 0 && operatorTokens[own[0]] {
-			out = append(out, fmt.Sprintf("%s of %s holds a token that the other nodes use or have used: give it a new token of its own", OperatorKey, m.Node))
+			out = append(out,
+				fmt.Sprintf("%s of %s holds a token that the other nodes use or have used: give it a new token of its own",
+					OperatorKey, m.Node))
 		}
 	}
 	return out
@@ -62,10 +65,12 @@ func differenceWarnings(key string, members []Member) (out []string) {
 	}
 
 	if first.Node != "" && len(unset) > 0 {
-		out = append(out, fmt.Sprintf("%s is set on %s, but not on %s: set it in node.json there too, and restart", key, first.Node, human.List(unset, "or")))
+		out = append(out, fmt.Sprintf("%s is set on %s, but not on %s: set it in node.json there too, and restart",
+			key, first.Node, human.List(unset, "or")))
 	}
 	if len(differing) > 0 {
-		out = append(out, fmt.Sprintf("%s of %s differs from that of %s: put the same token first in each file", key, human.List(differing, "and"), first.Node))
+		out = append(out, fmt.Sprintf("%s of %s differs from that of %s: put the same token first in each file",
+			key, human.List(differing, "and"), first.Node))
 	}
 	return out
 }

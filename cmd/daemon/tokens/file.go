@@ -32,7 +32,11 @@ type Files map[string]*file
 // New returns the files that auth names, without reading them.
 func New(auth settings.Auth, log hclog.Logger) Files {
 	files := Files{}
-	for key, path := range map[string]string{OperatorKey: auth.OperatorTokenFile, CallbackKey: auth.CallbackTokenFile, ReadKey: auth.ReadTokenFile} {
+	for key, path := range map[string]string{
+		OperatorKey: auth.OperatorTokenFile,
+		CallbackKey: auth.CallbackTokenFile,
+		ReadKey:     auth.ReadTokenFile,
+	} {
 		if path != "" {
 			files[key] = &file{path: path, log: log.With("key", key)}
 		}
@@ -68,8 +72,9 @@ func (files Files) Warnings(node string) (out []string) {
 		valid, strayReason, err := f.read()
 		validByKey[key] = valid
 		if len(valid) > 0 && settings.StrayTextWarning(valid[0]) != "" {
-			out = append(out, fmt.Sprintf("%s of %s uses its whole first line as the token, although %s: leave only the token in that line of %s",
-				key, node, settings.StrayTextWarning(valid[0]), f.path))
+			out = append(out,
+				fmt.Sprintf("%s of %s uses its whole first line as the token, although %s: leave only the token in that line of %s",
+					key, node, settings.StrayTextWarning(valid[0]), f.path))
 		}
 		switch {
 		case err != nil:
@@ -77,7 +82,9 @@ func (files Files) Warnings(node string) (out []string) {
 			if len(valid) > 1 {
 				applies = "Both tokens that it last held still apply"
 			}
-			out = append(out, fmt.Sprintf("%s of %s is unusable: %v. %s; repair the file, or the node will not start again", key, node, err, applies))
+			out = append(out,
+				fmt.Sprintf("%s of %s is unusable: %v. %s; repair the file, or the node will not start again",
+					key, node, err, applies))
 		case strayReason != "":
 			out = append(out, fmt.Sprintf("%s of %s has a second line that is ignored, because %s: remove that line of %s, "+
 				"and send only the first as the token", key, node, strayReason, f.path))
@@ -87,10 +94,14 @@ func (files Files) Warnings(node string) (out []string) {
 		}
 	}
 
-	shared := slices.ContainsFunc(validByKey[CallbackKey], func(token string) bool { return slices.Contains(validByKey[OperatorKey], token) })
+	shared := slices.ContainsFunc(validByKey[CallbackKey], func(token string) bool {
+		return slices.Contains(validByKey[OperatorKey], token)
+	})
 	if shared && files[CallbackKey].path != files[OperatorKey].path { // the check of node.json warns of one file for both
 		out = append(out,
-			fmt.Sprintf("%s of %s holds the callback token, so senders of close requests can change the settings: give it a new token", OperatorKey, node))
+			fmt.Sprintf(
+				"%s of %s holds the callback token, so senders of close requests can change the settings: give it a new token",
+				OperatorKey, node))
 	}
 	return out
 }

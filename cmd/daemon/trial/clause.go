@@ -35,7 +35,8 @@ func (p alertPattern) clause() string {
 	case p.name == nil:
 		return notEqualsExpr("host", *p.host)
 	}
-	return fmt.Sprintf("not (%s and %s and %s)", equalsExpr("name", *p.name), equalsExpr("host", *p.host), equalsExpr("displayName", *p.object))
+	return fmt.Sprintf("not (%s and %s and %s)", equalsExpr("name", *p.name), equalsExpr("host", *p.host),
+		equalsExpr("displayName", *p.object))
 }
 
 func equalsExpr(field, text string) string {

@@ -60,18 +60,25 @@ type Comparison struct {
 // NewComparison starts a comparison with the alerts that were read from Moogsoft's Graze API.
 // isSample means that Moogsoft has more. hide removes secrets from a text that goes into the
 // result.
-func NewComparison(stored []graze.Alert, isSample bool, hide func(string) string, encoder *normalise.Normaliser) *Comparison {
+func NewComparison(
+	stored []graze.Alert, isSample bool, hide func(string) string, encoder *normalise.Normaliser,
+) *Comparison {
 	hideAll := func(text string) string { return hide(redact.URLPasswords(text)) } // a Mapping may hold a password
 	c := &Comparison{
-		encoder: encoder, sanitize: hideAll, unmatched: map[alert.ID][]graze.Alert{}, handled: map[alert.ID]bool{}, differences: map[string]*FieldDifference{},
-		result: ComparisonResult{IsSample: isSample, Fields: []FieldDifference{}, NotSent: []UnsentAlert{}},
+		encoder:     encoder,
+		sanitize:    hideAll,
+		unmatched:   map[alert.ID][]graze.Alert{},
+		handled:     map[alert.ID]bool{},
+		differences: map[string]*FieldDifference{},
+		result:      ComparisonResult{IsSample: isSample, Fields: []FieldDifference{}, NotSent: []UnsentAlert{}},
 	}
 
 	for _, moogsoftAlert := range stored {
 		id, err := alert.ParseID(moogsoftAlert.Fields["external_id"])
 		switch {
 		case !moogsoftAlert.Active():
-		case moogsoftAlert.Fields["custom_info.MoogConnector.Node"] != "" && moogsoftAlert.Fields["custom_info.scom.hostRule"] != "":
+		case moogsoftAlert.Fields["custom_info.MoogConnector.Node"] != "" &&
+			moogsoftAlert.Fields["custom_info.scom.hostRule"] != "":
 			c.result.SentByUs++ // comparing it would prove nothing
 			c.handled[id] = c.unmatched[id] == nil
 		case err != nil:
@@ -125,7 +132,11 @@ func (c *Comparison) PendingIDs() []alert.ID { return slices.Collect(maps.Keys(c
 
 func (c *Comparison) addUnsent(s graze.Alert, reason string) {
 	c.result.NotSent = append(c.result.NotSent, UnsentAlert{
-		AlertID: s.ID, ExternalID: c.sanitize(s.Fields["external_id"]), Source: c.sanitize(s.Fields["source"]), Description: c.sanitize(s.Fields["description"]), Reason: reason,
+		AlertID:     s.ID,
+		ExternalID:  c.sanitize(s.Fields["external_id"]),
+		Source:      c.sanitize(s.Fields["source"]),
+		Description: c.sanitize(s.Fields["description"]),
+		Reason:      reason,
 	})
 }
 
@@ -152,7 +163,11 @@ func (c *Comparison) compare(a *alert.Alert) {
 				continue
 			}
 			if c.differences[field] == nil {
-				c.differences[field] = &FieldDifference{Field: c.sanitize(field), Moogsoft: c.sanitize(theirs.Fields[field]), Ours: c.sanitize(ours[field])}
+				c.differences[field] = &FieldDifference{
+					Field:    c.sanitize(field),
+					Moogsoft: c.sanitize(theirs.Fields[field]),
+					Ours:     c.sanitize(ours[field]),
+				}
 			}
 			c.differences[field].Count++
 		}

@@ -72,15 +72,33 @@ type DryRun struct {
 type vocabulary struct{ singular, plural, filter, filterWithArticle, severity string }
 
 var (
-	alertTerms = vocabulary{singular: "alert", plural: "alerts", filter: "Filter", filterWithArticle: "a Filter", severity: "severity"}
-	eventTerms = vocabulary{singular: "event", plural: "events", filter: "EventFilter", filterWithArticle: "an EventFilter", severity: "level"}
+	alertTerms = vocabulary{
+		singular:          "alert",
+		plural:            "alerts",
+		filter:            "Filter",
+		filterWithArticle: "a Filter",
+		severity:          "severity",
+	}
+	eventTerms = vocabulary{
+		singular:          "event",
+		plural:            "events",
+		filter:            "EventFilter",
+		filterWithArticle: "an EventFilter",
+		severity:          "level",
+	}
 )
 
 // New returns a DryRun for the named destination. current is nil if the destination is new.
 func New(name string, current, proposed *normalise.Normaliser) *DryRun {
 	return &DryRun{
-		name: name, terms: alertTerms, current: current, proposed: proposed, policy: decide.Policy{Filter: proposed},
-		reasons: map[string]*v1.SimulatedReason{}, fields: map[string]*v1.SimulatedField{}, changedKeyFields: map[string]bool{},
+		name:             name,
+		terms:            alertTerms,
+		current:          current,
+		proposed:         proposed,
+		policy:           decide.Policy{Filter: proposed},
+		reasons:          map[string]*v1.SimulatedReason{},
+		fields:           map[string]*v1.SimulatedField{},
+		changedKeyFields: map[string]bool{},
 	}
 }
 
@@ -129,9 +147,15 @@ func (d *DryRun) SetPolicy(p decide.Policy) {
 // addToListing adds an alert's outcome to the list for the result, unless that list is full.
 func (d *DryRun) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
 	listed := v1.SimulatedAlert{
-		Alert: a.ID.String(), Name: human.Clip(nameOf(a), maxValueBytes), Host: human.Clip(normalise.HostOf(a), maxValueBytes),
-		Object:   human.Clip(normalise.ObjectOf(a), maxValueBytes),
-		Severity: a.Severity.String(), SentNow: sentNow, SentThen: sentThen, Acknowledged: sentThen && d.isWithheldAsAcknowledged(a), Ended: ended,
+		Alert:        a.ID.String(),
+		Name:         human.Clip(nameOf(a), maxValueBytes),
+		Host:         human.Clip(normalise.HostOf(a), maxValueBytes),
+		Object:       human.Clip(normalise.ObjectOf(a), maxValueBytes),
+		Severity:     a.Severity.String(),
+		SentNow:      sentNow,
+		SentThen:     sentThen,
+		Acknowledged: sentThen && d.isWithheldAsAcknowledged(a),
+		Ended:        ended,
 	}
 
 	excluder := d.proposed
@@ -190,7 +214,8 @@ func (d *DryRun) Add(row *alert.Alert) {
 	if sentThen {
 		result.SentThen++
 	}
-	if result.SentThen == 0 && slices.ContainsFunc(d.proposed.WhyFiltered(a), func(f normalise.FailedCondition) bool { return f.Global }) {
+	if result.SentThen == 0 &&
+		slices.ContainsFunc(d.proposed.WhyFiltered(a), func(f normalise.FailedCondition) bool { return f.Global }) {
 		d.globallyExcluded++
 	}
 	if sentThen && d.isWithheldAsAcknowledged(a) {
@@ -312,7 +337,8 @@ func flattenEvent(event []byte) map[string]string {
 	return values
 }
 
-// inListOrder groups the alerts by outcome, those whose outcome changes first, and sorts each group by title.
+// inListOrder groups the alerts by outcome, those whose outcome changes first, and sorts each group
+// by title.
 func inListOrder(a, b v1.SimulatedAlert) int {
 	return cmp.Or(
 		cmp.Compare(outcomeRank(a), outcomeRank(b)),
@@ -394,7 +420,8 @@ func (d *DryRun) warnings() []string {
 			human.List(slices.Sorted(maps.Keys(d.changedKeyFields)), "or"), d.rekeyedAlerts)
 	}
 	if n, err := d.proposed.ErrorCount(), d.proposed.LastError(); n > 0 {
-		warn("An expression fails %d times: %v. Then the default stays, and %s lets the %s through.", n, err, d.terms.filterWithArticle, d.terms.singular)
+		warn("An expression fails %d times: %v. Then the default stays, and %s lets the %s through.",
+			n, err, d.terms.filterWithArticle, d.terms.singular)
 	}
 	if d.tried < minRepresentative && !d.listsEvents {
 		warn("Only %d %s to test with: the result may not be representative.", d.tried, d.terms.plural)

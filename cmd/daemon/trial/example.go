@@ -58,7 +58,9 @@ func (x *Example) Add(row *alert.Alert, inGroups bool) {
 	}
 
 	score := 0
-	for _, good := range []bool{selected, inGroups, dryRun.ChangesEvent(a), !row.Closed(), a.ResolutionState == alert.StateNew} { // the most important first
+	// The most important first.
+	for _, good := range []bool{selected, inGroups, dryRun.ChangesEvent(a), !row.Closed(),
+		a.ResolutionState == alert.StateNew} {
 		score *= 2
 		if good {
 			score++
@@ -78,8 +80,11 @@ func (x *Example) Add(row *alert.Alert, inGroups bool) {
 	x.bestModified = a.LastModified
 	x.proposedEvent = alert.Event{Version: a.Version(), Body: body, IsLogEntry: a.LogEntry != nil}
 	x.best = &v1.SimulatedMessage{
-		Alert: a.ID.String(), Name: strings.Clone(human.Clip(nameOf(a), maxValueBytes)), Host: strings.Clone(human.Clip(normalise.HostOf(a), maxValueBytes)),
-		Object: strings.Clone(human.Clip(normalise.ObjectOf(a), maxValueBytes)), FilteredOut: !selected,
+		Alert:       a.ID.String(),
+		Name:        strings.Clone(human.Clip(nameOf(a), maxValueBytes)),
+		Host:        strings.Clone(human.Clip(normalise.HostOf(a), maxValueBytes)),
+		Object:      strings.Clone(human.Clip(normalise.ObjectOf(a), maxValueBytes)),
+		FilteredOut: !selected,
 	}
 	if dryRun.current != nil {
 		x.currentBody, _ = dryRun.current.Append(nil, a) // after an error, no field is reported as gone
@@ -125,9 +130,20 @@ func inventedAlert() *alert.Alert {
 	const host = "server1.example.com"
 	now := time.Now().UTC()
 	return &alert.Alert{
-		ID: alert.ID{15: 1}, Name: "Logical disk free space is low", Description: "The disk C: has 2 % free space.", Category: "PerformanceHealth",
-		Severity: alert.Error, Priority: alert.High, IsMonitorAlert: true, TimeAdded: now, LastModified: now,
-		ObjectName: "C:", ObjectDisplayName: "C:", ObjectPath: host, PrincipalName: host, NetbiosComputer: "SERVER1",
+		ID:                alert.ID{15: 1},
+		Name:              "Logical disk free space is low",
+		Description:       "The disk C: has 2 % free space.",
+		Category:          "PerformanceHealth",
+		Severity:          alert.Error,
+		Priority:          alert.High,
+		IsMonitorAlert:    true,
+		TimeAdded:         now,
+		LastModified:      now,
+		ObjectName:        "C:",
+		ObjectDisplayName: "C:",
+		ObjectPath:        host,
+		PrincipalName:     host,
+		NetbiosComputer:   "SERVER1",
 	}
 }
 
@@ -164,7 +180,8 @@ func fieldLines(event []byte) string {
 // fieldsOf lists the fields of a JSON object in order, with nested names joined by dots as in
 // Mapping. An array is one value.
 func fieldsOf(object []byte) (fields []normalise.Field) {
-	dec := jsontext.NewDecoder(bytes.NewReader(object), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+	dec := jsontext.NewDecoder(bytes.NewReader(object), jsontext.AllowInvalidUTF8(true),
+		jsontext.AllowDuplicateNames(true))
 	if _, err := dec.ReadToken(); err != nil {
 		return nil
 	}

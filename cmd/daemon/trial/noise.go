@@ -35,10 +35,11 @@ var ErrTooManyAlerts = errors.New("too many alerts for one report")
 // NoiseReport lists the alerts that each destination gets most often, and the settings that would
 // remove them.
 type NoiseReport struct {
-	Since        time.Time          `json:"since"`
-	Read         int                `json:"read"`       // alerts raised since then
-	Unreadable   int                `json:"unreadable"` // further alerts, whose rows cannot be decoded; all without an id count as one
-	Truncated    bool               `json:"more"`       // SCOM has more, so each count is a minimum
+	Since time.Time `json:"since"`
+	Read  int       `json:"read"` // alerts raised since then
+	// Further alerts, whose rows cannot be decoded; all without an id count as one.
+	Unreadable   int                `json:"unreadable"`
+	Truncated    bool               `json:"more"` // SCOM has more, so each count is a minimum
 	Destinations []DestinationNoise `json:"destinations"`
 	// GlobalTemplate is the GlobalFilter, with the word CLAUSE where a clause goes.
 	GlobalTemplate string `json:"globalFilterTemplate"`
@@ -115,7 +116,13 @@ type alertSummary struct {
 
 // NewNoiseCounter returns a counter for the alerts that were raised since the given time.
 func NewNoiseCounter(since time.Time, destinations []Selection) *NoiseCounter {
-	return &NoiseCounter{since: since, destinations: destinations, alerts: map[alert.ID]alertSummary{}, unreadable: map[alert.ID]bool{}, interned: map[string]*string{}}
+	return &NoiseCounter{
+		since:        since,
+		destinations: destinations,
+		alerts:       map[alert.ID]alertSummary{},
+		unreadable:   map[alert.ID]bool{},
+		interned:     map[string]*string{},
+	}
 }
 
 // Len returns the number of alerts counted so far.
@@ -141,7 +148,11 @@ func (n *NoiseCounter) Add(row alert.Row, destinations []int) error {
 		// Normalise the texts as a Filter sees them.
 		name := normalise.OneLine(a.Name)
 		object := normalise.OneLine(a.ObjectDisplayName)
-		summary.alertPattern = alertPattern{name: n.intern(name), host: n.intern(strings.ToLower(normalise.HostOf(a))), object: n.intern(object)}
+		summary.alertPattern = alertPattern{
+			name:   n.intern(name),
+			host:   n.intern(strings.ToLower(normalise.HostOf(a))),
+			object: n.intern(object),
+		}
 		summary.severity = a.Severity
 		for i, hold := range suggestedHolds {
 			summary.closedWithin[i] = closedInHold(a, hold)
@@ -179,7 +190,13 @@ func (n *NoiseCounter) intern(text string) *string {
 
 // Result returns the report for the alerts added so far.
 func (n *NoiseCounter) Result() NoiseReport {
-	report := NoiseReport{Since: n.since, Read: len(n.alerts), Unreadable: len(n.unreadable), Truncated: n.isFull, Destinations: []DestinationNoise{}}
+	report := NoiseReport{
+		Since:        n.since,
+		Read:         len(n.alerts),
+		Unreadable:   len(n.unreadable),
+		Truncated:    n.isFull,
+		Destinations: []DestinationNoise{},
+	}
 	for i, d := range n.destinations {
 		report.Destinations = append(report.Destinations, n.destinationReport(d, 1<<i))
 	}
@@ -218,7 +235,9 @@ func (n *NoiseCounter) count(bit uint64, matches func(alertSummary) bool) (selec
 
 // suggestClauses groups the alerts sent to a destination, and returns clauses for the largest
 // groups that have at least minAlerts.
-func (n *NoiseCounter) suggestClauses(bit uint64, minAlerts int, groupOf func(alertPattern) alertPattern) []ClauseSuggestion {
+func (n *NoiseCounter) suggestClauses(
+	bit uint64, minAlerts int, groupOf func(alertPattern) alertPattern,
+) []ClauseSuggestion {
 	groups := map[alertPattern]Tally{}
 	for _, a := range n.alerts {
 		if a.sent&bit != 0 {

@@ -29,7 +29,8 @@ func (p *Page) detailOf(id string) *alertDetail {
 	inPager, sentToPager := p.pager.find(id)
 	inSCOM := entryOfAlert(a)
 	detail := &alertDetail{Title: inSCOM.Title, Text: a.Description, States: []systemState{
-		stateOf("SCOM", inSCOM, true), stateOf("Moogsoft", inMoogsoft, sentToMoogsoft), stateOf("PagerDuty", inPager, sentToPager),
+		stateOf("SCOM", inSCOM, true), stateOf("Moogsoft", inMoogsoft, sentToMoogsoft), stateOf("PagerDuty",
+			inPager, sentToPager),
 		p.slack.stateOf(id),
 	}}
 

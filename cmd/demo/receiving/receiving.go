@@ -92,7 +92,13 @@ func (p *Page) servePage(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Page) render(w http.ResponseWriter, status int, alertID, problem string) {
-	v := pageData{Node: p.nodeURL, Problem: problem, Moogsoft: p.Moogsoft.list(), PagerDuty: p.pager.list(), Slack: p.slack.newestFirst()}
+	v := pageData{
+		Node:      p.nodeURL,
+		Problem:   problem,
+		Moogsoft:  p.Moogsoft.list(),
+		PagerDuty: p.pager.list(),
+		Slack:     p.slack.newestFirst(),
+	}
 	if id, err := alert.ParseID(alertID); err == nil {
 		v.Followed = p.detailOf(id.String())
 	}

@@ -142,7 +142,10 @@ func parseSpans(text string) []span {
 			name = found[0]
 		}
 		before, after, _ := strings.Cut(text, found[0])
-		spans = append(spans, span{Text: slackEntities.Replace(before)}, span{Text: slackEntities.Replace(name), URL: slackEntities.Replace(address)})
+		spans = append(spans, span{Text: slackEntities.Replace(before)}, span{
+			Text: slackEntities.Replace(name),
+			URL:  slackEntities.Replace(address),
+		})
 		text = after
 	}
 }

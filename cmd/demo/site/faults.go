@@ -26,7 +26,8 @@ var (
 
 // InitialFaults are the faults that the demo begins with. There are five, because a chat shows at
 // most five alerts in detail.
-var InitialFaults = []Fault{DiskLow, stoppedService("print01", "Print Spooler"), deadServer("file02"), offlineDatabase("sql07", "HR"), SalesOffline}
+var InitialFaults = []Fault{DiskLow, stoppedService("print01", "Print Spooler"), deadServer("file02"),
+	offlineDatabase("sql07", "HR"), SalesOffline}
 
 // allFaults lists the site's faults, in the order in which they are first raised.
 var allFaults = slices.Concat(InitialFaults, []Fault{
@@ -60,7 +61,8 @@ func lowDiskSpace(host, drive string, severity, percentFree int) Fault {
 }
 
 func offlineDatabase(host, name string) Fault {
-	f := newFault(host, name, newMonitor("Database is offline", "SQL Server Database", "Read the error log of the instance."))
+	f := newFault(host,
+		name, newMonitor("Database is offline", "SQL Server Database", "Read the error log of the instance."))
 	f.alert.ObjectPath += ";MSSQLSERVER"
 	f.alert.Description = "The database does not accept connections. Its recovery is pending."
 	return f
@@ -75,7 +77,8 @@ func stoppedService(host, name string) Fault {
 // deadServer returns the fault of an unreachable server. SCOM's agent watcher raises its alert,
 // which therefore names no computer.
 func deadServer(host string) Fault {
-	f := newFault(host, fullName(host), newMonitor("Failed to Connect to Computer", "Health Service Watcher", "Check power and network."))
+	f := newFault(host, fullName(host),
+		newMonitor("Failed to Connect to Computer", "Health Service Watcher", "Check power and network."))
 	f.alert.ObjectPath = alert.WatchersPath
 	f.alert.PrincipalName = ""
 	f.alert.Description = "The server sends no heartbeat, and does not answer a ping."
@@ -83,7 +86,8 @@ func deadServer(host string) Fault {
 }
 
 func failedBackup(host string) Fault {
-	f := newFault(host, fullName(host), newRule("Backup job failed", "Windows Computer", "Read the log of the job, and run it again."))
+	f := newFault(host, fullName(host),
+		newRule("Backup job failed", "Windows Computer", "Read the log of the job, and run it again."))
 	f.alert.Category = "Alert"
 	f.alert.ObjectPath = ""
 	f.alert.Description = "The nightly job could not reach its storage."
@@ -103,8 +107,12 @@ func fullName(host string) string { return host + ".contoso.com" }
 
 func newRule(name, target, advice string) scomtest.Rule {
 	return scomtest.Rule{
-		Name: "Contoso.Demo." + strings.ReplaceAll(name, " ", ""), DisplayName: name, Pack: "Contoso.Demo", Target: target, Unsealed: true,
-		Articles: []scomtest.Article{{Company: true, HTML: "<p>" + advice + "</p>"}},
+		Name:        "Contoso.Demo." + strings.ReplaceAll(name, " ", ""),
+		DisplayName: name,
+		Pack:        "Contoso.Demo",
+		Target:      target,
+		Unsealed:    true,
+		Articles:    []scomtest.Article{{Company: true, HTML: "<p>" + advice + "</p>"}},
 	}
 }
 

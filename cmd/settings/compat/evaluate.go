@@ -63,10 +63,13 @@ func Evaluate(info ClusterInfo, to, thisVersion string) Result {
 	result.checkSettings(info, target)
 	result.checkEtcd(info.Status.Etcd, target)
 
-	hasPrimary := slices.ContainsFunc(info.Status.Members, func(m v1.Member) bool { return m.Role == "Primary" && m.Retired != "removed" })
+	hasPrimary := slices.ContainsFunc(info.Status.Members, func(m v1.Member) bool {
+		return m.Role == "Primary" && m.Retired != "removed"
+	})
 	if !hasPrimary && target.rank <= rankOf(release04) {
 		result.addBlocker(Blocker{
-			Cause: CauseNodeFile, Text: "no member has the Role Primary, and " + target.Name + " does not start without one",
+			Cause:  CauseNodeFile,
+			Text:   "no member has the Role Primary, and " + target.Name + " does not start without one",
 			Remedy: "set a Secondary's Role to Primary, in its own node.json and in Members of every node.json, and restart the nodes one at a time",
 		})
 	}
@@ -124,9 +127,12 @@ func (v *Result) checkEtcd(e *v1.Etcd, target Release) {
 	}
 	for _, endpoint := range e.Endpoints {
 		var major, minor int
-		if _, err := fmt.Sscanf(endpoint.Version, "%d.%d", &major, &minor); err == nil && slices.Compare([]int{major, minor}, []int{3, 7}) >= 0 {
+		if _, err := fmt.Sscanf(endpoint.Version, "%d.%d", &major, &minor); err == nil &&
+			slices.Compare([]int{major, minor}, []int{3, 7}) >= 0 {
 			v.addBlocker(Blocker{
-				Cause: CauseEtcd, Text: fmt.Sprintf("%s runs etcd %s, on which %s loses its term every few seconds", endpoint.URL, endpoint.Version, release02),
+				Cause: CauseEtcd,
+				Text: fmt.Sprintf("%s runs etcd %s, on which %s loses its term every few seconds",
+					endpoint.URL, endpoint.Version, release02),
 				Remedy: "use an etcd up to 3.6, or move the state to the nodes (scomconnector migrate)",
 			})
 		}
@@ -149,9 +155,11 @@ func (v *Result) checkMutes(mutes []v1.Mute, target Release) {
 			continue
 		}
 		blocker := Blocker{
-			Cause:  CauseMute,
-			Text:   fmt.Sprintf("%s %s, and mute %s lasts until %s: %s", target.Name, limitation, m.ID, human.UTC(m.Until), m.MuteSelection),
-			Remedy: remedy + " with scomconnector mute remove ID, which sends the alerts that it holds back; then run scomconnector compact",
+			Cause: CauseMute,
+			Text: fmt.Sprintf("%s %s, and mute %s lasts until %s: %s",
+				target.Name, limitation, m.ID, human.UTC(m.Until), m.MuteSelection),
+			Remedy: remedy +
+				" with scomconnector mute remove ID, which sends the alerts that it holds back; then run scomconnector compact",
 		}
 		if stored.AtEndMonitors {
 			blocker.Remedy = closeRulesFirst + "; " + blocker.Remedy
@@ -170,14 +178,16 @@ func (v *Result) checkState(stored v1.Compatibility, target Release) {
 	case stored.Snapshot <= target.Snapshot:
 	case stored.Orders > 0 && target.Name == release01:
 		v.addBlocker(Blocker{
-			Cause: CauseState, Text: fmt.Sprintf("the state has pending requests of scomconnector send (%d)", stored.Orders),
+			Cause:  CauseState,
+			Text:   fmt.Sprintf("the state has pending requests of scomconnector send (%d)", stored.Orders),
 			Remedy: "wait until they are delivered, or remove their destination from the settings; then run scomconnector compact",
 		})
 	case stored.Snapshot <= state.SupportedFormats().Snapshot && target.Name == release06:
 		v.addBlocker(Blocker{
-			Cause:  CauseState,
-			Text:   "the state has a mute with --object or --at-end monitors, which is kept for a week after its end",
-			Remedy: "once no such mute is left in scomconnector mute list, run scomconnector compact; after --at-end monitors, " + closeRulesFirst,
+			Cause: CauseState,
+			Text:  "the state has a mute with --object or --at-end monitors, which is kept for a week after its end",
+			Remedy: "once no such mute is left in scomconnector mute list, run scomconnector compact; after --at-end monitors, " +
+				closeRulesFirst,
 		})
 	case stored.Snapshot <= state.SupportedFormats().Snapshot:
 		v.addBlocker(Blocker{
@@ -186,7 +196,11 @@ func (v *Result) checkState(stored v1.Compatibility, target Release) {
 			Remedy: "run scomconnector compact, and start the first node of the earlier release within an hour",
 		})
 	default:
-		v.addBlocker(Blocker{Cause: CauseState, Text: "the state uses a feature of a later release", Remedy: `see "Going back" in that release's upgrade notes`})
+		v.addBlocker(Blocker{
+			Cause:  CauseState,
+			Text:   "the state uses a feature of a later release",
+			Remedy: `see "Going back" in that release's upgrade notes`,
+		})
 	}
 }
 
@@ -200,17 +214,26 @@ func (v *Result) checkMember(c ClusterInfo, member v1.Member, target Release, is
 	}
 
 	if store.Fault != "" {
-		if isEarlier && rankOf(member.Version) > target.rank { // otherwise the target can read everything that the member may have written
+		// Otherwise the target can read everything that the member may have written.
+		if isEarlier && rankOf(member.Version) > target.rank {
 			v.addBlocker(Blocker{
-				Cause: CauseUnknown, Node: member.Node, Text: fmt.Sprintf("what %s has stored is not known: %s", member.Node, store.Fault),
-				Remedy: fmt.Sprintf("ask %s itself, with --url; if it runs %s, upgrade it to this program first", member.Node, release02),
+				Cause: CauseUnknown,
+				Node:  member.Node,
+				Text:  fmt.Sprintf("what %s has stored is not known: %s", member.Node, store.Fault),
+				Remedy: fmt.Sprintf("ask %s itself, with --url; if it runs %s, upgrade it to this program first",
+					member.Node, release02),
 			})
 		}
 		return
 	}
 
 	for _, text := range store.Refused {
-		v.addBlocker(Blocker{Cause: CauseNodeFile, Node: member.Node, Text: "node.json of " + member.Node + ": " + text, Remedy: "edit that file; the node need not be restarted"})
+		v.addBlocker(Blocker{
+			Cause:  CauseNodeFile,
+			Node:   member.Node,
+			Text:   "node.json of " + member.Node + ": " + text,
+			Remedy: "edit that file; the node need not be restarted",
+		})
 	}
 	if store.Command > target.Command || store.Snapshot > target.Snapshot {
 		v.addBlocker(Blocker{

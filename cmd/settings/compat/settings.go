@@ -103,7 +103,8 @@ func (r Release) rejectedReminders(text []byte) (rejected []string) {
 	for i, d := range parseSettings(text).Destinations {
 		hasKey := root.Find(fmt.Sprintf("/Destinations/%d/%s", i, settings.RemindKey)) != nil
 		if hasKey && !r.AcceptsReminders(d.Type) {
-			rejected = append(rejected, fmt.Sprintf("Destinations[%d].%s is unknown for the type %s, so remove it", i, settings.RemindKey, d.Type))
+			rejected = append(rejected,
+				fmt.Sprintf("Destinations[%d].%s is unknown for the type %s, so remove it", i, settings.RemindKey, d.Type))
 		}
 	}
 	return rejected
@@ -133,7 +134,8 @@ func rejectedCombinations(c *settings.Cluster) (rejected []string) {
 	}
 	for i, d := range c.Destinations {
 		if c.IsActiveEventPolling && len(d.Groups) > 0 && slices.Contains(d.Streams, settings.StreamEvents) {
-			rejected = append(rejected, fmt.Sprintf("Destinations[%d].Streams names events despite Groups, so remove events from it", i))
+			rejected = append(rejected,
+				fmt.Sprintf("Destinations[%d].Streams names events despite Groups, so remove events from it", i))
 		}
 	}
 	return rejected
@@ -146,7 +148,8 @@ func (r Release) rejectedInText(known map[string]string, text []byte) (rejected 
 	if fault != nil {
 		return []string{fault.WithoutLocation()}
 	}
-	if _, err := hujson.Parse(slices.Concat(bytes.TrimPrefix(text, []byte("\ufeff")), []byte("\n"))); err != nil && r.Name == release01 {
+	if _, err := hujson.Parse(slices.Concat(bytes.TrimPrefix(text, []byte("\ufeff")), []byte("\n"))); err != nil &&
+		r.Name == release01 {
 		rejected = append(rejected, "the text must be UTF-8, without no-break spaces between values")
 	}
 
@@ -164,7 +167,8 @@ func (r Release) rejectedInText(known map[string]string, text []byte) (rejected 
 			for i := range v.Members {
 				name := v.Members[i].Name.Value.(hujson.Literal).String()
 				if _, isKnown := known[joinPath(key, name)]; !isKnown {
-					rejected = append(rejected, joinPath(path, settings.ClipRedacted(name))+" is unknown, so "+remedyForUnknownKey(joinPath(key, name), v.Members[i].Value))
+					rejected = append(rejected, joinPath(path, settings.ClipRedacted(name))+" is unknown, so "+
+						remedyForUnknownKey(joinPath(key, name), v.Members[i].Value))
 					continue
 				}
 				walk(joinPath(path, name), joinPath(key, name), &v.Members[i].Value)
@@ -174,7 +178,8 @@ func (r Release) rejectedInText(known map[string]string, text []byte) (rejected 
 				rejected = append(rejected, path+" begins or ends with a space or an invisible character, so remove that")
 			}
 			if key == "Destinations[].Type" && v.Kind() == '"' && !isListed(known[key], v.String()) {
-				rejected = append(rejected, fmt.Sprintf("%s %s is unknown, so remove that destination", path, settings.ClipRedacted(v.String())))
+				rejected = append(rejected,
+					fmt.Sprintf("%s %s is unknown, so remove that destination", path, settings.ClipRedacted(v.String())))
 			}
 		}
 	}
@@ -231,10 +236,13 @@ func joinPath(path, name string) string {
 
 // needsTrimming reports whether the value works only because later releases drop the characters around it.
 func needsTrimming(key, value string) bool {
-	if strings.HasPrefix(value, "plain:") || slices.Contains([]string{"Filter", "ConnectorName", "ConnectorDescription", "ManagementGroup"}, key) {
+	if strings.HasPrefix(value, "plain:") ||
+		slices.Contains([]string{"Filter", "ConnectorName", "ConnectorDescription", "ManagementGroup"}, key) {
 		return false
 	}
-	return strings.TrimFunc(value, func(r rune) bool { return unicode.IsSpace(r) || r == 0 || unicode.Is(unicode.Cf, r) }) != value
+	return strings.TrimFunc(value, func(r rune) bool {
+		return unicode.IsSpace(r) || r == 0 || unicode.Is(unicode.Cf, r)
+	}) != value
 }
 
 // parseSettings parses the settings and ignores their faults. It accepts the keys of every
@@ -297,19 +305,25 @@ func changedMeanings(text []byte, oldest, newest int) (warnings []string) {
 	spansChangeAfter := func(release string) bool { return oldest <= rankOf(release) && rankOf(release) < newest }
 	for _, x := range expressionsIn(text) {
 		if spansChangeAfter(release01) && x.isShared && x.usesAny("host", "event.source") {
-			warnings = append(warnings, fmt.Sprintf("%s uses the host, which %s finds by other rules for some alerts", x.key, release01))
+			warnings = append(warnings,
+				fmt.Sprintf("%s uses the host, which %s finds by other rules for some alerts", x.key, release01))
 		}
 		if spansChangeAfter(release01) && x.isShared && x.rewritten != "" {
-			warnings = append(warnings, fmt.Sprintf("%s is compared literally by %s, and later releases read it as: %s", x.key, release01, x.rewritten))
+			warnings = append(warnings, fmt.Sprintf("%s is compared literally by %s, and later releases read it as: %s",
+				x.key, release01, x.rewritten))
 		}
-		if spansChangeAfter(release02) && x.isFilter && x.usesAny("host", "principalName", "netbiosComputer", "netbiosDomain", "computer") {
-			warnings = append(warnings, fmt.Sprintf("%s compares names of hosts, in which case matters only up to %s", x.key, release02))
+		if spansChangeAfter(release02) && x.isFilter &&
+			x.usesAny("host", "principalName", "netbiosComputer", "netbiosDomain", "computer") {
+			warnings = append(warnings,
+				fmt.Sprintf("%s compares names of hosts, in which case matters only up to %s", x.key, release02))
 		}
 		if spansChangeAfter(release04) && x.isFilter && x.usesAny("managementPack", "ruleName") {
-			warnings = append(warnings, fmt.Sprintf("%s compares names of packs or rules, in which case matters only up to %s", x.key, release04))
+			warnings = append(warnings,
+				fmt.Sprintf("%s compares names of packs or rules, in which case matters only up to %s", x.key, release04))
 		}
 		if spansChangeAfter(release05) && x.hasShortHost {
-			warnings = append(warnings, fmt.Sprintf("%s has a host name without a dot, which matches in any domain only after %s", x.key, release05))
+			warnings = append(warnings,
+				fmt.Sprintf("%s has a host name without a dot, which matches in any domain only after %s", x.key, release05))
 		}
 	}
 	if spansChangeAfter(release06) {
@@ -325,7 +339,8 @@ func severityRiseWarnings(c *settings.Cluster) (warnings []string) {
 	for _, d := range c.AlertPipelines() {
 		changes := c.SendPolicy(d).Changes
 		if changes != "all" && !slices.Contains(alwaysGotRises, d.Type) {
-			warning := fmt.Sprintf("destination %s has Changes %s, which includes a rise in severity only after %s", d.Name, changes, release06)
+			warning := fmt.Sprintf("destination %s has Changes %s, which includes a rise in severity only after %s",
+				d.Name, changes, release06)
 			warnings = append(warnings, warning)
 		}
 	}

@@ -32,7 +32,8 @@ func (s Span) String() string {
 
 	const layout = "Mon 15:04"
 	monday := time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC)
-	return fmt.Sprintf("%s to %s (%s)", monday.Add(s.From).Format(layout), monday.Add(s.Until).Format(layout), formatLength(s.Length()))
+	return fmt.Sprintf("%s to %s (%s)", monday.Add(s.From).Format(layout), monday.Add(s.Until).Format(layout),
+		formatLength(s.Length()))
 }
 
 // formatLength counts in hours, because human.Duration would round a weekend down to "2 days".

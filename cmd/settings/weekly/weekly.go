@@ -177,7 +177,8 @@ func ParseZone(name string) (*time.Location, error) {
 		return nil, errors.New("is an offset, which does not follow summer time: give the IANA name of a city's zone")
 	}
 	if !zoneForm.MatchString(name) {
-		return nil, errors.New("cannot be used: give the zone's IANA name in its own letter case, not an abbreviation or a name of Windows")
+		return nil, errors.New(
+			"cannot be used: give the zone's IANA name in its own letter case, not an abbreviation or a name of Windows")
 	}
 
 	zone, err := time.LoadLocation(name)

@@ -36,12 +36,20 @@ var errDenied = errors.New("the service's account cannot read")
 // secret.key. A witness gets only node.json and the files named there. missing has a sentence for
 // each item that could not be included.
 func Collect(s Source) (f *File, missing []string, err error) {
-	f = &File{Files: map[string][]byte{NodeFile: s.Node, settings.ClusterFileName: s.Settings}, OutsideFiles: map[string][]byte{}}
+	f = &File{
+		Files:        map[string][]byte{NodeFile: s.Node, settings.ClusterFileName: s.Settings},
+		OutsideFiles: map[string][]byte{},
+	}
 	node, dependencies, err := f.Parse(s.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	f.Manifest = Manifest{Kind: KindNode, NodeID: node.NodeID, Role: node.Role, Created: time.Now().UTC().Truncate(time.Second)}
+	f.Manifest = Manifest{
+		Kind:    KindNode,
+		NodeID:  node.NodeID,
+		Role:    node.Role,
+		Created: time.Now().UTC().Truncate(time.Second),
+	}
 	if node.Role == cluster.Witness || len(s.Settings) == 0 {
 		delete(f.Files, settings.ClusterFileName)
 	}
@@ -50,12 +58,16 @@ func Collect(s Source) (f *File, missing []string, err error) {
 	// an absolute path.
 	_, unresolved, _ := f.Parse("")
 	if node.Role != cluster.Witness {
-		dependencies = append(dependencies, settings.Dependency{Key: settings.SecretKeyFileName, Path: filepath.Join(s.Dir, settings.SecretKeyFileName)})
+		dependencies = append(dependencies, settings.Dependency{
+			Key:  settings.SecretKeyFileName,
+			Path: filepath.Join(s.Dir, settings.SecretKeyFileName),
+		})
 	}
 
 	for _, dep := range dependencies {
 		if dep.Variable != "" {
-			missing = append(missing, fmt.Sprintf("%s is the environment variable %s: set it for the service on the new machine", dep.Key, dep.Variable))
+			missing = append(missing,
+				fmt.Sprintf("%s is the environment variable %s: set it for the service on the new machine", dep.Key, dep.Variable))
 			continue
 		}
 		switch err := f.addDependency(dep, s, slices.Contains(unresolved, dep)); {
@@ -147,7 +159,10 @@ func NewCAFile(a *pki.Authority, name string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &File{Manifest: Manifest{Kind: KindCA, Name: name, Created: time.Now().UTC().Truncate(time.Second)}, Files: FilesByName(files)}, nil
+	return &File{
+		Manifest: Manifest{Kind: KindCA, Name: name, Created: time.Now().UTC().Truncate(time.Second)},
+		Files:    FilesByName(files),
+	}, nil
 }
 
 // CAFileName is the usual name of the CA's file.

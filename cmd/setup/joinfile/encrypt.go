@@ -98,7 +98,8 @@ func Read(path string, getPassphrase func() (string, error)) (*File, error) {
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", path, err)
-	case bytes.HasPrefix(encrypted, []byte("age-encryption.org/v1\r")), bytes.HasPrefix(encrypted, []byte("\xff\xfea\x00g\x00e\x00")):
+	case bytes.HasPrefix(encrypted, []byte("age-encryption.org/v1\r")),
+		bytes.HasPrefix(encrypted, []byte("\xff\xfea\x00g\x00e\x00")):
 		return nil, fmt.Errorf("%s %w: it was copied as text", path, ErrDamaged)
 	case strings.HasPrefix(ageHeaderPrefix, string(encrypted)):
 		return nil, fmt.Errorf("%s %w", path, ErrDamaged)
@@ -126,7 +127,8 @@ func Read(path string, getPassphrase func() (string, error)) (*File, error) {
 
 // decrypt tries the passphrase as typed, and then its normalized spellings.
 func decrypt(encrypted []byte, passphrase string) ([]byte, error) {
-	spellings := []string{passphrase, StripInvisible(passphrase)} // as typed first, since earlier releases kept invisible characters
+	// As typed first, since earlier releases kept invisible characters.
+	spellings := []string{passphrase, StripInvisible(passphrase)}
 	if generated, ok := normalizeGenerated(strings.Trim(StripInvisible(passphrase), `"' `)); ok {
 		spellings = append(spellings, generated)
 	}
@@ -153,7 +155,8 @@ func StripInvisible(passphrase string) string {
 	return string(slices.DeleteFunc([]rune(passphrase), func(r rune) bool { return unicode.Is(unicode.Cf, r) }))
 }
 
-// A generated passphrase has 100 bits: five groups of four characters of base32, which lacks the digits that look like letters.
+// A generated passphrase has 100 bits: five groups of four characters of base32, which lacks the
+// digits that look like letters.
 const (
 	alphabet         = "abcdefghijklmnopqrstuvwxyz234567"
 	passphraseLength = 20

@@ -69,7 +69,8 @@ const (
 	outsidePrefix = "outside/"
 )
 
-// A node has about ten files of a few KiB. The limits leave room for the secrets of 32 destinations, and for bundles of CA certificates.
+// A node has about ten files of a few KiB. The limits leave room for the secrets of 32
+// destinations, and for bundles of CA certificates.
 const (
 	maxBytes   = 16 << 20
 	maxEntries = 4096
@@ -97,7 +98,12 @@ func (f *File) pack() ([]byte, error) {
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
-		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(entries[name])), ModTime: f.Created}); err != nil {
+		if err := w.WriteHeader(&tar.Header{
+			Name:    name,
+			Mode:    0o600,
+			Size:    int64(len(entries[name])),
+			ModTime: f.Created,
+		}); err != nil {
 			return nil, err
 		}
 		if _, err := w.Write(entries[name]); err != nil {

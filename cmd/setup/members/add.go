@@ -68,8 +68,10 @@ func (a *addition) renewForNewHost() error {
 	if !a.addressChanged() || !n.ServesClusterCert() {
 		return nil
 	}
-	if _, err := a.ca.Renew(n.ClusterTls.CertFile, n.ClusterTls.CaFile, n.NodeID, a.certHost(a.self()), a.now); err != nil {
-		return fmt.Errorf("node.json was changed, but the certificate has the old host name, so run cert renew before these steps: %w", err)
+	if _, err := a.ca.Renew(n.ClusterTls.CertFile, n.ClusterTls.CaFile, n.NodeID, a.certHost(a.self()),
+		a.now); err != nil {
+		return fmt.Errorf(
+			"node.json was changed, but the certificate has the old host name, so run cert renew before these steps: %w", err)
 	}
 	return nil
 }
@@ -242,7 +244,11 @@ type encryptedFile struct {
 func (a *addition) newEncryptedFile(f *joinfile.File, name, host string) encryptedFile {
 	return encryptedFile{
 		ExportedFile: install.ExportedFile{
-			Kind: string(f.Kind), Node: f.NodeID, Host: host, Path: filepath.Join(a.Out, name), Passphrase: joinfile.NewPassphrase(),
+			Kind:       string(f.Kind),
+			Node:       f.NodeID,
+			Host:       host,
+			Path:       filepath.Join(a.Out, name),
+			Passphrase: joinfile.NewPassphrase(),
 		},
 		content: f,
 	}

@@ -29,7 +29,9 @@ func planMembers(n *settings.Node, o Options) (members, added []cluster.Member, 
 
 // placeMember returns a copy of before in which the member with o.Role is on o.Host, and that
 // member.
-func placeMember(n *settings.Node, before []cluster.Member, o Options) (members []cluster.Member, added cluster.Member, err error) {
+func placeMember(
+	n *settings.Node, before []cluster.Member, o Options,
+) (members []cluster.Member, added cluster.Member, err error) {
 	for _, host := range []string{o.Host, o.LocalHost} {
 		if host != "" && !hostNamePattern.MatchString(host) && net.ParseIP(host) == nil {
 			return nil, added, fmt.Errorf("%.80q is not a host name: give only the name or the IP address, without a port", host)
@@ -43,22 +45,27 @@ func placeMember(n *settings.Node, before []cluster.Member, o Options) (members 
 	members = slices.Clone(before)
 	switch {
 	case len(n.Members) > 1 && n.ClusterTls.CertFile == "":
-		return nil, added, errors.New("these nodes have no ClusterTls, which cannot be switched on one node at a time: see scomconnector cert --help")
+		return nil, added, errors.New(
+			"these nodes have no ClusterTls, which cannot be switched on one node at a time: see scomconnector cert --help")
 	case o.LocalHost == "" || strings.EqualFold(o.LocalHost, hostOf(n.ClusterAddress)):
 	case len(members) > 1:
-		return nil, added, errors.New("--own-host is only for a single node: the other members know this one as " + hostOf(n.ClusterAddress))
+		return nil, added, errors.New("--own-host is only for a single node: the other members know this one as " +
+			hostOf(n.ClusterAddress))
 	default:
 		members[0].ClusterAddress, members[0].Url = addressesOn(n, o.LocalHost, 0)
-		if u, err := url.Parse(n.AdvertiseUrl); err == nil && !isLoopback(u.Hostname()) && !strings.EqualFold(u.Hostname(), hostOf(n.ClusterAddress)) {
+		if u, err := url.Parse(n.AdvertiseUrl); err == nil && !isLoopback(u.Hostname()) &&
+			!strings.EqualFold(u.Hostname(), hostOf(n.ClusterAddress)) {
 			members[0].Url = n.AdvertiseUrl // for example a proxy's URL
 		}
 	}
 
 	if self, _ := cluster.FindMember(members, n.NodeID); isLoopback(hostOf(self.ClusterAddress)) != isLoopback(o.Host) {
 		if len(members) == 1 && !isLoopback(o.Host) {
-			return nil, added, fmt.Errorf("%s cannot reach this node at %s: add --own-host with this machine's name", o.Host, self.ClusterAddress)
+			return nil, added, fmt.Errorf("%s cannot reach this node at %s: add --own-host with this machine's name",
+				o.Host, self.ClusterAddress)
 		}
-		return nil, added, fmt.Errorf("%s and this node's address %s cannot be in one cluster: only one of them is local", o.Host, self.ClusterAddress)
+		return nil, added, fmt.Errorf("%s and this node's address %s cannot be in one cluster: only one of them is local",
+			o.Host, self.ClusterAddress)
 	}
 
 	if i == len(members) {
@@ -86,10 +93,13 @@ func memberIndex(n *settings.Node, members []cluster.Member, o Options) (int, er
 			holders = append(holders, i)
 		}
 	}
-	onHost := slices.IndexFunc(holders, func(i int) bool { return strings.EqualFold(hostOf(members[i].ClusterAddress), o.Host) })
+	onHost := slices.IndexFunc(holders, func(i int) bool {
+		return strings.EqualFold(hostOf(members[i].ClusterAddress), o.Host)
+	})
 	switch {
 	case n.Role == cluster.Witness:
-		return 0, errors.New("a witness has neither the settings nor the secrets: run members add on the Primary or the Secondary")
+		return 0, errors.New(
+			"a witness has neither the settings nor the secrets: run members add on the Primary or the Secondary")
 	case onHost >= 0:
 		return holders[onHost], nil
 	case len(holders) == 1:
@@ -97,7 +107,8 @@ func memberIndex(n *settings.Node, members []cluster.Member, o Options) (int, er
 	case len(holders) > 1:
 		return 0, fmt.Errorf("two members have the role %s: run members add on the one that stays", o.Role)
 	case o.Role == n.Role:
-		return 0, fmt.Errorf("this node is the %s, and cannot replace itself: run members add on the other node, or give the other --role", n.Role)
+		return 0, fmt.Errorf(
+			"this node is the %s, and cannot replace itself: run members add on the other node, or give the other --role", n.Role)
 	case o.Role == cluster.Witness && n.Coordination == "etcd":
 		return 0, errors.New("etcd elects the leader, so this cluster needs no witness")
 	case o.Role == cluster.Witness && len(members) == 1:
@@ -117,7 +128,9 @@ func freeID(members []cluster.Member, role cluster.Role) string {
 }
 
 func addressInUse(members []cluster.Member, address string) bool {
-	return slices.ContainsFunc(members, func(m cluster.Member) bool { return strings.EqualFold(m.ClusterAddress, address) })
+	return slices.ContainsFunc(members, func(m cluster.Member) bool {
+		return strings.EqualFold(m.ClusterAddress, address)
+	})
 }
 
 // addressesOn returns the cluster address and the URL of a node on host. Its ports are this node's

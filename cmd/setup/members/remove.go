@@ -46,7 +46,9 @@ func wasRetired(n *settings.Node, m cluster.Member) bool {
 		return false
 	}
 	retired, _ := machines.Retired()
-	return slices.ContainsFunc(retired, func(r peer.Machine) bool { return strings.EqualFold(r.ClusterAddress, m.ClusterAddress) })
+	return slices.ContainsFunc(retired, func(r peer.Machine) bool {
+		return strings.EqualFold(r.ClusterAddress, m.ClusterAddress)
+	})
 }
 
 // StepsAfterRemoval returns the operator's remaining steps after n has removed the member nodeID.
@@ -55,7 +57,9 @@ func StepsAfterRemoval(n *settings.Node, nodeID, connector string, style Command
 	var steps []Step
 	for _, m := range n.Members {
 		if m.NodeID != n.NodeID && m.NodeID != nodeID {
-			steps = append(steps, Step{Text: "Run the same command on " + m.Label() + " too, if you have not yet. Restart that node before or after this one."})
+			steps = append(steps,
+				Step{Text: "Run the same command on " + m.Label() +
+					" too, if you have not yet. Restart that node before or after this one."})
 		}
 	}
 	uninstall := Step{Text: "On the removed machine, if it still exists, stop the node for good. Then delete its folder and its DataDir."}

@@ -135,10 +135,12 @@ func (a *addition) result() Result {
 	isNew := !listed || url != first.Url
 
 	if a.restartsFirst() && len(a.node.Members) > 1 && !slices.Equal(a.members, a.node.Members) {
-		res.Warnings = append(res.Warnings, "the join files of the previous members add are outdated: delete them, and use only these")
+		res.Warnings = append(res.Warnings,
+			"the join files of the previous members add are outdated: delete them, and use only these")
 	}
 	if a.Witness != "" {
-		res.Warnings = append(res.Warnings, "while only one of the new nodes has joined, delivery needs both that node and this one")
+		res.Warnings = append(res.Warnings,
+			"while only one of the new nodes has joined, delivery needs both that node and this one")
 	}
 
 	// Steps before the nodes join.
@@ -150,7 +152,8 @@ func (a *addition) result() Result {
 			"Delivery may pause during each of the restarts below.", first.NodeID)
 	}
 	if a.node.ServesClusterCert() {
-		addStep("If --ca is a new CA, make %sPrometheus trust it now (docs/https.md): HTTPS on %s uses it.", ifMoogsoft("Moogsoft and "), hosts)
+		addStep("If --ca is a new CA, make %sPrometheus trust it now (docs/https.md): HTTPS on %s uses it.",
+			ifMoogsoft("Moogsoft and "), hosts)
 	}
 	addStep("Install this version of scomconnector on %s. Open %s there, and %s between the nodes.", hosts,
 		a.listAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(listenAddress(a.node, m))) }),
@@ -174,24 +177,30 @@ func (a *addition) result() Result {
 
 	// Steps after the nodes have joined.
 	if listed {
-		addStep("If the old %s was in maintenance, the new one is too: run scomconnector maintenance leave %[1]s%s.", first.NodeID, a.Commands.NodeFlag)
+		addStep("If the old %s was in maintenance, the new one is too: run scomconnector maintenance leave %[1]s%s.",
+			first.NodeID, a.Commands.NodeFlag)
 	}
-	addStep("Check that scomconnector members%s shows yes under SAFE TO STOP for %d nodes. Then delete the join files.", a.Commands.NodeFlag, len(a.members))
+	addStep("Check that scomconnector members%s shows yes under SAFE TO STOP for %d nodes. Then delete the join files.",
+		a.Commands.NodeFlag, len(a.members))
 	if ca := a.files[0]; ca.content.Kind == joinfile.KindCA {
-		addStep("Move %s to a safe place that is not a node, and keep its passphrase: it is the --ca of members add and cert renew.", ca.Path)
+		addStep("Move %s to a safe place that is not a node, and keep its passphrase: it is the --ca of members add and cert renew.",
+			ca.Path)
 	}
 	if a.node.Tls.CertFile != "" && !a.node.ServesClusterCert() {
-		addStep("On %s, HTTPS uses the cluster certificate, which browsers%s do not trust: name yours in Tls of node.json there.", hosts, ifMoogsoft(" and Moogsoft"))
+		addStep("On %s, HTTPS uses the cluster certificate, which browsers%s do not trust: name yours in Tls of node.json there.",
+			hosts, ifMoogsoft(" and Moogsoft"))
 	}
 	if a.addressChanged() {
-		addStep("Other machines now reach this node at %s: correct its address %sin Prometheus.", a.self().Url, ifMoogsoft("in the moobot and "))
+		addStep("Other machines now reach this node at %s: correct its address %sin Prometheus.",
+			a.self().Url, ifMoogsoft("in the moobot and "))
 	}
 	if isNew {
 		addStep("Add %s to Prometheus%s.", a.listAdded(func(m cluster.Member) string { return m.Url }),
 			ifMoogsoft(", and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses"))
 	}
 	if listed {
-		addStep("The keys and tokens of the old %s stay valid. Unless its disk was erased, follow %s.", first.NodeID, lostDiskManualRef)
+		addStep("The keys and tokens of the old %s stay valid. Unless its disk was erased, follow %s.",
+			first.NodeID, lostDiskManualRef)
 	}
 	if a.restartsFirst() {
 		addStep("Delete this node's earlier backups, which would start a second cluster. Run scomconnector backup on each node.")

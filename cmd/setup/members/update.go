@@ -23,11 +23,13 @@ func Update(n *settings.Node, f *joinfile.File) error {
 		return fmt.Errorf("%w: %s belongs to another cluster", install.ErrOtherNode, n.Dir)
 	}
 	if theirs.NodeID != n.NodeID || !strings.EqualFold(theirs.ClusterAddress, n.ClusterAddress) {
-		return fmt.Errorf("%w: it is for %s at %s, and this is %s at %s", install.ErrOtherNode, theirs.NodeID, theirs.ClusterAddress, n.NodeID, n.ClusterAddress)
+		return fmt.Errorf("%w: it is for %s at %s, and this is %s at %s",
+			install.ErrOtherNode, theirs.NodeID, theirs.ClusterAddress, n.NodeID, n.ClusterAddress)
 	}
 	for _, m := range n.Members {
 		if _, listed := cluster.FindMember(theirs.Members, m.NodeID); !listed {
-			return fmt.Errorf("the file lacks the member %s, so it is older than %s: use the one of the last members add", m.NodeID, n.Path)
+			return fmt.Errorf("the file lacks the member %s, so it is older than %s: use the one of the last members add",
+				m.NodeID, n.Path)
 		}
 	}
 

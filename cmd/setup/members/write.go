@@ -23,7 +23,8 @@ func (a *addition) markPath() string { return filepath.Join(a.node.Dir, unfinish
 // chooseOutFolder reads the mark of an interrupted run. If Out is empty, it picks an unused folder,
 // or the interrupted run's.
 func (a *addition) chooseOutFolder() {
-	if a.node.ClusterTls.CertFile == "" { // with ClusterTls set, the marked run got as far as replacing node.json, and its files are in use
+	// With ClusterTls set, the marked run got as far as replacing node.json, and its files are in use.
+	if a.node.ClusterTls.CertFile == "" {
 		text, _ := settings.ReadBounded(a.markPath(), settings.MaxFileBytes) // empty without a mark
 		a.interruptedOut = string(text)
 	}
@@ -60,7 +61,8 @@ func (a *addition) write(show func(Result) error) (err error) {
 
 	if len(a.localKeys) > 0 {
 		os.Remove(a.markPath())
-		if err := pki.Write(a.node.Dir, append([]pki.File{{Name: unfinishedMarkName, Text: []byte(absolute(a.Out))}}, a.localKeys...)); err != nil {
+		if err := pki.Write(a.node.Dir,
+			append([]pki.File{{Name: unfinishedMarkName, Text: []byte(absolute(a.Out))}}, a.localKeys...)); err != nil {
 			return err
 		}
 	}

@@ -38,7 +38,13 @@ func ParseLevel(word string) (level string, known bool) {
 // hclogLevels maps each of Levels to hclog's level. FATAL means the ERROR lines with the key
 // "fatal".
 var hclogLevels = map[string]hclog.Level{
-	"OFF": hclog.Off, "FATAL": hclog.Error, "ERROR": hclog.Error, "WARN": hclog.Warn, "INFO": hclog.Info, "DEBUG": hclog.Debug, "ALL": hclog.Trace,
+	"OFF":   hclog.Off,
+	"FATAL": hclog.Error,
+	"ERROR": hclog.Error,
+	"WARN":  hclog.Warn,
+	"INFO":  hclog.Info,
+	"DEBUG": hclog.Debug,
+	"ALL":   hclog.Trace,
 }
 
 // Log is an open log. It is safe for concurrent use.

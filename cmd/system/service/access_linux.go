@@ -38,7 +38,8 @@ func accessCheckerIn(dirs []string, nodeFile string) AccessChecker {
 			seen = append(seen, name)
 			dropIns, _ := filepath.Glob(filepath.Join(dirs[0], name+".d", "*.conf"))
 			unit := readUnit(append([]string{file}, dropIns...))
-			if words := unitWords(unit.lastValue("ExecStart")); len(words) >= 4 && words[1] == "run" && words[2] == "--node" && sameFile(words[3], nodeFile) {
+			if words := unitWords(unit.lastValue("ExecStart")); len(words) >= 4 && words[1] == "run" &&
+				words[2] == "--node" && sameFile(words[3], nodeFile) {
 				return unit.checkAccess
 			}
 		}
@@ -91,7 +92,10 @@ func (u unitKeys) checkAccess(path string) *Denial {
 		isInDir := isWithin(path, dir) || isWithin(target, dir)
 		hasBindMounts := u["BindPaths"] != nil || u["BindReadOnlyPaths"] != nil
 		if u.lastValue(key) == "yes" && isInDir && !hasBindMounts {
-			return &Denial{Account: account.Username, Remedy: "a service does not see what is in " + dir + ": move it to the folder of node.json"}
+			return &Denial{
+				Account: account.Username,
+				Remedy:  "a service does not see what is in " + dir + ": move it to the folder of node.json",
+			}
 		}
 	}
 
@@ -102,7 +106,11 @@ func (u unitKeys) checkAccess(path string) *Denial {
 			result <- nil
 			return
 		}
-		result <- &Denial{Account: account.Username, Remedy: accessRemedy(account.Username, path), FixedAtNextStart: u.chowns(target)}
+		result <- &Denial{
+			Account:          account.Username,
+			Remedy:           accessRemedy(account.Username, path),
+			FixedAtNextStart: u.chowns(target),
+		}
 	}()
 	return <-result
 }

@@ -10,7 +10,8 @@ import (
 )
 
 func accessRemedy(account, file string) string {
-	return "run in PowerShell, as administrator, icacls " + Quote("windows", file) + " /grant " + Quote("windows", account+":R")
+	return "run in PowerShell, as administrator, icacls " + Quote("windows", file) + " /grant " + Quote("windows",
+		account+":R")
 }
 
 // AccessCheckerOf returns the AccessChecker for the service that runs this node.json. It returns
@@ -24,7 +25,8 @@ func AccessCheckerOf(nodeFile string) AccessChecker {
 	names, _ := m.ListServices()
 	for _, name := range names {
 		command, account := commandAndAccountOf(m, name)
-		if words, _ := windows.DecomposeCommandLine(command); len(words) >= 4 && words[1] == "run" && words[2] == "--node" && sameFile(words[3], nodeFile) {
+		if words, _ := windows.DecomposeCommandLine(command); len(words) >= 4 && words[1] == "run" &&
+			words[2] == "--node" && sameFile(words[3], nodeFile) {
 			return accountAccessChecker(name, cmp.Or(account, "LocalSystem"))
 		}
 	}
@@ -57,7 +59,11 @@ func accountAccessChecker(service, name string) AccessChecker {
 		if mayRead(path, sids) {
 			return nil
 		}
-		return &Denial{Account: name, Remedy: accessRemedy(cmp.Or(icaclsSID(a.sid), name), path), Uncertain: a.sid == "" || strings.HasPrefix(path, `\\`)}
+		return &Denial{
+			Account:   name,
+			Remedy:    accessRemedy(cmp.Or(icaclsSID(a.sid), name), path),
+			Uncertain: a.sid == "" || strings.HasPrefix(path, `\\`),
+		}
 	}
 }
 
@@ -86,7 +92,8 @@ func mayRead(path string, sids []string) bool {
 		if windows.GetAce(list, i, &ace) != nil || ace.Header.AceType > windows.ACCESS_DENIED_ACE_TYPE {
 			return true // an unknown kind of entry
 		}
-		reads := ace.Mask&(windows.FILE_READ_DATA|windows.GENERIC_READ|windows.GENERIC_ALL) != 0 && ace.Header.AceFlags&windows.INHERIT_ONLY_ACE == 0
+		reads := ace.Mask&(windows.FILE_READ_DATA|windows.GENERIC_READ|windows.GENERIC_ALL) != 0 &&
+			ace.Header.AceFlags&windows.INHERIT_ONLY_ACE == 0
 		if reads && slices.Contains(sids, (*windows.SID)(unsafe.Pointer(&ace.SidStart)).String()) {
 			return ace.Header.AceType == windows.ACCESS_ALLOWED_ACE_TYPE
 		}

@@ -82,12 +82,14 @@ func grantLogonRight(sid *windows.SID) error {
 	var policy windows.Handle
 	attributes := windows.OBJECT_ATTRIBUTES{}
 	attributes.Length = uint32(unsafe.Sizeof(attributes))
-	status, _, _ := lsaOpenPolicy.Call(0, uintptr(unsafe.Pointer(&attributes)), policyCreateAccount|policyLookupNames, uintptr(unsafe.Pointer(&policy)))
+	status, _, _ := lsaOpenPolicy.Call(0, uintptr(unsafe.Pointer(&attributes)), policyCreateAccount|policyLookupNames,
+		uintptr(unsafe.Pointer(&policy)))
 	if status != 0 {
 		return windows.NTStatus(status)
 	}
 
-	status, _, _ = lsaAddAccountRights.Call(uintptr(policy), uintptr(unsafe.Pointer(sid)), uintptr(unsafe.Pointer(right)), 1)
+	status, _, _ = lsaAddAccountRights.Call(uintptr(policy), uintptr(unsafe.Pointer(sid)),
+		uintptr(unsafe.Pointer(right)), 1)
 	closeStatus, _, _ := lsaClose.Call(uintptr(policy))
 	if status != 0 {
 		return windows.NTStatus(status)

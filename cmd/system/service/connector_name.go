@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// A machine may run several connectors, one for each management group. A connector's name selects its service and its folder. The
-// first connector needs no name.
+// A machine may run several connectors, one for each management group. A connector's name selects
+// its service and its folder. The first connector needs no name.
 
 var connectorNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
 
@@ -19,7 +19,8 @@ var connectorNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
 // Capitals are rejected because Windows ignores letter case in both.
 func CheckConnectorName(connector string) error {
 	if !connectorNamePattern.MatchString(connector) {
-		return fmt.Errorf("%q cannot name a connector: use up to 32 small letters, digits and hyphens, such as emea", connector)
+		return fmt.Errorf("%q cannot name a connector: use up to 32 small letters, digits and hyphens, such as emea",
+			connector)
 	}
 	if NameOf(connector) == GatewayName {
 		return fmt.Errorf("%q cannot name a connector: %s is the SDK gateway's service", connector, GatewayName)

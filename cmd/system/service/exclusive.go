@@ -10,7 +10,8 @@ import (
 
 // nodeFilePrefixes lists the beginnings of the names that a node or a file system creates. As
 // prefixes, they also cover an operator's copies, such as raft.old.
-var nodeFilePrefixes = []string{"raft", "archive", "record", "log", "crash.log", DefaultName, ".", "lost+found", "$", "System Volume Information"}
+var nodeFilePrefixes = []string{"raft", "archive", "record", "log", "crash.log", DefaultName, ".", "lost+found",
+	"$", "System Volume Information"}
 
 // checkExclusive rejects a folder that other programs also use, because the installation would lock
 // them out. In DataDir only subfolders count, because the names of its files change between
@@ -31,10 +32,13 @@ func (s *Spec) checkExclusive(dir string) error {
 		switch {
 		case !e.IsDir() && inside(dir, s.DataDir):
 		case slices.ContainsFunc(nodeFilePrefixes, func(prefix string) bool { return strings.HasPrefix(e.Name(), prefix) }):
-		case slices.ContainsFunc(nodePaths, func(nodePath string) bool { return inside(nodePath, filepath.Join(dir, e.Name())) }):
+		case slices.ContainsFunc(nodePaths, func(nodePath string) bool {
+			return inside(nodePath, filepath.Join(dir, e.Name()))
+		}):
 		case logPrefix != "" && strings.HasPrefix(filepath.Join(dir, e.Name()), logPrefix):
 		default:
-			return fmt.Errorf("%s also holds %q, and the service needs a folder of its own: use one such as %s", dir, e.Name(), filepath.Join(dir, s.Name))
+			return fmt.Errorf("%s also holds %q, and the service needs a folder of its own: use one such as %s",
+				dir, e.Name(), filepath.Join(dir, s.Name))
 		}
 	}
 	return nil

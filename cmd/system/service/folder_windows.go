@@ -72,21 +72,23 @@ func ignoreNotExist(err error) error {
 // checkFileOwner fails if the file, folder or link does not belong to one of the owners, or if it
 // is a hard link.
 func checkFileOwner(path string, owners []string) error {
-	return withFile(path, windows.READ_CONTROL|windows.FILE_READ_ATTRIBUTES, windows.FILE_FLAG_OPEN_REPARSE_POINT, func(h windows.Handle) error {
-		var info windows.ByHandleFileInformation
-		sd, err := windows.GetSecurityInfo(h, windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION)
-		if err = errors.Join(err, windows.GetFileInformationByHandle(h, &info)); err != nil {
-			return err
-		}
-		if info.NumberOfLinks > 1 && info.FileAttributes&windows.FILE_ATTRIBUTE_DIRECTORY == 0 {
-			return errors.New("it is a hard link, so a file elsewhere would change too: delete it, or replace it with a copy")
-		}
-		owner, _, err := sd.Owner()
-		if err != nil || owner != nil && slices.Contains(owners, owner.String()) {
-			return err
-		}
-		return errors.New("another account owns it: delete it, or if you trust the whole folder, run takeown /a /r /f FOLDER")
-	})
+	return withFile(path, windows.READ_CONTROL|windows.FILE_READ_ATTRIBUTES, windows.FILE_FLAG_OPEN_REPARSE_POINT,
+		func(h windows.Handle) error {
+			var info windows.ByHandleFileInformation
+			sd, err := windows.GetSecurityInfo(h, windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION)
+			if err = errors.Join(err, windows.GetFileInformationByHandle(h, &info)); err != nil {
+				return err
+			}
+			if info.NumberOfLinks > 1 && info.FileAttributes&windows.FILE_ATTRIBUTE_DIRECTORY == 0 {
+				return errors.New("it is a hard link, so a file elsewhere would change too: delete it, or replace it with a copy")
+			}
+			owner, _, err := sd.Owner()
+			if err != nil || owner != nil && slices.Contains(owners, owner.String()) {
+				return err
+			}
+			return errors.New(
+				"another account owns it: delete it, or if you trust the whole folder, run takeown /a /r /f FOLDER")
+		})
 }
 
 // setAccess replaces the owner and the access list.
@@ -113,7 +115,8 @@ func withFile(path string, access, flags uint32, use func(windows.Handle) error)
 		return err
 	}
 	const shared = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
-	h, err := windows.CreateFile(name, access, shared, nil, windows.OPEN_EXISTING, flags|windows.FILE_FLAG_BACKUP_SEMANTICS, 0)
+	h, err := windows.CreateFile(name, access, shared, nil, windows.OPEN_EXISTING,
+		flags|windows.FILE_FLAG_BACKUP_SEMANTICS, 0)
 	if err == nil {
 		err = errors.Join(use(h), windows.CloseHandle(h))
 	}

@@ -116,7 +116,8 @@ func (systemd) Running(ctx context.Context, name string) (bool, error) {
 	if err := cmp.Or(checkServiceName(name), checkSystemdRunning()); err != nil {
 		return false, err
 	}
-	out, err := exec.CommandContext(ctx, "systemctl", "show", "--property=LoadState,SubState", "--", name+".service").CombinedOutput()
+	out, err := exec.CommandContext(ctx, "systemctl", "show", "--property=LoadState,SubState",
+		"--", name+".service").CombinedOutput()
 	switch state := string(out); {
 	case err != nil:
 		return false, fmt.Errorf("systemctl show: %w: %s", err, strings.TrimSpace(state))
@@ -148,7 +149,8 @@ func startOrStop(ctx context.Context, verb, name string) error {
 	// systemctl only refers to the journal, whose last lines hold the node's error. If the journal
 	// cannot be read, return systemctl's error.
 	if runCommand(ctx, "journalctl", "--sync") == nil {
-		journal, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--no-pager", "--output=cat", "--since=@"+strconv.FormatInt(since.Unix(), 10), "_SYSTEMD_UNIT="+name+".service").Output()
+		journal, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--no-pager", "--output=cat",
+			"--since=@"+strconv.FormatInt(since.Unix(), 10), "_SYSTEMD_UNIT="+name+".service").Output()
 		if message := lastErrorIn(string(journal)); message != "" {
 			return errors.New("the service exited while starting, and systemd keeps restarting it. Its output:\n" + message)
 		}

@@ -107,7 +107,8 @@ func (p *windowsPlan) setPassword(s *mgr.Service) error {
 // repeated.
 func (p *windowsPlan) finishInstall(report func(string)) error {
 	report("create the event source " + p.spec.Name)
-	if err := eventlog.InstallAsEventCreate(p.spec.Name, eventlog.Error|eventlog.Warning|eventlog.Info); err != nil && !eventSourceExists(p.spec.Name) {
+	if err := eventlog.InstallAsEventCreate(p.spec.Name, eventlog.Error|eventlog.Warning|eventlog.Info); err != nil &&
+		!eventSourceExists(p.spec.Name) {
 		return fmt.Errorf("create the event source: %w", err)
 	}
 
@@ -137,7 +138,8 @@ func (p *windowsPlan) checkProgram(report func(string)) error {
 		return nil
 	}
 	if denial := checkAccess(p.spec.Program); denial != nil && denial.Uncertain {
-		report(fmt.Sprintf("%s may be unable to read %s: if the service does not start, uninstall it, %s", denial.Account, p.spec.Program, advice))
+		report(fmt.Sprintf("%s may be unable to read %s: if the service does not start, uninstall it, %s",
+			denial.Account, p.spec.Program, advice))
 	} else if denial != nil {
 		return fmt.Errorf("%s cannot read %s: %s", denial.Account, p.spec.Program, advice)
 	}
@@ -171,10 +173,18 @@ func (p *windowsPlan) configure(created *mgr.Service, report func(string)) error
 		{"start it with the machine, delayed", func() error {
 			return set(windows.SERVICE_CONFIG_DELAYED_AUTO_START_INFO, unsafe.Pointer(&delayedStart))
 		}},
-		{"give it a service SID", func() error { return set(windows.SERVICE_CONFIG_SERVICE_SID_INFO, unsafe.Pointer(&sidType)) }},
-		{"restart it after failures", func() error { return created.SetRecoveryActions(actions, uint32(failureResetInterval.Seconds())) }},
-		{"restart it when it exits with an error", func() error { return created.SetRecoveryActionsOnNonCrashFailures(true) }},
-		{"give it time to fail over when Windows shuts down", func() error { return set(windows.SERVICE_CONFIG_PRESHUTDOWN_INFO, unsafe.Pointer(&preshutdownMillis)) }},
+		{"give it a service SID", func() error {
+			return set(windows.SERVICE_CONFIG_SERVICE_SID_INFO, unsafe.Pointer(&sidType))
+		}},
+		{"restart it after failures", func() error {
+			return created.SetRecoveryActions(actions, uint32(failureResetInterval.Seconds()))
+		}},
+		{"restart it when it exits with an error", func() error {
+			return created.SetRecoveryActionsOnNonCrashFailures(true)
+		}},
+		{"give it time to fail over when Windows shuts down", func() error {
+			return set(windows.SERVICE_CONFIG_PRESHUTDOWN_INFO, unsafe.Pointer(&preshutdownMillis))
+		}},
 	} {
 		report(option.label)
 		err := option.set()
@@ -196,7 +206,8 @@ func setConfig(s *mgr.Service, level uint32, value unsafe.Pointer) error {
 // eventSourceExists checks the registry for the event source, because opening a source succeeds for
 // any name.
 func eventSourceExists(name string) bool {
-	key, err := registry.OpenKey(registry.LOCAL_MACHINE, `SYSTEM\CurrentControlSet\Services\EventLog\Application\`+name, registry.QUERY_VALUE)
+	key, err := registry.OpenKey(registry.LOCAL_MACHINE, `SYSTEM\CurrentControlSet\Services\EventLog\Application\`+name,
+		registry.QUERY_VALUE)
 	if err != nil {
 		return false
 	}

@@ -39,14 +39,16 @@ func packagedSpec() Spec {
 // has to copy them there.
 func PackagedUnitText() string {
 	s := packagedSpec()
-	comment := "# Brought by the package. What another node.json needs, sudo scomconnector service install adds in " + dropInFile + "."
+	comment := "# Brought by the package. What another node.json needs, sudo scomconnector service install adds in " +
+		dropInFile + "."
 	return s.renderUnit(comment, s.nodeFileAssertion(), s.ownershipLines())
 }
 
 // nodeFileAssertion returns the unit line that makes a start fail, with a reason, while there is no
 // node.json.
 func (s *Spec) nodeFileAssertion() string {
-	return "AssertPathExists=" + strings.ReplaceAll(s.NodeFile, "%", "%%") + "\n" // the value runs to the end of the line, without quotes
+	// The value runs to the end of the line, without quotes.
+	return "AssertPathExists=" + strings.ReplaceAll(s.NodeFile, "%", "%%") + "\n"
 }
 
 // ownershipLines returns the unit lines that create the node's folders and give them to its
@@ -74,7 +76,8 @@ func (s *Spec) dropInText(custom customLines) string {
 
 	var b strings.Builder
 	// The package's removal script reads DataDir from this comment.
-	fmt.Fprintf(&b, "%s, for what node.json has other than usual.\n# DataDir=%s\n[Unit]\nAssertPathExists=\n%s", generatedHeader, s.DataDir, s.nodeFileAssertion())
+	fmt.Fprintf(&b, "%s, for what node.json has other than usual.\n# DataDir=%s\n[Unit]\nAssertPathExists=\n%s",
+		generatedHeader, s.DataDir, s.nodeFileAssertion())
 	for _, line := range custom.unit {
 		b.WriteString(line + "\n")
 	}
@@ -172,7 +175,8 @@ func (u ExistingUnit) customLines(s Spec) (custom customLines) {
 		switch {
 		case strings.HasPrefix(line, "["):
 			section = line
-		case !isAssignment, generated[line], strings.HasPrefix(line, "#"), slices.Contains(computedKeys, key): // not an administrator's setting
+			// Not an administrator's setting.
+		case !isAssignment, generated[line], strings.HasPrefix(line, "#"), slices.Contains(computedKeys, key):
 		case section == "[Unit]":
 			custom.unit = append(custom.unit, line)
 		case section == "[Service]":
@@ -196,16 +200,24 @@ func packagedInstall(s Spec, existing ExistingUnit, accountExists, systemdRunnin
 		return nil, err
 	}
 
-	p := &linuxPlan{closingNote: "Installed, and started with the machine. Start it now: scomconnector service start\n", offline: !systemdRunning}
+	p := &linuxPlan{
+		closingNote: "Installed, and started with the machine. Start it now: scomconnector service start\n",
+		offline:     !systemdRunning,
+	}
 	p.addAccountAndFolders(s, accountExists)
 	if text := s.dropInText(existing.customLines(s)); text != "" {
 		p.addCommand("the folder of what is added to the package's unit", "mkdir", "-p", path.Dir(dropInFile))
-		p.steps = append(p.steps, step{purpose: "what this node needs beyond the package's unit", file: dropInFile, text: text})
+		p.steps = append(p.steps, step{
+			purpose: "what this node needs beyond the package's unit",
+			file:    dropInFile,
+			text:    text,
+		})
 	} else {
 		p.addCommand("the package's unit is enough for this node", "rm", "-f", dropInFile)
 	}
 	if existing.text != "" && !existing.isDropIn {
-		p.addCommand("the unit from before the package was installed, which would override the package's", "rm", "-f", oldUnitFile)
+		p.addCommand("the unit from before the package was installed, which would override the package's",
+			"rm", "-f", oldUnitFile)
 	}
 	if systemdRunning {
 		p.addCommand("reload systemd", "systemctl", "daemon-reload")

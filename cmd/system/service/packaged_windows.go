@@ -49,7 +49,9 @@ func AfterPackageInstall(ctx context.Context, s Spec, report func(string)) error
 	}
 	// The package did not create these services, so a failure to start them does not roll back the
 	// upgrade.
-	if err := forEachOtherService(s, func(other *mgr.Service) error { return resumeAfterUpgrade(ctx, other, s, report) }); err != nil {
+	if err := forEachOtherService(s, func(other *mgr.Service) error {
+		return resumeAfterUpgrade(ctx, other, s, report)
+	}); err != nil {
 		report(err.Error())
 	}
 	return nil
@@ -107,7 +109,8 @@ func replaceProgram(ctx context.Context, service *mgr.Service, s Spec, report fu
 			return err
 		}
 		const noChange = windows.SERVICE_NO_CHANGE
-		if err := windows.ChangeServiceConfig(service.Handle, noChange, noChange, noChange, line, nil, nil, nil, nil, nil, nil); err != nil {
+		if err := windows.ChangeServiceConfig(service.Handle, noChange, noChange, noChange, line, nil, nil, nil, nil, nil,
+			nil); err != nil {
 			return fmt.Errorf("change what %s runs: %w", s.Name, err)
 		}
 	}
@@ -165,7 +168,8 @@ func pauseForUpgrade(ctx context.Context, service *mgr.Service, s Spec) error {
 	// A service reports that it has stopped shortly before its process exits.
 	if process, err := windows.OpenProcess(windows.SYNCHRONIZE, false, status.ProcessId); err == nil {
 		defer func() {
-			_, _ = windows.WaitForSingleObject(process, uint32(StopTimeout.Milliseconds())) // after a timeout, Windows can still replace a file in use
+			// After a timeout, Windows can still replace a file in use.
+			_, _ = windows.WaitForSingleObject(process, uint32(StopTimeout.Milliseconds()))
 			_ = windows.CloseHandle(process)
 		}()
 	}
@@ -263,7 +267,8 @@ func setManualStart(s *mgr.Service, manual bool) error {
 		text = notSetUpDescription
 	}
 	const noChange = windows.SERVICE_NO_CHANGE
-	if err := windows.ChangeServiceConfig(s.Handle, noChange, startType, noChange, nil, nil, nil, nil, nil, nil, nil); err != nil {
+	if err := windows.ChangeServiceConfig(s.Handle, noChange, startType, noChange, nil, nil, nil, nil,
+		nil, nil, nil); err != nil {
 		return fmt.Errorf("change when %s starts: %w", s.Name, err)
 	}
 
@@ -271,7 +276,8 @@ func setManualStart(s *mgr.Service, manual bool) error {
 	if err != nil {
 		return err
 	}
-	if err := setConfig(s, windows.SERVICE_CONFIG_DESCRIPTION, unsafe.Pointer(&windows.SERVICE_DESCRIPTION{Description: wideText})); err != nil {
+	if err := setConfig(s, windows.SERVICE_CONFIG_DESCRIPTION,
+		unsafe.Pointer(&windows.SERVICE_DESCRIPTION{Description: wideText})); err != nil {
 		return fmt.Errorf("describe %s: %w", s.Name, err)
 	}
 	return nil

@@ -21,7 +21,10 @@ func Run(f func(ctx context.Context, s Starter) error) error {
 	// This error means that the process was not started as a service. svc.IsWindowsService is not
 	// used, because it relies on the number of the services' session, which differs in a container.
 	if errors.Is(err, windows.ERROR_FAILED_SERVICE_CONTROLLER_CONNECT) {
-		return f(context.Background(), Starter{Supervisor: NopSupervisor{}, StopSignals: stopSignals(runtime.GOOS, inBackground())})
+		return f(context.Background(), Starter{
+			Supervisor:  NopSupervisor{},
+			StopSignals: stopSignals(runtime.GOOS, inBackground()),
+		})
 	}
 	if err != nil {
 		return fmt.Errorf("run under the service control manager: %w", err)
@@ -54,7 +57,9 @@ func (h *windowsService) Ready() {
 }
 
 // Execute implements svc.Handler.
-func (h *windowsService) Execute(args []string, requests <-chan svc.ChangeRequest, changes chan<- svc.Status) (bool, uint32) {
+func (h *windowsService) Execute(
+	args []string, requests <-chan svc.ChangeRequest, changes chan<- svc.Status,
+) (bool, uint32) {
 	changes <- svc.Status{State: svc.StartPending, WaitHint: uint32(StartTimeout.Milliseconds())}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -69,7 +74,12 @@ func (h *windowsService) Execute(args []string, requests <-chan svc.ChangeReques
 
 	done := make(chan error, 1)
 	go func() {
-		done <- h.run(ctx, Starter{Supervisor: h, IsManaged: true, ServiceName: name, StopSignals: stopSignals(runtime.GOOS, true)})
+		done <- h.run(ctx, Starter{
+			Supervisor:  h,
+			IsManaged:   true,
+			ServiceName: name,
+			StopSignals: stopSignals(runtime.GOOS, true),
+		})
 	}()
 	for {
 		select {

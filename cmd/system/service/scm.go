@@ -47,7 +47,8 @@ func (r registeredService) checkNotForeign(name string) error {
 		return nil
 	}
 	return fmt.Errorf("the service %s belongs to another program, %s, and is left unchanged: "+
-		"use init --install --name NAME on the first node, and --name %s with service commands", name, r.program, NameOf("NAME"))
+		"use init --install --name NAME on the first node, and --name %s with service commands", name,
+		r.program, NameOf("NAME"))
 }
 
 // satisfies reports whether the service has the account and the arguments that s requires. It may
@@ -72,7 +73,8 @@ func windowsInstall(s Spec, old registeredService, isVisible func(path string) b
 	}
 	exists := old.program != ""
 	if exists && !old.satisfies(s) {
-		return nil, fmt.Errorf("the service %s already exists, with the account %s and the arguments %s: to change these, uninstall it first",
+		return nil, fmt.Errorf(
+			"the service %s already exists, with the account %s and the arguments %s: to change these, uninstall it first",
 			s.Name, old.account, strings.Join(old.arguments, " "))
 	}
 
@@ -83,9 +85,11 @@ func windowsInstall(s Spec, old registeredService, isVisible func(path string) b
 		return nil, fmt.Errorf("the account %s needs its password: --password-file FILE", s.Account)
 	}
 
-	for _, path := range slices.Concat([]string{s.Program, s.NodeFile, s.ConfigFile, s.DataDir}, s.Writable, s.Shared, s.Readable) {
+	for _, path := range slices.Concat([]string{s.Program, s.NodeFile, s.ConfigFile, s.DataDir}, s.Writable,
+		s.Shared, s.Readable) {
 		if path != "" && !isVisible(path) {
-			return nil, locationError(path + `: a service does not see the drives that people have mapped: name the share itself, \\SERVER\SHARE\FOLDER, or a local folder`)
+			return nil, locationError(path +
+				`: a service does not see the drives that people have mapped: name the share itself, \\SERVER\SHARE\FOLDER, or a local folder`)
 		}
 	}
 
@@ -97,7 +101,8 @@ func windowsInstall(s Spec, old registeredService, isVisible func(path string) b
 	}
 	for _, dir := range p.folders {
 		if len(strings.Trim(dir, `\/.`)) <= 2 {
-			return nil, fmt.Errorf(`%s is a whole drive: the service needs a folder of its own, such as %%ProgramData%%\scomconnector`, dir)
+			return nil, fmt.Errorf(
+				`%s is a whole drive: the service needs a folder of its own, such as %%ProgramData%%\scomconnector`, dir)
 		}
 	}
 	return p, nil
@@ -113,7 +118,8 @@ func windowsUninstall(name string) (*windowsPlan, error) {
 // firewallCommand returns the command that opens the ports. It is only printed, because the
 // operator decides who may connect.
 func (p *windowsPlan) firewallCommand() string {
-	return fmt.Sprintf(`netsh advfirewall firewall add rule name="%s" dir=in action=allow protocol=TCP localport="%s" program="%s"`,
+	return fmt.Sprintf(
+		`netsh advfirewall firewall add rule name="%s" dir=in action=allow protocol=TCP localport="%s" program="%s"`,
 		p.spec.Name, strings.Join(p.spec.Ports, ","), p.spec.Program)
 }
 
@@ -139,8 +145,10 @@ func (p *windowsPlan) String() string {
 	if p.exists {
 		fmt.Fprintln(&b, p.keepServiceText())
 	} else {
-		fmt.Fprintf(&b, "create the service %s, started with the machine, delayed\n  runs      %s\n  under     %s\n", p.spec.Name, p.commandLine(), p.spec.Account)
-		fmt.Fprintf(&b, "  restarts  after a failure: %v, %v, then every %v; the count starts again after %v\n", restartDelays[0], restartDelays[1], restartDelays[2], failureResetInterval)
+		fmt.Fprintf(&b, "create the service %s, started with the machine, delayed\n  runs      %s\n  under     %s\n",
+			p.spec.Name, p.commandLine(), p.spec.Account)
+		fmt.Fprintf(&b, "  restarts  after a failure: %v, %v, then every %v; the count starts again after %v\n",
+			restartDelays[0], restartDelays[1], restartDelays[2], failureResetInterval)
 		fmt.Fprintf(&b, "  shutdown  Windows waits %v for it\n", preshutdownTimeout)
 	}
 	if p.account.needsLogonRight {
@@ -157,7 +165,8 @@ func (p *windowsPlan) String() string {
 }
 
 func (p *windowsPlan) keepServiceText() string {
-	return fmt.Sprintf("keep the service %s with its program %s, its account %s and its start type", p.spec.Name, p.spec.Program, p.spec.Account)
+	return fmt.Sprintf("keep the service %s with its program %s, its account %s and its start type",
+		p.spec.Name, p.spec.Program, p.spec.Account)
 }
 
 // manualSteps describes the steps that are left to an administrator.
@@ -171,7 +180,9 @@ func (p *windowsPlan) manualSteps() (lines []string) {
 			accountName = p.account.networkName
 		}
 		if accountName == "" {
-			lines = append(lines, fmt.Sprintf("not changed: %s, where nobody knows %s: --account names an account that other machines know", dir, p.spec.Account))
+			lines = append(lines,
+				fmt.Sprintf("not changed: %s, where nobody knows %s: --account names an account that other machines know",
+					dir, p.spec.Account))
 			continue
 		}
 		lines = append(lines, fmt.Sprintf("not changed: %s, to which %s must be able to write", dir, accountName))

@@ -89,7 +89,8 @@ var ErrInvalidName = errors.New("not a valid name for a service")
 
 // ErrPackaged means that a package has installed the service, so another copy of the program must
 // not replace it.
-var ErrPackaged = errors.New("a package has installed scomconnector on this machine, and keeps its program and service up to date")
+var ErrPackaged = errors.New(
+	"a package has installed scomconnector on this machine, and keeps its program and service up to date")
 
 // ErrInvalidLocation means that a service cannot have its files at the given path.
 var ErrInvalidLocation = errors.New("not a valid place for a service's files")

@@ -26,7 +26,8 @@ func keepStopped(ctx context.Context, name string, s serviceController) error {
 		return err
 	}
 	if err := setStopMarker(name); err != nil {
-		return fmt.Errorf("%s has stopped, but if it failed in the last minute, a restart is queued: write HKLM\\%s: %w", name, stopMarkerKey(name), err)
+		return fmt.Errorf("%s has stopped, but if it failed in the last minute, a restart is queued: write HKLM\\%s: %w",
+			name, stopMarkerKey(name), err)
 	}
 	return stopService(ctx, name, s) // a restart may have happened before the marker was set
 }
@@ -47,7 +48,8 @@ func setStopMarker(name string) error {
 		return err
 	}
 	defer key.Close() //nolint:errcheck // only a handle
-	return windows.SetSecurityInfo(windows.Handle(key), windows.SE_REGISTRY_KEY, windows.DACL_SECURITY_INFORMATION, nil, nil, list, nil)
+	return windows.SetSecurityInfo(windows.Handle(key), windows.SE_REGISTRY_KEY, windows.DACL_SECURITY_INFORMATION, nil,
+		nil, list, nil)
 }
 
 func clearStopMarker(name string) {
@@ -62,6 +64,7 @@ func (h *windowsService) staysStopped(name string) bool {
 		clearStopMarker(name)
 		return false
 	}
-	key, err := registry.OpenKey(registry.LOCAL_MACHINE, stopMarkerKey(name), windows.DELETE) // a marker that the service cannot delete may be outdated
+	// A marker that the service cannot delete may be outdated.
+	key, err := registry.OpenKey(registry.LOCAL_MACHINE, stopMarkerKey(name), windows.DELETE)
 	return err == nil && key.Close() == nil
 }

@@ -72,9 +72,11 @@ func linuxInstall(s Spec, accountExists bool) (*linuxPlan, error) {
 	}
 
 	s.Account = cmp.Or(s.Account, DefaultName)
-	p := &linuxPlan{closingNote: "Installed, and started with the machine. Start it now: scomconnector service start" + NameFlag(s.Name) + "\n"}
+	p := &linuxPlan{closingNote: "Installed, and started with the machine. Start it now: scomconnector service start" +
+		NameFlag(s.Name) + "\n"}
 	if installed := s.installedProgramPath(); installed != s.Program {
-		p.addCommand("the program; a running node uses its old copy until it is restarted", "install", "-m", "0755", s.Program, installed)
+		p.addCommand("the program; a running node uses its old copy until it is restarted",
+			"install", "-m", "0755", s.Program, installed)
 		s.Program = installed
 	}
 	p.addAccountAndFolders(s, accountExists)
@@ -122,7 +124,10 @@ func linuxUninstall(name string) (*linuxPlan, error) {
 		return nil, err
 	}
 	return &linuxPlan{steps: []step{
-		{purpose: "stop it, and no longer start it with the machine", command: []string{"systemctl", "disable", "--now", name}},
+		{
+			purpose: "stop it, and no longer start it with the machine",
+			command: []string{"systemctl", "disable", "--now", name},
+		},
 		{purpose: "the unit", command: []string{"rm", "-f", path.Join(unitDir, name+".service")}},
 		{purpose: "reload systemd", command: []string{"systemctl", "daemon-reload"}},
 	}, closingNote: "Removed. Settings, data, the program and the account are left as they are.\n"}, nil
@@ -130,8 +135,10 @@ func linuxUninstall(name string) (*linuxPlan, error) {
 
 // systemFolders lists the folders that other programs share, and that must not be given to the
 // service's account.
-var systemFolders = []string{"/", "/bin", "/boot", "/dev", "/etc", "/home", "/lib", "/media", "/mnt", "/opt", "/root", "/run", "/sbin", "/srv",
-	"/tmp", "/usr", "/usr/local", "/usr/local/bin", "/usr/local/etc", "/var", "/var/lib", "/var/log", "/var/tmp", "/etc/systemd"}
+var systemFolders = []string{"/", "/bin", "/boot", "/dev", "/etc", "/home", "/lib", "/media", "/mnt",
+	"/opt", "/root", "/run", "/sbin", "/srv",
+	"/tmp", "/usr", "/usr/local", "/usr/local/bin", "/usr/local/etc", "/var", "/var/lib", "/var/log",
+	"/var/tmp", "/etc/systemd"}
 
 // hiddenFolders lists the folders that the unit's hardening hides from the service.
 var hiddenFolders = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"}
@@ -144,14 +151,16 @@ func (s *Spec) checkForSystemd() error {
 
 	for _, dir := range append([]string{s.Home}, s.writableFolders()...) {
 		if slices.Contains(systemFolders, path.Clean(dir)) {
-			return locationError(dir + " is shared with others: settings, DataDir and log each need a folder that is the service's own, such as /etc/scomconnector")
+			return locationError(dir +
+				" is shared with others: settings, DataDir and log each need a folder that is the service's own, such as /etc/scomconnector")
 		}
 	}
 
 	for _, file := range slices.Concat([]string{s.NodeFile, s.ConfigFile}, s.writableFolders(), s.Shared, s.Readable) {
 		for _, h := range hiddenFolders {
 			if isWithin(file, h) {
-				return locationError(fmt.Sprintf("%s: a service does not see what is in %s: put the node's folder elsewhere, such as /etc/scomconnector", file, h))
+				return locationError(fmt.Sprintf(
+					"%s: a service does not see what is in %s: put the node's folder elsewhere, such as /etc/scomconnector", file, h))
 			}
 		}
 		if strings.ContainsAny(file, "\n\r\"\\") {
@@ -235,7 +244,8 @@ WatchdogSec=60
 LimitNOFILE=65536
 UMask=0077
 
-`, comment, about, conditions, s.execStart(), s.execReload(), preStart, s.Account, int(StartTimeout.Seconds()), int(StopTimeout.Seconds()))
+`, comment, about, conditions, s.execStart(), s.execReload(), preStart, s.Account, int(StartTimeout.Seconds()),
+		int(StopTimeout.Seconds()))
 	s.writeFolderLines(&b)
 	s.writeCapabilityLines(&b)
 	denyJIT := "MemoryDenyWriteExecute=yes\n"

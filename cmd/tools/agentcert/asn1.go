@@ -69,7 +69,8 @@ func (r *Request) readAttributes(tbs []byte) error {
 	for !attributes.Empty() {
 		var attribute, value cryptobyte.String
 		var kind asn1.ObjectIdentifier
-		if !attributes.ReadASN1(&attribute, der.SEQUENCE) || !attribute.ReadASN1ObjectIdentifier(&kind) || !attribute.ReadASN1(&value, der.SET) {
+		if !attributes.ReadASN1(&attribute, der.SEQUENCE) || !attribute.ReadASN1ObjectIdentifier(&kind) ||
+			!attribute.ReadASN1(&value, der.SET) {
 			return errors.New("the request's attributes cannot be read")
 		}
 		switch {
@@ -84,7 +85,8 @@ func (r *Request) readAttributes(tbs []byte) error {
 	}
 
 	if !hasProvider {
-		r.Warnings = append(r.Warnings, "it does not say where its key is: SCOM finds only keys of an old provider, as certreq makes them with our file")
+		r.Warnings = append(r.Warnings,
+			"it does not say where its key is: SCOM finds only keys of an old provider, as certreq makes them with our file")
 	}
 	return nil
 }
@@ -96,11 +98,14 @@ func checkProvider(value cryptobyte.String) error {
 	var body cryptobyte.String
 	var keySpec int
 	var name cryptobyte.String
-	if !value.ReadASN1(&body, der.SEQUENCE) || !body.ReadASN1Integer(&keySpec) || !body.ReadASN1(&name, der.Tag(asn1.TagBMPString)) {
+	if !value.ReadASN1(&body, der.SEQUENCE) || !body.ReadASN1Integer(&keySpec) ||
+		!body.ReadASN1(&name, der.Tag(asn1.TagBMPString)) {
 		return errors.New("the request's attribute about its key cannot be read")
 	}
 	if provider := sanitise(decodeBMPString(name)); keySpec != atKeyExchange {
-		return fmt.Errorf("the key is kept by %q with KeySpec %d, where SCOM does not find it: it needs KeySpec 1 and an old provider. %s", provider, keySpec, newRequestAdvice)
+		return fmt.Errorf(
+			"the key is kept by %q with KeySpec %d, where SCOM does not find it: it needs KeySpec 1 and an old provider. %s",
+			provider, keySpec, newRequestAdvice)
 	}
 	return nil
 }
@@ -109,7 +114,8 @@ func checkProvider(value cryptobyte.String) error {
 // attribute.
 func (r *Request) readClientInfo(value cryptobyte.String) {
 	var body, machine, user cryptobyte.String
-	if value.ReadASN1(&body, der.SEQUENCE) && body.SkipASN1(der.INTEGER) && body.ReadASN1(&machine, der.UTF8String) && body.ReadASN1(&user, der.UTF8String) {
+	if value.ReadASN1(&body, der.SEQUENCE) && body.SkipASN1(der.INTEGER) && body.ReadASN1(&machine, der.UTF8String) &&
+		body.ReadASN1(&user, der.UTF8String) {
 		r.Machine = sanitise(string(machine))
 		r.User = sanitise(string(user))
 	}

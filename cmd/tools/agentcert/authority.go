@@ -193,7 +193,9 @@ func newSerial() *big.Int {
 	return new(big.Int).SetBytes(b)
 }
 
-func signCertificate(template, parent *x509.Certificate, public *rsa.PublicKey, key *rsa.PrivateKey) (*x509.Certificate, error) {
+func signCertificate(
+	template, parent *x509.Certificate, public *rsa.PublicKey, key *rsa.PrivateKey,
+) (*x509.Certificate, error) {
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, key)
 	if err != nil {
 		return nil, fmt.Errorf("make the certificate: %w", err)

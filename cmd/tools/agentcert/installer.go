@@ -50,7 +50,11 @@ func (a *Authority) Installer(issued IssuedCert) ([]byte, error) {
 	}
 	for n, r := range append([]*x509.Certificate{a.cert}, a.serverRoots...) {
 		sum := sha256.Sum256(r.Raw)
-		data.Roots = append(data.Roots, root{File: fmt.Sprintf("root%d.cer", n+1), SHA256: hex.EncodeToString(sum[:]), Lines: pemLines(r)})
+		data.Roots = append(data.Roots, root{
+			File:   fmt.Sprintf("root%d.cer", n+1),
+			SHA256: hex.EncodeToString(sum[:]),
+			Lines:  pemLines(r),
+		})
 	}
 
 	var b strings.Builder

@@ -41,7 +41,8 @@ func (a *Authority) Sign(r *Request, now time.Time) (IssuedCert, error) {
 		expiresAt = a.cert.NotAfter
 	}
 	if !now.Before(expiresAt) {
-		return IssuedCert{}, fmt.Errorf("the CA certificate expired on %s: make a new one with `scomconnector agentcert ca`", expiresAt.Format(time.DateOnly))
+		return IssuedCert{}, fmt.Errorf("the CA certificate expired on %s: make a new one with `scomconnector agentcert ca`",
+			expiresAt.Format(time.DateOnly))
 	}
 
 	cert, err := signCertificate(&x509.Certificate{

@@ -86,7 +86,8 @@ func hashPublicKey(spki []byte) string {
 
 // extractPKCS10 removes any PEM and CMC wrapping, and returns the PKCS #10 request in DER.
 func extractPKCS10(data []byte) ([]byte, error) {
-	if begin := []byte("-----BEGIN"); bytes.HasPrefix(data, begin) || bytes.Contains(data, append([]byte("\n"), begin...)) {
+	if begin := []byte("-----BEGIN"); bytes.HasPrefix(data, begin) ||
+		bytes.Contains(data, append([]byte("\n"), begin...)) {
 		block, _ := pem.Decode(data)
 		switch {
 		case block == nil && !bytes.Contains(data, []byte("-----END")):
@@ -117,7 +118,8 @@ func commonNameOf(csr *x509.CertificateRequest) (string, error) {
 	case len(names) == 0:
 		return "", fmt.Errorf("the subject has no common name (CN=). %s", newRequestAdvice)
 	case len(names) > 1:
-		return "", fmt.Errorf("the subject has %d common names (%q): it is undefined which one SCOM uses. %s", len(names), names, newRequestAdvice)
+		return "", fmt.Errorf("the subject has %d common names (%q): it is undefined which one SCOM uses. %s",
+			len(names), names, newRequestAdvice)
 	}
 	return CheckName(names[0])
 }
@@ -130,7 +132,8 @@ func CheckName(name string) (string, error) {
 		return "", fmt.Errorf("%.60q is not a host name: it has %d characters", name, len(name))
 	}
 	for label := range strings.SplitSeq(name, ".") {
-		if label == "" || len(label) > 63 || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" || label[0] == '-' {
+		if label == "" || len(label) > 63 || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" ||
+			label[0] == '-' {
 			return "", fmt.Errorf("%.260q is not a host name: use its full name, such as sql07.dmz.example.com, or in a workgroup its computer name", name)
 		}
 	}

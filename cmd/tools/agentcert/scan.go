@@ -97,7 +97,12 @@ func (a *Authority) ScanRequests(path string, now time.Time) (found []FoundReque
 			err = errors.New("this request is skipped, because its name does not end with " + RequestExtensions + ": rename it")
 		}
 		if err != nil {
-			request = FoundRequest{File: file, State: StateUnusable, Problem: err.Error(), Truncated: errors.Is(err, ErrTruncated)}
+			request = FoundRequest{
+				File:      file,
+				State:     StateUnusable,
+				Problem:   err.Error(),
+				Truncated: errors.Is(err, ErrTruncated),
+			}
 		}
 		found = append(found, request)
 	}
@@ -168,7 +173,15 @@ func (a *Authority) inspectFile(file string, issued []IssuedCert, now time.Time)
 		return FoundRequest{}, err
 	}
 
-	found := FoundRequest{File: file, State: StateWaiting, Name: r.Name, Machine: r.Machine, User: r.User, Warnings: r.Warnings, request: r}
+	found := FoundRequest{
+		File:     file,
+		State:    StateWaiting,
+		Name:     r.Name,
+		Machine:  r.Machine,
+		User:     r.User,
+		Warnings: r.Warnings,
+		request:  r,
+	}
 	isServer, err := a.IsServer(r.Name)
 	if err != nil {
 		return FoundRequest{}, err
@@ -185,7 +198,8 @@ func (a *Authority) inspectFile(file string, issued []IssuedCert, now time.Time)
 		case cert.Name == r.Name && found.State == StateSigned:
 			found.State = StateReplaced
 		case cert.Name == r.Name && now.Before(cert.ExpiresAt.Add(-RenewBefore)):
-			found.ConfirmReason = fmt.Sprintf("%s has another certificate, valid until %s", r.Name, cert.ExpiresAt.Format(time.DateOnly))
+			found.ConfirmReason = fmt.Sprintf("%s has another certificate, valid until %s",
+				r.Name, cert.ExpiresAt.Format(time.DateOnly))
 		}
 	}
 	return found, nil

@@ -35,7 +35,9 @@ type ClientConfig struct {
 
 // LocalTransport returns the Transport for an SDK gateway that runs in this process.
 func LocalTransport(dial func(ctx context.Context, server string) (net.Conn, error), server string) *http.Transport {
-	return &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, server) }}
+	return &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return dial(ctx, server)
+	}}
 }
 
 // NewClient returns a Client. It logs on at its first request.
@@ -44,7 +46,10 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{baseURL: strings.TrimSuffix(strings.TrimSuffix(cfg.URL, "/"), "/OperationsManager") + "/OperationsManager/", credentials: "Windows"}
+	c := &Client{
+		baseURL:     strings.TrimSuffix(strings.TrimSuffix(cfg.URL, "/"), "/OperationsManager") + "/OperationsManager/",
+		credentials: "Windows",
+	}
 	if cfg.User != "" {
 		c.credentials = "(Network):" + cfg.User + ":" + cfg.Password
 	}
@@ -131,7 +136,8 @@ func (c *Client) SetServers(ctx context.Context, ids []string, primary string, f
 func (c *Client) call(ctx context.Context, method, path string, body, result any) error {
 	isNewSession := !c.loggedOn
 	if isNewSession {
-		if err := c.send(ctx, http.MethodPost, "authenticate", base64.StdEncoding.EncodeToString([]byte(c.credentials)), nil); err != nil {
+		if err := c.send(ctx, http.MethodPost, "authenticate", base64.StdEncoding.EncodeToString([]byte(c.credentials)),
+			nil); err != nil {
 			return fmt.Errorf("log on to SCOM: %w", err)
 		}
 		c.loggedOn = true

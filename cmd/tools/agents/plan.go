@@ -135,7 +135,9 @@ func checkKeepApartNames(all []Agent, groups [][]string) error {
 		if slices.ContainsFunc(all, func(a Agent) bool { return foldCase(a.Name) == foldCase(name) }) {
 			continue
 		}
-		if i := slices.IndexFunc(all, func(a Agent) bool { return strings.HasPrefix(foldCase(a.Name), foldCase(name)+".") }); i >= 0 {
+		if i := slices.IndexFunc(all, func(a Agent) bool {
+			return strings.HasPrefix(foldCase(a.Name), foldCase(name)+".")
+		}); i >= 0 {
 			return fmt.Errorf("SCOM has no agent %q: use full names, such as %s", name, all[i].Name)
 		}
 		return fmt.Errorf("SCOM has no agent %q: `scomconnector agents list` shows the names", name)

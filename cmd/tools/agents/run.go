@@ -283,7 +283,14 @@ func PlanUndo(moves []Move, current []Agent) *Plan {
 		case !a.hasServers(m.To, m.ToFailover):
 			p.Skipped = append(p.Skipped, SkippedAgent{Name: m.Name, Reason: "its servers were changed since"})
 		default:
-			p.Moves = append(p.Moves, Move{ID: m.ID, Name: m.Name, From: m.To, FromFailover: m.ToFailover, To: m.From, ToFailover: m.FromFailover})
+			p.Moves = append(p.Moves, Move{
+				ID:           m.ID,
+				Name:         m.Name,
+				From:         m.To,
+				FromFailover: m.ToFailover,
+				To:           m.From,
+				ToFailover:   m.FromFailover,
+			})
 		}
 	}
 	return p

@@ -43,7 +43,11 @@ func (p *pool) addToPlan(out *Plan, keepApart [][]string) error {
 		if i := slices.IndexFunc(p.activeServers, func(n string) bool { return foldCase(n) == name }); i >= 0 {
 			displayName = p.activeServers[i]
 		}
-		out.Loads = append(out.Loads, Load{Server: displayName, Before: before[name] + p.fixedLoad[name], After: after[name] + p.fixedLoad[name]})
+		out.Loads = append(out.Loads, Load{
+			Server: displayName,
+			Before: before[name] + p.fixedLoad[name],
+			After:  after[name] + p.fixedLoad[name],
+		})
 	}
 	slices.SortFunc(out.Loads, func(a, b Load) int { return compareFold(a.Server, b.Server) })
 	return nil
@@ -88,7 +92,9 @@ func (p *pool) assignPrimaries(before map[string]int, groupOf map[string]int) []
 	}
 	for i := range p.movable {
 		if primaries[i] == "" {
-			assign(i, p.chooseServer(func(s string) int { return share[foldCase(s)] - assigned[foldCase(s)] }, func(s string) bool { return allowed(i, s) }))
+			assign(i, p.chooseServer(func(s string) int {
+				return share[foldCase(s)] - assigned[foldCase(s)]
+			}, func(s string) bool { return allowed(i, s) }))
 		}
 	}
 	return primaries
@@ -124,7 +130,8 @@ func (p *pool) targetShares(before map[string]int) map[string]int {
 	}
 
 	for _, s := range p.activeServers {
-		if off := before[foldCase(s)] - share[foldCase(s)]; float64(max(off, -off)) > imbalanceThreshold*float64(share[foldCase(s)]+p.fixedLoad[foldCase(s)])+1 {
+		if off := before[foldCase(s)] - share[foldCase(s)]; float64(max(off,
+			-off)) > imbalanceThreshold*float64(share[foldCase(s)]+p.fixedLoad[foldCase(s)])+1 {
 			return share
 		}
 	}

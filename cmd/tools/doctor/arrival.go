@@ -85,9 +85,15 @@ func evaluateGraze(prefix string, err error) finding {
 func (run *checkRun) traceableEvent(marker string, severity int) alert.Event {
 	address := cmp.Or(run.cluster.ConnectorUrl, run.node.AdvertiseUrl)
 	event := map[string]any{
-		"agent": "scomconnector", "manager": "SCOM", "severity": severity, "agent_time": time.Now().Unix(),
+		"agent":       "scomconnector",
+		"manager":     "SCOM",
+		"severity":    severity,
+		"agent_time":  time.Now().Unix(),
 		"description": testDescription(run.node.NodeID) + " " + marker,
-		"custom_info": map[string]any{"test": true, "MoogConnector": map[string]string{"ConnectorAddress": address, "Node": run.node.NodeID}},
+		"custom_info": map[string]any{
+			"test":          true,
+			"MoogConnector": map[string]string{"ConnectorAddress": address, "Node": run.node.NodeID},
+		},
 	}
 	for _, field := range []string{"signature", "external_id", "source", "source_id", "class", "type", "agent_location"} {
 		event[field] = "test-" + marker + "-" + field
@@ -124,7 +130,8 @@ func (p *reportPart) checkArrival(ctx context.Context, cfg publisher.Config, che
 	p.reportProgress("clear")
 	clearCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), clearTimeout)
 	defer cancel()
-	cleared := evaluateDelivery(lam.Publish(clearCtx, []alert.Event{p.run.traceableEvent(marker, 0)}, alert.PublishOptions{}))
+	cleared := evaluateDelivery(lam.Publish(clearCtx, []alert.Event{p.run.traceableEvent(marker, 0)},
+		alert.PublishOptions{}))
 	switch {
 	case cleared.result != ResultOK && stored != nil:
 		p.add("clear", finding{
@@ -144,7 +151,9 @@ func (p *reportPart) checkArrival(ctx context.Context, cfg publisher.Config, che
 
 // readBack waits for the event's alert in Moogsoft, and compares it with the event. It returns nil
 // if no alert was found.
-func (p *reportPart) readBack(ctx context.Context, checker *arrivalChecker, marker string, sent graze.Fields) *graze.Alert {
+func (p *reportPart) readBack(
+	ctx context.Context, checker *arrivalChecker, marker string, sent graze.Fields,
+) *graze.Alert {
 	p.reportProgress("arrival in Moogsoft")
 	start := time.Now()
 	var found []graze.Alert
@@ -157,9 +166,10 @@ func (p *reportPart) readBack(ctx context.Context, checker *arrivalChecker, mark
 		p.add(partGraze, evaluateGraze("it is unknown whether the event arrived: ", err))
 	case !arrived:
 		p.add("arrival", finding{
-			result:   ResultFail,
-			observed: "the LAM accepted the event and dropped it: Moogsoft has no alert of it after " + human.Duration(checker.timeout),
-			remedy:   "read the LAM's log, and " + lamMappingRemedy + "; if Moogsoft is only slow, raise --moogsoft-wait",
+			result: ResultFail,
+			observed: "the LAM accepted the event and dropped it: Moogsoft has no alert of it after " +
+				human.Duration(checker.timeout),
+			remedy: "read the LAM's log, and " + lamMappingRemedy + "; if Moogsoft is only slow, raise --moogsoft-wait",
 		})
 	default:
 		p.addTimed("arrival", passed("Moogsoft has the event as alert %d", found[0].ID), start)
@@ -181,9 +191,10 @@ func (a *arrivalChecker) awaitClear(ctx context.Context, id int64) finding {
 		return evaluateGraze(fmt.Sprintf("it is unknown whether alert %d was cleared: ", id), err)
 	case !cleared:
 		return finding{
-			result:   ResultFail,
-			observed: fmt.Sprintf("severity 0 does not clear alert %d, so alerts that SCOM closes would stay open in Moogsoft", id),
-			remedy:   "close that alert by hand, and " + lamMappingRemedy,
+			result: ResultFail,
+			observed: fmt.Sprintf(
+				"severity 0 does not clear alert %d, so alerts that SCOM closes would stay open in Moogsoft", id),
+			remedy: "close that alert by hand, and " + lamMappingRemedy,
 		}
 	}
 	return passed("alert %d is cleared", id)
@@ -219,7 +230,8 @@ func evaluateFields(marker string, sent, stored graze.Fields, redact func(string
 		case field == "signature" && !strings.Contains(actual, marker):
 			result = ResultFail
 			effect = "it contains no part of the event, so all alerts may be merged into one"
-		case field == "signature" && !strings.Contains(actual, sent["signature"]) && !strings.Contains(actual, sent["external_id"]):
+		case field == "signature" && !strings.Contains(actual, sent["signature"]) &&
+			!strings.Contains(actual, sent["external_id"]):
 			effect = "it does not have the alert's id, so similar alerts are merged and cleared together"
 		case field == "agent" && actual == "SCOM":
 			effect = "the connector's own alarms look like alerts of SCOM"

@@ -67,7 +67,9 @@ func CollectBundle(ctx context.Context, opt Options) *Bundle {
 	if len(responses) == 0 {
 		noResponseErr = errors.New("SCOM was not queried, or did not respond: see doctor.txt")
 	}
-	bundle.addJSON("scom-answers.json", "the structure of SCOM's responses: keys, types, times, states, status codes; other texts only by length", responses, noResponseErr)
+	bundle.addJSON("scom-answers.json",
+		"the structure of SCOM's responses: keys, types, times, states, status codes; other texts only by length",
+		responses, noResponseErr)
 
 	versions := fmt.Sprintf("this program: %s (%s, %s/%s)\n", opt.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	if node, faults := settings.LoadNode(opt.NodeFile); len(faults) > 0 {
@@ -83,7 +85,11 @@ func CollectBundle(ctx context.Context, opt Options) *Bundle {
 			versions += fmt.Sprintf("SCOM at %s: %s\n", check.Name, check.Observed)
 		}
 	}
-	bundle.files = slices.Insert(bundle.files, 0, bundleFile{name: "versions.txt", description: "of this program, the nodes and SCOM", content: []byte(versions)})
+	bundle.files = slices.Insert(bundle.files, 0, bundleFile{
+		name:        "versions.txt",
+		description: "of this program, the nodes and SCOM",
+		content:     []byte(versions),
+	})
 	return bundle
 }
 
@@ -98,7 +104,9 @@ func (b *Bundle) addJSON(name, description string, v any, missingErr error) {
 
 // addStatuses adds the status of every member, queried in parallel. It returns one line for each
 // member with its version.
-func (b *Bundle) addStatuses(ctx context.Context, node *settings.Node, local *client.Client, token string) (versions string) {
+func (b *Bundle) addStatuses(
+	ctx context.Context, node *settings.Node, local *client.Client, token string,
+) (versions string) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	statuses := make([]v1.Status, len(node.Members))
@@ -114,7 +122,12 @@ func (b *Bundle) addStatuses(ctx context.Context, node *settings.Node, local *cl
 			c := client.New(m.Url, token)
 			// This machine may not trust the CA of the member's pages. That matters only if a token
 			// is sent.
-			c.Trust(&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(node), InsecureSkipVerify: token == "", Certificates: node.MemberCertificates()})
+			c.Trust(&tls.Config{
+				MinVersion:         tls.VersionTLS12,
+				RootCAs:            pageCAs(node),
+				InsecureSkipVerify: token == "",
+				Certificates:       node.MemberCertificates(),
+			})
 			wg.Go(func() { statuses[i], errs[i] = c.Status(ctx) })
 		}
 	}
@@ -134,9 +147,11 @@ func (b *Bundle) addSettings(node *settings.Node, local *client.Client, clusterF
 		return
 	}
 	inUse, err := node.ReadInUseVia(local)
-	b.add("settings/in-use.json", fmt.Sprintf("the settings in use, version %d", inUse.Version), withoutSecrets(inUse.Text), err)
+	b.add("settings/in-use.json", fmt.Sprintf("the settings in use, version %d", inUse.Version),
+		withoutSecrets(inUse.Text), err)
 
-	text, err = settings.ReadBounded(cmp.Or(clusterFile, inUse.ConfigFlag, filepath.Join(node.Dir, settings.ClusterFileName)), settings.MaxFileBytes)
+	text, err = settings.ReadBounded(cmp.Or(clusterFile, inUse.ConfigFlag,
+		filepath.Join(node.Dir, settings.ClusterFileName)), settings.MaxFileBytes)
 	if _, faults := settings.ParseCluster("", text, settings.Options{Dir: node.Dir}); err == nil && len(faults) > 0 {
 		err = errors.New("it has errors, and a password under a mistyped key could not be hidden")
 	}
@@ -211,7 +226,8 @@ func (b *Bundle) Contents() string {
 // WriteZip writes the bundle as a zip archive, whose first file lists the contents.
 func (b *Bundle) WriteZip(to io.Writer) error {
 	archive := zip.NewWriter(to)
-	contents := fmt.Sprintf("Support bundle of scomconnector, made %s\n%s", b.Report.Time.Format(time.RFC3339), b.Contents())
+	contents := fmt.Sprintf("Support bundle of scomconnector, made %s\n%s",
+		b.Report.Time.Format(time.RFC3339), b.Contents())
 	for _, f := range slices.Concat([]bundleFile{{name: "contents.txt", content: []byte(contents)}}, b.files) {
 		if f.err != nil {
 			continue

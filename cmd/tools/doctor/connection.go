@@ -81,7 +81,11 @@ func (p *reportPart) schemeRemedy(target *url.URL, scheme string) string {
 	if port := target.Port(); port == "80" && scheme == "https" {
 		u.Host = strings.TrimSuffix(u.Host, ":"+port)
 	}
-	key := map[string]string{"scom": "Url of that SCOM server", "lam": "MoogUrl", "destination": "Url of that destination"}[p.kind]
+	key := map[string]string{
+		"scom":        "Url of that SCOM server",
+		"lam":         "MoogUrl",
+		"destination": "Url of that destination",
+	}[p.kind]
 	return fmt.Sprintf("set %s to %s", cmp.Or(key, "its address"), &u)
 }
 
@@ -99,7 +103,10 @@ func (p *reportPart) checkName(ctx context.Context, step, host string) bool {
 	addresses, err := net.DefaultResolver.LookupHost(ctx, host)
 	if err != nil {
 		f := evaluateLookupError(host, err)
-		if key := map[string]string{"lam": "IsProxyRequired", "destination": "ProxyUrl"}[p.kind]; key != "" && step == "name" {
+		if key := map[string]string{
+			"lam":         "IsProxyRequired",
+			"destination": "ProxyUrl",
+		}[p.kind]; key != "" && step == "name" {
 			f.remedy += "; if it needs a proxy, set " + key + " (HTTPS_PROXY is ignored)"
 		}
 		p.add(step, f)

@@ -19,7 +19,8 @@ import (
 )
 
 // consoleSteps are the checks of a console that follow the connection, in order.
-var consoleSteps = []string{"log-on", "rights", "version", "clock", "poll", "open alerts", "search", "lateness", "close"}
+var consoleSteps = []string{"log-on", "rights", "version", "clock", "poll", "open alerts", "search",
+	"lateness", "close"}
 
 // consoleParts returns a part for each console, and the job that checks them all.
 func (run *checkRun) consoleParts(ctx context.Context) ([]*reportPart, func()) {
@@ -73,7 +74,9 @@ func (run *checkRun) consoleParts(ctx context.Context) ([]*reportPart, func()) {
 // checkConsoles checks the connections to all consoles in parallel. It then logs on to one console
 // after the other, so that a rejected account is not tried again. The queries run in parallel
 // again.
-func (run *checkRun) checkConsoles(ctx context.Context, client *scom.Client, parts []*reportPart, configs []scom.Console) {
+func (run *checkRun) checkConsoles(
+	ctx context.Context, client *scom.Client, parts []*reportPart, configs []scom.Console,
+) {
 	usable := make([]bool, len(parts))
 	var wg sync.WaitGroup
 	for i, p := range parts {
@@ -107,7 +110,9 @@ func (run *checkRun) checkConsoles(ctx context.Context, client *scom.Client, par
 	run.checkClose(ctx, client, parts, usable)
 }
 
-func (p *reportPart) checkConsoleConnection(ctx context.Context, client *scom.Client, consoleIndex int, console scom.Console) bool {
+func (p *reportPart) checkConsoleConnection(
+	ctx context.Context, client *scom.Client, consoleIndex int, console scom.Console,
+) bool {
 	target, err := url.Parse(client.Status()[consoleIndex].URL)
 	if err != nil {
 		p.add("name", finding{result: ResultFail, observed: err.Error(), remedy: "correct the address"})
@@ -117,7 +122,11 @@ func (p *reportPart) checkConsoleConnection(ctx context.Context, client *scom.Cl
 		return p.checkSDKConnection(ctx, target.Hostname())
 	}
 
-	r := route{target: target, tls: client.TLSConfigAt(consoleIndex), plainHTTPRisk: "the logon and the alerts are sent unencrypted"}
+	r := route{
+		target:        target,
+		tls:           client.TLSConfigAt(consoleIndex),
+		plainHTTPRisk: "the logon and the alerts are sent unencrypted",
+	}
 	if console.InsecureSkipVerify {
 		r.unverifiedReason = "InsecureSkipVerify"
 	}
@@ -143,11 +152,13 @@ func (p *reportPart) checkLogOn(ctx context.Context, client *scom.Client, consol
 		return false
 	}
 	if reason := p.run.localNode.logOnPauseReason(); reason != "" && !p.run.opt.ForceLogOn {
-		p.add("log-on", notTried("logons are paused to avoid a lockout: %s (--force logs on anyway, and may lock the account)", reason))
+		p.add("log-on",
+			notTried("logons are paused to avoid a lockout: %s (--force logs on anyway, and may lock the account)", reason))
 		return false
 	}
 	if client.IsLogOnPaused(consoleIndex) {
-		p.add("log-on", notTried("authentication just failed for this account at another console, and more failures would lock it"))
+		p.add("log-on",
+			notTried("authentication just failed for this account at another console, and more failures would lock it"))
 		return false
 	}
 
@@ -173,11 +184,13 @@ func (p *reportPart) checkLogOn(ctx context.Context, client *scom.Client, consol
 // evaluateServiceAccount returns the logon finding for WinAuthOverride. userErr is the result of
 // the logon with the account of the person who runs doctor.
 func evaluateServiceAccount(account string, userErr error) finding {
-	f := notTried("only the service can log on as %s (WinAuthOverride); the other checks of this server use your account", account)
+	f := notTried("only the service can log on as %s (WinAuthOverride); the other checks of this server use your account",
+		account)
 	if userErr != nil {
 		f.observed += ", which failed: " + evaluateLogOn(userErr).observed
 	}
-	f.remedy = "make sure that " + account + " has SCOM's Operator role; once the service runs, `scomconnector status` shows whether it can log on"
+	f.remedy = "make sure that " + account +
+		" has SCOM's Operator role; once the service runs, `scomconnector status` shows whether it can log on"
 	return f
 }
 
@@ -222,7 +235,8 @@ func (p *reportPart) checkQueries(ctx context.Context, client *scom.Client, cons
 
 	p.reportProgress("poll of the last hour")
 	start := time.Now()
-	recent, response, err := queryStats(ctx, client, consoleIndex, alert.Query{From: alert.MillisOf(start.Add(-time.Hour))})
+	recent, response, err := queryStats(ctx, client, consoleIndex,
+		alert.Query{From: alert.MillisOf(start.Add(-time.Hour))})
 	status = client.Status()[consoleIndex]          // the poll has detected more features
 	queriedAt := time.Now().Add(-response.Duration) // later than start, because the client first tests the console
 	p.add("version", evaluateVersion(status.Features, status.ManagementGroup))
@@ -236,7 +250,8 @@ func (p *reportPart) checkQueries(ctx context.Context, client *scom.Client, cons
 
 	// ServerDate is the response's Date header minus the time that the response took. So it is
 	// roughly the start of the query, rounded down to a whole second.
-	p.add("clock", evaluateClock(response.ServerDate.Time().Add(time.Second/2).Sub(queriedAt), time.Second+response.Duration, response.ServerDate != 0))
+	p.add("clock", evaluateClock(response.ServerDate.Time().Add(time.Second/2).Sub(queriedAt),
+		time.Second+response.Duration, response.ServerDate != 0))
 	f := evaluatePoll(recent)
 	if since := client.Status()[consoleIndex].NoAlertsSince; f.result == ResultOK && !since.IsZero() {
 		f = finding{
@@ -251,7 +266,8 @@ func (p *reportPart) checkQueries(ctx context.Context, client *scom.Client, cons
 	groups := p.checkGroups(ctx, client, consoleIndex)
 	p.checkLateness()
 	p.checkEvents(ctx, client, consoleIndex)
-	p.checkComputers(ctx, client, consoleIndex, groups) // near the end, so that long lists do not crowd other responses out of a bundle
+	// Near the end, so that long lists do not crowd other responses out of a bundle.
+	p.checkComputers(ctx, client, consoleIndex, groups)
 	if len(groups) > 0 {
 		p.checkWatchers(ctx, client, consoleIndex)
 	}

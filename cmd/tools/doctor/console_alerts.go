@@ -31,7 +31,9 @@ type alertStats struct {
 func (s *alertStats) alertCount() int { return s.open + s.closed }
 
 // queryStats runs q at the console with this index, and summarises the response.
-func queryStats(ctx context.Context, client *scom.Client, consoleIndex int, q alert.Query) (alertStats, alert.Response, error) {
+func queryStats(
+	ctx context.Context, client *scom.Client, consoleIndex int, q alert.Query,
+) (alertStats, alert.Response, error) {
 	stats := alertStats{lastModified: map[alert.ID]alert.Millis{}}
 	seen := map[alert.ID]bool{}
 	response, err := client.PollAt(ctx, consoleIndex, q, func(r alert.Row) error {
@@ -81,9 +83,10 @@ func (p *reportPart) checkOpenAlerts(ctx context.Context, client *scom.Client, c
 	f := evaluateOpenAlerts(open, recent, err)
 	if err == nil && omitsOpenAlerts(ctx, client, consoleIndex, open, recent) {
 		f = finding{
-			result:   ResultFail,
-			observed: fmt.Sprintf("its list of %d open alerts lacks some that other queries show, so a node would miss alerts", open.open),
-			remedy:   alert.CauseUnreadableRows.Remedy(),
+			result: ResultFail,
+			observed: fmt.Sprintf(
+				"its list of %d open alerts lacks some that other queries show, so a node would miss alerts", open.open),
+			remedy: alert.CauseUnreadableRows.Remedy(),
 		}
 	}
 	p.addTimed("open alerts", f, start)

@@ -81,9 +81,11 @@ func closeAndVerify(ctx context.Context, client *scom.Client, idText string) fin
 // That happens with the SDK, whose process for closes logs on after its process for polls.
 func closeWhenReady(ctx context.Context, client *scom.Client, id alert.ID) (alert.WriteResult, error) {
 	for {
-		result, err := client.SetState(ctx, []alert.ID{id}, alert.StateClosed, "Closed by scomconnector doctor, to test its account's permission")
+		result, err := client.SetState(ctx, []alert.ID{id}, alert.StateClosed,
+			"Closed by scomconnector doctor, to test its account's permission")
 		fault, isFault := alert.FaultOf(err)
-		if !isFault || fault.InDoubt || fault.RetryAfter == 0 || fault.RetryAfter > time.Second || !retry.Sleep(ctx, fault.RetryAfter) {
+		if !isFault || fault.InDoubt || fault.RetryAfter == 0 || fault.RetryAfter > time.Second ||
+			!retry.Sleep(ctx, fault.RetryAfter) {
 			return result, err
 		}
 	}

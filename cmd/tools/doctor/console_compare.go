@@ -32,10 +32,13 @@ func evaluateComparison(comparison scom.Comparison, firstName string) finding {
 	case scom.SameAlerts:
 		return passed("it shows the same alerts as %s", firstName)
 	case scom.DifferentAlerts:
-		observed := fmt.Sprintf("it seems to belong to another management group than %s, or its account has another scope: neither shows the other's alerts", firstName)
+		observed := fmt.Sprintf(
+			"it seems to belong to another management group than %s, or its account has another scope: neither shows the other's alerts",
+			firstName)
 		return finding{result: ResultFail, observed: observed, remedy: alert.CauseOtherManagementGroup.Remedy()}
 	case scom.OneEmpty:
-		observed := fmt.Sprintf("it may belong to another management group than %s: only one of the two shows any alert", firstName)
+		observed := fmt.Sprintf("it may belong to another management group than %s: only one of the two shows any alert",
+			firstName)
 		return finding{
 			result:   ResultWarning,
 			observed: observed,

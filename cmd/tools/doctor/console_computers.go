@@ -53,7 +53,8 @@ func (p *reportPart) checkComputers(ctx context.Context, client *scom.Client, co
 		names, err = client.ComputersAt(ctx, consoleIndex, group)
 		f := passed("%q has %s", group, human.Count(len(names), "computer", "computers"))
 		if err != nil {
-			observed := fmt.Sprintf("those of %q cannot be read, so the group can miss the alerts about dead servers: %s", group, errorText(err))
+			observed := fmt.Sprintf("those of %q cannot be read, so the group can miss the alerts about dead servers: %s",
+				group, errorText(err))
 			f = finding{result: ResultWarning, observed: observed, remedy: reportResponsesRemedy}
 		}
 		p.addTimed("computers", f, start)

@@ -78,7 +78,14 @@ func (p *reportPart) add(step string, f finding) {
 	// Fill in the entry's name in the key for "secret set". The shared remedy texts have a
 	// placeholder there.
 	f.remedy = strings.ReplaceAll(f.remedy, "s[NAME].", "s["+p.name+"].")
-	p.checks = append(p.checks, Check{Part: p.kind, Name: p.name, Step: step, Result: f.result, Observed: f.observed, Remedy: f.remedy})
+	p.checks = append(p.checks, Check{
+		Part:     p.kind,
+		Name:     p.name,
+		Step:     step,
+		Result:   f.result,
+		Observed: f.observed,
+		Remedy:   f.remedy,
+	})
 }
 
 // addTimed is like add, but also records the time since start.
@@ -158,7 +165,8 @@ func (r *Report) summarise(parts []*reportPart) {
 		r.Checks = append(r.Checks, p.checks...)
 		// A failed peer is tolerated: the cluster can do without some members, and this node alone
 		// cannot determine which.
-		tolerable = append(tolerable, slices.Repeat([]bool{p.kind == "peer" || groupWorks[p.redundancyGroup]}, len(p.checks))...)
+		tolerable = append(tolerable,
+			slices.Repeat([]bool{p.kind == "peer" || groupWorks[p.redundancyGroup]}, len(p.checks))...)
 	}
 	r.OK, r.Text = conclude(r.Checks, tolerable)
 }
@@ -249,9 +257,10 @@ func (run *checkRun) certificatePart(expiries []settings.CertExpiry) *reportPart
 	for _, expiry := range expiries {
 		p.name = expiry.Key
 		f := finding{
-			result:   ResultOK,
-			observed: fmt.Sprintf("%s expires on %s (%s)", expiry.Path, expiry.At.Format(time.DateOnly), formatDaysLeft(time.Until(expiry.At))),
-			remedy:   "",
+			result: ResultOK,
+			observed: fmt.Sprintf("%s expires on %s (%s)", expiry.Path, expiry.At.Format(time.DateOnly),
+				formatDaysLeft(time.Until(expiry.At))),
+			remedy: "",
 		}
 		if expiry.ExpiresSoon {
 			f.result = ResultWarning

@@ -76,7 +76,11 @@ func (p *reportPart) checkEtcdConnection(ctx context.Context, address string, lo
 		p.skip("the files for TLS cannot be used", "name", "tcp")
 		return false
 	}
-	return p.checkConnection(ctx, route{target: target, tls: tlsConfig, plainHTTPRisk: "anyone on that network can read and change the keys"})
+	return p.checkConnection(ctx, route{
+		target:        target,
+		tls:           tlsConfig,
+		plainHTTPRisk: "anyone on that network can read and change the keys",
+	})
 }
 
 // addEtcdEndpoint adds the checks of one endpoint. An unmet requirement ends them, unless it is

@@ -55,8 +55,12 @@ func evaluateVersion(features scom.Features, group string) finding {
 		label   string
 		support scom.Support
 	}{
-		{"the CSRF token", features.CSRF}, {"alertColumns", features.AlertColumns}, {"ManagementGroup", features.ManagementGroup}, {"alertDetails (owner, ticket and custom fields cannot be written)", features.AlertDetails},
-		{"resetMonitorByAlertId (CloseUnhealthyMonitor reset cannot work)", features.ResetMonitor}, {"UTC columns", features.UTCColumns},
+		{"the CSRF token", features.CSRF},
+		{"alertColumns", features.AlertColumns},
+		{"ManagementGroup", features.ManagementGroup},
+		{"alertDetails (owner, ticket and custom fields cannot be written)", features.AlertDetails},
+		{"resetMonitorByAlertId (CloseUnhealthyMonitor reset cannot work)", features.ResetMonitor},
+		{"UTC columns", features.UTCColumns},
 	} {
 		if feature.support == scom.Unsupported {
 			missing = append(missing, feature.label)
@@ -100,7 +104,8 @@ func evaluateClock(ahead, uncertainty time.Duration, hasDate bool) finding {
 		skew = -ahead
 		direction = "behind"
 	}
-	observed := fmt.Sprintf("its clock is %v %s this machine's (to within %v)", skew.Round(time.Second), direction, uncertainty.Round(time.Second))
+	observed := fmt.Sprintf("its clock is %v %s this machine's (to within %v)",
+		skew.Round(time.Second), direction, uncertainty.Round(time.Second))
 	switch {
 	case skew <= maxClockSkew+uncertainty:
 		return passed("in sync with this machine's, to within %v", max(uncertainty, skew).Round(time.Second))
@@ -144,7 +149,8 @@ func evaluateLateness(late, overlap, settle time.Duration) finding {
 			remedy:   "raise OverlapSeconds; check the load of SCOM's database",
 		}
 	}
-	return passed("SCOM has shown every change within %v of its timestamp, under the current leader", late.Round(time.Second))
+	return passed("SCOM has shown every change within %v of its timestamp, under the current leader",
+		late.Round(time.Second))
 }
 
 // evaluateGet interprets the response to a GET at a LAM's address. A LAM is made for POST, so the
@@ -216,10 +222,13 @@ func conclude(checks []Check, tolerable []bool) (ok bool, text string) {
 		text = "This account cannot read the node's files. "
 	case !ok && onlyGrazeFailed:
 		text = "Arrival in Moogsoft could not be verified. "
-	case !ok && slices.ContainsFunc(checks, func(h Check) bool { return h.Result == ResultFail && !strings.HasPrefix(h.Step, stepSyncBack) }):
+	case !ok && slices.ContainsFunc(checks, func(h Check) bool {
+		return h.Result == ResultFail && !strings.HasPrefix(h.Step, stepSyncBack)
+	}):
 		text = "The failures above prevent delivery. "
 	case counts[ResultFail] > 0:
 		text = "Alerts can be delivered despite the failures above. "
 	}
-	return ok, text + fmt.Sprintf("%d failed, %s, %d skipped", counts[ResultFail], human.Count(counts[ResultWarning], "warning", "warnings"), counts[ResultNotTried])
+	return ok, text + fmt.Sprintf("%d failed, %s, %d skipped",
+		counts[ResultFail], human.Count(counts[ResultWarning], "warning", "warnings"), counts[ResultNotTried])
 }

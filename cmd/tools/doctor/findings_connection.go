@@ -73,11 +73,14 @@ var expiryWarningPeriods = map[string]time.Duration{"peer": settings.NodeCertWar
 
 // evaluateChain interprets a TLS handshake, from its error and the certificates that the server
 // presented. unverifiedReason is the setting that turned verification off, if any.
-func evaluateChain(serverKind string, chain []*x509.Certificate, err error, unverifiedReason string, now time.Time) finding {
+func evaluateChain(
+	serverKind string, chain []*x509.Certificate, err error, unverifiedReason string, now time.Time,
+) finding {
 	expiry := certfile.FirstExpiry(chain)
 	observed := ""
 	if len(chain) > 0 {
-		observed = fmt.Sprintf("%s, signed by %s, valid until %s (%s)", subjectName(chain[0]), issuerName(chain[0]), expiry.Format(time.DateOnly), formatDaysLeft(expiry.Sub(now)))
+		observed = fmt.Sprintf("%s, signed by %s, valid until %s (%s)",
+			subjectName(chain[0]), issuerName(chain[0]), expiry.Format(time.DateOnly), formatDaysLeft(expiry.Sub(now)))
 	}
 
 	switch {
@@ -123,7 +126,11 @@ func certificateFlaw(c *x509.Certificate, err error) string {
 const pinAdvicePrefix = "; or put the server's own certificate into "
 
 // pinAdvice offers pinning as an alternative remedy, by kind of server.
-var pinAdvice = map[string]string{"scom": pinAdvicePrefix + "CaFile", "destination": pinAdvicePrefix + "CaFile", "lam": pinAdvicePrefix + "MoogPublicKey"}
+var pinAdvice = map[string]string{
+	"scom":        pinAdvicePrefix + "CaFile",
+	"destination": pinAdvicePrefix + "CaFile",
+	"lam":         pinAdvicePrefix + "MoogPublicKey",
+}
 
 func subjectName(c *x509.Certificate) string {
 	if len(c.DNSNames) > 0 {
@@ -204,6 +211,9 @@ func causeAt(serverKind string, kind netfault.Kind) alert.Cause {
 }
 
 var etcdCauses = map[netfault.Kind]alert.Cause{
-	netfault.Untrusted: alert.CauseEtcdUnknownAuthority, netfault.WrongHost: alert.CauseEtcdWrongHost, netfault.Expired: alert.CauseEtcdCertInvalid,
-	netfault.NeedsClientCert: alert.CauseEtcdNeedsClientCert, netfault.MayNeedClientCert: alert.CauseEtcdNeedsClientCert,
+	netfault.Untrusted:         alert.CauseEtcdUnknownAuthority,
+	netfault.WrongHost:         alert.CauseEtcdWrongHost,
+	netfault.Expired:           alert.CauseEtcdCertInvalid,
+	netfault.NeedsClientCert:   alert.CauseEtcdNeedsClientCert,
+	netfault.MayNeedClientCert: alert.CauseEtcdNeedsClientCert,
 }

@@ -104,7 +104,12 @@ func (p *reportPart) checkLAM(ctx context.Context, cfg publisher.Config, checker
 	}
 
 	target.User = nil
-	r := route{target: target, tls: tlsConfig, proxy: proxyOf(endpoint), plainHTTPRisk: "events and token are sent unencrypted"}
+	r := route{
+		target:        target,
+		tls:           tlsConfig,
+		proxy:         proxyOf(endpoint),
+		plainHTTPRisk: "events and token are sent unencrypted",
+	}
 	if !p.checkConnection(ctx, r) {
 		p.skip("the connection failed", laterSteps...)
 		return
@@ -115,8 +120,9 @@ func (p *reportPart) checkLAM(ctx context.Context, cfg publisher.Config, checker
 	if !p.run.opt.ProbeEvent {
 		p.checkLAMLogOn(ctx, cfg)
 		p.add("event", notTried("no event was posted: --probe-lam posts an event marked as a test"))
-		p.add("size", notTried("requests of %s (MaxPayloadSizeInMB) are untested: --probe-lam posts a test event of that size",
-			human.Size(cfg.MaxPayloadBytes)))
+		p.add("size",
+			notTried("requests of %s (MaxPayloadSizeInMB) are untested: --probe-lam posts a test event of that size",
+				human.Size(cfg.MaxPayloadBytes)))
 		return
 	}
 
@@ -151,7 +157,11 @@ func proxyOf(endpoint publisher.EndpointConfig) *url.URL {
 	case endpoint.ProxyUsername == "":
 		return &url.URL{Scheme: "http", Host: endpoint.ProxyURL}
 	}
-	return &url.URL{Scheme: "http", Host: endpoint.ProxyURL, User: url.UserPassword(endpoint.ProxyUsername, endpoint.ProxyPassword)}
+	return &url.URL{
+		Scheme: "http",
+		Host:   endpoint.ProxyURL,
+		User:   url.UserPassword(endpoint.ProxyUsername, endpoint.ProxyPassword),
+	}
 }
 
 // maxPageBytes limits how much of the response to a GET is read.
@@ -199,7 +209,8 @@ func (p *reportPart) checkGet(ctx context.Context, r route, secrets redact.Set, 
 
 	body, _ := io.ReadAll(io.LimitReader(res.Body, maxPageBytes)) // a partial body is enough
 	elapsed := time.Since(start)
-	isHTML := strings.Contains(strings.ToLower(res.Header.Get("Content-Type")), "html") || strings.HasPrefix(strings.TrimSpace(string(body)), "<")
+	isHTML := strings.Contains(strings.ToLower(res.Header.Get("Content-Type")), "html") ||
+		strings.HasPrefix(strings.TrimSpace(string(body)), "<")
 	redirect := "elsewhere"
 	if u, err := res.Location(); err == nil {
 		redirect = secrets.Hide(u.Host + u.Path) // omit the query, which may hold a key
@@ -240,7 +251,8 @@ func (p *reportPart) postTestEvents(ctx context.Context, cfg publisher.Config) {
 		p.skip("the small test event was not accepted", "size")
 		return
 	}
-	p.add("arrival", notTried("a LAM may accept an event and then drop it: doctor --probe-lam --moogsoft URL reads one back"))
+	p.add("arrival",
+		notTried("a LAM may accept an event and then drop it: doctor --probe-lam --moogsoft URL reads one back"))
 
 	start = time.Now()
 	maxEventBytes := lam.Capacity() - 1
@@ -315,10 +327,19 @@ func testDescription(node string) string {
 func (run *checkRun) testEvent(size int) alert.Event {
 	signature := "scomconnector::" + run.node.NodeID + "::doctor-test"
 	event := map[string]any{
-		"signature": signature, "external_id": signature, "source": run.node.NodeID, "source_id": run.node.NodeID, "manager": "SCOM", "agent": "scomconnector",
-		"agent_location": "doctor", "class": "connector", "type": "connector", "severity": 0, "agent_time": time.Now().Unix(),
-		"description": testDescription(run.node.NodeID),
-		"custom_info": map[string]any{"test": true, "padding": ""},
+		"signature":      signature,
+		"external_id":    signature,
+		"source":         run.node.NodeID,
+		"source_id":      run.node.NodeID,
+		"manager":        "SCOM",
+		"agent":          "scomconnector",
+		"agent_location": "doctor",
+		"class":          "connector",
+		"type":           "connector",
+		"severity":       0,
+		"agent_time":     time.Now().Unix(),
+		"description":    testDescription(run.node.NodeID),
+		"custom_info":    map[string]any{"test": true, "padding": ""},
 	}
 	body := mustJSON(event)
 	if fill := size - len(body); fill > 0 {

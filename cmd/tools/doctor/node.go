@@ -82,7 +82,8 @@ func (o Options) readToken(n *settings.Node) string {
 	if operatorToken, _ := settings.ReadToken(n.Auth.OperatorTokenFile); o.Token != "" && o.Token != operatorToken {
 		return o.Token
 	}
-	token, _ := settings.ReadToken(n.Auth.ReadTokenFile) // without a token, a node's response shows whether it requires one
+	// Without a token, a node's response shows whether it requires one.
+	token, _ := settings.ReadToken(n.Auth.ReadTokenFile)
 	return token
 }
 
@@ -202,7 +203,8 @@ func (r *runningNode) evaluateMember(id string) finding {
 				remedy:   "wait until it has caught up; if this persists, check its log",
 			}
 		default:
-			return passed("last contact %v ago, version %s", r.status.Time.Sub(member.LastContact).Round(time.Second), member.Version)
+			return passed("last contact %v ago, version %s",
+				r.status.Time.Sub(member.LastContact).Round(time.Second), member.Version)
 		}
 	}
 	return finding{
@@ -238,7 +240,11 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(p.run.node), Certificates: p.run.node.MemberCertificates()}
+	conf := &tls.Config{
+		MinVersion:   tls.VersionTLS12,
+		RootCAs:      pageCAs(p.run.node),
+		Certificates: p.run.node.MemberCertificates(),
+	}
 	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: conf}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(member.Url, "/")+"/healthz", nil)
 	if err != nil {

@@ -48,7 +48,9 @@ func RunDestination(ctx context.Context, opt Options, name string) (Report, erro
 
 // checkOneDestination checks dest. It omits the findings about the settings, which are mostly about
 // other servers, unless the destination's own secrets cannot be read.
-func (run *checkRun) checkOneDestination(ctx context.Context, checked settings.Report, dest settings.Destination) []*reportPart {
+func (run *checkRun) checkOneDestination(
+	ctx context.Context, checked settings.Report, dest settings.Destination,
+) []*reportPart {
 	if _, err := run.cluster.PublisherConfig(dest); err != nil {
 		unusable := run.newPart("destination", dest.Name)
 		unusable.add("", finding{result: ResultFail, observed: err.Error()})
@@ -72,5 +74,7 @@ func (run *checkRun) checkOneDestination(ctx context.Context, checked settings.R
 
 // EventAccepted reports whether a receiver has accepted a test event.
 func (r *Report) EventAccepted() bool {
-	return slices.ContainsFunc(r.Checks, func(check Check) bool { return check.Step == "event" && check.Result == ResultOK })
+	return slices.ContainsFunc(r.Checks, func(check Check) bool {
+		return check.Step == "event" && check.Result == ResultOK
+	})
 }

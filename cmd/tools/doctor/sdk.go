@@ -31,14 +31,16 @@ func (p *reportPart) checkSDKConnection(ctx context.Context, server string) bool
 		return false
 	}
 
-	p.add("sdk", passed("%s of SCOM's SDK, in %s, called through %s", found.Version, found.Folder, strings.Join(found.BridgeCommand, " ")))
+	p.add("sdk", passed("%s of SCOM's SDK, in %s, called through %s",
+		found.Version, found.Folder, strings.Join(found.BridgeCommand, " ")))
 	p.add("members", evaluateSDKMembers(sdk.Check(ctx, cfg)))
 
 	if !p.checkName(ctx, "name", server) {
 		p.skip("the name does not resolve", "tcp")
 		return false
 	}
-	conn := p.checkDial(ctx, "tcp", sdk.ServiceAddress(server), "; on a management server that is System Center Data Access Service")
+	conn := p.checkDial(ctx, "tcp", sdk.ServiceAddress(server),
+		"; on a management server that is System Center Data Access Service")
 	if conn == nil {
 		return false
 	}

@@ -83,9 +83,10 @@ func (r *runningNode) checkSentAlertsVisible(ctx context.Context, cfg settings.S
 		}
 	}
 	return finding{
-		result:   ResultFail,
-		observed: "its API shows none of the open alerts (" + human.Number(len(status.SampleKeys)) + " tried), such as " + status.SampleKeys[0],
-		remedy:   alert.CauseSyncBackFindsNothing.Wording().Action.Fill(wording.Facts{Subject: cfg.Destination}),
+		result: ResultFail,
+		observed: "its API shows none of the open alerts (" + human.Number(len(status.SampleKeys)) + " tried), such as " +
+			status.SampleKeys[0],
+		remedy: alert.CauseSyncBackFindsNothing.Wording().Action.Fill(wording.Facts{Subject: cfg.Destination}),
 	}
 }
 
@@ -97,9 +98,10 @@ func evaluateHiddenFields(fields []string, tried bool, err error) finding {
 		return notTried("no alert has an incident there")
 	case len(fields) > 0:
 		return finding{
-			result:   ResultWarning,
-			observed: "it hides " + human.List(fields, "and") + " from this user, so SCOM may miss ticket numbers and resolved incidents",
-			remedy:   "in ServiceNow, let this user read these fields of the table incident",
+			result: ResultWarning,
+			observed: "it hides " + human.List(fields,
+				"and") + " from this user, so SCOM may miss ticket numbers and resolved incidents",
+			remedy: "in ServiceNow, let this user read these fields of the table incident",
 		}
 	}
 	return passed("the fields of incidents can be read")

@@ -110,7 +110,8 @@ func Run(ctx context.Context, opts Options) error {
 	opts.SDK.Log = opts.Log.Named("sdk")
 	handler := sdk.New(opts.SDK)
 	server.Handler = opts.routes(handler)
-	opts.Log.Info("gateway started", "scom", opts.SDK.Server, "address", scheme+"://"+ln.Addr().String()+basePath, "sdk", installation.Version, "folder", installation.Folder,
+	opts.Log.Info("gateway started", "scom", opts.SDK.Server, "address", scheme+"://"+ln.Addr().String()+basePath, "sdk",
+		installation.Version, "folder", installation.Folder,
 		"bridge", strings.Join(installation.BridgeCommand, " "))
 	err = opts.serve(ctx, server, api.LimitListener(ln, opts.Log))
 	err = errors.Join(err, handler.Close())
@@ -130,21 +131,31 @@ func (o *Options) routes(handler http.Handler) http.Handler {
 	mux.Handle(basePath+"/", handler)
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, _ = io.WriteString(w, "This is scomconnector's SDK gateway. To use it, set Url of a SCOM server in a node's settings to this address "+
-			"followed by "+basePath+".\n")
+		_, _ = io.WriteString(w,
+			"This is scomconnector's SDK gateway. To use it, set Url of a SCOM server in a node's settings to this address "+
+				"followed by "+basePath+".\n")
 	})
 	return mux
 }
 
 // tlsConfig returns a TLS configuration that reloads the certificate when its files change.
 func (o *Options) tlsConfig() (*tls.Config, error) {
-	files := &certfile.Reloader{Name: "the certificate", Paths: []string{o.Cert, o.Key}, Log: o.Log, Load: func() (*tls.Config, error) {
-		cert, err := certfile.LoadKeyPair(o.Cert, o.Key)
-		if err != nil {
-			return nil, fmt.Errorf("--cert and --key: %w", err)
-		}
-		return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}, NextProtos: []string{"http/1.1"}}, nil
-	}}
+	files := &certfile.Reloader{
+		Name:  "the certificate",
+		Paths: []string{o.Cert, o.Key},
+		Log:   o.Log,
+		Load: func() (*tls.Config, error) {
+			cert, err := certfile.LoadKeyPair(o.Cert, o.Key)
+			if err != nil {
+				return nil, fmt.Errorf("--cert and --key: %w", err)
+			}
+			return &tls.Config{
+				MinVersion:   tls.VersionTLS12,
+				Certificates: []tls.Certificate{cert},
+				NextProtos:   []string{"http/1.1"},
+			}, nil
+		},
+	}
 	return files.ServerConfig()
 }
 

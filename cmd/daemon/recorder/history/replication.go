@@ -57,7 +57,8 @@ func (s *Store) NewestMinute(node string) uint32 {
 // Import adds a chunk from another node to the copy of its history. It skips rows that are more
 // than an hour in the future.
 func (s *Store) Import(node string, chunk Chunk, now time.Time) error {
-	if len(chunk.Rows)%rowBytes != 0 || len(chunk.Rows) > ringSlots*rowBytes || len(chunk.Texts) > 2*len(chunk.Rows)/rowBytes {
+	if len(chunk.Rows)%rowBytes != 0 || len(chunk.Rows) > ringSlots*rowBytes ||
+		len(chunk.Texts) > 2*len(chunk.Rows)/rowBytes {
 		return errInvalidChunk
 	}
 

@@ -60,8 +60,16 @@ func decodeRow(b []byte) (r row) {
 		return r
 	}
 	return row{
-		minute: le.Uint32(b), stoppedSeconds: b[4], degradedSeconds: b[5], delivered: le.Uint32(b[6:]), filtered: le.Uint32(b[10:]), late: le.Uint32(b[14:]),
-		maxDelayMillis: le.Uint32(b[18:]), settingsVersion: le.Uint16(b[22:]), leaderHash: le.Uint32(b[24:]), causeHash: le.Uint32(b[28:]),
+		minute:          le.Uint32(b),
+		stoppedSeconds:  b[4],
+		degradedSeconds: b[5],
+		delivered:       le.Uint32(b[6:]),
+		filtered:        le.Uint32(b[10:]),
+		late:            le.Uint32(b[14:]),
+		maxDelayMillis:  le.Uint32(b[18:]),
+		settingsVersion: le.Uint16(b[22:]),
+		leaderHash:      le.Uint32(b[24:]),
+		causeHash:       le.Uint32(b[28:]),
 	}
 }
 

@@ -50,8 +50,17 @@ func parseHeader(b []byte) (blockHeader, error) {
 	}
 	u32 := func(at int) int { return int(binary.LittleEndian.Uint32(b[at:])) }
 	u64 := func(at int) uint64 { return binary.LittleEndian.Uint64(b[at:]) }
-	h := blockHeader{size: u32(4), checksum: binary.LittleEndian.Uint32(b[8:]), count: u32(12), first: u64(16), from: alert.Millis(u64(24)), to: alert.Millis(u64(32)), textBytes: u32(40)}
-	if h.count == 0 || h.count > maxBlockEntries || h.size > maxBlockBytes || h.size < headerBytes+h.count*len(alert.ID{})+h.textBytes {
+	h := blockHeader{
+		size:      u32(4),
+		checksum:  binary.LittleEndian.Uint32(b[8:]),
+		count:     u32(12),
+		first:     u64(16),
+		from:      alert.Millis(u64(24)),
+		to:        alert.Millis(u64(32)),
+		textBytes: u32(40),
+	}
+	if h.count == 0 || h.count > maxBlockEntries || h.size > maxBlockBytes ||
+		h.size < headerBytes+h.count*len(alert.ID{})+h.textBytes {
 		return blockHeader{}, errCorruptBlock
 	}
 	return h, nil

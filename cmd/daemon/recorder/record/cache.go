@@ -32,7 +32,12 @@ type title struct{ name, host, object string }
 
 // NewCache returns an empty Cache.
 func NewCache() *Cache {
-	return &Cache{seed: maphash.MakeSeed(), seen: map[uint64]struct{}{}, titles: map[alert.ID]title{}, muted: map[uint64]mutedChange{}}
+	return &Cache{
+		seed:   maphash.MakeSeed(),
+		seen:   map[uint64]struct{}{},
+		titles: map[alert.ID]title{},
+		muted:  map[uint64]mutedChange{},
+	}
 }
 
 // MarkSeen remembers a change with this outcome, pipeline and version of the settings, and reports
@@ -44,7 +49,12 @@ func (c *Cache) MarkSeen(v alert.Version, outcome alert.Outcome, pipeline string
 		pipeline        string
 		settingsVersion uint64
 	}
-	sum := maphash.Comparable(c.seed, key{Version: v, outcome: outcome, pipeline: pipeline, settingsVersion: settingsVersion})
+	sum := maphash.Comparable(c.seed, key{
+		Version:         v,
+		outcome:         outcome,
+		pipeline:        pipeline,
+		settingsVersion: settingsVersion,
+	})
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,8 +88,13 @@ func (c *Cache) KeepTitle(change *alert.Change) {
 	if len(c.titles) >= maxTitles {
 		clear(c.titles)
 	}
-	clipAndCopy := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitleLength)) } // a copy, so that no row or block stays in memory
-	c.titles[change.ID] = title{name: clipAndCopy(change.Name), host: clipAndCopy(change.Host), object: clipAndCopy(cmp.Or(change.Object, c.titles[change.ID].object))}
+	// A copy, so that no row or block stays in memory.
+	clipAndCopy := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitleLength)) }
+	c.titles[change.ID] = title{
+		name:   clipAndCopy(change.Name),
+		host:   clipAndCopy(change.Host),
+		object: clipAndCopy(cmp.Or(change.Object, c.titles[change.ID].object)),
+	}
 }
 
 // Title returns the title that KeepTitle has stored for an alert.

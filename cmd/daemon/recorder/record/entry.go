@@ -29,7 +29,8 @@ type Entry struct {
 
 // IsOutage reports whether the entry describes a period in which no alert could be delivered.
 func (e *Entry) IsOutage() bool {
-	return e.Outcome == alert.OutcomeDestinationDown || e.Outcome == alert.OutcomeSCOMDown || e.Outcome == alert.OutcomeNoLeader
+	return e.Outcome == alert.OutcomeDestinationDown || e.Outcome == alert.OutcomeSCOMDown ||
+		e.Outcome == alert.OutcomeNoLeader
 }
 
 // IsNotFound reports whether the entry is a close that counts as done because the destination did
@@ -76,17 +77,24 @@ const repeatCauseShift = 16
 // needs a different magic.
 var numberColumns = []numberColumn{
 	{func(e *Entry) int64 { return int64(e.At) }, func(e *Entry, v int64) { e.At = alert.Millis(v) }},
-	{func(e *Entry) int64 { return int64(e.At - e.LastModified) }, func(e *Entry, v int64) { e.LastModified = e.At - alert.Millis(v) }},
+	{func(e *Entry) int64 {
+		return int64(e.At - e.LastModified)
+	}, func(e *Entry, v int64) { e.LastModified = e.At - alert.Millis(v) }},
 	{func(e *Entry) int64 { return int64(e.RaisedAt) }, func(e *Entry, v int64) { e.RaisedAt = alert.Millis(v) }},
 	{func(e *Entry) int64 { return int64(e.ReadAt) }, func(e *Entry, v int64) { e.ReadAt = alert.Millis(v) }},
-	{func(e *Entry) int64 { return milliseconds(e.Delay) }, func(e *Entry, v int64) { e.Delay = time.Duration(v) * time.Millisecond }},
-	{func(e *Entry) int64 { return milliseconds(e.Lateness) }, func(e *Entry, v int64) { e.Lateness = time.Duration(v) * time.Millisecond }},
+	{func(e *Entry) int64 {
+		return milliseconds(e.Delay)
+	}, func(e *Entry, v int64) { e.Delay = time.Duration(v) * time.Millisecond }},
+	{func(e *Entry) int64 {
+		return milliseconds(e.Lateness)
+	}, func(e *Entry, v int64) { e.Lateness = time.Duration(v) * time.Millisecond }},
 	{func(e *Entry) int64 { return int64(e.Outcome) }, func(e *Entry, v int64) { e.Outcome = alert.Outcome(v) }},
 	{func(e *Entry) int64 { return int64(e.State) }, func(e *Entry, v int64) { e.State = uint8(v) }},
 	{func(e *Entry) int64 { return int64(e.Severity) }, func(e *Entry, v int64) { e.Severity = alert.Severity(v) }},
 	{func(e *Entry) int64 { return int64(e.Priority) }, func(e *Entry, v int64) { e.Priority = alert.Priority(v) }},
 	{func(e *Entry) int64 {
-		bits := packBits(e.InMaintenance, e.Vanished, e.InFirstRead, e.Written, e.WriteUnneeded, e.FieldsOnly, e.NoWorkflow, e.Reminder, e.IsMonitorAlert)
+		bits := packBits(e.InMaintenance, e.Vanished, e.InFirstRead, e.Written, e.WriteUnneeded, e.FieldsOnly,
+			e.NoWorkflow, e.Reminder, e.IsMonitorAlert)
 		return bits | int64(e.RepeatCause)<<repeatCauseShift
 	}, func(e *Entry, v int64) {
 		e.InMaintenance = v&1 != 0

@@ -49,7 +49,8 @@ func (r *Record) ForEachLatest(ctx context.Context, since alert.Millis, each fun
 
 		for i := len(entries) - 1; i >= 0; i-- {
 			e := &entries[i]
-			if e.At < since || e.ID.IsZero() || e.Outcome == alert.OutcomeClosed || e.Outcome == alert.OutcomeCloseRejected || e.Outcome == alert.OutcomeSendRequested {
+			if e.At < since || e.ID.IsZero() || e.Outcome == alert.OutcomeClosed ||
+				e.Outcome == alert.OutcomeCloseRejected || e.Outcome == alert.OutcomeSendRequested {
 				continue
 			}
 			if e.Reminder { // it would hide the delivery of the same version

@@ -86,7 +86,8 @@ func (d *blockDecoder) decodeMatching(h *blockHeader, b []byte, terms []term) ([
 	d.lowerCase = append(d.lowerCase[:0], d.textTable.Bytes()...)
 	lowerASCII(d.lowerCase)
 	for _, t := range terms {
-		if !bytes.Contains(d.lowerCase, t.text) && !bytes.ContainsFunc(t.text, notASCII) && !hasID(alertIDBytes(h, b), t.idDigits) {
+		if !bytes.Contains(d.lowerCase, t.text) && !bytes.ContainsFunc(t.text, notASCII) &&
+			!hasID(alertIDBytes(h, b), t.idDigits) {
 			return nil, nil
 		}
 	}

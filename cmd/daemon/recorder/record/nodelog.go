@@ -245,7 +245,8 @@ func (l *nodeLog) writeBlock(entries []Entry, first uint64) error {
 
 	snap.segments = slices.Clone(snap.segments)
 	if last := len(snap.segments) - 1; last < 0 || snap.segments[last].needsRotation(header.to) {
-		snap.segments = append(snap.segments, segment{path: filepath.Join(l.dir, fmt.Sprintf("%s.%016x%s", l.node, first, segmentSuffix))})
+		snap.segments = append(snap.segments,
+			segment{path: filepath.Join(l.dir, fmt.Sprintf("%s.%016x%s", l.node, first, segmentSuffix))})
 	}
 	seg := &snap.segments[len(snap.segments)-1]
 	if err := writeAt(seg.path, seg.size, l.blockBuffer); err != nil {

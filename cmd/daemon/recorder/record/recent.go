@@ -39,7 +39,8 @@ func (r *Record) Recent(ctx context.Context, n int, prefix string) SearchResult 
 		}
 		for i := len(entries) - 1; i >= 0; i-- {
 			// A send request has its own time in place of the alert's version.
-			if e := &entries[i]; !e.ID.IsZero() && e.Outcome != alert.OutcomeSendRequested && strings.HasPrefix(e.Pipeline, prefix) {
+			if e := &entries[i]; !e.ID.IsZero() && e.Outcome != alert.OutcomeSendRequested &&
+				strings.HasPrefix(e.Pipeline, prefix) {
 				result.Alerts = keepNewest(result.Alerts, n, e)
 			}
 		}
@@ -83,7 +84,9 @@ func (r *Record) addReceipts(ctx context.Context, alerts []Alert) {
 			if !e.IsReceipt() {
 				continue
 			}
-			if i := slices.IndexFunc(updates, func(update Entry) bool { return update.ID == e.ID && update.Pipeline == e.Pipeline }); i >= 0 {
+			if i := slices.IndexFunc(updates, func(update Entry) bool {
+				return update.ID == e.ID && update.Pipeline == e.Pipeline
+			}); i >= 0 {
 				a := &alerts[collected.indexByID[e.ID]]
 				a.Entries = append(a.Entries, e)
 				updates = slices.Delete(updates, i, i+1)
@@ -120,7 +123,9 @@ func keepNewest(alerts []Alert, n int, e *Entry) []Alert {
 		}
 		alerts = slices.Delete(alerts, i, i+1)
 	}
-	i, _ := slices.BinarySearchFunc(alerts, e.Version, func(a Alert, v alert.Version) int { return NewestFirst(a.Match.Version, v) })
+	i, _ := slices.BinarySearchFunc(alerts, e.Version, func(a Alert, v alert.Version) int {
+		return NewestFirst(a.Match.Version, v)
+	})
 	alerts = slices.Insert(alerts, i, Alert{ID: e.ID, Match: *e, Entries: []Entry{*e}})
 	return alerts[:min(len(alerts), n)]
 }

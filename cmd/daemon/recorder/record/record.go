@@ -74,7 +74,11 @@ type Fault struct {
 // errors through Fault.
 func Open(cfg Config) *Record {
 	r := &Record{
-		cfg: cfg, wake: make(chan struct{}, 1), others: map[string]*nodeLog{}, flushes: make(chan chan struct{}), completeSince: time.Now(),
+		cfg:           cfg,
+		wake:          make(chan struct{}, 1),
+		others:        map[string]*nodeLog{},
+		flushes:       make(chan chan struct{}),
+		completeSince: time.Now(),
 	}
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		r.setFault(err)

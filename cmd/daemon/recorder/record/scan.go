@@ -78,7 +78,13 @@ func (r *Record) sources(from, to alert.Millis) []entrySource {
 			for _, b := range s.blocks {
 				startsInTime := to == 0 || b.from <= to
 				if b.to >= from && startsInTime {
-					sources = append(sources, entrySource{blockHeader: b.blockHeader, markers: b.markers, path: s.path, offset: b.offset, node: l.node})
+					sources = append(sources, entrySource{
+						blockHeader: b.blockHeader,
+						markers:     b.markers,
+						path:        s.path,
+						offset:      b.offset,
+						node:        l.node,
+					})
 				}
 			}
 		}

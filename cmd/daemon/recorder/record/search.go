@@ -81,7 +81,12 @@ func (r *Record) Search(ctx context.Context, q Query) SearchResult {
 		return result
 	}
 
-	collected := collector{result: &result, indexByID: map[alert.ID]int{}, added: map[entryKey]struct{}{}, addedPerBlock: map[blockKey]int{}}
+	collected := collector{
+		result:        &result,
+		indexByID:     map[alert.ID]int{},
+		added:         map[entryKey]struct{}{},
+		addedPerBlock: map[blockKey]int{},
+	}
 	for _, id := range q.ExtraIDs {
 		if _, duplicate := collected.indexByID[id]; !duplicate {
 			collected.indexByID[id] = len(result.Alerts)

@@ -16,7 +16,8 @@ func (r *Record) Titles(ctx context.Context, ids map[alert.ID]bool) map[alert.ID
 	found := map[alert.ID]alert.Facts{}
 	r.scan(ctx, &Query{}, func(e *Entry) bool {
 		if _, has := found[e.ID]; ids[e.ID] && !has && !e.Vanished && e.Name != "" {
-			found[e.ID] = alert.Facts{Name: strings.Clone(e.Name), Host: strings.Clone(e.Host), Object: strings.Clone(e.Object)} // so that no block stays in memory
+			// So that no block stays in memory.
+			found[e.ID] = alert.Facts{Name: strings.Clone(e.Name), Host: strings.Clone(e.Host), Object: strings.Clone(e.Object)}
 		}
 		return len(found) < len(ids)
 	})

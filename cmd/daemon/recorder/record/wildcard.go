@@ -21,7 +21,8 @@ func (q *Query) matchesWildcards(e *Entry) bool {
 		if !strings.Contains(strings.Trim(word, "*"), "*") {
 			continue
 		}
-		if parts := literals(word); !containsInOrder(e.Host, parts) && !containsInOrder(e.Name, parts) && !containsInOrder(e.Object, parts) && !containsInOrder(e.ID.String(), parts) {
+		if parts := literals(word); !containsInOrder(e.Host, parts) && !containsInOrder(e.Name, parts) &&
+			!containsInOrder(e.Object, parts) && !containsInOrder(e.ID.String(), parts) {
 			return false
 		}
 	}

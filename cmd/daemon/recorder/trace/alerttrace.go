@@ -38,7 +38,8 @@ type alertTrace struct {
 	sendRequest   *record.Entry // an operator's request to send the alert, if it has no result yet
 	queued        bool          // a version without a receipt is in the pipeline's queue
 	awaitsLookup  bool          // the queued version waits for the look-up of its rule
-	latest        alert.Version // alertHistory.newest, a newer queued version, or this pipeline's close of a vanished alert
+	// alertHistory.newest, a newer queued version, or this pipeline's close of a vanished alert.
+	latest alert.Version
 
 	// explainOutcome sets these.
 	reason   string // why the destination lacks the alert, as a short clause; empty if unknown
@@ -86,7 +87,8 @@ func (t *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert 
 // lookUpDetails queries SCOM for an alert's rule and description, which the record does not keep.
 // The search does not wait for a SCOM that is down.
 func (t *tracer) lookUpDetails(id alert.ID) LookupResult {
-	if t.Leaderless || slices.ContainsFunc(t.DownServers, func(n v1.NextTry) bool { return n.What == v1.TrySCOM && !n.OnlyGroups }) {
+	if t.Leaderless ||
+		slices.ContainsFunc(t.DownServers, func(n v1.NextTry) bool { return n.What == v1.TrySCOM && !n.OnlyGroups }) {
 		return LookupResult{}
 	}
 	return t.LookupWithRule(id)
@@ -171,7 +173,8 @@ func (t *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHist
 // pipeline accepts such a row only if SCOM still returns it after two minutes, which means that
 // SCOM's clock was set back. Here it is enough that e was read a minute or more after before.
 func followsClockSetBack(e, before *record.Entry) bool {
-	return e.LastModified < before.LastModified && e.Outcome != alert.OutcomeFiltered && e.ReadAt.Sub(cmp.Or(before.ReadAt, before.At)) >= time.Minute
+	return e.LastModified < before.LastModified && e.Outcome != alert.OutcomeFiltered &&
+		e.ReadAt.Sub(cmp.Or(before.ReadAt, before.At)) >= time.Minute
 }
 
 // observeVersion updates the history with a version that SCOM has returned.
@@ -283,8 +286,13 @@ func (s *alertTrace) matchesOutcome(outcome string) bool {
 // heading returns a line that only names the alert and the destination.
 func (s *alertTrace) heading() v1.TracedAlert {
 	line := v1.TracedAlert{
-		Alert: s.id.String(), Pipeline: s.dest.Pipeline, Removed: s.dest.removed,
-		Name: v1.OneLine(s.facts.Name), Host: v1.OneLine(s.facts.Host), Object: v1.OneLine(s.object), Latest: tracedVersion(s.latest),
+		Alert:    s.id.String(),
+		Pipeline: s.dest.Pipeline,
+		Removed:  s.dest.removed,
+		Name:     v1.OneLine(s.facts.Name),
+		Host:     v1.OneLine(s.facts.Host),
+		Object:   v1.OneLine(s.object),
+		Latest:   tracedVersion(s.latest),
 	}
 	if s.facts != (alert.Facts{}) {
 		line.Severity = s.facts.Severity.String()
@@ -313,7 +321,9 @@ func (s *alertTrace) buildLine() v1.TracedAlert {
 		line.Why = joinSentences(line.Why, noWorkflowText)
 	}
 	if s.dest.Vanished > 0 && s.firstReceipt != nil && s.latest.State != alert.StateClosed {
-		line.Why = joinSentences(line.Why, fmt.Sprintf("SCOM no longer shows %d of this destination's open alerts, and this may be one of them.", s.dest.Vanished))
+		line.Why = joinSentences(line.Why,
+			fmt.Sprintf("SCOM no longer shows %d of this destination's open alerts, and this may be one of them.",
+				s.dest.Vanished))
 	}
 	if n := len(s.closeRequests); n > 0 {
 		line.Why = joinSentences(line.Why, human.Sentence("Last request: "+s.describeCloseRequest(&s.closeRequests[n-1])))

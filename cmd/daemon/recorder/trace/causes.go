@@ -22,7 +22,9 @@ func (s *alertTrace) explainOutcome(line *v1.TracedAlert) {
 	switch {
 	case s.awaitsLookup:
 		s.reason = "its rule is being looked up"
-		line.Why = joinSentences("It waits for SCOM to return its rule, management pack or article, which the Filter or Mapping uses.", s.blocker(s.dest))
+		line.Why = joinSentences(
+			"It waits for SCOM to return its rule, management pack or article, which the Filter or Mapping uses.",
+			s.blocker(s.dest))
 		line.Do = "to send it now: " + code(s.sendCommand(line))
 	case s.queued && !wasRejected:
 		line.Why = joinSentences("It was read from SCOM, and is in this destination's queue.", s.blocker(s.dest))
@@ -94,10 +96,13 @@ func (s *alertTrace) explainLastDecision(line *v1.TracedAlert) {
 	case e.Outcome == alert.OutcomeEcho:
 		line.Fate = v1.TracedQuiet
 		line.Word = "Nothing new"
-		line.Why = "Its change of " + s.formatTime(e.LastModified) + " was the connector's own write to SCOM, and was not sent to this destination."
-	case e.Outcome == alert.OutcomeUnchanged, e.Outcome == alert.OutcomeClosedBeforeStart, e.Outcome == alert.OutcomeOnHold,
+		line.Why = "Its change of " + s.formatTime(e.LastModified) +
+			" was the connector's own write to SCOM, and was not sent to this destination."
+	case e.Outcome == alert.OutcomeUnchanged, e.Outcome == alert.OutcomeClosedBeforeStart,
+		e.Outcome == alert.OutcomeOnHold,
 		e.Outcome == alert.OutcomeClosedInHold,
-		e.Outcome == alert.OutcomeNotNew, e.Outcome == alert.OutcomeNeverOpened, e.Outcome == alert.OutcomeAcknowledged, e.Outcome == alert.OutcomeCloseOmitted:
+		e.Outcome == alert.OutcomeNotNew, e.Outcome == alert.OutcomeNeverOpened, e.Outcome == alert.OutcomeAcknowledged,
+		e.Outcome == alert.OutcomeCloseOmitted:
 		s.explainWithheld(line)
 	default:
 		line.Fate = v1.TracedNone
@@ -133,12 +138,16 @@ func (s *alertTrace) hasUnreadChange() bool {
 func (s *alertTrace) filteredAtSimilarDestination() bool {
 	return s.dest.Selection != "" && slices.ContainsFunc(s.allEntries, func(e record.Entry) bool {
 		return e.Outcome == alert.OutcomeFiltered && e.Version == s.latest &&
-			slices.ContainsFunc(s.Destinations, func(d Destination) bool { return d.Pipeline == e.Pipeline && d.Selection == s.dest.Selection })
+			slices.ContainsFunc(s.Destinations, func(d Destination) bool {
+				return d.Pipeline == e.Pipeline && d.Selection == s.dest.Selection
+			})
 	})
 }
 
 func (s *alertTrace) explainUnread(line *v1.TracedAlert) {
-	line.Why = joinSentences("This destination's cursor has not reached its change of "+s.formatTime(s.latest.LastModified)+".", s.blocker(s.dest))
+	line.Why = joinSentences("This destination's cursor has not reached its change of "+
+		s.formatTime(s.latest.LastModified)+
+		".", s.blocker(s.dest))
 	if s.firstReceipt == nil && s.dest.Selection != "" {
 		line.Why += " It is sent only if the destination's settings select it."
 	}
@@ -162,17 +171,21 @@ func (s *alertTrace) explainNoEntry(line *v1.TracedAlert) {
 		line.Word = "Parked"
 		line.Do = "look for " + code(key) + " in `scomconnector parked list`"
 	case handled && version.IsAttempt():
-		line.Why += " The cluster state shows that its change of " + s.formatTime(version.Modified()) + " was about to be sent, but not the result."
+		line.Why += " The cluster state shows that its change of " + s.formatTime(version.Modified()) +
+			" was about to be sent, but not the result."
 	case handled && version.LastModified != 0:
-		line.Why += " The cluster state shows its change of " + s.formatTime(version.LastModified) + " as handled: delivered, parked or skipped."
+		line.Why += " The cluster state shows its change of " + s.formatTime(version.LastModified) +
+			" as handled: delivered, parked or skipped."
 	case predatesFloor && isSkippable:
 		s.explainSkipped(line)
-		line.Why = "It was last changed before " + s.formatTime(s.dest.Floor) + ", and `FirstStart` selects only later changes."
+		line.Why = "It was last changed before " + s.formatTime(s.dest.Floor) +
+			", and `FirstStart` selects only later changes."
 		if s.dest.InterruptsPeople && s.latest.State != alert.StateClosed {
 			line.Why += " " + s.describeOlderAlertRule()
 		}
 	case len(s.dest.Groups) > 0:
-		line.Why += " The destination gets only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) + "; other alerts are not recorded."
+		line.Why += " The destination gets only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) +
+			"; other alerts are not recorded."
 	}
 }
 
@@ -202,7 +215,8 @@ func (s *alertTrace) explainFiltered(line *v1.TracedAlert) {
 	switch {
 	case s.stream == streamEvents:
 		line.Do = "to send such events, change " + s.filterNames(s.lastDecision) + "."
-	case s.latest.LastModified < s.dest.Floor && !s.dest.SendsSkipped && !s.dest.InterruptsPeople && s.latest.State != alert.StateClosed:
+	case s.latest.LastModified < s.dest.Floor && !s.dest.SendsSkipped && !s.dest.InterruptsPeople &&
+		s.latest.State != alert.StateClosed:
 		line.Why += " It has not changed since the destination's first start, so `FirstStart` skips it, too."
 		line.Do = "to send it now: " + code(send)
 	case !byComputers && onlyMaintenance(conditions) && s.latest.State != alert.StateClosed:
@@ -284,7 +298,8 @@ func (s *alertTrace) explainParked(line *v1.TracedAlert) {
 	line.Fate = v1.TracedParked
 	line.Word = "Parked"
 	s.reason = "it was rejected"
-	line.Why = human.Sentence(fmt.Sprintf("It was parked at %s: %s", s.formatTime(s.lastDecision.At), s.rejectionText(s.lastDecision)))
+	line.Why = human.Sentence(fmt.Sprintf("It was parked at %s: %s", s.formatTime(s.lastDecision.At),
+		s.rejectionText(s.lastDecision)))
 	key, ok := s.ParkedKey(s.dest.Pipeline, s.id)
 
 	// The command names the pipeline, since each destination that rejects this version parks it

@@ -49,7 +49,8 @@ func (s *alertTrace) setDeliveryStatus(line *v1.TracedAlert) (uncertainty string
 	switch {
 	case line.LatestDelivery == v1.DeliveryUnconfirmed:
 		line.Answer += " Its last change is unconfirmed."
-	case line.LatestDelivery == v1.DeliveryNone && line.Fate != v1.TracedQuiet: // for TracedQuiet, Why already explains this
+		// For TracedQuiet, Why already explains this.
+	case line.LatestDelivery == v1.DeliveryNone && line.Fate != v1.TracedQuiet:
 		line.Answer += " Its last change has not been delivered."
 	}
 	return latestUncertainty
@@ -59,7 +60,8 @@ func (s *alertTrace) setDeliveryStatus(line *v1.TracedAlert) (uncertainty string
 // whose open alerts are sent again regularly. Otherwise it returns "".
 func (s *alertTrace) refreshUncertainty() string {
 	withheld := func(e record.Entry) bool {
-		return e.Version == s.latest && (e.Outcome == alert.OutcomeUnchanged || e.Outcome == alert.OutcomeRepeat || e.Outcome == alert.OutcomeEcho)
+		return e.Version == s.latest &&
+			(e.Outcome == alert.OutcomeUnchanged || e.Outcome == alert.OutcomeRepeat || e.Outcome == alert.OutcomeEcho)
 	}
 	if !s.dest.NeedsRefresh || s.latest.State == alert.StateClosed || !slices.ContainsFunc(s.entries, withheld) {
 		return ""
@@ -76,7 +78,8 @@ func (s *alertTrace) describeFirstReceipt() string {
 	case s.stream == streamAlerts && s.newestReceipt.State == alert.StateClosed && first.State == alert.StateClosed:
 		return fmt.Sprintf("%s accepted its close at %s; no earlier delivery is recorded.", receiver, s.formatTime(first.At))
 	case s.stream == streamAlerts && s.newestReceipt.State >= alert.StateResolved && first.State == alert.StateResolved:
-		return fmt.Sprintf("%s accepted it as Resolved at %s; no earlier delivery is recorded.", receiver, s.formatTime(first.At))
+		return fmt.Sprintf("%s accepted it as Resolved at %s; no earlier delivery is recorded.",
+			receiver, s.formatTime(first.At))
 	case first.Reminder:
 		return fmt.Sprintf("%s accepted a reminder at %s; no earlier delivery is recorded.", receiver, s.formatTime(first.At))
 	case s.lastDecision.IsNotFound() || s.dest.removed,
@@ -120,7 +123,9 @@ func (s *alertTrace) hasReceipt(v alert.Version) bool {
 
 // hasResponse is like hasReceipt, but is also true for a close that got HTTP 404.
 func (s *alertTrace) hasResponse(v alert.Version) bool {
-	return slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.Version == v && e.Outcome == alert.OutcomeDelivered })
+	return slices.ContainsFunc(s.entries, func(e record.Entry) bool {
+		return e.Version == v && e.Outcome == alert.OutcomeDelivered
+	})
 }
 
 // unconfirmedReason returns why the destination may have received a version whose LastModified is
@@ -133,7 +138,8 @@ func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
 
 	// from becomes the earliest time at which a delivery could have happened.
 	from := began.Add(-s.SCOMAhead)
-	if v, _ := s.DeliveredVersion(s.dest.Pipeline, s.id); len(s.entries) == 0 && v.LastModified > 0 && v.LastModified >= oldest {
+	if v, _ := s.DeliveredVersion(s.dest.Pipeline, s.id); len(s.entries) == 0 && v.LastModified > 0 &&
+		v.LastModified >= oldest {
 		from = 0 // an entry is missing, regardless of the times
 	}
 	for i := range s.allEntries {
@@ -193,7 +199,8 @@ func (s *alertTrace) gapUncertainty(from alert.Millis) string {
 			return "The current record of " + g.Node + " is not available."
 		}
 		if until := alert.MillisOf(g.Until); from <= until {
-			text := fmt.Sprintf("The record of %s is complete only since %s, so an earlier delivery cannot be ruled out.", g.Node, s.formatTime(until))
+			text := fmt.Sprintf("The record of %s is complete only since %s, so an earlier delivery cannot be ruled out.",
+				g.Node, s.formatTime(until))
 			if s.lookupResult != nil && s.lookupResult.FailureReason != "" {
 				text += " " + human.Sentence(withReason("SCOM could not be checked", s.lookupResult.FailureReason))
 			}
@@ -219,7 +226,8 @@ func (s *alertTrace) existedEarlier() bool {
 // A change goes unnoticed if SCOM's clock was set back to before the destination was added, and a
 // crash has lost the entries of the earlier versions.
 func (s *alertTrace) excludedFromTheStart() bool {
-	newest := max(s.raisedAt, s.latest.LastModified) // after SCOM's clock was set back, the latest version may look the oldest
+	// After SCOM's clock was set back, the latest version may look the oldest.
+	newest := max(s.raisedAt, s.latest.LastModified)
 	for i := range s.allEntries {
 		newest = max(newest, s.allEntries[i].LastModified)
 	}
@@ -244,7 +252,8 @@ func (s *alertTrace) endedUnrecorded() bool {
 // changedUnrecorded reports whether SCOM may have a version that a gap in the record hides. It
 // queries SCOM, and thus only checks when the search found a single alert.
 func (s *alertTrace) changedUnrecorded() bool {
-	if len(s.found.Alerts) != 1 || len(s.allEntries) == 0 || !slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.After(s.allEntries[0].At.Time()) }) {
+	if len(s.found.Alerts) != 1 || len(s.allEntries) == 0 ||
+		!slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.After(s.allEntries[0].At.Time()) }) {
 		return false
 	}
 	lookup := s.lookupOnce(s.id)

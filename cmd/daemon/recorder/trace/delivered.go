@@ -28,7 +28,8 @@ func (s *alertTrace) explainDelivered(line *v1.TracedAlert) {
 		line.Word = "Delivered late"
 		line.Why, line.Do = s.explainLateness(e)
 	case s.dest.IsLAM:
-		line.Why = fmt.Sprintf("It went to LAM %s (%s)%s.", v1.OneLine(e.Endpoint), destinationName(s.dest.Pipeline), severitySuffix(&e.Facts))
+		line.Why = fmt.Sprintf("It went to LAM %s (%s)%s.",
+			v1.OneLine(e.Endpoint), destinationName(s.dest.Pipeline), severitySuffix(&e.Facts))
 		line.Do = "if nobody was notified, search Moogsoft for the " + s.destinationKey()
 	default:
 		line.Do = "if it is missing at the destination, search there for the " + s.destinationKey()
@@ -59,7 +60,9 @@ const wordResolveOnly = "Resolve only"
 // pagerGotOnlyResolves reports whether the destination is a pager that has accepted the end of the
 // alert, but no recorded trigger. A pager is sent the resolve even after a failed trigger.
 func (s *alertTrace) pagerGotOnlyResolves() bool {
-	triggered := slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.IsReceipt() && e.State < alert.StateResolved })
+	triggered := slices.ContainsFunc(s.entries, func(e record.Entry) bool {
+		return e.IsReceipt() && e.State < alert.StateResolved
+	})
 	return s.dest.IsPager && s.firstReceipt != nil && !triggered && s.latest.State >= alert.StateResolved
 }
 
@@ -86,7 +89,8 @@ func (s *alertTrace) explainLateness(e *record.Entry) (why, advice string) {
 	case e.LastModified.Time().Before(began):
 		return "It changed before the record begins, at " + s.formatTime(alert.MillisOf(began)) + ".", ""
 	case e.Lateness >= e.Delay/2:
-		return fmt.Sprintf("It first appeared in a poll at %s, at least %s after its time in SCOM.", s.formatTime(e.ReadAt), human.Duration(e.Lateness)),
+		return fmt.Sprintf("It first appeared in a poll at %s, at least %s after its time in SCOM.",
+				s.formatTime(e.ReadAt), human.Duration(e.Lateness)),
 			"compare the clocks of the management servers and of SCOM's database, and check the database's load."
 	case e.ReadAt != 0:
 		return "It was read at " + s.formatTime(e.ReadAt) + ". No cause of the delay is recorded.", ""
@@ -111,7 +115,8 @@ func (s *alertTrace) describeBeforeReceipt(receipt *record.Entry) string {
 	for i := 0; &s.entries[i] != receipt; i++ {
 		switch e := &s.entries[i]; {
 		case e.Outcome == alert.OutcomeSendRequested:
-			request = fmt.Sprintf("It was sent manually by %s at %s.", cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.formatTime(e.LastModified))
+			request = fmt.Sprintf("It was sent manually by %s at %s.",
+				cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.formatTime(e.LastModified))
 		case e.Outcome == alert.OutcomeMuted: // the delay counts from the mute's end
 		case e.Version == receipt.Version:
 			decision = human.Sentence(fmt.Sprintf("At %s it was %s", s.formatTime(e.At), s.describeStep(e)))
@@ -127,7 +132,8 @@ func (s *alertTrace) describeOutage(receipt *record.Entry) string {
 	var longestOverlap alert.Millis
 	for _, outage := range s.found.Outages {
 		overlap := min(outage.At, receipt.At) - max(outage.LastModified, s.dueSince(receipt))
-		affectsDestination := outage.Pipeline == "" || s.currentName(outage.Pipeline, outage.SettingsVersion) == s.dest.Pipeline
+		affectsDestination := outage.Pipeline == "" ||
+			s.currentName(outage.Pipeline, outage.SettingsVersion) == s.dest.Pipeline
 		if overlap > longestOverlap && affectsDestination {
 			longest = outage
 			longestOverlap = overlap
@@ -150,7 +156,8 @@ func (s *alertTrace) describeOutage(receipt *record.Entry) string {
 	if longest.Detail == "" {
 		return text
 	}
-	return joinSentences(text, human.Sentence(withReason("Recorded at the time", longest.Detail))) // the detail is in the present tense
+	// The detail is in the present tense.
+	return joinSentences(text, human.Sentence(withReason("Recorded at the time", longest.Detail)))
 }
 
 // describeResend describes the last time that a version was accepted again, or returns "". It names
@@ -168,7 +175,8 @@ func (s *alertTrace) describeResend() (text string) {
 			continue
 		case e.Reminder:
 		case seen[e.Version] && request != nil:
-			text = fmt.Sprintf("It was resent by %s at %s.", cmp.Or(v1.OneLine(request.ChangedBy), "somebody"), s.formatTime(request.LastModified))
+			text = fmt.Sprintf("It was resent by %s at %s.",
+				cmp.Or(v1.OneLine(request.ChangedBy), "somebody"), s.formatTime(request.LastModified))
 		case seen[e.Version]:
 			text = fmt.Sprintf("Its change of %s was accepted again at %s.", s.formatTime(e.LastModified), s.formatTime(e.At))
 		}

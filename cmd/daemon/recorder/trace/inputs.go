@@ -95,10 +95,11 @@ type Post struct {
 
 // QueuedChange is a change in a pipeline's queue.
 type QueuedChange struct {
-	Pipeline     string        `json:"Pipeline"`
-	Version      alert.Version `json:"Version"`
-	Facts        alert.Facts   `json:"Facts"`
-	AwaitsLookup bool          `json:"Lookup,omitempty"` // it waits for the look-up of its rule, and may still be filtered out
+	Pipeline string        `json:"Pipeline"`
+	Version  alert.Version `json:"Version"`
+	Facts    alert.Facts   `json:"Facts"`
+	// It waits for the look-up of its rule, and may still be filtered out.
+	AwaitsLookup bool `json:"Lookup,omitempty"`
 }
 
 // Gap means that the record may lack a node's entries until the given time. A zero Until means
@@ -142,7 +143,9 @@ func (inputs *Inputs) currentName(pipeline string, settingsVersion uint64) strin
 
 // destinationsOf returns the destinations of a stream.
 func (inputs *Inputs) destinationsOf(stream string) []Destination {
-	return slices.DeleteFunc(slices.Clone(inputs.Destinations), func(d Destination) bool { return streamOf(d.Pipeline) != stream })
+	return slices.DeleteFunc(slices.Clone(inputs.Destinations), func(d Destination) bool {
+		return streamOf(d.Pipeline) != stream
+	})
 }
 
 // isMoogsoft reports whether "Moogsoft" names the pipeline's destination and no other.

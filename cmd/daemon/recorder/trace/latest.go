@@ -32,11 +32,13 @@ func Latest(q Query, inputs Inputs, recent record.SearchResult) v1.Trace {
 			line.Fate = explained.Fate
 			line.Word = explained.Word
 
-			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raisedAt) > lateThreshold { // an alert is late only by its first delivery
+			// An alert is late only by its first delivery.
+			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raisedAt) > lateThreshold {
 				line.Fate = v1.TracedDelivered
 				line.Word = s.deliveredWord()
 			}
-			if s.dest.IsPager && s.latest.State >= alert.StateResolved { // only earlier entries could show whether a trigger preceded it
+			// Only earlier entries could show whether a trigger preceded it.
+			if s.dest.IsPager && s.latest.State >= alert.StateResolved {
 				line.Word = strings.Replace(line.Word, "Delivered", "Resolve sent", 1)
 			}
 			if line.Fate == v1.TracedDelivered && !s.hasReceipt(s.latest) { // the receipt is for an earlier change

@@ -30,14 +30,17 @@ func (s *alertTrace) explainMuted(line *v1.TracedAlert) {
 		line.Word = "Mute ended"
 		s.reason = "it was muted"
 		line.Why = joinSentences(
-			fmt.Sprintf("It was held back by %s until %s. It is sent with the next reconcile, if SCOM still shows it as open.", muteName(e), s.formatTime(end)),
+			fmt.Sprintf(
+				"It was held back by %s until %s. It is sent with the next reconcile, if SCOM still shows it as open.",
+				muteName(e), s.formatTime(end)),
 			s.describeMute(e), s.blocker(s.dest))
 		line.Do = "to send it now: " + send
 		return
 	}
 
 	s.reason = "it is muted"
-	line.Why = joinSentences(fmt.Sprintf("It is held back by %s until %s, and is sent if it is still open then.", muteName(e), s.formatTime(end)), s.describeMute(e))
+	line.Why = joinSentences(fmt.Sprintf("It is held back by %s until %s, and is sent if it is still open then.",
+		muteName(e), s.formatTime(end)), s.describeMute(e))
 	line.Do = endMuteAdvice(e) + ". To send only this alert now: " + send
 }
 
@@ -52,11 +55,15 @@ func (s *alertTrace) explainAwaitsFailure(line *v1.TracedAlert) {
 	if end.Time().After(s.now) {
 		line.Word = "Muted"
 		s.reason = "it is muted"
-		line.Why = fmt.Sprintf("It is held back by %s until %s. At its end, that mute sends a pager only the alerts of monitors.", muteName(e), s.formatTime(end))
+		line.Why = fmt.Sprintf(
+			"It is held back by %s until %s. At its end, that mute sends a pager only the alerts of monitors.",
+			muteName(e), s.formatTime(end))
 	} else {
 		line.Word = "Dropped by mute"
 		s.reason = "it was muted"
-		line.Why = fmt.Sprintf("It was held back by %s until %s. At its end, that mute sent a pager only the alerts of monitors.", muteName(e), s.formatTime(end))
+		line.Why = fmt.Sprintf(
+			"It was held back by %s until %s. At its end, that mute sent a pager only the alerts of monitors.",
+			muteName(e), s.formatTime(end))
 	}
 
 	prediction := "This alert is a rule's, so it pages when the rule fails again outside a mute."

@@ -99,7 +99,8 @@ func (t *tracer) suggestWiderSearch(search SearchFunc) string {
 		if len(found.Alerts) == 0 {
 			continue
 		}
-		return countAlerts(len(found.Alerts), found.Truncated || found.StoppedAt != 0) + human.Plural(len(found.Alerts), " matches ", " match ") + quoted(words) + " alone."
+		return countAlerts(len(found.Alerts), found.Truncated ||
+			found.StoppedAt != 0) + human.Plural(len(found.Alerts), " matches ", " match ") + quoted(words) + " alone."
 	}
 	return ""
 }
@@ -120,7 +121,8 @@ func (t *tracer) traceFromSCOM(id alert.ID, noMatch *v1.TracedAlert) []v1.Traced
 		return t.linesFor(record.Alert{ID: id}, lookup)
 	case lookup.Responded:
 		noMatch.Word = "Not in SCOM"
-		noMatch.Answer = "SCOM returned no alert with this ID to " + cmp.Or(v1.OneLine(t.Account), "the connector's account") +
+		noMatch.Answer = "SCOM returned no alert with this ID to " + cmp.Or(v1.OneLine(t.Account),
+			"the connector's account") +
 			", open or closed, when queried within the last minute."
 		noMatch.Do = "copy the ID from the SCOM console again. If the console shows the alert, check the scope of the account's role. " +
 			"By default SCOM deletes a closed alert after 7 days."

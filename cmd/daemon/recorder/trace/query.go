@@ -33,10 +33,11 @@ type Query struct {
 }
 
 var (
-	time24Pattern  = regexp.MustCompile(`^([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d)?$`)
-	time12Pattern  = regexp.MustCompile(`(?i)^(\d\d?)((?::\d\d){0,2})([ap])\.?m\.?$`)
-	datePattern    = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T_]\d?\d:\d\d(:\d\d)?)?$`)
-	utcTimePattern = regexp.MustCompile(`(?i)(\d:\d\d(?: ?[ap]m)?)(?:\.\d+)?(?:Z| UTC)\b`) // a time as alarms, the status and the log print it
+	time24Pattern = regexp.MustCompile(`^([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d)?$`)
+	time12Pattern = regexp.MustCompile(`(?i)^(\d\d?)((?::\d\d){0,2})([ap])\.?m\.?$`)
+	datePattern   = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T_]\d?\d:\d\d(:\d\d)?)?$`)
+	// A time as alarms, the status and the log print it.
+	utcTimePattern = regexp.MustCompile(`(?i)(\d:\d\d(?: ?[ap]m)?)(?:\.\d+)?(?:Z| UTC)\b`)
 )
 
 // ParseQuery parses a typed search, which may contain words, an alert's ID or signature, and a
@@ -102,7 +103,8 @@ func zoneOf(q v1.TraceQuery, nodeZone *time.Location) *time.Location {
 func splitWords(text string) []string {
 	var words []string
 	for _, word := range strings.Fields(strings.ReplaceAll(text, `"`, " ")) {
-		if last := len(words) - 1; last >= 0 && strings.ContainsAny(word[:1], "aApP") && time12Pattern.MatchString(words[last]+word) {
+		if last := len(words) - 1; last >= 0 && strings.ContainsAny(word[:1], "aApP") &&
+			time12Pattern.MatchString(words[last]+word) {
 			words[last] += word
 			continue
 		}
@@ -191,9 +193,10 @@ func (q *Query) parseTime(word string) (at time.Time, isTime bool, err error) {
 
 // recordedOutcomes maps each outcome that a search can select to the outcomes in the record.
 var recordedOutcomes = map[string][]alert.Outcome{
-	v1.TracedHeld:      {alert.OutcomeFiltered},
-	v1.TracedMuted:     {alert.OutcomeMuted, alert.OutcomeAwaitsFailure},
-	v1.TracedWaiting:   {alert.OutcomeRejected, alert.OutcomeOverCapacity, alert.OutcomeSendRequested, alert.OutcomeOnHold},
+	v1.TracedHeld:  {alert.OutcomeFiltered},
+	v1.TracedMuted: {alert.OutcomeMuted, alert.OutcomeAwaitsFailure},
+	v1.TracedWaiting: {alert.OutcomeRejected, alert.OutcomeOverCapacity, alert.OutcomeSendRequested,
+		alert.OutcomeOnHold},
 	v1.TracedParked:    {alert.OutcomeParked},
 	v1.TracedLate:      {alert.OutcomeDelivered},
 	v1.TracedDelivered: {alert.OutcomeDelivered},
@@ -215,7 +218,13 @@ func (q *Query) Words() []string { return q.words }
 
 // recordQuery converts the query for the record.
 func (q *Query) recordQuery() record.Query {
-	r := record.Query{Words: q.words, From: alert.MillisOf(q.from), To: alert.MillisOf(q.to), Outcomes: recordedOutcomes[q.raw.What], OnlyOpen: q.raw.Open}
+	r := record.Query{
+		Words:    q.words,
+		From:     alert.MillisOf(q.from),
+		To:       alert.MillisOf(q.to),
+		Outcomes: recordedOutcomes[q.raw.What],
+		OnlyOpen: q.raw.Open,
+	}
 	if q.raw.What == v1.TracedLate {
 		r.MinDelay = lateThreshold
 	}

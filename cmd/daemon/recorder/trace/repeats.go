@@ -136,7 +136,8 @@ func (s *alertTrace) predictMutedRepeat(e *record.Entry) (prediction, remedy str
 	case e.RepeatCause == alert.RepeatPostponed && isActive:
 		return "The repeat is sent when the mute ends, at " + s.formatTime(end) + ".", remedy
 	case e.RepeatCause == alert.RepeatPostponed:
-		return joinSentences("The mute ended at "+s.formatTime(end)+", and no reminder is recorded since.", s.blocker(s.dest)), ""
+		return joinSentences("The mute ended at "+s.formatTime(end)+", and no reminder is recorded since.",
+			s.blocker(s.dest)), ""
 	case isActive:
 		return "The mute ends at " + s.formatTime(end) + ". Only a failure after that is sent.", remedy
 	}
@@ -160,7 +161,11 @@ func stateName(state uint8) string {
 	return fmt.Sprint(state)
 }
 
-var statesWithoutReminders = map[uint8]string{247: "Awaiting Evidence", 248: "Assigned to Engineering", 250: "Scheduled"}
+var statesWithoutReminders = map[uint8]string{
+	247: "Awaiting Evidence",
+	248: "Assigned to Engineering",
+	250: "Scheduled",
+}
 
 // reminderSlack is how long a reminder may wait for its turn before it counts as missing.
 const reminderSlack = 2 * time.Minute

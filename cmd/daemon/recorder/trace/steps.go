@@ -72,7 +72,8 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 		if !s.dest.IsLAM {
 			return acceptance + " by " + destinationName(e.Pipeline)
 		}
-		return fmt.Sprintf("%s by %s (%s)%s", acceptance, v1.OneLine(e.Endpoint), destinationName(e.Pipeline), severitySuffix(&e.Facts))
+		return fmt.Sprintf("%s by %s (%s)%s", acceptance, v1.OneLine(e.Endpoint), destinationName(e.Pipeline),
+			severitySuffix(&e.Facts))
 	case alert.OutcomeFiltered:
 		return fmt.Sprintf("filtered out by %s (settings version %d)", s.filterNames(e), e.SettingsVersion)
 	case alert.OutcomeRepeat:
@@ -141,5 +142,6 @@ func (s *alertTrace) describeCloseRequest(e *record.Entry) string {
 	case e.WriteUnneeded:
 		result = "nothing was written, since SCOM needed no change"
 	}
-	return fmt.Sprintf("%s asked at %s to %s; %s", cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.formatTime(e.ReadAt), action, result)
+	return fmt.Sprintf("%s asked at %s to %s; %s",
+		cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.formatTime(e.ReadAt), action, result)
 }

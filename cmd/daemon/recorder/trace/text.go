@@ -58,7 +58,9 @@ func failedForMaintenance(f normalise.FailedCondition) bool {
 // onlyMaintenance reports whether all the conditions failed because of maintenance mode. There can
 // be several, since the Filter and the GlobalFilter may both test for it.
 func onlyMaintenance(conditions []normalise.FailedCondition) bool {
-	return len(conditions) > 0 && !slices.ContainsFunc(conditions, func(f normalise.FailedCondition) bool { return !failedForMaintenance(f) })
+	return len(conditions) > 0 && !slices.ContainsFunc(conditions, func(f normalise.FailedCondition) bool {
+		return !failedForMaintenance(f)
+	})
 }
 
 // describeFailedCondition names a condition that was false, and the values that made it so.

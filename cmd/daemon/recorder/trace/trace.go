@@ -50,7 +50,11 @@ func Explain(q Query, inputs Inputs, search SearchFunc) v1.Trace {
 	t := &tracer{Query: q, Inputs: inputs}
 	t.find(search)
 	result := v1.Trace{
-		Query: q.raw.Text, Now: t.describeBlockers(), Alerts: []v1.TracedAlert{}, Since: t.found.Coverage.Since.UTC(), Searched: t.describeCoverage(),
+		Query:    q.raw.Text,
+		Now:      t.describeBlockers(),
+		Alerts:   []v1.TracedAlert{},
+		Since:    t.found.Coverage.Since.UTC(),
+		Searched: t.describeCoverage(),
 	}
 
 	var alerts [][]v1.TracedAlert
@@ -112,7 +116,8 @@ func (t *tracer) find(search SearchFunc) {
 }
 
 // outcomeOrder is the order of a result's lines. Outcomes that need attention come first.
-var outcomeOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedHeld, v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
+var outcomeOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedHeld, v1.TracedLate,
+	v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
 
 func byUrgency(a, b v1.TracedAlert) int {
 	rank := func(line v1.TracedAlert) int {
@@ -132,7 +137,9 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 		return text
 	}
 
-	undelivered := slices.DeleteFunc(slices.Clone(alerts[0]), func(a v1.TracedAlert) bool { return a.Removed || a.Delivery == v1.DeliveryConfirmed })
+	undelivered := slices.DeleteFunc(slices.Clone(alerts[0]), func(a v1.TracedAlert) bool {
+		return a.Removed || a.Delivery == v1.DeliveryConfirmed
+	})
 	if len(alerts) == 1 && len(undelivered) == 1 && undelivered[0].Delivery == v1.DeliveryNone {
 		return joinSentences(text, undelivered[0].Answer)
 	}
@@ -155,7 +162,9 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 			unpaged++
 		case anyLine(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryNone }):
 			denied++
-		case anyLine(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed && a.Fate == v1.TracedHeld }) &&
+		case anyLine(func(a v1.TracedAlert) bool {
+			return a.Delivery == v1.DeliveryUnconfirmed && a.Fate == v1.TracedHeld
+		}) &&
 			!anyLine(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed && a.Fate != v1.TracedHeld }):
 			filtered++
 		case anyLine(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed }):
@@ -206,7 +215,8 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 // describeCoverage names the nodes whose records were searched, and any gaps.
 func (t *tracer) describeCoverage() string {
 	found := &t.found
-	text := fmt.Sprintf("Searched: %s, at %s %s.", human.List(found.Coverage.Nodes, "and"), t.formatTime(alert.MillisOf(found.Coverage.Until)), t.now.Format("MST"))
+	text := fmt.Sprintf("Searched: %s, at %s %s.", human.List(found.Coverage.Nodes, "and"),
+		t.formatTime(alert.MillisOf(found.Coverage.Until)), t.now.Format("MST"))
 	return joinSentences(text, t.describeGaps())
 }
 
@@ -222,7 +232,8 @@ func (t *tracer) describeGaps() string {
 		text += "."
 	}
 	if found.StoppedAt != 0 {
-		text += " Searched back to " + found.StoppedAt.Time().In(t.zone).Format("2 January, 15:04") + ". For older alerts, narrow the search or add a time."
+		text += " Searched back to " + found.StoppedAt.Time().In(t.zone).Format("2 January, 15:04") +
+			". For older alerts, narrow the search or add a time."
 	}
 	if found.CorruptBlocks > 0 {
 		text += " " + human.Count(found.CorruptBlocks, "damaged part", "damaged parts") + " of the record could not be read."
@@ -246,11 +257,13 @@ func (t *tracer) describeBlockers() string {
 	}
 
 	if more := len(blockers) - maxBlockers; more > 0 {
-		blockers = append(blockers[:maxBlockers], human.Count(more, "more destination is", "more destinations are")+" down or behind.")
+		blockers = append(blockers[:maxBlockers],
+			human.Count(more, "more destination is", "more destinations are")+" down or behind.")
 	}
 	text := strings.Join(blockers, " ") + " Changes that have not been read from SCOM yet may be missing here."
 	if len(t.DownServers) > 0 && !t.DownServers[0].At.IsZero() {
-		text += fmt.Sprintf(" The next retry of %s is at %s.", v1.OneLine(t.DownServers[0].Name), t.formatTime(alert.MillisOf(t.DownServers[0].At)))
+		text += fmt.Sprintf(" The next retry of %s is at %s.",
+			v1.OneLine(t.DownServers[0].Name), t.formatTime(alert.MillisOf(t.DownServers[0].At)))
 	}
 	return text
 }
@@ -272,7 +285,8 @@ func (t *tracer) describeBlocker(d Destination) (clause, sentence string) {
 		switch {
 		case server.OnlyGroups:
 			if d.WaitsForSCOM {
-				return "SCOM cannot select its `Groups`", t.sentenceSubject(d.Pipeline) + " waits, because SCOM cannot select its `Groups`."
+				return "SCOM cannot select its `Groups`",
+					t.sentenceSubject(d.Pipeline) + " waits, because SCOM cannot select its `Groups`."
 			}
 		case server.What == v1.TrySCOM:
 			return "SCOM is down", "SCOM" + state + "."
@@ -282,7 +296,8 @@ func (t *tracer) describeBlocker(d Destination) (clause, sentence string) {
 	}
 	switch {
 	case d.RateLimited:
-		return "it waits for a rate limit", t.sentenceSubject(d.Pipeline) + " is rate-limited, by HTTP 429 or by `MaxRequestsPerMinute`."
+		return "it waits for a rate limit", t.sentenceSubject(d.Pipeline) +
+			" is rate-limited, by HTTP 429 or by `MaxRequestsPerMinute`."
 	case d.Behind:
 		return "it is part of a backlog", t.sentenceSubject(d.Pipeline) + " has a backlog."
 	}

@@ -32,7 +32,9 @@ func (s *alertTrace) explainWithheld(line *v1.TracedAlert) {
 		line.Fate = v1.TracedWaiting
 		line.Word = "On hold"
 		s.reason = "it is on hold"
-		line.Why = joinSentences(fmt.Sprintf("It is on hold until %s (`HoldSeconds`), and is sent if it is still open then.", s.formatTime(holdEnd(e))), s.blocker(s.dest))
+		line.Why = joinSentences(
+			fmt.Sprintf("It is on hold until %s (`HoldSeconds`), and is sent if it is still open then.",
+				s.formatTime(holdEnd(e))), s.blocker(s.dest))
 		line.Do = "to send it now: " + code(s.sendCommand(line))
 	case alert.OutcomeClosedInHold:
 		s.reason = "it was closed while on hold"
@@ -93,7 +95,8 @@ func (s *alertTrace) explainAcknowledged(line *v1.TracedAlert) {
 			human.Duration(s.dest.QuietInterval) + "."
 	}
 	if e.RepeatCause == alert.RepeatDroppedForPager {
-		dropped := fmt.Sprintf("Until %s, %s keeps the failures of rules from this pager.", s.formatTime(s.muteEnd(e)), muteName(e))
+		dropped := fmt.Sprintf("Until %s, %s keeps the failures of rules from this pager.",
+			s.formatTime(s.muteEnd(e)), muteName(e))
 		line.Why = joinSentences(line.Why, dropped, s.describeMute(e))
 	}
 	line.Do = remedy + ". To send this one now: " + code(s.sendCommand(line))
