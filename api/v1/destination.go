@@ -9,7 +9,7 @@ type Destination struct {
 	State     string    `json:"state"`   // "Up to date", "Catching up", "Retrying", "Down", ...
 	Condition Condition `json:"condition"`
 	Detail    string    `json:"detail"`          // the backlog, the last alert or the cause of a fault, as of Status.Time
-	Pager     bool      `json:"pager,omitempty"` // the destination is PagerDuty, or a webhook with Pages; false from releases up to 0.5.0
+	Pager     bool      `json:"pager,omitempty"` // the destination is PagerDuty, or a webhook with the setting Pages; false from releases up to 0.5.0
 }
 
 // Label returns the destination's display name. The destination "default", which holds the LAMs

@@ -3,6 +3,6 @@
 // line and third-party programs read them. Start with status.go.
 //
 // Other programs may import the package, so its exported names are frozen and it has no third-party
-// dependencies. Some names use older words: a "LAM" is an endpoint of any destination, an "order"
-// is a request body, and "held back" means filtered out or muted.
+// dependencies. Some names need a translation: a "LAM" is an endpoint of any destination, an
+// "order" is a request body, and "held back" means filtered out or muted.
 package v1

@@ -65,7 +65,7 @@ type HistoryCause struct {
 // HistoryHour counts the outcomes of the last hour's alert changes. A change counts once for each
 // destination.
 type HistoryHour struct {
-	Known      bool           `json:"known"` // the responding node keeps a record of alerts, which the counts come from
+	Known      bool           `json:"known"` // the counts are valid; they come from the responding node's record of alerts
 	More       bool           `json:"more"`  // there were more changes than could be counted
 	Read       int            `json:"read"`  // sum of the next six fields
 	Delivered  int            `json:"delivered"`

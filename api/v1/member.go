@@ -50,7 +50,7 @@ type Member struct {
 	// Unreached lists the members that this member cannot reach, separated by spaces. It is not a
 	// slice, because a Member must stay comparable.
 	Unreached  string `json:"unreached,omitempty"`
-	ClaimFault string `json:"claimFault,omitempty"` // why the member cannot use ClaimDir
+	ClaimFault string `json:"claimFault,omitempty"` // why the member cannot use the shared folder in the setting ClaimDir
 	// Retired is "removed" or "replaced" if the member's machine has left the cluster, although the
 	// responding node still lists it.
 	Retired string `json:"retired,omitempty"`

@@ -57,7 +57,8 @@ type AtEnd string
 // The choices of AtEnd. The empty string means AtEndAll.
 const (
 	AtEndAll AtEnd = "all"
-	// AtEndMonitors does not page for a rule's failures during the mute. The rule pages at its next failure.
+	// With AtEndMonitors, a pager gets only the alerts of SCOM's monitors. A SCOM rule that failed
+	// during the mute pages at its next failure.
 	AtEndMonitors AtEnd = "monitors"
 )
 
@@ -71,8 +72,9 @@ func (a AtEnd) Effect() string {
 	return "When the mute ends, the open alerts that it held back are sent, also those of rules whose failure is over."
 }
 
-// RepeatsNote explains what happens to a rule's repeats during an operator's mute, with either
-// AtEnd. It does not apply to a weekly window, which with AtEndAll sends such a repeat at its end.
+// RepeatsNote explains what happens when a SCOM rule's alert repeats during an operator's mute,
+// with either AtEnd. It does not apply to a weekly window, which with AtEndAll sends such a repeat
+// at its end.
 const RepeatsNote = "If a rule's alert was already sent, its repeats during the mute are dropped. " +
 	"It pages at the rule's next failure after the mute, if the destination has RemindMinutes."
 

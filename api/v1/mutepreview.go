@@ -61,8 +61,9 @@ func (p MutePreview) Matches() string {
 	return ""
 }
 
-// isQuietServer reports whether the mute selects just a server that SCOM lists, and no alert. That is
-// the usual case before maintenance, so a warning would teach people to ignore warnings.
+// isQuietServer reports whether the mute names only a host, which SCOM lists and which has no
+// alerts. That is the usual case before maintenance, so a warning would teach people to ignore
+// warnings.
 func (p MutePreview) isQuietServer() bool {
 	selectsOnlyHost := p.Mute.Alert == "" && p.Mute.Object == ""
 	hasNoAlerts := p.Open+p.Closed+p.Missed == 0 && p.Unread == ""

@@ -19,7 +19,7 @@ type CloseAnswer struct {
 	// Request is the request's ID, as the outbox command lists it.
 	Request string `json:"request,omitempty"`
 	// Ignored lists up to 10 unknown keys of the request, which may be typing errors. The keys that
-	// Moogsoft's original moobot sends are not listed.
+	// Moogsoft's original moobot (its script that sends close requests) uses are not listed.
 	Ignored []string `json:"ignored,omitempty"`
 	Error   string   `json:"error,omitempty"`
 	Hint    string   `json:"hint,omitempty"`
@@ -50,7 +50,7 @@ type OutboxEntry struct {
 	Stands string `json:"stands"`
 }
 
-// SettledEntry is a completed close request. Its first fields are those of OutboxEntry.
+// SettledEntry is a completed close request. ID to From are as in OutboxEntry.
 type SettledEntry struct {
 	ID     string            `json:"id"`
 	Alert  string            `json:"alert"`

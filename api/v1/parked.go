@@ -13,7 +13,7 @@ type ParkedEntry struct {
 	Key      string    `json:"key"` // identifies the entry within its pipeline
 	Pipeline string    `json:"pipeline"`
 	Alert    string    `json:"alert"`            // the alert's ID; empty if it could not be read
-	Name     string    `json:"name"`             // the alert's name, from the record or else from the event; empty if neither has it
+	Name     string    `json:"name"`             // the alert's name, from the node's record of alerts or else from the event; empty if neither has it
 	Host     string    `json:"host"`             // from the same sources as Name
 	Object   string    `json:"object,omitempty"` // as in TracedAlert
 	At       time.Time `json:"at"`

@@ -33,8 +33,8 @@ type Pipeline struct {
 	// LastAlert is like LastSent, but ignores heartbeats and alarms. It is zero from releases up to
 	// 4abbe0e5.
 	LastAlert time.Time `json:"lastAlert,omitzero"`
-	// Paced is set if changes wait because of MaxRequestsPerMinute, except during the first read.
-	// It is false from releases up to 4abbe0e5.
+	// Paced is set if changes wait because of MaxRequestsPerMinute, except during the pipeline's
+	// first read of SCOM. It is false from releases up to 4abbe0e5.
 	Paced bool `json:"paced,omitempty"`
 	// Finding is the headline of a fault that affects the pipeline. It is empty from releases up to
 	// 4abbe0e5.
@@ -42,11 +42,12 @@ type Pipeline struct {
 	// RereadSeconds is the interval at which maintenance modes or groups are read again for the
 	// alerts that depend on them. It is 0 if there are no such alerts.
 	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
-	// Open counts the alerts that were sent or parked, and whose close was not. It is nil for a
-	// pipeline of events, on a node without settings, and from releases up to 0.5.0.
+	// Open counts the alerts that were sent or parked, and whose close has been neither sent nor
+	// parked. It is nil for a pipeline of events, on a node without settings, and from releases up
+	// to 0.5.0.
 	Open *int `json:"open,omitempty"`
-	// Skipped counts the open alerts that FirstStart has left out. It is 0 from releases up to
-	// 0.5.0.
+	// Skipped counts the open alerts that were not sent because of the setting FirstStart. It is 0
+	// from releases up to 0.5.0.
 	Skipped int `json:"skipped,omitempty"`
 }
 
@@ -109,6 +110,6 @@ func (p Pipeline) LastDelivery() time.Time {
 
 // Vanished is the response to POST /api/v1/reconcile/confirm.
 type Vanished struct {
-	Vanished int `json:"vanished"`          // vanished alerts that were waiting for the confirmation; a reconcile now closes them
+	Vanished int `json:"vanished"`          // alerts that have disappeared from SCOM, and whose closes were waiting for this confirmation
 	Skipped  int `json:"skipped,omitempty"` // alerts that were skipped after a restore, and stay unsent; summed over the destinations
 }

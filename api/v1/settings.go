@@ -90,7 +90,7 @@ type MemberKey struct {
 	PublicKey  string `json:"publicKey,omitempty"`  // an age recipient, which begins with "age1"
 	Fault      string `json:"fault,omitempty"`      // why the member has no usable key
 	Unanswered string `json:"unanswered,omitempty"` // why the key is unknown: the member is unreachable, or runs an older release
-	Replaced   bool   `json:"replaced,omitempty"`   // another member had the same key, and has replaced it
+	Replaced   bool   `json:"replaced,omitempty"`   // another member had the same key, and has replaced its own
 }
 
 // ProxyPasswordOrder is the body of POST /api/v1/config/proxy-passwords.

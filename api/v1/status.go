@@ -20,8 +20,8 @@ type Status struct {
 	Leader    string    `json:"leader"` // the leader's NodeID; empty if no leader is known
 	Term      uint64    `json:"term"`
 	Epoch     uint64    `json:"epoch"` // rises when a node continues without the others
-	// Token names the current term as the log does: "1.primary.16" is term 16 of epoch 1, which
-	// primary began. It is empty until there has been a leader.
+	// Token names the current term as the log does: "1.primary.16" is term 16 of epoch 1, an epoch
+	// that the node "primary" began. It is empty until there has been a leader.
 	Token     string     `json:"token"`
 	Verdict   Verdict    `json:"verdict"`
 	Totals    Totals     `json:"totals"`

@@ -21,7 +21,8 @@ func OneLine(text string) string {
 	}, Harmless(text))
 }
 
-// Harmless replaces the control characters in untrusted text, but keeps line breaks and tabs.
+// Harmless replaces the control characters in untrusted text, including those that change the
+// direction of writing. It keeps line breaks and tabs.
 func Harmless(text string) string {
 	return strings.Map(func(r rune) rune {
 		isUnsafeControl := unicode.IsControl(r) && r != '\n' && r != '\t'
