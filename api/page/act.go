@@ -6,7 +6,7 @@ type Outcome struct {
 	Away       bool      // the action was attempted, but failed
 	Warning    string    // set if the action succeeded with a risk, such as that delivery may stop
 	Text, Next string    // what happened, and what to do next
-	Mute       *MuteForm // the added mute, if the form could not show its matches; otherwise nil
+	Mute       *MuteForm // the mute that was just added, if its form could not show the matching alerts; otherwise nil
 }
 
 // prefixTitle puts the outcome before a page title. A nil outcome leaves the title unchanged.

@@ -50,7 +50,7 @@ func (r alertRow) Ended() bool { return r.State == "Closed" || r.State == "Resol
 
 // outcome is the state of an alert at one or more destinations.
 type outcome struct {
-	Fate, Word string // the v1.Traced value and its label; empty if the alert has no outcome at the destination
+	Fate, Word string // one of the v1.Traced* constants, and its label; empty if the alert has no outcome at the destination
 	Where      string // the destination's name; in the shared column, a list of names or a count
 	isProblem  bool   // the alert is parked, waiting or late
 }

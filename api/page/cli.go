@@ -6,7 +6,7 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// The command line uses these functions too, so that its wording agrees with the pages.
+// The command line uses the functions of this file, so that its wording agrees with the pages.
 
 // IsSingleNode reports whether information about leaders and replication can be left out. That is
 // not so for a lone node in maintenance, which still needs the form that ends the maintenance.

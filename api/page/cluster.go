@@ -19,7 +19,7 @@ type clusterView struct{ Frame }
 func (v clusterView) MemberState(m v1.Member) statusRow {
 	var r statusRow
 	r.state, r.Detail = nodeState(&v.Status, m)
-	if r.Detail == m.NotReady || m.Fault != "" { // the table shows these in a row of their own
+	if r.Detail == m.NotReady || m.Fault != "" { // the table shows NotReady and Fault in a row of their own
 		r.Detail = ""
 	}
 	return r

@@ -15,8 +15,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// templateFuncs returns the functions of the templates. The text of a finding should go through
-// "coded", which also converts its times to the page's zone.
+// templateFuncs returns the functions of the templates. A message from the status, such as a fault
+// or its remedy, should go through "coded", which also converts its times to the page's zone.
 func templateFuncs(c *clock) template.FuncMap {
 	return template.FuncMap{
 		"style": func() template.CSS { return template.CSS(stylesheet) }, // trusted: embedded files, whose hash is in the policy

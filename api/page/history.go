@@ -165,8 +165,8 @@ func (t *timeline) faultRow(f v1.HistoryFault) faultTableRow {
 		}
 	}
 
-	// The page says "caught up" and not "none lost", because an alert that has ended in the
-	// meantime pages nobody.
+	// The page says "caught up" and not "none lost", because an alert that began and ended during
+	// the fault pages nobody.
 	caughtUp := f.CaughtUp && !f.Now
 	switch {
 	case f.Late > 0:

@@ -22,7 +22,7 @@ type Frame struct {
 type layout struct {
 	Page  string // name of the page's template, and of its entry in the navigation
 	Title string // empty for the Overview
-	Live  bool   // the content refreshes itself; otherwise only the state line does
+	Live  bool   // the content refreshes itself; otherwise only the line with the overall state does
 	Form  bool   // the page may have an input for the operator token, and therefore has no script
 	Typed string // the text in the search box
 }

@@ -143,8 +143,8 @@ func MaintenanceResult(action, node string, sticky bool, result v1.Leadership, s
 	return fmt.Sprintf("%s is in maintenance. %s.", node, leaderText), fmt.Sprintf("You can stop %s now. %s", node, maintenanceEndText(isSticky(s, node, sticky)))
 }
 
-// isSticky reports whether the node's maintenance is sticky. If the status does not show the
-// maintenance yet, it returns the requested value.
+// isSticky reports whether the node's maintenance survives a restart. If the status does not show
+// the maintenance yet, it returns the requested value.
 func isSticky(s v1.Status, node string, requested bool) bool {
 	if m := s.Member(node); m.Maintenance {
 		return m.Sticky

@@ -86,9 +86,9 @@ func (o overviewView) MuteCard() muteCard {
 	return c
 }
 
-// muteURL returns the URL of the form that mutes alerts like this one. It returns "" if the alert
-// is not open, has neither a name nor a host, or this node cannot mute. The URL has the name from
-// the record, because the name in the title may be clipped.
+// muteURL returns the URL of the form that mutes alerts like r. It returns "" if the alert is not
+// open, has neither a name nor a host, or this node cannot mute. The URL has the name from the
+// search result, because the name in the title may be clipped.
 func (a Alerts) muteURL(r *alertRow) string {
 	first := &r.Lines[0].Traced
 	if r.State != "Open" || first.Name+first.Host == "" || !a.CanMute() {
@@ -104,12 +104,13 @@ func (a Alerts) muteURL(r *alertRow) string {
 	return "/act/mute?" + form.Encode()
 }
 
-// maxLinkedText keeps a URL within the size limit of a request header. A name or object that is cut
-// to this many bytes is still too long for the form, so a truncated text is never offered.
+// maxLinkedText limits a name or an object in muteURL, in bytes, so that the URL fits into a
+// request header. A text that is cut to this length is still too long for the form, so a truncated
+// text is never offered.
 const maxLinkedText = 1024
 
-// wasDelivered reports whether the destination has the alert. It also checks the outcome, because
-// the list of the latest alerts has no receipts.
+// wasDelivered reports whether the destination has the alert. It also checks Fate, because Delivery
+// is not confirmed in the list of the latest alerts.
 func (l outcomeLine) wasDelivered() bool {
 	return l.Traced.Delivery == v1.DeliveryConfirmed || l.Fate == v1.TracedDelivered || l.Fate == v1.TracedLate
 }

@@ -165,8 +165,8 @@ func (o overviewView) ParkedNow() int { return o.Parked.Count + o.Refused.Count 
 
 var urlPattern = regexp.MustCompile(`https?://[^\s<>"]*[^\s<>".,;:)]`)
 
-// LinkMembers turns the URLs of cluster members in a finding into links. Other URLs stay plain text,
-// because they may come from a server's response.
+// LinkMembers turns the URLs of cluster members in a status message into links. Other URLs stay
+// plain text, because they may come from a server's response.
 func (o overviewView) LinkMembers(text template.HTML) template.HTML {
 	return template.HTML(urlPattern.ReplaceAllStringFunc(string(text), func(found string) string { // text is already escaped
 		for _, m := range o.Members {

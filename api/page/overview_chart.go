@@ -15,7 +15,8 @@ type chart struct {
 	Peak    string
 	Drawing template.HTML // empty if there is no history yet
 
-	// Figures for the last hour. They are "–" if unknown, as on a witness, which keeps no record.
+	// Figures for the last hour. They are "–" if unknown, as on a witness, which keeps no record
+	// of alerts.
 	MedianDelay string // from the change in SCOM to its delivery
 	Filtered    string // changes, counted once for each destination
 	FilteredURL string // lists the filtered changes; empty if there are none

@@ -2,10 +2,11 @@
 // command line reuses some of their wording. Start with page.go and layout.go, then read
 // overview.go as an example of a page.
 //
-// A page consists of three files. NAME.html defines the template NAME, which is the content of
-// <main>. NAME.go has a method that calls render with a Frame, a layout and the template's data.
-// NAME.css is optional, and is appended to page.css. The header, the state line and the footer are
-// in layout.html. The template functions are in funcs.go and times.go.
+// A page typically consists of three files. NAME.html defines the template NAME, which is the
+// content of <main>. NAME.go has a method that calls render with a Frame, a layout and the
+// template's data. NAME.css is optional, and is appended to page.css. The header, the line with the
+// overall state (the "state line") and the footer are in layout.html. The template functions are
+// listed in funcs.go.
 //
 // A live page refreshes itself, and must also be listed in package api. The same template renders
 // the page and its updates, so that the two cannot differ. The script preserves the focus and open

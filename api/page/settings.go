@@ -64,8 +64,8 @@ func (s Settings) Defaults() []Setting {
 	return slices.DeleteFunc(slices.Clone(s.Values), func(v Setting) bool { return !v.Default })
 }
 
-// sealedSecret matches a sealed secret, and captures its last characters. All sealed secrets begin
-// alike, so only the end distinguishes them.
+// sealedSecret matches an encrypted ("sealed:") secret, and captures its last characters. All
+// sealed secrets begin alike, so only the end distinguishes them.
 var sealedSecret = regexp.MustCompile(`sealed:[\w+/=-]{40,}([\w+/=-]{8})`)
 
 // shortenSecrets abbreviates the sealed secrets in text. It also drops "plain:" from masked
@@ -121,8 +121,8 @@ func (s Settings) Changes(version uint64) string {
 	return human.List(names, "and")
 }
 
-// withNamedEntries returns a copy of values that identifies each list entry by its Name instead of
-// its index, because removing an entry changes the indexes of the others.
+// withNamedEntries returns a copy of values that identifies a list entry by its Name, if it has
+// one, instead of its index, because removing an entry changes the indexes of the others.
 func withNamedEntries(values []Setting) (named []Setting) {
 	names := map[string]string{}
 	for _, v := range values {

@@ -120,8 +120,9 @@ func nodeRows(s *v1.Status) []statusRow {
 	return rows
 }
 
-// maxContactAge is how long a member may be silent before it is shown as unreachable even without a
-// Fault, as for a member that is in no node.json. The verdict uses the same limit.
+// maxContactAge is how long a member may be silent before it is shown as unreachable. It matters
+// for a member without a Fault, such as a member that no node.json lists. The status's Verdict uses
+// the same limit.
 const maxContactAge = 10 * time.Second
 
 // nodeState returns a member's state, and a detail to show next to it.

@@ -18,7 +18,7 @@ type timeline struct {
 	level v1.Level  // the current level
 	since time.Time // the beginning of the history
 
-	bars     []v1.HistorySlot // at least one, and at most 24 hours
+	bars     []v1.HistorySlot // at least one; together they cover about 24 hours at most
 	step     time.Duration    // the duration of a bar
 	from, to time.Time        // the edges of the charts; the last bar ends after now
 

@@ -14,7 +14,7 @@ import (
 
 // This file draws the timeline as SVG. A chart is as wide as the page. Its x coordinates are
 // percentages, so that text keeps its shape, while the bars are in a nested SVG that stretches.
-// Height repeats the information that colour gives. The Content Security Policy forbids style
+// Levels differ in height as well as in colour. The Content Security Policy forbids style
 // attributes.
 
 // minFaultWidth is the smallest share of a chart's width that a fault gets, so that an outage of a
@@ -24,8 +24,8 @@ const minFaultWidth = 0.004
 // maxLabelledBars is the most bars that leave space for a number above each bar.
 const maxLabelledBars = 10
 
-// levelStyles lists the levels from good to bad. top is the y coordinate of a level's upper edge in
-// a strip that is 24 units high, so a worse level is taller.
+// levelStyles lists the levels in the order of painting, the worst last. top is the y coordinate of
+// a level's upper edge in a strip that is 24 units high, so a smaller top is taller.
 var levelStyles = []struct {
 	level v1.Level
 	class string
@@ -155,8 +155,8 @@ func (t *timeline) xPercent(at time.Time) float64 {
 	return min(max(100*float64(at.Sub(t.from))/float64(t.to.Sub(t.from)), 0), 100)
 }
 
-// drawAxis draws a grid line and a label at up to eight round times in the user's zone. A phone
-// shows only every second label.
+// drawAxis draws a grid line and a label at up to eight round times in the user's zone. Labels that
+// would crowd a phone get the class "wide", which hides them there.
 func (t *timeline) drawAxis(b *strings.Builder, top, bottom int) {
 	steps := []int{1, 2, 5, 10, 15, 30, 60, 120, 180} // minutes
 	step := steps[len(steps)-1]

@@ -76,12 +76,12 @@ func (c *clock) zoneText() string {
 	return name + " (" + offset + ")"
 }
 
-// utcOrQuoted matches a time in the format of findings. It also matches quoted text, so that
+// utcOrQuoted matches a UTC time as status messages write it. It also matches quoted text, so that
 // localizeTimes can skip text that comes from a user or a server.
 var utcOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`" + `|\b(\d{4}-\d\d-\d\d )?(\d\d:\d\d)(:\d\d)? UTC\b`)
 
-// localizeTimes converts the times in a finding to the page's zone. Findings use UTC, because they
-// are written once for all users, and possibly by another node.
+// localizeTimes converts the times in a status message to the page's zone. Messages use UTC,
+// because they are written once for all users, and possibly by another node.
 func (c *clock) localizeTimes(text string) string {
 	if c.offset() == 0 {
 		return text
