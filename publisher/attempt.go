@@ -123,8 +123,8 @@ func (a *attempt) pendingEvents() []int {
 // offer posts the pending events to one endpoint, until all are decided or the endpoint fails or
 // becomes a suspect.
 func (a *attempt) offer(ctx context.Context, step routeStep) {
-	// After an account's pause, send a test event first. Otherwise the same bad event could use up
-	// the single allowed request each time.
+	// If repeated 401s have paused the account, send a test event first. Only one request is
+	// allowed after each pause, and the same bad event could use it up each time.
 	if !a.dest.format.strict && step.endpoint.lastResult.pausedByServer() {
 		(&search{attempt: a, endpoint: step.endpoint, timeout: a.dest.cfg.ResponseTimeout}).tryTestEvent(ctx)
 	}
@@ -144,7 +144,7 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 	decidedAlone := 0
 	hasRetried := false
 	for len(pieces) > 0 {
-		if p := pieces[0]; decidedAlone > 1 && len(p) > 1 { // halving a run of unknown closes would double the requests
+		if p := pieces[0]; decidedAlone > 1 && len(p) > 1 { // after two such events, send singly: halving a run of closes for unknown alerts would double the requests
 			pieces = slices.Concat([][]int{p[:1], p[1:]}, pieces[1:])
 		}
 		piece := pieces[0]
@@ -176,7 +176,7 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 }
 
 // mayRetryOnce reports whether a request that got a server error should be repeated at once. That
-// applies to a working endpoint that cannot be checked with a test event.
+// applies to a working, strict endpoint that cannot be checked with a test event.
 func (a *attempt) mayRetryOnce(ep *endpoint, out result, hasRetried bool) bool {
 	return a.isStrictWithoutTestEvent() && out.label == labelServerError && out.retryAfter == 0 && !hasRetried && !ep.isFailing()
 }
@@ -214,8 +214,8 @@ func (a *attempt) reject(ep *endpoint, i int, r alert.Rejection) {
 	a.results[i] = alert.EventRejected
 }
 
-// fail records that ep is broken or down. It does nothing after a cancellation or a drain, which
-// prove nothing about ep, or if ep is only rate-limited.
+// fail records that ep is broken or down. It does nothing after a cancellation or once the caller
+// is draining, because neither proves anything about ep, nor if ep is only rate-limited.
 func (a *attempt) fail(ctx context.Context, ep *endpoint, out result) {
 	isRateLimited := a.rateLimit != nil && a.rateLimit.endpoint == ep
 	if ctx.Err() != nil || a.drained || isRateLimited {

@@ -155,8 +155,9 @@ func (ep *endpoint) trackURLFailure(out result, toCloseURL bool) {
 	}
 }
 
-// provesEndpoint reports whether the acceptance of a request shows that the endpoint works. While Url
-// fails, an accepted close must neither end the outage nor put the blame on the alerts that wait.
+// provesEndpoint reports whether the acceptance of a request shows that the endpoint works. While
+// requests to the main address (the setting Url) fail, a close that CloseUrl accepts must neither
+// end the outage nor put the blame on the alerts that wait.
 func (a *attempt) provesEndpoint(ep *endpoint, batch []alert.Event, pick []int) bool {
 	return ep.failedURLStatus == 0 || !a.dest.format.goesToCloseURL(batch, pick)
 }

@@ -19,9 +19,8 @@ type TestResult struct {
 	RateLimit      *alert.Outage // set if a rate limit prevented the test
 }
 
-// Test checks the address and credentials of a destination's first endpoint, with a request that
-// contains no event. The leader and the doctor command use it. An error means that the settings are
-// invalid.
+// Test checks the address and credentials of a destination's first endpoint, without sending an
+// alert. The leader and the doctor command use it. An error means that the settings are invalid.
 func Test(ctx context.Context, cfg Config) (TestResult, error) {
 	cfg.setDefaults()
 	format, err := newRequestFormat(cfg)
@@ -109,7 +108,7 @@ func (d *Destination) LastOK(url string) time.Time {
 	return ep.health.lastOK
 }
 
-// SecretRejected reports whether the last delivery to every endpoint failed because of a secret.
+// SecretRejected reports whether, at every endpoint, the last delivery failed because of a secret.
 func (d *Destination) SecretRejected() bool {
 	for i, ep := range d.endpoints {
 		ep.mu.Lock()

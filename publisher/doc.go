@@ -1,6 +1,7 @@
-// Package publisher posts batches of events to one destination: Moogsoft's LAMs, a webhook or a
-// vendor's service. The node creates a Destination from the settings, and a pipeline's sender
-// (package poller) calls its Publish. Start with publisher.go, then read attempt.go.
+// Package publisher posts batches of events to one destination: Moogsoft's LAMs (its HTTP receivers
+// of events), a webhook or a vendor's service. The node creates a Destination from the settings,
+// and a pipeline's sender (package poller) calls its Publish. Start with publisher.go, then read
+// attempt.go.
 //
 // The differences between types of destination are behind the interface Kind. Each vendor has a
 // subpackage with its Kind, the shape of its events and its life cycle. oauth.go adds a logon to
@@ -11,7 +12,8 @@
 // and accepts others, only that event is rejected. A single response does not show which case
 // applies. result.go classifies each response, attempt.go offers a batch to the endpoints, send.go
 // waits out rate limits, and search.go finds the events at fault. strict.go has the different rules
-// for webhooks, and closeurl.go their address for closes.
+// for receivers that check events against their own state, and closeurl.go a webhook's address for
+// closes.
 //
 // Only Moogsoft can have several endpoints: an ordered list of the LAMs of one instance. They all
 // feed the same bus, so only one is used at a time, or every event would count twice. If the

@@ -41,8 +41,9 @@ type endpoint struct {
 	progress         composeProgress
 	slowStart        slowStart
 	lastResult       result // of the latest post
-	// failedURLStatus is the HTTP status of the last request to Url, if that request failed and no
-	// request to CloseUrl has failed with the same status since. Otherwise it is 0.
+	// failedURLStatus is the HTTP status of the last request to the main address (the setting Url),
+	// if that request failed and no request to CloseUrl has failed with the same status since.
+	// Otherwise it is 0. Rate-limited requests are ignored.
 	failedURLStatus int
 
 	mu             sync.Mutex // guards all below

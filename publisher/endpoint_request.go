@@ -14,8 +14,8 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// post sends the picked events in one request. It repeats the request once if postOnce advises
-// that.
+// post sends the events of batch whose indexes are in pick, in one request. It repeats the request
+// once if postOnce advises that.
 func (ep *endpoint) post(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) result {
 	start := time.Now()
 	changed, err := ep.certs.refresh()
@@ -134,8 +134,8 @@ func (ep *endpoint) readResponse(watch *watchdog, res *http.Response) (out resul
 	return out, shouldRetry
 }
 
-// transportFailure returns the result of a request that got no complete response. If the request
-// had a connection, it may have arrived, and the result is classLost.
+// transportFailure returns the result of a request that got no complete response. The result is
+// classLost if the request may have arrived: it had a connection, which then broke or timed out.
 func (ep *endpoint) transportFailure(watch *watchdog, err error) result {
 	if cause := context.Cause(watch.ctx); cause != nil {
 		err = cause

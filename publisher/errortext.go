@@ -110,7 +110,7 @@ func explainNetworkError(err error, connectTimeout time.Duration) result {
 const (
 	// maxQuoteBytes is how much of a response is shown to the operator.
 	maxQuoteBytes = 1 << 10
-	// maxPageQuoteBytes is the lower limit for a web page, whose beginning is what matters.
+	// maxPageQuoteBytes replaces maxQuoteBytes for a web page, whose beginning is what matters.
 	maxPageQuoteBytes = 300
 )
 

@@ -39,8 +39,7 @@ type health struct {
 const (
 	basePause = 10 * time.Second
 	maxPause  = 10 * time.Minute
-	// maxRequestedPause caps the pause that an endpoint can request while another endpoint is
-	// available.
+	// maxRequestedPause caps how long an endpoint is avoided because of its Retry-After.
 	maxRequestedPause = 6 * time.Minute
 	// stableAfter is how long an endpoint must work before its past failures stop counting.
 	stableAfter = 5 * time.Minute

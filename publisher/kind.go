@@ -43,7 +43,8 @@ type RequestFormat struct {
 	// posted, and get the result alert.EventUnneeded.
 	NoCloses bool
 	// NoFalls skips an update that neither changes the alert's state nor pages, with the result
-	// alert.EventUnneeded. A pager's pipeline passes such updates on to record a fall in severity.
+	// alert.EventUnneeded. A pager's pipeline passes such updates on only to record that the
+	// severity has fallen.
 	NoFalls bool
 	// Probe is the request with which Test checks the address and the credentials. Without Probe
 	// and AcceptsEmpty, Test sends a GET, except to a webhook.
@@ -98,7 +99,7 @@ type PublishFunc func(ctx context.Context, batch []alert.Event, o alert.PublishO
 type Response struct {
 	Status        int
 	Header        http.Header
-	Body          []byte // the first 64 KiB
+	Body          []byte // the first 64 KiB or so
 	IsHTML        bool   // the body is a web page
 	IsPlainText   bool   // the body is not HTML, not JSON and not empty
 	FailureMarker string // the JSON member that reports a failure, such as `"ok": false`; empty if there is none

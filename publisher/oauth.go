@@ -122,7 +122,8 @@ func (s *oauthSession) Classify(res Response) Classification {
 
 	forbidden := res.Status == http.StatusForbidden
 	// A token with an unknown lifetime may have expired, and some receivers respond to that with a
-	// redirect or a 500. Other tokens are kept, because there can be a quota on new tokens.
+	// redirect or a 500. A token with a known lifetime is kept after such a response, because there
+	// can be a quota on new tokens.
 	mayHaveExpired := s.token.ExpiresAt.IsZero() && res.Status != http.StatusUnauthorized && res.Status != http.StatusTooManyRequests
 	shouldRenew := forbidden || mayHaveExpired
 	if shouldRenew && !class.Accepted && time.Since(s.lastSpeculativeRenewal) >= minRenewalInterval {

@@ -29,8 +29,9 @@ type Config struct {
 	ConnectTimeout  time.Duration    // TCP, proxy and TLS together; default 5 s
 	ResponseTimeout time.Duration    // longest time without upload progress or a response; default 30 s
 	ProbeInterval   time.Duration    // between two connection tests of an idle endpoint; default 10 s
-	// MaxRequestsPerMinute limits the requests with events, provided that Paces is set. Publish
-	// waits for the limit through its option Wait.
+	// MaxRequestsPerMinute limits the requests with events, provided that Paces, which holds the
+	// rate limiter of each destination, is set. Publish waits for the limit through its option
+	// Wait.
 	MaxRequestsPerMinute int
 	Paces                *retry.RateLimiters
 	// Lockout pauses the requests of a rejected account. It may be nil.
@@ -167,15 +168,14 @@ func (d *Destination) Pace() *retry.RateLimiter { return d.pace }
 // MaxEvents returns the maximum number of events in a request, or math.MaxInt if there is no limit.
 func (d *Destination) MaxEvents() int { return d.format.maxEvents }
 
-// Publish tries once to deliver the batch: to the endpoint in use and, if that fails, to the others
-// in turn. An event that an endpoint rejects while it accepts others gets the result
-// alert.EventRejected. An event that is still alert.EventPending may have arrived if a response was
-// lost. The versions of one alert keep their order.
+// Publish tries once to deliver the batch: to the most preferred endpoint that works and, if that
+// fails, to the others in turn. An event that an endpoint rejects while it accepts others gets the
+// result alert.EventRejected. An event that is still alert.EventPending may have arrived if a
+// response was lost. The versions of one alert keep their order.
 //
-// Publish never parks an event, and waits only through o.Wait. It returns when ctx ends, or after
-// at most one response timeout for each endpoint and split. It keeps no reference to the batch, but
-// modifies the events whose response was lost: it sets MayNotBeOpen on closes, and clears
-// NewToDestination.
+// Publish never parks an event, and waits only through o.Wait. It returns when ctx ends, and each
+// of its requests has a timeout. It keeps no reference to the batch, but modifies the events whose
+// response was lost: it sets MayNotBeOpen on closes, and clears NewToDestination.
 func (d *Destination) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	a := newAttempt(d, batch, o)
 	a.run(ctx)

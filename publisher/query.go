@@ -103,7 +103,7 @@ func decodeResponse(from io.Reader, into any) error {
 
 // decodeShortString decodes a string, but skips one that is too long for a key, an ID or a name,
 // because decoded strings stay in memory. It does not clip the string, which could leave half of a
-// secret.
+// secret. Values of other types are skipped too.
 func decodeShortString(d *jsontext.Decoder, into *string) error {
 	const maxBytes = 1024
 	value, err := d.ReadValue()

@@ -60,12 +60,12 @@ type result struct {
 	// rejected event.
 	summary       string
 	cause         alert.Cause
-	isHTML        bool   // the response is a web page, which comes from something in front of the receiver
+	isHTML        bool   // the response is a web page, which usually comes from something in front of the receiver
 	isPlainText   bool   // the response is not HTML, not JSON and not empty
 	failureMarker string // see Response.FailureMarker
 
 	unsent   bool // the request was not sent, because an earlier request's pause still lasts
-	repeated bool // the request was sent twice, and the first is unconfirmed
+	repeated bool // the request was sent twice, and the first may have been accepted
 	partial  bool // an earlier request for the same event was accepted
 	paused   bool // the connector has paused the endpoint or its account for retryAfter
 	paced    bool // the request was not sent, because of MaxRequestsPerMinute
@@ -105,8 +105,8 @@ func (r result) isTransient() bool {
 	return r.class == classLost || r.label == labelServerError || r.label == labelBusy
 }
 
-// pausedByServer reports whether the account is paused because the receiver rejected it repeatedly.
-// All of those rejections may have concerned one event.
+// pausedByServer reports whether the connector has paused the account because the receiver returned
+// 401 repeatedly. All of those rejections may have concerned one event.
 func (r result) pausedByServer() bool { return r.paused && r.status == http.StatusUnauthorized }
 
 // rateLimited reports whether the request hit MaxRequestsPerMinute or the receiver's own rate

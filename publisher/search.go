@@ -173,8 +173,8 @@ func (s *search) run(ctx context.Context) bool {
 }
 
 // findAcceptance determines whether the endpoint accepts anything at all, and whether it accepts
-// one of the pending events. If a strict receiver decides an event, that counts as both, so that
-// the search continues.
+// one of the pending events. An event that gets its result without being accepted (classDecided)
+// counts as both, so that the search continues.
 func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAlerts bool) {
 	testAccepted := false
 	if s.failure.class == classLost && !s.isStrictWithoutTestEvent() { // test first: the events may have arrived, and would be duplicated
@@ -260,9 +260,9 @@ func (s *search) triedAlone(i int) bool {
 	return slices.ContainsFunc(s.rejectedAlone, func(single singleRejection) bool { return single.event == i })
 }
 
-// tryTestEvent sends the test event, and reports whether the endpoint accepts it. If there is no
-// test event, it reports whether the endpoint has accepted a request in this search, or false for a
-// strict receiver.
+// tryTestEvent sends the test event, and reports whether the endpoint accepts it. If the receiver
+// accepts an empty body, that is sent instead. If there is nothing to send, it reports whether the
+// endpoint has accepted a request in this search, or false for a strict receiver.
 func (s *search) tryTestEvent(ctx context.Context) bool {
 	batch := []alert.Event{{Kind: KindTest}}
 	switch {
@@ -286,9 +286,9 @@ func (s *search) tryTestEvent(ctx context.Context) bool {
 }
 
 // decideSingles decides the events that were rejected alone, now that the endpoint has accepted
-// another request. After a transient failure, an event gets two more attempts in direct succession,
-// so that an endpoint that fails every second request cannot get an event blamed. It reports
-// whether any of the events was accepted.
+// another request. After a transient failure, an event gets up to two more attempts in direct
+// succession, so that an endpoint that fails every second request cannot get an event blamed. It
+// reports whether any of the events was accepted.
 func (s *search) decideSingles(ctx context.Context) (anyAccepted bool) {
 	singles := s.rejectedAlone
 	s.rejectedAlone = nil

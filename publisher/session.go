@@ -86,8 +86,8 @@ func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out resul
 		out.class = classUnclear
 		out.label = labelNotAccepted
 	}
-	// A 401 for an account is still searched, because the retries of one bad event must not pause
-	// the account.
+	// A 401 for a user name still leads to a search for a bad event. Otherwise the retries of one
+	// bad event could get the account paused.
 	isAccountRejected := ep.user != "" && out.status == http.StatusUnauthorized
 	if verdict.RejectsAll && !isAccountRejected {
 		out.class = classDown

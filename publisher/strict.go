@@ -23,7 +23,8 @@ func isClose(e *alert.Event) bool {
 	return e.Precaution || isClosedAlert
 }
 
-// skipFalls marks the updates that RequestFormat.NoFalls describes as unneeded.
+// skipFalls marks as unneeded the updates that neither change an alert's state nor page, such as a
+// fall in severity. It applies only with RequestFormat.NoFalls.
 func (a *attempt) skipFalls() {
 	if !a.dest.format.noFalls {
 		return

@@ -38,7 +38,8 @@ func (ep *endpoint) newTransport(cfg Config, host string) *Transport {
 	return &Transport{Transport: t, guarded: lockout.Transport{Guard: cfg.Lockout, Next: t, Owner: cfg.Name, Proxy: ep.proxy}}
 }
 
-// RoundTrip replaces an old connection, and sends the request unless its account is paused.
+// RoundTrip closes the idle connection once every maxConnectionAge, and sends the request unless
+// its account is paused.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if at := t.renewedAt.Load(); at == nil || time.Since(*at) >= maxConnectionAge {
 		t.renewedAt.Store(new(time.Now()))

@@ -58,7 +58,7 @@ func SetDefaultPath(u *url.URL, path string) {
 
 // ClassifyWrongAddress classifies a response that is not a receipt, and that the vendor's own rules
 // do not cover. A web firewall's page may concern a single alert, so that case is left to the
-// search.
+// search for a bad event (search.go).
 func ClassifyWrongAddress(res Response, service string, cause alert.Cause) Classification {
 	switch {
 	case res.Status == http.StatusNotFound, res.Status == http.StatusGone:
