@@ -25,8 +25,8 @@ const CausePath alert.Cause = "Alertmanager: path"
 
 const alertsPath = "/api/v2/alerts"
 
-// LifeCycle has open alerts sent again periodically, because Alertmanager keeps them only in
-// memory.
+// LifeCycle makes the pipeline resend open alerts periodically, because Alertmanager keeps them
+// only in memory.
 var LifeCycle = decide.LifeCycle{NeedsRefresh: true}
 
 // Kind is the publisher.Kind for one Alertmanager instance, which is used through its API v2.
@@ -138,7 +138,7 @@ func appendAlert(dst []byte, e *normalise.Event) []byte {
 		if ended {
 			severity = e.OpenSeverity()
 		}
-	} else if ended { // start and severity are unknown; without a list of firing alerts, every severity is resolved
+	} else if ended { // a cleared alarm's start and severity are unknown; firing.go finds or guesses its label sets
 		startsAt = time.Time{}
 		severity = 5
 	}

@@ -20,9 +20,10 @@ const (
 	// firingDuration is how far in the future a firing alert's endsAt is. It outlasts a change of
 	// leader and an outage of SCOM. It is also the longest that an alert can fire by mistake.
 	firingDuration = 24 * time.Hour
-	// A resolving endsAt is backdated, because Alertmanager ignores an end that is not in its past.
-	// But the end also becomes the start, and an early start skips group_wait. So maxEndBackdate is
-	// used only if the clock is in doubt, as the responses' Date may come from a proxy.
+	// The endsAt of a resolve is backdated, because Alertmanager ignores an end that is not in its
+	// past. But the end also becomes the start, and an early start skips group_wait. So
+	// maxEndBackdate is used only if Alertmanager's clock is in doubt, as when the Date of its
+	// responses comes from a proxy.
 	minEndBackdate, maxEndBackdate = 2 * time.Second, time.Minute
 	// listInterval is how often the firing alerts are listed, to find alerts that another leader
 	// has posted. listRetryInterval applies after a failure or a resolve.
@@ -122,7 +123,7 @@ func (f *firingTracker) expand(event []byte) (body []byte, id string, active []l
 	var incoming postableAlert
 	var labels map[string]string
 	if json.Unmarshal(event, &incoming) != nil || json.Unmarshal(incoming.Labels, &labels) != nil {
-		return event, "", nil // parked under another Type; let Alertmanager report the error
+		return event, "", nil // the event was parked while the destination had another Type; let Alertmanager report the error
 	}
 	id = labels[idLabel]
 	if keepFiringHost(labels, f.sets[id], string(incoming.Annotations)) {
@@ -210,10 +211,11 @@ func (f *firingTracker) track(id string, sets []labelSet) {
 	}
 }
 
-// listIfDue refreshes the firing sets when that is due. It returns an outage to hold up the first
-// post, until there is a list or Alertmanager has shown that it accepts posts but provides no list.
+// listIfDue refreshes the firing sets when that is due. Before the first post, and the first after
+// a merge, it returns an outage until there is a list, or Alertmanager has shown that it accepts
+// posts but provides no list.
 func (f *firingTracker) listIfDue(ctx context.Context, o alert.PublishOptions) *alert.Outage {
-	if !o.LastMerge.Equal(f.lastMerge) { // after a merge, the repeated closes must also resolve the other leader's sets
+	if !o.LastMerge.Equal(f.lastMerge) { // after a split brain is merged, the repeated closes must also resolve the other leader's sets
 		f.lastMerge = o.LastMerge
 		f.nextListAt = time.Time{}
 	}

@@ -12,8 +12,9 @@ var Shape = &normalise.Shape{
 	KeyField: "AlertId", NameField: "AlertName", HostField: "Computer", ObjectField: "Details.Object", PathField: "Path", FixedKey: true, AlertsOnly: true,
 }
 
-// appendRow appends a row for the table ScomAlerts_CL. An event without an alert becomes an empty
-// row, which is never stored.
+// appendRow appends a row for the table ScomAlerts_CL, or for ScomEvents_CL if e is one of SCOM's
+// events. The connector's own events, which have no alert, become an empty row that is never
+// stored.
 func appendRow(dst []byte, e *normalise.Event) []byte {
 	a := e.Alert
 	if a == nil {

@@ -48,8 +48,9 @@ func (k *Kind) Open(publisher.SessionConfig) (publisher.Session, error) {
 }
 
 // classifyNoReceipt classifies a response that is not the service's receipt. An unknown 2xx causes
-// a pause, because people may have seen the message. A firewall's page or an explicit failure does
-// not, because it may concern a single alert and must not delay the others.
+// a pause, because people may have seen the message and each retry would repeat it. A firewall's
+// page or an explicit failure does not, because it may concern a single alert and must not delay
+// the others.
 func classifyNoReceipt(res publisher.Response, service string, cause alert.Cause) publisher.Classification {
 	class := publisher.ClassifyWrongAddress(res, service, cause)
 	class.Pause = class.RejectsAll && res.Status/100 == 2

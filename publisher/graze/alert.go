@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// CallbackField is the field in which a moobot finds the address for close requests.
+// CallbackField is the field in which a moobot (a script in Moogsoft) finds the address for close
+// requests.
 const CallbackField = "custom_info.MoogConnector.ConnectorAddress"
 
 // EventFields returns the fields that an alert takes from its events, except for custom_info. The

@@ -24,13 +24,13 @@ import (
 )
 
 const (
-	// OpenSCOMAlertsFilter selects the open alerts of a SCOM connector. The moobot recognises them
-	// by the same agent.
+	// OpenSCOMAlertsFilter selects the open alerts of a SCOM connector. Moogsoft's script that
+	// sends close requests (the moobot) recognises them by the same agent.
 	OpenSCOMAlertsFilter = scomAlertsFilter + ` and state != 9`
 	scomAlertsFilter     = `agent = 'SCOM'` // single quotes: users copy this into --moogsoft-filter, and PowerShell 5.1 drops double quotes
 
-	// idsPerOpenAlert limits the search for open alerts among closed alerts, each of which costs a
-	// request.
+	// idsPerOpenAlert is how many IDs are listed for each wanted alert if Graze cannot filter out
+	// the closed alerts. Each ID costs a request.
 	idsPerOpenAlert = 10
 
 	stateClosed = 9

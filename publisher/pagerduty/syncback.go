@@ -11,8 +11,9 @@ import (
 	"scomconnector/poller/syncback"
 )
 
-// startupWindow covers a failover and the look-ups after it. Incidents that change within this time
-// before or after a reader's start are read first.
+// startupWindow covers a failover and the look-ups of single alerts after it. A scan reads the
+// incidents that changed within this time before the reader's start, and leaves older ones to the
+// look-ups. For this time after the start, it may also list the whole account.
 const startupWindow = 10 * time.Minute
 
 // Source is the syncback.Source for PagerDuty. It reads the incidents of the services in which it
@@ -98,8 +99,9 @@ func (r *reader) Scan(ctx context.Context, _ string) (changes syncback.Changes, 
 	return changes, err
 }
 
-// observeListed compares a listed incident with the cache, and adds it to changes if the state of
-// its alerts may have changed.
+// observeListed compares a listed incident with the cache. If the state of its alerts may have
+// changed, it adds requests for look-ups to changes, or a hint: a function that reads the alerts
+// later.
 func (r *reader) observeListed(listed incident, changes *syncback.Changes) {
 	cached := r.incidents[listed.ID]
 	personActed := listed.Status != triggered && listed.changedByPerson()
@@ -109,7 +111,7 @@ func (r *reader) observeListed(listed incident, changes *syncback.Changes) {
 	case cached == nil && (r.startedAt.Sub(r.localTime(listed.Changed)) > startupWindow || resolvedWithoutPerson): // left to the look-ups
 		r.incidents[listed.ID] = &cachedIncident{incident: listed}
 	case cached != nil && cached.sameState(listed):
-	case cached != nil && cached.alertCount == listed.Counts.All && cached.alertCount > 0 && listed.Status == resolved: // usually by our own event, so not worth a request
+	case cached != nil && cached.alertCount == listed.Counts.All && cached.alertCount > 0 && listed.Status == resolved: // usually resolved by our own event, so not worth a request
 		changes.States = append(changes.States, cached.lookUpRequests(personActed)...)
 		if !cached.tryUpdate(listed) {
 			r.incidents[listed.ID] = &cachedIncident{incident: listed}

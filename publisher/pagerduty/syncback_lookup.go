@@ -48,8 +48,8 @@ func (r *reader) LookUp(ctx context.Context, keys []string) ([]syncback.State, e
 	return append(slices.Concat(states, r.changedTogether(state)), state), nil
 }
 
-// minLargeGroup is the number of alerts in an incident from which one request for each would delay
-// other resolves.
+// minLargeGroup is the smallest number of our alerts in an incident for which one look-up reports
+// them all. With that many, a look-up for each would delay other resolves.
 const minLargeGroup = 20
 
 // changedTogether returns the states of the other alerts that a person has resolved or acknowledged
@@ -146,8 +146,8 @@ func (r *reader) endedState(ctx context.Context, c *cachedIncident, a incidentAl
 	state.Phase = syncback.PhaseEnded
 	switch {
 	case c.Status != resolved, c.Reason.Type == "merge_resolve_reason", c.alertCount > 1 && a.ResolvedAt.Before(c.Changed):
-		// Even one second before the incident, it may have been the connector's own delayed
-		// resolve.
+		// An alert that ended even one second before its incident may have been ended by the
+		// connector's own delayed resolve.
 		state.ID = fmt.Sprint(state.Ticket, " alone ", a.ResolvedAt.Unix())
 		state.At = r.localTime(a.ResolvedAt)
 		state.Actor = ""

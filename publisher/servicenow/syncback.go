@@ -171,8 +171,9 @@ func (s *reader) stateOf(r row) syncback.State {
 		state.Doubt = doubtNoPerson
 	}
 
-	// Beyond the outbox's retention, it is unknown whether a job had acted before the row's last
-	// edit. Only a close with resolved_by still identifies the person.
+	// The outbox remembers completed close requests only for OutboxRetention. For an older change,
+	// it is unknown whether a job had acted before the row's last edit. Only a close with
+	// resolved_by still identifies the person.
 	hasCertainCloser := state.Phase == syncback.PhaseEnded && state.Actor != "" && !state.Ambiguous
 	if s.startedAt.Sub(state.At) > syncback.OutboxRetention && !hasCertainCloser {
 		state.Doubt = syncback.DoubtTooOld
@@ -195,7 +196,8 @@ func (s *reader) attributeClose(r row, state *syncback.State) {
 	isIdle := r.Updated.Sub(lastEvent) > minIdleAge
 	delay := r.Updated.Sub(resolvedAt.Time)
 	state.IncidentOpen = !slices.Contains([]string{"6", "7", "8"}, r.IncidentState) // Resolved, Closed, Canceled
-	// The job also closes a reopened alert whose incident has stayed resolved.
+	// The job for resolved incidents also closes a reopened alert whose incident has stayed
+	// resolved, so the resolve must not be older than the last event.
 	closedByIncident := !state.IncidentOpen && !resolvedAt.Before(lastEvent) && delay >= 0 && delay <= maxJobDelay
 	// The job for idle alerts closes the alert and resolves its incident under the same user. After
 	// a person's resolve, the users differ.
@@ -223,8 +225,8 @@ func (s *reader) attributeClose(r row, state *syncback.State) {
 // can change the job's user and its idle period, so neither alone rules the job out. The period
 // counts from the row's last change and is normally whole days, and the job runs every 10 minutes.
 //
-// A new leader has not seen the row open. So it may stop retrying the close of an unhealthy
-// monitor's alert if the row is idle or was edited by a job.
+// A new leader has not seen the row open, so it doubts a close whose row is idle or was edited by a
+// job. It may therefore stop retrying a close that SCOM rejects because the monitor is unhealthy.
 func (s *reader) mayBeTimer(r row) bool {
 	changed, seen := s.lastOpen[r.ID]
 	if !seen || !s.isPerson(r, r.UpdatedBy) || r.UpdatedBy == adminUser {
