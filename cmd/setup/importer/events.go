@@ -9,9 +9,9 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// convertEventPolling continues reading SCOM's events from where Moogsoft's connector stopped, or
-// turns that off if no server can provide events. The old connector read them through the SDK, and
-// a web console has none. An address with a port could be an SDK gateway, so event polling stays on
+// convertEventPolling sets EventStart to where Moogsoft's connector stopped, or turns event polling
+// off if no server can provide SCOM's events. The old connector read them through the SDK, and a
+// web console has none. An address with a port could be an SDK gateway, so event polling stays on
 // for it.
 func (im *importer) convertEventPolling(position time.Time) {
 	const key = "IsActiveEventPolling"

@@ -38,8 +38,8 @@ func (f Finding) String() string {
 // Import converts the settings of Moogsoft's connector to a SCOMConnectorConfig.json. It keeps the
 // text, replaces the values that cannot be used, and adds a comment at such changes. answers are
 // the operator's values by key, such as "ScomServers[0].Password": "env:SCOM_PASSWORD", and a
-// missing key is added. report includes what is still open. An error means that text is not a
-// settings file, or that an answer cannot be used.
+// missing key is added. report includes the values that the operator must still supply. An error
+// means that text is not a settings file, or that an answer cannot be used.
 func Import(file string, text []byte, answers map[string]string, legacy LegacyState) (out []byte, report []Finding, err error) {
 	text = certfile.Decode(text)
 	root, fault := settings.ParseJSON(file, text)
@@ -107,7 +107,7 @@ func (im *importer) applyAnswers(answers map[string]string) error {
 }
 
 func (im *importer) isSecret(path string) bool {
-	_, name, _ := cutLast(path)
+	_, name, _ := splitKeyPath(path)
 	return slices.Contains(im.secretNames, name)
 }
 

@@ -11,8 +11,8 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// AddServers appends SCOM consoles and LAMs, each given as a JSON object, to the settings in text.
-// The rest of the text is unchanged.
+// AddServers appends SCOM consoles and LAMs, each given as a JSON object, to their lists in the
+// settings in text. A list that text lacks is skipped. The rest of the text is unchanged.
 func AddServers(text []byte, scom, moog []string) ([]byte, error) {
 	v, fault := settings.ParseJSON("the settings", text)
 	if fault != nil {

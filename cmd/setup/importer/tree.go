@@ -73,7 +73,7 @@ func (im *importer) set(path, value string) error {
 		return nil
 	}
 
-	parent, name, nested := cutLast(path)
+	parent, name, nested := splitKeyPath(path)
 	parentValue := im.root
 	if nested {
 		p, ok := im.locations[parent]
@@ -101,7 +101,7 @@ func (im *importer) set(path, value string) error {
 	return nil
 }
 
-func cutLast(path string) (parent, name string, nested bool) {
+func splitKeyPath(path string) (parent, name string, nested bool) {
 	i := strings.LastIndexByte(path, '.')
 	if i < 0 {
 		return "", path, false

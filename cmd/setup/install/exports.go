@@ -59,8 +59,8 @@ func (f *FirstNode) CheckOutputDir(outDir string) error {
 	return nil
 }
 
-// WriteExports writes the join files, the CA's files and, if there is a LAM, the moobot into
-// outDir, which must be absolute.
+// WriteExports writes the join files, the CA's files and, if there is a LAM, Moogsoft's script for
+// close requests (the moobot) into outDir, which must be absolute.
 func (f *FirstNode) WriteExports(node *settings.Node, connectorName, outDir string) ([]ExportedFile, error) {
 	settingsText, err := ReadSettings(node)
 	if err != nil {

@@ -156,6 +156,7 @@ func (f *FirstNode) Write(passwords map[string]string) (*settings.Node, error) {
 	return node, f.issueCertificates()
 }
 
+// markBootstrap writes the file that allows this node to form a new cluster.
 func markBootstrap(dataDir string) error {
 	if err := datadir.MkdirAll(dataDir, 0o700); err != nil {
 		return err
@@ -174,7 +175,7 @@ func (f *FirstNode) writeSettings(passwords map[string]string) error {
 	if err := f.write(settings.ClusterFileName, text); err != nil {
 		return err
 	}
-	if err := f.saveJournal(); err != nil { // first, because a node.json without a journal looks like a finished installation
+	if err := f.saveJournal(); err != nil { // before node.json, which without a journal looks like a finished installation
 		return err
 	}
 	if f.previous == nil && exists(f.NodeFile()) {
@@ -183,8 +184,8 @@ func (f *FirstNode) writeSettings(passwords map[string]string) error {
 	return f.write(joinfile.NodeFile, f.Draft.Nodes[0].Text)
 }
 
-// backUpEdits keeps copies of the files that a new draft replaces, unless an earlier run wrote
-// exactly their content.
+// backUpEdits keeps copies of the files that a new draft replaces, unless they still have the
+// content that an earlier run wrote.
 func (f *FirstNode) backUpEdits() error {
 	switch {
 	case f.previous == nil:

@@ -96,7 +96,7 @@ func (d Folder) isNewerThanBackup(f *joinfile.File, name string) bool {
 	return err == nil && info.ModTime().After(f.Created) && len(text) > 0 && !bytes.Equal(text, f.Files[name])
 }
 
-// backdate sets a file's modification time to the age of its content, so that a later backup
+// backdate sets a file's modification time to when its content was created, so that a later backup
 // replaces it. Errors are ignored, because a later Join would then just report the file as kept.
 func (d Folder) backdate(name string, to time.Time) {
 	if root, err := os.OpenRoot(d.Dir); err == nil {
@@ -111,7 +111,7 @@ func originText(f *joinfile.File) []byte {
 
 var originTimePattern = regexp.MustCompile(`, written (\S+), digest`)
 
-// RecordOrigin records the file that the folder, or its Members, came from.
+// RecordOrigin records that the folder, or the Members in its node.json, came from f.
 func (d Folder) RecordOrigin(f *joinfile.File) error { return d.write(originName, originText(f)) }
 
 // CheckNotOutdated returns an error if the folder has already used a later file than f. f could
