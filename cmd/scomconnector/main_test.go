@@ -42,7 +42,7 @@ const patience = 60 * time.Second
 //
 // Then follow commands, each behind "$ ", with their output: standard error's lines begin with "2> ", and an
 // exit code other than 0 is in brackets at the end. A "< FILE" gives the command something to read. {taken} is an address that somebody listens on, {free}
-// and {free2} are ones that nobody does; {node}/SCENE is a node as lead_test.go makes them up; {original} is the sample of the
+// and {free2} are ones that nobody does; {node}/SCENE is a node as leadership_test.go makes them up; {original} is the sample of the
 // original connector's manual.
 func TestGoldenTranscripts(t *testing.T) {
 	t.Parallel()
@@ -115,7 +115,7 @@ type machine struct {
 	t                  *testing.T
 	dir                string
 	taken, free, free2 string
-	node               string // URL of the scenes of lead_test.go
+	node               string // URL of the scenes of leadership_test.go
 	more               []simulator
 }
 
