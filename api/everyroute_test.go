@@ -180,7 +180,8 @@ func TestEveryRouteThatChangesIsAudited(t *testing.T) {
 		n := &node{status: healthy(), operators: "s3cret"}
 		w := s.ask(n.handler(""), header("Authorization", "Bearer s3cret"), header(operatorHeader, "alice"), s.formWith("s3cret"))
 		log := n.log.String()
-		if !strings.Contains(log, "from=192.0.2.9:50000") || s.path != closePath && !strings.Contains(log, "alice (operator token)") || strings.Contains(log, "s3cret") {
+		if !strings.Contains(log, "from=192.0.2.9:50000") ||
+			s.path != closePath && !strings.Contains(log, "alice (operator token)") || strings.Contains(log, "s3cret") {
 			t.Errorf("%s %s, answered %d: the audit is %q", s.method, s.path, w.Code, log)
 		}
 	}

@@ -112,7 +112,8 @@ func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
 
 	view.Kept = map[uint64][]page.Setting{}
 	for _, version := range view.Versions {
-		if kept, err := s.deps.Settings.Version(version.Version); err == nil { // fails if the version was dropped a moment ago
+		// Fails if the version was dropped a moment ago.
+		if kept, err := s.deps.Settings.Version(version.Version); err == nil {
 			view.Kept[version.Version] = s.deps.Settings.Values(kept.Text)
 		}
 	}
@@ -142,7 +143,8 @@ func writeFormPage(w http.ResponseWriter, code int, text string, err error) {
 
 func sendHTML(w http.ResponseWriter, policy string, code int, text string, err error) {
 	if err != nil {
-		writeInternalError(w, "the page cannot be shown: "+err.Error(), "read /api/v1/status or use the command line instead, and report this as a bug")
+		writeInternalError(w, "the page cannot be shown: "+err.Error(),
+			"read /api/v1/status or use the command line instead, and report this as a bug")
 		return
 	}
 	w.Header().Set("Content-Security-Policy", policy)

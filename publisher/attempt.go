@@ -64,7 +64,14 @@ const (
 )
 
 func newAttempt(dest *Destination, batch []alert.Event, options alert.PublishOptions) *attempt {
-	return &attempt{dest: dest, startedAt: time.Now(), recovered: dest.recoverySignal(), batch: batch, options: options, results: make([]alert.EventResult, len(batch))}
+	return &attempt{
+		dest:      dest,
+		startedAt: time.Now(),
+		recovered: dest.recoverySignal(),
+		batch:     batch,
+		options:   options,
+		results:   make([]alert.EventResult, len(batch)),
+	}
 }
 
 // run decides the events that need no request, and then offers the others to each endpoint until
@@ -131,7 +138,8 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 
 	pending := a.pendingEvents()
 	if step.halfOpen {
-		if out := a.postPiece(ctx, step.endpoint, pending[:1], min(halfOpenTimeout, a.dest.cfg.ResponseTimeout)); out.class != classAccepted {
+		if out := a.postPiece(ctx, step.endpoint, pending[:1],
+			min(halfOpenTimeout, a.dest.cfg.ResponseTimeout)); out.class != classAccepted {
 			a.fail(ctx, step.endpoint, out)
 			return
 		}
@@ -144,7 +152,9 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 	decidedAlone := 0
 	hasRetried := false
 	for len(pieces) > 0 {
-		if p := pieces[0]; decidedAlone > 1 && len(p) > 1 { // after two such events, send singly: halving a run of closes for unknown alerts would double the requests
+		// After two such events, send singly: halving a run of closes for unknown alerts would
+		// double the requests.
+		if p := pieces[0]; decidedAlone > 1 && len(p) > 1 {
 			pieces = slices.Concat([][]int{p[:1], p[1:]}, pieces[1:])
 		}
 		piece := pieces[0]
@@ -169,7 +179,10 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 		case a.mayRetryOnce(step.endpoint, out, hasRetried):
 			hasRetried = true // a single 503 is no outage
 		default:
-			a.suspects = append(a.suspects, suspect{endpointFailure: endpointFailure{endpoint: step.endpoint, result: out}, piece: piece})
+			a.suspects = append(a.suspects, suspect{
+				endpointFailure: endpointFailure{endpoint: step.endpoint, result: out},
+				piece:           piece,
+			})
 			return
 		}
 	}
@@ -178,7 +191,8 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 // mayRetryOnce reports whether a request that got a server error should be repeated at once. That
 // applies to a working, strict endpoint that cannot be checked with a test event.
 func (a *attempt) mayRetryOnce(ep *endpoint, out result, hasRetried bool) bool {
-	return a.isStrictWithoutTestEvent() && out.label == labelServerError && out.retryAfter == 0 && !hasRetried && !ep.isFailing()
+	return a.isStrictWithoutTestEvent() && out.label == labelServerError && out.retryAfter == 0 && !hasRetried &&
+		!ep.isFailing()
 }
 
 // isStrictWithoutTestEvent reports whether the destination is strict (see strict.go), and the

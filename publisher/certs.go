@@ -41,7 +41,12 @@ type certStore struct {
 
 // newCertStore returns the certStore of an endpoint. It does not read the files yet.
 func newCertStore(c EndpointConfig, kind Kind) *certStore {
-	s := &certStore{caFile: c.PublicKeyFile, caSetting: "MoogPublicKey", certFile: c.ClientCertFile, keyFile: c.ClientKeyFile}
+	s := &certStore{
+		caFile:    c.PublicKeyFile,
+		caSetting: "MoogPublicKey",
+		certFile:  c.ClientCertFile,
+		keyFile:   c.ClientKeyFile,
+	}
 	if kind != nil {
 		s.caSetting = "CaFile"
 	}
@@ -150,7 +155,8 @@ func (s *certStore) checkClientCertExpiry() error {
 	if s.clientCert == nil || !s.clientCertRequested.Load() || time.Now().Before(s.clientCert.Leaf.NotAfter) {
 		return nil
 	}
-	return &fileError{fmt.Errorf("ClientCertFile %s expired on %s", s.certFile, s.clientCert.Leaf.NotAfter.UTC().Format(time.DateOnly))}
+	return &fileError{fmt.Errorf("ClientCertFile %s expired on %s",
+		s.certFile, s.clientCert.Leaf.NotAfter.UTC().Format(time.DateOnly))}
 }
 
 var errNotPinned = errors.New("the server's certificate is not the one in the settings")

@@ -24,9 +24,17 @@ type connSet struct {
 	conns map[*trackedConn]struct{}
 }
 
-func newConnSet(dialFunc func(ctx context.Context, network, addr string) (net.Conn, error), timeout time.Duration) *connSet {
+func newConnSet(
+	dialFunc func(ctx context.Context, network, addr string) (net.Conn, error), timeout time.Duration,
+) *connSet {
 	lifetime, cancel := context.WithCancel(context.Background())
-	return &connSet{dialFunc: dialFunc, timeout: timeout, lifetime: lifetime, cancel: cancel, conns: map[*trackedConn]struct{}{}}
+	return &connSet{
+		dialFunc: dialFunc,
+		timeout:  timeout,
+		lifetime: lifetime,
+		cancel:   cancel,
+		conns:    map[*trackedConn]struct{}{},
+	}
 }
 
 // dial opens and tracks a connection, within the timeout. It fails after close.

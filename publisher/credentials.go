@@ -76,7 +76,8 @@ func (ep *endpoint) test(ctx context.Context, cfg Config, format *requestFormat)
 	return out, !responded || out.status == http.StatusUnauthorized // any other status may only concern the method GET
 }
 
-// rejectsAll reports whether the receiver has responded with an error that is not about the request's content.
+// rejectsAll reports whether the receiver has responded with an error that is not about the
+// request's content.
 func (r result) rejectsAll() bool {
 	concernsEndpoint := r.class == classDown || r.class == classLost || r.label == labelAuth
 	return r.status != 0 && concernsEndpoint

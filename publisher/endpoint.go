@@ -68,7 +68,13 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 		return nil, fmt.Errorf("server %q: %w", cfg.Name, err)
 	}
 	publicURL, _ := parseTarget(cfg.URL) // Target has already checked it
-	ep := &endpoint{name: cfg.Name, user: cfg.Username, password: cfg.Password, conns: conns, connectTimeout: destCfg.ConnectTimeout}
+	ep := &endpoint{
+		name:           cfg.Name,
+		user:           cfg.Username,
+		password:       cfg.Password,
+		conns:          conns,
+		connectTimeout: destCfg.ConnectTimeout,
+	}
 	if u := target.User; u != nil && ep.user == "" {
 		ep.user = u.Username()
 		ep.password, _ = u.Password()
@@ -98,7 +104,12 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	ep.transport.guarded.Address = target.String()
 
 	if destCfg.Kind != nil {
-		sessionCfg := SessionConfig{URL: target, NewTransport: func(host string) *Transport { return ep.newTransport(destCfg, host) }, Dial: conns.dial, Secrets: ep.configuredSecrets}
+		sessionCfg := SessionConfig{
+			URL:          target,
+			NewTransport: func(host string) *Transport { return ep.newTransport(destCfg, host) },
+			Dial:         conns.dial,
+			Secrets:      ep.configuredSecrets,
+		}
 		ep.session, err = destCfg.Kind.Open(sessionCfg)
 		if err != nil {
 			return nil, err
@@ -159,7 +170,10 @@ func (ep *endpoint) sizeLimit(hardCap int, now time.Time) int {
 func (c Config) Secrets() redact.Set {
 	secrets := redact.Set{Tokens: c.SecretKeys}.With(c.AuthToken)
 	for _, cfg := range c.Endpoints {
-		secrets.Logins = append(secrets.Logins, redact.Login{User: cfg.Username, Password: cfg.Password}, redact.Login{User: cfg.ProxyUsername, Password: cfg.ProxyPassword})
+		secrets.Logins = append(secrets.Logins, redact.Login{
+			User:     cfg.Username,
+			Password: cfg.Password,
+		}, redact.Login{User: cfg.ProxyUsername, Password: cfg.ProxyPassword})
 		if target, err := cfg.Target(); err == nil {
 			password, _ := target.User.Password()
 			secrets.Logins = append(secrets.Logins, redact.Login{User: target.User.Username(), Password: password})

@@ -16,7 +16,9 @@ import (
 
 // post sends the events of batch whose indexes are in pick, in one request. It repeats the request
 // once if postOnce advises that.
-func (ep *endpoint) post(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) result {
+func (ep *endpoint) post(
+	ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration,
+) result {
 	start := time.Now()
 	changed, err := ep.certs.refresh()
 	if err != nil {
@@ -38,7 +40,8 @@ func (ep *endpoint) post(ctx context.Context, format *requestFormat, batch []ale
 		out.repeated = first.unconfirmed()
 	}
 
-	if out.summary != "" && out.status != 0 && format.goesToCloseURL(batch, pick) { // the remedy may name Url, so say which address failed
+	// The remedy may name Url, so say which address failed.
+	if out.summary != "" && out.status != 0 && format.goesToCloseURL(batch, pick) {
 		out.summary += " at CloseUrl"
 	}
 	out.latency = time.Since(start)
@@ -49,7 +52,9 @@ func (ep *endpoint) post(ctx context.Context, format *requestFormat, batch []ale
 // reused connection broke before any response. The latter is not the server's fault, because it may
 // just have closed the idle connection. The retry can duplicate the batch, as after any lost
 // response.
-func (ep *endpoint) postOnce(ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration) (out result, shouldRetry bool) {
+func (ep *endpoint) postOnce(
+	ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration,
+) (out result, shouldRetry bool) {
 	header, out, ok := ep.sign(ctx, timeout)
 	if !ok {
 		return out, false
@@ -64,7 +69,11 @@ func (ep *endpoint) postOnce(ctx context.Context, format *requestFormat, batch [
 		req.URL, err = format.closeURL.Expand(batch[pick[0]].Body)
 	}
 	if err != nil {
-		return result{label: labelTransport, summary: "the request could not be made", err: ep.secrets().HideError(err)}, false
+		return result{
+			label:   labelTransport,
+			summary: "the request could not be made",
+			err:     ep.secrets().HideError(err),
+		}, false
 	}
 	req.Body = body
 	req.ContentLength = int64(size)
@@ -80,13 +89,19 @@ func (ep *endpoint) postOnce(ctx context.Context, format *requestFormat, batch [
 	out, shouldRetry = ep.readResponse(watch, res)
 	if !body.detach() && out.class == classAccepted {
 		// The server cannot have accepted a body that it has not read.
-		out = result{label: labelNotAccepted, status: out.status, summary: "responded before it had received the events", cause: ep.cause(alert.CauseEndpointPath)}
+		out = result{
+			label:   labelNotAccepted,
+			status:  out.status,
+			summary: "responded before it had received the events",
+			cause:   ep.cause(alert.CauseEndpointPath),
+		}
 	}
 	return out, shouldRetry
 }
 
 func (ep *endpoint) newRequest(watch *watchdog, method string, header http.Header) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(watch.ctx, watch.trace()), method, ep.target.String(), nil)
+	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(watch.ctx, watch.trace()), method,
+		ep.target.String(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +170,9 @@ func (ep *endpoint) transportFailure(watch *watchdog, err error) result {
 
 // get sends a GET request. A 2xx response is passed to read, unless read is nil. Other responses
 // are classified like responses to events.
-func (ep *endpoint) get(ctx context.Context, query url.Values, timeout time.Duration, read func(*http.Response, func()) error) (out result, responded bool) {
+func (ep *endpoint) get(
+	ctx context.Context, query url.Values, timeout time.Duration, read func(*http.Response, func()) error,
+) (out result, responded bool) {
 	header, out, ok := ep.sign(ctx, timeout)
 	if !ok {
 		return out, false
@@ -189,7 +206,15 @@ func (ep *endpoint) get(ctx context.Context, query url.Values, timeout time.Dura
 // outage converts a failed result to the error that callers see.
 func (ep *endpoint) outage(out result) *alert.Outage {
 	return &alert.Outage{
-		Endpoint: ep.name, Label: ep.displayName(), Status: out.status, RetryAfter: out.retryAfter, RateLimited: out.rateLimited(), Paced: out.paced,
-		Err: out.asError(), Summary: out.summary, Cause: out.cause, ResponseText: out.responseOrError(),
+		Endpoint:     ep.name,
+		Label:        ep.displayName(),
+		Status:       out.status,
+		RetryAfter:   out.retryAfter,
+		RateLimited:  out.rateLimited(),
+		Paced:        out.paced,
+		Err:          out.asError(),
+		Summary:      out.summary,
+		Cause:        out.cause,
+		ResponseText: out.responseOrError(),
 	}
 }

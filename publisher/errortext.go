@@ -124,7 +124,8 @@ var (
 	// seconds.
 	embeddedData = regexp.MustCompile(`;base64,[A-Za-z0-9+/]{256,}`)
 	// serverSignature matches the signature that web servers put on their own error pages.
-	serverSignature = regexp.MustCompile(`(?i)\b(nginx|openresty|apache)(/[\w.]+)?(\s*\([^)]*\))?(\s+server at \S+ port \d+)?`)
+	serverSignature = regexp.MustCompile(
+		`(?i)\b(nginx|openresty|apache)(/[\w.]+)?(\s*\([^)]*\))?(\s+server at \S+ port \d+)?`)
 )
 
 // pageText returns the visible text of a web page. It returns "" if the page shows only the status

@@ -63,7 +63,12 @@ func (o OAuth2) Open(cfg SessionConfig) (Session, error) {
 		return nil, errors.New("TokenUrl is not a URL")
 	}
 	s := &oauthSession{
-		client:    clientcredentials.Config{TokenURL: tokenURL.String(), ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scopes: strings.Fields(o.Scope)},
+		client: clientcredentials.Config{
+			TokenURL:     tokenURL.String(),
+			ClientID:     o.ClientID,
+			ClientSecret: o.ClientSecret,
+			Scopes:       strings.Fields(o.Scope),
+		},
 		transport: cfg.NewTransport(tokenURL.Hostname()),
 		secrets:   cfg.Secrets,
 		auths:     o.clientAuths(),
@@ -109,9 +114,11 @@ func (s *oauthSession) Sign(ctx context.Context, h http.Header) error {
 }
 
 func (s *oauthSession) Secrets() []string {
-	basic := base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(s.client.ClientID) + ":" + url.QueryEscape(s.client.ClientSecret)))
+	basic := base64.StdEncoding.EncodeToString(
+		[]byte(url.QueryEscape(s.client.ClientID) + ":" + url.QueryEscape(s.client.ClientSecret)))
 	unencoded := base64.StdEncoding.EncodeToString([]byte(s.client.ClientID + ":" + s.client.ClientSecret))
-	return append([]string{s.client.ClientSecret, basic, unencoded, s.token.Value, s.previousToken}, s.Session.Secrets()...)
+	return append([]string{s.client.ClientSecret, basic, unencoded, s.token.Value, s.previousToken},
+		s.Session.Secrets()...)
 }
 
 // Classify interprets a response, and arranges for a rejected token to be replaced. Only the first
@@ -124,7 +131,8 @@ func (s *oauthSession) Classify(res Response) Classification {
 	// A token with an unknown lifetime may have expired, and some receivers respond to that with a
 	// redirect or a 500. A token with a known lifetime is kept after such a response, because there
 	// can be a quota on new tokens.
-	mayHaveExpired := s.token.ExpiresAt.IsZero() && res.Status != http.StatusUnauthorized && res.Status != http.StatusTooManyRequests
+	mayHaveExpired := s.token.ExpiresAt.IsZero() && res.Status != http.StatusUnauthorized &&
+		res.Status != http.StatusTooManyRequests
 	shouldRenew := forbidden || mayHaveExpired
 	if shouldRenew && !class.Accepted && time.Since(s.lastSpeculativeRenewal) >= minRenewalInterval {
 		s.lastSpeculativeRenewal = time.Now()
@@ -140,7 +148,12 @@ func (s *oauthSession) Classify(res Response) Classification {
 	}
 	s.previousToken = s.token.Value
 	s.token = Token{}
-	return Classification{CredentialsExpired: !wasRejected, RejectsAll: true, Summary: "does not accept the access token", Cause: CauseOAuthToken}
+	return Classification{
+		CredentialsExpired: !wasRejected,
+		RejectsAll:         true,
+		Summary:            "does not accept the access token",
+		Cause:              CauseOAuthToken,
+	}
 }
 
 // RoundTrip sends the oauth2 library's requests. It reads the body itself, because the library
@@ -190,19 +203,28 @@ func (s *oauthSession) logOn(ctx context.Context) (Token, error) {
 	defer s.transport.CloseIdleConnections()
 	// Do not follow redirects, which would send the secret to an address that is not in the
 	// settings.
-	client := &http.Client{Transport: s, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := &http.Client{
+		Transport:     s,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	issued, err := s.requestToken(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if netErr, ok := errors.AsType[*url.Error](err); ok {
 		out := explainNetworkError(netErr.Err, s.transport.TLSHandshakeTimeout)
 		if out.label == labelTLS || out.status != 0 { // the remedy for the destination's own TLS or proxy settings applies
 			return Token{}, netErr.Err
 		}
-		return Token{}, &SignError{Summary: "cannot log on: the server in TokenUrl " + out.summary, Cause: CauseOAuthServer, Err: out.err, Transient: true}
+		return Token{}, &SignError{
+			Summary:   "cannot log on: the server in TokenUrl " + out.summary,
+			Cause:     CauseOAuthServer,
+			Err:       out.err,
+			Transient: true,
+		}
 	}
 	if rejection, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		return Token{}, s.explainRejection(rejection)
 	}
-	if err != nil || !httpguts.ValidHeaderFieldValue(issued.AccessToken) { // do not show the response: it may hold a token that cannot be redacted
+	// Do not show the response: it may hold a token that cannot be redacted.
+	if err != nil || !httpguts.ValidHeaderFieldValue(issued.AccessToken) {
 		return Token{}, &SignError{Summary: "cannot log on: TokenUrl responds without a token", Cause: CauseOAuthServer}
 	}
 
@@ -230,7 +252,8 @@ func (s *oauthSession) explainRejection(rejection *oauth2.RetrieveError) *SignEr
 	}
 	signErr.Summary = "cannot log on: " + signErr.Summary + " (HTTP " + statusText(status) + ")"
 	if rejection.ErrorCode != "" {
-		message := s.secrets.With(s.Secrets()...).Hide(rejection.ErrorCode + " " + rejection.ErrorDescription) // redact first, because clipping could leave part of a secret
+		// Redact first, because clipping could leave part of a secret.
+		message := s.secrets.With(s.Secrets()...).Hide(rejection.ErrorCode + " " + rejection.ErrorDescription)
 		signErr.Err = errors.New(human.Clip(strings.Join(strings.Fields(message), " "), maxQuoteBytes))
 	}
 	return signErr

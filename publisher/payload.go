@@ -98,7 +98,15 @@ func (f *requestFormat) size(batch []alert.Event, pick []int) int {
 }
 
 func newPayload(f *requestFormat, batch []alert.Event, pick []int, progress func()) *payload {
-	return &payload{tail: f.tail, skipBytes: f.skipBytes, batch: batch, pick: pick, chunk: f.headFor(batch, pick), unreadBytes: f.size(batch, pick), onProgress: progress}
+	return &payload{
+		tail:        f.tail,
+		skipBytes:   f.skipBytes,
+		batch:       batch,
+		pick:        pick,
+		chunk:       f.headFor(batch, pick),
+		unreadBytes: f.size(batch, pick),
+		onProgress:  progress,
+	}
 }
 
 var comma = []byte{','}

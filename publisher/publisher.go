@@ -20,15 +20,16 @@ import (
 
 // Config describes one destination. A zero duration or size selects the default.
 type Config struct {
-	Name            string
-	Kind            Kind             // nil means Moogsoft's LAMs
-	Endpoints       []EndpointConfig // in order of preference; at least one
-	AuthToken       string           // sent to a LAM in the body, unless it is empty
-	SecretKeys      []string         // keys of all of the vendor's APIs, only for redaction: one API may echo another's key
-	MaxPayloadBytes int              // hard cap on a request body; default 1 MiB
-	ConnectTimeout  time.Duration    // TCP, proxy and TLS together; default 5 s
-	ResponseTimeout time.Duration    // longest time without upload progress or a response; default 30 s
-	ProbeInterval   time.Duration    // between two connection tests of an idle endpoint; default 10 s
+	Name      string
+	Kind      Kind             // nil means Moogsoft's LAMs
+	Endpoints []EndpointConfig // in order of preference; at least one
+	AuthToken string           // sent to a LAM in the body, unless it is empty
+	// Keys of all of the vendor's APIs, only for redaction: one API may echo another's key.
+	SecretKeys      []string
+	MaxPayloadBytes int           // hard cap on a request body; default 1 MiB
+	ConnectTimeout  time.Duration // TCP, proxy and TLS together; default 5 s
+	ResponseTimeout time.Duration // longest time without upload progress or a response; default 30 s
+	ProbeInterval   time.Duration // between two connection tests of an idle endpoint; default 10 s
 	// MaxRequestsPerMinute limits the requests with events, provided that Paces, which holds the
 	// rate limiter of each destination, is set. Publish waits for the limit through its option
 	// Wait.
@@ -113,7 +114,13 @@ func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 			cfg.Name, format.maxBytes, format.maxBytes-format.capacity()+2)
 	}
 
-	d := &Destination{cfg: cfg, log: log.Named("publisher").With("destination", cfg.Name), metrics: m, format: format, recovered: make(chan struct{})}
+	d := &Destination{
+		cfg:       cfg,
+		log:       log.Named("publisher").With("destination", cfg.Name),
+		metrics:   m,
+		format:    format,
+		recovered: make(chan struct{}),
+	}
 	d.conns = newConnSet(cfg.Dial, cfg.ConnectTimeout)
 	d.pace = cfg.Paces.For(cfg.Name, cfg.MaxRequestsPerMinute)
 	usedNames := map[string]bool{}

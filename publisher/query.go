@@ -84,7 +84,8 @@ func (q *Querier) Get(ctx context.Context, path string, query url.Values, into a
 // memory.
 func decodeResponse(from io.Reader, into any) error {
 	body := &io.LimitedReader{R: from, N: maxQueryResponseBytes}
-	err := json.UnmarshalRead(body, into, json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
+	err := json.UnmarshalRead(body, into, json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true),
+		jsontext.AllowDuplicateNames(true),
 		json.WithUnmarshalers(json.UnmarshalFromFunc(decodeShortString)))
 	_, isSyntaxError := errors.AsType[*jsontext.SyntacticError](err)
 	_, isSemanticError := errors.AsType[*json.SemanticError](err)

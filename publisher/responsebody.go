@@ -39,7 +39,8 @@ func detectBodyKind(contentType string, body []byte) bodyKind {
 
 var (
 	htmlRoot = regexp.MustCompile(`(?i)<(!doctype\s+)?html[\s>]`)
-	htmlTag  = regexp.MustCompile(`(?i)<(head|body|title|meta|script|iframe|form|input|div|span|center|table|pre|img|h[1-6]|br|p|a|b)[\s/>]`)
+	htmlTag  = regexp.MustCompile(
+		`(?i)<(head|body|title|meta|script|iframe|form|input|div|span|center|table|pre|img|h[1-6]|br|p|a|b)[\s/>]`)
 )
 
 // isWebPage reports whether body has HTML markup. The header is not enough, because Slack labels
@@ -58,7 +59,8 @@ func isWebPage(contentType string, body []byte) bool {
 
 // blockPage matches the pages with which web firewalls block a request. Some firewalls send them
 // with status 200.
-var blockPage = regexp.MustCompile(`(?i)\b(support|incident|event|request|reference) ?(id|#|number)\b|firewall|was (rejected|blocked)|(been|is) blocked|security policy|access denied`)
+var blockPage = regexp.MustCompile(
+	`(?i)\b(support|incident|event|request|reference) ?(id|#|number)\b|firewall|was (rejected|blocked)|(been|is) blocked|security policy|access denied`)
 
 func isBlockPage(page []byte) bool { return blockPage.Match(page) }
 

@@ -18,12 +18,14 @@ import (
 type resultClass uint8
 
 const (
-	classDown     resultClass = iota // unreachable, paused, rate-limited or known to reject everything; no event is at fault
-	classAccepted                    // for a LAM: 2xx, with JSON that reports no failure or with an empty body
-	classTooLarge                    // 413: the request must be split
-	classUnclear                     // any other response: the endpoint rejects either everything or only this request
-	classLost                        // the connection broke or timed out: like classUnclear, but the events may have arrived
-	classDecided                     // not accepted, but the events have their results; see strict.go
+	// Unreachable, paused, rate-limited or known to reject everything; no event is at fault.
+	classDown     resultClass = iota
+	classAccepted             // for a LAM: 2xx, with JSON that reports no failure or with an empty body
+	classTooLarge             // 413: the request must be split
+	classUnclear              // any other response: the endpoint rejects either everything or only this request
+	// The connection broke or timed out: like classUnclear, but the events may have arrived.
+	classLost
+	classDecided // not accepted, but the events have their results; see strict.go
 )
 
 // outcomeLabel is the value of the label "outcome" in the metric scomconnector_publish_total.
@@ -222,7 +224,8 @@ func (r result) describeRejection(receiver string) (summary string, cause alert.
 	case r.cause == alert.CauseEndpointNeedsClientCert.ForNonLAM():
 		return receiver + " " + r.summary, r.cause
 	case r.isHTML && r.status < 500:
-		return "a web firewall or proxy in front of " + receiver + " rejects it (" + httpStatus + ")", alert.CauseEventFirewall
+		return "a web firewall or proxy in front of " + receiver + " rejects it (" + httpStatus + ")",
+			alert.CauseEventFirewall
 	case r.status >= 500:
 		return receiver + " fails on it (" + httpStatus + ")", alert.CauseEventFails
 	case r.status < 300:

@@ -88,7 +88,8 @@ func (a *attempt) examine(ctx context.Context, suspect suspect) bool {
 		})
 	}
 
-	isKnownFailure := suspect.endpoint.blanketRejection.matches(suspect.result, time.Now()) && !a.isStrictWithoutTestEvent()
+	isKnownFailure := suspect.endpoint.blanketRejection.matches(suspect.result, time.Now()) &&
+		!a.isStrictWithoutTestEvent()
 	// A requested pause is honoured without a search, but only the first time.
 	isFirstPause := suspect.result.retryAfter > 0 && !suspect.endpoint.isFailing()
 	if isKnownFailure || isFirstPause {
@@ -177,7 +178,8 @@ func (s *search) run(ctx context.Context) bool {
 // counts as both, so that the search continues.
 func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAlerts bool) {
 	testAccepted := false
-	if s.failure.class == classLost && !s.isStrictWithoutTestEvent() { // test first: the events may have arrived, and would be duplicated
+	// Test first: the events may have arrived, and would be duplicated.
+	if s.failure.class == classLost && !s.isStrictWithoutTestEvent() {
 		testAccepted = s.tryTestEvent(ctx)
 		if !testAccepted {
 			return false, false
@@ -195,7 +197,11 @@ func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAl
 			s.failure = out
 			return false, false
 		}
-		s.rejectedAlone = append(s.rejectedAlone, singleRejection{event: i, result: out, acceptedBefore: s.endpoint.acceptedRequests.Load()})
+		s.rejectedAlone = append(s.rejectedAlone, singleRejection{
+			event:          i,
+			result:         out,
+			acceptedBefore: s.endpoint.acceptedRequests.Load(),
+		})
 		candidates = candidates[:n-1]
 	}
 
@@ -219,7 +225,11 @@ func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAl
 			s.failure = out
 			return false, false
 		case out.class != classDown && s.isStrictWithoutTestEvent():
-			s.rejectedAlone = append(s.rejectedAlone, singleRejection{event: i, result: out, acceptedBefore: s.endpoint.acceptedRequests.Load()})
+			s.rejectedAlone = append(s.rejectedAlone, singleRejection{
+				event:          i,
+				result:         out,
+				acceptedBefore: s.endpoint.acceptedRequests.Load(),
+			})
 		}
 	}
 	return testAccepted, false
@@ -317,7 +327,13 @@ func (s *search) blame(single singleRejection, withOthers bool) {
 // rejection describes out as the rejection of one event.
 func (ep *endpoint) rejection(out result, acceptedBefore uint64) alert.Rejection {
 	summary, cause := out.describeRejection(ep.displayName())
-	return alert.Rejection{Status: out.status, ResponseText: out.responseOrError(), AcceptedCount: acceptedBefore, Summary: summary, Remedy: ep.cause(cause).Remedy()}
+	return alert.Rejection{
+		Status:        out.status,
+		ResponseText:  out.responseOrError(),
+		AcceptedCount: acceptedBefore,
+		Summary:       summary,
+		Remedy:        ep.cause(cause).Remedy(),
+	}
 }
 
 // bisect sends the pending events in ever smaller pieces. It stops when no piece is left or too
@@ -347,7 +363,11 @@ func (s *search) bisect(ctx context.Context) result {
 			}
 			pieces = s.splitFirst(pieces)
 		default:
-			s.rejectedAlone = append(s.rejectedAlone, singleRejection{event: piece[0], result: out, acceptedBefore: s.endpoint.acceptedRequests.Load()})
+			s.rejectedAlone = append(s.rejectedAlone, singleRejection{
+				event:          piece[0],
+				result:         out,
+				acceptedBefore: s.endpoint.acceptedRequests.Load(),
+			})
 			pieces = pieces[1:]
 		}
 	}
@@ -359,7 +379,8 @@ func (s *search) splitFirst(pieces [][]int) [][]int {
 	if len(pieces[0]) < 2 {
 		return pieces
 	}
-	if s.failure.status == http.StatusUnauthorized { // halves could be rejected so often in a row that the account is paused
+	// Halves could be rejected so often in a row that the account is paused.
+	if s.failure.status == http.StatusUnauthorized {
 		return slices.Concat(slices.Collect(slices.Chunk(pieces[0], 1)), pieces[1:])
 	}
 	return slices.Concat(s.halve(pieces[0]), pieces[1:])
@@ -368,7 +389,8 @@ func (s *search) splitFirst(pieces [][]int) [][]int {
 // inferSizeLimit records a size limit for the endpoint if the search shows that only the size of
 // requests was rejected.
 func (s *search) inferSizeLimit() {
-	if len(s.rejections) > 0 || slices.Contains(s.results, alert.EventUnneeded) || s.rejectedMultiEvent < minRejectionsForLimit || s.largestAccepted >= s.smallestRejected {
+	if len(s.rejections) > 0 || slices.Contains(s.results, alert.EventUnneeded) ||
+		s.rejectedMultiEvent < minRejectionsForLimit || s.largestAccepted >= s.smallestRejected {
 		return
 	}
 	limit := s.largestAccepted

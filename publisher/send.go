@@ -24,7 +24,9 @@ func (a *attempt) postPiece(ctx context.Context, ep *endpoint, piece []int, time
 }
 
 // sendOnce posts the picked events of batch, and updates the metrics and the endpoint's state.
-func (a *attempt) sendOnce(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, timeout time.Duration) result {
+func (a *attempt) sendOnce(
+	ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, timeout time.Duration,
+) result {
 	if a.dest.format.acceptsEmpty && batch[pick[0]].Kind == KindTest {
 		pick = nil
 	}
@@ -35,7 +37,8 @@ func (a *attempt) sendOnce(ctx context.Context, ep *endpoint, batch []alert.Even
 	ep.slowStart.observe(len(pick), out, a.dest.cfg.ResponseTimeout, time.Now())
 	a.dest.metrics.observe(a.dest.cfg.Name, out, size)
 	if a.dest.log.IsDebug() {
-		a.dest.log.Debug("posted to a server", "lam", ep.name, "events", len(pick), "bytes", size, "outcome", string(out.label), "status", out.status,
+		a.dest.log.Debug("posted to a server", "lam", ep.name, "events", len(pick), "bytes", size, "outcome",
+			string(out.label), "status", out.status,
 			"took", out.latency.Round(time.Millisecond).String(), "answer", out.responseOrError())
 	}
 

@@ -13,7 +13,11 @@ import (
 // sign returns the headers for a request. If ok is false, the request cannot be sent, and out has
 // the reason.
 func (ep *endpoint) sign(ctx context.Context, timeout time.Duration) (header http.Header, out result, ok bool) {
-	header = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json"}, "User-Agent": {"scomconnector"}}
+	header = http.Header{
+		"Content-Type": {"application/json"},
+		"Accept":       {"application/json"},
+		"User-Agent":   {"scomconnector"},
+	}
 	if ep.session == nil {
 		return header, result{}, true
 	}
@@ -27,7 +31,13 @@ func (ep *endpoint) sign(ctx context.Context, timeout time.Duration) (header htt
 	}
 
 	if signErr, isSignErr := errors.AsType[*SignError](err); isSignErr {
-		out = result{label: labelAuth, summary: signErr.Summary, cause: signErr.Cause, err: ep.secrets().HideError(signErr.Err), retryAfter: signErr.retryAfter}
+		out = result{
+			label:      labelAuth,
+			summary:    signErr.Summary,
+			cause:      signErr.Cause,
+			err:        ep.secrets().HideError(signErr.Err),
+			retryAfter: signErr.retryAfter,
+		}
 		if signErr.Transient {
 			out.label = labelServerError
 		}
@@ -122,7 +132,10 @@ func (ep *endpoint) explainError(err error) result {
 	out.endpointName = ep.name
 
 	if rejected, ok := errors.AsType[*lockout.RejectedError](err); ok {
-		out, _ = ep.classifyResponse(&http.Response{StatusCode: http.StatusUnauthorized, Header: rejected.Header}, rejected.Body)
+		out, _ = ep.classifyResponse(&http.Response{
+			StatusCode: http.StatusUnauthorized,
+			Header:     rejected.Header,
+		}, rejected.Body)
 		out.responseText = quoteResponse(rejected.Body, out.isHTML, out.status, ep.secrets())
 	}
 	if paused, ok := errors.AsType[*lockout.PausedError](err); ok {

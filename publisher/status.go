@@ -57,7 +57,9 @@ func (d *Destination) Status() []EndpointStatus {
 	if used := &statuses[inUse]; used.onlyProbeFailed {
 		if used.UnreachableSince.IsZero() {
 			used.State = "unknown"
-		} else if spare := slices.IndexFunc(statuses, func(l EndpointStatus) bool { return l.State == "ok" || l.seemsRecovered }); spare >= 0 {
+		} else if spare := slices.IndexFunc(statuses, func(l EndpointStatus) bool {
+			return l.State == "ok" || l.seemsRecovered
+		}); spare >= 0 {
 			// The next event will go to the spare.
 			inUse = spare
 			statuses[spare].State = "ok"
@@ -85,7 +87,14 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 	}
 	ep.mu.Unlock()
 
-	status := EndpointStatus{Name: ep.name, URL: ep.displayURL, State: health.state(), LastOK: health.lastOK, Latency: health.latency, LastError: health.err}
+	status := EndpointStatus{
+		Name:      ep.name,
+		URL:       ep.displayURL,
+		State:     health.state(),
+		LastOK:    health.lastOK,
+		Latency:   health.latency,
+		LastError: health.err,
+	}
 	status.LastFailed = health.failedAt
 	status.seemsRecovered = health.seemsRecovered(now)
 	status.Certificate = ep.certs.serverCert.Expiry()
@@ -111,7 +120,8 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 		if tooLargeStatus != http.StatusRequestEntityTooLarge {
 			cause = alert.CauseEndpointHiddenLimit
 		}
-		observed.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s", statusText(tooLargeStatus), learnedLimit>>10, ep.cause(cause).Remedy()))
+		observed.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s",
+			statusText(tooLargeStatus), learnedLimit>>10, ep.cause(cause).Remedy()))
 	}
 	observed.addExpiry(ep.certs.caSetting, ep.certs.expiry(), now)
 	status.ObservedWarning = observed.String()

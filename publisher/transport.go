@@ -35,7 +35,10 @@ func (ep *endpoint) newTransport(cfg Config, host string) *Transport {
 		Protocols:              proto,
 	}
 	netfault.UseProxy(t, ep.proxy)
-	return &Transport{Transport: t, guarded: lockout.Transport{Guard: cfg.Lockout, Next: t, Owner: cfg.Name, Proxy: ep.proxy}}
+	return &Transport{
+		Transport: t,
+		guarded:   lockout.Transport{Guard: cfg.Lockout, Next: t, Owner: cfg.Name, Proxy: ep.proxy},
+	}
 }
 
 // RoundTrip closes the idle connection once every maxConnectionAge, and sends the request unless

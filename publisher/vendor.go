@@ -68,11 +68,18 @@ func ClassifyWrongAddress(res Response, service string, cause alert.Cause) Class
 	case res.Status/100 != 2:
 		return Classification{}
 	case res.IsHTML && isBlockPage(res.Body):
-		return Classification{Summary: "returns a web page, probably a web firewall's, instead of a confirmation", Cause: alert.CauseEndpointFirewall}
+		return Classification{
+			Summary: "returns a web page, probably a web firewall's, instead of a confirmation",
+			Cause:   alert.CauseEndpointFirewall,
+		}
 	case res.IsHTML:
 		return Classification{RejectsAll: true, Summary: "returns a web page instead of a confirmation", Cause: cause}
 	}
-	return Classification{RejectsAll: res.FailureMarker == "", Summary: "does not confirm as " + service + " does", Cause: cause}
+	return Classification{
+		RejectsAll: res.FailureMarker == "",
+		Summary:    "does not confirm as " + service + " does",
+		Cause:      cause,
+	}
 }
 
 // DeniesAccess reports whether the service itself rejects the credentials. A web page with status
@@ -105,7 +112,12 @@ func (t TrackedDestination) Publish(ctx context.Context, batch []alert.Event, o 
 
 // Get sends a query to the first endpoint, and passes a 2xx response to read. read can call
 // progress to restart the timeout. Get must not overlap a Publish.
-func (d *Destination) Get(ctx context.Context, query url.Values, timeout time.Duration, read func(res *http.Response, progress func()) error) *alert.Outage {
+func (d *Destination) Get(
+	ctx context.Context,
+	query url.Values,
+	timeout time.Duration,
+	read func(res *http.Response, progress func()) error,
+) *alert.Outage {
 	ep := d.endpoints[0]
 	out, _ := ep.get(ctx, query, timeout, read)
 	if out.class == classAccepted {

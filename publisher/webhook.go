@@ -121,7 +121,10 @@ func (w Webhook) classify(res Response) Classification {
 	case res.Status < 200 || res.Status > 299:
 		return Classification{}
 	case res.IsHTML && isBlockPage(res.Body):
-		return Classification{Summary: "returns a web page, probably a web firewall's, instead of a confirmation", Cause: alert.CauseNoReceipt}
+		return Classification{
+			Summary: "returns a web page, probably a web firewall's, instead of a confirmation",
+			Cause:   alert.CauseNoReceipt,
+		}
 	case res.IsHTML:
 		return Classification{Summary: "returns a web page instead of a confirmation", Cause: alert.CauseNoReceipt}
 	case res.FailureMarker != "":

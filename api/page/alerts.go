@@ -26,7 +26,12 @@ type Alerts struct {
 // Alerts renders the Alerts page. A search result is not refreshed, so that it does not move while
 // the user reads it.
 func (p *Pages) Alerts(a Alerts) (string, error) {
-	return p.render(a.Frame, layout{Page: "alerts", Title: human.Join(": ", a.Typed, "Alerts"), Typed: a.Typed, Live: a.Query == nil}, a)
+	return p.render(a.Frame, layout{
+		Page:  "alerts",
+		Title: human.Join(": ", a.Typed, "Alerts"),
+		Typed: a.Typed,
+		Live:  a.Query == nil,
+	}, a)
 }
 
 // filterLink is a link to the same search with another state or outcome.
@@ -39,8 +44,14 @@ type filterLink struct {
 func (a Alerts) Filters() []filterLink {
 	var links []filterLink
 	for _, o := range []struct{ outcome, text string }{
-		{"", "All"}, {v1.TracedDelivered, "Delivered"}, {v1.TracedLate, "Delivered late"}, {v1.TracedWaiting, "Waiting"},
-		{v1.TracedParked, "Parked"}, {v1.TracedMuted, "Muted"}, {v1.TracedHeld, "Filtered out"}, {v1.TracedQuiet, "Nothing new"},
+		{"", "All"},
+		{v1.TracedDelivered, "Delivered"},
+		{v1.TracedLate, "Delivered late"},
+		{v1.TracedWaiting, "Waiting"},
+		{v1.TracedParked, "Parked"},
+		{v1.TracedMuted, "Muted"},
+		{v1.TracedHeld, "Filtered out"},
+		{v1.TracedQuiet, "Nothing new"},
 	} {
 		links = append(links, a.filterBy("what", o.outcome, o.text))
 	}
@@ -61,7 +72,10 @@ func (a Alerts) filterBy(name, value, text string) filterLink {
 	if value == "" {
 		form.Del(name)
 	}
-	return filterLink{link: link{URL: human.Join("?", "/alerts", form.Encode()), Text: text}, Current: value == a.Query.Get(name)}
+	return filterLink{
+		link:    link{URL: human.Join("?", "/alerts", form.Encode()), Text: text},
+		Current: value == a.Query.Get(name),
+	}
 }
 
 // OtherNodeLinks returns links to this page on the other nodes that can keep a record of alerts.
@@ -103,7 +117,8 @@ var shellSafeWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p
 // Command returns the command line for the same search. It returns "" if the search needs flags, or
 // if a shell could misinterpret the search text.
 func (a Alerts) Command() string {
-	if !shellSafeWords.MatchString(a.Typed) || a.Query.Get("what")+a.Query.Get("open")+a.Query.Get("from")+a.Query.Get("to") != "" {
+	if !shellSafeWords.MatchString(a.Typed) ||
+		a.Query.Get("what")+a.Query.Get("open")+a.Query.Get("from")+a.Query.Get("to") != "" {
 		return ""
 	}
 	return "scomconnector trace " + a.Typed

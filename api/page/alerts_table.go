@@ -50,7 +50,8 @@ func (r alertRow) Ended() bool { return r.State == "Closed" || r.State == "Resol
 
 // outcome is the state of an alert at one or more destinations.
 type outcome struct {
-	Fate, Word string // one of the v1.Traced* constants, and its label; empty if the alert has no outcome at the destination
+	// One of the v1.Traced* constants, and its label; empty if the alert has no outcome at the destination.
+	Fate, Word string
 	Where      string // the destination's name; in the shared column, a list of names or a count
 	isProblem  bool   // the alert is parked, waiting or late
 }
@@ -102,7 +103,9 @@ func destinationNames(configured []v1.Pipeline, lines []v1.TracedAlert) []string
 		}
 	}
 	rank := func(name string) int {
-		if i := slices.IndexFunc(configured, func(p v1.Pipeline) bool { return strings.HasSuffix(p.Name, "/"+name) }); i >= 0 {
+		if i := slices.IndexFunc(configured, func(p v1.Pipeline) bool {
+			return strings.HasSuffix(p.Name, "/"+name)
+		}); i >= 0 {
 			return i
 		}
 		return len(configured)
@@ -136,7 +139,12 @@ func (a Alerts) newAlertRow(lines []v1.TracedAlert, names []string) alertRow {
 		line := &lines[i]
 		o := outcomeOf(line)
 		isPager := slices.ContainsFunc(a.Destinations, func(d v1.Destination) bool { return d.Name == o.Where && d.Pager })
-		row.Lines = append(row.Lines, outcomeLine{outcome: o, Label: a.DestinationLabel(o.Where), isPager: isPager, Traced: *line})
+		row.Lines = append(row.Lines, outcomeLine{
+			outcome: o,
+			Label:   a.DestinationLabel(o.Where),
+			isPager: isPager,
+			Traced:  *line,
+		})
 		if line.Latest.LastModified.After(row.Changed) {
 			row.Changed = line.Latest.LastModified
 		}
@@ -160,9 +168,11 @@ func (a Alerts) newAlertRow(lines []v1.TracedAlert, names []string) alertRow {
 		row.DescriptionURL = "/alerts?q=" + row.ID
 	}
 
-	urgency := []string{v1.TracedQuiet, v1.TracedNone, v1.TracedHeld, v1.TracedMuted, v1.TracedLate, v1.TracedWaiting, v1.TracedParked}
+	urgency := []string{v1.TracedQuiet, v1.TracedNone, v1.TracedHeld, v1.TracedMuted, v1.TracedLate,
+		v1.TracedWaiting, v1.TracedParked}
 	slices.SortFunc(row.Lines, func(a, b outcomeLine) int {
-		return cmp.Or(slices.Index(urgency, b.Fate)-slices.Index(urgency, a.Fate), slices.Index(names, a.Where)-slices.Index(names, b.Where))
+		return cmp.Or(slices.Index(urgency, b.Fate)-slices.Index(urgency, a.Fate),
+			slices.Index(names, a.Where)-slices.Index(names, b.Where))
 	})
 	for i := range row.Lines {
 		l := &row.Lines[i]

@@ -34,5 +34,6 @@ func SCOMState(s *v1.Status, c v1.Console) string {
 
 // EndpointState returns the label of the state of a destination's server.
 func EndpointState(s *v1.Status, l v1.LAM) string {
-	return serverState(l.State, l.InUse, slices.ContainsFunc(s.LAMs, func(o v1.LAM) bool { return o.InUse && o.Destination == l.Destination })).Word
+	return serverState(l.State, l.InUse,
+		slices.ContainsFunc(s.LAMs, func(o v1.LAM) bool { return o.InUse && o.Destination == l.Destination })).Word
 }

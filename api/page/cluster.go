@@ -45,8 +45,17 @@ func (v clusterView) Failovers() []v1.Change { return v.Changes[:min(len(v.Chang
 // Kind returns a short label for the cause of a change of leader.
 func (clusterView) Kind(c v1.Change) string {
 	return cmp.Or(map[string]string{
-		"formed": "First leader", "elected": "Re-elected", "lost": "Failover", "takeover": "Takeover", "alone": "Continued alone",
-		"transfer": "Planned failover", "maintenance": "Maintenance", "stop": "Planned stop", "failback": "Failback",
-		"work": "Leader could not deliver", "witness": "Passed on by the witness", "restart": "Planned restart",
+		"formed":      "First leader",
+		"elected":     "Re-elected",
+		"lost":        "Failover",
+		"takeover":    "Takeover",
+		"alone":       "Continued alone",
+		"transfer":    "Planned failover",
+		"maintenance": "Maintenance",
+		"stop":        "Planned stop",
+		"failback":    "Failback",
+		"work":        "Leader could not deliver",
+		"witness":     "Passed on by the witness",
+		"restart":     "Planned restart",
 	}[c.Cause], c.Cause)
 }

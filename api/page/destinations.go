@@ -11,7 +11,9 @@ import (
 func (p *Pages) Destinations(f Frame, hour v1.HistoryHour, values []Setting) (string, error) {
 	view := destinationsView{Frame: f, Hour: hour, Values: withNamedEntries(values)}
 	for _, r := range destinationRows(&f.Status) {
-		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return destinationURL(d) == r.URL })]
+		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool {
+			return destinationURL(d) == r.URL
+		})]
 		servers, pipelines := f.PartsOf(d.Name)
 		view.All = append(view.All, destinationView{
 			Name:      d.Name,
@@ -51,7 +53,9 @@ func (v destinationsView) Selection(p v1.Pipeline) (selection []Setting) {
 		keys = []string{"EventFilter", "Groups", "Computers"}
 	}
 	for _, key := range keys {
-		i := slices.IndexFunc(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "Destinations["+p.Destination()+"]" })
+		i := slices.IndexFunc(v.Values, func(s Setting) bool {
+			return s.Key == key && s.Entry == "Destinations["+p.Destination()+"]"
+		})
 		if i < 0 {
 			i = slices.IndexFunc(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "" })
 		}
@@ -83,7 +87,9 @@ func (d destinationView) ServerState(l v1.LAM) state {
 // OwnError returns the pipeline's last error, or "" if the page already shows it as a server's
 // error.
 func (d destinationView) OwnError(p v1.Pipeline) string {
-	if slices.ContainsFunc(d.Servers, func(l v1.LAM) bool { return l.LastError != "" && strings.Contains(p.LastError, l.LastError) }) {
+	if slices.ContainsFunc(d.Servers, func(l v1.LAM) bool {
+		return l.LastError != "" && strings.Contains(p.LastError, l.LastError)
+	}) {
 		return ""
 	}
 	return p.LastError
@@ -110,7 +116,9 @@ func (v destinationsView) LeaderURL() string {
 
 // FilteringPipelines returns the pipelines whose Filter has evaluated at least one alert.
 func (v destinationsView) FilteringPipelines() []v1.Pipeline {
-	return slices.DeleteFunc(slices.Clone(v.Pipelines), func(p v1.Pipeline) bool { return p.Filter.Held+p.Filter.Passed == 0 })
+	return slices.DeleteFunc(slices.Clone(v.Pipelines), func(p v1.Pipeline) bool {
+		return p.Filter.Held+p.Filter.Passed == 0
+	})
 }
 
 // DestinationOf returns the display name of a pipeline's destination, with a suffix if the pipeline

@@ -19,19 +19,43 @@ import (
 // or its remedy, should go through "coded", which also converts its times to the page's zone.
 func templateFuncs(c *clock) template.FuncMap {
 	return template.FuncMap{
-		"style": func() template.CSS { return template.CSS(stylesheet) }, // trusted: embedded files, whose hash is in the policy
+		// Trusted: embedded files, whose hash is in the policy.
+		"style": func() template.CSS { return template.CSS(stylesheet) },
 
-		"number": human.Number, "bytes": human.Size[int64], "rate": rateText, "lag": lagText, "ms": latencyText, "millis": millisText,
+		"number": human.Number,
+		"bytes":  human.Size[int64],
+		"rate":   rateText,
+		"lag":    lagText,
+		"ms":     latencyText,
+		"millis": millisText,
 
-		"when": c.timeHTML, "age": c.ageHTML, "answered": c.responseAgeHTML, "clock": c.format, "zone": c.zoneText, "offset": c.offset, "lasting": elapsedText, "stamp": timestamp,
-		"minute": func(t time.Time) int64 { return t.Unix() / 60 },
+		"when":     c.timeHTML,
+		"age":      c.ageHTML,
+		"answered": c.responseAgeHTML,
+		"clock":    c.format,
+		"zone":     c.zoneText,
+		"offset":   c.offset,
+		"lasting":  elapsedText,
+		"stamp":    timestamp,
+		"minute":   func(t time.Time) int64 { return t.Unix() / 60 },
 
-		"coded":    func(text string) template.HTML { return markUpCode(c.localizeTimes(text)) },
-		"contains": strings.Contains, "local": c.localizeTimes, "sentence": human.Sentence, "brief": ClipError, "level": levelText, "levelSign": levelIcon, "icon": favicon,
+		"coded":     func(text string) template.HTML { return markUpCode(c.localizeTimes(text)) },
+		"contains":  strings.Contains,
+		"local":     c.localizeTimes,
+		"sentence":  human.Sentence,
+		"brief":     ClipError,
+		"level":     levelText,
+		"levelSign": levelIcon,
+		"icon":      favicon,
 
-		"deref": func(n *int) int { return *n }, "fateSign": outcomeIcon, "sending": sendLink,
+		"deref":    func(n *int) int { return *n },
+		"fateSign": outcomeIcon,
+		"sending":  sendLink,
 
-		"scomLine": featuresText, "asked": RequestedChange, "single": IsSingleNode, "hasLAM": HasLAM,
+		"scomLine": featuresText,
+		"asked":    RequestedChange,
+		"single":   IsSingleNode,
+		"hasLAM":   HasLAM,
 	}
 }
 

@@ -64,7 +64,11 @@ func helpGroups(hasLAM bool) []helpGroup {
 			group.Topics = append(group.Topics, helpTopic{Headline: headline})
 		}
 
-		cause := helpCause{Anchor: wording.Anchor(row.Name), Explanation: helpHTML(row.Explanation), Action: cmp.Or(helpHTML(row.Help), helpHTML(row.Action))}
+		cause := helpCause{
+			Anchor:      wording.Anchor(row.Name),
+			Explanation: helpHTML(row.Explanation),
+			Action:      cmp.Or(helpHTML(row.Help), helpHTML(row.Action)),
+		}
 		if nonLAMAction := helpHTML(row.NonLAMAction); !hasLAM {
 			cause.Action = cmp.Or(nonLAMAction, cause.Action)
 		} else if nonLAMAction != cause.Action {
@@ -81,9 +85,12 @@ func helpHTML(t wording.Text) template.HTML {
 	if text == "" {
 		return ""
 	}
-	if first := text[0]; first >= 'a' && first <= 'z' && !strings.HasPrefix(text, "etcd") && !strings.HasPrefix(text, "scomconnector") {
+	if first := text[0]; first >= 'a' && first <= 'z' && !strings.HasPrefix(text, "etcd") &&
+		!strings.HasPrefix(text, "scomconnector") {
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
-	text = strings.NewReplacer("‹…›.", "…", "‹…›", "…").Replace(human.Sentence(text))                     // an unnamed placeholder is a plain ellipsis
-	return template.HTML(wording.Placeholder.ReplaceAllString(string(markUpCode(text)), "<var>$1</var>")) // markUpCode has escaped the text
+	// An unnamed placeholder is a plain ellipsis.
+	text = strings.NewReplacer("‹…›.", "…", "‹…›", "…").Replace(human.Sentence(text))
+	// markUpCode has escaped the text.
+	return template.HTML(wording.Placeholder.ReplaceAllString(string(markUpCode(text)), "<var>$1</var>"))
 }

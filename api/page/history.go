@@ -80,8 +80,16 @@ func newHistoryView(f Frame, h v1.History) historyView {
 
 	a := t.availability(t.from, t.to)
 	view := historyView{
-		Time: f.Time, Length: t.lengthText(), Headline: t.headline(a), Details: a.details(), Totals: t.totals(), Charts: t.drawCharts(),
-		Hour: h.Hour, MedianDelay: medianDelayText(h.Hour), Outcomes: lastHourOutcomes(h.Hour), Week: t.week(),
+		Time:        f.Time,
+		Length:      t.lengthText(),
+		Headline:    t.headline(a),
+		Details:     a.details(),
+		Totals:      t.totals(),
+		Charts:      t.drawCharts(),
+		Hour:        h.Hour,
+		MedianDelay: medianDelayText(h.Hour),
+		Outcomes:    lastHourOutcomes(h.Hour),
+		Week:        t.week(),
 	}
 	if changes := t.settingsChanges(); len(changes) > 0 {
 		view.Settings = fmt.Sprintf("Dashed line: settings changed, last to version %d", changes[len(changes)-1].Settings)
@@ -141,7 +149,11 @@ func (t *timeline) totals() []historyTotal {
 		filtered += s.HeldBack
 		late += s.Late
 	}
-	return []historyTotal{{"Delivered", human.Number(delivered)}, {"Filtered out", human.Number(filtered)}, {"Over 1 min late", human.Number(late)}}
+	return []historyTotal{
+		{"Delivered", human.Number(delivered)},
+		{"Filtered out", human.Number(filtered)},
+		{"Over 1 min late", human.Number(late)},
+	}
 }
 
 // startText formats the start of a fault to the minute, with the date unless it is today.
@@ -155,8 +167,14 @@ func (t *timeline) startText(at time.Time) string {
 
 func (t *timeline) faultRow(f v1.HistoryFault) faultTableRow {
 	row := faultTableRow{
-		URL: alertsBetweenURL(f.From, f.To), Start: t.startText(f.From), Duration: human.Duration(time.Duration(f.Seconds) * time.Second),
-		Level: f.Level, State: historyLevelText(f.Level), Ongoing: f.Now, Causes: []string{f.Why}, Effect: "–",
+		URL:      alertsBetweenURL(f.From, f.To),
+		Start:    t.startText(f.From),
+		Duration: human.Duration(time.Duration(f.Seconds) * time.Second),
+		Level:    f.Level,
+		State:    historyLevelText(f.Level),
+		Ongoing:  f.Now,
+		Causes:   []string{f.Why},
+		Effect:   "–",
 	}
 	if len(f.Causes) > 1 {
 		row.Causes[0] = f.Causes[0].Why
@@ -231,7 +249,8 @@ func lastHourOutcomes(h v1.HistoryHour) []hourOutcome {
 		rows = append(rows, row(v1.TracedMuted, "Muted", h.Muted, []string{"held back by a mute, or ended during one"}))
 	}
 	if h.Waiting > 0 {
-		rows = append(rows, row(v1.TracedWaiting, "Waiting", h.Waiting, []string{"on hold, retrying, or beyond the limit of open alerts"}))
+		rows = append(rows,
+			row(v1.TracedWaiting, "Waiting", h.Waiting, []string{"on hold, retrying, or beyond the limit of open alerts"}))
 	}
 	return rows
 }
@@ -257,7 +276,11 @@ func (t *timeline) week() []historyDay {
 		}
 		t.drawStates(&b, 0, 18, from, to)
 		b.WriteString(`</svg>`)
-		days = append(days, historyDay{Name: from.Format("Mon 2"), Uptime: t.availability(from, to).uptime(), Drawing: template.HTML(b.String())})
+		days = append(days, historyDay{
+			Name:    from.Format("Mon 2"),
+			Uptime:  t.availability(from, to).uptime(),
+			Drawing: template.HTML(b.String()),
+		})
 	}
 	return days
 }

@@ -48,9 +48,15 @@ type tab struct{ Page, URL, Label string }
 // Tabs returns the entries of the navigation bar.
 func (layoutView) Tabs() []tab {
 	return []tab{
-		{"overview", "/", "Overview"}, {"alerts", "/alerts", "Alerts"}, {"mutes", "/mutes", "Mutes"}, {"history", "/history", "History"},
-		{"destinations", "/destinations", "Destinations"}, {"scom", "/scom", "SCOM"}, {"cluster", "/cluster", "Cluster"},
-		{"settings", "/settings", "Settings"}, {"help", "/help", "Help"},
+		{"overview", "/", "Overview"},
+		{"alerts", "/alerts", "Alerts"},
+		{"mutes", "/mutes", "Mutes"},
+		{"history", "/history", "History"},
+		{"destinations", "/destinations", "Destinations"},
+		{"scom", "/scom", "SCOM"},
+		{"cluster", "/cluster", "Cluster"},
+		{"settings", "/settings", "Settings"},
+		{"help", "/help", "Help"},
 	}
 }
 

@@ -44,7 +44,9 @@ func (p *Pages) Maintenance(m Maintenance) (string, error) {
 // selectPreview returns the action that the form offers: the node and action from the URL, with
 // defaults for those that it omits. If the URL names an unknown node or action, it returns only a
 // notice, so that a typing error cannot lead to the wrong action.
-func selectPreview(previews []maintenancePreview, leader, node, action string) (preview maintenancePreview, notice string) {
+func selectPreview(
+	previews []maintenancePreview, leader, node, action string,
+) (preview maintenancePreview, notice string) {
 	if len(previews) == 0 {
 		return maintenancePreview{}, ""
 	}

@@ -83,7 +83,8 @@ func rejectionText(blocker *safety.Blocker) string {
 	if blocker.Forceable {
 		forceClause = " unless forced"
 	}
-	return fmt.Sprintf("This is refused%s: %s What to do: %s.", forceClause, human.Sentence(ClipError(blocker.Reason)), blocker.Remedy)
+	return fmt.Sprintf("This is refused%s: %s What to do: %s.",
+		forceClause, human.Sentence(ClipError(blocker.Reason)), blocker.Remedy)
 }
 
 func failoverText(from, to string) string {
@@ -101,13 +102,17 @@ func previewEnterMaintenance(s v1.Status, m v1.Member) (text string, refused boo
 		return fmt.Sprintf("It is not safe to stop %s. %s", m.Node, rejectionText(blocker)), true
 	}
 	if s.Leader != m.Node {
-		return fmt.Sprintf("%s remains the leader, and you can stop %s. There is no failover to %[2]s until its maintenance ends.", s.Leader, m.Node), false
+		return fmt.Sprintf(
+			"%s remains the leader, and you can stop %s. There is no failover to %[2]s until its maintenance ends.",
+			s.Leader, m.Node), false
 	}
 
 	successor, _ := safety.Successor(&s, m.Node)
-	text = fmt.Sprintf("%s You can then stop %s. %s", failoverText(m.Node, successor.Node), m.Node, readinessCheckText(successor.Node))
+	text = fmt.Sprintf("%s You can then stop %s. %s",
+		failoverText(m.Node, successor.Node), m.Node, readinessCheckText(successor.Node))
 	if successor.Behind > 0 {
-		text += fmt.Sprintf(" At the moment %s is %s behind and catches up first.", successor.Node, human.Count(successor.Behind, "entry", "entries"))
+		text += fmt.Sprintf(" At the moment %s is %s behind and catches up first.",
+			successor.Node, human.Count(successor.Behind, "entry", "entries"))
 	}
 	return text, false
 }
@@ -136,11 +141,14 @@ func MaintenanceResult(action, node string, sticky bool, result v1.Leadership, s
 	case action == "leave":
 		return fmt.Sprintf("%s has left maintenance and can become leader again. %s.", node, leaderText), ""
 	case result.Warning != "":
-		return fmt.Sprintf("%s is in maintenance. %s.", node, leaderText), "Fix that before you stop " + node + ", or end its maintenance."
+		return fmt.Sprintf("%s is in maintenance. %s.",
+			node, leaderText), "Fix that before you stop " + node + ", or end its maintenance."
 	case leader == "" || leader == node:
-		return fmt.Sprintf("%s is in maintenance. %s.", node, leaderText), "Do not stop it until the other node is the leader; the status page shows that."
+		return fmt.Sprintf("%s is in maintenance. %s.",
+			node, leaderText), "Do not stop it until the other node is the leader; the status page shows that."
 	}
-	return fmt.Sprintf("%s is in maintenance. %s.", node, leaderText), fmt.Sprintf("You can stop %s now. %s", node, maintenanceEndText(isSticky(s, node, sticky)))
+	return fmt.Sprintf("%s is in maintenance. %s.",
+		node, leaderText), fmt.Sprintf("You can stop %s now. %s", node, maintenanceEndText(isSticky(s, node, sticky)))
 }
 
 // isSticky reports whether the node's maintenance survives a restart. If the status does not show

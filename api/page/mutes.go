@@ -81,7 +81,8 @@ func (o overviewView) MuteCard() muteCard {
 	listed := min(len(active), maxOverviewMutes)
 	c := muteCard{Rows: o.muteRows(active[:listed])}
 	if others := active[listed:]; len(others) > 0 {
-		c.More = human.Join(" · ", human.Count(len(others), "more active mute", "more active mutes"), v1.HeldBackText(others...))
+		c.More = human.Join(" · ", human.Count(len(others), "more active mute", "more active mutes"),
+			v1.HeldBackText(others...))
 	}
 	return c
 }

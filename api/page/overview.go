@@ -60,7 +60,11 @@ func newCard(rows []statusRow, moreURL string) card {
 			words[i] = human.Number(counts[word]) + " " + word
 		}
 	}
-	return card{Rows: rows[:maxCardRows], More: human.Number(len(rows)-maxCardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
+	return card{
+		Rows:    rows[:maxCardRows],
+		More:    human.Number(len(rows)-maxCardRows) + " more: " + strings.Join(words, ", "),
+		MoreURL: moreURL,
+	}
 }
 
 // HasNonLAM reports whether any destination is not a Moogsoft LAM.
@@ -168,7 +172,8 @@ var urlPattern = regexp.MustCompile(`https?://[^\s<>"]*[^\s<>".,;:)]`)
 // LinkMembers turns the URLs of cluster members in a status message into links. Other URLs stay
 // plain text, because they may come from a server's response.
 func (o overviewView) LinkMembers(text template.HTML) template.HTML {
-	return template.HTML(urlPattern.ReplaceAllStringFunc(string(text), func(found string) string { // text is already escaped
+	// Text is already escaped.
+	return template.HTML(urlPattern.ReplaceAllStringFunc(string(text), func(found string) string {
 		for _, m := range o.Members {
 			if m.URL != "" && strings.HasPrefix(found+"/", strings.TrimSuffix(m.URL, "/")+"/") {
 				return `<a href="` + found + `">` + found + `</a>`

@@ -56,9 +56,10 @@ func joinStylesheets() string {
 // and icon. FormPolicy, for pages that take the operator token, also allows forms that submit to
 // this node, but no script. LivePolicy also allows this node's scripts, which may query this node.
 var (
-	StaticPolicy = "default-src 'none'; style-src 'sha256-" + styleHash() + "'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
-	FormPolicy   = strings.Replace(StaticPolicy, "form-action 'none'", "form-action 'self'", 1)
-	LivePolicy   = FormPolicy + "; script-src 'self'; connect-src 'self'"
+	StaticPolicy = "default-src 'none'; style-src 'sha256-" + styleHash() +
+		"'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+	FormPolicy = strings.Replace(StaticPolicy, "form-action 'none'", "form-action 'self'", 1)
+	LivePolicy = FormPolicy + "; script-src 'self'; connect-src 'self'"
 )
 
 func styleHash() string {
@@ -106,5 +107,6 @@ func (p *Pages) execute(f Frame, name string, view any) (string, error) {
 
 // bidiReplacer replaces the characters that change the direction of text. In an alert's name, such
 // a character would reverse the rest of the line.
-var bidiReplacer = strings.NewReplacer("\u202a", "\uFFFD", "\u202b", "\uFFFD", "\u202c", "\uFFFD", "\u202d", "\uFFFD", "\u202e", "\uFFFD",
+var bidiReplacer = strings.NewReplacer("\u202a", "\uFFFD", "\u202b", "\uFFFD", "\u202c", "\uFFFD", "\u202d",
+	"\uFFFD", "\u202e", "\uFFFD",
 	"\u2066", "\uFFFD", "\u2067", "\uFFFD", "\u2068", "\uFFFD", "\u2069", "\uFFFD")

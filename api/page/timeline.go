@@ -31,7 +31,14 @@ type timeline struct {
 
 // newTimeline returns nil if there is no history yet.
 func newTimeline(f Frame, h v1.History) *timeline {
-	t := &timeline{now: f.Time.In(f.Zone), level: f.Verdict.Level, since: h.Since, bars: h.Slots, step: 15 * time.Minute, nodeLabel: f.NodeLabel}
+	t := &timeline{
+		now:       f.Time.In(f.Zone),
+		level:     f.Verdict.Level,
+		since:     h.Since,
+		bars:      h.Slots,
+		step:      15 * time.Minute,
+		nodeLabel: f.NodeLabel,
+	}
 	t.isSingleNode = IsSingleNode(f.Status)
 	if len(h.FineSlots) > 0 {
 		t.bars = h.FineSlots
@@ -74,10 +81,18 @@ func (t *timeline) extendToNow(h v1.History, f Frame) {
 
 	// The current state gets the right edge of the chart, even if the same minute had a worse
 	// state.
-	presentFrom := earliest(t.now, t.to.Add(-time.Duration(2*minFaultWidth*float64(t.to.Sub(t.from)))), h.Spans[len(h.Spans)-1].To)
+	presentFrom := earliest(t.now, t.to.Add(-time.Duration(2*minFaultWidth*float64(t.to.Sub(t.from)))),
+		h.Spans[len(h.Spans)-1].To)
 	if !historyHasLevel {
 		seconds := max(int(t.now.Sub(levelSince).Seconds()), 1)
-		t.faults = append(t.faults, v1.HistoryFault{From: levelSince, To: t.now.Add(time.Second), Level: t.level, Seconds: seconds, Why: f.Headline(), Now: true})
+		t.faults = append(t.faults, v1.HistoryFault{
+			From:    levelSince,
+			To:      t.now.Add(time.Second),
+			Level:   t.level,
+			Seconds: seconds,
+			Why:     f.Headline(),
+			Now:     true,
+		})
 		presentFrom = earliest(presentFrom, levelSince)
 	}
 	slices.SortStableFunc(t.faults, func(a, b v1.HistoryFault) int { return b.From.Compare(a.From) })

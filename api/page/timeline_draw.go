@@ -46,7 +46,8 @@ func (t *timeline) drawStates(b *strings.Builder, y, height int, from, to time.T
 			}
 			left := max(span.From.Sub(from).Seconds()/totalSeconds, 0) * viewWidth
 			right := min(span.To.Sub(from).Seconds()/totalSeconds, 1) * viewWidth
-			if span.Level != v1.OK && right-left < minFaultWidth*viewWidth { // widen to the left, to keep the current state visible
+			// Widen to the left, to keep the current state visible.
+			if span.Level != v1.OK && right-left < minFaultWidth*viewWidth {
 				left = max(right-minFaultWidth*viewWidth, 0)
 				right = left + minFaultWidth*viewWidth
 			}
@@ -141,12 +142,14 @@ func (t *timeline) drawBars(b *strings.Builder, y, height int, class string, s s
 		}
 		fmt.Fprintf(&path, "M%.2f %dv-%.1fh%.2fv%.1[3]fz", left, height, barHeight, width)
 		if barCount <= maxLabelledBars {
-			fmt.Fprintf(b, `<text x="%.2f%%" y="%.0f" text-anchor="middle">%s</text>`, (float64(i)+0.5)/barCount*100, float64(y+height)-barHeight-3, s.format(v))
+			fmt.Fprintf(b, `<text x="%.2f%%" y="%.0f" text-anchor="middle">%s</text>`,
+				(float64(i)+0.5)/barCount*100, float64(y+height)-barHeight-3, s.format(v))
 		}
 	}
 
 	fmt.Fprintf(b, `<line class="grid" x2="100%%" y1="%d.5" y2="%[1]d.5"/>`, y+height)
-	fmt.Fprintf(b, `<svg y="%d" width="100%%" height="%d" viewBox="0 0 %.0f %[2]d" preserveAspectRatio="none"><path class="%[4]s" d="%s"/></svg>`,
+	fmt.Fprintf(b,
+		`<svg y="%d" width="100%%" height="%d" viewBox="0 0 %.0f %[2]d" preserveAspectRatio="none"><path class="%[4]s" d="%s"/></svg>`,
 		y, height, barCount, class, path.String())
 }
 
@@ -195,7 +198,8 @@ func (t *timeline) drawCharts() template.HTML {
 	var b strings.Builder
 	y := 0
 	addRow := func(name, note string, height int, draw func(y int)) {
-		fmt.Fprintf(&b, `<text class="h" y="%d">%s</text><text x="100%%" y="%[1]d" text-anchor="end">%[3]s</text>`, y+12, name, template.HTMLEscapeString(note))
+		fmt.Fprintf(&b, `<text class="h" y="%d">%s</text><text x="100%%" y="%[1]d" text-anchor="end">%[3]s</text>`,
+			y+12, name, template.HTMLEscapeString(note))
 		draw(y + 18)
 		y += 18 + height + 8
 	}
@@ -203,7 +207,8 @@ func (t *timeline) drawCharts() template.HTML {
 		addRow(name, t.peakText(s), height, func(y int) {
 			t.drawBars(&b, y, height, class, s)
 			for _, bar := range t.settingsChanges() {
-				fmt.Fprintf(&b, `<line class="mark" x1="%.1f%%" x2="%.1[1]f%%" y1="%d" y2="%d"/>`, t.xPercent(bar.From), y, y+height)
+				fmt.Fprintf(&b, `<line class="mark" x1="%.1f%%" x2="%.1[1]f%%" y1="%d" y2="%d"/>`,
+					t.xPercent(bar.From), y, y+height)
 			}
 		})
 	}
@@ -249,11 +254,13 @@ func (t *timeline) leaderSpans() []v1.HistorySpan {
 		}
 		// The minute of a failover lists both nodes. Attribute it to the old leader, so that the
 		// two do not appear to have led at once.
-		if len(span.Leaders) > 1 && span.To.Sub(span.From) <= time.Minute && i+1 < len(t.spans) && len(t.spans[i+1].Leaders) == 1 {
+		if len(span.Leaders) > 1 && span.To.Sub(span.From) <= time.Minute && i+1 < len(t.spans) &&
+			len(t.spans[i+1].Leaders) == 1 {
 			next := t.spans[i+1].Leaders
 			span.Leaders = slices.DeleteFunc(slices.Clone(span.Leaders), func(name string) bool { return name == next[0] })
 		}
-		if last := len(merged) - 1; last >= 0 && slices.Equal(merged[last].Leaders, span.Leaders) && span.From.Sub(merged[last].To) < t.step {
+		if last := len(merged) - 1; last >= 0 && slices.Equal(merged[last].Leaders, span.Leaders) &&
+			span.From.Sub(merged[last].To) < t.step {
 			merged[last].To = span.To
 			continue
 		}
@@ -273,14 +280,16 @@ func (t *timeline) drawLeaders(b *strings.Builder, y int) {
 		} else if width > 2.3*float64(len(label)+1) { // the label fits on a phone
 			name = label
 		}
-		fmt.Fprintf(b, `<rect class="%s" x="%.2f%%" y="%d" width="%.2f%%" height="17"/>`, [...]string{"led", "led other"}[i%2], left, y, width)
+		fmt.Fprintf(b, `<rect class="%s" x="%.2f%%" y="%d" width="%.2f%%" height="17"/>`,
+			[...]string{"led", "led other"}[i%2], left, y, width)
 		class := "in"
 		letters := float64(len([]rune(name)) + 1)
 		if width < 2.3*letters { // a letter takes 2.3 % of a phone's width, and half of that on a tablet
 			class = "in wide"
 		}
 		if width > 1.1*letters {
-			fmt.Fprintf(b, `<text class="%s" x="%.2f%%" dx="5" y="%d">%s</text>`, class, left, y+13, template.HTMLEscapeString(name))
+			fmt.Fprintf(b, `<text class="%s" x="%.2f%%" dx="5" y="%d">%s</text>`,
+				class, left, y+13, template.HTMLEscapeString(name))
 		}
 	}
 }
@@ -315,9 +324,12 @@ func (t *timeline) drawLinks(b *strings.Builder, height int) {
 				worst = s.Level
 			}
 		}
-		title := fmt.Sprintf("%s: %s; %s delivered, %s filtered out", t.intervalText(from, to), historyLevelText(worst), human.Number(delivered), human.Number(filtered))
-		fmt.Fprintf(b, `<a href="%s" tabindex="-1"><rect class="hit" x="%.2f%%" width="%.2f%%" height="%d"><title>%s</title></rect></a>`,
-			template.HTMLEscapeString(alertsBetweenURL(from, to)), t.xPercent(from), t.xPercent(to)-t.xPercent(from), height, title)
+		title := fmt.Sprintf("%s: %s; %s delivered, %s filtered out",
+			t.intervalText(from, to), historyLevelText(worst), human.Number(delivered), human.Number(filtered))
+		fmt.Fprintf(b,
+			`<a href="%s" tabindex="-1"><rect class="hit" x="%.2f%%" width="%.2f%%" height="%d"><title>%s</title></rect></a>`,
+			template.HTMLEscapeString(alertsBetweenURL(from, to)), t.xPercent(from), t.xPercent(to)-t.xPercent(from),
+			height, title)
 	}
 }
 

@@ -78,7 +78,8 @@ func (c *clock) zoneText() string {
 
 // utcOrQuoted matches a UTC time as status messages write it. It also matches quoted text, so that
 // localizeTimes can skip text that comes from a user or a server.
-var utcOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`" + `|\b(\d{4}-\d\d-\d\d )?(\d\d:\d\d)(:\d\d)? UTC\b`)
+var utcOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`" +
+	`|\b(\d{4}-\d\d-\d\d )?(\d\d:\d\d)(:\d\d)? UTC\b`)
 
 // localizeTimes converts the times in a status message to the page's zone. Messages use UTC,
 // because they are written once for all users, and possibly by another node.

@@ -38,9 +38,11 @@ func (c Cursor) Accepts(to, now time.Time) error {
 	hint := fmt.Sprintf("use a time between %s and now", c.Earliest.UTC().Format(layout))
 	switch {
 	case to.After(now):
-		return fmt.Errorf("%s is in the future, and a cursor cannot skip undelivered alerts; %s", to.UTC().Format(layout), hint)
+		return fmt.Errorf("%s is in the future, and a cursor cannot skip undelivered alerts; %s",
+			to.UTC().Format(layout), hint)
 	case to.Before(c.Earliest.Add(-RewindSlack)):
-		return fmt.Errorf("%s is too long ago: SCOM has groomed the alerts that were resolved then; %s", to.UTC().Format(layout), hint)
+		return fmt.Errorf("%s is too long ago: SCOM has groomed the alerts that were resolved then; %s",
+			to.UTC().Format(layout), hint)
 	}
 	return nil
 }

@@ -4,12 +4,14 @@ import "time"
 
 // Destination is the delivery status of one destination.
 type Destination struct {
-	Name      string    `json:"name"`
-	Product   string    `json:"product"` // display name of the type, such as "PagerDuty"; empty while the servers are unknown
-	State     string    `json:"state"`   // "Up to date", "Catching up", "Retrying", "Down", ...
+	Name string `json:"name"`
+	// Display name of the type, such as "PagerDuty"; empty while the servers are unknown.
+	Product   string    `json:"product"`
+	State     string    `json:"state"` // "Up to date", "Catching up", "Retrying", "Down", ...
 	Condition Condition `json:"condition"`
-	Detail    string    `json:"detail"`          // the backlog, the last alert or the cause of a fault, as of Status.Time
-	Pager     bool      `json:"pager,omitempty"` // the destination is PagerDuty, or a webhook with the setting Pages; false from releases up to 0.5.0
+	Detail    string    `json:"detail"` // the backlog, the last alert or the cause of a fault, as of Status.Time
+	// The destination is PagerDuty, or a webhook with the setting Pages; false from releases up to 0.5.0.
+	Pager bool `json:"pager,omitempty"`
 }
 
 // Label returns the destination's display name. The destination "default", which holds the LAMs

@@ -17,16 +17,20 @@ type HandshakeFault string
 
 // The values of HandshakeFault.
 const (
-	HandshakeUntrusted         HandshakeFault = "untrusted" // the client rejects the CA, or the certificate's name or dates
-	HandshakeAborted           HandshakeFault = "aborted"   // the client disconnected, as some do when they do not trust the CA
+	// The client rejects the CA, or the certificate's name or dates.
+	HandshakeUntrusted HandshakeFault = "untrusted"
+	// The client disconnected, as some do when they do not trust the CA.
+	HandshakeAborted           HandshakeFault = "aborted"
 	HandshakePlainHTTP         HandshakeFault = "plain_http"
 	HandshakeClientCertificate HandshakeFault = "client_certificate" // missing, expired, or not signed by Tls.CaFile
-	HandshakeOther             HandshakeFault = "other"              // such as TLS before 1.2; the log has the error at level DEBUG
+	// Such as TLS before 1.2; the log has the error at level DEBUG.
+	HandshakeOther HandshakeFault = "other"
 )
 
 // HandshakeFaults returns every value of HandshakeFault.
 func HandshakeFaults() []HandshakeFault {
-	return []HandshakeFault{HandshakeUntrusted, HandshakeAborted, HandshakePlainHTTP, HandshakeClientCertificate, HandshakeOther}
+	return []HandshakeFault{HandshakeUntrusted, HandshakeAborted, HandshakePlainHTTP, HandshakeClientCertificate,
+		HandshakeOther}
 }
 
 // Words describes the cause for display.

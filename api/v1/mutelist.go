@@ -15,7 +15,9 @@ const RemindersNote = "Postponed reminders are counted. More reminders follow fo
 // Within each group, mutes that suppress more alerts come first.
 func ActiveMutes(all []Mute) []Mute {
 	active := slices.DeleteFunc(slices.Clone(all), func(m Mute) bool { return !m.Active })
-	slices.SortStableFunc(active, func(a, b Mute) int { return cmp.Or(b.breadth()-a.breadth(), b.mutedCount()-a.mutedCount()) })
+	slices.SortStableFunc(active, func(a, b Mute) int {
+		return cmp.Or(b.breadth()-a.breadth(), b.mutedCount()-a.mutedCount())
+	})
 	return active
 }
 

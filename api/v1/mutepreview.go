@@ -76,15 +76,18 @@ func (p MutePreview) Warnings() (warnings []string) {
 	switch {
 	case !p.Mute.MutesAlerts(), p.isQuietServer():
 	case p.Unread != "" && noMatches:
-		warnings = append(warnings, "It is not known which alerts match: "+human.Sentence(OneLine(p.Unread))+" The mute works all the same.")
+		warnings = append(warnings,
+			"It is not known which alerts match: "+human.Sentence(OneLine(p.Unread))+" The mute works all the same.")
 	case p.Unread != "":
 		warnings = append(warnings, "More alerts may match: "+human.Sentence(OneLine(p.Unread)))
 	case noMatches:
-		warnings = append(warnings, "No alert matches, neither an open one nor one closed in the last 24 hours."+p.spellingAdvice())
+		warnings = append(warnings,
+			"No alert matches, neither an open one nor one closed in the last 24 hours."+p.spellingAdvice())
 	}
 	if p.Missed > 0 {
-		warnings = append(warnings, fmt.Sprintf("The mute misses %s that SCOM has only under the name %s, without a domain. To include %s, give the host as %[2]s.",
-			human.Count(p.Missed, "alert", "alerts"), OneLine(p.ShortHost), human.Plural(p.Missed, "it", "them")))
+		warnings = append(warnings,
+			fmt.Sprintf("The mute misses %s that SCOM has only under the name %s, without a domain. To include %s, give the host as %[2]s.",
+				human.Count(p.Missed, "alert", "alerts"), OneLine(p.ShortHost), human.Plural(p.Missed, "it", "them")))
 	}
 	return warnings
 }

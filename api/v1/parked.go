@@ -10,18 +10,20 @@ type Parked struct {
 
 // ParkedEntry is a rejected event, or an undecodable row from SCOM, that is kept for an operator.
 type ParkedEntry struct {
-	Key      string    `json:"key"` // identifies the entry within its pipeline
-	Pipeline string    `json:"pipeline"`
-	Alert    string    `json:"alert"`            // the alert's ID; empty if it could not be read
-	Name     string    `json:"name"`             // the alert's name, from the node's record of alerts or else from the event; empty if neither has it
-	Host     string    `json:"host"`             // from the same sources as Name
-	Object   string    `json:"object,omitempty"` // as in TracedAlert
-	At       time.Time `json:"at"`
-	Reason   string    `json:"reason"`
-	LAM      string    `json:"lam"` // the server that rejected the event
-	Status   int       `json:"httpStatus"`
-	Answer   string    `json:"answer"`          // text of the server's response
-	Close    bool      `json:"close,omitempty"` // the event is the alert's close, so the destination may still show the alert open
+	Key      string `json:"key"` // identifies the entry within its pipeline
+	Pipeline string `json:"pipeline"`
+	Alert    string `json:"alert"` // the alert's ID; empty if it could not be read
+	// The alert's name, from the node's record of alerts or else from the event; empty if neither has it.
+	Name   string    `json:"name"`
+	Host   string    `json:"host"`             // from the same sources as Name
+	Object string    `json:"object,omitempty"` // as in TracedAlert
+	At     time.Time `json:"at"`
+	Reason string    `json:"reason"`
+	LAM    string    `json:"lam"` // the server that rejected the event
+	Status int       `json:"httpStatus"`
+	Answer string    `json:"answer"` // text of the server's response
+	// The event is the alert's close, so the destination may still show the alert open.
+	Close bool `json:"close,omitempty"`
 }
 
 // SetAside summarises the rejected alerts that are retried, because it is not yet clear whether the

@@ -11,17 +11,19 @@ type Pipeline struct {
 	Name       string    `json:"name"`
 	Cursor     time.Time `json:"cursor,omitzero"` // time in SCOM up to which everything was delivered
 	LagSeconds float64   `json:"lagSeconds"`      // age of the oldest undelivered row
-	LagKnown   bool      `json:"lagKnown"`        // LagSeconds is valid; false before the first complete poll, or if another node leads
+	// LagSeconds is valid; false before the first complete poll, or if another node leads.
+	LagKnown   bool      `json:"lagKnown"`
 	Sent       uint64    `json:"sent"`
 	Parked     int       `json:"parked"`
 	Remembered int       `json:"remembered"`        // entries that the pipeline stores, including those of unsent alerts
 	LastPoll   time.Time `json:"lastPoll,omitzero"` // last complete poll, under this or an earlier leader; zero if unknown
-	LastSent   time.Time `json:"lastSent,omitzero"` // last accepted event, under this or an earlier leader; zero if unknown
-	Phase      string    `json:"phase"`             // "idle", "polling", "catching up", "waiting for SCOM", ...
-	Progress   string    `json:"progress,omitempty"`
-	LastError  string    `json:"lastError"`
-	Flow       Flow      `json:"flow"`
-	Filter     Filtered  `json:"filter"`
+	// Last accepted event, under this or an earlier leader; zero if unknown.
+	LastSent  time.Time `json:"lastSent,omitzero"`
+	Phase     string    `json:"phase"` // "idle", "polling", "catching up", "waiting for SCOM", ...
+	Progress  string    `json:"progress,omitempty"`
+	LastError string    `json:"lastError"`
+	Flow      Flow      `json:"flow"`
+	Filter    Filtered  `json:"filter"`
 	// LatenessSeconds is the longest delay in this term between a change and SCOM first returning
 	// it.
 	LatenessSeconds float64 `json:"latenessSeconds"`
@@ -110,6 +112,8 @@ func (p Pipeline) LastDelivery() time.Time {
 
 // Vanished is the response to POST /api/v1/reconcile/confirm.
 type Vanished struct {
-	Vanished int `json:"vanished"`          // alerts that have disappeared from SCOM, and whose closes were waiting for this confirmation
-	Skipped  int `json:"skipped,omitempty"` // alerts that were skipped after a restore, and stay unsent; summed over the destinations
+	// Alerts that have disappeared from SCOM, and whose closes were waiting for this confirmation.
+	Vanished int `json:"vanished"`
+	// Alerts that were skipped after a restore, and stay unsent; summed over the destinations.
+	Skipped int `json:"skipped,omitempty"`
 }

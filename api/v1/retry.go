@@ -72,7 +72,8 @@ func (n NextTry) Words(now time.Time) (before, after string) {
 	if n.Watched {
 		watchNote = "; sooner if its port becomes reachable"
 	}
-	return n.Name + " will be retried at ", fmt.Sprintf(", in %s (attempt %d%s).", human.Duration(n.At.Sub(now)), n.Try, watchNote)
+	return n.Name + " will be retried at ", fmt.Sprintf(", in %s (attempt %d%s).", human.Duration(n.At.Sub(now)), n.Try,
+		watchNote)
 }
 
 // LogOnWarning returns the warning to show before an operator retries a rejected logon.

@@ -33,8 +33,9 @@ type OpenOrder struct {
 // request, and the leader will send the alerts.
 type OpenSent struct {
 	OpenOrder
-	Open       int `json:"open"`                 // number of alerts that the request covers
-	Uncompared int `json:"uncompared,omitempty"` // with Ended: alerts that SyncBack has not compared yet, which may have ended too
+	Open int `json:"open"` // number of alerts that the request covers
+	// With Ended: alerts that SyncBack has not compared yet, which may have ended too.
+	Uncompared int `json:"uncompared,omitempty"`
 }
 
 // Move is a destination whose address or key changes with new settings. Its open alerts stay at the

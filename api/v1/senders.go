@@ -29,7 +29,8 @@ const (
 	RefusedForeignPage  CloseRefusal = "foreign_page" // a browser sent the request on behalf of another site
 	RefusedMalformed    CloseRefusal = "malformed"
 	RefusedTooLarge     CloseRefusal = "too_large"
-	RefusedUnknownAlert CloseRefusal = "unknown_alert" // the request names another management group, or CloseUnknownIds rejects it
+	// The request names another management group, or CloseUnknownIds rejects it.
+	RefusedUnknownAlert CloseRefusal = "unknown_alert"
 	RefusedOutboxFull   CloseRefusal = "outbox_full"
 	RefusedUnavailable  CloseRefusal = "unavailable" // there is no leader, or the node is busy
 )
@@ -37,7 +38,8 @@ const (
 // CloseRefusals returns every value of CloseRefusal.
 func CloseRefusals() []CloseRefusal {
 	return []CloseRefusal{
-		RefusedMissingToken, RefusedWrongToken, RefusedForeignPage, RefusedMalformed, RefusedTooLarge, RefusedUnknownAlert, RefusedOutboxFull, RefusedUnavailable,
+		RefusedMissingToken, RefusedWrongToken, RefusedForeignPage, RefusedMalformed, RefusedTooLarge, RefusedUnknownAlert,
+		RefusedOutboxFull, RefusedUnavailable,
 	}
 }
 

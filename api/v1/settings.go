@@ -86,17 +86,20 @@ type PublicKeys struct {
 // MemberKey is one member's public key, or the reason why it is missing. Only one of PublicKey,
 // Fault and Unanswered is set.
 type MemberKey struct {
-	Node       string `json:"node"`
-	PublicKey  string `json:"publicKey,omitempty"`  // an age recipient, which begins with "age1"
-	Fault      string `json:"fault,omitempty"`      // why the member has no usable key
-	Unanswered string `json:"unanswered,omitempty"` // why the key is unknown: the member is unreachable, or runs an older release
-	Replaced   bool   `json:"replaced,omitempty"`   // another member had the same key, and has replaced its own
+	Node      string `json:"node"`
+	PublicKey string `json:"publicKey,omitempty"` // an age recipient, which begins with "age1"
+	Fault     string `json:"fault,omitempty"`     // why the member has no usable key
+	// Why the key is unknown: the member is unreachable, or runs an older release.
+	Unanswered string `json:"unanswered,omitempty"`
+	Replaced   bool   `json:"replaced,omitempty"` // another member had the same key, and has replaced its own
 }
 
 // ProxyPasswordOrder is the body of POST /api/v1/config/proxy-passwords.
 type ProxyPasswordOrder struct {
-	Key      string `json:"key"`                // settings key of a SCOM server's password, such as ScomServers[0].Password
-	Password string `json:"password,omitempty"` // the new password, as "sealed:..."; if empty, the response has no references
+	// Settings key of a SCOM server's password, such as ScomServers[0].Password.
+	Key string `json:"key"`
+	// The new password, as "sealed:..."; if empty, the response has no references.
+	Password string `json:"password,omitempty"`
 }
 
 // ProxyPasswords is the response to a ProxyPasswordOrder.

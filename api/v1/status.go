@@ -10,12 +10,14 @@ import (
 // Status is the response to GET /api/v1/status: the responding node's view of the cluster, SCOM and
 // the destinations.
 type Status struct {
-	Node      string    `json:"node"`
-	Role      string    `json:"role"`
-	Version   string    `json:"version"`
-	LogLevel  string    `json:"logLevel"`            // this node's log level; see LogLevel
-	Cluster   string    `json:"cluster"`             // display name: ConnectorName, else the management group, else the Primary's NodeID
-	ClusterID string    `json:"clusterId,omitempty"` // unique ID, created with the cluster; empty until this node belongs to a cluster
+	Node     string `json:"node"`
+	Role     string `json:"role"`
+	Version  string `json:"version"`
+	LogLevel string `json:"logLevel"` // this node's log level; see LogLevel
+	// Display name: ConnectorName, else the management group, else the Primary's NodeID.
+	Cluster string `json:"cluster"`
+	// Unique ID, created with the cluster; empty until this node belongs to a cluster.
+	ClusterID string    `json:"clusterId,omitempty"`
 	Time      time.Time `json:"time"`
 	Leader    string    `json:"leader"` // the leader's NodeID; empty if no leader is known
 	Term      uint64    `json:"term"`
@@ -33,10 +35,11 @@ type Status struct {
 	// SyncBacks has the leader's report for each destination with SyncBack.
 	SyncBacks []SyncBack `json:"syncBacks,omitempty"`
 	// NextTries lists the servers that are down and block delivery, each with its next retry.
-	NextTries []NextTry  `json:"nextTries"`
-	Members   []Member   `json:"members"`
-	Outbox    OutboxList `json:"outbox"` // the 20 oldest pending and 10 newest completed requests; GET /api/v1/outbox has more
-	Parked    Parked     `json:"parked"`
+	NextTries []NextTry `json:"nextTries"`
+	Members   []Member  `json:"members"`
+	// The 20 oldest pending and 10 newest completed requests; GET /api/v1/outbox has more.
+	Outbox OutboxList `json:"outbox"`
+	Parked Parked     `json:"parked"`
 	// SetAside describes the alerts that a destination has rejected, and that are still being
 	// retried.
 	SetAside SetAside `json:"setAside"`
@@ -76,7 +79,9 @@ type Status struct {
 // PartsOf returns the servers and the pipelines of a destination.
 func (s *Status) PartsOf(destination string) (servers []LAM, pipelines []Pipeline) {
 	servers = slices.DeleteFunc(slices.Clone(s.LAMs), func(l LAM) bool { return l.Destination != destination })
-	pipelines = slices.DeleteFunc(slices.Clone(s.Pipelines), func(p Pipeline) bool { return p.Destination() != destination })
+	pipelines = slices.DeleteFunc(slices.Clone(s.Pipelines), func(p Pipeline) bool {
+		return p.Destination() != destination
+	})
 	return servers, pipelines
 }
 
@@ -136,9 +141,10 @@ type Totals struct {
 
 // Etcd is the status of the etcd cluster, as seen by the responding node.
 type Etcd struct {
-	Prefix           string         `json:"prefix"`           // prefix of the connector's keys
-	LeaseSeconds     float64        `json:"leaseSeconds"`     // the leader's lease expires after this time without renewal
-	LeaseLeftSeconds float64        `json:"leaseLeftSeconds"` // time until the responding node's lease expires; 0 unless the node leads
+	Prefix       string  `json:"prefix"`       // prefix of the connector's keys
+	LeaseSeconds float64 `json:"leaseSeconds"` // the leader's lease expires after this time without renewal
+	// Time until the responding node's lease expires; 0 unless the node leads.
+	LeaseLeftSeconds float64        `json:"leaseLeftSeconds"`
 	Endpoints        []EtcdEndpoint `json:"endpoints"`
 }
 
@@ -155,11 +161,12 @@ type EtcdEndpoint struct {
 
 // Takeover describes whether the responding node could be forced to lead without a quorum.
 type Takeover struct {
-	Possible  bool      `json:"possible"`
-	Refusal   string    `json:"refusal"`            // why a takeover is not possible
-	LastHeard time.Time `json:"lastHeard,omitzero"` // last contact with a leader, and so the age of this node's copy of the state
-	Warnings  []string  `json:"warnings"`           // what may be lost; with a warning, the takeover needs force
-	At        time.Time `json:"at,omitzero"`        // when the node takes over automatically; zero if it will not
+	Possible bool   `json:"possible"`
+	Refusal  string `json:"refusal"` // why a takeover is not possible
+	// Last contact with a leader, and so the age of this node's copy of the state.
+	LastHeard time.Time `json:"lastHeard,omitzero"`
+	Warnings  []string  `json:"warnings"`    // what may be lost; with a warning, the takeover needs force
+	At        time.Time `json:"at,omitzero"` // when the node takes over automatically; zero if it will not
 }
 
 // Note describes something that a node did while it led alone, and how that was merged.
@@ -179,12 +186,14 @@ type Archive struct {
 
 // ConfigState identifies the version of the settings that is in use.
 type ConfigState struct {
-	Version         uint64            `json:"version"`
-	Author          string            `json:"author"`
-	At              time.Time         `json:"at,omitzero"`
-	DiffersFromFile bool              `json:"differsFromFile"`      // this node's settings file holds an older version, or an edit that is not in use
-	FileEdited      *bool             `json:"fileEdited,omitempty"` // the file holds an edit that is not in use; nil from releases up to 8674215
-	Versions        []SettingsVersion `json:"versions"`             // the versions that the cluster keeps, newest first
+	Version uint64    `json:"version"`
+	Author  string    `json:"author"`
+	At      time.Time `json:"at,omitzero"`
+	// This node's settings file holds an older version, or an edit that is not in use.
+	DiffersFromFile bool `json:"differsFromFile"`
+	// The file holds an edit that is not in use; nil from releases up to 8674215.
+	FileEdited *bool             `json:"fileEdited,omitempty"`
+	Versions   []SettingsVersion `json:"versions"` // the versions that the cluster keeps, newest first
 }
 
 // Store is the status of a node's storage in its DataDir.
@@ -205,20 +214,23 @@ type Certificate struct {
 
 // Change is one change of leadership.
 type Change struct {
-	At     time.Time `json:"at"`
-	Node   string    `json:"node"` // the new leader
-	Term   uint64    `json:"term"`
-	Epoch  uint64    `json:"epoch"`
-	Token  string    `json:"token"` // names the term as the log does; see Status.Token
-	Cause  string    `json:"cause"` // formed, elected, restart, lost, takeover, alone, transfer, maintenance, stop, failback, work, witness
-	Reason string    `json:"reason"`
+	At    time.Time `json:"at"`
+	Node  string    `json:"node"` // the new leader
+	Term  uint64    `json:"term"`
+	Epoch uint64    `json:"epoch"`
+	Token string    `json:"token"` // names the term as the log does; see Status.Token
+	// Formed, elected, restart, lost, takeover, alone, transfer, maintenance, stop, failback, work,
+	// witness.
+	Cause  string `json:"cause"`
+	Reason string `json:"reason"`
 }
 
 // Error is the body of an error response.
 type Error struct {
 	Error string `json:"error"`
-	Hint  string `json:"hint"`            // what the caller can do about the error
-	Cause string `json:"cause,omitempty"` // machine-readable, if the HTTP status is not enough; empty from releases up to 854f264
+	Hint  string `json:"hint"` // what the caller can do about the error
+	// Machine-readable, if the HTTP status is not enough; empty from releases up to 854f264.
+	Cause string `json:"cause,omitempty"`
 }
 
 // CauseInvalidSettings is the Error.Cause of a simulation that failed because of a mistake in the

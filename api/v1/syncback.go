@@ -9,13 +9,15 @@ type SyncBack struct {
 	Fault       string `json:"fault,omitempty"` // why SyncBack does not work; empty while it works
 	Compared    int    `json:"compared"`        // alerts whose state at the destination is known
 	Uncompared  int    `json:"uncompared"`      // alerts that a new leader has not looked up yet
-	Unmatched   int    `json:"unmatched"`       // alerts that the destination's API does not list as ours: suppressed, or sent before SyncBack was set
+	// Alerts that the destination's API does not list as ours: suppressed, or sent before SyncBack was set.
+	Unmatched int `json:"unmatched"`
 	// Ended counts the alerts that have ended at the destination but are open in SCOM.
 	Ended     int `json:"ended"`
 	Undecided int `json:"undecided"` // the part of Ended that needs an operator's decision
 	// EndedAlerts lists up to 20 of the Ended alerts: first the undecided, then the newest.
 	EndedAlerts []EndedAlert `json:"endedAlerts,omitempty"`
-	// SampleKeys are the signatures of up to 20 open alerts that the destination should show, for testing an API key.
+	// SampleKeys are the signatures of up to 20 open alerts that the destination should show, for
+	// testing an API key.
 	SampleKeys []string `json:"sampleKeys,omitempty"`
 }
 

@@ -55,7 +55,8 @@ type Trace struct {
 	Since    time.Time     `json:"since,omitzero"` // the beginning of the record
 }
 
-// The values of TracedAlert.Word for an alert that has arrived in time, even if a later change was not sent.
+// The values of TracedAlert.Word for an alert that has arrived in time, even if a later change was
+// not sent.
 const (
 	WordDelivered = "Delivered"
 	WordReminded  = "Reminder sent" // the last event was a reminder
@@ -63,15 +64,17 @@ const (
 
 // TracedAlert describes what happened to one alert at one destination.
 type TracedAlert struct {
-	Alert    string       `json:"alert"` // the alert's ID; empty if there is none
-	Pipeline string       `json:"pipeline"`
-	Fate     string       `json:"fate"` // one of Traces, or TracedNone
-	Word     string       `json:"word"` // Fate, for display
-	Name     string       `json:"name"`
-	Host     string       `json:"host"`
-	Object   string       `json:"object,omitempty"`   // the affected object, such as a disk; empty if it only repeats the host, or is unknown
-	Severity string       `json:"severity,omitempty"` // severity in SCOM; empty if unknown
-	About    string       `json:"about"`              // describes the alert's severity, priority, time of creation, and whether it is open
+	Alert    string `json:"alert"` // the alert's ID; empty if there is none
+	Pipeline string `json:"pipeline"`
+	Fate     string `json:"fate"` // one of Traces, or TracedNone
+	Word     string `json:"word"` // Fate, for display
+	Name     string `json:"name"`
+	Host     string `json:"host"`
+	// The affected object, such as a disk; empty if it only repeats the host, or is unknown.
+	Object   string `json:"object,omitempty"`
+	Severity string `json:"severity,omitempty"` // severity in SCOM; empty if unknown
+	// Describes the alert's severity, priority, time of creation, and whether it is open.
+	About    string       `json:"about"`
 	Answer   string       `json:"answer"`             // states whether, and since when, the destination has the alert
 	Why      string       `json:"why"`                // the reason for the outcome
 	Do       string       `json:"do"`                 // the action for the operator
@@ -88,7 +91,8 @@ type TracedAlert struct {
 	LatestDelivery string        `json:"latestDelivery"`
 	Removed        bool          `json:"removed,omitempty"` // the destination is no longer in the settings
 
-	// Link is the alert's page in SCOM's web console. It is empty for an event, and if no web console is known.
+	// Link is the alert's page in SCOM's web console. It is empty for an event, and if no web
+	// console is known.
 	Link string `json:"link,omitempty"`
 	// Description is read from SCOM, and may be shortened. It is set only in the first result of a
 	// search by ID.

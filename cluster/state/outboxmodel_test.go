@@ -279,7 +279,8 @@ func checkLinks(t *testing.T, o *outbox) {
 			keys[p.Request.IdempotencyKey] = id
 		}
 	}
-	if !maps.Equal(newest, o.newestByAlert) || !maps.Equal(keys, o.idByKey) || bytes != o.pendingBytes || parkedBytes != o.parkedBytes || len(o.completedByID) != len(o.completed) {
+	if !maps.Equal(newest, o.newestByAlert) || !maps.Equal(keys, o.idByKey) || bytes != o.pendingBytes ||
+		parkedBytes != o.parkedBytes || len(o.completedByID) != len(o.completed) {
 		t.Errorf("the indexes are not those of the lists: newest %v, keys %v, bytes %d, parked %d", o.newestByAlert, o.idByKey, o.pendingBytes, o.parkedBytes)
 	}
 }

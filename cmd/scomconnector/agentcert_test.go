@@ -185,7 +185,12 @@ func TestNamesOnAShareAreHarmless(t *testing.T) {
 		var said bytes.Buffer
 		ctx, cancel := context.WithTimeout(t.Context(), watchInterval/2)
 		defer cancel()
-		if err := (&agentSigner{Authority: a, in: share, out: share}).watch(ctx, terminal{out: &said}, names); err != nil || !strings.Contains(said.String(), ".req: ") || strings.ContainsAny(said.String(), "\x1b\u202e") {
+		if err := (&agentSigner{
+			Authority: a,
+			in:        share,
+			out:       share,
+		}).watch(ctx, terminal{out: &said}, names); err != nil || !strings.Contains(said.String(), ".req: ") ||
+			strings.ContainsAny(said.String(), "\x1b\u202e") {
 			t.Errorf("%v: %q", err, said.String())
 		}
 	})

@@ -36,7 +36,8 @@ SCOM has no recent alert. For an invented one, the message to quiet would be:
 func TestALogGetsTheFieldsThatGoWithoutTheMessage(t *testing.T) {
 	message := &v1.SimulatedMessage{Alert: "id", Text: "confidential", GoneFields: []string{"source"}}
 	var out strings.Builder
-	(&settingsChange{outputIsLogged: true}).printMessages(terminal{out: &out}, v1.Simulation{Destinations: []v1.SimulatedDestination{{Name: "hook", Message: message}}}, true)
+	(&settingsChange{outputIsLogged: true}).printMessages(terminal{out: &out},
+		v1.Simulation{Destinations: []v1.SimulatedDestination{{Name: "hook", Message: message}}}, true)
 	if want := "Warning: hook would no longer get these fields: source.\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}

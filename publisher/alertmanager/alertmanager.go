@@ -84,9 +84,18 @@ const (
 // Shape formats an event as an alert of API v2. Mapping may also set labels.NAME and
 // annotations.NAME.
 var Shape = &normalise.Shape{
-	Append: appendAlert, IsShapeField: isShapeField, IsIdentityField: affectsLabels, HasEnded: hasEnded, ForPeople: true, HasSummary: true,
-	KeyField: "labels." + idLabel, FixedKey: true,
-	NameField: "labels.alertname", HostField: "labels.instance", ObjectField: "annotations.object", PathField: "annotations.path",
+	Append:          appendAlert,
+	IsShapeField:    isShapeField,
+	IsIdentityField: affectsLabels,
+	HasEnded:        hasEnded,
+	ForPeople:       true,
+	HasSummary:      true,
+	KeyField:        "labels." + idLabel,
+	FixedKey:        true,
+	NameField:       "labels.alertname",
+	HostField:       "labels.instance",
+	ObjectField:     "annotations.object",
+	PathField:       "annotations.path",
 }
 
 // severities maps the connector's severities to the values that routes and dashboards commonly
@@ -104,9 +113,11 @@ func isShapeField(name string) (bool, error) {
 	case !strings.HasPrefix(name, "labels.") && !strings.HasPrefix(name, "annotations."):
 		return false, nil
 	case !labelField.MatchString(name):
-		return false, fmt.Errorf("%q is not a valid name for Alertmanager (accepted: up to 64 letters, digits and _, not beginning with a digit)", name)
+		return false, fmt.Errorf(
+			"%q is not a valid name for Alertmanager (accepted: up to 64 letters, digits and _, not beginning with a digit)", name)
 	case name == "labels."+idLabel:
-		return false, fmt.Errorf("%s is written by the connector itself and needed to resolve alerts: choose another name", idLabel)
+		return false, fmt.Errorf("%s is written by the connector itself and needed to resolve alerts: choose another name",
+			idLabel)
 	}
 	return true, nil
 }
@@ -147,7 +158,11 @@ func appendAlert(dst []byte, e *normalise.Event) []byte {
 	}
 
 	labels := []normalise.Field{
-		{"alertname", e.Name()}, {"instance", instance}, {"severity", severities[severity]}, {"management_group", e.Config().ManagementGroup}, {idLabel, id},
+		{"alertname", e.Name()},
+		{"instance", instance},
+		{"severity", severities[severity]},
+		{"management_group", e.Config().ManagementGroup},
+		{idLabel, id},
 	}
 	for _, f := range e.MappedFields(maxAnnotation) {
 		if name, isLabel := strings.CutPrefix(f.Name, "labels."); isLabel {
@@ -179,10 +194,14 @@ func appendAlert(dst []byte, e *normalise.Event) []byte {
 // because a different label makes a different alert.
 func annotationsOf(e *normalise.Event) []normalise.Field {
 	return []normalise.Field{
-		{"category", e.Text[normalise.TextClass]}, {"path", e.Text[normalise.TextPath]}, {"owner", e.Text[normalise.TextOwner]},
+		{"category", e.Text[normalise.TextClass]},
+		{"path", e.Text[normalise.TextPath]},
+		{"owner", e.Text[normalise.TextOwner]},
 		{"ticket_id", e.Text[normalise.TextTicketID]},
-		{"resolution_state", strconv.Itoa(int(e.Alert.ResolutionState))}, {"repeat_count", strconv.FormatInt(e.Alert.RepeatCount, 10)},
-		{"last_modified", e.LastModified()}, {"object", e.Text[normalise.TextObject]},
+		{"resolution_state", strconv.Itoa(int(e.Alert.ResolutionState))},
+		{"repeat_count", strconv.FormatInt(e.Alert.RepeatCount, 10)},
+		{"last_modified", e.LastModified()},
+		{"object", e.Text[normalise.TextObject]},
 	}
 }
 

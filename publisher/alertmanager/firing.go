@@ -86,7 +86,13 @@ type postableAlert struct {
 
 // Track implements publisher.Tracker.
 func (s *session) Track(d *publisher.Destination) publisher.PublishFunc {
-	f := &firingTracker{dest: d, session: s, startedAt: time.Now(), sets: map[string][]labelSet{}, ended: map[string]endedSets{}}
+	f := &firingTracker{
+		dest:      d,
+		session:   s,
+		startedAt: time.Now(),
+		sets:      map[string][]labelSet{},
+		ended:     map[string]endedSets{},
+	}
 	return f.publish
 }
 
@@ -123,7 +129,8 @@ func (f *firingTracker) expand(event []byte) (body []byte, id string, active []l
 	var incoming postableAlert
 	var labels map[string]string
 	if json.Unmarshal(event, &incoming) != nil || json.Unmarshal(incoming.Labels, &labels) != nil {
-		return event, "", nil // the event was parked while the destination had another Type; let Alertmanager report the error
+		// The event was parked while the destination had another Type; let Alertmanager report the error.
+		return event, "", nil
 	}
 	id = labels[idLabel]
 	if keepFiringHost(labels, f.sets[id], string(incoming.Annotations)) {
@@ -161,7 +168,9 @@ func (f *firingTracker) expand(event []byte) (body []byte, id string, active []l
 			f.nextListAt = time.Now().Add(listRetryInterval)
 		}
 	}
-	outdated = slices.DeleteFunc(slices.Concat(outdated, recent.sets), func(s labelSet) bool { return slices.Contains(active, s) })
+	outdated = slices.DeleteFunc(slices.Concat(outdated, recent.sets), func(s labelSet) bool {
+		return slices.Contains(active, s)
+	})
 	slices.Sort(outdated)
 	outdated = slices.Compact(outdated)
 	if len(outdated) == 0 {
@@ -175,7 +184,12 @@ func (f *firingTracker) expand(event []byte) (body []byte, id string, active []l
 		backdate = maxEndBackdate
 	}
 	for _, set := range outdated {
-		alerts = append(alerts, postableAlert{Labels: json.RawMessage(set), Annotations: incoming.Annotations, EndsAt: now.Add(-backdate), GeneratorURL: incoming.GeneratorURL})
+		alerts = append(alerts, postableAlert{
+			Labels:       json.RawMessage(set),
+			Annotations:  incoming.Annotations,
+			EndsAt:       now.Add(-backdate),
+			GeneratorURL: incoming.GeneratorURL,
+		})
 	}
 
 	list, err := json.Marshal(alerts)
@@ -215,7 +229,8 @@ func (f *firingTracker) track(id string, sets []labelSet) {
 // a merge, it returns an outage until there is a list, or Alertmanager has shown that it accepts
 // posts but provides no list.
 func (f *firingTracker) listIfDue(ctx context.Context, o alert.PublishOptions) *alert.Outage {
-	if !o.LastMerge.Equal(f.lastMerge) { // after a split brain is merged, the repeated closes must also resolve the other leader's sets
+	// After a split brain is merged, the repeated closes must also resolve the other leader's sets.
+	if !o.LastMerge.Equal(f.lastMerge) {
 		f.lastMerge = o.LastMerge
 		f.nextListAt = time.Time{}
 	}
@@ -246,18 +261,19 @@ func (f *firingTracker) listIfDue(ctx context.Context, o alert.PublishOptions) *
 
 // list replaces the tracked sets with the sets that are firing at Alertmanager.
 func (f *firingTracker) list(ctx context.Context) *alert.Outage {
-	return f.dest.Get(ctx, url.Values{"filter": {idLabel + `=~".+"`}}, listTimeout, func(res *http.Response, progress func()) error {
-		f.session.updateClockLead(res.Header)
-		sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), progress)
-		if err == nil {
-			for id := range f.ended {
-				f.hasIgnoredEnd = f.hasIgnoredEnd || len(sets[id]) > len(f.sets[id])
+	return f.dest.Get(ctx, url.Values{"filter": {idLabel + `=~".+"`}}, listTimeout,
+		func(res *http.Response, progress func()) error {
+			f.session.updateClockLead(res.Header)
+			sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), progress)
+			if err == nil {
+				for id := range f.ended {
+					f.hasIgnoredEnd = f.hasIgnoredEnd || len(sets[id]) > len(f.sets[id])
+				}
+				f.sets = sets
+				f.isComplete = len(sets) < maxTracked
 			}
-			f.sets = sets
-			f.isComplete = len(sets) < maxTracked
-		}
-		return err
-	})
+			return err
+		})
 }
 
 // readFiring decodes Alertmanager's list one alert at a time, and calls progress after each.

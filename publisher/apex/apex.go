@@ -44,7 +44,10 @@ func classify(res publisher.Response) publisher.Classification {
 	case res.Status == http.StatusUnauthorized:
 		return publisher.Classification{Summary: "does not accept the API key", Cause: CauseKey}
 	case res.Status == http.StatusForbidden, res.Status == http.StatusNotFound:
-		return publisher.Classification{Summary: "has no such address, or the API key may not send events", Cause: CausePermission}
+		return publisher.Classification{
+			Summary: "has no such address, or the API key may not send events",
+			Cause:   CausePermission,
+		}
 	}
 	return publisher.Classification{Accepted: res.Status/100 == 2 && !res.IsPlainText && res.FailureMarker == ""}
 }
@@ -65,10 +68,12 @@ const maxTextLength = 32_500
 // appendEvent appends an event of APEX AIOps. Its tags must be flat, and all of them strings.
 func appendEvent(dst []byte, e *normalise.Event) []byte {
 	scomAlert := e.Alert
-	dst = normalise.AppendString(append(dst, `{"source":`...), normalise.ClipEscaped(cmp.Or(e.Text[normalise.TextSource], "unknown"), maxTextLength))
+	dst = normalise.AppendString(append(dst, `{"source":`...),
+		normalise.ClipEscaped(cmp.Or(e.Text[normalise.TextSource], "unknown"), maxTextLength))
 	dst = normalise.AppendString(append(dst, `,"check":`...), cmp.Or(e.Text[normalise.TextType], "SCOM alert"))
 	dst = normalise.AppendString(append(dst, `,"severity":`...), severities[e.Severity])
-	dst = normalise.AppendString(append(dst, `,"description":`...), normalise.ClipEscaped(cmp.Or(e.FullDescription(), "no description"), maxTextLength))
+	dst = normalise.AppendString(append(dst, `,"description":`...),
+		normalise.ClipEscaped(cmp.Or(e.FullDescription(), "no description"), maxTextLength))
 	dst = e.AppendSignature(append(dst, `,"deduplication_key":`...))
 	dst = strconv.AppendInt(append(dst, `,"time":`...), e.AgentTime, 10)
 	dst = normalise.AppendString(append(dst, `,"manager":`...), e.Text[normalise.TextManager])

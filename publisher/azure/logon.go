@@ -33,11 +33,15 @@ import (
 func (s *session) logOn(ctx context.Context) (publisher.Token, error) {
 	recorder := &responseRecorder{next: s.cfg.IdentityTransport}
 	if recorder.next == nil {
-		recorder.next = &http.Transport{DialContext: s.sessionConfig.Dial, DisableKeepAlives: true} // the identity service is never behind a proxy
+		// The identity service is never behind a proxy.
+		recorder.next = &http.Transport{DialContext: s.sessionConfig.Dial, DisableKeepAlives: true}
 		if !s.cfg.ManagedIdentity {
 			u, err := url.Parse(s.cloud.authority)
 			if err != nil {
-				return publisher.Token{}, &publisher.SignError{Summary: "the token endpoint's address is not a URL", Cause: CauseLogOn}
+				return publisher.Token{}, &publisher.SignError{
+					Summary: "the token endpoint's address is not a URL",
+					Cause:   CauseLogOn,
+				}
 			}
 			t := s.sessionConfig.NewTransport(u.Hostname())
 			defer t.CloseIdleConnections()
@@ -62,7 +66,11 @@ func (s *session) logOn(ctx context.Context) (publisher.Token, error) {
 		return publisher.Token{}, s.explainLogOnFailure(recorder, err)
 	}
 	s.tokenRequestedAt = now
-	token := publisher.Token{Value: issued.Token, ExpiresAt: issued.ExpiresOn, RenewAt: issued.ExpiresOn.Add(-renewalMargin)}
+	token := publisher.Token{
+		Value:     issued.Token,
+		ExpiresAt: issued.ExpiresOn,
+		RenewAt:   issued.ExpiresOn.Add(-renewalMargin),
+	}
 	if refreshOn := issued.RefreshOn; !refreshOn.IsZero() && refreshOn.Before(token.RenewAt) {
 		token.RenewAt = refreshOn
 	}
@@ -75,7 +83,10 @@ func (s *session) newCredential(recorder *responseRecorder) (azcore.TokenCredent
 		Cloud:     azcloud.Configuration{ActiveDirectoryAuthorityHost: s.cloud.authority},
 		Retry:     policy.RetryOptions{MaxRetries: -1},
 		Telemetry: policy.TelemetryOptions{Disabled: true},
-		Transport: &http.Client{Transport: recorder, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		Transport: &http.Client{
+			Transport:     recorder,
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
 	}
 	switch c := s.cfg; {
 	case c.ManagedIdentity:
@@ -91,7 +102,11 @@ func (s *session) newCredential(recorder *responseRecorder) (azcore.TokenCredent
 		}
 		// Instance discovery is not needed, because the settings determine the logon server.
 		return azidentity.NewClientCertificateCredential(c.TenantID, c.ClientID, certs, key,
-			&azidentity.ClientCertificateCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true, SendCertificateChain: true})
+			&azidentity.ClientCertificateCredentialOptions{
+				ClientOptions:            options,
+				DisableInstanceDiscovery: true,
+				SendCertificateChain:     true,
+			})
 	default:
 		return azidentity.NewClientSecretCredential(c.TenantID, c.ClientID, c.ClientSecret,
 			&azidentity.ClientSecretCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
@@ -169,9 +184,17 @@ func (s *session) explainLogOnFailure(last *responseRecorder, err error) error {
 			Err:     serverErr,
 		}
 	case s.cfg.ManagedIdentity:
-		return &publisher.SignError{Summary: "this machine's managed identity provides no token", Cause: CauseManagedIdentity, Err: serverErr}
+		return &publisher.SignError{
+			Summary: "this machine's managed identity provides no token",
+			Cause:   CauseManagedIdentity,
+			Err:     serverErr,
+		}
 	case last.status >= 500 || last.status == http.StatusTooManyRequests:
-		return &publisher.SignError{Summary: fmt.Sprintf("cannot log on: the token endpoint is unavailable (HTTP %d)", last.status), Transient: true, Err: serverErr}
+		return &publisher.SignError{
+			Summary:   fmt.Sprintf("cannot log on: the token endpoint is unavailable (HTTP %d)", last.status),
+			Transient: true,
+			Err:       serverErr,
+		}
 	}
 	return &publisher.SignError{Summary: "cannot log on", Cause: CauseLogOn, Err: serverErr}
 }
@@ -187,7 +210,8 @@ func (s *session) errorMessage(body []byte, err error) string {
 		response.Error = ""
 	}
 	text := cmp.Or(response.Description, response.Error, err.Error())
-	text = s.sessionConfig.Secrets.With(s.Secrets()...).Hide(text) // redact first, because cutting could leave the start of a secret
+	// Redact first, because cutting could leave the start of a secret.
+	text = s.sessionConfig.Secrets.With(s.Secrets()...).Hide(text)
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	line, _, _ = strings.Cut(line, " Trace ID:")
 	return strings.TrimSpace(line)

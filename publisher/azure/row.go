@@ -8,8 +8,16 @@ import (
 
 // Shape formats an event as a table row.
 var Shape = &normalise.Shape{
-	Append: appendRow, OmittedTexts: []int{normalise.TextAgentLocation, normalise.TextAgent, normalise.TextManager}, HasNotes: true,
-	KeyField: "AlertId", NameField: "AlertName", HostField: "Computer", ObjectField: "Details.Object", PathField: "Path", FixedKey: true, AlertsOnly: true,
+	Append:       appendRow,
+	OmittedTexts: []int{normalise.TextAgentLocation, normalise.TextAgent, normalise.TextManager},
+	HasNotes:     true,
+	KeyField:     "AlertId",
+	NameField:    "AlertName",
+	HostField:    "Computer",
+	ObjectField:  "Details.Object",
+	PathField:    "Path",
+	FixedKey:     true,
+	AlertsOnly:   true,
 }
 
 // appendRow appends a row for the table ScomAlerts_CL, or for ScomEvents_CL if e is one of SCOM's
@@ -54,7 +62,8 @@ func appendEntryRow(dst []byte, e *normalise.Event) []byte {
 	dst = normalise.AppendTime(append(dst, `,"TimeLogged":`...), entry.Generated)
 	dst = append(e.ID.Append(append(dst, `,"EventId":"`...)), '"')
 	dst = strconv.AppendInt(append(dst, `,"Number":`...), entry.Number, 10)
-	dst = normalise.AppendString(append(dst, `,"Source":`...), normalise.ClipEscaped(entry.Publisher, normalise.MaxLabelLength))
+	dst = normalise.AppendString(append(dst, `,"Source":`...),
+		normalise.ClipEscaped(entry.Publisher, normalise.MaxLabelLength))
 	dst = normalise.AppendString(append(dst, `,"Channel":`...), e.Text[normalise.TextClass])
 	dst = normalise.AppendString(append(dst, `,"Level":`...), entry.Level.String())
 	dst = normalise.AppendString(append(dst, `,"Description":`...), e.DescriptionWithoutName(normalise.EventName(entry)))

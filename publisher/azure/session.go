@@ -15,9 +15,10 @@ const (
 	CauseLogOn           alert.Cause = "Azure: log-on"   // the logon server rejects the application
 	CauseManagedIdentity alert.Cause = "Azure: identity" // the machine has no usable managed identity
 	CauseToken           alert.Cause = "Azure: token"    // the token is not valid for this destination
-	CauseRole            alert.Cause = "Azure: role"     // the role on the data collection rule is missing, or not in effect yet
-	CauseRule            alert.Cause = "Azure: rule"     // the data collection rule does not exist at this address
-	CauseRows            alert.Cause = "Azure: rows"     // Azure rejects every row
+	// The role on the data collection rule is missing, or not in effect yet.
+	CauseRole alert.Cause = "Azure: role"
+	CauseRule alert.Cause = "Azure: rule" // the data collection rule does not exist at this address
+	CauseRows alert.Cause = "Azure: rows" // Azure rejects every row
 )
 
 const (
@@ -50,19 +51,27 @@ func (s *session) Classify(res publisher.Response) publisher.Classification {
 	case http.StatusUnauthorized:
 		mayHaveExpired := time.Since(s.tokenRequestedAt) >= minTokenAge
 		s.token = publisher.Token{}
-		return publisher.Classification{CredentialsExpired: mayHaveExpired, Summary: "does not accept the access token", Cause: CauseToken}
+		return publisher.Classification{
+			CredentialsExpired: mayHaveExpired,
+			Summary:            "does not accept the access token",
+			Cause:              CauseToken,
+		}
 	case http.StatusForbidden:
 		if res.IsHTML {
 			return publisher.Classification{}
 		}
-		return publisher.Classification{Summary: "denies access: the role is missing, or has not taken effect yet", Cause: CauseRole}
+		return publisher.Classification{
+			Summary: "denies access: the role is missing, or has not taken effect yet",
+			Cause:   CauseRole,
+		}
 	case http.StatusNotFound:
 		return publisher.Classification{Summary: "has no such data collection rule", Cause: CauseRule}
 	case http.StatusBadRequest:
 		return publisher.Classification{Summary: "rejects every row", Cause: CauseRows, Code: errorCode(res.Body)}
 	}
 	// Azure responds with 204. A web page comes from something in between.
-	return publisher.Classification{Accepted: res.Status >= 200 && res.Status <= 299 && !res.IsHTML && !res.IsPlainText && res.FailureMarker == ""}
+	return publisher.Classification{Accepted: res.Status >= 200 && res.Status <= 299 && !res.IsHTML && !res.IsPlainText &&
+		res.FailureMarker == ""}
 }
 
 // errorCode returns the error code in Azure's response, or "".

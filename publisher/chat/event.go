@@ -39,8 +39,14 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 		links = linkLines(e)
 	}
 	return normalise.AppendFields(dst, []normalise.Field{
-		{"name", normalise.ClipChars(e.Summary(), maxName)}, {"source", e.Host()}, {"severity", severity}, {"text", text}, {"link", e.Link()},
-		{"object", e.Object()}, {"fields", fields}, {"links", links},
+		{"name", normalise.ClipChars(e.Summary(), maxName)},
+		{"source", e.Host()},
+		{"severity", severity},
+		{"text", text},
+		{"link", e.Link()},
+		{"object", e.Object()},
+		{"fields", fields},
+		{"links", links},
 	})
 }
 

@@ -31,15 +31,28 @@ const (
 
 // Slack is the Kind for an incoming webhook. The webhook's address is its secret.
 var Slack = &Kind{
-	maxListBytes: maxSlackBytes, renderList: slackList, renderBlocks: slackBlocks, classify: classifySlack,
-	probe: publisher.ProbeRequest{Body: "{}", RejectionStatus: http.StatusBadRequest, SuccessText: "it knows the address. This check posts no message"},
+	maxListBytes: maxSlackBytes,
+	renderList:   slackList,
+	renderBlocks: slackBlocks,
+	classify:     classifySlack,
+	probe: publisher.ProbeRequest{
+		Body:            "{}",
+		RejectionStatus: http.StatusBadRequest,
+		SuccessText:     "it knows the address. This check posts no message",
+	},
 }
 
 // SlackWorkflow is the Kind for a trigger of Slack's Workflow Builder, which accepts only flat
 // variables. It has no probe, because every POST runs the workflow.
-var SlackWorkflow = &Kind{maxListBytes: maxSlackBytes, renderList: workflowList, renderBlocks: workflowBlocks, classify: classifySlack}
+var SlackWorkflow = &Kind{
+	maxListBytes: maxSlackBytes,
+	renderList:   workflowList,
+	renderBlocks: workflowBlocks,
+	classify:     classifySlack,
+}
 
-// slackEscaper replaces the characters with which a text could notify a channel, or hide a link behind a label.
+// slackEscaper replaces the characters with which a text could notify a channel, or hide a link
+// behind a label.
 var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
 // slackPost returns a message with the given text. It turns off formatting, for which Slack has no
@@ -120,7 +133,10 @@ func slackBlocks(notices []notice) (body []byte, fits bool) {
 		for _, text := range []string{n.titleWithEmoji(), n.text} {
 			text = slackEscaper.Replace(text)
 			if text != "" {
-				blocks = append(blocks, object{"type": "section", "text": object{"type": "plain_text", "text": text, "emoji": false}})
+				blocks = append(blocks, object{
+					"type": "section",
+					"text": object{"type": "plain_text", "text": text, "emoji": false},
+				})
 				fits = fits && normalise.ClipChars(text, maxBlockText) == text
 			}
 		}
@@ -150,9 +166,17 @@ func classifySlack(res publisher.Response) publisher.Classification {
 	case isWebhookReceipt, res.Status/100 == 2 && json.Unmarshal(res.Body, &workflow) == nil && workflow.OK:
 		return publisher.Classification{Accepted: true}
 	case res.Status/100 == 4 && res.IsPlainText && aboutChannel:
-		return publisher.Classification{RejectsAll: true, Summary: "cannot post into the webhook's channel", Cause: CauseSlackChannel}
+		return publisher.Classification{
+			RejectsAll: true,
+			Summary:    "cannot post into the webhook's channel",
+			Cause:      CauseSlackChannel,
+		}
 	case res.DeniesAccess(), res.Status == http.StatusBadRequest && text == "invalid_token":
-		return publisher.Classification{RejectsAll: true, Summary: "does not accept the webhook's address", Cause: CauseSlackAddress}
+		return publisher.Classification{
+			RejectsAll: true,
+			Summary:    "does not accept the webhook's address",
+			Cause:      CauseSlackAddress,
+		}
 	}
 	return classifyNoReceipt(res, "Slack", CauseSlackAddress)
 }

@@ -72,14 +72,24 @@ func teamsBlocks(notices []notice) (body []byte, fits bool) {
 
 func classifyTeams(res publisher.Response) publisher.Classification {
 	switch {
-	case res.Status == http.StatusAccepted && !res.IsHTML && res.FailureMarker == "", res.Status == http.StatusOK && len(res.Body) == 0:
+	case res.Status == http.StatusAccepted && !res.IsHTML && res.FailureMarker == "", res.Status == http.StatusOK &&
+		len(res.Body) == 0:
 		return publisher.Classification{Accepted: true}
-	case res.Status == http.StatusOK && string(bytes.TrimSpace(res.Body)) == "1": // an Office 365 connector, whose errors also come with 200
+		// An Office 365 connector, whose errors also come with 200.
+	case res.Status == http.StatusOK && string(bytes.TrimSpace(res.Body)) == "1":
 		return publisher.Classification{Accepted: true}
 	case res.DeniesAccess():
-		return publisher.Classification{RejectsAll: true, Summary: "does not accept the signature in the workflow's address", Cause: CauseTeamsAccess}
+		return publisher.Classification{
+			RejectsAll: true,
+			Summary:    "does not accept the signature in the workflow's address",
+			Cause:      CauseTeamsAccess,
+		}
 	case res.Status == http.StatusBadRequest && bytes.Contains(res.Body, []byte("WorkflowTriggerIsNotEnabled")):
-		return publisher.Classification{RejectsAll: true, Summary: "has a workflow that is switched off", Cause: CauseTeamsAddress}
+		return publisher.Classification{
+			RejectsAll: true,
+			Summary:    "has a workflow that is switched off",
+			Cause:      CauseTeamsAddress,
+		}
 	}
 	return classifyNoReceipt(res, "a workflow", CauseTeamsAddress)
 }

@@ -14,7 +14,8 @@ const CallbackField = "custom_info.MoogConnector.ConnectorAddress"
 // EventFields returns the fields that an alert takes from its events, except for custom_info. The
 // first is the signature, by which Moogsoft merges events.
 func EventFields() []string {
-	return []string{"signature", "external_id", "agent", "severity", "source", "source_id", "class", "type", "description", "agent_location", "manager"}
+	return []string{"signature", "external_id", "agent", "severity", "source", "source_id", "class", "type", "description",
+		"agent_location", "manager"}
 }
 
 // Alert is an alert as Moogsoft has stored it.

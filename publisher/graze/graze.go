@@ -27,7 +27,8 @@ const (
 	// OpenSCOMAlertsFilter selects the open alerts of a SCOM connector. Moogsoft's script that
 	// sends close requests (the moobot) recognises them by the same agent.
 	OpenSCOMAlertsFilter = scomAlertsFilter + ` and state != 9`
-	scomAlertsFilter     = `agent = 'SCOM'` // single quotes: users copy this into --moogsoft-filter, and PowerShell 5.1 drops double quotes
+	// Single quotes: users copy this into --moogsoft-filter, and PowerShell 5.1 drops double quotes.
+	scomAlertsFilter = `agent = 'SCOM'`
 
 	// idsPerOpenAlert is how many IDs are listed for each wanted alert if Graze cannot filter out
 	// the closed alerts. Each ID costs a request.
@@ -143,7 +144,8 @@ func (c *Client) SearchAlerts(ctx context.Context, word string) ([]Alert, error)
 		return -1
 	}, word)
 	inDescription := fmt.Sprintf(`description matches "%s"`, word)
-	found, _, err := c.Alerts(ctx, fmt.Sprintf(`external_id matches "%[1]s" or source matches "%[1]s" or %[2]s`, word, inDescription), 1)
+	found, _, err := c.Alerts(ctx,
+		fmt.Sprintf(`external_id matches "%[1]s" or source matches "%[1]s" or %[2]s`, word, inDescription), 1)
 	if isRejection(err) { // the reference does not document "or"
 		found, _, err = c.Alerts(ctx, inDescription, 1)
 	}
@@ -193,7 +195,10 @@ func (c *Client) listIDs(ctx context.Context, filter string, limit int) (ids []i
 	}
 	// Request one extra ID to detect more results. In the reference's example, total_alerts counts
 	// only the returned IDs.
-	if err := c.get(ctx, "getAlertIds", url.Values{"query": {filter}, "limit": {strconv.Itoa(limit + 1)}}, &list); err != nil {
+	if err := c.get(ctx, "getAlertIds", url.Values{
+		"query": {filter},
+		"limit": {strconv.Itoa(limit + 1)},
+	}, &list); err != nil {
 		return nil, false, err
 	}
 	if list.Total == nil {
@@ -275,9 +280,15 @@ func (c *Client) rejectionError(endpoint string, status int, body []byte) *Error
 		return &Error{Summary: fmt.Sprintf("authentication of %s at Graze failed (%s)", c.cfg.User, response),
 			Remedy: "check --moogsoft-user and the password; the user needs the role Grazer"}
 	case status == http.StatusForbidden:
-		return &Error{Summary: fmt.Sprintf("%s may not use Graze (%s)", c.cfg.User, response), Remedy: "give that user the role Grazer in Moogsoft"}
+		return &Error{
+			Summary: fmt.Sprintf("%s may not use Graze (%s)", c.cfg.User, response),
+			Remedy:  "give that user the role Grazer in Moogsoft",
+		}
 	case status == http.StatusProxyAuthRequired:
-		return &Error{Summary: fmt.Sprintf("the proxy rejects the request to Graze (%s)", response), Remedy: "check the LAM's ProxyUsername and ProxyPassword"}
+		return &Error{
+			Summary: fmt.Sprintf("the proxy rejects the request to Graze (%s)", response),
+			Remedy:  "check the LAM's ProxyUsername and ProxyPassword",
+		}
 	case status < http.StatusBadRequest || status == http.StatusNotFound || status == http.StatusMethodNotAllowed:
 		return c.notGrazeError(endpoint + " gets " + response)
 	case status == http.StatusBadRequest:

@@ -30,7 +30,13 @@ func (Source) Test(ctx context.Context, api syncback.API) error {
 
 // NewReader implements syncback.Source.
 func (s Source) NewReader(api syncback.API) (syncback.Reader, int) {
-	return &reader{Source: s, api: api, startedAt: time.Now(), services: map[string]bool{}, incidents: map[string]*cachedIncident{}}, 1
+	return &reader{
+		Source:    s,
+		api:       api,
+		startedAt: time.Now(),
+		services:  map[string]bool{},
+		incidents: map[string]*cachedIncident{},
+	}, 1
 }
 
 // reader is the syncback.Reader for PagerDuty. It caches incidents, to detect their changes and to
@@ -39,7 +45,8 @@ type reader struct {
 	Source
 	api       syncback.API
 	startedAt time.Time
-	services  map[string]bool            // IDs, learned from our alerts, because PagerDuty does not list a routing key's services
+	// IDs, learned from our alerts, because PagerDuty does not list a routing key's services.
+	services  map[string]bool
 	incidents map[string]*cachedIncident // by ID: the incidents of the last lists, and those looked up since
 }
 
@@ -65,7 +72,8 @@ func (r *reader) Scan(ctx context.Context, _ string) (changes syncback.Changes, 
 		return url.Values{"service_ids[]": services, "statuses[]": statuses, "date_range": {"all"}, "sort_by": {order}}
 	}
 	serviceIDs := slices.Sorted(maps.Keys(r.services))
-	ended, _, err := readPage[incident](ctx, r.api, "/incidents", query(serviceIDs, "resolved_at:desc", resolved), pageSize)
+	ended, _, err := readPage[incident](ctx, r.api, "/incidents", query(serviceIDs, "resolved_at:desc", resolved),
+		pageSize)
 	if err != nil {
 		return changes, err
 	}
@@ -75,7 +83,8 @@ func (r *reader) Scan(ctx context.Context, _ string) (changes syncback.Changes, 
 		anywhere, _, _ := readPage[incident](ctx, r.api, "/incidents", query(nil, "resolved_at:desc", resolved), pageSize)
 		ended = append(ended, anywhere...)
 	}
-	open, more, err := readAllPages[incident](ctx, r.api, "/incidents", query(serviceIDs, "incident_number:desc", triggered, acknowledged))
+	open, more, err := readAllPages[incident](ctx, r.api, "/incidents",
+		query(serviceIDs, "incident_number:desc", triggered, acknowledged))
 
 	listed := map[string]bool{}
 	for _, i := range slices.Concat(ended, open) {
@@ -108,10 +117,12 @@ func (r *reader) observeListed(listed incident, changes *syncback.Changes) {
 	resolvedWithoutPerson := listed.Status == resolved && !personActed
 	hint := func(ctx context.Context) ([]syncback.State, error) { return r.readChanged(ctx, listed) }
 	switch {
-	case cached == nil && (r.startedAt.Sub(r.localTime(listed.Changed)) > startupWindow || resolvedWithoutPerson): // left to the look-ups
+	// Left to the look-ups.
+	case cached == nil && (r.startedAt.Sub(r.localTime(listed.Changed)) > startupWindow || resolvedWithoutPerson):
 		r.incidents[listed.ID] = &cachedIncident{incident: listed}
 	case cached != nil && cached.sameState(listed):
-	case cached != nil && cached.alertCount == listed.Counts.All && cached.alertCount > 0 && listed.Status == resolved: // usually resolved by our own event, so not worth a request
+		// Usually resolved by our own event, so not worth a request.
+	case cached != nil && cached.alertCount == listed.Counts.All && cached.alertCount > 0 && listed.Status == resolved:
 		changes.States = append(changes.States, cached.lookUpRequests(personActed)...)
 		if !cached.tryUpdate(listed) {
 			r.incidents[listed.ID] = &cachedIncident{incident: listed}
@@ -166,7 +177,8 @@ func (c *cachedIncident) tryUpdate(i incident) bool {
 	case c.alertCount == 0 || c.alertCount != i.Counts.All:
 		return false
 	case c.Counts == i.Counts && (i.Status != resolved || c.Changed.Equal(i.Changed)):
-	case c.alertCount == 1 && i.Status == resolved && i.Counts.Resolved == 1: // this halves the requests when people resolve a storm
+		// This halves the requests when people resolve a storm.
+	case c.alertCount == 1 && i.Status == resolved && i.Counts.Resolved == 1:
 		c.openCount = 0
 		c.resolvedByTimer = nil
 		for n := range c.ourAlerts {

@@ -14,9 +14,15 @@ import (
 
 // The reasons why an alert's end may not be a person's decision.
 var (
-	doubtByTimer       = syncback.Doubt{Cause: syncback.EndByTimer, Why: "PagerDuty's timer has resolved its incident"}
-	doubtByTool        = syncback.Doubt{Cause: syncback.EndNoPerson, Why: "an event or another tool has resolved its incident"}
-	doubtResolvedAlone = syncback.Doubt{Cause: syncback.EndNoPerson, Why: "it was not resolved together with its incident, and PagerDuty does not show by whom"}
+	doubtByTimer = syncback.Doubt{Cause: syncback.EndByTimer, Why: "PagerDuty's timer has resolved its incident"}
+	doubtByTool  = syncback.Doubt{
+		Cause: syncback.EndNoPerson,
+		Why:   "an event or another tool has resolved its incident",
+	}
+	doubtResolvedAlone = syncback.Doubt{
+		Cause: syncback.EndNoPerson,
+		Why:   "it was not resolved together with its incident, and PagerDuty does not show by whom",
+	}
 )
 
 // LookUp implements syncback.Reader, for a single key. After reopenings, groupings and merges, a
@@ -98,9 +104,11 @@ func (r *reader) stateOf(ctx context.Context, key string, found []incident) (syn
 			case a.Status != resolved && i.Status == resolved: // an alert may be resolved a moment after its incident
 				delete(r.incidents, i.ID)
 				return syncback.State{Key: key, Urgent: true}, nil
-			case a.Status != resolved, i.Status != resolved && c.openCount == 0: // a reopened incident's alerts may stay resolved
+				// A reopened incident's alerts may stay resolved.
+			case a.Status != resolved, i.Status != resolved && c.openCount == 0:
 				return r.stateIn(i, a), nil
-			case lastIncident == nil, a.ResolvedAt.After(lastEnded.ResolvedAt), a.ResolvedAt.Equal(lastEnded.ResolvedAt) && i.Number > lastIncident.Number:
+			case lastIncident == nil, a.ResolvedAt.After(lastEnded.ResolvedAt), a.ResolvedAt.Equal(lastEnded.ResolvedAt) &&
+				i.Number > lastIncident.Number:
 				lastEnded = a
 				lastIncident = c
 			}
@@ -125,10 +133,17 @@ func (i *incident) latestEnd() time.Time {
 // stateIn returns the state of an open alert in the incident.
 func (r *reader) stateIn(i incident, a incidentAlert) syncback.State {
 	// All accounts share one server, so the tag keeps their incident IDs apart.
-	s := syncback.State{Key: a.Key, Phase: syncback.PhaseOpen, Ticket: r.Tag + i.ID, At: r.localTime(i.Changed), Actor: i.By.Summary}
+	s := syncback.State{
+		Key:    a.Key,
+		Phase:  syncback.PhaseOpen,
+		Ticket: r.Tag + i.ID,
+		At:     r.localTime(i.Changed),
+		Actor:  i.By.Summary,
+	}
 	s.ID = fmt.Sprint(s.Ticket, " ", i.Changed.Unix())
 	s.Number = strconv.FormatInt(i.Number, 10)
-	if i.Status == acknowledged && i.changedByPerson() && !a.CreatedAt.After(i.Changed) { // an alert that joined later was not acknowledged
+	// An alert that joined later was not acknowledged.
+	if i.Status == acknowledged && i.changedByPerson() && !a.CreatedAt.After(i.Changed) {
 		s.Phase = syncback.PhaseAcknowledged
 		s.HasExactTime = true
 	}
@@ -192,5 +207,7 @@ func (r *reader) endedByTimer(ctx context.Context, i incident) (*bool, error) {
 	if err != nil || isEntryPending {
 		return nil, err
 	}
-	return new(slices.ContainsFunc(log, func(e logEntry) bool { return e.Channel.Type == "timeout" || e.Channel.Type == "auto" })), nil
+	return new(slices.ContainsFunc(log, func(e logEntry) bool {
+		return e.Channel.Type == "timeout" || e.Channel.Type == "auto"
+	})), nil
 }

@@ -23,7 +23,8 @@ func SyncBackTag(routingKey string) string {
 // returned unchanged.
 func withTag(payload json.RawMessage, tag string) json.RawMessage {
 	var fields, details map[string]json.RawMessage
-	if json.Unmarshal(payload, &fields) != nil || json.Unmarshal(fields["custom_details"], &details) != nil || details == nil {
+	if json.Unmarshal(payload, &fields) != nil || json.Unmarshal(fields["custom_details"], &details) != nil ||
+		details == nil {
 		return payload
 	}
 	details[tagField] = publisher.CompactJSON(tag)

@@ -96,15 +96,26 @@ func classify(res publisher.Response) publisher.Classification {
 		return publisher.Classification{RejectsAll: true, Summary: "does not accept the credentials", Cause: CauseLogOn}
 	case res.DeniesAccess():
 		return publisher.Classification{RejectsAll: true, Summary: "does not let this user send events", Cause: CauseRole}
-	case res.Status == http.StatusBadRequest && bytes.Contains(res.Body, []byte("Requested URI does not represent any resource")):
-		return publisher.Classification{RejectsAll: true, Summary: "has no Event Management at this address", Cause: CauseAddress}
+	case res.Status == http.StatusBadRequest &&
+		bytes.Contains(res.Body, []byte("Requested URI does not represent any resource")):
+		return publisher.Classification{
+			RejectsAll: true,
+			Summary:    "has no Event Management at this address",
+			Cause:      CauseAddress,
+		}
 	}
 	return publisher.ClassifyWrongAddress(res, "ServiceNow", CauseAddress)
 }
 
 // Shape formats an event as a record of Event Management.
 var Shape = &normalise.Shape{
-	Append: appendRecord, KeyField: "message_key", NameField: "metric_name", HostField: "node", ObjectField: "resource", StoresFullClose: true, ForPeople: true,
+	Append:          appendRecord,
+	KeyField:        "message_key",
+	NameField:       "metric_name",
+	HostField:       "node",
+	ObjectField:     "resource",
+	StoresFullClose: true,
+	ForPeople:       true,
 }
 
 // ServiceNow's limits, in characters.
@@ -127,10 +138,18 @@ func appendRecord(dst []byte, e *normalise.Event) []byte {
 	}
 	clip := func(s string) string { return normalise.ClipChars(s, maxLabel) }
 	return normalise.AppendFields(dst, []normalise.Field{
-		{"node", clip(e.Host())}, {"metric_name", clip(e.Name())}, {"source", clip(e.Text[normalise.TextManager])},
-		{"event_class", clip(e.Text[normalise.TextAgentLocation])}, {"resource", clip(e.Text[normalise.TextObject])}, {"type", clip(e.Text[normalise.TextClass])},
-		{"message_key", e.Key(maxKey)}, {"severity", strconv.Itoa(severity)}, {"resolution_state", state},
-		{"description", normalise.ClipChars(e.FullDescription(), maxText)}, {"time_of_event", e.FormatTime(time.DateTime)}, {"additional_info", additionalInfo(e)},
+		{"node", clip(e.Host())},
+		{"metric_name", clip(e.Name())},
+		{"source", clip(e.Text[normalise.TextManager])},
+		{"event_class", clip(e.Text[normalise.TextAgentLocation])},
+		{"resource", clip(e.Text[normalise.TextObject])},
+		{"type", clip(e.Text[normalise.TextClass])},
+		{"message_key", e.Key(maxKey)},
+		{"severity", strconv.Itoa(severity)},
+		{"resolution_state", state},
+		{"description", normalise.ClipChars(e.FullDescription(), maxText)},
+		{"time_of_event", e.FormatTime(time.DateTime)},
+		{"additional_info", additionalInfo(e)},
 	})
 }
 
@@ -140,9 +159,14 @@ func additionalInfo(e *normalise.Event) string {
 	var fields []normalise.Field
 	if e.Alert != nil && !e.Config().ForSCOMEvents {
 		fields = []normalise.Field{
-			{"scomAlertId", e.ID.String()}, {"scomLink", e.Link()}, {"scomSeverity", e.Alert.Severity.String()},
-			{"resolutionState", strconv.Itoa(int(e.Alert.ResolutionState))}, {"lastModified", e.LastModified()},
-			{"path", normalise.ClipChars(e.Text[normalise.TextPath], maxValue)}, {"owner", e.Text[normalise.TextOwner]}, {"ticketId", e.Text[normalise.TextTicketID]},
+			{"scomAlertId", e.ID.String()},
+			{"scomLink", e.Link()},
+			{"scomSeverity", e.Alert.Severity.String()},
+			{"resolutionState", strconv.Itoa(int(e.Alert.ResolutionState))},
+			{"lastModified", e.LastModified()},
+			{"path", normalise.ClipChars(e.Text[normalise.TextPath], maxValue)},
+			{"owner", e.Text[normalise.TextOwner]},
+			{"ticketId", e.Text[normalise.TextTicketID]},
 		}
 	}
 	fields = append(fields, e.MappedFields(maxValue)...)

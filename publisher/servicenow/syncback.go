@@ -41,9 +41,18 @@ const (
 
 // The reasons why a close or an acknowledgement may not be a person's decision.
 var (
-	doubtIdle           = syncback.Doubt{Cause: syncback.EndByTimer, Why: "it had no event for 6 days, so ServiceNow may have closed it as idle"}
-	doubtNoPerson       = syncback.Doubt{Cause: syncback.EndNoPerson, Why: "ServiceNow does not show that a person has closed it"}
-	doubtClearedByEvent = syncback.Doubt{Cause: syncback.EndNoPerson, Why: "an earlier event has closed it, and ServiceNow does not show its reopening"}
+	doubtIdle = syncback.Doubt{
+		Cause: syncback.EndByTimer,
+		Why:   "it had no event for 6 days, so ServiceNow may have closed it as idle",
+	}
+	doubtNoPerson = syncback.Doubt{
+		Cause: syncback.EndNoPerson,
+		Why:   "ServiceNow does not show that a person has closed it",
+	}
+	doubtClearedByEvent = syncback.Doubt{
+		Cause: syncback.EndNoPerson,
+		Why:   "an earlier event has closed it, and ServiceNow does not show its reopening",
+	}
 )
 
 // Test implements syncback.Source.
@@ -54,7 +63,13 @@ func (Source) Test(ctx context.Context, api syncback.API) error {
 
 // NewReader implements syncback.Source.
 func (s Source) NewReader(api syncback.API) (syncback.Reader, int) {
-	return &reader{Source: s, api: api, startedAt: time.Now(), lastScanAt: time.Now(), lastOpen: map[string]time.Time{}}, keysPerQuery
+	return &reader{
+		Source:     s,
+		api:        api,
+		startedAt:  time.Now(),
+		lastScanAt: time.Now(),
+		lastOpen:   map[string]time.Time{},
+	}, keysPerQuery
 }
 
 // reader is the syncback.Reader for ServiceNow.
@@ -76,7 +91,8 @@ func (s *reader) Scan(ctx context.Context, prefix string) (changes syncback.Chan
 	scanStart := time.Now()
 	listed := map[row]bool{}
 	maxAge := scanStart.Sub(s.lastScanAt) + scanOverlap
-	query := fmt.Sprintf("message_keySTARTSWITH%s^sys_updated_onRELATIVEGT@minute@ago@%d", escape(prefix), int(maxAge.Minutes())+1)
+	query := fmt.Sprintf("message_keySTARTSWITH%s^sys_updated_onRELATIVEGT@minute@ago@%d",
+		escape(prefix), int(maxAge.Minutes())+1)
 
 	for offset, more := 0, true; more && offset < maxRows; offset += pageSize {
 		var rows []row
@@ -151,7 +167,13 @@ func (s *reader) localTime(t timestamp) time.Time { return t.Add(-s.api.ClockLea
 
 // stateOf returns the state that a row shows. It records an open row in lastOpen.
 func (s *reader) stateOf(r row) syncback.State {
-	state := syncback.State{Key: r.Key, Phase: syncback.PhaseOpen, At: s.localTime(r.Updated), Number: cmp.Or(r.Incident, r.Number), Ticket: r.Incident}
+	state := syncback.State{
+		Key:    r.Key,
+		Phase:  syncback.PhaseOpen,
+		At:     s.localTime(r.Updated),
+		Number: cmp.Or(r.Incident, r.Number),
+		Ticket: r.Incident,
+	}
 	state.ID = r.ID + r.LastEvent.String() // a new event reopens the same row
 	if r.State != stateClosed {
 		s.lastOpen[r.ID] = r.Updated.Time
@@ -187,7 +209,8 @@ func (s *reader) stateOf(r row) syncback.State {
 func (s *reader) attributeClose(r row, state *syncback.State) {
 	resolver := r.IncidentUpdatedBy
 	resolvedAt := r.IncidentUpdated
-	if r.ResolvedBy != "" && !r.Resolved.IsZero() { // later edits change neither field, but not every instance exposes them
+	// Later edits change neither field, but not every instance exposes them.
+	if r.ResolvedBy != "" && !r.Resolved.IsZero() {
 		resolver = r.ResolvedBy
 		resolvedAt = r.Resolved
 	}
@@ -239,5 +262,7 @@ func (s *reader) mayBeTimer(r row) bool {
 // isPerson reports whether user is not one of the known technical users, which include the row's
 // creator.
 func (s Source) isPerson(r row, user string) bool {
-	return !slices.ContainsFunc([]string{"", "system", "guest", r.CreatedBy, s.User}, func(other string) bool { return strings.EqualFold(user, other) })
+	return !slices.ContainsFunc([]string{"", "system", "guest", r.CreatedBy, s.User}, func(other string) bool {
+		return strings.EqualFold(user, other)
+	})
 }

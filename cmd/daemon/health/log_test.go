@@ -53,7 +53,13 @@ func (d *diary) pass(seconds int, found ...finding) string {
 // The findings here have texts of their own. The frames around them come from the table.
 
 func lamAway(status, tries int) finding {
-	f := finding{Key: destinationKey("x"), level: v1.Stopped, text: fmt.Sprint("LAM one answers ", status), remedy: "fix it", endedLogText: "LAM one takes events again"}
+	f := finding{
+		Key:          destinationKey("x"),
+		level:        v1.Stopped,
+		text:         fmt.Sprint("LAM one answers ", status),
+		remedy:       "fix it",
+		endedLogText: "LAM one takes events again",
+	}
 	f.httpStatus, f.tries = status, tries
 	return f
 }

@@ -110,7 +110,12 @@ func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 			!strings.Contains(got[0].text, "SCOM console scom1 hangs") {
 			t.Errorf("under another leader: got %+v", got)
 		}
-		got = n.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "c"}, Report{from: "c", Level: v1.OK, Cause: "delivering", receivedAt: time.Now()}, nil, time.Time{})
+		got = n.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "c"}, Report{
+			from:       "c",
+			Level:      v1.OK,
+			Cause:      "delivering",
+			receivedAt: time.Now(),
+		}, nil, time.Time{})
 		if len(got) != 0 {
 			t.Errorf("once it has spoken: got %+v", got)
 		}
@@ -127,7 +132,13 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 		time.Sleep(time.Minute)
 		n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 hangs"}}, time.Time{})
 		time.Sleep(time.Second)
-		n.trackPipelineFindings(cluster.View{NodeID: "a", Leader: "b"}, Report{from: "b", Level: v1.OK, Cause: "starting", Since: time.Now(), receivedAt: time.Now()}, nil, time.Time{})
+		n.trackPipelineFindings(cluster.View{NodeID: "a", Leader: "b"}, Report{
+			from:       "b",
+			Level:      v1.OK,
+			Cause:      "starting",
+			Since:      time.Now(),
+			receivedAt: time.Now(),
+		}, nil, time.Time{})
 		time.Sleep(time.Second)
 		for i, p := range []poller.Status{{}, {LastPoll: time.Now(), Undelivered: 3}, {
 			LastPoll:                time.Now(),
@@ -140,7 +151,8 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 				t.Errorf("step %d: got %+v, want the outage since %v", i, found, began)
 			}
 		}
-		if found := n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now(), LastSent: time.Now()}}, time.Time{}); len(found) > 0 {
+		if found := n.trackPipelineFindings(leading, Report{},
+			[]poller.Status{{Name: name, LastPoll: time.Now(), LastSent: time.Now()}}, time.Time{}); len(found) > 0 {
 			t.Errorf("once it has taken something: got %+v", found)
 		}
 	})

@@ -26,8 +26,21 @@ func with(keys string) []byte {
 
 func TestVersionsNameReleases(t *testing.T) {
 	for version, want := range map[string]string{
-		release01: release01, release02: release02, secondLong: release02, thirdLong: release03, fourthLong: release04, fifthLong: release05, "dev": "", own: "", "": "",
-		sixthLong: release06, "7742a0b-dirty": release01, "4abbe0e5": "0.4.0", "v0.3.0": release03, "0.4.1": "", "v0.4.0-3-gabcdef0": "",
+		release01:           release01,
+		release02:           release02,
+		secondLong:          release02,
+		thirdLong:           release03,
+		fourthLong:          release04,
+		fifthLong:           release05,
+		"dev":               "",
+		own:                 "",
+		"":                  "",
+		sixthLong:           release06,
+		"7742a0b-dirty":     release01,
+		"4abbe0e5":          "0.4.0",
+		"v0.3.0":            release03,
+		"0.4.1":             "",
+		"v0.4.0-3-gabcdef0": "",
 	} {
 		if r, known := Find(version); r.Name != want || known != (want != "") {
 			t.Errorf("%q is the release %q, want %q", version, r.Name, want)

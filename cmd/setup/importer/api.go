@@ -45,8 +45,10 @@ func (im *importer) chooseAPI(path, requested string) {
 	}
 
 	if sdkReason == "" {
-		im.addFinding(path+".ScomAddressHost", false, "is now the web console's host (SCOM 1801 or later), https://%s/OperationsManager; ports 5723 and 5724 are no longer used; "+
-			"if the console has another address, set Url. For an older SCOM, or one without a web console: --api sdk", settings.ClipRedacted(host))
+		im.addFinding(path+".ScomAddressHost",
+			false, "is now the web console's host (SCOM 1801 or later), https://%s/OperationsManager; ports 5723 and 5724 are no longer used; "+
+				"if the console has another address, set Url. For an older SCOM, or one without a web console: --api sdk",
+			settings.ClipRedacted(host))
 		return
 	}
 
@@ -54,9 +56,10 @@ func (im *importer) chooseAPI(path, requested string) {
 		im.setOrReport(path+".ScomAddressHost", hostWithoutPort)
 	}
 	im.setOrReport(path+".Api", apiSDK)
-	im.addFinding(path+".ScomAddressHost", false, "is queried through SCOM's SDK on port 5724, as before: Api is sdk, %s. "+
-		"Each node runs on Windows with SCOM's console, and "+
-		"scomsdk.exe next to the program. With a web console (SCOM 1801 or later) neither is needed: --api rest", sdkReason)
+	im.addFinding(path+".ScomAddressHost",
+		false, "is queried through SCOM's SDK on port 5724, as before: Api is sdk, %s. "+
+			"Each node runs on Windows with SCOM's console, and "+
+			"scomsdk.exe next to the program. With a web console (SCOM 1801 or later) neither is needed: --api rest", sdkReason)
 }
 
 // setOrReport sets a value that the import has chosen. If that fails, it adds an open finding.

@@ -20,10 +20,12 @@ func (im *importer) convertEventPolling(position time.Time) {
 	}
 	if c, _ := settings.ParseCluster("imported", im.root.Pack(), settings.Options{}); !c.HasEvents() {
 		im.locations[key].value.Value = hujson.Bool(false)
-		im.addComment(key, "was true; a web console has alerts only, no events: they need a server with Api sdk, or an SDK gateway")
-		im.addFinding(key, false, "was true and is now false: SCOM provides events only through its SDK, not through a web console. To read them, "+
-			"import with --api sdk, or add an SDK gateway to "+
-			"ScomServers (docs/scom.md) and set it to true")
+		im.addComment(key,
+			"was true; a web console has alerts only, no events: they need a server with Api sdk, or an SDK gateway")
+		im.addFinding(key,
+			false, "was true and is now false: SCOM provides events only through its SDK, not through a web console. To read them, "+
+				"import with --api sdk, or add an SDK gateway to "+
+				"ScomServers (docs/scom.md) and set it to true")
 		return
 	}
 

@@ -40,7 +40,9 @@ func (f Finding) String() string {
 // the operator's values by key, such as "ScomServers[0].Password": "env:SCOM_PASSWORD", and a
 // missing key is added. report includes the values that the operator must still supply. An error
 // means that text is not a settings file, or that an answer cannot be used.
-func Import(file string, text []byte, answers map[string]string, legacy LegacyState) (out []byte, report []Finding, err error) {
+func Import(
+	file string, text []byte, answers map[string]string, legacy LegacyState,
+) (out []byte, report []Finding, err error) {
 	text = certfile.Decode(text)
 	root, fault := settings.ParseJSON(file, text)
 	if fault != nil {
@@ -50,7 +52,13 @@ func Import(file string, text []byte, answers map[string]string, legacy LegacySt
 		return nil, nil, fmt.Errorf("%s: it must be one object: { ... }", file)
 	}
 
-	im := &importer{file: file, text: text, root: &root, locations: map[string]location{}, secretNames: settings.SecretKeys()}
+	im := &importer{
+		file:        file,
+		text:        text,
+		root:        &root,
+		locations:   map[string]location{},
+		secretNames: settings.SecretKeys(),
+	}
 	im.index("", &root)
 	if err := im.applyAnswers(answers); err != nil {
 		return nil, nil, err
@@ -125,11 +133,13 @@ func (im *importer) clearEncryptedSecrets() {
 		}
 
 		im.locations[path].value.Value = hujson.String("")
-		im.addComment(path, "Moogsoft's connector had encrypted this, and no other program can read it; write env:NAME, file:PATH or plain:TEXT")
+		im.addComment(path,
+			"Moogsoft's connector had encrypted this, and no other program can read it; write env:NAME, file:PATH or plain:TEXT")
 		if lam, ok := strings.CutSuffix(path, ".ProxyPassword"); ok && !im.usesProxy(lam) {
 			continue // the old connector's file usually has an example LAM with a proxy
 		}
-		im.addFinding(path, true, "is encrypted, and only Moogsoft's connector can read it: say where the password is, env:NAME, file:PATH or plain:TEXT")
+		im.addFinding(path, true,
+			"is encrypted, and only Moogsoft's connector can read it: say where the password is, env:NAME, file:PATH or plain:TEXT")
 		im.report[len(im.report)-1].Secret = true
 	}
 }
@@ -164,7 +174,8 @@ func (im *importer) checkServers(requestedAPI string) {
 			continue
 		}
 		if cert := im.textOf(path + ".MoogPublicKey"); cert != "" {
-			im.addFinding(path+".MoogPublicKey", false, "copy %s to each node; if its path is different there, correct this key", settings.ClipRedacted(cert))
+			im.addFinding(path+".MoogPublicKey", false,
+				"copy %s to each node; if its path is different there, correct this key", settings.ClipRedacted(cert))
 		}
 	}
 }
@@ -173,8 +184,9 @@ func (im *importer) checkServers(requestedAPI string) {
 func (im *importer) reportDifferences() {
 	if im.textOf("PollCriteriaDateFormat") != "" {
 		im.addComment("PollCriteriaDateFormat", "not used: requests to SCOM have UTC times in ISO format")
-		im.addFinding("PollCriteriaDateFormat", false, `is not used: requests to SCOM have UTC times in ISO format, where day and month cannot be confused; `+
-			`if a console rejects that, set CriteriaDateForm to "space"`)
+		im.addFinding("PollCriteriaDateFormat",
+			false, `is not used: requests to SCOM have UTC times in ISO format, where day and month cannot be confused; `+
+				`if a console rejects that, set CriteriaDateForm to "space"`)
 	}
 	if mb, err := strconv.ParseFloat(im.textOf("MaxPayloadSizeInMB"), 64); err == nil && mb > 1 {
 		im.addFinding("MaxPayloadSizeInMB", false,

@@ -47,7 +47,8 @@ func convertLogSettings(text []byte) (settings.Log, []Finding, error) {
 
 	for _, level := range levels {
 		if !strings.EqualFold(level, log.Level) {
-			addFinding("level", "level %s, of log4net's root or of a logger, is not used; Log.Level is %s, from the appenders' levelMin or by default",
+			addFinding("level",
+				"level %s, of log4net's root or of a logger, is not used; Log.Level is %s, from the appenders' levelMin or by default",
 				settings.ClipRedacted(level), log.Level)
 		}
 	}
@@ -67,10 +68,13 @@ func (a *appender) applyFileSettings(log *settings.Log, addFinding func(string, 
 		addFinding(a.name, "levelMin %s is not a level: INFO is used", settings.ClipRedacted(a.levelMin))
 	}
 	if level := strings.ToUpper(a.levelMax); level != "" && level != "FATAL" && level != "OFF" && level != "ALL" {
-		addFinding(a.name, "levelMax %s is not used: more severe messages are logged as well", settings.ClipRedacted(a.levelMax))
+		addFinding(a.name, "levelMax %s is not used: more severe messages are logged as well",
+			settings.ClipRedacted(a.levelMax))
 	}
 	if a.file != "" {
-		addFinding(a.name, "file %s is not used: a service logs to DataDir/logs, unless Log.File in node.json names another file", settings.ClipRedacted(a.file))
+		addFinding(a.name,
+			"file %s is not used: a service logs to DataDir/logs, unless Log.File in node.json names another file",
+			settings.ClipRedacted(a.file))
 	}
 
 	number := strings.TrimRight(strings.ToUpper(a.maxFileSize), "KMGB")
@@ -93,11 +97,14 @@ func (a *appender) applyEventLogLevel(log *settings.Log, addFinding func(string,
 		wanted = "INFO"
 	}
 	if rank(wanted) > rank(log.Level) {
-		addFinding(a.name, "one level governs both logs, so Log.Level is %s instead of the file appender's %s", wanted, log.Level)
+		addFinding(a.name, "one level governs both logs, so Log.Level is %s instead of the file appender's %s",
+			wanted, log.Level)
 		log.Level = wanted
 	}
-	if effective := logging.Levels[min(rank(log.Level), rank("INFO"))]; a.levelMin != "" && !strings.EqualFold(a.levelMin, effective) {
-		addFinding(a.name, "levelMin %s: the event log gets everything from %s up", settings.ClipRedacted(a.levelMin), effective)
+	if effective := logging.Levels[min(rank(log.Level), rank("INFO"))]; a.levelMin != "" &&
+		!strings.EqualFold(a.levelMin, effective) {
+		addFinding(a.name, "levelMin %s: the event log gets everything from %s up",
+			settings.ClipRedacted(a.levelMin), effective)
 	}
 }
 
@@ -108,7 +115,8 @@ const maxAppenders = 50
 // of appenders.
 func readAppenders(text []byte) (appenders []appender, levels []string, err error) {
 	dec := xml.NewDecoder(bytes.NewReader(certfile.Decode(text)))
-	dec.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // levels are ASCII in every encoding
+	// Levels are ASCII in every encoding.
+	dec.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
 	inAppender := false
 	for {
 		tok, err := dec.Token()

@@ -50,7 +50,8 @@ func parsePollTime(text []byte, now time.Time) (position time.Time, zoneless str
 var dotNetDate = regexp.MustCompile(`^\\?/Date\((-?\d+)([+-]\d{4})?\)\\?/$`)
 
 // zonedLayouts are the formats with a time zone that .NET writes.
-var zonedLayouts = []string{time.RFC3339Nano, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02 15:04:05 Z07:00", "1/2/2006 15:04:05 Z07:00", time.RFC1123}
+var zonedLayouts = []string{time.RFC3339Nano, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05Z0700",
+	"2006-01-02 15:04:05 Z07:00", "1/2/2006 15:04:05 Z07:00", time.RFC1123}
 
 // maxZoneOffset is the offset of the easternmost time zone. A time without a zone is read in that
 // zone, which makes it as early as possible.

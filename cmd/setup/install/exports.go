@@ -35,7 +35,12 @@ const (
 func (f *FirstNode) exportedFiles(outDir string) []ExportedFile {
 	var files []ExportedFile
 	for _, n := range f.Draft.Nodes[1:] {
-		files = append(files, ExportedFile{Kind: string(joinfile.KindNode), Node: n.ID, Host: n.Host, Path: filepath.Join(outDir, joinfile.FileName(n.ID))})
+		files = append(files, ExportedFile{
+			Kind: string(joinfile.KindNode),
+			Node: n.ID,
+			Host: n.Host,
+			Path: filepath.Join(outDir, joinfile.FileName(n.ID)),
+		})
 	}
 	if f.Draft.HasCA() {
 		files = append(files, ExportedFile{Kind: string(joinfile.KindCA), Path: filepath.Join(outDir, joinfile.CAFileName)})
@@ -96,7 +101,9 @@ func (f *FirstNode) WriteExports(node *settings.Node, connectorName, outDir stri
 }
 
 // writeEncrypted writes a node's join file, or the CA's file if export names no node.
-func (f *FirstNode) writeEncrypted(export ExportedFile, first *settings.Node, connectorName string, settingsText []byte) error {
+func (f *FirstNode) writeEncrypted(
+	export ExportedFile, first *settings.Node, connectorName string, settingsText []byte,
+) error {
 	i := slices.IndexFunc(f.Draft.Nodes, func(n scaffold.DraftNode) bool { return n.ID == export.Node })
 	if i < 0 {
 		file, err := joinfile.NewCAFile(f.ca, connectorName)
@@ -111,7 +118,12 @@ func (f *FirstNode) writeEncrypted(export ExportedFile, first *settings.Node, co
 		return err
 	}
 	m, _ := cluster.FindMember(first.Members, export.Node) // Write has compared the Members
-	file, omissions, err := CollectJoinFile(m, joinfile.Source{Dir: f.Dir, Node: nodeText, Settings: settingsText, Overrides: f.certs[export.Node]})
+	file, omissions, err := CollectJoinFile(m, joinfile.Source{
+		Dir:       f.Dir,
+		Node:      nodeText,
+		Settings:  settingsText,
+		Overrides: f.certs[export.Node],
+	})
 	if err != nil {
 		return err
 	}
@@ -143,7 +155,8 @@ func (f *FirstNode) otherNodeFile(first *settings.Node, other scaffold.DraftNode
 	if err != nil || bytes.Equal(text, f.Draft.Nodes[0].Text) {
 		return other.Text, err
 	}
-	f.Printf("The node %s gets your edits of %s, except for addresses, DataDir, Log.File and its own certificates.", other.ID, first.Path)
+	f.Printf("The node %s gets your edits of %s, except for addresses, DataDir, Log.File and its own certificates.",
+		other.ID, first.Path)
 	m, _ := cluster.FindMember(first.Members, other.ID) // Write has compared the Members
 	return f.NodeFileOf(first, text, m)
 }

@@ -27,11 +27,12 @@ const journalName = "install-unfinished.json"
 // journal is the state of an unfinished installation, which is saved so that the next run can
 // continue it.
 type journal struct {
-	Flags     string            `json:"Flags"`     // the command's flags, as they were given
-	ImportSum string            `json:"ImportSum"` // checksum of the imported file; empty if unknown
-	Draft     *scaffold.Draft   `json:"Draft"`
-	Sealed    map[string]string `json:"Sealed"`  // the sealed passwords in the settings file, by the File of the draft's secret
-	Written   []string          `json:"Written"` // paths of the exported files whose passphrases have not been shown yet
+	Flags     string          `json:"Flags"`     // the command's flags, as they were given
+	ImportSum string          `json:"ImportSum"` // checksum of the imported file; empty if unknown
+	Draft     *scaffold.Draft `json:"Draft"`
+	// The sealed passwords in the settings file, by the File of the draft's secret.
+	Sealed  map[string]string `json:"Sealed"`
+	Written []string          `json:"Written"` // paths of the exported files whose passphrases have not been shown yet
 }
 
 // FirstNode is the installation of a cluster's first node. Its steps are Folder.BeginFirstNode,
@@ -70,7 +71,8 @@ func (folder Folder) BeginFirstNode() (*FirstNode, error) {
 // node has run, because the node then ignores its files.
 func (f *FirstNode) UseDraft(flags, importSum string, draft *scaffold.Draft) error {
 	if f.hasRun() {
-		return fmt.Errorf("%s %w, which has run with the first flags: run init --install without them to finish", f.Dir, ErrInstalled)
+		return fmt.Errorf("%s %w, which has run with the first flags: run init --install without them to finish",
+			f.Dir, ErrInstalled)
 	}
 	previous := f.journal
 	f.previous = &previous
@@ -139,10 +141,12 @@ func (f *FirstNode) Write(passwords map[string]string) (*settings.Node, error) {
 
 	drafted, _ := settings.ParseNode("", f.Draft.Nodes[0].Text, f.Dir)
 	if len(f.Draft.Nodes) > 1 && !slices.Equal(node.Members, drafted.Members) {
-		return nil, fmt.Errorf("%s has other Members than the other nodes would get: give the hosts and --port as flags", node.Path)
+		return nil, fmt.Errorf("%s has other Members than the other nodes would get: give the hosts and --port as flags",
+			node.Path)
 	}
 
-	for _, path := range []string{drafted.Auth.OperatorTokenFile, drafted.Auth.CallbackTokenFile, drafted.Auth.ReadTokenFile} {
+	for _, path := range []string{drafted.Auth.OperatorTokenFile, drafted.Auth.CallbackTokenFile,
+		drafted.Auth.ReadTokenFile} {
 		if err := f.ensureToken(path); err != nil {
 			return nil, err
 		}
@@ -193,7 +197,8 @@ func (f *FirstNode) backUpEdits() error {
 	case f.previous.Draft == nil:
 		return f.backUp(settings.ClusterFileName, nil)
 	}
-	return errors.Join(f.backUp(settings.ClusterFileName, f.previous.uneditedSettings()), f.backUp(joinfile.NodeFile, f.previous.Draft.Nodes[0].Text))
+	return errors.Join(f.backUp(settings.ClusterFileName, f.previous.uneditedSettings()),
+		f.backUp(joinfile.NodeFile, f.previous.Draft.Nodes[0].Text))
 }
 
 // sealPasswords encrypts the passwords with the node's key, and returns text with the sealed

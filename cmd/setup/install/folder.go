@@ -53,7 +53,8 @@ func HasRun(dataDir string) bool {
 		inside, err := os.ReadDir(filepath.Join(dataDir, e.Name()))
 		isEmptyFolder := err == nil && len(inside) == 0
 		isAuditFile, _ := filepath.Match(logging.AuditFilePattern, e.Name())
-		return !isEmptyFolder && !isAuditFile && !slices.Contains([]string{scaffold.BootstrapMarkFile, "logs", "lock", "lost+found"}, e.Name())
+		return !isEmptyFolder && !isAuditFile &&
+			!slices.Contains([]string{scaffold.BootstrapMarkFile, "logs", "lock", "lost+found"}, e.Name())
 	})
 }
 

@@ -43,7 +43,8 @@ func CheckHost(node *settings.Node) error {
 	if len(addresses) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the node %s belongs on %s, and this machine does not have that address (%s)", node.NodeID, host, strings.Join(addresses, ", "))
+	return fmt.Errorf("the node %s belongs on %s, and this machine does not have that address (%s)",
+		node.NodeID, host, strings.Join(addresses, ", "))
 }
 
 // OtherMemberIsUp reports whether another member accepts connections.
@@ -75,10 +76,13 @@ func IsContactedByMembers(node *settings.Node) bool {
 	context.AfterFunc(ctx, func() { ln.Close() })
 
 	contacted := false
-	config := &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		contacted = strings.EqualFold(hello.ServerName, node.NodeID)
-		return nil, net.ErrClosed
-	}}
+	config := &tls.Config{
+		MinVersion: tls.VersionTLS13,
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			contacted = strings.EqualFold(hello.ServerName, node.NodeID)
+			return nil, net.ErrClosed
+		},
+	}
 	for !contacted {
 		conn, err := ln.Accept()
 		if err != nil {

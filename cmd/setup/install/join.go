@@ -46,7 +46,8 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 		}
 		// An earlier init may have left these files. Its bootstrap mark would let this node form a
 		// second cluster.
-		if err := errors.Join(removeIfExists(filepath.Join(incoming.DataDir, scaffold.BootstrapMarkFile)), removeIfExists(d.path(journalName))); err != nil {
+		if err := errors.Join(removeIfExists(filepath.Join(incoming.DataDir, scaffold.BootstrapMarkFile)),
+			removeIfExists(d.path(journalName))); err != nil {
 			return nil, err
 		}
 	}
@@ -63,13 +64,16 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 	}
 
 	keepsNewer := f.Kind == joinfile.KindBackup && exists(d.NodeFile())
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.Files)), func(name string) bool { return name == joinfile.NodeFile })
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.Files)), func(name string) bool {
+		return name == joinfile.NodeFile
+	})
 	for _, name := range append(names, joinfile.NodeFile) { // node.json last, because the service starts once it exists
 		if isSameFile && exists(d.path(name)) {
 			continue
 		}
 		if keepsNewer && d.isNewerThanBackup(f, name) {
-			d.Printf("Kept %s, which is newer than the backup. To use the backup's instead, delete it and run this command again.", d.path(name))
+			d.Printf("Kept %s, which is newer than the backup. To use the backup's instead, delete it and run this command again.",
+				d.path(name))
 			continue
 		}
 		if err := d.backUp(name, f.Files[name]); err != nil {
@@ -106,7 +110,8 @@ func (d Folder) backdate(name string, to time.Time) {
 }
 
 func originText(f *joinfile.File) []byte {
-	return fmt.Appendf(nil, "%s file of %s, written %s, digest %x\n", f.Kind, f.NodeID, f.Created.Format(time.RFC3339), digest(f))
+	return fmt.Appendf(nil, "%s file of %s, written %s, digest %x\n",
+		f.Kind, f.NodeID, f.Created.Format(time.RFC3339), digest(f))
 }
 
 var originTimePattern = regexp.MustCompile(`, written (\S+), digest`)
@@ -120,7 +125,8 @@ func (d Folder) CheckNotOutdated(f *joinfile.File) error {
 	text, _ := d.read(originName) // missing if the folder was created in another way
 	if found := originTimePattern.FindSubmatch(text); found != nil {
 		if last, err := time.Parse(time.RFC3339, string(found[1])); err == nil && f.Created.Before(last) {
-			return fmt.Errorf("the file was written at %s, and this node has used a later one, of %s", f.Created.Format(time.RFC3339), found[1])
+			return fmt.Errorf("the file was written at %s, and this node has used a later one, of %s",
+				f.Created.Format(time.RFC3339), found[1])
 		}
 	}
 	return nil
@@ -150,7 +156,8 @@ func (d Folder) checkReplaceable(f *joinfile.File, incoming *settings.Node) erro
 	case err != nil:
 		return err
 	case !d.isSameCluster(installed, incoming, f):
-		return fmt.Errorf("%w: %s belongs to another cluster, or has replaced its CA and token since this file was written", ErrOtherNode, d.Dir)
+		return fmt.Errorf("%w: %s belongs to another cluster, or has replaced its CA and token since this file was written",
+			ErrOtherNode, d.Dir)
 	case installed.NodeID != incoming.NodeID:
 		return fmt.Errorf("%w: it is for %s, and %s has %s", ErrOtherNode, incoming.NodeID, d.Dir, installed.NodeID)
 	case HasRun(installed.DataDir):
@@ -164,7 +171,9 @@ func (d Folder) checkReplaceable(f *joinfile.File, incoming *settings.Node) erro
 func (d Folder) isSameCluster(installed, incoming *settings.Node, f *joinfile.File) bool {
 	same := func(key, installedPath, incomingPath string) bool {
 		text, _ := os.ReadFile(installedPath) // empty if there is none
-		return len(text) > 0 && settings.DecodeSecret(text) == settings.DecodeSecret(f.Content(settings.Dependency{Key: key, Path: incomingPath}, d.Dir))
+		return len(text) > 0 &&
+			settings.DecodeSecret(text) == settings.DecodeSecret(
+				f.Content(settings.Dependency{Key: key, Path: incomingPath}, d.Dir))
 	}
 	return same("ClusterTls.CaFile", installed.ClusterTls.CaFile, incoming.ClusterTls.CaFile) ||
 		same("Auth.OperatorTokenFile", installed.Auth.OperatorTokenFile, incoming.Auth.OperatorTokenFile)

@@ -71,7 +71,8 @@ func TestAPackageTakesOverWhatServiceInstallWrote(t *testing.T) {
 			t.Errorf("%s: the second time something else is added:\n%s\nwant\n%s", name, got, added)
 		}
 	}
-	for _, text := range []string{"", "[Service]\nExecStart=/usr/local/bin/scomconnector run\n", generatedHeader + ".\n[Service]\nUser=a\nExecStart=/bin/sh -c 'scomconnector run'\n"} {
+	for _, text := range []string{"", "[Service]\nExecStart=/usr/local/bin/scomconnector run\n",
+		generatedHeader + ".\n[Service]\nUser=a\nExecStart=/bin/sh -c 'scomconnector run'\n"} {
 		if f, ok := parseExistingUnit(text); ok {
 			t.Errorf("%q is not ours: got %+v", text, f)
 		}

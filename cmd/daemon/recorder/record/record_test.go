@@ -166,7 +166,12 @@ func TestABrokenBlockIsSkipped(t *testing.T) {
 		t.Fatal(err)
 	}
 	second := r.local.snapshot.Load().segments[0].blocks[1]
-	for name, at := range map[string]int64{"its head": second.offset + 5, "its magic": second.offset, "its ids": second.offset + 500, "its texts": second.offset + int64(second.size) - 100} {
+	for name, at := range map[string]int64{
+		"its head":  second.offset + 5,
+		"its magic": second.offset,
+		"its ids":   second.offset + 500,
+		"its texts": second.offset + int64(second.size) - 100,
+	} {
 		b := slices.Clone(whole)
 		b[at] ^= 0xff
 		if err := os.WriteFile(path, b, 0o600); err != nil {
