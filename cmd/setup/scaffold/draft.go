@@ -19,7 +19,7 @@ type Draft struct {
 	HTTPS    bool         `json:"HTTPS"`
 	Notes    []string     `json:"Notes"` // remarks and remaining steps, for the operator
 
-	Destination string `json:"Destination"` // see Options
+	Destination string `json:"Destination"` // copied from Options.Destination
 }
 
 // HasCA reports whether the nodes get certificates.
@@ -52,7 +52,9 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 	if o.ScomUser == "" && bytes.Contains(plan.Config, []byte(quote(settings.Placeholder))) {
 		return nil, usageError(`init --install needs --scom-user DOMAIN\USER`)
 	}
-	plan.CallbackToken = o.Import == "" // the original moobot sends no token
+	// After an import, Moogsoft may still close alerts with the script (moobot) of its own
+	// connector, which sends no token.
+	plan.CallbackToken = o.Import == ""
 
 	draft := &Draft{Settings: plan.Config, Secrets: plan.Secrets, Imported: o.Import != "", HTTPS: o.HTTPS, Destination: o.Destination}
 	for i := range plan.Machines {
@@ -90,9 +92,9 @@ func (p *plan) installNotes() []string {
 	return notes
 }
 
-// promptForInstall prompts for the options that init --install lacks. It asks for the nodes if no
-// flag names SCOM (with an import, if no flag names a node either), or if a user replaces an
-// unfinished installation.
+// promptForInstall prompts for the options that init --install lacks. It skips the hosts of the
+// nodes if the flags already describe the site, unless the user is replacing an unfinished
+// installation and no flag names the Secondary.
 func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) error {
 	q := prompter{in: bufio.NewScanner(in), out: out}
 	namesNoNode := o.Primary+o.Secondary == ""

@@ -158,8 +158,8 @@ func (p *plan) Sudo() string {
 	return "sudo "
 }
 
-// Run returns how to call the program for the node. Only an administrator can read the default
-// folder.
+// Run returns how to call the program for the node. That includes sudo if the node uses the default
+// folder, which only an administrator can read.
 func (p *plan) Run(m machine) string {
 	if p.Stays(m) {
 		return p.Program()

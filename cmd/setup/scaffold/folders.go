@@ -14,7 +14,7 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// The names of files in a node's folder.
+// The names of the files and folders that belong to a node, and of the CA's folder.
 const (
 	nodeFile      = "node.json"
 	readTokenFile = "read-token"

@@ -17,8 +17,8 @@ const defaultPort = 8085
 // maxPort leaves room for three nodes on one machine, with two ports each.
 const maxPort = 65535 - 5
 
-// keepOldPort adopts the port of the imported connector, unless --port names another. The alerts
-// that are open in Moogsoft send their close requests to that port.
+// keepOldPort adopts the port of the imported connector, unless --port names another. Moogsoft
+// sends the close requests for alerts that are already open to the old port.
 func (p *plan) keepOldPort() {
 	c, _ := settings.ParseCluster("", p.Config, settings.Options{})
 	if c.SCOMConnectorRestUrl == "" {

@@ -48,8 +48,8 @@ func (q *prompter) askProtection(o *Options) {
 	if o.HasLAM() {
 		clients = "Moogsoft"
 	}
-	// After an import the default is HTTP: the original moobot may stay in use, and the open alerts
-	// hold a close URL with http://.
+	// After an import the default is HTTP: Moogsoft may keep the script (moobot) of its own
+	// connector, and the open alerts hold a close URL with http://.
 	o.HTTPS = o.HTTPS || q.askYesNo("Use HTTPS? "+clients+" and Prometheus must then trust this connector's CA", o.Import == "")
 	o.ReadToken = o.ReadToken || q.askYesNo("Require a token for reading the pages and metrics?", true)
 }
