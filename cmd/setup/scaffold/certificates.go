@@ -1,15 +1,6 @@
 package scaffold
 
-import (
-	"cmp"
-	"path/filepath"
-	"runtime"
-	"strings"
-	"time"
-
-	"scomconnector/cluster/pki"
-	"scomconnector/cmd/system/service"
-)
+import "scomconnector/cluster/pki"
 
 // issueCertificates creates a CA and a certificate for each node, and records their expiry times in
 // p. It returns the nodes' files by NodeID, and the CA's files. Without TLS it returns nothing.
@@ -52,26 +43,3 @@ func privateFiles(files []pki.File) []outputFile {
 	}
 	return all
 }
-
-// Authority returns the path of the CA's folder, for use in a printed command.
-func (p *plan) Authority() string { return p.shellPath(filepath.Join(p.Out, authorityDir)) }
-
-// Folder returns the path at which init created the node's folder, for use in a printed command.
-func (p *plan) Folder(m machine) string { return p.shellPath(filepath.Join(p.Out, m.ID)) }
-
-// NodeFile returns the path of the node.json in Folder, for use in a printed command.
-func (p *plan) NodeFile(m machine) string {
-	return p.shellPath(filepath.Join(p.Out, m.ID, "node.json"))
-}
-
-// shellPath returns path with the separators and quoting of the target operating system.
-func (p *plan) shellPath(path string) string {
-	path = filepath.ToSlash(path)
-	if p.targetsWindows() {
-		path = strings.ReplaceAll(path, "/", `\`)
-	}
-	return service.Quote(cmp.Or(p.GOOS, runtime.GOOS), path)
-}
-
-// Day formats the date of t.
-func (p *plan) Day(t time.Time) string { return t.Format(time.DateOnly) }

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
@@ -201,3 +202,26 @@ func (p *plan) SDK() bool {
 	servers, _ := c.SDKServers()
 	return p.Api == "sdk" || len(servers) > 0
 }
+
+// Authority returns the path of the CA's folder, for use in a printed command.
+func (p *plan) Authority() string { return p.shellPath(filepath.Join(p.Out, authorityDir)) }
+
+// Folder returns the path at which init created the node's folder, for use in a printed command.
+func (p *plan) Folder(m machine) string { return p.shellPath(filepath.Join(p.Out, m.ID)) }
+
+// NodeFile returns the path of the node.json in Folder, for use in a printed command.
+func (p *plan) NodeFile(m machine) string {
+	return p.shellPath(filepath.Join(p.Out, m.ID, "node.json"))
+}
+
+// shellPath returns path with the separators and quoting of the target operating system.
+func (p *plan) shellPath(path string) string {
+	path = filepath.ToSlash(path)
+	if p.targetsWindows() {
+		path = strings.ReplaceAll(path, "/", `\`)
+	}
+	return service.Quote(cmp.Or(p.GOOS, runtime.GOOS), path)
+}
+
+// Day formats the date of t.
+func (p *plan) Day(t time.Time) string { return t.Format(time.DateOnly) }
