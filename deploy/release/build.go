@@ -77,7 +77,8 @@ func (b *build) run(ctx context.Context) (files []string, err error) {
 	return files, nil
 }
 
-// compile builds the program. The builder's own Go settings must not change the result.
+// compile builds the program. It overrides Go's environment variables, so that the settings of this
+// machine do not change the result.
 func (b *build) compile(ctx context.Context) error {
 	ldflags := "-s -w -buildid= -X main.version=" + b.version + " -X main.revision=" + b.revision
 	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", ldflags, "-o", b.program, "./cmd/scomconnector")

@@ -43,7 +43,7 @@ type nfpmConfig struct {
 	Scripts      map[string]string `json:"scripts"`
 	Contents     []packageFile     `json:"contents"`
 	RPM          map[string]string `json:"rpm"`
-	fileInfoTime time.Time
+	fileInfoTime time.Time         // modification time of each file that add adds
 }
 
 type packageFile struct {

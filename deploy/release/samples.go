@@ -29,8 +29,9 @@ var samples = append([]sample{
 	{"test/processes/testdata/files", "", "TestJoinFilesAndBackupsOfEveryReleaseOpen", "-keep-files"},
 }, factSamples()...)
 
-// factSamples returns the samples of data folders that hold a pager's baselines, each flag of a
-// pipeline, mutes, or a password mark.
+// factSamples returns the samples of data folders that each hold one kind of stored state: the
+// baselines of a paging destination, a flag of a pipeline, mutes, or the mark that a password has
+// worked.
 func factSamples() (all []sample) {
 	for _, fact := range []string{
 		"baselines", "replay", "selection", "new-filter", "reconcile-fails", "vanished", "skipped", "console", "shown", "closes-since",

@@ -41,16 +41,16 @@ func packageVersion(version string) string {
 // msiEpoch is before the first commit.
 var msiEpoch = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// firstTaggedMinor is the lowest MINOR in the MSI version 0.MINOR.BUILD of a tag. Untagged versions
-// reach it in 2037.
+// firstTaggedMinor is the lowest MINOR in the MSI version 0.MINOR.BUILD of a tag. Versions that
+// name no tag reach it in 2037.
 const firstTaggedMinor = 100
 
 // msiVersion converts a version to an MSI version: three numbers, at most 255.255.65535, all of
 // which Windows compares.
 //
-// An untagged version becomes the minutes since msiEpoch, written as 0.MINOR.BUILD, so a later
-// commit has a higher version. Such packages do get installed, and every tag must be higher still,
-// so v0.1.0 becomes 0.101.0. From v1.0.0 on, a tag keeps its numbers.
+// A version that names no tag becomes the minutes from msiEpoch to stamp, written as 0.MINOR.BUILD,
+// so a later commit has a higher version. Operators install such packages, so every tag must be
+// higher still: v0.1.0 becomes 0.101.0. From v1.0.0 on, a tag keeps its numbers.
 func msiVersion(version string, stamp time.Time) (string, error) {
 	match := describePattern.FindStringSubmatch(version)
 	if match == nil || match[1] == "0.0.0" {
