@@ -1,6 +1,6 @@
 // Command agenttools simulates Windows' certutil, certreq and net for the tests in test/components.
-// Its file name selects the tool. It appends each call to the file AGENTTOOLS_LOG, and fails the
-// calls that begin with AGENTTOOLS_FAIL.
+// Its file name selects the tool. It appends each call to the file $AGENTTOOLS_LOG, and fails the
+// calls that begin with $AGENTTOOLS_FAIL.
 package main
 
 import (
@@ -39,7 +39,7 @@ func main() {
 	}
 }
 
-// run simulates a call, and returns its error message and exit code. The file AGENTTOOLS_STORE
+// run simulates a call, and returns its error message and exit code. The file $AGENTTOOLS_STORE
 // stands for the certificate store: it exists once the certificate is installed.
 func run(tool, call string) (message string, code int) {
 	failPrefix := os.Getenv("AGENTTOOLS_FAIL")

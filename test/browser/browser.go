@@ -306,7 +306,7 @@ func (b *Browser) Problems(origin string) []string {
 	for _, e := range b.events {
 		switch e.Method {
 		case "Audits.issueAdded":
-			// Ignore the hint that reading a cookie is slow. zone.js does that on purpose.
+			// Ignore the hint that reading a cookie is slow. api/page/zone.js reads one on purpose.
 			if !bytes.Contains(e.Params, []byte(`"DocumentCookie"`)) {
 				all = append(all, fmt.Sprintf("%s %s", e.Method, e.Params))
 			}

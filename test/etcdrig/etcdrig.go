@@ -50,8 +50,8 @@ func (v Version) Start(t testing.TB, n int, extraArgs ...string) *Etcd {
 	return (&Etcd{t: t, version: v, dir: t.TempDir()}).start(n, "http://", extraArgs)
 }
 
-// StartTLS starts a cluster of one member with TLS. Its certificate is from a, and it requires a
-// client certificate from a too.
+// StartTLS starts a cluster of one member with TLS. The given CA issues the member's certificate,
+// and clients need a certificate from the same CA.
 func (v Version) StartTLS(t testing.TB, a *Authority) *Etcd {
 	t.Helper()
 	cert, key := a.Issue("etcd")

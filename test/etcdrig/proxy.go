@@ -16,7 +16,7 @@ type Proxy struct {
 	ln     net.Listener
 	target string // host:port of the member
 
-	mu      sync.Mutex // guards the fields below
+	mu      sync.Mutex // guards the fields below, except wg
 	stalled bool
 	closed  bool
 	changed chan struct{} // closed and replaced by SetStalled

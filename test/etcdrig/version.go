@@ -44,7 +44,7 @@ func Require(t testing.TB) {
 }
 
 // RunEachVersion calls Require, and runs test as a subtest for each version. With the race detector
-// it runs only the newest, because the detector sees only our side.
+// it runs only the newest, because the detector checks only the client's code, not etcd's.
 func RunEachVersion(t *testing.T, test func(*testing.T, Version)) {
 	t.Helper()
 	if testmain.Race {

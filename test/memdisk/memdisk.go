@@ -16,8 +16,8 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 )
 
-// Disk is a data folder in memory. Nodes can open it one after another, and it keeps its data
-// between them.
+// Disk is a data folder in memory, and implements folder.Medium. Nodes can open it one after
+// another, and it keeps its data between them.
 type Disk struct {
 	log *raft.InmemStore
 

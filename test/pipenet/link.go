@@ -17,8 +17,8 @@ func (n *Net) SetRoundTrip(a, b string, roundTrip time.Duration) {
 	n.notify()
 }
 
-// BlockDials makes dials from the host from to the host to hang until UnblockDials, like a new
-// firewall rule. Open connections, and dials in the other direction, still work.
+// BlockDials makes dials in one direction hang until UnblockDials, like a new firewall rule. Open
+// connections, and dials in the other direction, still work.
 func (n *Net) BlockDials(from, to string) { n.setBlocked(from, to, true) }
 
 // UnblockDials reverses BlockDials.

@@ -58,8 +58,8 @@ func (s *stream) setDeadline(e *side, t time.Time) {
 }
 
 // wait blocks until the stream changes, or at most until the deadline of e. The caller must hold
-// s.mu. A timer that fires before the deadline is not reset, because the deadline has usually moved
-// again by then.
+// s.mu. A pending timer that is due before the deadline is left to fire early, because the deadline
+// has usually moved again by then.
 func (s *stream) wait(e *side) {
 	now := time.Now()
 	firesInTime := e.firesAt.After(now) && !e.firesAt.After(e.deadline)

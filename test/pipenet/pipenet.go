@@ -87,7 +87,7 @@ func (n *Net) Dialer(from string) func(ctx context.Context, network, addr string
 // Cut stops all traffic between the two hosts, in both directions, until Heal.
 func (n *Net) Cut(a, b string) { n.setCut(true, [2]string{a, b}, [2]string{b, a}) }
 
-// CutOneWay stops the traffic from the host from to the host to. The other direction still works.
+// CutOneWay stops the traffic between two hosts in one direction. The other direction still works.
 func (n *Net) CutOneWay(from, to string) { n.setCut(true, [2]string{from, to}) }
 
 // Heal restores the link between the two hosts. Blocked dials and writes continue.
@@ -159,8 +159,7 @@ func (n *Net) notify() {
 	n.pendingHangUps = nil
 }
 
-// isDown reports whether traffic from the host from to the host to is stopped. The caller must hold
-// n.mu.
+// isDown reports whether traffic in the given direction is stopped. The caller must hold n.mu.
 func (n *Net) isDown(from, to string) bool {
 	return n.cut[[2]string{from, to}] || n.frozen[from] || n.frozen[to]
 }

@@ -93,8 +93,8 @@ func (c *Churn) Change(n int) (events int) {
 	return events + n
 }
 
-// AddEvents adds n of SCOM's events to the service, and returns their IDs in lower case. Their
-// times are spread over the minute that starts ago before now.
+// AddEvents adds n of SCOM's events to the service, and returns their IDs in lower case. The oldest
+// event has the age ago, and the others are spread over the following minute.
 func AddEvents(service *sdktest.Service, n int, ago time.Duration) []string {
 	ids := make([]string, n)
 	start := time.Now().Add(-ago)

@@ -18,9 +18,9 @@ import (
 // one crash or unplanned change of leader.
 const BatchSize = 50
 
-// FastSettings are cluster settings with short poll cycles and timeouts. The longest cycle is short
-// too: otherwise a slow poll on a busy machine would delay the next poll, and that would look like
-// a gap in the cluster's delivery.
+// FastSettings are cluster settings with short poll cycles and timeouts. AlertPollCycleTime, the
+// upper limit of a cycle, is short too: otherwise a slow poll on a busy machine would delay the
+// next poll, and that would look like a gap in the cluster's delivery.
 var FastSettings = fmt.Sprintf(`"MinPollCycleTime": 0.5, "AlertPollCycleTime": 1, "MaxBatchEvents": %d, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
 	BatchSize)
 
@@ -107,7 +107,8 @@ func (p *Testbed) StartWithFlow() (leader *Process) {
 	p.StopFlow = StartFlow(p.Group)
 	p.T.Cleanup(func() { p.StopFlow() })
 	p.AwaitDeliveriesBy(leader)
-	// Check again: if the machine has stalled meanwhile, the leader of a pair has continued alone.
+	// Check again: if the machine has stalled meanwhile, the leader of a pair may have continued as
+	// the only voter.
 	AwaitVoters(p.T, leader, len(p.Procs))
 	return leader
 }
@@ -167,8 +168,8 @@ type Delivery struct {
 
 var senderNodePattern = regexp.MustCompile(`"Node":"([^"]+)"`)
 
-// Deliveries returns the requests that the node by has sent since the given time, oldest first. If
-// by is nil, it returns the requests of all nodes.
+// Deliveries returns the requests that the LAM has received since the given time, oldest first.
+// Unless by is nil, it returns only the requests of that node.
 func (p *Testbed) Deliveries(since time.Time, by *Process) []Delivery {
 	var all []Delivery
 	for _, e := range p.Receiver.Received() {
@@ -176,7 +177,7 @@ func (p *Testbed) Deliveries(since time.Time, by *Process) []Delivery {
 		if e.At.Before(since) || isSameRequest {
 			continue
 		}
-		if strings.Contains(e.ExternalID, "::stopped-") { // an alarm that a follower sends too
+		if strings.Contains(e.ExternalID, "::stopped-") { // followers send this alarm too, so it does not show who leads
 			continue
 		}
 		match := senderNodePattern.FindSubmatch(e.Body)

@@ -18,9 +18,9 @@ var (
 	pipelines    = []string{"alerts/default"}
 )
 
-// InitialSeries are the series that a node exports before anything has happened. They start at
-// zero, with every value of their labels, so that rules and dashboards find them and a rate does
-// not miss its first event.
+// InitialSeries are the series that a node exports before anything has happened, so that rules and
+// dashboards find them. Counters start at zero, with every value of their labels, so that a rate
+// does not miss its first event.
 var InitialSeries = map[string]Labels{
 	"poll_total":                      {"stream": streams, "outcome": {"ok", "timeout", "transport", "auth", "criteria", "cancelled"}},
 	"poll_duration_seconds":           {},

@@ -7,8 +7,8 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// NoLeaderReasons lists the reasons for having no leader that have a row in the table of package
-// wording.
+// NoLeaderReasons lists the reasons for having no leader for which package wording has a remedy to
+// show to the operator.
 func NoLeaderReasons() []cluster.Impasse {
 	var all []cluster.Impasse
 	for _, row := range wording.Rows() {

@@ -13,7 +13,7 @@ import (
 // Pager is a simulated PagerDuty on loopback.
 type Pager struct {
 	*publishertest.PagerDuty
-	Entry string // the manual's entry for Destinations, with the simulator's address and key
+	Entry string // the manual's example of a PagerDuty destination, with the simulator's address and key
 }
 
 // NewPager starts a Pager, which runs until the test ends.

@@ -6,7 +6,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-// RequiresReal is testmain.RequiresReal.
+// RequiresReal reports whether SCOMCONNECTOR_REAL=1, which means that no test may be skipped.
 func RequiresReal() bool { return testmain.RequiresReal() }
 
 // Require skips the test unless have is true. With SCOMCONNECTOR_REAL=1 it fails the test instead.

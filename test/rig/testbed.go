@@ -147,7 +147,7 @@ func (p *Testbed) WriteNodeFolders(addresses []NodeAddresses, scom, lam string) 
 	case p.NodeSettings != "":
 	case len(addresses) == 1:
 		p.NodeSettings = `"Timing": "fast",`
-	default: // a busy machine can stall a leader for longer than a shorter lease
+	default: // a busy machine can stall a leader for longer than the lease of a faster Timing
 		p.NodeSettings = `"Timing": "relaxed",`
 	}
 

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Timed is the flag -timed. How long real processes take depends on what else the machine does, so by default only tests in
-// simulated time assert durations.
+// Timed is the flag -timed. How long real processes take depends on what else the machine does, so
+// by default only tests in simulated time assert durations.
 var Timed = flag.Bool("timed", false, "fail if real processes exceed their time limits; needs an idle machine")
 
 // CheckDuration logs a measured duration. With -timed, the test fails if it exceeds limit.

@@ -165,7 +165,8 @@ func (in instrumenter) instrumentCommand(command *parse.CommandNode) {
 	for i, argument := range command.Args {
 		name := fmt.Sprintf("the argument %s of {{%s}}", argument, text)
 		in.instrumentArguments(argument)
-		// A string names no field, and the wording has fallbacks that only the Help page shows.
+		// A string literal is not a branch: it names no field that could be wrong, and the
+		// templates of package wording have such fallbacks that only the Help page renders.
 		if !shortCircuits || i < 2 || argument.Type() == parse.NodeString {
 			continue
 		}

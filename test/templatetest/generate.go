@@ -29,8 +29,8 @@ func Pick[T any](g *Generator, choices ...T) T {
 	return choices[g.IntN(len(choices))]
 }
 
-// Generate returns a T with random exported fields. Templates mostly test whether a value is
-// empty, so each value but a struct is often zero. The others come from so few choices that two
+// Generate returns a T with random exported fields. Templates mostly test whether a value is empty,
+// so every value except a struct is often zero. Non-zero values come from so few choices that two
 // fields are often equal. Interfaces and functions stay nil, and T must not be recursive.
 func Generate[T any](g *Generator) T {
 	var value T

@@ -1,4 +1,5 @@
-// Command probe prints what the source tree that it is built in can read. See TestWhatEachReleaseKnowsIsOnFile.
+// Command probe prints the settings keys and the formats of commands and snapshots that a source
+// tree supports. TestWhatEachReleaseKnowsIsOnFile builds it in the tree of each release.
 package main
 
 import (
