@@ -7,7 +7,7 @@
   const live = document.getElementById("live");
   const gone = document.getElementById("gone");
   const pace = document.getElementById("pace");
-  const asOf = pace.textContent; // kept on a page where only the state line is updated
+  const asOf = pace.textContent; // the initial text, which stays if updates cover only the state line
   const icon = document.querySelector("link[rel=icon]");
   const parser = new DOMParser();
   let heard = performance.now(); // time of the last update

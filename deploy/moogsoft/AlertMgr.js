@@ -27,17 +27,15 @@ var TOKEN = "";
 // CallbackActions. "Closed" is resolution state 255, and "Resolved" is 254.
 var CLOSE_DETAIL = "Closed";
 
-// The path of a ticket number in custom_info, or "" for none. The number becomes SCOM's TicketId when the
-// alert is closed. If alert_manager.conf lists AlertUpdate, it is also sent as soon as it appears (detail
-// "Update").
+// The path of a ticket number in custom_info, or "" for none. The number becomes SCOM's TicketId when the alert is
+// closed. If alert_manager.conf lists AlertUpdate, it is also sent as soon as it appears (detail "Update").
 var TICKET_KEY = "";                 // e.g. "ticketing.ticketNumber"
 
 // Timeout of one request, in seconds. The connector responds within its CloseWaitSeconds (5 unless set otherwise).
 var TIMEOUT_SECONDS = 15;
 
-// The interval and the time limit of Scheduler's retries, and the most requests that it keeps. It keeps them
-// in memory. A request that is lost when moogfarmd stops leaves custom_info.closedAtSource "waiting", and a
-// line in the log.
+// The interval and the time limit of Scheduler's retries, and the most requests that it keeps in memory. A request that
+// is lost when moogfarmd stops leaves custom_info.closedAtSource "waiting", and a line in the log.
 var RETRY_SECONDS = 30;
 var RETRY_FOR_SECONDS = 24 * 3600;
 var RETRY_MOST = 10000;
@@ -109,10 +107,9 @@ function deliver(request) {
     constants.put(ownQueue.key + ownQueue.written++, JSON.stringify(request));
 }
 
-// claimQueue returns the key prefix of a queue that no other thread writes to. Each thread has its own
-// variables, and Constants has no lock, so threads would overwrite each other's changes to a single list. If
-// several threads compete for a queue, at most one passes both tests (Lamport's splitter). The others try the
-// next queue.
+// claimQueue returns the key prefix of a queue that no other thread writes to. Each thread has its own variables, and
+// Constants has no lock, so threads would overwrite each other's changes to a single list. Of the threads that compete
+// for a queue, at most one passes both tests (Lamport's splitter). The others try the next queue.
 function claimQueue() {
     var claim = String(Math.random());
     for (var i = 0; ; i++) {
@@ -144,8 +141,7 @@ function emptyQueues() {
     }
 }
 
-// shared returns a string from Constants, or null. Only strings are stored there, because Rhino's objects are
-// not thread-safe.
+// shared returns a string from Constants, or null. Rhino's objects are not thread-safe, so none are stored there.
 function shared(key) {
     var value = constants.get(key);
     return value === null || value === undefined ? null : String(value);
@@ -176,8 +172,7 @@ function isOutdated(request) {
     return !!ticket && ticket !== request.payload.ticketId;
 }
 
-// attempt sends a request to its connector, and records a final outcome. It returns false if the request
-// should be retried.
+// attempt sends a request to its connector, and records a final outcome. It returns false if a retry is needed.
 function attempt(request) {
     request.answers = [];
     var outcome = route(request);
@@ -206,11 +201,10 @@ function answersOf(request) {
     return request.answers.join("; ");
 }
 
-// route sends a request to the connector of the alert's management group, and returns "successful", "waiting"
-// or "failed". Any other connector would accept the request and close nothing. The group's name does not
-// identify the connector: two groups can share a name, and older alerts have none. So the request goes to the
-// connector at the alert's address (the sender), or to one that remembers sending the alert. The others
-// respond with 421.
+// route sends a request to the connector of the alert's management group, and returns "successful", "waiting" or
+// "failed". Any other connector would accept the request and close nothing. The group's name does not identify the
+// connector: two groups can share a name, and older alerts have none. So the request goes to the connector at the
+// alert's address (the sender), or to one that remembers sending the alert. The others respond with 421.
 function route(request) {
     var silent = [];     // addresses without a conclusive response, which may be the right connector's
     var unaware = [];    // the responses with status 421
@@ -284,10 +278,9 @@ function offerToAll(request, unaware) {
     return allMisdirected ? "waiting" : "failed"; // "waiting": CONNECTORS lacks the connector of the alert's group
 }
 
-// post sends a request to one node, and classifies the response. With onlyIfSent, the node accepts only an
-// alert that its connector has sent. In the result, "last" means that a retry at this connector would not
-// help, and "checked" that the node understood onlyIfSent. After a 421, "nodes" lists all nodes of that
-// connector.
+// post sends a request to one node, and classifies the response. With onlyIfSent, the node accepts only an alert that
+// its connector has sent. In the result, "last" means that a retry at this connector would not help, and "checked" that
+// the node understood onlyIfSent. After a 421, "nodes" lists all nodes of that connector.
 function post(request, address, onlyIfSent) {
     request.payload.onlyIfSent = onlyIfSent || undefined;
     var reply = send(address, request.payload);
@@ -295,19 +288,16 @@ function post(request, address, onlyIfSent) {
     if (reply.status === 0) {
         unanswered.push({ address: address, at: now() });
     }
-    // A body that is not JSON, such as a proxy's page or a logon page, is not from the connector, whatever
-    // its status.
+    // A body that is not JSON, such as a proxy's or a logon page, is not from the connector, whatever its status.
     var says = parsed(reply.text);
     var status = says ? reply.status : 0;
     request.answers.push(address + ": HTTP " + reply.status + " " + reply.text.substring(0, 500));
     return {
         address: address,
         accepted: status >= 200 && status < 300 && says.success === true,
-        // Moogsoft's own connector does not list ignored keys, so the response must also have scomconnector's
-        // fields.
+        // Moogsoft's own connector lists no ignored keys, so also require scomconnector's id and status.
         checked: !!says && !!says.id && !!says.status && !has(listOf(says.ignored), "onlyIfSent"),
-        // 400: invalid request. 404: unknown alert. 409: SCOM rejected it, and the connector has parked it.
-        // 413: too large.
+        // 400: invalid. 404: unknown alert. 409: SCOM rejected it, and it awaits an operator. 413: too large.
         last: has([400, 404, 409, 413], status),
         unreachable: reply.status === 0,
         misdirected: status === 421,
@@ -315,9 +305,8 @@ function post(request, address, onlyIfSent) {
     };
 }
 
-// withBothSchemes adds the http or https counterpart of each address that has a port. After a change to
-// HTTPS, older alerts and CONNECTORS still have http://. That address never responds again, so a request must
-// not wait for it.
+// withBothSchemes adds the http or https counterpart of each address that has a port. After a change to HTTPS, older
+// alerts and CONNECTORS still have http://. That address never responds again, so a request must not wait for it.
 function withBothSchemes(addresses) {
     return addresses.concat(addresses.filter(function (address) { return /:\d+$/.test(address); }).map(function (address) {
         return address.replace(/^https?:/, function (scheme) { return scheme === "http:" ? "https:" : "http:"; });
@@ -371,8 +360,7 @@ function parsed(text) {
     }
 }
 
-// isFromSCOM reports whether an alert exists in SCOM. Alerts of other tools and the connector's own alarms do
-// not.
+// isFromSCOM reports whether SCOM raised the alert. It is false for other tools and for the connector's own alarms.
 function isFromSCOM(alert) {
     return alert.evaluateFilter("agent == 'SCOM'") && textOf(alert, "external_id") !== "";
 }
@@ -388,8 +376,7 @@ function payloadOf(alert, detail) {
     };
 }
 
-// requestOf returns the state that is kept until a connector has accepted the payload. The outcome is written
-// to custom_info, under key.
+// requestOf returns the state to keep until a connector accepts the payload. The outcome goes to custom_info[key].
 function requestOf(alert, payload, key) {
     var connector = customInfoOf(alert).MoogConnector || {};
     var sender = tidy(connector.ConnectorAddress || "");
@@ -399,10 +386,9 @@ function requestOf(alert, payload, key) {
         payload: payload,
         key: key,
         sender: sender,
-        // An unlisted sender may never respond again in two cases. It may be Moogsoft's own connector, which
-        // writes no Node, and has been replaced. Or it may be a replaced node, and the alert is cleared
-        // (severity 0): no connector remembers such an alert for long, and SCOM has normally closed it
-        // already.
+        // An unlisted sender that is unreachable may have been replaced. A request need not wait for it if it is
+        // Moogsoft's own connector, which writes no Node, or if the alert is cleared (severity 0): no connector
+        // remembers such an alert for long, and SCOM has normally closed it already.
         senderMayBeGone: (!connector.Node || String(alert.value("severity")) === "0") && !has(listed, sender),
         addresses: without([sender].concat(without(listed, [sender])), [""]),
         takenBy: []      // addresses that accepted the request, but may belong to the wrong connector
@@ -455,7 +441,7 @@ function textOf(alert, field) {
     return String(alert.value(field) || "");
 }
 
-// storedAlert returns the alert's current state, or null, since Moogsoft archives closed alerts.
+// storedAlert returns the alert's current state, or null if Moogsoft has archived it or the lookup fails.
 function storedAlert(alertId) {
     try {
         return moogdb.getAlert(alertId);

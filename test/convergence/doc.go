@@ -65,8 +65,8 @@
 //
 // When a person changes an alert at a destination with SyncBack, SCOM must follow within one minute
 // without faults. The connector may not close an alert unless somebody has requested that since the
-// alert was reopened. An alert that a tool has ended at the destination must make the status amber
-// (syncback_test.go).
+// alert was reopened. An alert that a tool has ended at the destination must make the status
+// degraded, or "amber" (syncback_test.go).
 //
 // # Checks at the end
 //

@@ -19,7 +19,7 @@
 //   - Follower suspended: TestThreeNodesFollowerPaused, TestPairFollowerPaused, TestPairFollowerWithoutAVoteTakesOver.
 //   - Witness lost: TestThreeNodesWitnessLost.
 //   - Witness and one node lost: TestThreeNodesWitnessAndOneLost.
-//   - Link between the two cut: TestThreeNodesLinkOfTheTwoCut, TestPairLinkCutOperator, TestPairLinkCutClaim, TestPairLinkCutAvailability.
+//   - Link between Primary and Secondary cut: TestThreeNodesLinkOfTheTwoCut, TestPairLinkCutOperator, TestPairLinkCutClaim, TestPairLinkCutAvailability.
 //   - Leader isolated from all the others: TestThreeNodesLeaderCutOffFromTheOthers, TestPairLinkCutClaim.
 //   - Both nodes restart: TestStopAndStartSendsNothingTwice, TestThreeNodesAllRestarted, TestPairBothRestarted,
 //     TestPairOneRestartedWhileTheOtherIsAway, TestPairOnlyOneMachineComesBack.

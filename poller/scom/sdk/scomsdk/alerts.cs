@@ -69,7 +69,7 @@ partial class Sdk
             }
             catch (Exception e) { Refused(id, e); }
         }
-        foreach (Guid id in left) Refused(id, new ObjectNotFoundException(id.ToString())); // an update without them would just succeed
+        foreach (Guid id in left) Refused(id, new ObjectNotFoundException(id.ToString())); // SCOM would report no failure for these
         if (list.Count == 0) return;
         Step = "write";
         foreach (object failure in List(Members.OperationalData, Members.UpdateAlerts, list, comment))

@@ -19,7 +19,7 @@ static class Library
         {
             if (!other.Name.StartsWith(Ns, StringComparison.Ordinal)) continue;
             try { all.Add(FromFolder(other.Name) ?? Assembly.Load(other)); }
-            catch (FileNotFoundException) { if (other.Name == Ns + "Core") throw; } // any other matters only if one of its types is used
+            catch (FileNotFoundException) { if (other.Name == Ns + "Core") throw; } // only Core is always needed
         }
         assemblies = all;
     }
@@ -85,7 +85,7 @@ class Member
 
     public object New(params object[] args) { return Call(null, args); }
 
-    // Call invokes the member on the object on, which is null for a static member.
+    // Call invokes the member. on is the receiver, or null for a constructor or a static member.
     public object Call(object on, params object[] args)
     {
         MethodBase m = Resolve();

@@ -1,4 +1,4 @@
-// This part of Sdk reads workflows, that is, rules and monitors. It has no cache, because the node has one.
+// This part of Sdk reads workflows, that is, rules and monitors. scomconnector caches the results.
 partial class Sdk
 {
     void Workflow(Member get, Member target, string id)
