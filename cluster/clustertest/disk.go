@@ -40,7 +40,7 @@ var errBroken = errors.New("write: input/output error")
 func newDisk() *Disk { return &Disk{data: memdisk.New(), stopped: make(chan struct{})} }
 
 // SetBootstrapMark writes the one-time bootstrap mark to the disk.
-func (d *Disk) SetBootstrapMark() { d.data.Mark() }
+func (d *Disk) SetBootstrapMark() { d.data.AddBootstrapMark() }
 
 // HasBootstrapMark reports whether the bootstrap mark is still on the disk.
 func (d *Disk) HasBootstrapMark() bool {

@@ -133,7 +133,7 @@ func TestSnapshotOrArchiveThatHangsEndsTheProcess(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				net, disk, marked := pipenet.New(), newHangs(), memdisk.New()
 				defer close(disk.ended)
-				marked.Mark()
+				marked.AddBootstrapMark()
 				n := inMemoryWith(t, net, Config{NodeID: "primary", Role: cluster.Primary, Members: two, Medium: marked})
 				until(t, 10*time.Second, "it leads", func() bool { return n.View().Leading })
 				for i := range trailingEntries + 10 { // more than are sent without a snapshot

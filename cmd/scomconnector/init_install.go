@@ -40,7 +40,7 @@ func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passw
 	if err != nil {
 		return err
 	}
-	opts.TypesPassword = promptsForPassword(t, passwordFile)
+	opts.UserTypesPassword = promptsForPassword(t, passwordFile)
 
 	oldCA := filepath.Join(opts.Out, joinfile.CAFileName)
 	// Warn before the prompts. CheckOutputDir would fail only after the user has answered them.
@@ -104,7 +104,7 @@ func chooseDraft(s *nodeInstaller, first *install.FirstNode, opts scaffold.Optio
 	if thisHost == "" {
 		thisHost = install.LocalHostName()
 	}
-	opts.Replaces = first.Draft != nil
+	opts.ReplacesUnfinishedInstall = first.Draft != nil
 	opts.NeedsWindows = func(url string) bool { return scom.NeedsWindowsAuth(context.Background(), url) }
 	draft, err := scaffold.NewDraft(opts, thisHost, in, s.term.out)
 	if err != nil {

@@ -26,7 +26,8 @@ func Moobot(addresses []string, token string) []byte {
 
 // setVariable replaces the line of script that declares the variable name.
 func setVariable(script []byte, name, value string) []byte {
-	return regexp.MustCompile(`(?m)^var `+name+` = [^\r\n]*`).ReplaceAllLiteral(script, []byte("var "+name+" = "+value+";"))
+	return regexp.MustCompile(`(?m)^var `+name+` = [^\r\n]*`).ReplaceAllLiteral(script,
+		[]byte("var "+name+" = "+value+";"))
 }
 
 // quote returns text as a JavaScript string literal. The literal is ASCII, because moogfarmd reads

@@ -73,7 +73,14 @@ func packTar(w io.Writer, dir string, entries []entry, stamp time.Time) error {
 		if err != nil {
 			return err
 		}
-		h := &tar.Header{Name: path.Join(dir, e.name), Mode: int64(fileMode(e)), Size: int64(len(text)), ModTime: stamp, Typeflag: tar.TypeReg, Format: tar.FormatPAX}
+		h := &tar.Header{
+			Name:     path.Join(dir, e.name),
+			Mode:     int64(fileMode(e)),
+			Size:     int64(len(text)),
+			ModTime:  stamp,
+			Typeflag: tar.TypeReg,
+			Format:   tar.FormatPAX,
+		}
 		if err := tw.WriteHeader(h); err != nil {
 			return err
 		}

@@ -81,8 +81,10 @@ func (b *build) run(ctx context.Context) (files []string, err error) {
 // machine do not change the result.
 func (b *build) compile(ctx context.Context) error {
 	ldflags := "-s -w -buildid= -X main.version=" + b.version + " -X main.revision=" + b.revision
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", ldflags, "-o", b.program, "./cmd/scomconnector")
-	cmd.Env = append(os.Environ(), "GOOS="+b.goos, "GOARCH="+b.arch, "CGO_ENABLED=0", "GOFLAGS=", "GOAMD64=v1", "GOARM64=v8.0", "GOEXPERIMENT=")
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", ldflags, "-o", b.program,
+		"./cmd/scomconnector")
+	cmd.Env = append(os.Environ(), "GOOS="+b.goos, "GOARCH="+b.arch, "CGO_ENABLED=0", "GOFLAGS=", "GOAMD64=v1",
+		"GOARM64=v8.0", "GOEXPERIMENT=")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build: %w\n%s", err, text)
 	}
@@ -119,5 +121,7 @@ func (b *build) writeArchive(entries []entry) (string, error) {
 		file = b.baseName + ".zip"
 		pack = packZip
 	}
-	return file, createArchive(filepath.Join(b.out, file), func(w io.Writer) error { return pack(w, b.baseName, entries, b.modTime) })
+	return file, createArchive(filepath.Join(b.out, file), func(w io.Writer) error {
+		return pack(w, b.baseName, entries, b.modTime)
+	})
 }

@@ -45,7 +45,10 @@ func parseFileVersion(file []byte) (fileVersion, error) {
 	}
 
 	word := binary.LittleEndian.Uint16
-	v := fileVersion{numbers: fmt.Sprintf("%d.%d.%d.%d", word(fixed[10:]), word(fixed[8:]), word(fixed[14:]), word(fixed[12:])), languages: "0"}
+	v := fileVersion{
+		numbers:   fmt.Sprintf("%d.%d.%d.%d", word(fixed[10:]), word(fixed[8:]), word(fixed[14:]), word(fixed[12:])),
+		languages: "0",
+	}
 	var languages []string
 	for pairs := versionValue(resources, "Translation"); len(pairs) >= 4; pairs = pairs[4:] { // a language and a code page
 		languages = append(languages, fmt.Sprint(word(pairs)))

@@ -69,11 +69,22 @@ func (r *nfpmConfig) add(source, to string, mode fs.FileMode) {
 func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) (string, error) {
 	const summary = "Forwards Microsoft SCOM alerts to Moogsoft and other destinations"
 	config := nfpmConfig{
-		Name: "scomconnector", Arch: b.arch, Platform: "linux", Version: packageVersion(b.version), Schema: "none", Release: "1",
-		Section: "net", Priority: "optional", Maintainer: "scomconnector <root@localhost>", License: projectLicense, MTime: b.modTime, NoGlobbing: true,
+		Name:       "scomconnector",
+		Arch:       b.arch,
+		Platform:   "linux",
+		Version:    packageVersion(b.version),
+		Schema:     "none",
+		Release:    "1",
+		Section:    "net",
+		Priority:   "optional",
+		Maintainer: "scomconnector <root@localhost>",
+		License:    projectLicense,
+		MTime:      b.modTime,
+		NoGlobbing: true,
 		Description: summary + "\nSupports PagerDuty, ServiceNow, Alertmanager, Slack, Teams, Azure Monitor\n" +
 			"Logs and webhooks, and closes alerts in SCOM on request.\nRuns as one node, or as a cluster with automatic failover.",
-		Scripts: map[string]string{}, RPM: map[string]string{"buildhost": "localhost", "summary": summary},
+		Scripts:      map[string]string{},
+		RPM:          map[string]string{"buildhost": "localhost", "summary": summary},
 		fileInfoTime: b.modTime,
 	}
 	useraddProvider := map[string]string{"deb": "passwd", "rpm": "/usr/sbin/useradd"}
@@ -95,8 +106,10 @@ func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) 
 	}
 
 	name := packageName(kind, config.Version, b.arch)
-	cmd := exec.CommandContext(ctx, "go", "run", nfpm, "package", "--config", configFile, "--packager", kind, "--target", filepath.Join(b.out, name))
-	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOOS=", "GOARCH=") // as in compile, to share the build cache
+	cmd := exec.CommandContext(ctx, "go", "run", nfpm, "package", "--config", configFile, "--packager", kind, "--target",
+		filepath.Join(b.out, name))
+	// As in compile, to share the build cache.
+	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOOS=", "GOARCH=")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		isDownloadError := bytes.Contains(out, []byte("nfpm/v2/cmd/nfpm@")) &&
 			!bytes.Contains(out, []byte("created package")) &&
@@ -115,7 +128,8 @@ func packageName(kind, version, arch string) string {
 	if kind == "deb" {
 		return fmt.Sprintf("scomconnector_%s-1_%s.deb", version, arch)
 	}
-	return fmt.Sprintf("scomconnector-%s-1.%s.rpm", version, map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[arch])
+	return fmt.Sprintf("scomconnector-%s-1.%s.rpm",
+		version, map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[arch])
 }
 
 // addPackageFiles adds the files of the archive to the package, and the generated ones: the systemd
@@ -136,10 +150,18 @@ func (b *build) addPackageFiles(ctx context.Context, config *nfpmConfig, kind st
 		text func() ([]byte, error)
 	}{
 		{service.PackagedUnitFile, func() ([]byte, error) { return []byte(service.PackagedUnitText()), nil }},
-		{"/usr/share/man/man1/scomconnector.1.gz", func() ([]byte, error) { return gzipped(b.programOutput(ctx, "package-man")) }},
-		{"/usr/share/bash-completion/completions/scomconnector", func() ([]byte, error) { return b.programOutput(ctx, "completion", "bash") }},
-		{"/usr/share/zsh/" + zshDir[kind] + "/_scomconnector", func() ([]byte, error) { return b.programOutput(ctx, "completion", "zsh") }},
-		{"/usr/share/fish/vendor_completions.d/scomconnector.fish", func() ([]byte, error) { return b.programOutput(ctx, "completion", "fish") }},
+		{"/usr/share/man/man1/scomconnector.1.gz", func() ([]byte, error) {
+			return gzipped(b.programOutput(ctx, "package-man"))
+		}},
+		{"/usr/share/bash-completion/completions/scomconnector", func() ([]byte, error) {
+			return b.programOutput(ctx, "completion", "bash")
+		}},
+		{"/usr/share/zsh/" + zshDir[kind] + "/_scomconnector", func() ([]byte, error) {
+			return b.programOutput(ctx, "completion", "zsh")
+		}},
+		{"/usr/share/fish/vendor_completions.d/scomconnector.fish", func() ([]byte, error) {
+			return b.programOutput(ctx, "completion", "fish")
+		}},
 		{docDir + "/completion.ps1", func() ([]byte, error) { return b.programOutput(ctx, "completion", "powershell") }},
 	}
 	for _, g := range generated {

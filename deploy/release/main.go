@@ -114,7 +114,14 @@ func release(ctx context.Context, opts options) error {
 		if !ok {
 			return fmt.Errorf("%q is not GOOS/GOARCH", target)
 		}
-		b := build{options: opts, goos: goos, arch: arch, modTime: stamp, baseName: fmt.Sprintf("scomconnector-%s-%s-%s", opts.version, goos, arch), sharedState: &common}
+		b := build{
+			options:     opts,
+			goos:        goos,
+			arch:        arch,
+			modTime:     stamp,
+			baseName:    fmt.Sprintf("scomconnector-%s-%s-%s", opts.version, goos, arch),
+			sharedState: &common,
+		}
 		made, err := b.run(ctx)
 		if err != nil {
 			return fmt.Errorf("%s: %w", target, err)

@@ -32,7 +32,9 @@ type msiData struct {
 const msiTemplateDir = "deploy/release/windows"
 
 // extraTables are the MSI tables that wixl cannot create, in the order in which msibuild adds them.
-var extraTables = []string{"CustomAction", "InstallExecuteSequence", "Environment", "Upgrade", "AppSearch", "RegLocator", "LaunchCondition"}
+var extraTables = []string{"CustomAction", "InstallExecuteSequence", "Environment", "Upgrade", "AppSearch",
+	"RegLocator",
+	"LaunchCondition"}
 
 // windowsPackage builds the MSI from the files of the archive, and returns its name. If a tool is
 // missing, it records the package as skipped and returns "".
@@ -57,9 +59,17 @@ func (b *build) windowsPackage(ctx context.Context, entries []entry) (string, er
 	if err := os.WriteFile(completion, completionScript, 0o600); err != nil {
 		return "", err
 	}
-	entries = append(slices.Clone(entries), entry{name: "completion.ps1", path: completion}, entry{name: "next-steps.txt", path: msiTemplateDir + "/next-steps.txt"})
+	entries = append(slices.Clone(entries), entry{
+		name: "completion.ps1",
+		path: completion,
+	}, entry{name: "next-steps.txt", path: msiTemplateDir + "/next-steps.txt"})
 
-	data := msiData{Product: derivedGUID("product", b.version, b.arch), Package: derivedGUID("package", b.version, b.arch, b.modTime.String()), Version: version, Full: b.version}
+	data := msiData{
+		Product: derivedGUID("product", b.version, b.arch),
+		Package: derivedGUID("package", b.version, b.arch, b.modTime.String()),
+		Version: version,
+		Full:    b.version,
+	}
 	dir := filepath.Join(b.tempDir, "msi")
 	if err := b.stageFiles(&data, dir, entries); err != nil {
 		return "", err
@@ -68,7 +78,8 @@ func (b *build) windowsPackage(ctx context.Context, entries []entry) (string, er
 		if !strings.Contains(templateFile, ".") {
 			templateFile += ".idt"
 		}
-		if err := renderTemplate(filepath.Join(msiTemplateDir, templateFile), filepath.Join(dir, templateFile), data); err != nil {
+		if err := renderTemplate(filepath.Join(msiTemplateDir, templateFile), filepath.Join(dir, templateFile),
+			data); err != nil {
 			return "", err
 		}
 	}
@@ -93,7 +104,8 @@ func (b *build) windowsPackage(ctx context.Context, entries []entry) (string, er
 		args = append(args, "-q", query)
 	}
 	err = errors.Join(runDeterministic(ctx, dir, "msibuild", args...),
-		runDeterministic(ctx, dir, "msibuild", file, "-s", "scomconnector "+b.version, "scomconnector", "x64;1033", "{"+strings.ToUpper(data.Package)+"}"))
+		runDeterministic(ctx, dir, "msibuild", file, "-s", "scomconnector "+b.version, "scomconnector",
+			"x64;1033", "{"+strings.ToUpper(data.Package)+"}"))
 	if err != nil {
 		return "", err
 	}
@@ -140,7 +152,8 @@ func (b *build) stageFiles(data *msiData, dir string, entries []entry) error {
 			return err
 		}
 		copied := filepath.Join(dir, fmt.Sprintf("file%d", i))
-		if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(copied, text, 0o600), os.Chtimes(copied, b.modTime, b.modTime)); err != nil {
+		if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(copied, text, 0o600),
+			os.Chtimes(copied, b.modTime, b.modTime)); err != nil {
 			return err
 		}
 
@@ -154,7 +167,8 @@ func (b *build) stageFiles(data *msiData, dir string, entries []entry) error {
 		}
 		wix.WriteString(strings.Repeat("</Directory>\n", len(openFolders)-common))
 		for j := common; j < len(folder); j++ {
-			fmt.Fprintf(&wix, "<Directory Id=\"D%s\" Name=\"%s\">\n", rowID(strings.Join(folder[:j+1], "/")), escapeXML(folder[j]))
+			fmt.Fprintf(&wix, "<Directory Id=\"D%s\" Name=\"%s\">\n",
+				rowID(strings.Join(folder[:j+1], "/")), escapeXML(folder[j]))
 		}
 		openFolders = folder
 
@@ -164,7 +178,8 @@ func (b *build) stageFiles(data *msiData, dir string, entries []entry) error {
 			component = "ProgramComponent"
 			file = "Program"
 		}
-		fmt.Fprintf(&wix, "<Component Id=\"%s\" Guid=\"%s\" Win64=\"yes\"><File Id=\"%s\" Name=\"%s\" Source=\"%s\" KeyPath=\"yes\"/></Component>\n",
+		fmt.Fprintf(&wix,
+			"<Component Id=\"%s\" Guid=\"%s\" Win64=\"yes\"><File Id=\"%s\" Name=\"%s\" Source=\"%s\" KeyPath=\"yes\"/></Component>\n",
 			component, derivedGUID("component", item.name), file, escapeXML(path.Base(item.name)), filepath.Base(copied))
 		data.Components = append(data.Components, component)
 
@@ -174,7 +189,8 @@ func (b *build) stageFiles(data *msiData, dir string, entries []entry) error {
 		}
 		if version.numbers != "" {
 			data.queries = append(data.queries,
-				fmt.Sprintf("UPDATE `File` SET `Version` = '%s', `Language` = '%s' WHERE `File` = '%s'", version.numbers, version.languages, file),
+				fmt.Sprintf("UPDATE `File` SET `Version` = '%s', `Language` = '%s' WHERE `File` = '%s'",
+					version.numbers, version.languages, file),
 				fmt.Sprintf("DELETE FROM `MsiFileHash` WHERE `File_` = '%s'", file))
 		}
 	}

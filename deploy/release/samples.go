@@ -34,7 +34,8 @@ var samples = append([]sample{
 // worked.
 func factSamples() (all []sample) {
 	for _, fact := range []string{
-		"baselines", "replay", "selection", "new-filter", "reconcile-fails", "vanished", "skipped", "console", "shown", "closes-since",
+		"baselines", "replay", "selection", "new-filter", "reconcile-fails", "vanished", "skipped", "console", "shown",
+		"closes-since",
 		"posts-fail", "unread-for", "away-for", "mutes", "password-mark",
 	} {
 		all = append(all, sample{

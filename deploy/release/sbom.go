@@ -53,9 +53,15 @@ func (b *build) writeSBOM(file string) error {
 }
 
 func (b *build) billOfMaterials() bom {
-	program := component{Type: "application", Ref: "scomconnector", Name: "scomconnector", Version: b.version, Properties: []property{
-		{"platform", b.goos + "/" + b.arch},
-	}}
+	program := component{
+		Type:    "application",
+		Ref:     "scomconnector",
+		Name:    "scomconnector",
+		Version: b.version,
+		Properties: []property{
+			{"platform", b.goos + "/" + b.arch},
+		},
+	}
 	program.Licenses = []license{{projectLicense}}
 	var all []component
 	needs := dependency{Ref: program.Ref}
@@ -65,14 +71,25 @@ func (b *build) billOfMaterials() bom {
 		needs.DependsOn = append(needs.DependsOn, c.Ref)
 	}
 	return bom{
-		Format: "CycloneDX", Spec: "1.5", Version: 1, Metadata: bomMetadata{Timestamp: b.modTime.Format(time.RFC3339), Component: program},
-		Components: all, Dependencies: []dependency{needs},
+		Format:       "CycloneDX",
+		Spec:         "1.5",
+		Version:      1,
+		Metadata:     bomMetadata{Timestamp: b.modTime.Format(time.RFC3339), Component: program},
+		Components:   all,
+		Dependencies: []dependency{needs},
 	}
 }
 
 func moduleComponent(m module) component {
 	purl := "pkg:golang/" + m.Path + "@" + m.Version
-	c := component{Type: "library", Ref: purl, Name: m.Path, Version: m.Version, PURL: purl, Licenses: []license{{m.spdxExpression()}}}
+	c := component{
+		Type:     "library",
+		Ref:      purl,
+		Name:     m.Path,
+		Version:  m.Version,
+		PURL:     purl,
+		Licenses: []license{{m.spdxExpression()}},
+	}
 	if m.Sum != "" {
 		c.Properties = []property{{"go.sum", m.Sum}} // CycloneDX has no field for this hash of the module's files
 	}

@@ -67,7 +67,8 @@ func msiVersion(version string, stamp time.Time) (string, error) {
 		minor += firstTaggedMinor
 	}
 	if err != nil || major > 255 || minor > 255 || patch > 65535 {
-		return "", fmt.Errorf("%s is no version for Windows: at most 255.255.65535, and below 1.0.0 at most 0.%d.65535", match[1], 255-firstTaggedMinor)
+		return "", fmt.Errorf("%s is no version for Windows: at most 255.255.65535, and below 1.0.0 at most 0.%d.65535",
+			match[1], 255-firstTaggedMinor)
 	}
 	return fmt.Sprintf("%d.%d.%d", major, minor, patch), nil
 }

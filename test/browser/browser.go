@@ -72,7 +72,8 @@ func New(t *testing.T) *Browser {
 		t.Fatal(err)
 	}
 
-	cmd := exec.CommandContext(ctx, path, "--headless", "--remote-debugging-pipe", "--user-data-dir="+profile, "--no-first-run", "--disable-gpu",
+	cmd := exec.CommandContext(ctx, path, "--headless", "--remote-debugging-pipe", "--user-data-dir="+profile,
+		"--no-first-run", "--disable-gpu",
 		"--disable-dev-shm-usage", "--disable-background-networking", "--disable-component-update", "--no-proxy-server")
 	if os.Geteuid() == 0 {
 		cmd.Args = append(cmd.Args, "--no-sandbox") // Chromium does not run as root with the sandbox
@@ -224,7 +225,8 @@ func (b *Browser) Load(url string, width int) {
 // LoadOn is like Load, in a window of the size of s.
 func (b *Browser) LoadOn(url string, s Screen) {
 	b.T.Helper()
-	b.Call("Emulation.setDeviceMetricsOverride", Params{"width": s.Width, "height": s.Height, "deviceScaleFactor": 1, "mobile": s.Width < 600}, nil)
+	b.Call("Emulation.setDeviceMetricsOverride",
+		Params{"width": s.Width, "height": s.Height, "deviceScaleFactor": 1, "mobile": s.Width < 600}, nil)
 	b.mu.Lock()
 	b.events = nil
 	b.mu.Unlock()
@@ -345,7 +347,10 @@ func (b *Browser) AwaitTrue(what string, limit time.Duration, expression string)
 func (b *Browser) SetDarkMode(on bool) {
 	b.T.Helper()
 	b.Call("Emulation.setEmulatedMedia",
-		Params{"features": []Params{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[on]}}}, nil)
+		Params{"features": []Params{{
+			"name":  "prefers-color-scheme",
+			"value": map[bool]string{true: "dark", false: "light"}[on],
+		}}}, nil)
 }
 
 // Screenshot writes a PNG of the page's top left area, of the given size, to file.
@@ -353,7 +358,11 @@ func (b *Browser) Screenshot(file string, width, height int) {
 	b.T.Helper()
 	var shot struct{ Data string }
 	b.Call("Page.captureScreenshot",
-		Params{"format": "png", "captureBeyondViewport": true, "clip": Params{"x": 0, "y": 0, "width": width, "height": height, "scale": 1}}, &shot)
+		Params{
+			"format":                "png",
+			"captureBeyondViewport": true,
+			"clip":                  Params{"x": 0, "y": 0, "width": width, "height": height, "scale": 1},
+		}, &shot)
 	png, err := base64.StdEncoding.DecodeString(shot.Data)
 	if err != nil {
 		b.T.Fatal(err)

@@ -19,7 +19,8 @@ func (b *Browser) Click(selector string) {
 		b.events = nil
 		b.mu.Unlock()
 		for _, eventType := range []string{"mousePressed", "mouseReleased"} {
-			b.Call("Input.dispatchMouseEvent", Params{"type": eventType, "x": center.X, "y": center.Y, "button": "left", "clickCount": 1}, nil)
+			b.Call("Input.dispatchMouseEvent",
+				Params{"type": eventType, "x": center.X, "y": center.Y, "button": "left", "clickCount": 1}, nil)
 		}
 		if b.awaitEvent(10*time.Second, "Page.frameRequestedNavigation", "Page.frameStartedLoading", "Page.loadEventFired") {
 			b.awaitLoad(selector)
@@ -48,7 +49,8 @@ func (b *Browser) awaitCenter(selector string) point {
 func (b *Browser) Fill(selector, text string) {
 	b.T.Helper()
 	var found bool
-	b.Eval(fmt.Sprintf(`(e => { e.focus(); return document.activeElement === e })(document.querySelector(%q))`, selector), &found)
+	b.Eval(fmt.Sprintf(`(e => { e.focus(); return document.activeElement === e })(document.querySelector(%q))`,
+		selector), &found)
 	if !found {
 		b.T.Fatalf("%s takes no text", selector)
 	}
@@ -59,6 +61,11 @@ func (b *Browser) Fill(selector, text string) {
 func (b *Browser) Press(key string, code int) {
 	b.T.Helper()
 	for _, eventType := range []string{"keyDown", "keyUp"} {
-		b.Call("Input.dispatchKeyEvent", Params{"type": eventType, "key": key, "code": key, "windowsVirtualKeyCode": code}, nil)
+		b.Call("Input.dispatchKeyEvent", Params{
+			"type":                  eventType,
+			"key":                   key,
+			"code":                  key,
+			"windowsVirtualKeyCode": code,
+		}, nil)
 	}
 }

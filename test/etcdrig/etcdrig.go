@@ -56,7 +56,8 @@ func (v Version) StartTLS(t testing.TB, a *Authority) *Etcd {
 	t.Helper()
 	cert, key := a.Issue("etcd")
 	e := &Etcd{t: t, version: v, dir: t.TempDir(), ctlFlags: []string{"--cacert", a.CAFile, "--cert", cert, "--key", key}}
-	return e.start(1, "https://", []string{"--cert-file", cert, "--key-file", key, "--client-cert-auth", "--trusted-ca-file", a.CAFile})
+	return e.start(1,
+		"https://", []string{"--cert-file", cert, "--key-file", key, "--client-cert-auth", "--trusted-ca-file", a.CAFile})
 }
 
 func (e *Etcd) start(n int, scheme string, extraArgs []string) *Etcd {
@@ -84,7 +85,8 @@ func (e *Etcd) start(n int, scheme string, extraArgs []string) *Etcd {
 	for _, m := range e.Members {
 		m.args = append([]string{
 			"--name", m.name, "--data-dir", m.dataDir(), "--listen-client-urls", m.URL, "--advertise-client-urls", m.URL,
-			"--listen-peer-urls", m.peerURL, "--initial-advertise-peer-urls", m.peerURL, "--initial-cluster", strings.Join(initialCluster, ","), "--listen-metrics-urls", m.metricsURL,
+			"--listen-peer-urls", m.peerURL, "--initial-advertise-peer-urls", m.peerURL, "--initial-cluster",
+			strings.Join(initialCluster, ","), "--listen-metrics-urls", m.metricsURL,
 			"--logger", "zap", "--log-level", "error",
 			"--bcrypt-cost", "4", // at the default cost, authentication times out on a busy machine
 		}, extraArgs...)
@@ -113,7 +115,8 @@ func (m *Member) dataDir() string { return filepath.Join(m.etcd.dir, m.name) }
 // Start starts the member's process, with the data that its folder holds.
 func (m *Member) Start() {
 	m.etcd.t.Helper()
-	m.cmd = exec.CommandContext(context.Background(), m.etcd.programPath(m.etcd.version.server), m.args...) // ended by Kill
+	// Ended by Kill.
+	m.cmd = exec.CommandContext(context.Background(), m.etcd.programPath(m.etcd.version.server), m.args...)
 	log, err := os.OpenFile(filepath.Join(m.etcd.dir, m.name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		m.etcd.t.Fatal(err)
@@ -150,7 +153,8 @@ func (m *Member) Restore(snapshot string) {
 	m.etcd.t.Helper()
 	m.Wipe()
 	tool := m.etcd.programPath(m.etcd.version.utl)
-	cmd := exec.CommandContext(m.etcd.t.Context(), tool, "snapshot", "restore", snapshot, "--name", m.name, "--data-dir", m.dataDir(),
+	cmd := exec.CommandContext(m.etcd.t.Context(), tool, "snapshot", "restore", snapshot, "--name", m.name, "--data-dir",
+		m.dataDir(),
 		"--initial-cluster", m.name+"="+m.peerURL, "--initial-advertise-peer-urls", m.peerURL)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		m.etcd.t.Fatalf("%s snapshot restore: %v\n%s", tool, err, out)

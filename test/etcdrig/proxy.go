@@ -31,7 +31,13 @@ func NewProxy(t testing.TB, url string) *Proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Proxy{URL: "http://" + ln.Addr().String(), ln: ln, target: strings.TrimPrefix(url, "http://"), changed: make(chan struct{}), conns: map[net.Conn]struct{}{}}
+	p := &Proxy{
+		URL:     "http://" + ln.Addr().String(),
+		ln:      ln,
+		target:  strings.TrimPrefix(url, "http://"),
+		changed: make(chan struct{}),
+		conns:   map[net.Conn]struct{}{},
+	}
 	p.wg.Go(p.serve)
 	t.Cleanup(p.close)
 	return p

@@ -46,7 +46,8 @@ func Check(t *testing.T, values map[string]any) {
 func describe(t *testing.T, path string, typ reflect.Type) []string {
 	t.Helper()
 	pointer := reflect.PointerTo(typ)
-	if pointer.Implements(reflect.TypeFor[json.Marshaler]()) || pointer.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+	if pointer.Implements(reflect.TypeFor[json.Marshaler]()) ||
+		pointer.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
 		return []string{path + ":custom"}
 	}
 	switch typ.Kind() {

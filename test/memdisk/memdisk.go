@@ -42,7 +42,12 @@ func New() *Disk { return &Disk{log: raft.NewInmemStore()} }
 func (m *Disk) Clone() *Disk {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c := &Disk{log: cloneStore(m.log), hasBootstrapMark: m.hasBootstrapMark, snapshots: slices.Clone(m.snapshots), archives: maps.Clone(m.archives)}
+	c := &Disk{
+		log:              cloneStore(m.log),
+		hasBootstrapMark: m.hasBootstrapMark,
+		snapshots:        slices.Clone(m.snapshots),
+		archives:         maps.Clone(m.archives),
+	}
 	if m.identity != nil {
 		id := m.identity.Clone()
 		c.identity = &id
@@ -68,8 +73,8 @@ func cloneStore(from *raft.InmemStore) *raft.InmemStore {
 	return to
 }
 
-// Mark adds the bootstrap mark, which lets a node start a new cluster once.
-func (m *Disk) Mark() {
+// AddBootstrapMark adds the bootstrap mark, which lets a node start a new cluster once.
+func (m *Disk) AddBootstrapMark() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.hasBootstrapMark = true
@@ -165,8 +170,17 @@ func (m *Disk) DropArchive(name string) error {
 // only once that is complete.
 type memorySnapshots struct{ disk *Disk }
 
-func (s memorySnapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
-	meta := raft.SnapshotMeta{Version: version, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term, Configuration: conf, ConfigurationIndex: confIndex}
+func (s memorySnapshots) Create(
+	version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, _ raft.Transport,
+) (raft.SnapshotSink, error) {
+	meta := raft.SnapshotMeta{
+		Version:            version,
+		ID:                 fmt.Sprintf("%d-%d", term, index),
+		Index:              index,
+		Term:               term,
+		Configuration:      conf,
+		ConfigurationIndex: confIndex,
+	}
 	return &memorySink{disk: s.disk, meta: meta}, nil
 }
 

@@ -30,7 +30,8 @@ func StartFlow(g *scomtest.Group) (stop func()) {
 				return
 			case <-tick.C:
 			}
-			ids = append(ids, g.Raise(scomtest.Alert{Name: "flow", Severity: scomtest.Warning, PrincipalName: "srv.contoso.com"}))
+			ids = append(ids,
+				g.Raise(scomtest.Alert{Name: "flow", Severity: scomtest.Warning, PrincipalName: "srv.contoso.com"}))
 			if len(ids) > 10 {
 				g.Repeat(ids[i%10])
 				g.SetState(ids[len(ids)-10], scomtest.Closed, "System")
@@ -52,10 +53,19 @@ func RaiseSince(g *scomtest.Group, n int, since time.Time) {
 		for i := range alerts {
 			host := fmt.Sprintf("srv%06d.emea.contoso.com", raised+i)
 			alerts[i] = scomtest.Alert{
-				Name: "Health Service Heartbeat Failure", Severity: scomtest.Error, Priority: 1, Category: "StateCollection", IsMonitorAlert: true,
-				Description:   "The System Center Management Health Service on computer " + host + " failed to heartbeat.",
-				PrincipalName: host, NetbiosComputer: host[:9], NetbiosDomain: "EMEA", ObjectDisplayName: host, ObjectPath: host,
-				MonitorName: "Health Service Heartbeat Failure", AlertSource: host,
+				Name:              "Health Service Heartbeat Failure",
+				Severity:          scomtest.Error,
+				Priority:          1,
+				Category:          "StateCollection",
+				IsMonitorAlert:    true,
+				Description:       "The System Center Management Health Service on computer " + host + " failed to heartbeat.",
+				PrincipalName:     host,
+				NetbiosComputer:   host[:9],
+				NetbiosDomain:     "EMEA",
+				ObjectDisplayName: host,
+				ObjectPath:        host,
+				MonitorName:       "Health Service Heartbeat Failure",
+				AlertSource:       host,
 			}
 			if !since.IsZero() {
 				alerts[i].LastModified = since.Add(time.Since(since) / time.Duration(n) * time.Duration(raised+i))
@@ -100,8 +110,13 @@ func AddEvents(service *sdktest.Service, n int, ago time.Duration) []string {
 	start := time.Now().Add(-ago)
 	for i := range ids {
 		ids[i] = strings.ToLower(service.AddEvent(sdktest.Event{
-			Number: 1000 + i%7, Publisher: "Application Error", Channel: "Application", LoggingComputer: fmt.Sprintf("srv%02d.contoso.com", i%50), Level: 1 + i%2,
-			Description: "Faulting application name: w3wp.exe, version: 10.0.20348.1, time stamp: 0x4a5bc3b3", TimeAdded: start.Add(time.Duration(i) * time.Minute / time.Duration(n)),
+			Number:          1000 + i%7,
+			Publisher:       "Application Error",
+			Channel:         "Application",
+			LoggingComputer: fmt.Sprintf("srv%02d.contoso.com", i%50),
+			Level:           1 + i%2,
+			Description:     "Faulting application name: w3wp.exe, version: 10.0.20348.1, time stamp: 0x4a5bc3b3",
+			TimeAdded:       start.Add(time.Duration(i) * time.Minute / time.Duration(n)),
 		}))
 	}
 	return ids

@@ -62,8 +62,12 @@ func Pair(takeover string) TestbedOptions {
 
 // PairWithTiming is Pair with a given Timing.
 func PairWithTiming(timing, takeover string) TestbedOptions {
-	return TestbedOptions{Nodes: 2, ClusterSettings: FastSettings,
-		NodeSettings: fmt.Sprintf(`"Timing": %q, "PairTakeover": %q, "TakeoverAfter": %d,`, timing, takeover, TakeoverAfter/time.Second)}
+	return TestbedOptions{
+		Nodes:           2,
+		ClusterSettings: FastSettings,
+		NodeSettings: fmt.Sprintf(`"Timing": %q, "PairTakeover": %q, "TakeoverAfter": %d,`,
+			timing, takeover, TakeoverAfter/time.Second),
+	}
 }
 
 // EtcdPair returns the options for two nodes that use e for coordination, with a lease of ttl

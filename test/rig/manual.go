@@ -30,7 +30,8 @@ func ReadManualPage(t testing.TB, name string) ManualPage {
 	for _, m := range FencedBlockPattern.FindAllStringSubmatch(p.Text, -1) {
 		p.Blocks = append(p.Blocks, strings.ReplaceAll(m[1], "\\\n", " "))
 	}
-	for _, m := range regexp.MustCompile("`([^`\n]+)`").FindAllStringSubmatch(FencedBlockPattern.ReplaceAllString(p.Text, ""), -1) {
+	for _, m := range regexp.MustCompile("`([^`\n]+)`").FindAllStringSubmatch(FencedBlockPattern.ReplaceAllString(p.Text,
+		""), -1) {
 		p.Inline = append(p.Inline, m[1])
 	}
 	return p
@@ -52,7 +53,8 @@ func SyncBackEntry(t testing.TB, typeName string) string {
 func findEntryWithKey(t testing.TB, typeName, key string) string {
 	t.Helper()
 	for _, block := range ReadManualPage(t, "docs/destinations.md").Blocks {
-		if strings.HasPrefix(block, "{") && strings.Contains(block, `"Type": "`+typeName+`"`) && strings.Contains(block, `"`+key+`":`) {
+		if strings.HasPrefix(block, "{") && strings.Contains(block, `"Type": "`+typeName+`"`) &&
+			strings.Contains(block, `"`+key+`":`) {
 			return strings.TrimSpace(block)
 		}
 	}

@@ -22,9 +22,15 @@ var (
 // dashboards find them. Counters start at zero, with every value of their labels, so that a rate
 // does not miss its first event.
 var InitialSeries = map[string]Labels{
-	"poll_total":                      {"stream": streams, "outcome": {"ok", "timeout", "transport", "auth", "criteria", "cancelled"}},
-	"poll_duration_seconds":           {},
-	"alerts_total":                    {"stream": streams, "outcome": {"sent", "duplicate", "filtered", "parked", "broken", "older"}},
+	"poll_total": {
+		"stream":  streams,
+		"outcome": {"ok", "timeout", "transport", "auth", "criteria", "cancelled"},
+	},
+	"poll_duration_seconds": {},
+	"alerts_total": {
+		"stream":  streams,
+		"outcome": {"sent", "duplicate", "filtered", "parked", "broken", "older"},
+	},
 	"reminders_total":                 {},
 	"delivery_lag_seconds":            {},
 	"lateness_seconds":                {},
@@ -67,7 +73,10 @@ var ConfiguredSeries = map[string]Labels{
 // OptionalSeries are the series that only some nodes export: nodes with SyncBack, a leader whose
 // servers use TLS, and nodes that use etcd.
 var OptionalSeries = map[string]Labels{
-	"syncback_ended_alerts":                {"destination": nil, "cause": {"unhealthy", "timer", "old", "no_person", "skipped"}},
+	"syncback_ended_alerts": {
+		"destination": nil,
+		"cause":       {"unhealthy", "timer", "old", "no_person", "skipped"},
+	},
 	"server_cert_expiry_timestamp_seconds": {"server": nil},
 	"etcd_endpoint_up":                     {"endpoint": nil},
 	"etcd_database_bytes":                  {"endpoint": nil},

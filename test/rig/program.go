@@ -21,7 +21,8 @@ const TimingVariable = "SCOMCONNECTOR_TEST_TIMING"
 // Program returns the path of the program built from this tree. It is built once for all packages
 // of a test run.
 var Program = sync.OnceValues(func() (string, error) {
-	return Build("scomconnector", nil, "-ldflags=-s -w -X scomconnector/cmd/daemon.TestTimingVariable="+TimingVariable, "scomconnector/cmd/scomconnector")
+	return Build("scomconnector", nil, "-ldflags=-s -w -X scomconnector/cmd/daemon.TestTimingVariable="+TimingVariable,
+		"scomconnector/cmd/scomconnector")
 })
 
 // Build runs "go build" with args, and returns the path of the result, which callers must not
@@ -107,7 +108,8 @@ func CheckOut(t testing.TB, commit string) string {
 		git.Dir = "../.."
 		git.Env = append(os.Environ(), "GIT_INDEX_FILE="+filepath.Join(dir, "index")) // leaves the repository's index alone
 		if out, err := git.CombinedOutput(); err != nil {
-			Require(t, false, fmt.Sprintf("git history with the commit %s (%v: %s)", commit, err, strings.TrimSpace(string(out))))
+			Require(t, false,
+				fmt.Sprintf("git history with the commit %s (%v: %s)", commit, err, strings.TrimSpace(string(out))))
 		}
 	}
 	return source
@@ -117,7 +119,8 @@ func CheckOut(t testing.TB, commit string) string {
 func BuildSource(t testing.TB, source string, flags ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "scomconnector")
-	build := exec.Command("go", slices.Concat([]string{"build", "-trimpath", "-buildvcs=false", "-o", path}, flags, []string{"./cmd/scomconnector"})...)
+	build := exec.Command("go", slices.Concat([]string{"build", "-trimpath", "-buildvcs=false", "-o", path},
+		flags, []string{"./cmd/scomconnector"})...)
 	build.Dir = source
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)

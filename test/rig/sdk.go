@@ -20,7 +20,8 @@ func (p *Testbed) UseSDK(built sdktest.Installation, servers string, nodes ...in
 	}
 	for _, pr := range p.Procs {
 		path := filepath.Join(pr.Dir, "SCOMConnectorConfig.json")
-		p.WriteFile(path, SCOMServersPattern.ReplaceAllLiteralString(string(p.ReadFile(path)), `"ScomServers": [`+servers+`]`))
+		p.WriteFile(path,
+			SCOMServersPattern.ReplaceAllLiteralString(string(p.ReadFile(path)), `"ScomServers": [`+servers+`]`))
 	}
 }
 
@@ -37,10 +38,12 @@ func (p *Testbed) NewGateway(built sdktest.Installation, service *sdktest.Servic
 	address := freeport.Reserve(p.T)
 	pr := &Process{Testbed: p, ID: "gateway", Dir: p.Path("gateway"), URL: "https://" + address}
 	p.RunCommand("cert", "ca", "--out", p.Path("gateway-ca"))
-	p.RunCommand("cert", "issue", "--ca", p.Path("gateway-ca"), "--node", "gateway", "--host", "127.0.0.1", "--out", pr.Dir)
+	p.RunCommand("cert", "issue", "--ca", p.Path("gateway-ca"), "--node", "gateway", "--host", "127.0.0.1",
+		"--out", pr.Dir)
 	p.Procs = append(p.Procs, pr)
 	pr.args = []string{
-		"gateway", "--listen", address, "--scom", service.Host, "--cert", filepath.Join(pr.Dir, "cluster.crt"), "--key", filepath.Join(pr.Dir, "cluster.key"),
+		"gateway", "--listen", address, "--scom", service.Host, "--cert", filepath.Join(pr.Dir, "cluster.crt"), "--key",
+		filepath.Join(pr.Dir, "cluster.key"),
 		"--sdk", built.Folder, "--bridge", strings.Join(built.BridgeCommand, " "),
 	}
 	return pr
@@ -49,5 +52,6 @@ func (p *Testbed) NewGateway(built sdktest.Installation, service *sdktest.Servic
 // ServerSettings returns the JSON members of a ScomServers entry that makes a node use this
 // gateway.
 func (pr *Process) ServerSettings() string {
-	return fmt.Sprintf(`"Url": "%s/OperationsManager", "CaFile": %q, `, pr.URL, filepath.Join(pr.Dir, "cluster-ca.crt")) + SCOMAccountSettings
+	return fmt.Sprintf(`"Url": "%s/OperationsManager", "CaFile": %q, `,
+		pr.URL, filepath.Join(pr.Dir, "cluster-ca.crt")) + SCOMAccountSettings
 }

@@ -81,7 +81,12 @@ func NewTestbed(t testing.TB, opts TestbedOptions) *Testbed {
 // created. It differs from a real installation in the ports, which must be free on this machine,
 // and in a console without TLS.
 func NewTestbedFromInit(t testing.TB) *Testbed {
-	testbed := &Testbed{T: t, Dir: t.TempDir(), Group: scomtest.New(scomtest.Options{}), Receiver: publishertest.New(publishertest.Options{})}
+	testbed := &Testbed{
+		T:        t,
+		Dir:      t.TempDir(),
+		Group:    scomtest.New(scomtest.Options{}),
+		Receiver: publishertest.New(publishertest.Options{}),
+	}
 	scom := Listen(t)
 	lam := Listen(t)
 	testbed.Console = testbed.Group.Console(scomtest.ConsoleOptions{})
@@ -92,7 +97,8 @@ func NewTestbedFromInit(t testing.TB) *Testbed {
 	t.Cleanup(testbed.Close)
 
 	testbed.RunCommand("init", "--primary", "127.0.0.1", "--secondary", "127.0.0.1", "--witness", "127.0.0.1",
-		"--scom", scom.Addr().String(), "--scom-user", `CONTOSO\svc-moogsoft`, "--lam", "http://"+lam.Addr().String()+"/events/scom", "--out", testbed.Path("nodes"))
+		"--scom", scom.Addr().String(), "--scom-user", `CONTOSO\svc-moogsoft`, "--lam",
+		"http://"+lam.Addr().String()+"/events/scom", "--out", testbed.Path("nodes"))
 
 	var replacements []string // pairs of init's address and a free one
 	for _, initPort := range []string{"8085", "8086", "8087", "8088", "8089", "8090"} {
@@ -104,10 +110,12 @@ func NewTestbedFromInit(t testing.TB) *Testbed {
 		testbed.Procs = append(testbed.Procs, pr)
 		testbed.EditFile(filepath.Join(pr.Dir, "node.json"), replacements...)
 		if id != "witness" {
-			testbed.EditFile(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"), `"Priority"`, `"Url": "http://`+scom.Addr().String()+`/OperationsManager", "Priority"`)
+			testbed.EditFile(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"),
+				`"Priority"`, `"Url": "http://`+scom.Addr().String()+`/OperationsManager", "Priority"`)
 			testbed.WriteFile(filepath.Join(pr.Dir, "scom-password"), "simulated\n")
 		}
-		if out := testbed.RunCommand("check", "--node", filepath.Join(pr.Dir, "node.json")); strings.Contains(out, "ClusterTls") {
+		if out := testbed.RunCommand("check", "--node", filepath.Join(pr.Dir, "node.json")); strings.Contains(out,
+			"ClusterTls") {
 			t.Errorf("check finds something in the certificates that init made:\n%s", out)
 		}
 	}
@@ -153,7 +161,8 @@ func (p *Testbed) WriteNodeFolders(addresses []NodeAddresses, scom, lam string) 
 
 	var members []string
 	for i, addr := range addresses {
-		members = append(members, fmt.Sprintf(`{"NodeID": "n%d", "Role": %q, "ClusterAddress": %q, "Url": "http://%s"}`, i+1, roles[i], addr.Cluster, addr.API))
+		members = append(members, fmt.Sprintf(`{"NodeID": "n%d", "Role": %q, "ClusterAddress": %q, "Url": "http://%s"}`,
+			i+1, roles[i], addr.Cluster, addr.API))
 	}
 	for i, addr := range addresses {
 		pr := &Process{Testbed: p, ID: fmt.Sprintf("n%d", i+1), URL: "http://" + addr.API}
@@ -238,11 +247,13 @@ func (p *Testbed) undelivered() []string {
 	for _, a := range p.Group.Snapshot() {
 		e, ok := p.Receiver.Latest(strings.ToLower(a.ID))
 		if ok && e.ResolutionState == a.ResolutionState {
-			if at, err := time.Parse(time.RFC3339Nano, e.LastModified); err == nil && at.UnixMilli() == a.LastModified.UnixMilli() {
+			if at, err := time.Parse(time.RFC3339Nano, e.LastModified); err == nil &&
+				at.UnixMilli() == a.LastModified.UnixMilli() {
 				continue
 			}
 		}
-		out = append(out, fmt.Sprintf("%s of %v, state %d (the LAM has %+v)", a.ID, a.LastModified, a.ResolutionState, e.LastModified))
+		out = append(out,
+			fmt.Sprintf("%s of %v, state %d (the LAM has %+v)", a.ID, a.LastModified, a.ResolutionState, e.LastModified))
 	}
 	return out
 }
@@ -265,7 +276,8 @@ func (p *Testbed) AwaitAllDelivered(limit time.Duration) {
 // WriteSecret writes a file that only its owner can read.
 func WriteSecret(t testing.TB, dir, name, text string) {
 	t.Helper()
-	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)); err != nil {
+	if err := errors.Join(os.MkdirAll(dir, 0o700),
+		os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -100,7 +100,7 @@ var leaderlessStates = []leaderless{
 		o.crash("primary")
 		o.crash("secondary")
 		o.disks["primary"] = memdisk.New()
-		o.disks["primary"].Mark()
+		o.disks["primary"].AddBootstrapMark()
 		o.start("primary")
 		o.awaitAlone("primary")
 		o.start("secondary")

@@ -46,7 +46,7 @@ func TestAuthIsChosenForEachConsole(t *testing.T) {
 }
 
 func TestACorrectedInstallationAsksForTheNodesAgain(t *testing.T) {
-	o := Options{Scom: []string{"scom1"}, ScomUser: `CONTOSO\svc`, Out: "out", TypesPassword: true, Replaces: true}
+	o := Options{Scom: []string{"scom1"}, ScomUser: `CONTOSO\svc`, Out: "out", UserTypesPassword: true, ReplacesUnfinishedInstall: true}
 	if d, err := NewDraft(o, "a", strings.NewReader("\nb\n\n\n\n\n"), io.Discard); err != nil || len(d.Nodes) != 2 {
 		t.Errorf("got no pair: %v", err)
 	}

@@ -38,22 +38,49 @@ type column struct {
 // alertColumns are the columns of an alert's row. The table also has TimeGenerated, which the data
 // collection rule fills in.
 var alertColumns = []column{
-	{"LastModified", "datetime"}, {"TimeRaised", "datetime"}, {"AlertId", "string"}, {"AlertName", "string"}, {"Description", "string"},
-	{"Severity", "string"}, {"Priority", "int"}, {"ResolutionState", "int"}, {"Category", "string"}, {"Computer", "string"}, {"Path", "string"},
-	{"ManagementGroup", "string"}, {"RepeatCount", "long"}, {"Owner", "string"}, {"TicketId", "string"}, {"IsMonitorAlert", "boolean"},
-	{"InMaintenance", "boolean"}, {"Node", "string"}, {"Details", "dynamic"},
+	{"LastModified", "datetime"},
+	{"TimeRaised", "datetime"},
+	{"AlertId", "string"},
+	{"AlertName", "string"},
+	{"Description", "string"},
+	{"Severity", "string"},
+	{"Priority", "int"},
+	{"ResolutionState", "int"},
+	{"Category", "string"},
+	{"Computer", "string"},
+	{"Path", "string"},
+	{"ManagementGroup", "string"},
+	{"RepeatCount", "long"},
+	{"Owner", "string"},
+	{"TicketId", "string"},
+	{"IsMonitorAlert", "boolean"},
+	{"InMaintenance", "boolean"},
+	{"Node", "string"},
+	{"Details", "dynamic"},
 }
 
 // eventColumns are the columns of the row for one of SCOM's events.
 var eventColumns = []column{
-	{"TimeAdded", "datetime"}, {"TimeLogged", "datetime"}, {"EventId", "string"}, {"Number", "int"}, {"Source", "string"}, {"Channel", "string"},
-	{"Level", "string"}, {"Description", "string"}, {"Computer", "string"}, {"User", "string"}, {"Path", "string"}, {"ManagementGroup", "string"},
-	{"Node", "string"}, {"Details", "dynamic"},
+	{"TimeAdded", "datetime"},
+	{"TimeLogged", "datetime"},
+	{"EventId", "string"},
+	{"Number", "int"},
+	{"Source", "string"},
+	{"Channel", "string"},
+	{"Level", "string"},
+	{"Description", "string"},
+	{"Computer", "string"},
+	{"User", "string"},
+	{"Path", "string"},
+	{"ManagementGroup", "string"},
+	{"Node", "string"},
+	{"Details", "dynamic"},
 }
 
 var (
-	workspaceIDPattern = regexp.MustCompile(`(?i)^(/subscriptions/[\w-]+/resourceGroups/[\w.()-]+)/providers/Microsoft\.OperationalInsights/workspaces/[\w-]+$`)
-	regionPattern      = regexp.MustCompile(`^[a-z0-9]+$`)
+	workspaceIDPattern = regexp.MustCompile(
+		`(?i)^(/subscriptions/[\w-]+/resourceGroups/[\w.()-]+)/providers/Microsoft\.OperationalInsights/workspaces/[\w-]+$`)
+	regionPattern = regexp.MustCompile(`^[a-z0-9]+$`)
 )
 
 // WriteFiles writes the scripts and request bodies that create the tables, the data collection rule
@@ -74,10 +101,16 @@ func (a Azure) WriteFiles(out io.Writer) error {
 
 	tag := workspaceTag(a.Workspace)
 	data := map[string]string{
-		"Workspace": a.Workspace, "Table": azureTable, "Stream": azureStream, "EventTable": azureEventTable, "EventStream": azureEventStream,
-		"Rules": match[1] + "/providers/Microsoft.Insights/dataCollectionRules",
-		"Rule":  "scom-" + tag, "App": "scomconnector-" + tag, "Secret": "azure-secret-" + tag,
-		"Dir": filepath.Join(a.Out, "azure"),
+		"Workspace":   a.Workspace,
+		"Table":       azureTable,
+		"Stream":      azureStream,
+		"EventTable":  azureEventTable,
+		"EventStream": azureEventStream,
+		"Rules":       match[1] + "/providers/Microsoft.Insights/dataCollectionRules",
+		"Rule":        "scom-" + tag,
+		"App":         "scomconnector-" + tag,
+		"Secret":      "azure-secret-" + tag,
+		"Dir":         filepath.Join(a.Out, "azure"),
 	}
 	find, err := render("azure-find.sh.tmpl", data) // the part that both scripts share
 	if err != nil {
@@ -128,8 +161,11 @@ func tableRequest(name string, columns []column) []byte {
 // the kind Direct, so it has its own endpoint for rows.
 func (a Azure) ruleRequest() []byte {
 	return indentedJSON(object{"location": a.Location, "kind": "Direct", "properties": object{
-		"streamDeclarations": object{azureStream: object{"columns": alertColumns}, azureEventStream: object{"columns": eventColumns}},
-		"destinations":       object{"logAnalytics": []object{{"workspaceResourceId": a.Workspace, "name": "workspace"}}},
+		"streamDeclarations": object{
+			azureStream:      object{"columns": alertColumns},
+			azureEventStream: object{"columns": eventColumns},
+		},
+		"destinations": object{"logAnalytics": []object{{"workspaceResourceId": a.Workspace, "name": "workspace"}}},
 		"dataFlows": []object{
 			{"streams": []string{azureStream}, "destinations": []string{"workspace"},
 				"transformKql": "source | extend TimeGenerated = LastModified", "outputStream": "Custom-" + azureTable},

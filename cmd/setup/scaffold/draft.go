@@ -56,7 +56,13 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 	// connector, which sends no token.
 	plan.CallbackToken = o.Import == ""
 
-	draft := &Draft{Settings: plan.Config, Secrets: plan.Secrets, Imported: o.Import != "", HTTPS: o.HTTPS, Destination: o.Destination}
+	draft := &Draft{
+		Settings:    plan.Config,
+		Secrets:     plan.Secrets,
+		Imported:    o.Import != "",
+		HTTPS:       o.HTTPS,
+		Destination: o.Destination,
+	}
 	for i := range plan.Machines {
 		m := &plan.Machines[i]
 		text, err := plan.nodeText(m)
@@ -81,13 +87,16 @@ func (p *plan) installNotes() []string {
 		}
 	}
 	for _, name := range p.Mixed {
-		notes = append(notes, name+` requires Windows authentication (Mixed mode), so its settings have "Auth": "windows". --auth chooses another.`)
+		notes = append(notes,
+			name+` requires Windows authentication (Mixed mode), so its settings have "Auth": "windows". --auth chooses another.`)
 	}
 	if p.Import != "" && p.HTTPS {
-		notes = append(notes, "to do: install the new moobot at the cut-over. The original one cannot close alerts that name an address with http://.")
+		notes = append(notes,
+			"to do: install the new moobot at the cut-over. The original one cannot close alerts that name an address with http://.")
 	}
 	if p.LostDomain() {
-		notes = append(notes, "The SCOM account "+p.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
+		notes = append(notes,
+			"The SCOM account "+p.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
 	}
 	return notes
 }
@@ -99,7 +108,7 @@ func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) 
 	q := prompter{in: bufio.NewScanner(in), out: out}
 	namesNoNode := o.Primary+o.Secondary == ""
 	guided := len(o.Scom) == 0 && (o.Import == "" || namesNoNode)
-	startsOver := o.Replaces && o.TypesPassword && o.Secondary == ""
+	startsOver := o.ReplacesUnfinishedInstall && o.UserTypesPassword && o.Secondary == ""
 	asksForNodes := guided || startsOver
 
 	if asksForNodes && o.Primary == "" {
@@ -119,7 +128,7 @@ func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) 
 	if o.ScomUser == "" {
 		o.ScomUser = q.askRequired(`Account that reads SCOM, DOMAIN\user`, checkAccount)
 	}
-	isInteractive := q.hasAsked || o.TypesPassword
+	isInteractive := q.hasAsked || o.UserTypesPassword
 	if isInteractive && !o.HasLAM() {
 		q.askDestination(o)
 	}

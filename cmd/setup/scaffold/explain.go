@@ -40,7 +40,8 @@ func (p *plan) Access() (string, error) {
 
 	var lines []string
 	if p.HTTPS {
-		lines = append(lines, TrustAdvice(p.shellPath(filepath.Join(p.Out, authorityDir, pki.AuthorityCertFile)), p.Service(), p.HasLAM()))
+		lines = append(lines,
+			TrustAdvice(p.shellPath(filepath.Join(p.Out, authorityDir, pki.AuthorityCertFile)), p.Service(), p.HasLAM()))
 	}
 	if p.ReadToken {
 		lines = append(lines, ReadTokenAdvice(p.shellPath(filepath.Join(p.Out, primary.ID, readTokenFile))))
@@ -59,7 +60,8 @@ func TrustAdvice(file, alias string, hasLAM bool) string {
 	if hasLAM {
 		advice += fmt.Sprintf(`
     Moogsoft cannot close alerts without it. Run this with the keytool of moogfarmd's Java, then restart moogfarmd:
-        sudo keytool -importcert -cacerts -storepass changeit -noprompt -alias %s -file %s`, alias, pki.AuthorityCertFile)
+        sudo keytool -importcert -cacerts -storepass changeit -noprompt -alias %s -file %s`,
+			alias, pki.AuthorityCertFile)
 	}
 	return advice + fmt.Sprintf(`
     Prometheus needs this in the job:

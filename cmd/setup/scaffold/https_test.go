@@ -48,7 +48,7 @@ func TestOnlyAPersonIsAskedAboutProtection(t *testing.T) {
 		{true, "old.json", "\n\n", false, true},
 	} {
 		o := three()
-		o.TypesPassword, o.Import = c.typesPassword, c.imported
+		o.UserTypesPassword, o.Import = c.typesPassword, c.imported
 		if err := promptForInstall(&o, "", strings.NewReader(c.answers), io.Discard); err != nil || o.HTTPS != c.https || o.ReadToken != c.readToken {
 			t.Errorf("%+v: got %v and %v, %v", c, o.HTTPS, o.ReadToken, err)
 		}

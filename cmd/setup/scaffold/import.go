@@ -79,7 +79,9 @@ func (p *plan) addServers(config []byte) error {
 	for _, s := range p.Scom {
 		if !known[strings.ToLower(s)] {
 			user := p.ScomAccount()
-			scom = append(scom, fmt.Sprintf(`{"ScomAddressHost": %s, "Api": %s, "Domain": %s, "UserId": %s, "Password": "file:%s"}`, quote(s), quote(cmp.Or(p.Api, "rest")), quote(user.Domain), quote(user.Name), passwordFile))
+			scom = append(scom,
+				fmt.Sprintf(`{"ScomAddressHost": %s, "Api": %s, "Domain": %s, "UserId": %s, "Password": "file:%s"}`,
+					quote(s), quote(cmp.Or(p.Api, "rest")), quote(user.Domain), quote(user.Name), passwordFile))
 		}
 	}
 	for _, l := range p.Lam {

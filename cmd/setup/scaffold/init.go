@@ -29,12 +29,12 @@ type Options struct {
 	// Destination is the type of destination that the user chose instead of a LAM, if any. It is
 	// meant for a later "destination add".
 	Destination string
-	// TypesPassword is set if a user is about to type SCOM's password. The run is then interactive
+	// UserTypesPassword is set if a user is about to type SCOM's password. The run is then interactive
 	// anyway, so optional prompts cannot block a script.
-	TypesPassword bool
-	// Replaces is set if the answers of an unfinished installation are discarded, so that the user
-	// is asked for the nodes again.
-	Replaces bool
+	UserTypesPassword bool
+	// ReplacesUnfinishedInstall is set if the answers of an unfinished installation are discarded,
+	// so that the user is asked for the nodes again.
+	ReplacesUnfinishedInstall bool
 	// NeedsWindows reports whether the web console at url requires Windows authentication. If it is
 	// nil, no console is probed.
 	NeedsWindows func(url string) bool

@@ -33,7 +33,7 @@ func TestWithoutALAMTheFilesAreValidAndHoldOnlyKeysInUse(t *testing.T) {
 func TestAPersonIsAskedWhereAlertsGo(t *testing.T) {
 	for answers, want := range map[string]string{"": "", "pager\n PagerDuty": "pagerduty", "Moogsoft\nhttps://moog/": "https://moog/"} {
 		o := three()
-		o.Lam, o.TypesPassword, o.HTTPS, o.ReadToken = nil, true, true, true
+		o.Lam, o.UserTypesPassword, o.HTTPS, o.ReadToken = nil, true, true, true
 		err := promptForInstall(&o, "", strings.NewReader(answers+"\n"), new(bytes.Buffer))
 		if got := o.Destination + strings.Join(o.Lam, ","); err != nil || got != want {
 			t.Errorf("%q: got %q (%v), want %q", answers, got, err, want)

@@ -26,7 +26,11 @@ func (p *plan) keepOldPort() {
 	}
 
 	addFinding := func(open bool, format string, args ...any) {
-		p.Findings = append(p.Findings, importer.Finding{Key: "SCOMConnectorRestUrl", Text: fmt.Sprintf(format, args...), Open: open})
+		p.Findings = append(p.Findings, importer.Finding{
+			Key:  "SCOMConnectorRestUrl",
+			Text: fmt.Sprintf(format, args...),
+			Open: open,
+		})
 	}
 
 	oldPort, secure := parsePort(c.SCOMConnectorRestUrl)

@@ -23,7 +23,8 @@ func promptForInit(o *Options, in io.Reader, out io.Writer) error {
 	if len(o.Scom) == 0 && o.Import == "" {
 		q.askConsoles(o)
 		if o.ScomUser == "" {
-			o.ScomUser = q.askOptional(`Account that reads SCOM, DOMAIN\user (Enter: write it into the file later)`, checkAccount)
+			o.ScomUser = q.askOptional(`Account that reads SCOM, DOMAIN\user (Enter: write it into the file later)`,
+				checkAccount)
 		}
 	}
 	if guided && !o.HasLAM() {
@@ -40,7 +41,7 @@ func promptForInit(o *Options, in io.Reader, out io.Writer) error {
 // askProtection asks whether to use HTTPS and a read token. It asks only if the user has to type
 // something else too, because a script that gives all flags may also run on a terminal.
 func (q *prompter) askProtection(o *Options) {
-	if !q.hasAsked && !o.TypesPassword {
+	if !q.hasAsked && !o.UserTypesPassword {
 		return
 	}
 
@@ -50,7 +51,8 @@ func (q *prompter) askProtection(o *Options) {
 	}
 	// After an import the default is HTTP: Moogsoft may keep the script (moobot) of its own
 	// connector, and the open alerts hold a close URL with http://.
-	o.HTTPS = o.HTTPS || q.askYesNo("Use HTTPS? "+clients+" and Prometheus must then trust this connector's CA", o.Import == "")
+	o.HTTPS = o.HTTPS ||
+		q.askYesNo("Use HTTPS? "+clients+" and Prometheus must then trust this connector's CA", o.Import == "")
 	o.ReadToken = o.ReadToken || q.askYesNo("Require a token for reading the pages and metrics?", true)
 }
 
@@ -60,12 +62,15 @@ func (q *prompter) askPartners(o *Options) {
 		o.Secondary = q.askOptional("Host name of the Secondary (leave empty if there is none)", checkPartner)
 	}
 	if o.Secondary != "" && o.Witness == "" && len(o.Etcd) == 0 {
-		o.Witness = q.askOptional("Host name of the witness, which must not be patched together with another node (leave empty if there is none)", checkPartner)
+		o.Witness = q.askOptional(
+			"Host name of the witness, which must not be patched together with another node (leave empty if there is none)",
+			checkPartner)
 	}
 }
 
 func (q *prompter) askConsoles(o *Options) {
-	o.Scom = splitList(q.askRequired("Host name of the SCOM web console; several with commas, the preferred first", checkConsoles))
+	o.Scom = splitList(q.askRequired("Host name of the SCOM web console; several with commas, the preferred first",
+		checkConsoles))
 }
 
 func (q *prompter) askDestination(o *Options) {
@@ -86,7 +91,8 @@ func (q *prompter) askDestination(o *Options) {
 }
 
 func (q *prompter) askLAMs(o *Options) {
-	o.Lam = splitList(q.askRequired("Address of Moogsoft's SCOM LAM, https://HOST/events/NAME; several with commas, the preferred first", checkLAMs))
+	o.Lam = splitList(q.askRequired(
+		"Address of Moogsoft's SCOM LAM, https://HOST/events/NAME; several with commas, the preferred first", checkLAMs))
 }
 
 // prompter asks the user questions on a terminal.

@@ -59,7 +59,8 @@ func (o *Options) validateGiven() error {
 	}
 	for _, e := range o.Etcd {
 		if !isHTTPURL(e) {
-			return usageError(fmt.Sprintf("--etcd %q: expected an address such as https://etcd1.contoso.com:2379; it becomes one of Etcd.Endpoints", e))
+			return usageError(fmt.Sprintf(
+				"--etcd %q: expected an address such as https://etcd1.contoso.com:2379; it becomes one of Etcd.Endpoints", e))
 		}
 	}
 
@@ -79,10 +80,12 @@ func (o *Options) validateGiven() error {
 		return usageError("etcd replaces the witness: use only one of --etcd and --witness")
 	}
 	if n := len(o.ScomUser); n > 1 && o.ScomUser[0] == '\'' && o.ScomUser[n-1] == '\'' {
-		return usageError(fmt.Sprintf("--scom-user %s: cmd.exe keeps single quotes; leave them out, or use double quotes", o.ScomUser))
+		return usageError(fmt.Sprintf("--scom-user %s: cmd.exe keeps single quotes; leave them out, or use double quotes",
+			o.ScomUser))
 	}
 	if settings.InQuotes(o.ScomUser) {
-		return usageError(fmt.Sprintf("--scom-user %s: the quotation marks would become part of the account; leave them out", o.ScomUser))
+		return usageError(
+			fmt.Sprintf("--scom-user %s: the quotation marks would become part of the account; leave them out", o.ScomUser))
 	}
 	return nil
 }
