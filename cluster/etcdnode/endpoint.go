@@ -40,7 +40,9 @@ func (c *client) connection(ctx context.Context, e *endpoint) (*clientv3.Client,
 	}
 
 	now := time.Now()
-	conn, err := callWithContext(ctx, func() (*clientv3.Client, error) { return c.connect(e) }, func(late *clientv3.Client) { late.Close() }) //nolint:errcheck // nobody waits for it any more
+	conn, err := callWithContext(ctx,
+		func() (*clientv3.Client, error) { return c.connect(e) },
+		func(late *clientv3.Client) { late.Close() }) //nolint:errcheck // nobody waits for it any more
 	if err != nil {
 		return nil, err
 	}

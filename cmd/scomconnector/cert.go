@@ -238,7 +238,9 @@ func certRenew(t terminal, ca caSource, file string) error {
 		return err
 	}
 	fmt.Fprintf(t.out,
-		"Renewed %s of node %s: it was valid until %s, the new one is until %s. The key is the same.\nA running node uses it for its next connection, without a restart. If the node is on another machine,\ncopy this file there.\n",
+		"Renewed %s of node %s: it was valid until %s, the new one is until %s. The key is the same.\n"+
+			"A running node uses it for its next connection, without a restart. If the node is on another machine,\n"+
+			"copy this file there.\n",
 		node.ClusterTls.CertFile, node.NodeID, formatDate(renewal.OldNotAfter), formatDate(renewal.NotAfter))
 	if renewal.NotAfter.Equal(authority.NotAfter()) {
 		fmt.Fprintf(t.out,

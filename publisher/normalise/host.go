@@ -96,7 +96,8 @@ func fallbackHost(a *alert.Alert) (host, rule string) {
 // disks, file systems, and the operating system.
 var commonUnixName = regexp.MustCompile(
 	`^(lo|(eth|em|bond|team|br|virbr|docker|wlan|tun|tap|hme|bge|igb|en)[0-9]+([.:][0-9]+)?|en[opsx][0-9a-f]+([a-z][0-9]+)*|` +
-		`[hsv]d[a-z][0-9]*|xvd[a-z][0-9]*|dm-[0-9]+|nvme[0-9]+n[0-9]+(p[0-9]+)?|/.*|(?i:red hat|suse linux|ubuntu|centos|oracle linux|debian|universal linux)( .*)?)$`)
+		`[hsv]d[a-z][0-9]*|xvd[a-z][0-9]*|dm-[0-9]+|nvme[0-9]+n[0-9]+(p[0-9]+)?|/.*|` +
+		`(?i:red hat|suse linux|ubuntu|centos|oracle linux|debian|universal linux)( .*)?)$`)
 
 // pathHost returns the host at the beginning of a path. SCOM's separator is a semicolon, and its
 // consoles use a backslash. A path without a separator may be anything, so it must look like a full

@@ -65,7 +65,9 @@ func (a *AzureWorkspace) logOn(w http.ResponseWriter, r *http.Request, audience 
 	case r.PostForm.Get("client_assertion") != "":
 		credentialError = a.checkAssertion(r.PostForm.Get("client_assertion"), audience, now)
 	case a.opts.Secret == "" || r.PostForm.Get("client_secret") != a.opts.Secret:
-		credentialError = "AADSTS7000215: Invalid client secret provided. Ensure the secret being sent in the request is the client secret value, not the client secret ID, for a secret added to app '" +
+		credentialError = "AADSTS7000215: Invalid client secret provided. " +
+			"Ensure the secret being sent in the request is the client secret value, " +
+			"not the client secret ID, for a secret added to app '" +
 			a.opts.ClientID + "'."
 	}
 	if credentialError != "" {

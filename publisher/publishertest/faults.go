@@ -52,7 +52,8 @@ func FirewallBlocks(text string, status int) RejectRule {
 		If:          contains(text),
 		Status:      status,
 		ContentType: "text/html; charset=utf-8",
-		Body:        "<html><head><title>Request Rejected</title></head><body>The requested URL was rejected. Please consult with your administrator.<br><br>Your support ID is: 4711</body></html>",
+		Body: "<html><head><title>Request Rejected</title></head><body>The requested URL was rejected. " +
+			"Please consult with your administrator.<br><br>Your support ID is: 4711</body></html>",
 	}
 }
 

@@ -29,11 +29,13 @@ func (im *importer) setInitialLookback(position, now time.Time) {
 	case lookback > settings.MaxLookback:
 		lookback = settings.MaxLookback
 		im.report = append(im.report, Finding{Key: "InitialLookback", Text: fmt.Sprintf(
-			"is the longest possible, 168h; Moogsoft's connector had read up to %s, and by default SCOM has deleted alerts that were resolved before that. All open alerts are sent in any case",
+			"is the longest possible, 168h; Moogsoft's connector had read up to %s, "+
+				"and by default SCOM has deleted alerts that were resolved before that. All open alerts are sent in any case",
 			positionText)})
 	default:
 		im.report = append(im.report, Finding{Key: "InitialLookback", Text: fmt.Sprintf(
-			"is set to %dh, so that a first start within a day continues where Moogsoft's connector stopped, %s; if the start is later, add that time. All open alerts are sent in any case",
+			"is set to %dh, so that a first start within a day continues where Moogsoft's connector stopped, %s; "+
+				"if the start is later, add that time. All open alerts are sent in any case",
 			int(lookback.Hours()), positionText)})
 	}
 
