@@ -108,18 +108,23 @@ func (u stateUpload) finish(ctx context.Context, cfg Config, kv kv, guard []txnC
 	return err
 }
 
-// steps returns the transactions that write the state's parts. The first deletes the old keys in
-// the listed folders.
-func (u stateUpload) steps() [][]txnOp {
-	deletions := []txnOp{remove(keyCommit)}
-	for _, dir := range []string{dirBase, dirDelta, dirParked, dirPipeline, "config/", "order/", "parked-request/",
-		"settled/"} {
-		deletions = append(deletions, txnOp{kind: opDeletePrefix, key: dir})
+// deletions returns the operations that delete the old keys which the upload might not overwrite.
+func (u stateUpload) deletions() []txnOp {
+	ops := []txnOp{remove(keyCommit)}
+	for _, path := range append(state.RemovablePartPaths(), dirBase, dirDelta) {
+		switch {
+		case path == dirOutbox && !u.offline: // other nodes may be accepting close requests
+		case strings.HasSuffix(path, "/"):
+			ops = append(ops, txnOp{kind: opDeletePrefix, key: path})
+		default:
+			ops = append(ops, remove(path))
+		}
 	}
-	if u.offline {
-		deletions = append(deletions, txnOp{kind: opDeletePrefix, key: dirOutbox})
-	}
+	return ops
+}
 
+// steps returns the transactions that write the state's parts. The first deletes the old keys.
+func (u stateUpload) steps() [][]txnOp {
 	var parts []state.Stored
 	for _, part := range u.state.StoredParts() {
 		parts = append(parts, u.state.ExportPart(part))
@@ -139,7 +144,7 @@ func (u stateUpload) steps() [][]txnOp {
 	for _, info := range u.state.Pipelines() {
 		ops = append(ops, putShards(u.state, info.Name, info.Name)...)
 	}
-	return append([][]txnOp{deletions}, splitIntoTxns(ops)...)
+	return append([][]txnOp{u.deletions()}, splitIntoTxns(ops)...)
 }
 
 // Limits of one transaction; etcd's own are 128 operations and 1.5 MiB.

@@ -87,6 +87,17 @@ func codecForKind(k PartKind) *partCodec {
 	return &partCodecs[i]
 }
 
+// RemovablePartPaths returns a path for each kind of part that a state may lack, except those of
+// the delivered maps. A path that ends in a slash is the prefix of all parts of its kind.
+func RemovablePartPaths() (paths []string) {
+	for _, row := range partCodecs {
+		if row.list != nil {
+			paths = append(paths, row.prefix)
+		}
+	}
+	return paths
+}
+
 // ParsePart is the inverse of Part.String for all parts that ExportPart accepts. The error wraps
 // ErrUnknownCommand for a part of a newer release.
 func ParsePart(path string) (Part, error) {
