@@ -107,22 +107,22 @@ func (r *replica) awaitRevision(ctx context.Context, rev int64) {
 	}
 }
 
-// propose commits op under this term's token.
+// propose commits op under this term's token. A split op ends at the first piece that is rejected.
+// The earlier pieces stay committed, and change nothing if the caller repeats them.
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
 	if err := t.follower.checkReadableByAll(op); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
+	// Some pieces may name only entries that are already gone. ErrNotFound is reported only if no
+	// piece found any.
 	var res state.Result
 	for i, piece := range splitOp(op) {
 		r, err := t.proposeOne(ctx, piece)
-		if err != nil {
+		isRejected := r.Err != nil && !errors.Is(r.Err, state.ErrNotFound)
+		if err != nil || isRejected {
 			return r, err
 		}
-		// Some pieces may name only entries that are already gone. ErrNotFound is reported only if
-		// no piece found any.
-		overrides := r.Err == nil || errors.Is(res.Err, state.ErrNotFound)
-		improvesResult := overrides && !errors.Is(r.Err, state.ErrNotFound)
-		if i == 0 || improvesResult {
+		if i == 0 || r.Err == nil {
 			res = r
 		}
 	}
