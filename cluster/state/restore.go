@@ -28,9 +28,7 @@ func (s *State) Restore(r io.Reader) error {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	s.mu.Lock()
-	s.contents = d
-	s.outboxNotifier.notify()
-	s.notifyRewound()
+	s.replaceContents(d)
 	s.mu.Unlock()
 	return nil
 }

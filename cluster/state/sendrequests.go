@@ -48,8 +48,8 @@ func (s *State) HasSendRequest(pipeline string, id alert.ID) bool {
 	return known
 }
 
-// SendRequestsChanged returns a channel that is closed when Apply or Install adds a send request.
-// Call it before reading the requests, so that no such addition is missed.
+// SendRequestsChanged returns a channel that is closed when Apply or Install adds a send request,
+// or the whole state is replaced. Call it before reading the requests, so that none is missed.
 func (s *State) SendRequestsChanged() <-chan struct{} { return s.sendRequestNotifier.changed() }
 
 // sendRequestList is a list of at most maxSendRequests requests, sorted by alert ID. It is copied

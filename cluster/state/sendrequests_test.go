@@ -58,6 +58,28 @@ func TestAnOrderLastsUntilTheAlertIsSent(t *testing.T) {
 	}
 }
 
+func TestLoadingAWholeStateWakesTheWaitersForSendRequests(t *testing.T) {
+	source := started(t)
+	mustApply(t, source, 1, Commit{Pipeline: "p", Start: true, Cursor: ms0})
+	mustApply(t, source, 1, send(1))
+
+	s := New()
+	changed := s.SendRequestsChanged()
+	if err := s.Restore(bytes.NewReader(snapshotBytes(t, source))); err != nil {
+		t.Fatal(err)
+	}
+	if !isClosed(changed) {
+		t.Error("Restore woke no waiter")
+	}
+
+	s = New()
+	changed = s.SendRequestsChanged()
+	s.Replace(source)
+	if !isClosed(changed) {
+		t.Error("Replace woke no waiter")
+	}
+}
+
 func restored(t *testing.T, s *State) *State {
 	t.Helper()
 	c := New()

@@ -148,12 +148,13 @@ func (s *State) Clone() (*State, error) {
 func (s *State) Replace(other *State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for name, p := range other.pipelines {
-		if q := s.pipelines[name]; q != nil && q.rewinds != p.rewinds {
-			s.notifyRewound()
-		}
-	}
-	s.contents = other.contents
+	s.replaceContents(other.contents)
+}
+
+// replaceContents wakes all waiters, because anything may have changed. The caller holds s.mu.
+func (s *State) replaceContents(c contents) {
+	s.contents = c
 	s.outboxNotifier.notify()
 	s.pipelineSetupNotifier.notify()
+	s.sendRequestNotifier.notify()
 }
