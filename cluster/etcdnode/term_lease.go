@@ -16,17 +16,17 @@ import (
 type leaseDeadline struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
+	ttl    time.Duration // as first granted; never changes
 
 	mu       sync.Mutex // guards the fields below
 	deadline time.Time
 	timer    *time.Timer
-	ttl      time.Duration
 }
 
 var errLeaseOver = errors.New("the lease was not renewed in time")
 
 func newLeaseDeadline(ctx context.Context, sent time.Time, ttl time.Duration) *leaseDeadline {
-	d := &leaseDeadline{}
+	d := &leaseDeadline{ttl: ttl}
 	d.ctx, d.cancel = context.WithCancelCause(ctx)
 	d.timer = time.AfterFunc(time.Hour, func() { d.expireIfDue() })
 	d.extend(sent, ttl)
@@ -39,7 +39,6 @@ func (d *leaseDeadline) extend(sent time.Time, ttl time.Duration) {
 	defer d.mu.Unlock()
 	if deadline := sent.Add(ttl - leaseMargin(ttl)); deadline.After(d.deadline) {
 		d.deadline = deadline
-		d.ttl = ttl
 	}
 	d.timer.Reset(time.Until(d.deadline))
 }
