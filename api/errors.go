@@ -48,7 +48,8 @@ var (
 	// ErrNoEvent means that a parked entry has no event that could be sent.
 	ErrNoEvent = newStatusError(http.StatusConflict, "this cannot be sent again",
 		"after the cause is fixed, scomconnector cursors rewind reads SCOM again from a given time; parked remove deletes the entry")
-	// ErrDestinationDown means that the destination accepts no events at present.
+	// ErrDestinationDown means that an event cannot be sent at present: the destination is down or
+	// busy, SCOM cannot be read, the pipeline is not running, or too many alerts wait to be sent.
 	ErrDestinationDown = newStatusError(http.StatusServiceUnavailable, "the destination has not accepted it",
 		"it stays parked; retry when the status page shows that SCOM and the destination are up")
 	// ErrRejectedAgain means that the destination rejected a parked entry that was sent again.

@@ -43,8 +43,8 @@ type NextTry struct {
 	// Watched is set if the server's port is probed continuously, so that the server is retried as
 	// soon as it accepts connections.
 	Watched bool `json:"watched"`
-	// Account is the account whose logon SCOM rejects, if any. At is then the time of the next
-	// logon.
+	// Account is the account whose logon SCOM rejects, unless its password has worked recently. If
+	// it is set, At is the time of the next logon.
 	Account string `json:"account"`
 	// LogOn numbers the next logon among the attempts with the same password. A directory that
 	// locks accounts counts these attempts too.

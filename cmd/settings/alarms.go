@@ -27,9 +27,9 @@ func (n *EntryBuilder) EarlierPagerWithAlarms() string {
 	return ""
 }
 
-// warnOfNoAlarms warns if no destination, or no paging destination, gets the connector's alarms.
-// The parser does not raise this warning, because the status would then show it permanently at a
-// site that wants no alarms.
+// warnOfNoAlarms warns if there are destinations but none gets the connector's alarms, or if some
+// page but none of those gets them. The parser does not raise this warning, because the status
+// would then show it permanently at a site that wants no alarms.
 func (c *checker) warnOfNoAlarms(s *Cluster) {
 	if s.HasDestination() && !slices.ContainsFunc(s.AllDestinations(), Destination.GetsAlarms) {
 		c.warn("Destinations", `no destination gets the connector's own alarms, so nobody is told of an outage: `+

@@ -234,7 +234,8 @@ func (n *Node) isOnOneMachine() bool {
 	})
 }
 
-// checkTls rejects a certificate without its key, and unencrypted connections between machines.
+// checkTls rejects incomplete sets of TLS files, and members on several machines without
+// ClusterTls.
 func (n *Node) checkTls(r *reader) {
 	requireBoth := func(path, cert, key string) {
 		if (cert == "") != (key == "") {

@@ -245,8 +245,8 @@ func (c *SecretComparer) fingerprintSecret(secret settings.LocalSecret) uint16 {
 	return c.Fingerprint(value)
 }
 
-// Fingerprint returns a short hash of a secret, salted with the cluster ID. It must not be
-// displayed, or sent to a witness.
+// Fingerprint returns a short hash of a secret. It is salted with the cluster ID, so it is the same
+// on all nodes of this cluster. It must not be displayed, or sent to a witness.
 func (c *SecretComparer) Fingerprint(value string) uint16 {
 	clusterID := c.cfg.Cluster.View().State.ClusterID()
 	salted := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, value))
