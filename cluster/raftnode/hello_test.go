@@ -69,3 +69,22 @@ func TestGreetingIsOfOneFolderWhileItIsWiped(t *testing.T) {
 		held[g.Incarnation] = !g.Empty
 	}
 }
+
+// A node may be wiped while it builds its view. An empty member still passes on why nobody leads.
+func TestTakeoverPreviewSurvivesThatNoNodeHasData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := inMemory(t, pipenet.New(), "primary", two...)
+		says := greeting{NodeID: "secondary", Incarnation: "wiped", StartCount: 1, Process: "p", Serial: 1, Empty: true}
+		says.NoLeader.Text = "secondary came back without its data"
+		n.others.recordGreeting(says)
+		if n.noLeaderReason(n.greeting()).Text == "" {
+			t.Fatal("the reason has not arrived: this tests nothing")
+		}
+		if n.hasBestRemainingCopy() {
+			t.Error("an empty node has the best copy")
+		}
+		if len(n.takeoverWarnings(observation{})) == 0 {
+			t.Error("an empty node needs no force to take over")
+		}
+	})
+}

@@ -196,7 +196,7 @@ func (n *Node) takeoverWarnings(observed observation) (warnings []string) {
 
 	all, _, _ := n.candidacies(n.describe(n.identity()))
 	if best := bestCandidate(all); n.noLeaderReason(n.describe(n.identity())).Text != "" {
-		if best.member.NodeID != n.cfg.NodeID {
+		if best != nil && best.member.NodeID != n.cfg.NodeID {
 			warnings = append(warnings, "the data of "+best.member.NodeID+" is newer than this node's: take over there")
 		}
 		return warnings
@@ -218,5 +218,6 @@ func (n *Node) hasBestRemainingCopy() bool {
 		return false
 	}
 	all, _, _ := n.candidacies(local)
-	return bestCandidate(all).member.NodeID == n.cfg.NodeID
+	best := bestCandidate(all) // nil if the last copy has just been wiped
+	return best != nil && best.member.NodeID == n.cfg.NodeID
 }
