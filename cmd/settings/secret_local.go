@@ -45,9 +45,9 @@ func (c *Cluster) LocalSecrets() []LocalSecret {
 
 	// A keytab is not treated as the account's password, because two keytabs made from the same
 	// password differ in their time stamps.
-	for i, s := range c.ScomServers {
+	for _, s := range c.ScomServers {
 		if keytab, _, err := s.ReadKerberosFiles(); err == nil && keytab != nil && !c.WinAuthOverride {
-			key := fmt.Sprintf("ScomServers[%d].KeytabFile", i)
+			key := fmt.Sprintf("ScomServers[%d].KeytabFile", s.index)
 			all = append(all, LocalSecret{Key: key, Source: "the file " + s.KeytabFile, Value: asSecret(string(keytab))})
 		}
 	}

@@ -2,6 +2,8 @@ package settings
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -39,5 +41,24 @@ func TestLocalSecretsAreThoseInUseThatEachNodeKeeps(t *testing.T) {
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestAKeytabIsNamedByItsPlaceInTheSettings(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "scom.keytab"), []byte("keys"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const text = `{"MoogServers": [{"MoogUrl": "http://lam:80/events"}], "ScomServers": [
+		{"ScomAddressHost": "scom1", "Priority": 2, "Domain": "D.COM", "UserId": "u", "Password": "plain:p"},
+		{"ScomAddressHost": "scom2", "Priority": 1, "Domain": "D.COM", "UserId": "u",
+			"Auth": "kerberos", "KeytabFile": "scom.keytab"}]}`
+	cfg, faults := ParseCluster("settings.json", []byte(text), Options{Dir: dir})
+	if err := faults.Err(); err != nil {
+		t.Fatal(err)
+	}
+	const want = "ScomServers[1].KeytabFile"
+	if got := cfg.LocalSecrets(); len(got) != 1 || got[0].Key != want {
+		t.Errorf("got %+v, want %s", got, want)
 	}
 }
