@@ -13,7 +13,8 @@ func (c *Cluster) WebConsoleLink() string {
 		return strings.TrimRight(c.WebConsoleUrl, "/")
 	}
 	for _, s := range c.ScomServers { // by priority
-		if s.Api == apiREST && !strings.Contains(s.Url, gatewayPort) {
+		isGateway := strings.Contains(s.Url+"/", gatewayPort) // Url has no trailing slash
+		if s.Api == apiREST && !isGateway {
 			return s.Url
 		}
 	}
