@@ -92,7 +92,7 @@ func TestAWindowThatProbablyMeansSomethingElseGetsAWarning(t *testing.T) {
 		{window(day, `"Host": "web01.contoso.com."`), ""},
 
 		{window(day, `"Alarms": true`+monitors), "mutes only alarms"},
-		{window(day, `"Destination": "default"`+monitors), "default gets all open alerts"},
+		{window(day, `"Destination": "default"`+monitors), "only to pagers: default gets all open alerts"},
 		{window(day, `"Destination": "pagerduty"`+monitors), ""},
 		{window(day, host+monitors), ""},
 	} {
