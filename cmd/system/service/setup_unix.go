@@ -62,7 +62,7 @@ func PostponeAutostart(ctx context.Context, name string) error {
 	if err := checkServiceName(name); err != nil {
 		return err
 	}
-	file := path.Join(unitDir, name+".service.d", "postponed.conf")
+	file := postponedFile(name)
 	text := "# Written by scomconnector: the service starts with the machine only after its first start.\n[Service]\n" +
 		fmt.Sprintf("ExecStartPost=-+/bin/sh -c 'rm -f %s && systemctl --quiet enable %s'\n", file, name)
 	if err := os.MkdirAll(path.Dir(file), 0o755); err != nil {

@@ -119,6 +119,11 @@ func NameFlag(name string) string {
 	return " --name " + name
 }
 
+// postponedFile returns the path of the drop-in that enables the named service at its first start.
+func postponedFile(name string) string {
+	return path.Join(unitDir, name+".service.d", "postponed.conf")
+}
+
 func linuxUninstall(name string) (*linuxPlan, error) {
 	if err := checkServiceName(name); err != nil {
 		return nil, err
@@ -129,6 +134,7 @@ func linuxUninstall(name string) (*linuxPlan, error) {
 			command: []string{"systemctl", "disable", "--now", name},
 		},
 		{purpose: "the unit", command: []string{"rm", "-f", path.Join(unitDir, name+".service")}},
+		{purpose: "the drop-in of a service that never started", command: []string{"rm", "-f", postponedFile(name)}},
 		{purpose: "reload systemd", command: []string{"systemctl", "daemon-reload"}},
 	}, closingNote: "Removed. Settings, data, the program and the account are left as they are.\n"}, nil
 }
