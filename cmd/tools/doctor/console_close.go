@@ -67,7 +67,14 @@ func closeAndVerify(ctx context.Context, client *scom.Client, idText string) fin
 		}
 		return nil
 	})
-	if err == nil && stillOpen {
+	if err != nil {
+		return finding{
+			result:   ResultWarning,
+			observed: "SCOM accepted the close, but the alert could not be read again: " + errorText(err),
+			remedy:   "check in SCOM's console that the alert is closed",
+		}
+	}
+	if stillOpen {
 		return finding{
 			result:   ResultWarning,
 			observed: "SCOM accepted the close, but still shows the alert open",

@@ -353,6 +353,14 @@ func TestTheProbesDoWhatTheySay(t *testing.T) {
 	w.must(w.examine(), "scom scom1 close", ResultFail, "")
 }
 
+func TestACloseThatCannotBeVerifiedIsAWarning(t *testing.T) {
+	t.Parallel()
+	w := newWard(t, scomtest.Options{}, publishertest.Options{})
+	w.opt.ProbeWriteAlert = w.group.Raise(scomtest.Alert{Name: "rule"})
+	w.consoles[0].SetFaults(scomtest.Faults{FailsCriteria: w.opt.ProbeWriteAlert})
+	w.must(w.examine(), "scom scom1 close", ResultWarning, "could not be read again")
+}
+
 // A node without the file takes the settings in use; a plain secret, which no node shows, is said to be missing.
 func TestANodeWithoutTheFile(t *testing.T) {
 	t.Parallel()
