@@ -111,8 +111,11 @@ func Open(dir string) (*Authority, error) {
 		return nil, fmt.Errorf("there is no CA for agents: %w", err)
 	}
 	certs, err := parseCertificates(root)
-	if err != nil || len(certs) != 1 {
-		return nil, fmt.Errorf("%s has %d certificates, not one: %w", RootFile, len(certs), err)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", RootFile, err)
+	}
+	if len(certs) != 1 {
+		return nil, fmt.Errorf("%s has %d certificates, not one", RootFile, len(certs))
 	}
 
 	keyPEM, err := certfile.Read(filepath.Join(dir, keyFile))

@@ -299,3 +299,24 @@ func TestTheListOutlivesACrash(t *testing.T) {
 		t.Errorf("got %d certificates, %v; want 2", len(all), err)
 	}
 }
+
+func TestOpenSaysWhatIsWrongWithTheRootFile(t *testing.T) {
+	dir := someAuthority(t).dir
+	file := filepath.Join(dir, RootFile)
+	root, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]string{
+		"":                          " has 0 certificates, not one",
+		string(root) + string(root): " has 2 certificates, not one",
+		"hello":                     ": there is no certificate in it",
+	} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Open(dir); err == nil || err.Error() != RootFile+want {
+			t.Errorf("got %v, want %s", err, RootFile+want)
+		}
+	}
+}
