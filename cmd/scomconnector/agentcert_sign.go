@@ -43,12 +43,6 @@ func signAgentRequests(t terminal, s *agentSigner, ca, namesFile, watchDir strin
 	if err != nil {
 		return err
 	}
-	if info, err := os.Stat(s.in); s.out == "" && err == nil {
-		s.out = s.in
-		if !info.IsDir() {
-			s.out = filepath.Dir(s.in)
-		}
-	}
 
 	if watchDir != "" {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -65,7 +59,7 @@ func signAgentRequests(t terminal, s *agentSigner, ca, namesFile, watchDir strin
 		s.answers = bufio.NewReader(t.in)
 	}
 
-	found, skipped, err := s.ScanRequests(s.in, time.Now())
+	found, skipped, err := s.scan()
 	if err != nil {
 		return err
 	}
@@ -74,6 +68,22 @@ func signAgentRequests(t terminal, s *agentSigner, ca, namesFile, watchDir strin
 		printSkipped(t, skipped)
 	}
 	return s.signAll(t, found)
+}
+
+// scan reads the requests, and sets out to their folder if it is empty. That cannot be done at the
+// start, because a watched share may be unreachable then.
+func (s *agentSigner) scan() (found []agentcert.FoundRequest, skipped []string, err error) {
+	if s.out == "" {
+		info, err := os.Stat(s.in)
+		if err != nil {
+			return nil, nil, err
+		}
+		s.out = s.in
+		if !info.IsDir() {
+			s.out = filepath.Dir(s.in)
+		}
+	}
+	return s.ScanRequests(s.in, time.Now())
 }
 
 // signAll signs the approved requests. It fails if a request is unusable, or needs a confirmation
@@ -218,7 +228,7 @@ func (s *agentSigner) watch(ctx context.Context, t terminal, namesFile string) e
 
 // scanAndSign scans the folder once, and signs the requests that need no confirmation.
 func (s *agentSigner) scanAndSign(printOnce func(format string, args ...any)) error {
-	found, _, err := s.ScanRequests(s.in, time.Now())
+	found, _, err := s.scan()
 	if err != nil {
 		return err
 	}

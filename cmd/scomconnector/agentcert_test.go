@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"scomconnector/cmd/tools/agentcert"
 )
@@ -162,6 +163,32 @@ func TestAWatchedShareIsServed(t *testing.T) {
 		}
 		if strings.Count(said.String(), "signed for a.example.com") != 1 || strings.Count(said.String(), "b.example.com is not on the list") != 1 || strings.Contains(said.String(), "arriving") {
 			t.Errorf("got %s", &said)
+		}
+	})
+}
+
+func TestAShareThatAppearsLaterGetsItsInstallers(t *testing.T) {
+	ca, requests := agentRequests(t, "a.example.com")
+	names := filepath.Join(t.TempDir(), "names.txt")
+	write(t, names, "a.example.com")
+	share := filepath.Join(t.TempDir(), "share")
+	synctest.Test(t, func(t *testing.T) {
+		a, err := agentcert.Open(ca)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(watchInterval/2, func() {
+			if err := os.Rename(requests, share); err != nil {
+				t.Error(err)
+			}
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 2*watchInterval)
+		defer cancel()
+		var said bytes.Buffer
+		s := agentSigner{Authority: a, in: share}
+		err = s.watch(ctx, terminal{out: &said}, names)
+		if err != nil || !exists(filepath.Join(share, "a.example.com-install.cmd")) {
+			t.Errorf("no installer: %v\n%s", err, &said)
 		}
 	})
 }
