@@ -91,6 +91,7 @@ func retryAllRequests(t terminal, n *nodeClient) error {
 	}
 
 	slices.Reverse(requests)
+	retried := make([]v1.ParkedRequest, 0, len(requests))
 	for i, r := range requests {
 		err := n.RetryRequest(context.Background(), r.ID)
 		// Another operator may have retried or removed it already.
@@ -100,8 +101,9 @@ func retryAllRequests(t terminal, n *nodeClient) error {
 		if err != nil {
 			return fmt.Errorf("after %d of %d: %w", i, len(requests), err)
 		}
+		retried = append(retried, r)
 	}
-	return reportRetried(t, n, requests)
+	return reportRetried(t, n, retried)
 }
 
 func reportRetried(t terminal, n *nodeClient, requests []v1.ParkedRequest) error {
