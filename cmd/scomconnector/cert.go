@@ -273,7 +273,7 @@ func certShow(t terminal, file, nodeFile string, asJSON bool) error {
 			}
 		}
 		files = node.CertificateFiles()
-		if len(files) == 0 {
+		if len(files) == 0 && !asJSON {
 			fmt.Fprintf(t.out, "%s names no certificates: the nodes of one machine need none.\n", nodeFile)
 			return nil
 		}

@@ -55,3 +55,13 @@ func TestCertShowForPrograms(t *testing.T) {
 		t.Errorf("got %+v", all)
 	}
 }
+
+func TestCertShowOfANodeWithoutCertificatesIsAnEmptyList(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "node.json")
+	write(t, file, `{"NodeID":"n1","Role":"Primary","ListenAddress":"127.0.0.1:1","ClusterAddress":"127.0.0.1:2",
+		"DataDir":"d","Members":[{"NodeID":"n1","Role":"Primary","ClusterAddress":"127.0.0.1:2"}]}`)
+	text, errs, code := typed("", "cert", "show", "--node", file, "--json")
+	if code != exitOK || strings.TrimSpace(text) != "[]" {
+		t.Errorf("exit code %d, want []: %s%s", code, text, errs)
+	}
+}
