@@ -7,9 +7,9 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// securityHeaders are set on every response of New's handler, and restrict browsers to displaying
-// the response. A page that needs more overrides a header, as pages with a form or a script do with
-// the content security policy.
+// securityHeaders are set on every response of New's handler and of RetiredHandler, and restrict
+// browsers to displaying the response. A page that needs more overrides a header, as pages with a
+// form or a script do with the content security policy.
 var securityHeaders = []struct{ name, value string }{
 	{"Content-Security-Policy", page.StaticPolicy},
 	{"X-Content-Type-Options", "nosniff"},           // untrusted text is never interpreted as a page
@@ -21,12 +21,16 @@ var securityHeaders = []struct{ name, value string }{
 	{"Cache-Control", "no-store"}, // alerts do not stay in a browser's cache
 }
 
+func setSecurityHeaders(w http.ResponseWriter) {
+	for _, header := range securityHeaders {
+		w.Header().Set(header.name, header.value)
+	}
+}
+
 // secure wraps h to set securityHeaders and to limit the size of the request body.
 func (s *server) secure(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for _, header := range securityHeaders {
-			w.Header().Set(header.name, header.value)
-		}
+		setSecurityHeaders(w)
 
 		maxBytes := int64(maxBodyBytes)
 		if isClosePath(r.URL.Path) {

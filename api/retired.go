@@ -18,6 +18,7 @@ func RetiredHandler(how, reason, hint string) http.Handler {
 	rejection := &HintedError{Err: newStatusError(http.StatusServiceUnavailable, reason, hint), Cause: v1.CauseRetired}
 	html, err := page.Retired(reason, hint)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		setSecurityHeaders(w)
 		w.Header().Set(RetiredHeader, how)
 		if r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html") {
 			writePage(w, http.StatusServiceUnavailable, html, err)

@@ -21,5 +21,10 @@ func TestARetiredMachineAnswersEachRequestWithTheReason(t *testing.T) {
 		if body := w.Body.String(); w.Code != http.StatusServiceUnavailable || !strings.Contains(body, c.want) || !strings.Contains(body, "uninstall") {
 			t.Errorf("%s: got %d %.2000s, want 503 with %q", c.path, w.Code, body, c.want)
 		}
+		for _, header := range securityHeaders {
+			if w.Header().Get(header.name) == "" {
+				t.Errorf("%s: the header %s is missing", c.path, header.name)
+			}
+		}
 	}
 }
