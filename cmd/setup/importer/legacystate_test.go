@@ -231,3 +231,20 @@ func FuzzImport(f *testing.F) {
 		}
 	})
 }
+
+func TestALogSizeThatCannotBeReadIsReported(t *testing.T) {
+	defaultMB := settings.NodeDefaults().Log.MaxSizeMB
+	for size, want := range map[string]struct{ megabytes, findings int }{
+		"":        {megabytes: defaultMB},
+		"7 mb":    {megabytes: 7},
+		"3145728": {megabytes: 3},
+		"10M":     {megabytes: defaultMB, findings: 1},
+		"1.5GB":   {megabytes: defaultMB, findings: 1},
+	} {
+		text := `<appender type="RollingFileAppender"><maximumFileSize value="` + size + `"/></appender>`
+		log, found, err := convertLogSettings([]byte(text))
+		if err != nil || log.MaxSizeMB != want.megabytes || len(found) != want.findings {
+			t.Errorf("%q: got %d MB, %v and %v, want %+v", size, log.MaxSizeMB, found, err, want)
+		}
+	}
+}

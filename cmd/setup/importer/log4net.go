@@ -79,9 +79,12 @@ func (a *appender) applyFileSettings(log *settings.Log, addFinding func(string, 
 
 	number := strings.TrimRight(strings.ToUpper(a.maxFileSize), "KMGB")
 	unit := strings.TrimLeft(strings.ToUpper(a.maxFileSize), "0123456789. ")
-	if n, err := strconv.Atoi(strings.TrimSpace(number)); err == nil && n > 0 {
-		size := n * map[string]int{"": 1, "KB": 1 << 10, "MB": 1 << 20, "GB": 1 << 30}[unit]
-		log.MaxSizeMB = min(max(1, size>>20), 1000)
+	unitBytes, isUnit := map[string]int{"": 1, "KB": 1 << 10, "MB": 1 << 20, "GB": 1 << 30}[unit]
+	if n, err := strconv.Atoi(strings.TrimSpace(number)); err == nil && n > 0 && isUnit {
+		log.MaxSizeMB = min(max(1, (n*unitBytes)>>20), 1000)
+	} else if a.maxFileSize != "" {
+		addFinding(a.name, "maximumFileSize %s is not a size such as 10MB: Log.MaxSizeMB is %d",
+			settings.ClipRedacted(a.maxFileSize), log.MaxSizeMB)
 	}
 	if n, err := strconv.Atoi(a.maxBackups); err == nil && n > 0 {
 		log.MaxBackups = min(n, 100)
