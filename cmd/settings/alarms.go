@@ -12,8 +12,8 @@ const AlarmsKey = "Alarms"
 func (d Destination) GetsAlarms() bool { return d.AcceptsSelfEvents() && !d.alarmsOff }
 
 // EarlierPagerWithAlarms returns the name of an earlier destination of the entry's type that
-// already pages for the connector's alarms. It returns "" if there is none, or if the entry sets
-// Alarms itself.
+// already pages for the connector's alarms. It returns "" if there is none, if the type itself is
+// not PagesForEveryEvent, or if the entry sets Alarms.
 func (n *EntryBuilder) EarlierPagerWithAlarms() string {
 	if n.typ.paging != PagesForEveryEvent || n.Has(AlarmsKey) {
 		return ""

@@ -26,7 +26,7 @@ const Placeholder = "EDIT-ME"
 // Report is the result of Check.
 type Report struct {
 	Subject string // which settings were checked, and whether they are in use
-	// Node and Cluster are the checked settings. Each is nil if it is unusable.
+	// Node and Cluster are the checked settings. Each is nil if it is unusable or was not checked.
 	Node    *Node
 	Cluster *Cluster
 
@@ -108,9 +108,9 @@ func (c *checker) addNote(format string, args ...any) {
 }
 
 // Check reads the settings and checks the secrets, certificates, tokens, ports and folders that
-// they name on this machine. It starts nothing, logs on to no server except etcd, and leaves
-// nothing behind. An empty clusterPath selects the settings in use or, before there are any, the
-// file next to node.json.
+// they name on this machine. It starts nothing, logs on only to this node and to etcd, and leaves
+// nothing behind. If clusterPath is empty, it checks an edit that a reload would apply, else the
+// settings in use, else the node's own file.
 func Check(nodePath, clusterPath string) Report {
 	var report Report
 	report.check(nodePath, clusterPath, nil, service.AccessCheckerOf(nodePath))
@@ -201,7 +201,7 @@ func (r *Report) check(nodePath, clusterPath string, nodeClient *client.Client, 
 }
 
 // CheckLocalFiles checks the secrets and certificates that valid settings name on this machine. If
-// any is missing, this node could lead but not deliver.
+// any is missing, this node could lead but not deliver. The result also includes InvalidValues.
 func (c *Cluster) CheckLocalFiles(name string) Faults {
 	report := c.localFilesReport(name)
 	addRemedies(report.Faults, c.files())

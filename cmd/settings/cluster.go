@@ -45,8 +45,8 @@ type Cluster struct {
 	CriteriaDateForm       string // "iso", "space"
 	SdkLanguage            string // language of the names that SCOM's SDK returns
 
-	// These keys are only displayed, except ConnectorName, which also names the cluster in the
-	// connector's own events.
+	// These keys are only displayed, with two exceptions: ConnectorName names the cluster in the
+	// connector's own events, and an import takes its port from SCOMConnectorRestUrl.
 	ConnectorName        string
 	ConnectorDescription string
 	ConnectorDisplayName string
@@ -57,7 +57,7 @@ type Cluster struct {
 	SiblingConnectorUrl  string
 
 	ConnectorUrl          string        // no trailing slash; empty: the leader's AdvertiseUrl
-	WebConsoleUrl         string        // no trailing slash; empty: see WebConsoleLink
+	WebConsoleUrl         string        // may end in a slash, or be empty; use WebConsoleLink
 	ManagementGroup       string        // if empty, it is queried from SCOM
 	OverlapSeconds        time.Duration //nolint:staticcheck // named as the key
 	SettleSeconds         time.Duration //nolint:staticcheck // named as the key

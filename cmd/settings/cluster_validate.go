@@ -15,7 +15,7 @@ import (
 )
 
 // check applies the rules between keys, and derives the values that the file leaves out. A value
-// that was already rejected gets no second fault.
+// that was already rejected normally gets no second fault.
 func (c *Cluster) check(r *reader, opts Options) {
 	for i := range c.ScomServers {
 		c.ScomServers[i].index = i
@@ -255,7 +255,7 @@ func (c *Cluster) checkLAMs(r *reader) {
 	}
 }
 
-// HasLAM reports whether alerts go to Moogsoft.
+// HasLAM reports whether MoogServers has an entry, with or without an address.
 func (c *Cluster) HasLAM() bool { return len(c.MoogServers) > 0 }
 
 // NoDestinationWarning is the warning that check and doctor give about settings without a

@@ -12,7 +12,7 @@ type Dependency struct {
 // nonInputKeys lists the keys of node.json whose paths are folders, or files that the node writes.
 var nonInputKeys = []string{"DataDir", "ClaimDir", "Log.File", "Sdk.Folder"}
 
-// Dependencies lists the files and variables that node.json names.
+// Dependencies lists the files and variables that node.json names, except those of nonInputKeys.
 func (n *Node) Dependencies() []Dependency { return n.dependencies }
 
 // Dependencies lists the files and variables that the settings name.

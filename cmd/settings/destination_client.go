@@ -105,9 +105,9 @@ func (d Destination) PostSelfEvent(ctx context.Context, publisherCfg publisher.C
 	defer dest.Close()
 
 	events := []alert.Event{{Kind: event.Kind, Body: body}}
-	// A Precaution counts as delivered even if the response is 404. A probe must really be
-	// accepted, so it is a Precaution only at a CloseUrl, where 404 can mean that the alert is
-	// unknown.
+	// At a webhook, a Precaution counts as delivered even if the response is 404. A probe must
+	// really be accepted, so it is a Precaution only at a CloseUrl, where 404 can mean that the
+	// alert is unknown.
 	if event.Kind == alert.KindProbe {
 		events[0].Precaution = d.HasCloseURL()
 		return dest.Publish(ctx, events, alert.PublishOptions{}), nil

@@ -21,8 +21,8 @@ type destinationType struct {
 	product    string // display name
 	defaultURL string // default for Url; empty if there is none
 	paging     Paging // required
-	// usualSecret is the key that "destination add" prompts for if the type has several logon
-	// methods.
+	// usualSecret is the key that "destination add" prompts for if the type does not require one
+	// particular secret, for example because it has several logon methods.
 	usualSecret string
 	// labels holds the vendor's names for the keys that "destination add" prompts for.
 	labels map[string]string

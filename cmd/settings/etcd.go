@@ -65,7 +65,8 @@ func (n *Node) EtcdConfig(version string) etcdnode.Config {
 	return cfg
 }
 
-// etcdTimeout limits the time for querying all etcd endpoints.
+// etcdTimeout limits the time for querying all etcd endpoints, and for asking a running node for
+// its settings.
 const etcdTimeout = 20 * time.Second
 
 // checkEtcdAccess tests everything that the node will need from etcd.

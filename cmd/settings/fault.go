@@ -86,8 +86,8 @@ func (w Warnings) Strings() []string {
 	return lines
 }
 
-// invalidValues returns the warnings about values that can never work. In new settings they count
-// as faults.
+// invalidValues returns the warnings about values that can never work. In new settings they
+// normally count as faults.
 func (w Warnings) invalidValues() Faults {
 	return slices.DeleteFunc(slices.Clone(Faults(w)), func(f Fault) bool { return !f.invalid })
 }

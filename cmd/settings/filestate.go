@@ -20,7 +20,7 @@ type FileState int
 
 // The states of a file.
 const (
-	FileAbsent   FileState = iota // missing or unreadable
+	FileAbsent   FileState = iota // missing or unreadable, or the node is a witness
 	FileInUse                     // it equals the settings in use
 	FileOlder                     // it equals an earlier version, and has not been edited since
 	FileEdited                    // it was edited, starting from the settings in use: a reload applies it

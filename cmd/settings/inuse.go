@@ -23,7 +23,8 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// ErrNoneInUse means that the node has never had settings in use, so that only its file exists.
+// ErrNoneInUse means that the node has no settings in use, normally because it has never had any,
+// so that only its file exists.
 var ErrNoneInUse = errors.New("this node has no settings in use yet")
 
 // Active holds the settings in use, and a node's record of its own files. The node keeps a copy in
@@ -42,7 +43,8 @@ type Active struct {
 
 	// Running is set if the node responded.
 	Running bool `json:"-"`
-	// History returns the stored versions, newest first. Those of a running node are masked.
+	// History returns the stored versions, newest first. Those of a running node are normally
+	// masked.
 	History func() []state.ConfigVersion `json:"-"`
 	// The plain: secrets were taken from a file that may differ from the settings in use.
 	secretsGuessed bool
@@ -63,8 +65,9 @@ func ReadInUse(n *Node) (Active, error) {
 }
 
 // ReadInUseVia is like ReadInUse, but if DataDir has no current copy, it takes the plain: secrets
-// from the node's file. c is the client for querying the node. If c is nil, the local address is
-// used, where a node of another cluster may respond under the same name.
+// from the node's file even if that file differs from the settings in use. c is the client for
+// querying the node. If c is nil, the local address is used, where a node of another cluster may
+// respond under the same name.
 func (n *Node) ReadInUseVia(c *client.Client) (Active, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), localResponseTimeout)
 	defer cancel()
@@ -241,7 +244,8 @@ func FetchHistory(ctx context.Context, c *client.Client) (all []state.ConfigVers
 	return all
 }
 
-// ReadActiveCopy reads the copy in DataDir, which may be stale. Commands use ReadInUse.
+// ReadActiveCopy reads the copy in DataDir, which may be stale. For the settings in use, call
+// ReadInUse.
 func (n *Node) ReadActiveCopy() (Active, error) {
 	var a Active
 	text, err := os.ReadFile(filepath.Join(n.DataDir, activeCopyName))

@@ -121,7 +121,7 @@ func describeKind(v *hujson.Value) string {
 	return "text"
 }
 
-// ClipRedacted shortens a text for a message, and hides a password in it.
+// ClipRedacted shortens a text for a message. It hides a plain: secret, and the account in a URL.
 func ClipRedacted(s string) string { return human.Clip(withoutSecrets(s, redact.URLAccounts), 60) }
 
 const nameForm = `[A-Za-z0-9._-]{1,64}`

@@ -25,8 +25,9 @@ func (o Origins) Moves(next *Cluster) (all []Move) {
 }
 
 // SameReceiver reports whether the alerts that were sent to one destination are open at the other,
-// because both have the same type, address and account. Two Moogsoft destinations are the same if
-// they share a LAM.
+// because both have the same type and address, and the same keys that select a receiver there, such
+// as RoutingKey. User names are not compared. Two destinations with LAMs are the same if they share
+// a LAM.
 func (d Destination) SameReceiver(other Destination) bool {
 	if d.Type != other.Type || !overlap(d.receivers(), other.receivers()) {
 		return false

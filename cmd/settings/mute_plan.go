@@ -61,7 +61,8 @@ func (p MutePlan) Periods() []weekly.Span {
 	return weekly.Join(spans)
 }
 
-// Equal reports whether two plans mute the same alerts at the same times, with the same AtEnd.
+// Equal reports whether two plans have the same selection, and windows with the same times and
+// AtEnd. Times are compared as written, in the order of the windows.
 func (p MutePlan) Equal(other MutePlan) bool {
 	sameWindow := func(a, b MuteWindow) bool {
 		return a.Schedule() == b.Schedule() && a.EndsWithMonitors() == b.EndsWithMonitors()

@@ -242,7 +242,7 @@ func (r *reader) addWarning(f Fault) {
 
 // warnInvalid reports a value that can never work. When a node starts, this is only a warning,
 // because the node may have run with the value for years. For the check command and for new
-// settings it is a fault.
+// settings it is normally a fault; see UnchangedInvalidValues.
 func (r *reader) warnInvalid(path, accepted, format string, args ...any) {
 	r.addWarning(Fault{Key: path, Message: fmt.Sprintf(format, args...), Accepted: accepted, invalid: true})
 }

@@ -14,8 +14,8 @@ type secretOwner struct {
 	addresses []string // the full addresses that the secret was given for, since a path may select another account
 	servers   []string // the servers that receive the secret; some may be empty
 	proxies   []Secret // the proxies that it passes through; some may be zero
-	unused    bool     // the secret is currently sent nowhere
-	user      string   // empty if the secret is an API key, which names no account
+	unused    bool     // set only for an AuthTokenCode that is not sent
+	user      string   // empty if the settings name no account for the secret, as for an API key
 	// A Windows account is the same throughout its domain. Any other account is known only within
 	// its realms, such as a host, a Moogsoft instance or a tenant.
 	domain string
@@ -177,7 +177,8 @@ func overlap(a, b []string) bool {
 }
 
 // sharesSecret reports whether two fields of one text must change together. That holds for
-// passwords of the same account, and for API keys with the same reference.
+// passwords of the same account, and for secrets without an account that have the same reference,
+// unless it is plain:.
 func (p SecretField) sharesSecret(other SecretField) bool {
 	if p.owner.user != "" || other.owner.user != "" {
 		return p.owner.sameAccount(other.owner)

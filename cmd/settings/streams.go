@@ -118,7 +118,8 @@ func (c *Cluster) HasEvents() bool {
 }
 
 // mayHaveEvents reports whether the server appears to be queried through SCOM's SDK, directly or
-// through a gateway. A gateway is recognised by an explicit Url, or by an unusual port.
+// through a gateway. A gateway is recognised by a Url that does not follow from ScomAddressHost, or
+// by an unusual port.
 func (s ScomServer) mayHaveEvents() bool {
 	hasOnlyURL := s.Url != "" && s.ScomAddressHost == ""
 	if s.Api == apiSDK || hasOnlyURL {

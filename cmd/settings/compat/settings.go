@@ -31,7 +31,8 @@ func (r Release) RejectedTokens(auth settings.Auth) (rejected []string) {
 	return rejected
 }
 
-// RejectedInSettings is like RejectedInNodeFile, for the cluster's settings.
+// RejectedInSettings is like RejectedInNodeFile, for the cluster's settings. It may quote values
+// that are not secrets, such as an expression.
 func (r Release) RejectedInSettings(text []byte) []string {
 	if len(text) == 0 {
 		return nil
