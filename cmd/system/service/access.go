@@ -19,8 +19,8 @@ type Denial struct {
 	Uncertain bool
 }
 
-// AccessChecker checks whether an account can read a file. It returns nil if the account can, or if
-// the file does not exist.
+// AccessChecker checks whether an account can read a file. It returns nil if the account can, if
+// the file does not exist, or if the check itself fails.
 type AccessChecker func(path string) *Denial
 
 // CheckProcessAccess is the AccessChecker for the account that runs this process.

@@ -13,9 +13,9 @@ import (
 var nodeFilePrefixes = []string{"raft", "archive", "record", "log", "crash.log", DefaultName, ".", "lost+found",
 	"$", "System Volume Information"}
 
-// checkExclusive rejects a folder that other programs also use, because the installation would lock
-// them out. In DataDir only subfolders count, because the names of its files change between
-// releases.
+// checkExclusive rejects a folder that other programs also seem to use, because the installation
+// would lock them out. A folder within Home is always accepted. In DataDir only subfolders count,
+// because the names of its files change between releases.
 func (s *Spec) checkExclusive(dir string) error {
 	inside := func(file, dir string) bool { return isWithin(filepath.ToSlash(file), filepath.ToSlash(dir)) }
 	// Mode 0700 comes from an earlier installation, and means that nobody else uses the folder.

@@ -16,7 +16,7 @@ type windowsPlan struct {
 	remove  bool // uninstall the service instead of installing it
 	spec    Spec
 	account account
-	exists  bool // the service exists and is kept as it is, because an operator may have changed it
+	exists  bool // the service exists and is kept, except for a new password, because an operator may have changed it
 	// folders get an access list that admits only SYSTEM, Administrators and the service.
 	folders []string
 }

@@ -68,7 +68,8 @@ type Manager interface {
 	PlanUninstall(name string) (Plan, error)
 	// Execute carries out a plan that this Manager made, and reports each step.
 	Execute(ctx context.Context, p Plan, report func(string)) error
-	// Start returns once the node is serving, and Stop once it has exited.
+	// Start returns once the node has reported that it is ready, and Stop once the service has
+	// stopped.
 	Start(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error
 	// Running reports whether the service is running. It fails if the service is not installed.
