@@ -16,7 +16,7 @@
 // half hour. At DEBUG and ALL, nothing is suppressed. Lines about a change of state, such as a new
 // leader or new settings, are exempt; see Milestones.
 //
-// Each log entry is one line: the lines of an error are joined with "; ".
+// The lines of an error are joined with "; ", so that its log entry is one line.
 //
 // The audit logger records the changes that people make, at every level, so that turning the log
 // off cannot hide the same person's next action. It writes to the same outputs, except for the
