@@ -42,7 +42,8 @@ exit code: 1 if a failure prevents delivery, else 0`,
 		fs.StringVar(&opt.ProbeWriteAlert, "probe-write", "",
 			"`ID` close this alert in SCOM, to test the account's permission")
 		fs.BoolVar(&opt.ProbeEvent, "probe-event", false,
-			"post a test alert's close to each destination that takes one, and a large one to a LAM")
+			"post a test alert's close to each destination that takes one, and a large one to a LAM; "+
+				"a webhook without CloseUrl may treat it as a new alert")
 		fs.BoolVar(&opt.ProbeEvent, "probe-lam", false, "the same as --probe-event")
 		fs.BoolVar(&opt.ForceLogOn, "force", false, "log on even while logons are paused; this may lock the account")
 		bundle := fs.String("bundle", "",
