@@ -14,6 +14,9 @@
 //   - takeover decides whether this node must continue alone.
 //   - term is the current period as leader.
 //
+// To see how a pair fails over, start at takeOverIfDue in takeover.go. claim.go has the variant with
+// a file share, and pair.go handles a leader that has lost its follower.
+//
 // Together they are in one of these phases (status.go):
 //
 //	phase            meaning                                ended by
