@@ -169,8 +169,8 @@ func (c *certWatcher) memberCerts() map[string]health.Certificate {
 	return maps.Clone(c.byMember)
 }
 
-// alarms returns the certificate alarm of each member. raised lists the kinds of the open alarms,
-// so that an alarm about a former member is cleared.
+// alarms returns the certificate alarm of each member that has responded. raised lists the kinds of
+// the open alarms, so that an alarm about a former member is cleared.
 func (c *certWatcher) alarms(raised []string) []alarms.Alarm {
 	now := time.Now()
 	var all []alarms.Alarm

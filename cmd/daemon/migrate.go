@@ -49,7 +49,7 @@ type MigrationSummary struct {
 // memberProbeTimeout bounds the check for running nodes.
 const memberProbeTimeout = 2 * time.Second
 
-// Run migrates the state and returns its summary. It fails if any member is running.
+// Run migrates the state and returns its summary. It fails if any member responds.
 func (m Migration) Run(ctx context.Context) (MigrationSummary, error) {
 	if err := m.validate(); err != nil {
 		return MigrationSummary{}, err

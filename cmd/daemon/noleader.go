@@ -31,8 +31,8 @@ const (
 	// minStableTerm is how long a term that delivers nothing must last to end an outage. A shorter
 	// term may end before its first post does.
 	minStableTerm = 10 * time.Second
-	// noLeaderRetryDelay is the pause after a post to a destination. noLeaderPostTimeout bounds a
-	// post.
+	// noLeaderRetryDelay is how long after the start of a post to a destination it may be retried.
+	// noLeaderPostTimeout bounds a post.
 	noLeaderRetryDelay  = 30 * time.Second
 	noLeaderPostTimeout = time.Minute
 )
@@ -70,8 +70,9 @@ type observedTerm struct {
 }
 
 // alarmRecipients lists the destinations that may have the alarm. It is saved, so that the node can
-// clear the alarm after a restart. No other node clears it: if this node stays down, or has missed
-// a new address or key, a person must close the alarm.
+// clear the alarm after a restart. Another node clears it only if that node has raised it too.
+// Otherwise, if this node stays down, or has missed a new address or key, a person must close the
+// alarm.
 type alarmRecipients struct {
 	Cluster    string               `json:"cluster"` // the cluster's name in the alarm's signature
 	NotifiedAt map[string]time.Time `json:"at"`      // by destination; zero if only attempted
@@ -168,8 +169,8 @@ func (a *noLeaderAlarm) onLeaderAbsent(ctx context.Context, view cluster.View, s
 	}
 }
 
-// raise posts the alarm to each destination that has not received it recently, unless it is muted
-// there.
+// raise posts the alarm to each destination that gets alarms and has not received this one
+// recently, unless it is muted there.
 func (a *noLeaderAlarm) raise(ctx context.Context, cfg *settings.Cluster, view cluster.View) {
 	var due []settings.Destination
 	isFirstAttempt := map[string]bool{}

@@ -19,7 +19,8 @@ const secondarySeedDelay = 10 * time.Second
 const seedCheckInterval = 200 * time.Millisecond
 
 // seedSettings gives the cluster its first settings, from this node's file or the last settings
-// that it used. It returns once the cluster has settings.
+// that it used. A node without a file seeds nothing. It returns once the cluster has settings, or
+// at once on a witness.
 func (n *node) seedSettings(ctx context.Context) {
 	if n.opts.Node.Role == cluster.Witness {
 		return

@@ -17,7 +17,7 @@ import (
 // copy of the settings in use in DataDir. It is safe for concurrent use.
 type settingsFile struct {
 	node         *settings.Node
-	path         string        // empty if the node has no file
+	path         string        // the file need not exist; empty if no path was given
 	copyOutdated chan struct{} // signals that the copy must be saved
 
 	mu        sync.Mutex // guards the fields below

@@ -141,8 +141,8 @@ func (s *stopAlarms) possiblyOpen() []stopAlarm {
 	return slices.Collect(maps.Keys(s.open))
 }
 
-// watchStore raises the alarm if the store keeps failing and the node does not exit, as when its
-// log file is on the hung disk.
+// watchStore raises the alarm if the store keeps failing, no other node leads, and this node does
+// not exit, as when its log file is on the hung disk.
 func (s *stopAlarms) watchStore(ctx context.Context) {
 	const interval = 5 * time.Second
 	var failingFor time.Duration
