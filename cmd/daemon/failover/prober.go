@@ -84,8 +84,8 @@ func (p *Prober) queryReadiness(ctx context.Context, id string, req ReadinessReq
 	return ReadinessCall.Request(ctx, p.cfg.Peers, id, req)
 }
 
-// probeLeader returns the leader's own Readiness during an outage. If no pipeline is stopped or has
-// an outage, it returns false without probing.
+// probeLeader returns the leader's own Readiness during an outage. If Delivery reports neither a
+// stop nor a pipeline with an outage, it returns false without probing.
 //
 // A running pipeline without an outage counts as ready. The probe alone decides about the others,
 // as on a standby, so that a console that fails for every client causes no handover.
