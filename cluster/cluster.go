@@ -16,14 +16,16 @@ type Coordinator interface {
 	// Run serves until ctx ends or the node fails. The error says why, and the process must then
 	// exit.
 	//
-	// For each term that this node wins, Run calls lead once the TermStart is committed. The
-	// context of lead ends with the term, and before another node can begin a new term. If lead
-	// returns earlier, Run hands leadership over if it can. Calls of lead never overlap. A node
-	// that exits abandons a call that hangs.
+	// For each term that this node wins, Run calls lead once the TermStart is committed, unless the
+	// node is a witness or in maintenance. The context of lead ends with the term, and before
+	// another node can be elected. Only a takeover can make two nodes lead at once. If lead returns
+	// earlier, Run hands leadership over if it can, and otherwise calls lead again. Calls of lead
+	// never overlap. A node that exits abandons a call that hangs.
 	Run(ctx context.Context, lead func(context.Context, Term) error) error
 	// Propose commits op with the leader's token, and works on any node. It waits for a leader
-	// until ctx ends, and then returns ErrNoLeader. After ErrUnknownOutcome, op may or may not be
-	// committed. A rejection by the state machine is in the result's Err.
+	// until ctx ends, and then returns ErrNoLeader. It may return a Stall without waiting. After
+	// ErrUnknownOutcome, op may or may not be committed. A rejection by the state machine is in the
+	// result's Err.
 	Propose(ctx context.Context, op state.Op) (state.Result, error)
 	// View returns this node's view of the cluster, which may be stale.
 	View() View
@@ -43,9 +45,10 @@ type Term struct {
 	// the error or in the result. Propose may block until ctx ends, and then returns
 	// ErrUnknownOutcome if the command was already in flight.
 	Propose func(ctx context.Context, op state.Op) (state.Result, error)
-	// Finish is closed before a planned handover. The lead function must then finish its work in
-	// progress, start nothing new, and return. Its context ends at most FinishTimeout later. Finish
-	// stays open if leadership is lost unexpectedly, because nothing can be finished then.
+	// Finish is closed before a planned end of the work, for example for a handover. The lead
+	// function must then finish its work in progress, start nothing new, and return. Its context
+	// ends at most FinishTimeout later. Finish stays open if leadership is lost unexpectedly,
+	// because nothing can be finished then.
 	Finish <-chan struct{}
 }
 
@@ -84,9 +87,8 @@ const (
 	CauseWitness        Cause = "witness" // a witness was elected, and passed leadership on
 )
 
-// IsHandover reports whether the previous leader delivered until the change, so that the new leader
-// is certain to have all its data. It is false for CauseWitness, because a witness does not
-// deliver.
+// IsHandover reports whether the previous leader handed over as planned, so that the new leader is
+// certain to have all its data. It is false for CauseWitness, because a witness does not deliver.
 func (c Cause) IsHandover() bool {
 	return c == CauseTransfer || c == CauseMaintenance || c == CauseStop || c == CauseFailback || c == CauseDeliveryFailed
 }
@@ -99,12 +101,13 @@ type Peers interface {
 	Request(ctx context.Context, nodeID string, request []byte) ([]byte, error)
 }
 
-// MemberAdmin holds the operator's commands for a cluster that needs no external coordinator.
+// MemberAdmin holds the operator's commands that change a cluster's voters or members. With etcd,
+// TakeOver always fails.
 type MemberAdmin interface {
 	// TakeOver makes this node the leader and only voter of a new epoch, although it has no quorum.
 	// It returns once this node leads. by names the operator.
 	//
-	// A witness can take over only if no other node in contact has the data. It then brings the
+	// A witness can take over only if no other node in contact has usable data. It then brings the
 	// others up to date and hands over. TakeOver returns ErrLeaderAlive if a leader is reachable,
 	// even with force. Without force it also fails if the TakeoverPreview has warnings.
 	TakeOver(ctx context.Context, by string, force bool) error
@@ -179,7 +182,7 @@ type View struct {
 	// the remedy follows from which members are in contact.
 	Impasse Impasse
 	Remedy  string
-	// Alarm describes the faults between the nodes that only an operator can fix. See RaiseAlarm.
+	// Alarm describes the faults of the cluster that only an operator can fix. See RaiseAlarm.
 	Alarm       string
 	AlarmCounts AlarmCounts
 	// WaitingIsAlarm is true if Alarm includes the fault that WaitingFor describes.
@@ -221,15 +224,16 @@ type TakeoverPreview struct {
 	Possible  bool
 	Rejection string
 	// LastLeaderContact is this node's last contact with a leader, and so the age of its data. It
-	// is zero if there has been no contact since the node started.
+	// is zero if unknown, for example if there has been no contact since the node started.
 	LastLeaderContact time.Time
 	// Warnings are the reasons for which TakeOver requires force, worded for an operator.
 	Warnings []string
-	// AutomaticAt is when this node will take over by itself if nothing changes, or zero if it will
-	// not.
+	// AutomaticAt is when this node is due to take over by itself, or zero if it will not. A final
+	// check may still prevent that takeover.
 	AutomaticAt time.Time
 	// InMaintenance is true if the data folder records this node as in maintenance, which prevents
-	// an automatic takeover. After a restart, View.State may not show that yet.
+	// an automatic takeover. After a restart, View.State may not show that yet. It is set only in a
+	// pair whose PairTakeover is "availability".
 	InMaintenance bool
 }
 
@@ -250,17 +254,18 @@ type MemberView struct {
 	Epoch        state.Epoch
 	StartCount   uint64
 	LastContact  time.Time // zero if none since this process started; the current time for this node
-	Applied      uint64    // log index
+	Applied      uint64    // log index; with etcd, a revision
 	Version      string    // the program version in the member's greeting
 	SpaceWarning string    // set if the member's disk is nearly full; worded for an operator
 	Slowness     Slowness  // as reported by the member, while it is in contact
 	// Unreachable says why the last attempt to open a connection to the member failed.
 	Unreachable Unreachable
 	// UnreachableMembers are the nodes that this member cannot reach, and ClaimFault says why it
-	// cannot use ClaimDir. Older releases report neither.
+	// cannot use ClaimDir. Older releases and the etcd backend report neither.
 	UnreachableMembers []string
 	ClaimFault         string
-	// MembersHash is the hash of the Members that the member was started with, or empty if unknown.
+	// MembersHash is the hash of the Members that the member was started with. It is empty if
+	// unknown and, with Raft, for this node.
 	MembersHash string
 	Retired     Retirement
 }
@@ -312,8 +317,8 @@ type EtcdEndpoint struct {
 // IsFull reports whether etcd rejects writes because a database has reached its quota.
 func (e EtcdEndpoint) IsFull() bool { return strings.Contains(e.Alarm, "NOSPACE") }
 
-// ErrWitnessSettings rejects settings from a witness. Whoever can change the settings can make the
-// leader send any secret to any address.
+// ErrWitnessSettings rejects settings or a new mute from a witness. Whoever can change the settings
+// can make the leader send any secret to any address.
 var ErrWitnessSettings = errors.New("a witness cannot change the settings: use the Primary or the Secondary")
 
 // MayChangeSettings reports whether members lists the node with a role other than Witness. The role
