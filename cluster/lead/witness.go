@@ -42,8 +42,9 @@ func (s *Server) ProposeForwarded(ctx context.Context, from string, command []by
 }
 
 // restrictToEnding reduces op to its effect of ending a mute earlier. ok is false if op would add a
-// mute. The result has the stored mute's fields and no Forget, because a mute that was forgotten
-// first would be added again with the witness's fields.
+// mute. An op without an ID only removes mutes, and is returned as it is. Otherwise the result has
+// the stored mute's fields and no ForgetBefore, because a mute that was forgotten first would be
+// added again with the witness's fields.
 func (s *Server) restrictToEnding(op state.SetMute) (ending state.SetMute, ok bool) {
 	if op.ID == "" {
 		return op, true
