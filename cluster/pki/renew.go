@@ -63,7 +63,8 @@ func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) 
 	return Renewal{OldNotAfter: old.NotAfter.UTC(), NotAfter: cert.NotAfter.UTC()}, nil
 }
 
-// Verify returns ErrNotTrusted unless a node with this caFile would accept the PEM certificate.
+// Verify returns ErrNotTrusted if a node with this caFile would reject the PEM certificate, and
+// another error if caFile is unusable.
 func Verify(certificate []byte, caFile string) error {
 	trusted, err := readCertificates(caFile)
 	if err != nil {
