@@ -75,7 +75,8 @@ type fileLock struct{ file *os.File }
 // process that is between its fork and its exec.
 func (l fileLock) Close() error { return errors.Join(unlockFile(l.file), l.file.Close()) }
 
-// ExplainUnusable adds a remedy to an error from using the data folder.
+// ExplainUnusable wraps an error from using the data folder. It adds a remedy if the disk is full
+// or the folder is not writable.
 func ExplainUnusable(dir string, err error) error {
 	switch {
 	case IsDiskFull(err):
