@@ -46,7 +46,8 @@ type Response struct {
 // maxCallTimeout limits every call, also one without a deadline.
 const maxCallTimeout = 30 * time.Second
 
-// ErrNotSent means that a request did not leave this node, and so had no effect.
+// ErrNotSent means that a request did not leave this node, and so had no effect. The exception is
+// an OpRequest, which may already have been sent on a reused connection that broke.
 var ErrNotSent = errors.New("the request was not sent")
 
 // CallTimeout returns the time until the deadline of ctx, limited to maxCallTimeout.
@@ -74,8 +75,9 @@ func Exchange[Answer any](
 }
 
 const (
-	// StatusInterval is how often a member's status is requested, and StatusTimeout is how long the
-	// response may take. A member counts as in contact for MaxContactAge after a response.
+	// StatusInterval is the shortest pause between regular polls of a member's status, and
+	// StatusTimeout is how long the response may take. A member counts as in contact for
+	// MaxContactAge after a response.
 	StatusInterval = 300 * time.Millisecond
 	StatusTimeout  = time.Second
 	MaxContactAge  = 1500 * time.Millisecond

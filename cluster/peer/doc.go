@@ -1,9 +1,9 @@
 // Package peer connects the members of a cluster over one port per node. Both backends, raftnode
 // and etcdnode, use it. Start with Port in port.go, and then read Contact in contact.go.
 //
-// Every connection begins with a handshake in which both sides send a Greeting. It uses mutual TLS
-// unless all members are on one machine. Either side may reject the other, with a reason for the
-// operator, and a rejection still carries the greeting. The caller's first byte selects what
+// Every connection begins with a handshake in which both sides send a Greeting. It must use mutual
+// TLS unless all members are on one machine. Either side may reject the other, with a reason for
+// the operator, and a rejection still carries the greeting. The caller's first byte selects what
 // follows: Raft's own stream, or alternating requests and responses as JSON frames. This package
 // defines the wire format, its limits, and the requests that every member serves. A backend may add
 // its own requests.

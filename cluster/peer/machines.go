@@ -74,8 +74,8 @@ func NewMachines(nodeID string) *Machines {
 	}
 }
 
-// LoadMachines reads MachineFile from dir, and writes nothing. Without the file, the machine is
-// new.
+// LoadMachines reads MachineFile from dir, and writes nothing. If the file is missing or is another
+// node's, the machine is new.
 func LoadMachines(dir, nodeID string) (*Machines, error) {
 	ms := NewMachines(nodeID)
 	ms.path = filepath.Join(dir, MachineFile)

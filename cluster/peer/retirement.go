@@ -17,8 +17,9 @@ const (
 	// announceInterval is the pause between calls to retired machines. Together with
 	// HandshakeTimeout, it is less than the 10 s that a restarted sole voter waits before it leads.
 	announceInterval = 5 * time.Second
-	// maxAnnounceAge is how long a machine is called after its retirement. A confirmation does not
-	// end the calls, because the machine may be restored from an earlier snapshot.
+	// maxAnnounceAge is how long a machine is called after its retirement, unless it is seen
+	// running. A confirmation does not end the calls, because the machine may be restored from an
+	// earlier snapshot.
 	maxAnnounceAge = 90 * 24 * time.Hour
 	// minPartnerContact is how long contact must last before another node counts as a working
 	// partner. Two retired machines that boot together stay in contact for less time.
@@ -78,10 +79,10 @@ func (p *Port) handshakeGreeting() Greeting {
 	return g
 }
 
-// checkRetired merges the other side's list of retired machines if it is trusted, and returns a
-// rejection if either machine is retired. The backend must not see a retired machine's greeting, or
-// this node could rejoin that machine's epoch. called is the member that this node has dialled, or
-// zero for an inbound connection.
+// checkRetired merges the other side's list of retired machines if it is trusted and concerns this
+// cluster, and returns a rejection if either machine is retired. The backend must not see a retired
+// machine's greeting, or this node could rejoin that machine's epoch. called is the member that
+// this node has dialled, or zero for an inbound connection.
 func (p *Port) checkRetired(theirs Greeting, called cluster.Member) (rejection string) {
 	r := p.retirements
 	if len(theirs.Retired) > 0 && r.trustsList(theirs, called) {
@@ -157,8 +158,9 @@ func (r *retirements) recordRunning(theirs Greeting) {
 }
 
 // recordMachine records the machine that responds at a member's address. Once that machine has
-// joined, it retires the machine that had the same name at another address. A predecessor at the
-// same address is not retired, because the original may return after a restore.
+// joined, it retires the machine that had the same name at another address, unless this node is a
+// witness. A predecessor at the same address is not retired, because the original may return after
+// a restore.
 func (p *Port) recordMachine(member cluster.Member, theirs Greeting) {
 	r := p.retirements
 	if member.Role != cluster.Witness {
