@@ -186,7 +186,8 @@ func Check(ctx context.Context, dir string) error {
 	})
 }
 
-// explainUnwritable adds a remedy to the error of a failed write to dir.
+// explainUnwritable wraps the error of a failed write to dir, and adds a remedy if access is
+// lacking.
 func explainUnwritable(dir string, err error) error {
 	if !errors.Is(err, fs.ErrPermission) && !errors.Is(err, datadir.ErrReadOnly) {
 		return fmt.Errorf("write to %s: %w", dir, err)
