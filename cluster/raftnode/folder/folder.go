@@ -63,7 +63,7 @@ type Medium interface {
 	RemoveBootstrapMark() error
 	Open() (raft.LogStore, raft.StableStore, raft.SnapshotStore, error)
 	Close() error
-	// Wipe closes the store, removes everything but the archives, and saves id as the new identity.
+	// Wipe closes the store, removes the log and the snapshots, and saves id as the new identity.
 	// The next start finishes an interrupted wipe.
 	Wipe(id Identity) error
 	Archive(name string, write func(io.Writer) error) error
@@ -272,8 +272,8 @@ func (f *Folder) CachedLastIndex() uint64 {
 	return f.cachedLastIndex
 }
 
-// Wipe empties the folder except for its archives, and gives it a new incarnation. Raft must not be
-// running.
+// Wipe removes the log and the snapshots, and gives the folder a new incarnation. The archives and
+// peer.MachineFile stay. Raft must not be running.
 func (f *Folder) Wipe() error {
 	f.identityLock <- struct{}{}
 	defer func() { <-f.identityLock }()

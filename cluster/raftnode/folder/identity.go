@@ -34,7 +34,8 @@ type Identity struct {
 	ClaimEpoch uint64 `json:"Claiming"`
 	ClaimID    string `json:"ClaimID"`
 	// CatchUpIndex is the leader's commit index at the time this node joined, or 0 once the log has
-	// reached it. Until then the log is incomplete, and may name only former members.
+	// reached it or this node has taken over. Until then the log is incomplete, and may name only
+	// former members.
 	CatchUpIndex uint64 `json:"Arrival"`
 	// Wiping is true while the store is being replaced with an empty one. The next start finishes
 	// that.

@@ -25,11 +25,11 @@ const KeySnapshot = "SnapshotIndex"
 // Store wraps Raft's log store and stable store. It adds a checksum to everything that is written,
 // and gives each write a deadline and measures it.
 //
-// The store fails for good once a write misses its deadline, or fails for any reason but a full
-// disk. That write may still complete or be half done, so nothing more is read or written. Raft
-// panics on some of these failures, in goroutines where nothing can recover. A call that Raft would
-// not survive therefore ends its goroutine instead (see exitIfRunning), and onFault makes the
-// node's Run return the reason.
+// The store fails for good once a write misses its deadline, or a write to the log or the stable
+// store fails. That write may still complete or be half done, so nothing more is read or written. A
+// full disk is normally tolerated for diskFullGracePeriod. Raft panics on some of these failures,
+// in goroutines where nothing can recover. A call that Raft would not survive therefore ends its
+// goroutine instead (see exitIfRunning), and onFault makes the node's Run return the reason.
 type Store struct {
 	// swapMu is held during reads of the log, and while logs and stable are replaced. Raft reads
 	// the log for its metrics in a goroutine that briefly outlives it.
