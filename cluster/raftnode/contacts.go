@@ -124,7 +124,8 @@ func (c *contacts) updateAlarms(g greeting) {
 var errForeign = errors.New(
 	"it belongs to another cluster: stop the node whose data is not wanted, move its data folder away, and start it again")
 
-// isForeign reports whether the greeting comes from a member of another cluster.
+// isForeign reports whether the greeting comes from a member of another cluster. It is false while
+// this node has no data.
 func (c *contacts) isForeign(g greeting) bool {
 	clusterID := ""
 	if c.raft.lastIndex() > 0 {
@@ -179,7 +180,8 @@ func (c *contacts) setAlarm(alarms map[string]string, nodeID, text string) (chan
 	return changed
 }
 
-// alarms returns a sentence for each fault between the nodes that only an operator can fix.
+// alarms returns a sentence for each member's certificate, retirement, cluster or setting that does
+// not fit this node. Only an operator can fix these.
 func (c *contacts) alarms() []string {
 	var linkAlarms []string
 	for _, p := range c.peers {
@@ -207,8 +209,9 @@ func (c *contacts) unreachableMembers() (ids []string) {
 }
 
 // checkMembersSupport rejects a command that a member's release cannot apply, because that member
-// would have to stop. For a member that has not responded since this process started, it uses the
-// stored last greeting.
+// would have to stop. It accepts a command that only ends mutes, and mustSupport says which members
+// count. For a member that has not responded since this process started, it uses the stored last
+// greeting.
 func (c *contacts) checkMembersSupport(op state.Op) error {
 	if c.state.OnlyEndsMutes(op) {
 		return nil

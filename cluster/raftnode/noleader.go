@@ -21,8 +21,9 @@ func (c candidacy) isIntact() bool { return !c.Empty && !c.isOlderCopy }
 
 // noLeaderReason explains that no leader can be elected because nodes returned empty or with an
 // older copy, and too few are intact. Only a leader can add such nodes again, so this lasts until a
-// takeover picks a copy. Nodes that are in contact use the same facts, and so recommend the same
-// copy. In other situations it returns the zero value.
+// takeover picks a copy, or enough intact voters return. Nodes that are in contact use the same
+// facts, and so recommend the same copy. An empty node repeats the reason of another. In other
+// situations it returns the zero value.
 func (n *Node) noLeaderReason(local greeting) peer.NoLeaderReason {
 	if local.Leader != "" || len(n.peers) == 0 {
 		return peer.NoLeaderReason{}

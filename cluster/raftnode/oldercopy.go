@@ -10,8 +10,8 @@ import (
 const duplicateAlarmAge = time.Minute
 
 // checkOlderCopy returns why the member's data folder is an older copy, such as a restored
-// snapshot. Otherwise it records the greeting in folder.Identity.LastSeen and returns "". Pass it
-// only responses, not inbound calls.
+// snapshot, unless isInNewerEpoch or hasCaughtUp accepts that copy. Otherwise it records the
+// greeting in folder.Identity.LastSeen and returns "". Pass it only responses, not inbound calls.
 func (c *contacts) checkOlderCopy(p *remote, g greeting) (reason string) {
 	lastSeen := c.identity().LastSeen[p.NodeID]
 	reason = lastSeen.OlderCopyReason(g, p.highestAppliedBy(g))

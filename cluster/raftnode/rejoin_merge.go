@@ -72,8 +72,9 @@ func (s *supervisor) unsharedAlerts(ctx context.Context, winner string, local fo
 	return func(id alert.ID) bool { return alone || ids[id] }
 }
 
-// sendUnreplicated makes the winner's cluster commit the data that only this node has. It retries
-// until ctx ends, and returns errWinnerGone if the winner stays out of contact.
+// sendUnreplicated makes the winner's cluster commit the data that only this node has. It skips a
+// mute that the winner will never accept. Otherwise it retries until ctx ends, and returns
+// errWinnerGone if the winner stays out of contact.
 func (s *supervisor) sendUnreplicated(
 	ctx context.Context, local *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool,
 ) error {

@@ -49,7 +49,7 @@ type status struct {
 }
 
 // current returns the leader's condition if this node is elected and the supervisor waits for
-// nothing, and otherwise the supervisor's.
+// nothing, and otherwise the supervisor's. After a failure it returns phaseFailed.
 func (s *status) current() condition {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -183,7 +183,8 @@ func (tk *takeover) readStored(old storedState) storedState {
 	return tk.watching.stored
 }
 
-// mayContinueAlone reports whether this node's data and role allow an automatic takeover.
+// mayContinueAlone reports whether this node's data and maintenance allow an automatic takeover.
+// The caller checks the node's role.
 //
 // With claims, the node's data must be complete: it is a voter in its own log, and this process was
 // a voter at its last contact with a leader, or led itself. With "availability" older data is
@@ -354,8 +355,8 @@ func (tk *takeover) lastObservation() observation {
 	return observation{takeoverWatch: tk.watching, pausedAt: tk.pausedAt()}
 }
 
-// automaticTakeoverAt returns when this node will take over by itself if nothing changes, or zero
-// if it will not.
+// automaticTakeoverAt returns when this node is due to take over by itself, or zero if it will not.
+// The checks in tryTakeOver may still prevent that takeover.
 func (tk *takeover) automaticTakeoverAt(observed observation) time.Time {
 	if !tk.cfg.isPair() || tk.cfg.PairTakeover == takeoverOperator || tk.cfg.Role == cluster.Witness ||
 		!tk.mayContinueAlone(observed) {

@@ -8,7 +8,7 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// stepDown hands over before this node stops.
+// stepDown tries to hand over before this node stops.
 func (n *Node) stepDown(t *term) {
 	n.raft.leaving.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), lead.HandoverTimeout)
