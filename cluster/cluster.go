@@ -17,10 +17,10 @@ type Coordinator interface {
 	// exit.
 	//
 	// For each term that this node wins, Run calls lead once the TermStart is committed, unless the
-	// node is a witness or in maintenance. The context of lead ends with the term, and before
-	// another node can be elected. Only a takeover can make two nodes lead at once. If lead returns
-	// earlier, Run hands leadership over if it can, and otherwise calls lead again. Calls of lead
-	// never overlap. A node that exits abandons a call that hangs.
+	// node is a witness or in maintenance. The context of lead ends with the term, and normally
+	// before another node can begin a new term; a takeover without a claim is one exception. If
+	// lead returns earlier, Run hands leadership over if it can, and otherwise calls lead again.
+	// Calls of lead never overlap. A node that exits abandons a call that hangs.
 	Run(ctx context.Context, lead func(context.Context, Term) error) error
 	// Propose commits op with the leader's token, and works on any node. It waits for a leader
 	// until ctx ends, and then returns ErrNoLeader. It may return a Stall without waiting. After
