@@ -22,8 +22,8 @@ const expiryAlarmLead = 14 * 24 * time.Hour
 type Certificate struct {
 	Source    string    `json:"what"` // key in node.json, a space, and the path; empty if there is no file
 	ExpiresAt time.Time `json:"end"`
-	// HTTPSExpiresAt is when the file stops working for the API port, or zero if that port does not
-	// use it.
+	// HTTPSExpiresAt is when the file stops working for the API port, or zero if that port can do
+	// without it.
 	HTTPSExpiresAt time.Time `json:"-"`
 	// AlarmExpiresAt is the expiry that the alarm uses. Unlike ExpiresAt, it ignores certificates
 	// that clients can do without: the rest of the API's chain, and all but the last to expire of

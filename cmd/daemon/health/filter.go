@@ -84,8 +84,8 @@ func (m *Monitor) updateFilterTotals(s *v1.Status, selected filterTexts, pipes [
 	}
 }
 
-// filterWarnings warns of each Filter that has passed nothing since counting began. That is not a
-// fault, because a team may have no alerts.
+// filterWarnings warns of each Filter that has excluded many alerts, and passed none, since
+// counting began. That is not a fault, because a team may have no alerts.
 func filterWarnings(pipelines []v1.Pipeline) (all []string) {
 	for _, p := range pipelines {
 		if !p.OfEvents() && p.Filter.Passed == 0 && p.Filter.Held >= minFilteredToWarn { // excluding all events is common

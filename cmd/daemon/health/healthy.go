@@ -111,7 +111,8 @@ func leaderState(in verdictInput) (Key, wording.Facts) {
 	}
 }
 
-// behindReason explains why some changes are not delivered yet. It returns "" if all are.
+// behindReason explains why some changes are, or may be, not delivered yet. It returns "" if there
+// is at most a routine delay.
 func behindReason(in verdictInput) string {
 	in.main = slices.DeleteFunc(slices.Clone(in.main), func(p poller.Status) bool { return routinelyQueued(p) > 0 })
 	for _, p := range in.main {

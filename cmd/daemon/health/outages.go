@@ -19,8 +19,8 @@ import (
 // still count as the same outage. A new term's first query to a hung console may take a minute.
 const maxOutageGap = 2 * time.Minute
 
-// outageHistory records when the outages of SCOM and of the destinations began. Pipelines restart
-// with each term and each version of the settings, and an outage may be older.
+// outageHistory records when the outages of SCOM and of the destinations began. A pipeline restarts
+// with each term, and with each change of the settings that affects it, so an outage may be older.
 type outageHistory map[Key]outage // by Key.faultKey
 
 type outage struct {

@@ -69,7 +69,7 @@ type PipelineBlocker struct {
 	Cause        alert.Cause
 	Subject      string // the destination or console
 	Err          error  // nil if Cause needs no detail
-	OnlyDegrades bool   // the level is Degraded, because the stop is configured or some delivery continues
+	OnlyDegrades bool   // not a stop of delivery, for example because it is configured; gradeOutages may still raise the level
 }
 
 // PipelineBlockerOf classifies an error that keeps the pipelines from starting.
@@ -199,7 +199,8 @@ func (m *Monitor) noAlertsFindings(cfg *settings.Cluster, consoles []scom.Consol
 	return nil
 }
 
-// accountOf returns the account that reads SCOM, or "" for the account that runs this process.
+// accountOf returns the account that reads the first SCOM server, or "" for the account that runs
+// this process.
 func accountOf(cfg *settings.Cluster) string {
 	if cfg == nil || len(cfg.ScomServers) == 0 || cfg.WinAuthOverride {
 		return ""

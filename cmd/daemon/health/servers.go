@@ -163,7 +163,7 @@ func withRejectedAccount(next v1.NextTry, rejected []scom.RejectedAccount) v1.Ne
 }
 
 // lastSuccessTimes records the last success of each pipeline, console and endpoint, under any
-// leader. Their own times reset with each term and each version of the settings, and would then be
+// leader. Their own times may reset with a new term or a change of the settings, and would then be
 // displayed as "never".
 type lastSuccessTimes map[successKey]time.Time
 
