@@ -138,7 +138,7 @@ func (c Closes) everSent(id alert.ID) bool {
 	})
 }
 
-// IsOpen reports whether a pipeline has sent the alert, and not its close.
+// IsOpen reports whether an active pipeline has sent the alert, and not its close.
 func (c Closes) IsOpen(id alert.ID) bool {
 	return slices.ContainsFunc(c.State.Pipelines(), func(p state.PipelineInfo) bool {
 		sent, known := c.State.Sent(p.Name, id)

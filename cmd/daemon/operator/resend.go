@@ -112,7 +112,7 @@ func (p Parked) Resend(ctx context.Context, pipeline, key string) (v1.ParkedRetr
 	for {
 		resp, err := resendCall.RequestFromLeader(ctx, p.Peers, req)
 		switch {
-		case resp.Fault == faultNotParked && begun: // the previous leader had finished
+		case resp.Fault == faultNotParked && begun: // normally, the previous leader had finished
 			resp.Status = v1.RetryDelivered
 		case resp.Fault == faultTermOver, resp.Fault == faultNoPipeline && time.Since(start) < resendStartTimeout:
 		case resp.Fault != "":

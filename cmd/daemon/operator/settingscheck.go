@@ -84,7 +84,7 @@ func (s Settings) blockingFaults(
 	return lines
 }
 
-// checkTimeout bounds the calls to other members while an operator waits.
+// checkTimeout bounds the calls for the members' checks of the settings, and for their public keys.
 const checkTimeout = 3 * time.Second
 
 // checkOnAllMembers makes every reachable member check the text, and returns their faults as an
