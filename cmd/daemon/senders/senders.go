@@ -48,9 +48,9 @@ type Tracker struct {
 // route pairs a sender's address with a node. Only that node counts the route's rejections.
 type route struct{ address, node string }
 
-// entry records the rejections on one route. Blocked means that a well-formed request for an open
-// alert was rejected, and that no node has accepted a request from the sender since. lastAt and
-// visibleAt use this machine's monotonic clock.
+// entry records the rejections on one route. Blocked means that a request for an open alert was
+// rejected for lack of a valid token, and that no node has accepted a request from the sender
+// since. lastAt and visibleAt use this machine's monotonic clock.
 type entry struct {
 	v1.RefusedSender
 	lastAt    time.Time
@@ -87,7 +87,7 @@ func New(node string, isOpen func(alert.ID) bool, reg prometheus.Registerer) *Tr
 	}
 }
 
-// RecordRejected implements api.Senders.
+// RecordRejected implements api.SenderTracker.
 func (t *Tracker) RecordRejected(address string, cause v1.CloseRefusal, alertIDs []alert.ID) {
 	t.counter.WithLabelValues(string(cause)).Inc()
 	// A malformed request had a valid token.
@@ -121,7 +121,7 @@ func (t *Tracker) RecordRejected(address string, cause v1.CloseRefusal, alertIDs
 	t.put(e)
 }
 
-// RecordAccepted implements api.Senders.
+// RecordAccepted implements api.SenderTracker.
 func (t *Tracker) RecordAccepted(address string, id alert.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
