@@ -11,12 +11,12 @@ import (
 )
 
 // attempt is the state of one call of Publish. It offers the pending events to each endpoint in
-// turn. An endpoint that responds without accepting them becomes a suspect. The next endpoint is
-// tried first. If events are still pending then, search.go determines whether the suspect rejects
-// everything or only some events.
+// turn. An endpoint that does not accept them, but is not clearly down, becomes a suspect. The next
+// endpoint is tried first. If events are still pending then, search.go determines whether the
+// suspect rejects everything or only some events.
 //
-// Events are referred to by their index in batch. A piece is a list of such indexes that is sent in
-// one request.
+// Events are referred to by their index in batch. A piece is a list of such indexes that is
+// normally sent in one request.
 type attempt struct {
 	dest         *Destination
 	batch        []alert.Event

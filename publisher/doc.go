@@ -4,12 +4,12 @@
 // attempt.go.
 //
 // The differences between types of destination are behind the interface Kind. Each vendor has a
-// subpackage with its Kind, the shape of its events and its life cycle. oauth.go adds a logon to
-// any Kind, and vendor.go has the helpers that the vendors share.
+// subpackage with its Kind, the shape of its events and any special life cycle. oauth.go adds a
+// logon to a Kind such as Webhook, and vendor.go has the helpers that the vendors share.
 //
 // The main task is to determine whether an endpoint or an event is at fault, because the remedies
 // are opposite. If the endpoint is broken or down, all events stay pending. If it rejects one event
-// and accepts others, only that event is rejected. A single response does not show which case
+// and accepts others, only that event is rejected. A single response often does not show which case
 // applies. result.go classifies each response, attempt.go offers a batch to the endpoints, send.go
 // waits out rate limits, and search.go finds the events at fault. strict.go has the different rules
 // for receivers that check events against their own state, and closeurl.go a webhook's address for
@@ -19,7 +19,8 @@
 // feed the same bus, so only one is used at a time, or every event would count twice. If the
 // endpoint in use fails, the same call of Publish continues with the next. A preferred endpoint is
 // used again when its circuit breaker (health.go) allows that, beginning with a single event. Until
-// then it is probed only by connecting, without posting or logging on.
+// then, as long as another endpoint works, it is probed only by connecting, without posting or
+// logging on.
 //
 // Nothing is queued here. The caller keeps the pending events and retries them, because only the
 // caller tracks the position up to which everything was delivered.

@@ -80,7 +80,7 @@ type Session interface {
 	// Sign adds headers and credentials to a request, and may log on to get them. A *SignError
 	// explains a failure to the operator. Any other error is treated as a network error.
 	Sign(ctx context.Context, h http.Header) error
-	// Classify interprets a complete response.
+	// Classify interprets a response.
 	Classify(res Response) Classification
 	// Secrets returns the texts to redact from responses, as of the last Sign.
 	Secrets() []string
@@ -95,14 +95,15 @@ type Tracker interface {
 // PublishFunc has the contract of Destination.Publish.
 type PublishFunc func(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery
 
-// Response is a complete HTTP response from a destination.
+// Response is an HTTP response from a destination. If the connection broke, Body is the part that
+// has arrived.
 type Response struct {
 	Status        int
 	Header        http.Header
 	Body          []byte // the first 64 KiB or so
 	IsHTML        bool   // the body is a web page
 	IsPlainText   bool   // the body is not HTML, not JSON and not empty
-	FailureMarker string // the JSON member that reports a failure, such as `"ok": false`; empty if there is none
+	FailureMarker string // the JSON member that reports a failure despite a 2xx, such as `"ok": false`; otherwise empty
 }
 
 // Classification is a Session's interpretation of a Response.
@@ -113,7 +114,8 @@ type Classification struct {
 	// repeated once.
 	CredentialsExpired bool
 	// RejectsAll is set if no event would be accepted, as with a wrong key. There is then no
-	// search, and no event is blamed or counted as done.
+	// search, and no event is blamed or counted as done. It is ignored for a 401 to an endpoint
+	// with a user name.
 	RejectsAll bool
 	// Pause stops all posts for some minutes, because the request may have had an effect that each
 	// retry would repeat. It requires RejectsAll.

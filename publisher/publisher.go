@@ -54,8 +54,8 @@ type EndpointConfig struct {
 	ProxyURL                     string // "host:port", or empty for a direct connection; the environment is ignored
 	ProxyUsername, ProxyPassword string
 	Username, Password           string // for Basic authentication
-	ClientCertFile               string // PEM, with its key
-	ClientKeyFile                string // PEM
+	ClientCertFile               string // PEM or DER
+	ClientKeyFile                string // PEM; may be the same file as ClientCertFile
 }
 
 const (
@@ -162,8 +162,9 @@ func (d *Destination) Close() {
 	d.probes.Wait()
 }
 
-// Capacity returns how many bytes of a request body are available for events. A batch fits into one
-// request if the sum of len(Body)+1 is at most that. A larger batch is split.
+// Capacity returns how many bytes of a request body are available for events. A batch is small
+// enough for one request if the sum of len(Body)+1 is at most that. A larger batch is split. Other
+// limits, such as MaxEvents, may split a smaller batch too.
 func (d *Destination) Capacity() int { return d.format.capacity() }
 
 // OneEventPerRequest reports whether each event needs a request of its own.
@@ -181,8 +182,9 @@ func (d *Destination) MaxEvents() int { return d.format.maxEvents }
 // response was lost. The versions of one alert keep their order.
 //
 // Publish never parks an event, and waits only through o.Wait. It returns when ctx ends, and each
-// of its requests has a timeout. It keeps no reference to the batch, but modifies the events whose
-// response was lost: it sets MayNotBeOpen on closes, and clears NewToDestination.
+// of its requests has a timeout. It keeps no reference to the batch. Unless the Kind is a Composer,
+// it modifies the events whose response was lost: it sets MayNotBeOpen on closes, and clears
+// NewToDestination.
 func (d *Destination) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	a := newAttempt(d, batch, o)
 	a.run(ctx)

@@ -18,7 +18,8 @@ import (
 type resultClass uint8
 
 const (
-	// Unreachable, paused, rate-limited or known to reject everything; no event is at fault.
+	// For example unreachable, paused, rate-limited or known to reject everything; no event is
+	// blamed.
 	classDown     resultClass = iota
 	classAccepted             // for a LAM: 2xx, with JSON that reports no failure or with an empty body
 	classTooLarge             // 413: the request must be split
@@ -112,7 +113,7 @@ func (r result) isTransient() bool {
 func (r result) pausedByServer() bool { return r.paused && r.status == http.StatusUnauthorized }
 
 // rateLimited reports whether the request hit MaxRequestsPerMinute or the receiver's own rate
-// limit. A proxy's 429 does not count.
+// limit. A proxy's 429 to the request for a tunnel does not count.
 func (r result) rateLimited() bool {
 	limitedByReceiver := r.status == http.StatusTooManyRequests && r.label == labelBusy
 	return r.paced || limitedByReceiver

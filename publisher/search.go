@@ -12,19 +12,19 @@ import (
 
 // This file determines whether an endpoint or an event is at fault.
 //
-// The search begins when an endpoint has responded without accepting a request. The endpoint gets
-// the newest pending event alone. If it accepts that event, the content is at fault, and the
-// remaining events are halved until each bad event is alone. If it rejects that event too, it gets
-// a harmless test event. If it rejects even the test event, the endpoint or the system behind it is
-// at fault. It then gets no more requests, and no event is blamed. So an outage costs three small
-// requests, and each retry during the outage costs one.
+// The search begins when an endpoint has not accepted a request, but is not clearly down. Normally,
+// the endpoint first gets the newest pending event alone. If it accepts that event, the content is
+// at fault, and the remaining events are halved until each bad event is alone. If it rejects that
+// event too, it gets a harmless test event. If it rejects even the test event, the endpoint or the
+// system behind it is at fault. It then gets no more requests, and no event is blamed. So an outage
+// normally costs three requests, and each retry within blanketRejectionMaxAge costs one.
 //
 // If an endpoint accepts the test event but none of a random sample of alerts, either its mapping
 // is broken or all of those alerts are bad. All pending events are then rejected together. The
 // caller keeps them, and continues with later events.
 //
-// An event is blamed only if the endpoint has accepted another event afterwards, because an
-// endpoint may go down during the search.
+// Apart from that, an event is blamed only if the endpoint has accepted another event afterwards,
+// because an endpoint may go down during the search.
 //
 // A strict receiver (see strict.go) that accepts nothing is not proven to be at fault. The outage
 // is marked as ambiguous, so that the caller tries other alerts.
@@ -271,8 +271,8 @@ func (s *search) triedAlone(i int) bool {
 }
 
 // tryTestEvent sends the test event, and reports whether the endpoint accepts it. If the receiver
-// accepts an empty body, that is sent instead. If there is nothing to send, it reports whether the
-// endpoint has accepted a request in this search, or false for a strict receiver.
+// accepts an empty body, that is sent instead. Otherwise, if options.TestEvent is nil, it reports
+// whether the endpoint has accepted a request in this search, or false for a strict receiver.
 func (s *search) tryTestEvent(ctx context.Context) bool {
 	batch := []alert.Event{{Kind: KindTest}}
 	switch {

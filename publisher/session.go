@@ -55,8 +55,8 @@ func (ep *endpoint) sign(ctx context.Context, timeout time.Duration) (header htt
 // duplicatePause is the duration of a Classification.Pause.
 const duplicatePause = 5 * time.Minute
 
-// classifyResponse interprets a complete response. It applies the rules for a LAM, and then lets
-// the Session override them.
+// classifyResponse interprets a response. It applies the rules for a LAM, and then lets the Session
+// override them.
 func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out result, credentialsExpired bool) {
 	out = classify(res.StatusCode, res.Header.Get("Content-Type"), body)
 	if ep.session == nil {

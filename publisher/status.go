@@ -21,7 +21,8 @@ type EndpointStatus struct {
 	State   string
 	LastOK  time.Time     // when the endpoint last accepted events; zero if it never has
 	Latency time.Duration // of the last accepted request
-	// LastError is worded for an operator, and stays until the endpoint works again.
+	// LastError is worded for an operator. It stays until the endpoint works again, or until
+	// ForgetFailure clears a delivery's error.
 	LastError string
 	// ShortError is LastError in a few words that follow the endpoint's name. ResponseText is the
 	// server's response, or the network error. Either is empty if unknown.

@@ -12,7 +12,7 @@ import (
 
 // The causes of failures that are specific to Azure Monitor Logs.
 const (
-	CauseLogOn           alert.Cause = "Azure: log-on"   // the logon server rejects the application
+	CauseLogOn           alert.Cause = "Azure: log-on"   // the application is rejected, or its settings are unusable
 	CauseManagedIdentity alert.Cause = "Azure: identity" // the machine has no usable managed identity
 	CauseToken           alert.Cause = "Azure: token"    // the token is not valid for this destination
 	// The role on the data collection rule is missing, or not in effect yet.

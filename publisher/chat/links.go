@@ -27,9 +27,9 @@ type link struct {
 	label   string
 }
 
-// linkLines returns a line "ADDRESS LABEL" for each field of Mapping whose whole value is an address.
-// The event keeps these lines apart from its text, in which a value with a line break could pose as
-// another field and choose a label.
+// linkLines returns a line "ADDRESS LABEL" for each field of Mapping whose whole value is an
+// address, within maxMappedLinks and maxLinkBytes. The event keeps these lines apart from its text,
+// in which a value with a line break could pose as another field and choose a label.
 func linkLines(e *normalise.Event) string {
 	var lines []string
 	bytesLeft := maxLinkBytes
