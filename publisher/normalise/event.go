@@ -56,7 +56,7 @@ type Event struct {
 	descriptionTail   string   // the full description is "<Text[TextDescription]>: <descriptionTail>"
 	headline, pageURL string   // set only for an alarm about the connector itself
 	hostRule          string   // how the host was found: one of the rule constants
-	mappingError      string   // the entries of Mapping that failed, with their errors
+	mappingError      string   // the entries of Mapping that failed, with their errors; only with HasNotes
 	truncated         []string // names of the texts that were shortened
 }
 

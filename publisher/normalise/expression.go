@@ -199,7 +199,7 @@ func (v *inspector) Visit(node *ast.Node) {
 }
 
 // HasShortHost reports whether a Filter compares host with a name without a dot, which matches in
-// any domain.
+// any domain. If the Filter uses host, such a comparison of principalName counts too.
 func HasShortHost(filter string) bool {
 	x, _, err := alertLanguage.inspect(filter, alertLanguage.fieldNames())
 	return err == nil && len(x.shortHostWarnings) > 0 && slices.Contains(x.uses, "host")

@@ -59,8 +59,8 @@ const ConditionComputers = "Computers"
 // value, so that earlier releases can read the record.
 var globalMarker = FieldValue{Field: "setting", Value: GlobalFilterKey}
 
-// WhyFiltered returns the reasons why an alert is not selected: Computers, and the false conditions
-// of Filter and GlobalFilter.
+// WhyFiltered returns the reasons why an alert is not selected: Computers, and the first few false
+// conditions of Filter and GlobalFilter.
 func (n *Normaliser) WhyFiltered(a *alert.Alert) []FailedCondition {
 	var failed []FailedCondition
 	if n.computers != nil && !matchesAnyComputer(n.computers, a) {

@@ -16,7 +16,7 @@ const (
 	rulePrincipal   = "principalname"
 	ruleNetbios     = "netbioscomputername"
 	rulePath        = "path"        // the part before the first separator, or a path that is a host name
-	ruleObjectName  = "objectname"  // the object's own name is a host name: a computer, a network device
+	ruleObjectName  = "objectname"  // the object's own name, or a host name in it: a computer, a network device
 	ruleURL         = "url"         // the object watches a URL: web application availability
 	ruleDisplayName = "displayname" // the object has no host: a pool, a group, a distributed application
 	ruleUnknown     = "unknown"

@@ -12,8 +12,8 @@ import (
 // keySpec describes the key by which a destination finds an alert again.
 type keySpec struct {
 	fields []string // paths of the event's key fields; if empty, any field may be the key
-	// byID means that the key depends only on the alert's id. An alert that SCOM has deleted can
-	// then be closed without a stored identity.
+	// byID means that the key depends only on the alert's id, or that no close is posted. An alert
+	// that SCOM has deleted then needs no stored identity to be found.
 	byID bool
 }
 
@@ -111,9 +111,10 @@ func (n *Normaliser) MayBeKey(path string) bool {
 	return len(n.keys.fields) == 0 || slices.Contains(n.keys.fields, path)
 }
 
-// Identity returns the text that AppendVanished needs to close the alert later, or "" if the id is
-// enough or no close is posted. For a shape with StoresFullClose it is the whole close event,
-// because any field of a webhook's Mapping may be the key, and people need the alert's name.
+// Identity returns the text that AppendVanished needs to close the alert later. It returns "" if
+// the id is enough, no close is posted, or the close is too large. For a shape with StoresFullClose
+// it is the whole close event, because any field of a webhook's Mapping may be the key, and people
+// need the alert's name.
 func (n *Normaliser) Identity(a *alert.Alert) string {
 	idIsEnough := n.keys.byID && !n.closeDisplaysName()
 	if idIsEnough || n.cfg.Closes.NoCloses {

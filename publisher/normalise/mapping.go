@@ -143,7 +143,8 @@ func (m *mappingEntry) checkType(node ast.Node) error {
 //
 // The severity of a closed alert is not mapped: an expression based on name or priority would
 // ignore the close, and the alert would stay open in Moogsoft for ever. SeverityMap's Closed sets
-// that severity. The same holds for a resolved alert if SeverityMap has Resolved.
+// that severity. The same holds for a resolved alert if SeverityMap has Resolved. In ListedShape,
+// however, a field named severity is mapped like any other.
 func (n *Normaliser) applyMapping(e *Event, a *alert.Alert) {
 	ev := n.evaluators.Get().(*evaluator)
 	defer n.evaluators.Put(ev)
@@ -287,7 +288,8 @@ func (m *mappingEntry) setCustom(e *Event, value any) error {
 	return nil
 }
 
-// wholeNumber converts any integer type, or a float without a fraction, to int64.
+// wholeNumber converts an integer, or a float without a fraction, to int64. It rejects a
+// time.Duration, and values that are too large.
 func wholeNumber(v any) (int64, bool) {
 	r := reflect.ValueOf(v)
 	switch {

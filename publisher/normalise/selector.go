@@ -52,8 +52,9 @@ func (s *selector) hostNamesToExplain(a *alert.Alert) hostNames {
 	return hostNames{host: cmp.Or(s.serverInNamedDomain(a), s.guessFilterHost(a))}
 }
 
-// FiltersContradict reports whether two filters can each select an open alert, but never the same one.
-// It is false if either filter is empty or invalid.
+// FiltersContradict reports whether two filters can each select an open alert, but never the same
+// one. It detects only contradictions in the fields that have few values (see isSatisfiable). It is
+// false if either filter is empty or cannot be parsed.
 func FiltersContradict(first, second string) bool {
 	var trees []ast.Node
 	for _, text := range []string{first, second} {

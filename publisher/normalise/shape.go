@@ -31,18 +31,18 @@ type Shape struct {
 	IsShapeField func(name string) (bool, error)
 
 	// KeyField is the path, in the encoded event, of the key by which the destination finds an
-	// alert again. Dots separate the names of nested objects.
+	// alert again. Dots separate the names of nested objects. It is empty for ListedShape.
 	KeyField string
 	// IsIdentityField reports whether a key of Mapping, other than signature, is part of an alert's
 	// identity at the destination. It may be nil.
 	IsIdentityField func(field string) bool
 	// The paths of the alert's name, host, object and object path in the encoded event, for
-	// ReadTitle. PathField may be empty.
+	// ReadTitle. PathField may be empty, and ListedShape has none of them.
 	NameField, HostField, ObjectField, PathField string
 	// FixedKey means that the key is made of the alert's id, regardless of Mapping.
 	FixedKey bool
-	// StoresFullClose means that a close contains more than the key, so the whole close is stored
-	// in case the alert vanishes.
+	// StoresFullClose means that a close contains more than the key. So Identity, if one is needed,
+	// is the whole close, which is stored in case the alert vanishes.
 	StoresFullClose bool
 	// HasEnded reports whether an encoded event ends its alert. It is needed only for a destination
 	// that forgets alerts unless they are repeated.
