@@ -25,7 +25,7 @@ type Faults struct {
 	HTMLLogin         bool   // respond with 200 and a login page, as nginx does for a wrong path
 	MaxBodyBytes      int64  // reject a larger body with TooLargeStatus
 	TooLargeStatus    int    // default 413
-	SuccessFalse      bool   // respond with 200 and "success":false, and record nothing
+	SuccessFalse      bool   // record nothing, but respond with success; a LAM's body has "success":false
 	// RejectIf makes a whole request fail with 400 if it returns true for one of its events.
 	RejectIf func(event []byte) bool
 	// RejectRules are other ways in which one event makes a whole request fail. The first matching

@@ -23,7 +23,8 @@ func (recv *Receiver) Groom(time.Time) {
 	recv.store.reset()
 }
 
-// Groom drops the recorded events, and the incidents that were resolved before the given time.
+// Groom drops the incidents that were resolved before the given time. It also drops the recorded
+// events, unless one is still unprocessed.
 func (p *PagerDuty) Groom(before time.Time) {
 	defer p.lockAndUpdate()()
 	p.dropProcessed()

@@ -63,7 +63,8 @@ func (p *Proxy) Requests() []string {
 	return append([]string(nil), p.requests...)
 }
 
-// RejectedCount counts requests without the right credentials.
+// RejectedCount counts requests without the right credentials. Nothing is counted with Blocks or
+// WindowsOnly.
 func (p *Proxy) RejectedCount() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -80,8 +80,8 @@ func (s *ServiceNow) Configure(setup ServiceNowSetup) {
 	s.setup = setup
 }
 
-// Alerts lists all alerts, oldest first. An event reopens an alert that was closed within the last
-// hour, and a clear never creates one.
+// Alerts lists all alerts, oldest first. By default, an event reopens a closed alert that has
+// changed within the last hour. A clear never creates an alert.
 func (s *ServiceNow) Alerts() []ServiceNowAlert {
 	defer s.lockAndUpdate()()
 	var all []ServiceNowAlert
@@ -143,7 +143,7 @@ func (s *ServiceNow) OpenIncident(key, person string) (number string) {
 }
 
 // ResolveIncident has a person resolve the incident of an open alert. A job closes the alert within
-// 16 seconds, in its own name.
+// 16 seconds, in its own name, unless the alert has severity 5.
 func (s *ServiceNow) ResolveIncident(key, person string) (done bool) {
 	s.changeOpenAlert(key, func(r *snowAlertRow) { done = r.resolveIncident(s.updateBy(person)) })
 	return done

@@ -14,7 +14,7 @@ type Event struct {
 	LastModified    string // custom_info.scom.lastModified as posted; with Lightweight, to the millisecond
 	ResolutionState int    // custom_info.scom.resolutionState, or -1
 	Severity        int
-	Request         int // the number of the request that carried it, from 1
+	Request         int // Counts.Requests when it was recorded: its request's number, unless requests overlap
 	At              time.Time
 	Body            []byte // nil with Lightweight
 	Target          string // the request's path and query, for receivers where they are part of the event
@@ -23,7 +23,8 @@ type Event struct {
 // eventID is the compact form of an external_id: the bytes of a GUID, or a hash of any other text.
 type eventID [16]byte
 
-// version identifies one version of an alert. Two events with the same version are duplicates.
+// version identifies one version of an alert. Two events with the same version are duplicates,
+// provided that they have a lastModified.
 type version struct {
 	id       eventID
 	modified int64 // see millisOrHash
