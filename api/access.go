@@ -22,8 +22,8 @@ type access struct {
 	hostNames      func() []string            // the host names under which others reach this node
 }
 
-// mayRead reports whether a request has read access. It accepts the operator token too, so that a
-// command needs only one token.
+// mayRead reports whether a request has read access. It accepts the operator token too, so that the
+// command line needs only one token.
 func (s *server) mayRead(r *http.Request) bool {
 	if !s.readToken.isConfigured() {
 		return true
@@ -65,8 +65,8 @@ func (t token) isConfigured() bool { return t.load != nil }
 
 func (t token) matches(given string) bool { return t.matchingLine(given) >= 0 }
 
-// matchingLine returns the index of the line of the TokenFunc's result that equals given: 0 for the
-// current token, 1 for the old token, or -1 for none.
+// matchingLine returns which line of t.load's result equals given: 0 for the current token, 1 for
+// the old token that is still accepted after a rotation, or -1 for neither.
 func (t token) matchingLine(given string) int {
 	if t.load == nil {
 		return -1
@@ -244,7 +244,7 @@ func (s *server) authorizeCloseSender(r *http.Request) (string, error) {
 		}
 	}
 
-	if s.callbackToken.matches(name) { // the name is shown to readers, so it must not be the token
+	if s.callbackToken.matches(name) { // the name appears in the status and the log, so it must not be the token
 		name = ""
 	}
 	host := hostOf(r.RemoteAddr)

@@ -23,7 +23,7 @@ type pageAction struct {
 	// requiredField, if set, returns the input for a target field that must be filled in before a
 	// preview is possible.
 	requiredField func(s *server, f formValues, zone *time.Location) page.Choice
-	// preview describes what the action would do, or returns why it cannot be done.
+	// preview returns sentences on the action's effects, or the reason why it cannot be done.
 	preview func(s *server, now v1.Status, f formValues) ([]string, error)
 	// details, if set, returns the description of a mute that is shown above the preview. The call
 	// may take some seconds.
@@ -163,7 +163,7 @@ var pageActions = map[string]pageAction{
 		},
 	},
 	"try": {
-		title: "Retry a server that is down", targetFields: []string{"what"}, button: "Retry now", timeout: tryTimeout,
+		title: "Retry a server that is down", targetFields: []string{"what"}, button: "Retry now", timeout: remoteTimeout,
 		preview: previewTry, choices: unlockedCheckbox,
 		run: func(s *server, ctx context.Context, _ string, f formValues) (page.Outcome, error) {
 			unlocked, err := f.checkbox("unlocked")
@@ -176,7 +176,7 @@ var pageActions = map[string]pageAction{
 	},
 }
 
-// previewRewind describes what a rewind would do.
+// previewRewind returns the effects of a rewind.
 func previewRewind(s *server, _ v1.Status, f formValues) ([]string, error) {
 	to, err := parseRewindTime(f["to"])
 	if err != nil {
@@ -240,7 +240,7 @@ func (s *server) findParkedRequest(id string) (v1.ParkedRequest, error) {
 	return v1.ParkedRequest{}, fmt.Errorf("parked request %q: %w", human.Clip(id, 64), ErrNotFound)
 }
 
-// previewHandover describes what a planned failover would do.
+// previewHandover returns the effects of a planned failover.
 func previewHandover(_ *server, status v1.Status, _ formValues) ([]string, error) {
 	switch {
 	case len(safety.LeaderCandidates(&status)) < 2:

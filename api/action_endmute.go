@@ -10,9 +10,9 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// howToAvoidPage is advice for an operator who ends a mute while it holds back alerts whose faults
-// are already over.
-const howToAvoidPage = "To keep an alert from being sent, close it in SCOM first. " +
+// avoidPagingAdvice is for an operator who ends a mute while it holds back alerts whose faults are
+// already over.
+const avoidPagingAdvice = "To keep an alert from being sent, close it in SCOM first. " +
 	"Acknowledging it there normally keeps a pager quiet, but silences only the present fault: " +
 	"with `RemindMinutes`, a rule that fails again after a pause still pages."
 
@@ -53,7 +53,7 @@ func findEndableMute(status v1.Status, id string) (v1.Mute, error) {
 	return status.Mutes[i], checkCanChangeMutes(status)
 }
 
-// previewEndMute describes what is sent if the mute ends now.
+// previewEndMute returns the effects of ending the mute now.
 func previewEndMute(_ *server, status v1.Status, f formValues) ([]string, error) {
 	mute, err := findEndableMute(status, f["id"])
 	if err != nil {
@@ -70,7 +70,7 @@ func previewEndMute(_ *server, status v1.Status, f formValues) ([]string, error)
 		if mute.AtEnd == v1.AtEndMonitors {
 			text = append(text, mute.AtEnd.Effect())
 		} else if mute.HeldBack == nil || *mute.HeldBack > 0 {
-			text = append(text, howToAvoidPage)
+			text = append(text, avoidPagingAdvice)
 		}
 	}
 	if mute.MutesAlerts() && status.Verdict.Level == v1.Stopped {

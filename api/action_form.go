@@ -94,7 +94,8 @@ func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a pag
 	http.Redirect(w, r, address.String(), http.StatusSeeOther)
 }
 
-// fieldNames returns the fields that the form may have in addition to code and token.
+// fieldNames returns the fields that the form may have, besides its one-time code and the operator
+// token.
 func (a pageAction) fieldNames(status v1.Status, f formValues) []string {
 	names := slices.Concat(a.targetFields, a.detailFields)
 	if a.choices != nil {

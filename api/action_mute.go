@@ -14,8 +14,9 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// muteAction mutes the alert whose title (name, host and object) is in the URL, or a wider
-// selection.
+// muteAction mutes alerts like the one whose name, host and object are in the URL. The operator
+// chooses a scope: how widely the mute selects, such as this alert on this host, or everything on
+// this host (see muteScope).
 var muteAction = pageAction{
 	title:        "Mute alerts",
 	targetFields: []string{"host", "alert", "object", "sent"},
@@ -79,8 +80,8 @@ var muteEndings = []page.Radio{
 	},
 }
 
-// previewMuteEffects describes what any mute does while it lasts. The form's choices describe what
-// happens at its end.
+// previewMuteEffects returns the effects that any mute has while it lasts. muteEndings describes
+// the effects of its end.
 func previewMuteEffects(_ *server, status v1.Status, _ formValues) ([]string, error) {
 	return []string{
 		"While the mute lasts, no destination gets a new alert that matches.",
@@ -101,7 +102,8 @@ func checkCanChangeMutes(status v1.Status) error {
 	return nil
 }
 
-// muteDetails lists the scopes, and for an operator also the alerts that the chosen scope matches.
+// muteDetails lists the scopes, that is, the narrower and wider selections that the form offers.
+// For an operator, it also lists the alerts that the chosen scope matches.
 func (s *server) muteDetails(r *http.Request, _ v1.Status, f formValues) (*page.MuteForm, error) {
 	chosen, err := chosenScope(f)
 	if err != nil {
@@ -127,15 +129,17 @@ func (s *server) muteDetails(r *http.Request, _ v1.Status, f formValues) (*page.
 	return form, nil
 }
 
-// mayPreviewMute reports whether showing a page may read all open alerts from SCOM. Through SCOM's
-// SDK such a read delays the polls, so neither a client with only read access nor another site's
-// page in an operator's browser may cause it.
+// mayPreviewMute reports whether the request may have all open alerts read from SCOM, to show which
+// of them a mute matches. If the connector uses SCOM's SDK, such a read delays the polls. So
+// neither a client with only read access nor another site's page in an operator's browser may cause
+// it.
 func (s *server) mayPreviewMute(r *http.Request) bool {
 	return r.Method == http.MethodGet && !isCrossOrigin(r) && s.isOperator(r)
 }
 
-// addMutePreview reads all open alerts from SCOM, so it must be called only for an operator. A
-// failure becomes a note, because the leader may reject one scope and accept another.
+// addMutePreview adds the alerts that match selection to the form. It reads all open alerts from
+// SCOM, so it must be called only for an operator. A failure is only noted in the form, because
+// another selection may still work.
 func (s *server) addMutePreview(ctx context.Context, form *page.MuteForm, selection v1.MuteSelection) {
 	// The duration does not affect which alerts match.
 	order := v1.MuteOrder{MuteSelection: selection, Seconds: int64(time.Hour / time.Second)}
@@ -181,7 +185,8 @@ func (s *server) addMuteFromForm(
 		return writeResult{}, page.Outcome{}, err
 	}
 
-	// The typed name is not verified, so the author also says how the caller was authorised.
+	// The typed name is not verified, so the recorded author includes by, which says how the caller
+	// was authorised.
 	author := operatorLabel(strings.TrimSpace(f["author"]), by)
 	if f["author"] != "" && author == by {
 		err := fmt.Errorf("%w: the author's name is blank", ErrInvalidMute)

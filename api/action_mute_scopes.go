@@ -16,14 +16,15 @@ import (
 // unknownHost is the host in the title of an alert that names none.
 const unknownHost = "unknown"
 
-// minClippedLength is the fewest characters to which the record of alerts, from which the pages
-// take titles, clips a name, host or object.
+// minClippedLength is the shortest length, in characters, of a name, host or object that was
+// clipped. The pages take these texts from the node's record of alerts, which clips long ones.
 const minClippedLength = 200
 
 // hostNamePattern excludes blanks, and characters that a mute would take for a wildcard.
 var hostNamePattern = regexp.MustCompile(`^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*$`)
 
-// muteScope is one way to select an alert and others like it.
+// muteScope is one of the selections that the mute form offers for an alert, such as "This alert on
+// this host" or "Everything on this host".
 type muteScope struct {
 	name      string // identifies the scope in the form and in the URL
 	label     string
@@ -88,8 +89,9 @@ func isSingleHost(host string) bool {
 	return len(host) <= maxMuteHost && hostNamePattern.MatchString(host) && !strings.Contains(host, "..")
 }
 
-// isSelectable reports whether a part of a title is still SCOM's text, so that a mute would match
-// it. The record may have clipped the text, or replaced its control characters.
+// isSelectable reports whether an alert's name or object is still SCOM's original text, so that a
+// mute would match it. The record of alerts may have clipped the text, or replaced its control
+// characters.
 func isSelectable(text string) bool {
 	clipped := strings.HasSuffix(text, "…") && utf8.RuneCountInString(text) >= minClippedLength
 	printable := text == v1.OneLine(text) && !strings.ContainsRune(text, utf8.RuneError)

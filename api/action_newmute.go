@@ -15,7 +15,7 @@ import (
 var newMuteAction = pageAction{
 	title:      "New mute",
 	button:     "Mute",
-	timeout:    tryTimeout, // the result includes a preview
+	timeout:    remoteTimeout, // addTypedMute also queries SCOM for the matching alerts
 	preview:    previewMuteEffects,
 	choices:    newMuteChoices,
 	runAudited: (*server).addTypedMute,
@@ -52,7 +52,8 @@ func newMuteChoices(status v1.Status, f formValues) []page.Choice {
 }
 
 // addTypedMute adds the mute, and then shows which alerts it matches, so that a typing error is
-// noticed. A preview needs the operator token, which arrives only with the form.
+// noticed. They cannot be shown earlier, because that query needs the operator token, which arrives
+// only with the submitted form.
 func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeResult, page.Outcome, error) {
 	selection := v1.MuteSelection{
 		Host:   strings.TrimSpace(f["host"]),

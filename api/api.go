@@ -55,15 +55,16 @@ type Deps struct {
 	Actions           Actions
 	HostNames         func() []string // the host names under which others reach this node, without ports
 	Log               hclog.Logger    // receives the audit log of all writes
-	// ExchangeMemberHeader, if set, receives the MemberHeader of a request from host, and returns
-	// the MemberHeader for the response.
+	// ExchangeMemberHeader, if set, lets nodes compare the identities of their clusters. It
+	// receives the MemberHeader of a request from host, and returns the MemberHeader for the
+	// response.
 	ExchangeMemberHeader func(header, host string) string
 }
 
 // Records gives access to the record of alerts and the history of delivery. It must be safe for
 // concurrent use.
 type Records interface {
-	// Trace reports what happened to the alerts that match q. Its error may wrap
+	// Trace returns the outcomes and timelines of the alerts that match q. Its error may wrap
 	// ErrTooManySearches, ErrInvalidQuery or ErrNoRecord.
 	Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
 	// Latest lists the most recently changed alerts, with their outcomes only. It uses the time
@@ -88,15 +89,16 @@ type Actions interface {
 	// SendOpen sends a destination its open alerts again. Its error may wrap ErrUnknownDestination
 	// or ErrSendUnconfirmed.
 	SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error)
-	// Simulate reports what the settings in text would do with SCOM's alerts. Its error may wrap
+	// Simulate makes a dry run of the settings in text with SCOM's alerts. Its error may wrap
 	// ErrSimulationNotRun.
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
 	// TestSettings tests the new addresses and secrets in the settings in text. Its error may wrap
 	// ErrTestNotRun or ErrInvalid.
 	TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error)
-	// ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone, and
-	// that the alerts skipped after a restore need not be sent. It returns how many alerts were
-	// waiting for confirmation. On a node that does not poll, its error wraps ErrNotLeader.
+	// ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone. It
+	// also confirms that the open alerts which were skipped when the cluster was rebuilt from a
+	// backup need not be sent. It returns both counts. On a node that does not poll, its error
+	// wraps ErrNotLeader.
 	ConfirmVanished(ctx context.Context) (v1.Vanished, error)
 	// Mute adds a mute. If the same request was made a moment ago, it returns the existing mute.
 	// Its error may wrap ErrInvalidMute.

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// rejectionLogInterval is how long repeats of a logged attempt are not logged again.
+	// rejectionLogInterval is the minimum time between two log lines for the same attemptKey.
 	rejectionLogInterval = 10 * time.Minute
 	// suppressedLogInterval is how often the count of unlogged attempts is logged.
 	suppressedLogInterval = time.Minute

@@ -18,8 +18,8 @@ const (
 	// maxWait is the longest wait for SCOM's result that a moobot may request. The moobot's thread
 	// is blocked meanwhile.
 	maxWait = 30 * time.Second
-	// minSubmitTimeout is how long a commit may take even if CloseWaitSeconds allows no waiting for
-	// a leader.
+	// minSubmitTimeout is how long a commit may take even if the setting CloseWaitSeconds allows no
+	// waiting for a leader.
 	minSubmitTimeout = time.Second
 	// settingsTimeout is how long a request waits for a newly started node to receive the settings,
 	// which define the other timeouts.
@@ -136,7 +136,8 @@ func (s *server) submitAndRespond(w http.ResponseWriter, r *http.Request, caller
 }
 
 // awaitCloseRules returns the settings for close requests. On a node that has just started, it
-// waits briefly for them, because the moobot in Moogsoft's manual does not retry.
+// waits briefly for them, because the sample moobot in Moogsoft's manual does not retry a failed
+// request.
 func (s *server) awaitCloseRules(w http.ResponseWriter, r *http.Request) (CloseRules, error) {
 	if rules, known := s.deps.Closes.Rules(); known {
 		return rules, nil
@@ -249,7 +250,7 @@ func writeCloseError(w http.ResponseWriter, id string, err error) {
 
 // logClose logs a close request and its outcome.
 func (a *auditLog) logClose(r *http.Request, caller string, parsed parsedClose, outcome string, err error) {
-	if errors.Is(err, errMisdirected) { // routine where connectors share a moobot
+	if errors.Is(err, errMisdirected) { // not a fault: a moobot that serves several connectors tries each
 		outcome = outcome + ": " + err.Error()
 		err = nil
 	}

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// maxCloseBytes limits the body of a close request. A moobot posts back the text of an event
-	// that it received. That is up to 64,000 bytes, or six times as many if its JSON escapes each
-	// character, as in \u0041.
+	// maxCloseBytes limits the body of a close request. Moogsoft's script for close requests posts
+	// back the text of an event that it received. That is up to 64,000 bytes, or six times as many
+	// if its JSON escapes each character, as in \u0041.
 	maxCloseBytes = 512 << 10
 	// maxCloseStringBytes is how much of each JSON string is kept. No value that the connector uses
 	// is longer.

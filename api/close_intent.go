@@ -16,8 +16,9 @@ import (
 // stateResolved is the lowest resolution state that ends an alert.
 const stateResolved = 254
 
-// These patterns match the result of normalizeWord. They leave out keys such as previousStatus or
-// ticketState, which describe something and request nothing.
+// These patterns match words as normalizeWord returns them. The first two match keys that request a
+// state, but not keys such as previousStatus or ticketState, which only describe something.
+// openStatePattern matches the names of states in which an alert stays open.
 var (
 	stateKeyPattern = regexp.MustCompile(`^(new|target|desired|requested|set|to)?(scom|moog|moogsoft)?(alert|event)?` +
 		`(state|status|action|operation|command|resolution|transition)(name|text|label|type)?$`)
@@ -27,9 +28,10 @@ var (
 		`new|active|(re)?open(ed)?|pending|(on)?hold|investigating|escalated?|snoozed?|scheduled|awaiting.*)$`)
 )
 
-// checkMeansClose rejects a request without a "detail" if an unknown key clearly requests something
-// other than a close. It accepts ambiguous requests, because workflows close an alert by posting
-// their own system's whole alert, and rarely read the response.
+// checkMeansClose checks a request that lacks the key "detail", which names the action and defaults
+// to a close. It rejects the request if an unknown key clearly requests something else. It accepts
+// ambiguous requests, because other systems' workflows close an alert by posting their whole copy
+// of it, and rarely read the response.
 func checkMeansClose(unknown []jsonMember, actions map[string]int) error {
 	for _, m := range unknown {
 		if m.contradictsClose(actions) {

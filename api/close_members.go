@@ -20,9 +20,9 @@ type jsonMember struct {
 	name string // the key, in its original case
 }
 
-// parseMembers returns the body's members by their lower-case keys. It replaces invalid UTF-8,
-// because Java may write Latin-1 by default, and an umlaut in a description must not keep an alert
-// open.
+// parseMembers returns the members of the body's JSON object by their lower-case keys. It replaces
+// invalid UTF-8, because a sender in Java may write Latin-1, and an umlaut in a description must
+// not keep an alert open.
 func parseMembers(body []byte) (map[string][]jsonMember, error) {
 	body = bytes.TrimPrefix(body, []byte("\xef\xbb\xbf"))
 	if len(bytes.TrimSpace(body)) == 0 {
@@ -67,7 +67,7 @@ func unknownMembers(members map[string][]jsonMember) []jsonMember {
 }
 
 // isKnownKey reports whether a lower-case key is expected in a close request: either this connector
-// uses it, or moobots that were written for Moogsoft's own connector send it.
+// uses it, or scripts that were written for Moogsoft's own connector send it.
 func isKnownKey(name string) bool {
 	return isRequestKey(name) || name == "externalid" || name == "description" || name == "managementgroup"
 }

@@ -42,8 +42,8 @@ func malformed(format string, args ...any) error {
 // such as heartbeats, and those of SCOM's events.
 var eventIDPrefixes = []string{"scomconnector::", "event::"}
 
-// isEventID reports whether id has one of eventIDPrefixes, or is the signature of a SCOM event,
-// GROUP::event::LOG::...
+// isEventID reports whether id has one of eventIDPrefixes, or is the deduplication key (signature)
+// of a SCOM event, GROUP::event::LOG::...
 func isEventID(id string) bool {
 	return strings.Contains(id, "::"+normalise.EventIDPrefix) ||
 		slices.ContainsFunc(eventIDPrefixes, func(p string) bool {
@@ -96,7 +96,7 @@ func parseClose(r *http.Request) (parsedClose, error) {
 // setConditions reads the conditions that keep the connector of another management group from
 // accepting the request.
 func (p *parsedClose) setConditions(values map[string]jsonMember) error {
-	// Workflows that post whole alerts may have something else under this name.
+	// A sender that posts its whole copy of an alert may have another type of value under this key.
 	if m := values["managementgroup"]; m.kind == '"' {
 		p.request.OnlyForGroup = strings.TrimSpace(m.text)
 	}
@@ -108,8 +108,8 @@ func (p *parsedClose) setConditions(values map[string]jsonMember) error {
 	return nil
 }
 
-// setID reads the alert's id, or its default signature GROUP::ID, which is all that some
-// destinations keep.
+// setID reads the alert's id. It also accepts the alert's default deduplication key (signature),
+// GROUP::ID, because some destinations keep nothing else.
 func (p *parsedClose) setID(m jsonMember) error {
 	text := strings.TrimSpace(m.text)
 	isBlank := m.kind == '"' && text == ""

@@ -35,7 +35,7 @@ var errWrongCallbackToken = fmt.Errorf("%w, and the one that was sent does not m
 func (s *server) recordRejection(w http.ResponseWriter, r *http.Request, id alert.ID, err error) (named []alert.ID) {
 	cause := v1.RefusedUnavailable
 	switch {
-	case errors.Is(err, errMisdirected): // routine where connectors share a moobot
+	case errors.Is(err, errMisdirected): // not a fault: a sender that serves several connectors tries each
 		return nil
 	case errors.Is(err, errWrongCallbackToken):
 		cause = v1.RefusedWrongToken
@@ -71,9 +71,9 @@ var guidPattern = regexp.MustCompile(`[[:xdigit:]]{8}(-?[[:xdigit:]]{4}){3}-?[[:
 // scanAlertIDs returns the GUIDs at the start of the body. It does not parse the JSON, because it
 // may read only part of it.
 func scanAlertIDs(w http.ResponseWriter, r *http.Request) []alert.ID {
-	// A writer without a connection needs none.
+	// This fails only for a writer without a connection, which needs no deadline.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(unauthenticatedReadTimeout))
-	// The part that has arrived will do.
+	// After a read error, the bytes that have arrived are still searched.
 	start, _ := io.ReadAll(io.LimitReader(r.Body, maxUnauthenticatedBytes))
 	var ids []alert.ID
 	for _, text := range guidPattern.FindAll(start, -1) {

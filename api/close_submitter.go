@@ -33,7 +33,7 @@ type CloseSubmitter interface {
 // CloseRequest is a validated request to change an alert's resolution state or fields in SCOM.
 type CloseRequest struct {
 	Alert          string // GUID, lower case, without braces
-	Group          string // the management group, if the request named the alert by its signature
+	Group          string // SCOM's management group, if the request named the alert as GROUP::ID
 	State          uint8  // the resolution state to set
 	KeepState      bool   // change only Fields
 	Comment        string
@@ -44,7 +44,7 @@ type CloseRequest struct {
 	// A sender that serves several connectors sets these conditions. They are checked only if this
 	// connector does not remember having sent the alert.
 	OnlyForGroup string // if set, reject the request unless this connector reads that management group
-	OnlyIfSent   bool   // if set, reject the request for any such alert
+	OnlyIfSent   bool   // if set, reject the request in any case
 }
 
 // MisdirectedError rejects a request whose conditions do not hold, so that its sender tries another

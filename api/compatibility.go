@@ -11,11 +11,11 @@ import (
 // Stores gives access to the stored data of all members. Its methods may be called concurrently,
 // and block until the members have responded or ctx is done.
 type Stores interface {
-	// Compatibility reports what the members have stored. If release names an earlier release, the
-	// result includes the reasons why that release would reject the settings.
+	// Compatibility returns the formats of the members' stored data. If release names an earlier
+	// release, the result includes the reasons why that release would reject the settings.
 	Compatibility(ctx context.Context, release string) v1.Compatibility
-	// Compact removes obsolete data that earlier releases cannot read, and reports what is stored
-	// afterwards.
+	// Compact removes obsolete data that earlier releases cannot read, and returns the formats that
+	// remain.
 	Compact(ctx context.Context) (v1.Compatibility, error)
 }
 

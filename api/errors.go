@@ -151,8 +151,8 @@ func setErrorHeaders(w http.ResponseWriter, code int, err error) {
 		w.Header().Set("Retry-After", after)
 	case http.StatusUnauthorized:
 		scheme := `Bearer realm="scomconnector"`
-		// Browsers support only Basic, and a moobot sends its user and password only after a
-		// challenge.
+		// Browsers support only Basic, and Moogsoft's script for close requests sends its user and
+		// password only after a Basic challenge.
 		if errors.Is(err, errReadToken) || errors.Is(err, errNoCallbackToken) {
 			scheme = `Basic realm="scomconnector", charset="UTF-8"`
 		}

@@ -38,8 +38,8 @@ type eventCache struct {
 	fetchedAt time.Time
 	status    v1.Status
 	changeKey string // see changeKeyOf
-	// Each function in events renders its event once. It runs outside the lock, because a page may
-	// have to read the record of alerts from disk.
+	// Each function in events renders its event once. It runs outside the lock, because rendering a
+	// page may read from disk.
 	events map[topicKey]func() (string, error)
 }
 
@@ -58,8 +58,8 @@ type topic struct {
 // topicKey is a topic in a form that can be compared.
 type topicKey struct{ format, page, zone string }
 
-// latestEvent returns the change key of the current status, and a function that renders the event
-// for a topic. It refreshes the cached status if that is too old.
+// latestEvent returns changeKeyOf the current status, and a function that renders the event for a
+// topic. It refreshes the cached status if that is too old.
 func (s *server) latestEvent(ctx context.Context, t topic) (changeKey string, render func() (string, error)) {
 	cache := &s.eventCache
 	cache.mu.Lock()

@@ -11,8 +11,9 @@ import (
 
 // Limits of open connections.
 const (
-	// One Moogsoft instance sends at most 200 close requests at a time. This allows for twice that
-	// number, and a few browsers, behind one proxy.
+	// maxConnectionsPerNetwork limits one client address; see clientNetwork. One Moogsoft instance
+	// sends at most 200 close requests at a time. The limit allows for twice that number, and a few
+	// browsers, behind one proxy.
 	maxConnectionsPerNetwork = 500
 	// A process can open only a limited number of files, and SCOM, the destinations, the other
 	// nodes and the store need some of them.

@@ -16,7 +16,7 @@ func (s *server) maintenance(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, leadership)
 }
 
-// maintenancePage shows the leader, what maintenance would change, and the form. It changes nothing.
+// maintenancePage shows the leader, the effects of maintenance, and the form. It changes nothing.
 func (s *server) maintenancePage(w http.ResponseWriter, r *http.Request) {
 	request := maintenanceRequest{node: r.URL.Query().Get("node"), action: r.URL.Query().Get("action")}
 	s.renderMaintenance(w, r, http.StatusOK, request, nil)

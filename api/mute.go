@@ -22,8 +22,8 @@ var (
 	// the settings.
 	ErrMuteWindow = newStatusError(http.StatusConflict, "a weekly window is part of the settings",
 		"delete or change its entry on the Settings page, or with scomconnector config edit")
-	// ErrWitnessMute is returned on a witness. A mute can silence as much as the settings can, and
-	// a witness may not change those either.
+	// ErrWitnessMute is returned on a witness, a node that only votes. It may not change the
+	// settings, and a mute can silence as many alerts as the settings can.
 	ErrWitnessMute = newStatusError(http.StatusForbidden, "a witness cannot change mutes",
 		"use the Primary or the Secondary; nothing was changed")
 )

@@ -50,13 +50,13 @@ func (s *server) renderLivePage(ctx context.Context, name string, frame page.Fra
 // longer than rendering a page.
 type parsedSettings struct {
 	version   uint64
-	appliedAt time.Time // tells apart two versions that have the same number after a rejoin
+	appliedAt time.Time // nodes that led separately can each have made a version with this number
 	values    []page.Setting
 }
 
 // redactedSettingValues returns the values of the settings in use, as a client without the operator
-// token may see them. Operators get no more, because all clients of the event stream share one
-// rendering of a page.
+// token may see them. Operators get the same values, because all clients of the event stream share
+// one rendering of a page.
 func (s *server) redactedSettingValues(config v1.ConfigState) []page.Setting {
 	cached := s.settingsCache.Load()
 	if cached == nil || cached.version != config.Version || !cached.appliedAt.Equal(config.At) {
@@ -71,7 +71,7 @@ func (s *server) redactedSettingValues(config v1.ConfigState) []page.Setting {
 	return slices.Clone(cached.values)
 }
 
-// livePageHandler returns a handler for the named live page.
+// livePageHandler returns a handler for the named page of renderLivePage.
 func (s *server) livePageHandler(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		text, err := s.renderLivePage(r.Context(), name, s.lenientFrame(r))
@@ -79,8 +79,8 @@ func (s *server) livePageHandler(name string) http.HandlerFunc {
 	}
 }
 
-// overviewPage serves the Overview. With as=update it serves one update of any page, for a script
-// whose event stream does not work.
+// overviewPage serves the Overview. With as=update it serves one update of any page instead, which
+// the browser's script polls if the event stream does not work.
 func (s *server) overviewPage(w http.ResponseWriter, r *http.Request) {
 	frame := s.lenientFrame(r)
 	name := "overview"

@@ -10,7 +10,8 @@ import (
 
 // Rate limits for malformed and unauthorised requests.
 const (
-	// invalidBurst is how many may arrive at once, which leaves room for somebody who experiments.
+	// invalidBurst is how many such requests may arrive at once, which leaves room for somebody who
+	// experiments.
 	invalidBurst = 20
 	// invalidRefillInterval is the time after which one more is allowed.
 	invalidRefillInterval = 3 * time.Second

@@ -10,8 +10,8 @@ import (
 
 // routes returns the router for the API that openapi.yaml describes.
 func routes(s *server, metrics http.Handler) *mux.Router {
-	// Do not redirect paths with doubled slashes: moobots produce such paths, and do not follow
-	// redirects.
+	// Do not redirect paths with doubled slashes: Moogsoft's scripts for close requests produce
+	// such paths, and do not follow redirects.
 	r := mux.NewRouter().SkipClean(true)
 	r.NotFoundHandler = http.HandlerFunc(s.notFound)
 	r.MethodNotAllowedHandler = methodNotAllowed(r)
@@ -60,20 +60,20 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/config", s.requireOperator(writeTimeout, s.applyConfig)).Methods(http.MethodPut)
 	r.Handle("/api/v1/config/preview", s.requireOperator(writeTimeout, s.previewConfig)).Methods(http.MethodPost)
 	r.Handle("/api/v1/config/proxy-passwords",
-		s.requireOperator(tryTimeout, withJSONBody(s.proxyPasswords))).Methods(http.MethodPost)
-	r.Handle("/api/v1/config/test", s.requireOperator(tryTimeout, s.testConfig)).Methods(http.MethodPost)
+		s.requireOperator(remoteTimeout, withJSONBody(s.proxyPasswords))).Methods(http.MethodPost)
+	r.Handle("/api/v1/config/test", s.requireOperator(remoteTimeout, s.testConfig)).Methods(http.MethodPost)
 	r.Handle(parkedPath+"/retry", s.requireOperator(resendTimeout, s.retryParked)).Methods(http.MethodPost)
 	r.Handle(parkedPath, s.requireOperator(writeTimeout, s.removeParked)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/cursors/rewind", s.requireOperator(writeTimeout, withJSONBody(s.rewind))).Methods(http.MethodPost)
 	r.Handle("/api/v1/reconcile/confirm", s.requireOperator(writeTimeout, s.confirmVanished)).Methods(http.MethodPost)
 	r.Handle("/api/v1/compact", s.requireOperator(writeTimeout, s.compact)).Methods(http.MethodPost)
-	r.Handle("/api/v1/simulate", s.requireOperator(tryTimeout, s.simulate)).Methods(http.MethodPost)
-	r.Handle("/api/v1/alerts/{id}/send", s.requireOperator(tryTimeout, s.sendAlert)).Methods(http.MethodPost)
-	r.Handle("/api/v1/alerts/send-open", s.requireOperator(tryTimeout, withJSONBody(s.sendOpen))).Methods(http.MethodPost)
+	r.Handle("/api/v1/simulate", s.requireOperator(remoteTimeout, s.simulate)).Methods(http.MethodPost)
+	r.Handle("/api/v1/alerts/{id}/send", s.requireOperator(remoteTimeout, s.sendAlert)).Methods(http.MethodPost)
+	r.Handle("/api/v1/alerts/send-open", s.requireOperator(remoteTimeout, withJSONBody(s.sendOpen))).Methods(http.MethodPost)
 	r.Handle("/api/v1/mutes", s.requireOperator(writeTimeout, withJSONBody(s.addMute))).Methods(http.MethodPost)
-	r.Handle("/api/v1/mutes/preview", s.requireOperator(tryTimeout, withJSONBody(s.previewMute))).Methods(http.MethodPost)
+	r.Handle("/api/v1/mutes/preview", s.requireOperator(remoteTimeout, withJSONBody(s.previewMute))).Methods(http.MethodPost)
 	r.Handle("/api/v1/mutes/{id}", s.requireOperator(writeTimeout, s.endMute)).Methods(http.MethodDelete)
-	r.Handle("/api/v1/try", s.requireOperator(tryTimeout, withJSONBody(s.try))).Methods(http.MethodPost)
+	r.Handle("/api/v1/try", s.requireOperator(remoteTimeout, withJSONBody(s.try))).Methods(http.MethodPost)
 	r.Handle("/api/v1/maintenance", s.requireOperator(writeTimeout, withJSONBody(s.maintain))).Methods(http.MethodPost)
 	r.Handle("/api/v1/transfer", s.requireOperator(writeTimeout, withJSONBody(s.transferTo))).Methods(http.MethodPost)
 	r.Handle("/api/v1/takeover", s.requireOperator(takeoverTimeout, withJSONBody(s.takeOver))).Methods(http.MethodPost)

@@ -23,8 +23,8 @@ var (
 	// lists the destinations.
 	ErrUnknownDestination = newStatusError(http.StatusUnprocessableEntity, "the destination is missing or unknown",
 		"with scomconnector send, use --destination NAME")
-	// ErrNoSyncBack means that the request needs SyncBack at the destination, which the wrapping
-	// error names.
+	// ErrNoSyncBack means that the request needs the setting SyncBack, which reads a destination's
+	// alert states. The wrapping error names the destination.
 	ErrNoSyncBack = newStatusError(http.StatusUnprocessableEntity,
 		"it is unknown which alerts have ended at the destination",
 		"send single alerts with scomconnector send ID, or all open alerts with send --open")
@@ -90,7 +90,7 @@ func canonicalAlertID(typed string) (string, error) {
 
 // sendAction offers sendAlert as a page.
 var sendAction = pageAction{
-	title: "Send an alert now", targetFields: []string{"id", "destination"}, button: "Send it now", timeout: tryTimeout,
+	title: "Send an alert now", targetFields: []string{"id", "destination"}, button: "Send it now", timeout: remoteTimeout,
 	preview: func(_ *server, _ v1.Status, f formValues) ([]string, error) {
 		id, err := canonicalAlertID(f["id"])
 		if err != nil {

@@ -13,8 +13,8 @@ var ErrSimulationNotRun = newStatusError(http.StatusServiceUnavailable,
 	"the settings could not be simulated with SCOM's alerts",
 	"nothing was changed; the status page shows whether SCOM is reachable")
 
-// simulate reports what the settings in the body would do. It changes nothing, but needs write
-// access because it puts load on SCOM and evaluates expressions.
+// simulate makes a dry run of the settings in the body. It changes nothing, but needs write access
+// because it puts load on SCOM and evaluates the client's expressions.
 func (s *server) simulate(r *http.Request, _ string) (writeResult, error) {
 	text, err := readSettingsText(r)
 	if err != nil {

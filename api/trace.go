@@ -32,7 +32,7 @@ var (
 // maxQueryLength limits the search text, in characters.
 const maxQueryLength = 200
 
-// trace reports, as JSON, what happened to the alerts that match a search.
+// trace serves, as JSON, the outcomes of the alerts that match a search.
 func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 	q, err := parseTraceQuery(r.URL.Query())
 	if err != nil {
@@ -125,7 +125,8 @@ func (s *server) latestAlerts(ctx context.Context, f page.Frame) (string, error)
 
 // inPageZone sets the query's time zone to that of the page. The node's own zone is left unnamed,
 // which selects time.Local with its daylight saving rules; its abbreviation would give only a fixed
-// offset. A witness names its zone anyway, since another node runs the search.
+// offset. A witness names its zone anyway, because it keeps no record of alerts and another node
+// runs the search.
 func inPageZone(q v1.TraceQuery, view page.Alerts) v1.TraceQuery {
 	q.Zone, q.Offset = view.ZoneName()
 	if view.Zone == time.Local && view.Role != "Witness" {

@@ -43,7 +43,7 @@ func (s *server) try(r *http.Request, _ string, o v1.TryOrder) (writeResult, err
 	return writeResult{body: tried, auditText: "try " + o.What + ": " + tried.Text}, err
 }
 
-// previewTry describes what a manual retry would do.
+// previewTry returns the effects of a manual retry.
 func previewTry(_ *server, status v1.Status, f formValues) ([]string, error) {
 	var text []string
 	for _, next := range status.NextTries {

@@ -9,18 +9,20 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Timeouts of writes.
+// Timeouts of writes, that is, of requests that need an operator's access.
 const (
 	// An election and a commit take a few seconds, and so does a handover.
 	writeTimeout = 10 * time.Second
-	// A takeover may wait for a slow file share before its election.
+	// A takeover may wait for the shared folder in the setting ClaimDir, which can be slow, before
+	// its election.
 	takeoverTimeout = 20 * time.Second
-	// A destination's endpoint may take half a minute to respond, and another endpoint may be tried
-	// first.
+	// Resending a parked event waits for the destination. An endpoint may take half a minute to
+	// respond, and another endpoint may be tried first.
 	resendTimeout = 45 * time.Second
-	// A manual retry is awaited for 30 seconds, and an election may precede it. Other writes that
-	// wait for SCOM or a destination use this timeout too.
-	tryTimeout = 40 * time.Second
+	// remoteTimeout is for other writes that wait for SCOM, a destination or the other members. A
+	// manual retry of a server, for example, is awaited for 30 seconds, and an election may precede
+	// it.
+	remoteTimeout = 40 * time.Second
 )
 
 // writeResult is what a write handler returns for the response and the audit log.
@@ -68,12 +70,14 @@ func (s *server) executeWrite(r *http.Request, token string, hasToken bool, time
 	defer cancel()
 	result, err := h(r.WithContext(ctx), by)
 
-	for _, warning := range result.warnings { // also after an error: a test that was cut off may have sent the secret
+	// Log the warnings even after an error. They name secrets that go to a new host, and POST
+	// /api/v1/config/test may have sent those before it failed.
+	for _, warning := range result.warnings {
 		s.audit.log.Warn("operator write with a warning",
 			"who", by, "from", r.RemoteAddr, "what", result.auditText, "warning", warning)
 	}
 	if err != nil {
-		// Without the query, where somebody may have put a token.
+		// Leave out the URL's query, where somebody may have put a token.
 		auditText := cmp.Or(result.auditText, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200))
 		s.audit.log.Warn("operator write failed", "who", by, "from", r.RemoteAddr, "what", auditText, "error", err)
 		return writeResult{}, err

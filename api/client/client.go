@@ -36,8 +36,9 @@ const (
 	// Resending a parked event waits for the destination's response. The node gives up after 45
 	// seconds.
 	resendTimeout = 55 * time.Second
-	// A manual retry takes the node up to 40 seconds, as do the other calls that use this timeout.
-	tryTimeout = 50 * time.Second
+	// remoteTimeout is for other writes that wait for SCOM, a destination or the other members. The
+	// node gives up after 40 seconds.
+	remoteTimeout = 50 * time.Second
 	// A parked payload has up to 16 MiB, and twice that as text in JSON. Other responses are far
 	// smaller.
 	maxResponseBytes = 64 << 20
@@ -257,7 +258,7 @@ func responseError(base string, code int, body []byte) *Error {
 	if json.Unmarshal(body, &apiErr) == nil && apiErr.Error != "" {
 		return &Error{Code: code, Message: apiErr.Error, Hint: apiErr.Hint, Cause: apiErr.Cause}
 	}
-	// From net/http.
+	// This is the text with which net/http's server rejects plain HTTP on a TLS port.
 	if code == http.StatusBadRequest && bytes.HasPrefix(body, []byte("Client sent an HTTP request to an HTTPS server")) {
 		return &Error{Code: code, Message: base + " serves HTTPS, not HTTP", Hint: "write the address with https://"}
 	}

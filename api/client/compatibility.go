@@ -8,9 +8,9 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Compatibility reports what the members have stored. If release names an earlier release, the
-// result includes the reasons why that release would reject the settings. Nodes built from commit
-// 8674215 or earlier respond with 404.
+// Compatibility returns the formats of the members' stored data. If release names an earlier
+// release, the result includes the reasons why that release would reject the settings. Nodes built
+// from commit 8674215 or earlier respond with 404.
 func (c *Client) Compatibility(ctx context.Context, release string) (v1.Compatibility, error) {
 	return get[v1.Compatibility](ctx, c, "/api/v1/compatibility?release="+url.QueryEscape(release))
 }

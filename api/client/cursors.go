@@ -9,8 +9,8 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Cursors returns the pipelines' cursors. If to is not zero, each includes how much a rewind to
-// that time would send again.
+// Cursors returns the pipelines' cursors. If to is not zero, each includes the number of open
+// alerts that a rewind to that time would send again.
 func (c *Client) Cursors(ctx context.Context, to time.Time) ([]v1.Cursor, error) {
 	path := "/api/v1/cursors"
 	if !to.IsZero() {

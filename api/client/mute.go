@@ -35,7 +35,7 @@ func (c *Client) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePrevie
 		method:  http.MethodPost,
 		path:    "/api/v1/mutes/preview",
 		payload: withoutDefaults(o),
-		timeout: tryTimeout,
+		timeout: remoteTimeout,
 	}
 	preview, err := fetch[v1.MutePreview](ctx, c, req)
 	return preview, c.explainOldNode(ctx, o, err)
@@ -50,8 +50,9 @@ func withoutDefaults(o v1.MuteOrder) v1.MuteOrder {
 	return o
 }
 
-// explainOldNode names the node and its version if it has rejected the new fields of an order as
-// unknown, as 0.6.0 does. It returns any other error unchanged.
+// explainOldNode improves the error of a node that rejects a mute's Object or AtEnd as an unknown
+// field, as release 0.6.0 does: it names the node and its version. It returns any other error
+// unchanged.
 func (c *Client) explainOldNode(ctx context.Context, o v1.MuteOrder, err error) error {
 	rejection, ok := errors.AsType[*Error](err)
 	if !ok || !o.IsExtended() || rejection.Code != http.StatusBadRequest ||

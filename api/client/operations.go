@@ -14,8 +14,8 @@ func (c *Client) ConfirmVanished(ctx context.Context) (int, error) {
 	return v.Vanished, err
 }
 
-// Confirm is like ConfirmVanished, but returns the whole response. Both also confirm that the
-// alerts skipped after a restore need not be sent.
+// Confirm is like ConfirmVanished, but returns the whole response. Both also confirm that the open
+// alerts which were skipped when the cluster was rebuilt from a backup need not be sent.
 func (c *Client) Confirm(ctx context.Context) (v1.Vanished, error) {
 	return fetch[v1.Vanished](ctx, c, request{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
 }
@@ -23,7 +23,7 @@ func (c *Client) Confirm(ctx context.Context) (v1.Vanished, error) {
 // Try makes the leader retry an unreachable server now, and waits up to half a minute for the
 // result.
 func (c *Client) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	return fetch[v1.Tried](ctx, c, request{method: http.MethodPost, path: "/api/v1/try", payload: o, timeout: tryTimeout})
+	return fetch[v1.Tried](ctx, c, request{method: http.MethodPost, path: "/api/v1/try", payload: o, timeout: remoteTimeout})
 }
 
 // LogLevel returns the node's log level.

@@ -37,7 +37,7 @@ func (c *Client) ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([
 		method:  http.MethodPost,
 		path:    "/api/v1/config/proxy-passwords",
 		payload: o,
-		timeout: tryTimeout,
+		timeout: remoteTimeout,
 	})
 	return p.Proxies, err
 }
@@ -80,7 +80,7 @@ func (c *Client) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest
 		method:  http.MethodPost,
 		path:    "/api/v1/config/test",
 		body:    text,
-		timeout: tryTimeout,
+		timeout: remoteTimeout,
 	})
 	return t.Servers, err
 }

@@ -10,7 +10,7 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Trace reports what happened to the alerts that match q.
+// Trace returns the outcomes and timelines of the alerts that match q.
 func (c *Client) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	form := url.Values{"q": {q.Text}}
 	for name, value := range map[string]string{"what": q.What, "zone": q.Zone} {
@@ -41,7 +41,7 @@ func (c *Client) Send(ctx context.Context, o v1.SendOrder) (v1.Sent, error) {
 	if o.Destination != "" {
 		path += "?destination=" + url.QueryEscape(o.Destination)
 	}
-	return fetch[v1.Sent](ctx, c, request{method: http.MethodPost, path: path, timeout: tryTimeout})
+	return fetch[v1.Sent](ctx, c, request{method: http.MethodPost, path: path, timeout: remoteTimeout})
 }
 
 // SendOpen sends a destination all its open alerts again, as a new receiver would need. A pager
@@ -51,11 +51,11 @@ func (c *Client) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, err
 		method:  http.MethodPost,
 		path:    "/api/v1/alerts/send-open",
 		payload: o,
-		timeout: tryTimeout,
+		timeout: remoteTimeout,
 	})
 }
 
-// Simulate reports what the settings in text would do with SCOM's alerts. It changes nothing.
+// Simulate makes a dry run of the settings in text with SCOM's alerts. It changes nothing.
 func (c *Client) Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error) {
 	path := "/api/v1/simulate"
 	switch {
@@ -64,5 +64,5 @@ func (c *Client) Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) 
 	case q.List:
 		path += "?list=true"
 	}
-	return fetch[v1.Simulation](ctx, c, request{method: http.MethodPost, path: path, body: text, timeout: tryTimeout})
+	return fetch[v1.Simulation](ctx, c, request{method: http.MethodPost, path: path, body: text, timeout: remoteTimeout})
 }

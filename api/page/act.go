@@ -3,7 +3,7 @@ package page
 // Outcome is the result of a submitted form, or the error for a URL that names something unknown.
 type Outcome struct {
 	Refused    bool      // the request was rejected
-	Away       bool      // the action was attempted, but failed
+	Away       bool      // the action was attempted, but the server or destination did not accept it
 	Warning    string    // set if the action succeeded with a risk, such as that delivery may stop
 	Text, Next string    // what happened, and what to do next
 	Mute       *MuteForm // the mute that was just added, if its form could not show the matching alerts; otherwise nil
@@ -39,7 +39,7 @@ type Radio struct {
 	Value, Label, Hint string
 }
 
-// Access describes what the user needs in order to submit a form.
+// Access holds the conditions for submitting a form.
 type Access struct {
 	Barred    string // why the form would be rejected from the user's address; empty if it would not
 	AsksToken bool   // the form needs the operator token
@@ -62,14 +62,14 @@ type Form struct {
 	Frame
 	Title   string
 	Outcome *Outcome          // nil until the form is submitted
-	Outlook []string          // sentences that describe what the action would do
+	Outlook []string          // sentences on the action's effects
 	Mute    *MuteForm         // nil for actions that do not concern a mute
 	Hidden  map[string]string // hidden fields, by name
 	Ask     *Choice           // an input that is needed before the action can be previewed
 	Choices []Choice
 	Button  string // label of the submit button; if empty, the form is not shown
 	Access  Access
-	Code    string // confirmation code, which the form sends back
+	Code    string // one-time code against cross-site requests, which the form sends back
 	Path    string // URL path to which the form is submitted
 }
 

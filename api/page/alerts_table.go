@@ -118,13 +118,13 @@ func destinationNames(configured []v1.Pipeline, lines []v1.TracedAlert) []string
 func outcomeOf(traced *v1.TracedAlert) outcome {
 	_, name, _ := strings.Cut(traced.Pipeline, "/")
 	o := outcome{Fate: traced.Fate, Word: traced.Word, Where: cmp.Or(name, traced.Pipeline)}
-	// The receipt of an earlier change must not look like a delivery of the last one.
+	// Do not show "Delivered" if the destination has accepted only an earlier change of the alert.
 	latestUnconfirmed := traced.LatestDelivery == v1.DeliveryUnconfirmed || traced.LatestDelivery == v1.DeliveryNone
 	if o.Fate == v1.TracedDelivered && !traced.Removed && latestUnconfirmed {
 		o.Fate = v1.TracedWaiting
 		o.Word = "Unconfirmed"
 	}
-	if o.Word == v1.WordDelivered || o.Word == v1.WordReminded { // even if a later repeat was not sent
+	if o.Word == v1.WordDelivered || o.Word == v1.WordReminded { // the destination has the alert, even if a later repeat was not sent
 		o.Fate = v1.TracedDelivered
 	}
 	o.isProblem = o.Fate == v1.TracedParked || o.Fate == v1.TracedWaiting || o.Fate == v1.TracedLate

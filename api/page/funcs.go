@@ -19,7 +19,8 @@ import (
 // or its remedy, should go through "coded", which also converts its times to the page's zone.
 func templateFuncs(c *clock) template.FuncMap {
 	return template.FuncMap{
-		// Trusted: embedded files, whose hash is in the policy.
+		// The stylesheet is trusted: it is embedded, and its hash is in the Content Security
+		// Policy.
 		"style": func() template.CSS { return template.CSS(stylesheet) },
 
 		"number": human.Number,
@@ -113,7 +114,7 @@ func latencyText(ms float64) string {
 	return millisText(ms)
 }
 
-// RequestedChange describes the change that a close request asks for.
+// RequestedChange returns a close request's change in a few words, such as "close, set Owner".
 func RequestedChange(e v1.OutboxEntry) string {
 	text := fmt.Sprintf("resolution state %d", e.State)
 	switch e.State {

@@ -34,8 +34,9 @@ type helpTopic struct {
 	Causes   []helpCause
 }
 
-// helpCause is one row of the table in package wording. A text is empty if the row does not define
-// it. NonLAMAction is the action for destinations other than a LAM, if that differs from Action.
+// helpCause is one row of package wording's table of faults and their messages. A text is empty if
+// the row does not define it. NonLAMAction is the action for destinations other than Moogsoft's (a
+// LAM), if that differs from Action.
 type helpCause struct {
 	Anchor                            string
 	Explanation, Action, NonLAMAction template.HTML

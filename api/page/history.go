@@ -109,7 +109,8 @@ func newHistoryView(f Frame, h v1.History) historyView {
 	return view
 }
 
-// headline states the uptime, and the outage that matters most: the ongoing or the longest.
+// headline states the uptime, and the outage that matters most: the ongoing one, or else the
+// longest.
 func (t *timeline) headline(a availability) string {
 	uptime := "Uptime " + a.uptime() + ". "
 	n := len(a.outages)

@@ -12,10 +12,10 @@ type Maintenance struct {
 	Frame
 	Outcome      *Outcome // nil until a form is submitted
 	Node, Action string   // requested by the URL, or by a rejected form
-	Sticky       bool
+	Sticky       bool     // the checkbox that makes the maintenance survive a restart is ticked
 	Access       Access
-	Code         string // confirmation code of the maintenance form
-	TakeoverCode string // confirmation code of the takeover form
+	Code         string // one-time code of the maintenance form
+	TakeoverCode string // one-time code of the takeover form
 }
 
 // maintenanceView is the data for maintenance.html.

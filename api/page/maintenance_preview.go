@@ -8,8 +8,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// TakeoverLoss returns sentences that describe what may be lost or repeated if the node of this
-// status takes over. They do not include s.Takeover.Warnings.
+// TakeoverLoss returns sentences on the data that may be lost or sent twice if the node of this
+// status is forced to lead without a quorum. They do not include s.Takeover.Warnings.
 func TakeoverLoss(s v1.Status) []string {
 	age := "This node has not heard from a leader since it started, so the age of its copy of the state is not known."
 	if lastContact := s.Takeover.LastHeard; !lastContact.IsZero() {
@@ -31,8 +31,8 @@ func maintenanceEndText(sticky bool) string {
 	return "Its maintenance ends when it restarts (after a crash, 5 minutes later), or when you end it."
 }
 
-// maintenancePreview describes what starting or ending a node's maintenance would do, as far as
-// this node can tell.
+// maintenancePreview holds the effects of starting or ending a node's maintenance, as far as this
+// node can tell.
 type maintenancePreview struct {
 	Node    string
 	Action  string // "leave" if the node is in maintenance, otherwise "enter"
@@ -65,7 +65,7 @@ func maintenancePreviews(s v1.Status) []maintenancePreview {
 	return previews
 }
 
-// HandoverPreview describes what a planned failover would do. The cluster must have a leader, and
+// HandoverPreview returns the effects of a planned failover. The cluster must have a leader, and
 // another node that could lead.
 func HandoverPreview(s v1.Status) []string {
 	successor, _ := safety.Successor(&s, s.Leader)
@@ -95,8 +95,8 @@ func readinessCheckText(node string) string {
 	return fmt.Sprintf("If %s cannot reach SCOM and a destination, this is refused unless forced.", node)
 }
 
-// previewEnterMaintenance describes what starting a node's maintenance would do, and reports
-// whether the request would be rejected.
+// previewEnterMaintenance returns the effects of starting a node's maintenance, and whether the
+// request would be rejected.
 func previewEnterMaintenance(s v1.Status, m v1.Member) (text string, refused bool) {
 	if blocker := safety.CheckStop(&s, m); blocker != nil {
 		return fmt.Sprintf("It is not safe to stop %s. %s", m.Node, rejectionText(blocker)), true

@@ -25,7 +25,7 @@ type mutesView struct {
 // muteRow is a mute with its texts for display.
 type muteRow struct {
 	v1.Mute
-	What         string // what the mute selects
+	What         string // the mute's selection, in words
 	HeldBackText string // the number of muted alerts, in words; empty if only alarms are muted
 	EndingText   string // see MuteEnding
 	EndURL       string // empty for a weekly window, and on a witness
@@ -42,7 +42,8 @@ func (f Frame) muteRows(mutes []v1.Mute) []muteRow {
 	return rows
 }
 
-// MuteEnding describes what is sent when the mute ends. It returns "" if only alarms are muted.
+// MuteEnding returns a sentence on the alerts that are sent when the mute ends. It returns "" if
+// the mute covers only the connector's own alarms.
 func MuteEnding(m v1.Mute) string {
 	switch {
 	case !m.MutesAlerts():
@@ -106,12 +107,12 @@ func (a Alerts) muteURL(r *alertRow) string {
 }
 
 // maxLinkedText limits a name or an object in muteURL, in bytes, so that the URL fits into a
-// request header. A text that is cut to this length is still too long for the form, so a truncated
-// text is never offered.
+// request header. It exceeds the mute form's own limits, so the form never offers to mute a text
+// that was truncated here.
 const maxLinkedText = 1024
 
-// wasDelivered reports whether the destination has the alert. It also checks Fate, because Delivery
-// is not confirmed in the list of the latest alerts.
+// wasDelivered reports whether the destination has the alert. It also checks Fate, because only a
+// search sets Delivery to confirmed, and the list of the latest alerts does not.
 func (l outcomeLine) wasDelivered() bool {
 	return l.Traced.Delivery == v1.DeliveryConfirmed || l.Fate == v1.TracedDelivered || l.Fate == v1.TracedLate
 }
@@ -119,7 +120,7 @@ func (l outcomeLine) wasDelivered() bool {
 // MuteForm is the mute-specific content of the forms that add and end a mute. Its texts may come
 // from untrusted sources, and are shown verbatim.
 type MuteForm struct {
-	What    string      // what an existing mute selects
+	What    string      // an existing mute's selection, in words
 	Comment string      // the existing mute's comment
 	Scopes  []MuteScope // the choices for a new mute
 	Sent    bool        // the alert from which the form was opened has already been sent
@@ -134,7 +135,8 @@ type MuteForm struct {
 // Unlisted returns the number of matching alerts that the preview does not list.
 func (f MuteForm) Unlisted() int { return f.Preview.Open + f.Preview.Closed - len(f.Preview.Alerts) }
 
-// MuteScope is a radio button that chooses what to mute.
+// MuteScope is a radio button that chooses how widely a new mute selects, such as "Everything on
+// this host". Name is its value in the form, and What is its selection in words.
 type MuteScope struct {
 	Name, Label, What string
 	Reach             string // describes which other alerts the scope covers

@@ -110,8 +110,8 @@ type deliveryCount struct {
 	Sent  uint64
 }
 
-// Busiest returns the destination that has accepted the most changes, or nil if no other
-// destination has accepted any. The Overview shows this count because the total counts a change
+// Busiest returns the destination that has accepted the most changes, or nil unless several
+// destinations have accepted some. The Overview shows this count because the total counts a change
 // once for each destination.
 func (o overviewView) Busiest() *deliveryCount {
 	var busiest deliveryCount

@@ -21,7 +21,7 @@ func (v scomView) ServerState(c v1.Console) state {
 	return serverState(c.State, c.InUse, slices.ContainsFunc(v.SCOM, func(c v1.Console) bool { return c.InUse }))
 }
 
-// Requested describes the change that a completed close request asked for.
+// Requested returns a completed close request's change in a few words.
 func (scomView) Requested(e v1.SettledEntry) string {
 	return RequestedChange(v1.OutboxEntry{State: e.State, Fields: e.Fields})
 }

@@ -18,7 +18,8 @@ type Settings struct {
 	Shown    v1.Settings // the displayed version
 	Values   []Setting   // the values of the displayed version
 	Versions []v1.SettingsVersion
-	Kept     map[uint64][]Setting // the values of each kept version, by version number
+	// Kept holds the values of each version that the cluster still stores, by version number.
+	Kept map[uint64][]Setting
 }
 
 // Setting is one key with its value.
@@ -86,7 +87,7 @@ func (Settings) AuthorText(author string) string { return clientPort.ReplaceAllS
 const maxListedChanges = 5
 
 // Changes lists the keys and entries in which a version differs from its predecessor. It returns ""
-// if either version is not kept.
+// if either version is missing from Kept.
 func (s Settings) Changes(version uint64) string {
 	before := withNamedEntries(s.Kept[version-1])
 	after := withNamedEntries(s.Kept[version])

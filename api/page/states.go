@@ -166,8 +166,8 @@ func nodeState(s *v1.Status, m v1.Member) (state, string) {
 	return stateStandby, "ready for a failover"
 }
 
-// destinationState returns the destination's state as the status reports it, without evaluating it
-// again. The pages use one label for a healthy destination, although the JSON has three.
+// destinationState converts the state that the status reports for a destination into a label and a
+// colour. The status has three names for a healthy state, and the pages show all as "Up to date".
 func destinationState(d v1.Destination) state {
 	switch {
 	case d.Condition == v1.ConditionOK || d.State == "Idle":

@@ -46,7 +46,8 @@ func (t *timeline) drawStates(b *strings.Builder, y, height int, from, to time.T
 			}
 			left := max(span.From.Sub(from).Seconds()/totalSeconds, 0) * viewWidth
 			right := min(span.To.Sub(from).Seconds()/totalSeconds, 1) * viewWidth
-			// Widen to the left, to keep the current state visible.
+			// Widen a short fault to the left, so that it does not hide the current state at the
+			// right edge.
 			if span.Level != v1.OK && right-left < minFaultWidth*viewWidth {
 				left = max(right-minFaultWidth*viewWidth, 0)
 				right = left + minFaultWidth*viewWidth

@@ -137,7 +137,7 @@ func Successor(s *v1.Status, node string) (next v1.Member, exists bool) {
 	return next, exists
 }
 
-// checkQuorum checks that next could lead without the stopped member.
+// checkQuorum checks that next would have the votes to lead without the stopped member.
 func checkQuorum(status *v1.Status, stopped, next v1.Member) *Blocker {
 	switch isPair := len(status.Members) == 2; {
 	case next.Part != "", !stopped.Voter: // with etcd (Part is set), the quorum is etcd's; a non-voter takes no vote away
@@ -159,7 +159,8 @@ func checkQuorum(status *v1.Status, stopped, next v1.Member) *Blocker {
 		if m.Voter {
 			voters++
 		}
-		// The leader's links count too, so that every node reaches the same result.
+		// A member that the leader cannot reach counts as absent too, so that every node reaches
+		// the same result.
 		switch absent := cmp.Or(CheckPresent(status, m), CheckLink(next, m), CheckLink(status.Member(status.Leader), m)); {
 		case m.Node == stopped.Node:
 		case absent != nil:

@@ -2,7 +2,7 @@ package v1
 
 import "time"
 
-// Console is the status of one SCOM web console.
+// Console is the status of one SCOM web console, a server from which the connector reads alerts.
 type Console struct {
 	Name     string `json:"name"`
 	URL      string `json:"url"`
@@ -18,16 +18,17 @@ type Console struct {
 	Do         string    `json:"do,omitempty"`        // the remedy for LastError
 	LastFailed time.Time `json:"lastFailed,omitzero"` // time of LastError
 	Cause      string    `json:"cause,omitempty"`     // machine-readable cause of LastError
-	Warning    string    `json:"warning,omitempty"`
-	LastTry    time.Time `json:"lastTry,omitzero"` // last query or probe, whatever its result
-	NextTry    time.Time `json:"nextTry,omitzero"` // next probe, if one is scheduled
+	Warning    string    `json:"warning,omitempty"`   // problems that an operator should fix, apart from LastError
+	LastTry    time.Time `json:"lastTry,omitzero"`    // last query or probe, whatever its result
+	NextTry    time.Time `json:"nextTry,omitzero"`    // next probe, if one is scheduled
 	// Features lists the console's optional features, as of the responding node's last logon there.
 	// It is nil before the first logon.
 	Features *ConsoleFeatures `json:"features,omitempty"`
 }
 
-// ConsoleFeatures describes the features that differ between versions of SCOM. The six fields from
-// CSRF to UTCColumns are "yes", "no" or "unknown".
+// ConsoleFeatures holds the features of a console's API that differ between versions of SCOM. The
+// six fields from CSRF to UTCColumns say whether the console has that feature: "yes", "no" or
+// "unknown".
 type ConsoleFeatures struct {
 	LogOn           time.Time `json:"logOn,omitzero"` // time of the logon at which the features were detected
 	Version         string    `json:"version"`        // SCOM's version in words, as far as it can be detected
@@ -40,5 +41,5 @@ type ConsoleFeatures struct {
 	ResetMonitor    string    `json:"resetMonitorByAlertId"`
 	UTCColumns      string    `json:"utcColumns"`
 	DateForm        string    `json:"dateForm"` // date format in queries: iso, space or us
-	Times           string    `json:"times"`    // the evidence that the times in rows are UTC
+	Times           string    `json:"times"`    // in words, whether the times in SCOM's responses were verified to be UTC
 }

@@ -11,15 +11,17 @@ type CursorList struct {
 	Cursors []Cursor `json:"cursors"`
 }
 
-// Cursor is a pipeline's position: the time in SCOM up to which it has delivered every change.
+// Cursor is a pipeline's position: the time in SCOM up to which it has delivered every change to
+// its destination. A rewind moves it back, so that the later changes are sent again.
 type Cursor struct {
 	Pipeline   string    `json:"pipeline"`
 	Cursor     time.Time `json:"cursor"`     // by SCOM's clock
 	Earliest   time.Time `json:"earliest"`   // earliest time to which the cursor can be rewound
 	Rewinds    uint64    `json:"rewinds"`    // how often the cursor was rewound
-	Remembered int       `json:"remembered"` // entries that the pipeline stores, including those of unsent alerts
-	// Again counts the open alerts that a rewind to the query's ?to=TIME would send again. Closed
-	// and skipped alerts are not counted. Again is 0 without ?to.
+	Remembered int       `json:"remembered"` // size of the pipeline's table of known alerts, sent or not
+	// Again counts the open alerts that a rewind to the time in the URL's parameter "to" would send
+	// again. It leaves out closed alerts, and alerts that were skipped instead of sent. It is 0
+	// without that parameter.
 	Again int `json:"again"`
 }
 
@@ -27,8 +29,8 @@ type Cursor struct {
 // clock, and a displayed time or "7d" should stay valid while the operator decides.
 const RewindSlack = time.Hour
 
-// OfEvents reports whether the cursor belongs to a pipeline of SCOM's events. The cluster does not
-// remember sent events, so Again does not count them.
+// OfEvents reports whether the cursor's pipeline carries SCOM's events rather than its alerts. The
+// cluster does not remember sent events, so Again does not count them.
 func (c Cursor) OfEvents() bool { return strings.HasPrefix(c.Pipeline, "events/") }
 
 // Accepts returns nil if the cursor can be rewound to the given time. Otherwise the error gives the

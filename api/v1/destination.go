@@ -10,12 +10,13 @@ type Destination struct {
 	State     string    `json:"state"` // "Up to date", "Catching up", "Retrying", "Down", ...
 	Condition Condition `json:"condition"`
 	Detail    string    `json:"detail"` // the backlog, the last alert or the cause of a fault, as of Status.Time
-	// The destination is PagerDuty, or a webhook with the setting Pages; false from releases up to 0.5.0.
+	// Pager is set if the destination pages people: it is PagerDuty, or a webhook with the setting
+	// Pages. It is false from releases up to 0.5.0.
 	Pager bool `json:"pager,omitempty"`
 }
 
-// Label returns the destination's display name. The destination "default", which holds the LAMs
-// that name no destination, is displayed under its product's name.
+// Label returns the destination's display name. The destination "default", which holds the servers
+// whose settings name no destination, is displayed as its Product.
 func (d Destination) Label() string {
 	if d.Name == "default" && d.Product != "" {
 		return d.Product
@@ -42,14 +43,14 @@ type LAM struct {
 	Destination string    `json:"destination"`
 	Type        string    `json:"type"` // the Type in the settings: "lam", "webhook", ...
 	InUse       bool      `json:"inUse"`
-	State       string    `json:"state"`           // as in Console
+	State       string    `json:"state"`           // "ok", "failing", "unknown" or "reachable"; see Console.State
 	LastOK      time.Time `json:"lastOk,omitzero"` // last success, under this or an earlier leader; zero if unknown
 	LatencyMS   float64   `json:"latencyMs"`
 	LastError   string    `json:"lastError"`
 	Brief       string    `json:"brief,omitempty"`     // LastError in a few words, to follow the name
 	Do          string    `json:"do,omitempty"`        // the remedy for LastError
 	LastFailed  time.Time `json:"lastFailed,omitzero"` // time of LastError
-	Warning     string    `json:"warning,omitempty"`
+	Warning     string    `json:"warning,omitempty"`   // problems that an operator should fix, apart from LastError
 }
 
 // IsLAM reports whether the server is a Moogsoft LAM. A leader of an older release supports only

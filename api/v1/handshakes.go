@@ -23,7 +23,7 @@ const (
 	HandshakeAborted           HandshakeFault = "aborted"
 	HandshakePlainHTTP         HandshakeFault = "plain_http"
 	HandshakeClientCertificate HandshakeFault = "client_certificate" // missing, expired, or not signed by Tls.CaFile
-	// Such as TLS before 1.2; the log has the error at level DEBUG.
+	// Any other cause, such as a TLS version before 1.2. The log has the error at level DEBUG.
 	HandshakeOther HandshakeFault = "other"
 )
 
@@ -33,7 +33,7 @@ func HandshakeFaults() []HandshakeFault {
 		HandshakeOther}
 }
 
-// Words describes the cause for display.
+// Words returns the cause for display.
 func (f HandshakeFault) Words() string {
 	switch f {
 	case HandshakeUntrusted:

@@ -5,7 +5,8 @@ import "time"
 // NoNode is the Level of a period in which no node was running.
 const NoNode Level = "none"
 
-// History describes the cluster's health and throughput over the last 24 hours and the last week.
+// History is the cluster's health and throughput over the last 24 hours and the last week. In its
+// counts, a "change" is a new or modified alert in SCOM.
 type History struct {
 	Time  time.Time `json:"time"`           // when the response was made
 	Since time.Time `json:"since,omitzero"` // start of the history; zero if there is no history yet
@@ -16,13 +17,13 @@ type History struct {
 	// FineSlots cover the whole history while it is too short to fill a chart with Slots.
 	FineSlots   []HistorySlot `json:"fineSlots,omitempty"`
 	FineMinutes int           `json:"fineMinutes,omitempty"` // length of each of the FineSlots
-	// Faults are the faults of the last 8 days. Faults that stopped delivery come first, and within
-	// each group the newest.
+	// Faults are the faults of the last 8 days: first those that stopped delivery, then the others.
+	// Each group is sorted newest first.
 	Faults []HistoryFault `json:"faults"`
 	Hour   HistoryHour    `json:"hour"` // outcomes of the last hour's changes
 }
 
-// HistorySpan is a period in which the level and the leaders did not change.
+// HistorySpan is a period in which neither the health (Level) nor the leaders changed.
 type HistorySpan struct {
 	From    time.Time `json:"from"`
 	To      time.Time `json:"to"`
@@ -50,7 +51,7 @@ type HistoryFault struct {
 	Why          string    `json:"why"`          // all causes in one text
 	Late         int       `json:"late"`         // alerts that the fault delayed
 	DelaySeconds float64   `json:"delaySeconds"` // longest delay of a delivery
-	Now          bool      `json:"now"`          // the fault continues
+	Now          bool      `json:"now"`          // the fault is still in effect
 	CaughtUp     bool      `json:"caughtUp"`     // everything that SCOM returned for this period has been delivered
 	// Causes lists each cause once, in the order of appearance.
 	Causes []HistoryCause `json:"causes,omitempty"`
@@ -65,19 +66,19 @@ type HistoryCause struct {
 // HistoryHour counts the outcomes of the last hour's alert changes. A change counts once for each
 // destination.
 type HistoryHour struct {
-	Known      bool           `json:"known"` // the counts are valid; they come from the responding node's record of alerts
-	More       bool           `json:"more"`  // there were more changes than could be counted
+	Known      bool           `json:"known"` // the counts are valid: the responding node could read its record of alerts
+	More       bool           `json:"more"`  // the hour had too many changes to count, so the counts are lower bounds
 	Read       int            `json:"read"`  // sum of the next six fields
 	Delivered  int            `json:"delivered"`
 	HeldBack   int            `json:"heldBack"` // filtered out
 	Muted      int            `json:"muted,omitempty"`
 	NothingNew int            `json:"nothingNew"` // not sent, because the destination needed no update
-	Parked     int            `json:"parked"`
-	Waiting    int            `json:"waiting"`
-	Late       int            `json:"late"`  // the part of Delivered that arrived late
-	To         []HistoryCount `json:"to"`    // Delivered, by the server that accepted the change
-	By         []HistoryCount `json:"by"`    // HeldBack, by the part of the Filter that excluded the change
-	Quiet      []HistoryCount `json:"quiet"` // NothingNew, by reason
+	Parked     int            `json:"parked"`     // rejected, and kept for an operator
+	Waiting    int            `json:"waiting"`    // not delivered yet
+	Late       int            `json:"late"`       // the part of Delivered that arrived more than a minute late
+	To         []HistoryCount `json:"to"`         // Delivered, by the server that accepted the change
+	By         []HistoryCount `json:"by"`         // HeldBack, by the part of the Filter that excluded the change
+	Quiet      []HistoryCount `json:"quiet"`      // NothingNew, by reason
 	// HeldFrom breaks HeldBack down by destination.
 	HeldFrom []HistoryCount `json:"heldFrom,omitempty"`
 	// Changes counts each change once, however many destinations there are.
@@ -94,7 +95,7 @@ type HistoryCount struct {
 	Count int    `json:"count"`
 }
 
-// HistoryMinute is one minute of the history, as a row of the exported table.
+// HistoryMinute is one minute of the history, as a row of the CSV export.
 type HistoryMinute struct {
 	HistorySlot
 	StoppedSeconds  int

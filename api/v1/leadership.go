@@ -9,7 +9,7 @@ type Leadership struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// MaintenanceOrder is the body of POST /api/v1/maintenance.
+// MaintenanceOrder is the body of POST /api/v1/maintenance. A node in maintenance does not lead.
 type MaintenanceOrder struct {
 	Node   string `json:"node"`   // empty means the node that receives the request
 	Action string `json:"action"` // "enter" or "leave"
@@ -17,13 +17,14 @@ type MaintenanceOrder struct {
 	Sticky bool   `json:"sticky"` // with "enter": the maintenance survives a restart
 }
 
-// TransferOrder is the body of POST /api/v1/transfer.
+// TransferOrder is the body of POST /api/v1/transfer, which hands leadership to another node.
 type TransferOrder struct {
 	To    string `json:"to"`    // empty means the only other node that can lead
 	Force bool   `json:"force"` // proceed even if that node is not ready; see Member.NotReady
 }
 
-// TakeoverOrder is the body of POST /api/v1/takeover.
+// TakeoverOrder is the body of POST /api/v1/takeover, which makes the receiving node the leader
+// without a quorum.
 type TakeoverOrder struct {
 	Force bool `json:"force"` // proceed even if data may be lost
 }

@@ -11,7 +11,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// The values of Member.Part.
+// The values of Member.Part, which says how a member takes part in a cluster that uses etcd.
 const (
 	PartReady   = "ready"          // the member could lead
 	PartWithout = "without etcd"   // the member runs, but cannot use etcd
@@ -24,7 +24,7 @@ const CauseRetired = "retired"
 // Member is one node of the cluster, as seen by the responding node.
 type Member struct {
 	Node        string    `json:"node"`
-	Role        string    `json:"role"`
+	Role        string    `json:"role"` // "Primary", "Secondary" or "Witness"; empty if no node.json lists the member
 	URL         string    `json:"url"`
 	Host        string    `json:"host,omitempty"` // host of the member's ClusterAddress; empty from releases up to 854f264
 	Voter       bool      `json:"voter"`          // the member has a Raft vote; with etcd, it reaches etcd and could lead
@@ -33,11 +33,11 @@ type Member struct {
 	LastContact time.Time `json:"lastContact,omitzero"`
 	Version     string    `json:"version"`
 	Maintenance bool      `json:"maintenance"` // the member must not lead
-	Sticky      bool      `json:"sticky"`      // only an operator can end the maintenance
+	Sticky      bool      `json:"sticky"`      // the maintenance survives a restart; only an operator can end it
 	Behind      uint64    `json:"behind"`      // log entries that the responding node has applied and the member has not
 	Fault       string    `json:"fault"`       // why the member is unreachable; empty while it is reachable
-	// Slow is set if the member's machine is known to be too slow for the cluster's Timing. The
-	// text completes a sentence that begins with "its machine".
+	// Slow is set if the member's machine is known to be too slow for the timeouts of the setting
+	// Timing. The text completes a sentence that begins with "its machine".
 	Slow string `json:"slow"`
 	// NotReady is the reason why a planned handover to the member needs force: the member cannot
 	// reach SCOM or a destination, lacks a file or a secret, or has a different SCOM password from
@@ -49,8 +49,10 @@ type Member struct {
 	WhyUnsafe  string `json:"whyUnsafe,omitempty"` // the reason, if SafeToStop is false
 	// Unreached lists the members that this member cannot reach, separated by spaces. It is not a
 	// slice, because a Member must stay comparable.
-	Unreached  string `json:"unreached,omitempty"`
-	ClaimFault string `json:"claimFault,omitempty"` // why the member cannot use the shared folder in the setting ClaimDir
+	Unreached string `json:"unreached,omitempty"`
+	// ClaimFault is the reason why the member cannot use the shared folder in the setting ClaimDir.
+	// One node of a pair needs that folder to continue without the other.
+	ClaimFault string `json:"claimFault,omitempty"`
 	// Retired is "removed" or "replaced" if the member's machine has left the cluster, although the
 	// responding node still lists it.
 	Retired string `json:"retired,omitempty"`

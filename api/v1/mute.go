@@ -8,14 +8,14 @@ import (
 // MuteSelection is what a mute covers. An alert must match each of Host, Alert, Object and
 // Destination that is given.
 type MuteSelection struct {
-	Host        string `json:"host,omitempty"`        // a pattern, as in the setting Computers
-	Alert       string `json:"alert,omitempty"`       // the whole name, in any letter case
+	Host        string `json:"host,omitempty"`        // a host name or a pattern such as web*, as in the setting Computers
+	Alert       string `json:"alert,omitempty"`       // the alert's whole name, in any letter case
 	Object      string `json:"object,omitempty"`      // the whole object as an alert's title shows it, in any letter case
 	Destination string `json:"destination,omitempty"` // name of the only destination that is muted
 	All         bool   `json:"all,omitempty"`         // confirms that every alert is to be muted
-	// Alarms mutes the connector's alarms scom-outage, scom-logon and noleader, and
-	// destination-outage for any destination but a pager. If the only other field set is
-	// Destination, the mute covers no alert.
+	// Alarms mutes the alarms that the connector raises about itself: scom-outage, scom-logon,
+	// noleader, and destination-outage unless the failing destination is a pager. If no other field
+	// but Destination is set, the mute covers only these alarms, and no alert.
 	Alarms bool `json:"alarms,omitempty"`
 }
 
@@ -51,18 +51,19 @@ func (s MuteSelection) String() string {
 	return OneLine(text)
 }
 
-// AtEnd selects which of the open, muted alerts are sent when their mute ends.
+// AtEnd selects which of the open, muted alerts are sent when their mute ends. In SCOM, a monitor's
+// alert closes when the monitor recovers, but a rule's alert stays open after its failure is over.
 type AtEnd string
 
 // The choices of AtEnd. The empty string means AtEndAll.
 const (
 	AtEndAll AtEnd = "all"
-	// With AtEndMonitors, a pager gets only the alerts of SCOM's monitors. A SCOM rule that failed
-	// during the mute pages at its next failure.
+	// With AtEndMonitors, a destination that pages people gets only the alerts of monitors. A rule
+	// that failed during the mute pages at its next failure.
 	AtEndMonitors AtEnd = "monitors"
 )
 
-// Effect describes, in whole sentences, what is sent when a mute with this choice ends.
+// Effect returns whole sentences on the alerts that are sent when a mute with this choice ends.
 func (a AtEnd) Effect() string {
 	if a == AtEndMonitors {
 		return "When the mute ends, a pager gets the open alerts of monitors. " +
@@ -72,9 +73,9 @@ func (a AtEnd) Effect() string {
 	return "When the mute ends, the open alerts that it held back are sent, also those of rules whose failure is over."
 }
 
-// RepeatsNote explains what happens when a SCOM rule's alert repeats during an operator's mute,
-// with either AtEnd. It does not apply to a weekly window, which with AtEndAll sends such a repeat
-// at its end.
+// RepeatsNote tells the user that the repeats of a SCOM rule's alert are dropped during an
+// operator's mute, with either AtEnd. It does not apply to a weekly window, which with AtEndAll
+// sends such a repeat at its end.
 const RepeatsNote = "If a rule's alert was already sent, its repeats during the mute are dropped. " +
 	"It pages at the rule's next failure after the mute, if the destination has RemindMinutes."
 
@@ -90,13 +91,13 @@ type Mute struct {
 	AtEnd    AtEnd     `json:"atEnd,omitempty"`    // left out for AtEndAll
 	Schedule string    `json:"schedule,omitempty"` // set for a window, such as "Mon-Fri 08:00-18:00 Europe/Berlin"
 	By       string    `json:"by,omitempty"`       // who set the mute
-	Comment  string    `json:"comment,omitempty"`
-	// HeldBack counts the open alerts that will be sent when the mute ends, including postponed
-	// reminders. An alert under several mutes counts for the mute that ends last. HeldBack is nil
-	// if the leader has not reported a count.
+	Comment  string    `json:"comment,omitempty"`  // the operator's note
+	// HeldBack counts the open alerts that will be sent when the mute ends, including alerts whose
+	// reminder the mute postpones. An alert under several mutes counts for the mute that ends last.
+	// HeldBack is nil if the leader has not reported a count.
 	HeldBack *int `json:"heldBack,omitempty"`
-	// Warning is set only in the response to a change, for example if a node has not received the
-	// change. It is not a slice, because a Mute must stay comparable.
+	// Warning is set only in the response that adds or ends the mute, for example if a node has not
+	// received that change. It is not a slice, because a Mute must stay comparable.
 	Warning string `json:"warning,omitempty"`
 }
 

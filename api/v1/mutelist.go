@@ -11,8 +11,8 @@ import (
 const RemindersNote = "Postponed reminders are counted. More reminders follow for alerts that were already sent, if their faults last."
 
 // ActiveMutes returns the mutes that have begun, the most important first, for lists that may be
-// truncated. Mutes of alarms come first, because they hide an outage. Mutes of all alerts follow.
-// Within each group, mutes that suppress more alerts come first.
+// truncated. Mutes of the connector's own alarms come first, because they hide an outage. Mutes of
+// all alerts follow. Within each group, mutes that suppress more alerts come first.
 func ActiveMutes(all []Mute) []Mute {
 	active := slices.DeleteFunc(slices.Clone(all), func(m Mute) bool { return !m.Active })
 	slices.SortStableFunc(active, func(a, b Mute) int {

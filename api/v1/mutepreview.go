@@ -13,13 +13,14 @@ type MutePreview struct {
 	Mute   Mute        `json:"mute"`   // the mute that would be created, without an ID
 	Open   int         `json:"open"`   // the open alerts that match
 	Closed int         `json:"closed"` // the matching alerts that were closed within the last day
-	Alerts []MuteMatch `json:"alerts"` // a sample of both groups: open alerts first, then the newest
+	Alerts []MuteMatch `json:"alerts"` // a sample of Open and Closed: open alerts first, then the newest
 	// Unread is the reason why SCOM's alerts could not be read completely. If it is set, more
 	// alerts may match.
 	Unread string `json:"unread,omitempty"`
-	// Missed counts the alerts that do not match because they name the host without a domain.
+	// Missed counts the alerts that do not match only because the mute's host has a domain, and
+	// SCOM names their host without one.
 	Missed    int    `json:"missed,omitempty"`
-	ShortHost string `json:"shortHost,omitempty"` // the host that would match the Missed alerts too
+	ShortHost string `json:"shortHost,omitempty"` // the host without its domain, which would match the Missed alerts too
 	// HostListed is set if SCOM's list of computers has a computer that the mute's host matches. The
 	// list is searched only if no alert matches.
 	HostListed bool `json:"hostListed,omitempty"`
@@ -39,7 +40,7 @@ type MuteMatch struct {
 	Modified time.Time `json:"modified"`
 }
 
-// Title returns the AlertTitle, followed by the object.
+// Title names the alert as AlertTitle does, followed by its object.
 func (m MuteMatch) Title() string { return quotedTitle(m.Name, m.Host, m.Object, m.Alert) }
 
 // Matches returns a sentence that gives the number of matching alerts. If no alert matches, it
@@ -118,7 +119,7 @@ func (p MutePreview) spellingAdvice() string {
 	return advice
 }
 
-// Effects returns sentences that explain what the mute does and does not do.
+// Effects returns sentences on the effects and the limits of the mute.
 func (p MutePreview) Effects() (effects []string) {
 	if p.Mute.MutesAlerts() {
 		effects = append(effects,

@@ -2,35 +2,38 @@ package v1
 
 import "time"
 
-// CloseAnswer is the response to a close request (POST /event_post/). If Success is false, Error
-// and Hint give the reason.
+// CloseAnswer is the response to a close request (POST /event_post/), with which a destination
+// closes or changes an alert in SCOM. If Success is false, Error and Hint give the reason.
 type CloseAnswer struct {
 	Success bool   `json:"success"`
 	ID      string `json:"id,omitempty"` // the alert's ID in SCOM's format; empty if the request has no readable ID
 	// Status is empty if the request was not accepted. Otherwise it is one of:
-	//   - "queued"
+	//   - "queued": the request is stored, and SCOM's result is not known yet
 	//   - "closed", or "done" for a change other than a close
 	//   - "already_closed" or "already_done", also if SCOM has no such alert (see Reason)
-	//   - "refused": SCOM rejected the request, and it is parked
+	//   - "refused": SCOM rejected the request, which is kept as a ParkedRequest
 	Status string `json:"status,omitempty"`
 	// Reason is SCOM's message if Status is "refused". With "already_closed", it is set if SCOM has
 	// no such alert.
 	Reason string `json:"reason,omitempty"`
 	// Request is the request's ID, as the outbox command lists it.
 	Request string `json:"request,omitempty"`
-	// Ignored lists up to 10 unknown keys of the request, which may be typing errors. The keys that
-	// Moogsoft's original moobot (its script that sends close requests) uses are not listed.
+	// Ignored lists up to 10 unknown keys of the request, which may be typing errors. It leaves out
+	// the keys that Moogsoft's own script for close requests sends.
 	Ignored []string `json:"ignored,omitempty"`
 	Error   string   `json:"error,omitempty"`
 	Hint    string   `json:"hint,omitempty"`
-	// Addresses lists the addresses of all nodes of this connector. It is sent with HTTP 421, so
-	// that a moobot can find out which of its addresses belong to one cluster.
+	// Addresses lists the addresses of all nodes of this cluster. It is sent with HTTP 421 (the
+	// alert may belong to another cluster), so that a sender with several addresses can skip this
+	// cluster's other nodes.
 	Addresses []string `json:"addresses,omitempty"`
 }
 
-// CloseVerdict is the outcome of a close request.
+// CloseVerdict is SCOM's result for a close request.
 type CloseVerdict struct {
-	Status string    `json:"status"`           // "closed", "already_closed" or "refused", whichever change was requested
+	// Status is "closed", "already_closed" or "refused", even if the request was for a change other
+	// than a close.
+	Status string    `json:"status"`
 	Reason string    `json:"reason,omitempty"` // as in CloseAnswer
 	At     time.Time `json:"at"`
 }
@@ -45,20 +48,21 @@ type OutboxEntry struct {
 	From    string            `json:"from"`             // who sent the request, and from where
 	Node    string            `json:"node"`             // the node that accepted the request
 	At      time.Time         `json:"at"`               // when the request was accepted
-	// Stands describes the request's state, such as "waiting for SCOM since ..." or "waiting behind
-	// 3 of the same alert".
+	// Stands is the request's state in words, such as "waiting for SCOM since ..." or "waiting
+	// behind 3 of the same alert".
 	Stands string `json:"stands"`
 }
 
-// SettledEntry is a completed close request. ID to From are as in OutboxEntry.
+// SettledEntry is a completed close request. Its first five fields are as in OutboxEntry.
 type SettledEntry struct {
 	ID     string            `json:"id"`
 	Alert  string            `json:"alert"`
 	State  int               `json:"state"` // requested resolution state; -1 left it unchanged
 	Fields map[string]string `json:"fields,omitempty"`
 	From   string            `json:"from"`
-	// Status is "closed", "already_closed", "refused", or "skipped" (only for SyncBack). For a
-	// change other than a close, "done" and "already_done" replace the first two.
+	// Status is "closed", "already_closed", "refused" or "skipped". Only a request that the
+	// connector made itself, for the setting SyncBack, can be skipped. For a change other than a
+	// close, "done" and "already_done" replace the first two values.
 	Status string    `json:"status"`
 	Reason string    `json:"reason,omitempty"`
 	Asked  time.Time `json:"asked"` // when the request was accepted
@@ -72,7 +76,7 @@ type OutboxList struct {
 	Oldest  time.Time      `json:"oldest,omitzero"` // when the oldest pending request was accepted
 	Error   string         `json:"error"`           // why the requests are blocked; empty if they are not
 	Entries []OutboxEntry  `json:"entries"`         // oldest first, at most 1,000
-	Settled []SettledEntry `json:"settled"`         // newest first, at most 100
+	Settled []SettledEntry `json:"settled"`         // completed requests, newest first, at most 100
 }
 
 // ParkedRequest is a close request that SCOM has rejected permanently.

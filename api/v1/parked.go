@@ -2,7 +2,8 @@ package v1
 
 import "time"
 
-// Parked summarises the events that were rejected and are kept for an operator.
+// Parked summarises the parked events: those that a destination has rejected, and that are kept
+// until an operator retries or removes them.
 type Parked struct {
 	Count  int           `json:"count"`
 	Newest []ParkedEntry `json:"newest"` // at most 20, newest first
@@ -13,10 +14,11 @@ type ParkedEntry struct {
 	Key      string `json:"key"` // identifies the entry within its pipeline
 	Pipeline string `json:"pipeline"`
 	Alert    string `json:"alert"` // the alert's ID; empty if it could not be read
-	// The alert's name, from the node's record of alerts or else from the event; empty if neither has it.
+	// Name is the alert's name, from the node's record of alerts or else from the event. It is
+	// empty if neither has it.
 	Name   string    `json:"name"`
 	Host   string    `json:"host"`             // from the same sources as Name
-	Object string    `json:"object,omitempty"` // as in TracedAlert
+	Object string    `json:"object,omitempty"` // the affected object, such as a disk
 	At     time.Time `json:"at"`
 	Reason string    `json:"reason"`
 	LAM    string    `json:"lam"` // the server that rejected the event
@@ -34,13 +36,13 @@ type SetAside struct {
 }
 
 // RefusedAlert is a rejected alert that is retried automatically. It is parked once the server has
-// accepted another alert.
+// accepted another alert, which shows that this alert is at fault.
 type RefusedAlert struct {
 	Pipeline string    `json:"pipeline"`
 	Alert    string    `json:"alert"` // the alert's ID in SCOM
 	Name     string    `json:"name"`
 	Host     string    `json:"host"`
-	Object   string    `json:"object,omitempty"` // as in TracedAlert
+	Object   string    `json:"object,omitempty"` // the affected object, such as a disk
 	Since    time.Time `json:"since"`
 	Reason   string    `json:"reason"`     // a sentence that names the rejecting server
 	Do       string    `json:"do"`         // the remedy; may be empty

@@ -8,48 +8,50 @@ import (
 // Pipeline is the status of the delivery of alerts, or of SCOM's events, to one destination. Fields
 // that only the leader can fill in are zero on other nodes.
 type Pipeline struct {
-	Name       string    `json:"name"`
+	Name       string    `json:"name"`            // "alerts/DESTINATION" or "events/DESTINATION"
 	Cursor     time.Time `json:"cursor,omitzero"` // time in SCOM up to which everything was delivered
-	LagSeconds float64   `json:"lagSeconds"`      // age of the oldest undelivered row
+	LagSeconds float64   `json:"lagSeconds"`      // age of the oldest undelivered change
 	// LagSeconds is valid; false before the first complete poll, or if another node leads.
 	LagKnown   bool      `json:"lagKnown"`
-	Sent       uint64    `json:"sent"`
-	Parked     int       `json:"parked"`
-	Remembered int       `json:"remembered"`        // entries that the pipeline stores, including those of unsent alerts
+	Sent       uint64    `json:"sent"`              // changes that the destination has ever accepted
+	Parked     int       `json:"parked"`            // rejected events that are kept for an operator
+	Remembered int       `json:"remembered"`        // size of the pipeline's table of known alerts, sent or not
 	LastPoll   time.Time `json:"lastPoll,omitzero"` // last complete poll, under this or an earlier leader; zero if unknown
-	// Last accepted event, under this or an earlier leader; zero if unknown.
+	// LastSent is when the destination last accepted an event, under this or an earlier leader. It
+	// is zero if unknown.
 	LastSent  time.Time `json:"lastSent,omitzero"`
-	Phase     string    `json:"phase"` // "idle", "polling", "catching up", "waiting for SCOM", ...
-	Progress  string    `json:"progress,omitempty"`
+	Phase     string    `json:"phase"`              // "idle", "polling", "catching up", "waiting for SCOM", ...
+	Progress  string    `json:"progress,omitempty"` // progress of the Phase, in words
 	LastError string    `json:"lastError"`
 	Flow      Flow      `json:"flow"`
 	Filter    Filtered  `json:"filter"`
-	// LatenessSeconds is the longest delay in this term between a change and SCOM first returning
-	// it.
+	// LatenessSeconds is the longest time, in this leader's term, that SCOM took to make a change
+	// visible to polls.
 	LatenessSeconds float64 `json:"latenessSeconds"`
-	// OnHold counts the alerts that the destination's HoldSeconds delays. They are not in Flow.Waiting.
+	// OnHold counts the new alerts that wait out the destination's setting HoldSeconds, in case
+	// they close by themselves. They are not in Flow.Waiting.
 	OnHold int `json:"onHold,omitempty"`
-	// Retrying counts the alerts that the destination has rejected and that are not parked yet. It
+	// Retrying counts the alerts that the destination has rejected and that are still retried. It
 	// is 0 from releases up to 854f264.
 	Retrying int `json:"retrying,omitempty"`
-	// LastAlert is like LastSent, but ignores heartbeats and alarms. It is zero from releases up to
-	// 4abbe0e5.
+	// LastAlert is like LastSent, but ignores the connector's own heartbeats and alarms. It is zero
+	// from releases up to 4abbe0e5.
 	LastAlert time.Time `json:"lastAlert,omitzero"`
-	// Paced is set if changes wait because of MaxRequestsPerMinute, except during the pipeline's
-	// first read of SCOM. It is false from releases up to 4abbe0e5.
+	// Paced is set if changes wait because of the rate limit in the setting MaxRequestsPerMinute,
+	// except during the pipeline's first read of SCOM. It is false from releases up to 4abbe0e5.
 	Paced bool `json:"paced,omitempty"`
 	// Finding is the headline of a fault that affects the pipeline. It is empty from releases up to
 	// 4abbe0e5.
 	Finding string `json:"finding,omitempty"`
-	// RereadSeconds is the interval at which maintenance modes or groups are read again for the
-	// alerts that depend on them. It is 0 if there are no such alerts.
+	// RereadSeconds is the interval at which SCOM's maintenance modes or group memberships are read
+	// again, for the alerts whose delivery depends on them. It is 0 if there are no such alerts.
 	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
 	// Open counts the alerts that were sent or parked, and whose close has been neither sent nor
 	// parked. It is nil for a pipeline of events, on a node without settings, and from releases up
 	// to 0.5.0.
 	Open *int `json:"open,omitempty"`
-	// Skipped counts the open alerts that were not sent because of the setting FirstStart. It is 0
-	// from releases up to 0.5.0.
+	// Skipped counts the open alerts that were not sent because they predate the pipeline, and the
+	// setting FirstStart is "now". It is 0 from releases up to 0.5.0.
 	Skipped int `json:"skipped,omitempty"`
 }
 
@@ -62,20 +64,20 @@ func (p Pipeline) Destination() string {
 	return name
 }
 
-// Filtered counts the Filter's decisions on alerts that were not sent before. Each alert counts
-// once. The value is zero if there is no Filter, or if the counts are unknown.
+// Filtered counts the decisions of the setting Filter on alerts that were not sent before. Each
+// alert counts once. The value is zero if there is no Filter, or if the counts are unknown.
 type Filtered struct {
 	Since  time.Time `json:"since,omitzero"` // when the counting began
 	Passed int       `json:"passed"`
 	Held   int       `json:"held"` // filtered out
 }
 
-// HeldAlert is an alert that the Filter excludes.
+// HeldAlert is an alert that the setting Filter excludes.
 type HeldAlert struct {
 	Alert    string `json:"alert"` // the alert's ID in SCOM
 	Name     string `json:"name"`
 	Host     string `json:"host"`
-	Object   string `json:"object,omitempty"` // as in TracedAlert
+	Object   string `json:"object,omitempty"` // the affected object, such as a disk
 	Severity string `json:"severity"`
 }
 
@@ -110,10 +112,14 @@ func (p Pipeline) LastDelivery() time.Time {
 	return p.LastAlert
 }
 
-// Vanished is the response to POST /api/v1/reconcile/confirm.
+// Vanished is the response to POST /api/v1/reconcile/confirm. If many open alerts disappear from
+// SCOM at once, the connector sends their closes only after an operator has confirmed, with that
+// request, that they are really gone.
 type Vanished struct {
-	// Alerts that have disappeared from SCOM, and whose closes were waiting for this confirmation.
+	// Vanished counts the closes that were waiting for the confirmation.
 	Vanished int `json:"vanished"`
-	// Alerts that were skipped after a restore, and stay unsent; summed over the destinations.
+	// Skipped counts the open alerts that were not sent when the cluster was rebuilt from a backup,
+	// because the setting FirstStart is "now". The request also confirms that these stay unsent.
+	// Both counts are sums over the destinations.
 	Skipped int `json:"skipped,omitempty"`
 }

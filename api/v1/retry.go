@@ -31,26 +31,26 @@ type Tried struct {
 	Text  string `json:"text"`  // the result as a sentence; after a failure, the reason and the next retry
 }
 
-// NextTry describes a server that is down, and its next automatic retry.
+// NextTry is a server that is down, with its next automatic retry.
 type NextTry struct {
-	What     string    `json:"what"` // TryLAM or TrySCOM
-	Name     string    `json:"name"` // name of the destination's server or of the SCOM console
-	Pipeline string    `json:"pipeline"`
+	What     string    `json:"what"`           // TryLAM or TrySCOM
+	Name     string    `json:"name"`           // name of the destination's server or of the SCOM console
+	Pipeline string    `json:"pipeline"`       // a pipeline that waits for the server
 	At       time.Time `json:"at,omitzero"`    // time of the next retry; zero while a retry is in progress
 	Since    time.Time `json:"since,omitzero"` // start of the outage
-	Why      string    `json:"why"`            // the reason in a few words; only for a destination
-	Try      int       `json:"try"`            // number of consecutive attempts, including the next
+	Why      string    `json:"why"`            // why the server is down, in a few words; only with TryLAM
+	Try      int       `json:"try"`            // number of the next attempt in this run of failures
 	// Watched is set if the server's port is probed continuously, so that the server is retried as
 	// soon as it accepts connections.
 	Watched bool `json:"watched"`
 	// Account is the account whose logon SCOM rejects, unless its password has worked recently. If
 	// it is set, At is the time of the next logon.
 	Account string `json:"account"`
-	// LogOn numbers the next logon among the attempts with the same password. A directory that
-	// locks accounts counts these attempts too.
+	// LogOn is the number of the next logon attempt with the same password. It matters because the
+	// domain may lock the account after a few failures.
 	LogOn int `json:"logOn"`
-	// OnlyGroups is set if the console works, but cannot select the Groups of the pipelines that
-	// wait for it.
+	// OnlyGroups is set if the console works, but cannot filter alerts by the SCOM groups in the
+	// setting Groups, which the waiting pipelines need.
 	OnlyGroups bool `json:"onlyGroups,omitempty"`
 }
 

@@ -9,13 +9,15 @@ import (
 type RefusedSender struct {
 	Address string `json:"address"`
 	Count   int    `json:"count"` // rejected requests
-	// Node and Cause describe the rejection that set Blocked, or else the last rejection.
+	// Node is the node that rejected a request, and Cause is its reason. They refer to the
+	// rejection that set Blocked, or else to the last rejection.
 	Node  string       `json:"node"`
 	Cause CloseRefusal `json:"cause"`
 	Last  time.Time    `json:"last"` // time of the last rejection
-	// Blocked is set if the client has named an open alert without the right token, and none of its
-	// requests was accepted since. This degrades the status. While the nodes' callback tokens
-	// differ, only a request that Node accepts clears Blocked.
+	// Blocked is set if the client appears to be a real sender that is locked out: it has named an
+	// open alert without the right callback token, and none of its requests was accepted since. The
+	// status is then Degraded. While the nodes have different callback tokens, only a request that
+	// Node accepts clears Blocked.
 	Blocked bool `json:"blocked"`
 }
 
@@ -29,9 +31,10 @@ const (
 	RefusedForeignPage  CloseRefusal = "foreign_page" // a browser sent the request on behalf of another site
 	RefusedMalformed    CloseRefusal = "malformed"
 	RefusedTooLarge     CloseRefusal = "too_large"
-	// The request names another management group, or CloseUnknownIds rejects it.
+	// The request names another SCOM management group, or an unknown alert that the setting
+	// CloseUnknownIds rejects.
 	RefusedUnknownAlert CloseRefusal = "unknown_alert"
-	RefusedOutboxFull   CloseRefusal = "outbox_full"
+	RefusedOutboxFull   CloseRefusal = "outbox_full" // too many requests are already waiting for SCOM
 	RefusedUnavailable  CloseRefusal = "unavailable" // there is no leader, or the node is busy
 )
 

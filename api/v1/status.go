@@ -11,19 +11,21 @@ import (
 // the destinations.
 type Status struct {
 	Node     string `json:"node"`
-	Role     string `json:"role"`
-	Version  string `json:"version"`
+	Role     string `json:"role"`     // "Primary", "Secondary" or "Witness"
+	Version  string `json:"version"`  // the node's release
 	LogLevel string `json:"logLevel"` // this node's log level; see LogLevel
-	// Display name: ConnectorName, else the management group, else the Primary's NodeID.
+	// Cluster is the cluster's display name: the setting ConnectorName, else SCOM's management
+	// group, else the Primary's NodeID.
 	Cluster string `json:"cluster"`
 	// Unique ID, created with the cluster; empty until this node belongs to a cluster.
 	ClusterID string    `json:"clusterId,omitempty"`
 	Time      time.Time `json:"time"`
 	Leader    string    `json:"leader"` // the leader's NodeID; empty if no leader is known
 	Term      uint64    `json:"term"`
-	Epoch     uint64    `json:"epoch"` // rises when a node continues without the others
-	// Token names the current term as the log does: "1.primary.16" is term 16 of epoch 1, an epoch
-	// that the node "primary" began. It is empty until there has been a leader.
+	Epoch     uint64    `json:"epoch"` // rises when a node begins to lead without a quorum
+	// Token is not a secret. It names the leader's term as the log does: "1.primary.16" is term 16
+	// of epoch 1, an epoch that the node "primary" began. It is empty until there has been a
+	// leader.
 	Token     string     `json:"token"`
 	Verdict   Verdict    `json:"verdict"`
 	Totals    Totals     `json:"totals"`
@@ -32,15 +34,17 @@ type Status struct {
 	LAMs      []LAM      `json:"lams"` // the servers of all destinations
 	// Destinations are in the order of the settings. The field is nil from releases up to 854f264.
 	Destinations []Destination `json:"destinations"`
-	// SyncBacks has the leader's report for each destination with SyncBack.
+	// SyncBacks has the leader's report for each destination whose alert states are copied back to
+	// SCOM (the setting SyncBack).
 	SyncBacks []SyncBack `json:"syncBacks,omitempty"`
 	// NextTries lists the servers that are down and block delivery, each with its next retry.
 	NextTries []NextTry `json:"nextTries"`
 	Members   []Member  `json:"members"`
-	// The 20 oldest pending and 10 newest completed requests; GET /api/v1/outbox has more.
+	// Outbox has the 20 oldest pending and the 10 newest completed close requests. GET
+	// /api/v1/outbox has more.
 	Outbox OutboxList `json:"outbox"`
-	Parked Parked     `json:"parked"`
-	// SetAside describes the alerts that a destination has rejected, and that are still being
+	Parked Parked     `json:"parked"` // rejected events that are kept for an operator
+	// SetAside summarises the alerts that a destination has rejected, and that are still being
 	// retried.
 	SetAside SetAside `json:"setAside"`
 	// HeldBack is a sample of the alerts that the Filter excludes, newest first. Pipeline.Filter
@@ -55,12 +59,12 @@ type Status struct {
 	Maintenance []string          `json:"maintenance"` // nodes that must not lead
 	Config      ConfigState       `json:"config"`
 	Changes     []Change          `json:"leaderChanges"` // newest first
-	// RefusedSenders lists the last ten addresses whose close requests were rejected, blocked
-	// addresses first.
+	// RefusedSenders lists the last ten addresses whose close requests were rejected, those with
+	// RefusedSender.Blocked first.
 	RefusedSenders []RefusedSender `json:"refusedSenders,omitempty"`
-	// FailedHandshakes covers all reachable members.
+	// FailedHandshakes counts the failed TLS handshakes on the API ports of all reachable members.
 	FailedHandshakes []FailedHandshakes `json:"failedHandshakes,omitempty"`
-	// Takeover describes whether this node could be forced to lead, as the maintenance page offers.
+	// Takeover says whether this node could be forced to lead without a quorum.
 	Takeover Takeover `json:"takeover"`
 	// Etcd is set if etcd elects the leader, and nil if the nodes use Raft among themselves.
 	Etcd *Etcd `json:"etcd,omitempty"`
@@ -96,7 +100,8 @@ func (s *Status) WhyUnknown() string {
 	return "known to the leader, " + s.Leader
 }
 
-// Level is the overall health: OK, Degraded or Stopped.
+// Level is the overall health: OK, Degraded or Stopped. Stopped means that delivery has stopped, to
+// one destination or to all.
 type Level string
 
 // The levels of a verdict.
@@ -119,8 +124,8 @@ type Verdict struct {
 	Headline    string `json:"headline,omitempty"`
 	Explanation string `json:"explanation,omitempty"`
 	Cause       string `json:"cause,omitempty"`
-	// Impasse is a machine-readable reason, such as "leader-lost", while this node knows of no
-	// leader that delivers. Later releases may add values.
+	// Impasse is set while this node knows of no leader that delivers. It is the machine-readable
+	// reason, such as "leader-lost". Later releases may add values.
 	Impasse string `json:"impasse,omitempty"`
 }
 
@@ -134,9 +139,9 @@ func (v Verdict) Sentence() string {
 
 // Totals are lifetime counters, which survive restarts and changes of leader.
 type Totals struct {
-	Processed uint64 `json:"processed"` // alert versions and events that destinations have accepted
+	Processed uint64 `json:"processed"` // alert changes and SCOM events that destinations have accepted
 	Events    uint64 `json:"events"`    // the part of Processed that was SCOM's events
-	Parked    uint64 `json:"parked"`    // entries that were ever parked
+	Parked    uint64 `json:"parked"`    // events that were ever rejected and kept for an operator
 }
 
 // Etcd is the status of the etcd cluster, as seen by the responding node.
@@ -148,7 +153,7 @@ type Etcd struct {
 	Endpoints        []EtcdEndpoint `json:"endpoints"`
 }
 
-// EtcdEndpoint is the status of one entry of Etcd.Endpoints in node.json.
+// EtcdEndpoint is the status of one etcd server from the setting Etcd.Endpoints in node.json.
 type EtcdEndpoint struct {
 	URL       string  `json:"url"`
 	Fault     string  `json:"fault"` // why the endpoint cannot be used, with a remedy; empty while it works
@@ -159,17 +164,19 @@ type EtcdEndpoint struct {
 	LatencyMS float64 `json:"latencyMs"`
 }
 
-// Takeover describes whether the responding node could be forced to lead without a quorum.
+// Takeover says whether the responding node could be forced to lead without a quorum.
 type Takeover struct {
 	Possible bool   `json:"possible"`
 	Refusal  string `json:"refusal"` // why a takeover is not possible
-	// Last contact with a leader, and so the age of this node's copy of the state.
+	// LastHeard is the last contact with a leader, and so gives the age of this node's copy of the
+	// state.
 	LastHeard time.Time `json:"lastHeard,omitzero"`
-	Warnings  []string  `json:"warnings"`    // what may be lost; with a warning, the takeover needs force
+	Warnings  []string  `json:"warnings"`    // possible losses; if there are any, the takeover needs force
 	At        time.Time `json:"at,omitzero"` // when the node takes over automatically; zero if it will not
 }
 
-// Note describes something that a node did while it led alone, and how that was merged.
+// Note is something that a node did while it led without a quorum, and how that was merged into the
+// cluster's state when the node rejoined.
 type Note struct {
 	At   time.Time `json:"at"`
 	Node string    `json:"node"`
@@ -189,9 +196,11 @@ type ConfigState struct {
 	Version uint64    `json:"version"`
 	Author  string    `json:"author"`
 	At      time.Time `json:"at,omitzero"`
-	// This node's settings file holds an older version, or an edit that is not in use.
+	// DiffersFromFile is set if this node's settings file holds an older version, or an edit that
+	// is not in use.
 	DiffersFromFile bool `json:"differsFromFile"`
-	// The file holds an edit that is not in use; nil from releases up to 8674215.
+	// FileEdited is true if that file holds an edit that is not in use. It is nil from releases up
+	// to 8674215.
 	FileEdited *bool             `json:"fileEdited,omitempty"`
 	Versions   []SettingsVersion `json:"versions"` // the versions that the cluster keeps, newest first
 }
@@ -204,10 +213,10 @@ type Store struct {
 	FreeBytes int64 `json:"freeBytes"`
 }
 
-// Certificate describes a certificate file. If the file holds several certificates, it describes
-// the first to expire.
+// Certificate is the status of a certificate file. If the file holds several certificates, Ends
+// refers to the first to expire.
 type Certificate struct {
-	Name  string    `json:"name"`          // the setting that names the file, and the file
+	Name  string    `json:"name"`          // the settings key and the name of the file
 	Ends  time.Time `json:"ends,omitzero"` // expiry; zero if the file cannot be read
 	Fault string    `json:"fault"`         // why the certificate cannot be used; empty if it can
 }
@@ -219,17 +228,26 @@ type Change struct {
 	Term  uint64    `json:"term"`
 	Epoch uint64    `json:"epoch"`
 	Token string    `json:"token"` // names the term as the log does; see Status.Token
-	// Formed, elected, restart, lost, takeover, alone, transfer, maintenance, stop, failback, work,
-	// witness.
+	// Cause is one of:
+	//   - "formed": the first leader of a new cluster
+	//   - "elected": the same node was elected again
+	//   - "restart": an election after a planned stop had left no leader
+	//   - "lost": the previous leader was lost
+	//   - "takeover": a node became leader by force
+	//   - "alone": the leader continues without the other nodes
+	//   - "transfer", "maintenance", "stop" or "failback": a planned handover, for that reason
+	//   - "work": the previous leader could not deliver or commit
+	//   - "witness": a witness was elected, and passed leadership on
 	Cause  string `json:"cause"`
-	Reason string `json:"reason"`
+	Reason string `json:"reason"` // the cause in words
 }
 
 // Error is the body of an error response.
 type Error struct {
 	Error string `json:"error"`
 	Hint  string `json:"hint"` // what the caller can do about the error
-	// Machine-readable, if the HTTP status is not enough; empty from releases up to 854f264.
+	// Cause is a machine-readable reason, for errors that the HTTP status does not identify. It is
+	// empty from releases up to 854f264.
 	Cause string `json:"cause,omitempty"`
 }
 

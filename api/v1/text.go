@@ -57,19 +57,19 @@ func quotedTitle(name, host, object, id string) string {
 	return alert.Title(`"`+shorten(name)+`"`, shorten(host), shorten(object))
 }
 
-// Title returns the AlertTitle, followed by the object.
+// Title names the alert as AlertTitle does, followed by its object.
 func (h HeldAlert) Title() string { return quotedTitle(h.Name, h.Host, h.Object, h.Alert) }
 
-// Title returns the AlertTitle, followed by the object.
+// Title names the alert as AlertTitle does, followed by its object.
 func (r RefusedAlert) Title() string { return quotedTitle(r.Name, r.Host, r.Object, r.Alert) }
 
-// Title returns the AlertTitle, followed by the object.
+// Title names the alert as AlertTitle does, followed by its object.
 func (e ParkedEntry) Title() string { return quotedTitle(e.Name, e.Host, e.Object, e.Alert) }
 
-// Title returns the AlertTitle, followed by the object.
+// Title names the alert as AlertTitle does, followed by its object.
 func (a SimulatedAlert) Title() string { return quotedTitle(a.Name, a.Host, a.Object, a.Alert) }
 
-// Title returns the AlertTitle, followed by the object.
+// Title names the alert as AlertTitle does, followed by its object.
 func (m SimulatedMessage) Title() string { return quotedTitle(m.Name, m.Host, m.Object, m.Alert) }
 
 // Title returns the alert's title as pagers and chats show it. The ID replaces an unknown name.

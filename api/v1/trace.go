@@ -6,25 +6,28 @@ import "time"
 const (
 	TracedHeld      = "held"      // the setting Filter or Computers excludes the alert
 	TracedMuted     = "muted"     // the alert is muted, or ended during a mute
-	TracedWaiting   = "waiting"   // the destination is slow, down or rejecting the alert, or the pipeline is full
-	TracedParked    = "parked"    // the alert was rejected permanently
+	TracedWaiting   = "waiting"   // the destination is slow, down or rejects the alert, or has too many open alerts
+	TracedParked    = "parked"    // the alert was rejected permanently, and is kept for an operator
 	TracedLate      = "late"      // delivered more than a minute late
-	TracedDelivered = "delivered" // delivered on time
+	TracedDelivered = "delivered" // delivered, and not late
 	TracedQuiet     = "quiet"     // there was nothing new to send
 	TracedNone      = "none"      // the record has no such alert, or no entry for this destination
 )
 
 // The values of TracedAlert.Delivery and TracedAlert.LatestDelivery.
 const (
-	DeliveryConfirmed   = "delivered"     // the destination's receipt is recorded
-	DeliveryNone        = "not_delivered" // there is no receipt, no request without a response, and no gap in the record
-	DeliveryUnconfirmed = "unconfirmed"   // there is no receipt, but the alert may have arrived
+	DeliveryConfirmed = "delivered"     // the record shows that the destination accepted the alert
+	DeliveryNone      = "not_delivered" // no acceptance is recorded, and none can have been missed
+	// No acceptance is recorded, but the alert may have arrived: for example, a request got no
+	// response, or the record has a gap.
+	DeliveryUnconfirmed = "unconfirmed"
 )
 
-// Traces lists the outcomes to which a search can be limited.
+// Traces lists the values of TracedAlert.Fate to which a search can be limited.
 var Traces = []string{TracedHeld, TracedMuted, TracedWaiting, TracedParked, TracedLate, TracedDelivered, TracedQuiet}
 
-// TraceQuery searches the record of alerts, to find out what happened to them.
+// TraceQuery searches the record of alerts: a node's log of each alert change that was read from
+// SCOM, and of its outcome at each destination.
 type TraceQuery struct {
 	// Text is the user's search: parts of a host, name, object or ID, and a time such as 02:10 or
 	// 2026-01-31T02:10.
@@ -48,51 +51,53 @@ type TraceQuery struct {
 type Trace struct {
 	Query    string        `json:"query"`
 	Summary  string        `json:"summary"`
-	Now      string        `json:"now"`            // why the newest alerts are not in the record yet; empty if they are
+	Now      string        `json:"now"`            // why the newest alerts are not in the record yet; empty if it is up to date
 	Alerts   []TracedAlert `json:"alerts"`         // undelivered alerts first, then late alerts
 	More     int           `json:"more"`           // alerts that were found and are not listed
-	Searched string        `json:"searched"`       // describes what was searched
+	Searched string        `json:"searched"`       // the extent of the search, in words
 	Since    time.Time     `json:"since,omitzero"` // the beginning of the record
 }
 
-// The values of TracedAlert.Word for an alert that has arrived in time, even if a later change was
-// not sent.
+// Two values of TracedAlert.Word, the outcome's label. Both mean that the destination has the
+// alert. They can accompany another Fate than TracedDelivered, because Fate refers to the alert's
+// last change, which may not have been sent.
 const (
 	WordDelivered = "Delivered"
-	WordReminded  = "Reminder sent" // the last event was a reminder
+	WordReminded  = "Reminder sent" // the last event that the destination accepted was a reminder
 )
 
-// TracedAlert describes what happened to one alert at one destination.
+// TracedAlert is the outcome and the timeline of one alert at one destination.
 type TracedAlert struct {
 	Alert    string `json:"alert"` // the alert's ID; empty if there is none
 	Pipeline string `json:"pipeline"`
-	Fate     string `json:"fate"` // one of Traces, or TracedNone
-	Word     string `json:"word"` // Fate, for display
+	Fate     string `json:"fate"` // outcome of the alert's last change: one of Traces, or TracedNone
+	Word     string `json:"word"` // the outcome's label for display, such as "Delivered late" or "Filtered out"
 	Name     string `json:"name"`
 	Host     string `json:"host"`
 	// The affected object, such as a disk; empty if it only repeats the host, or is unknown.
 	Object   string `json:"object,omitempty"`
 	Severity string `json:"severity,omitempty"` // severity in SCOM; empty if unknown
-	// Describes the alert's severity, priority, time of creation, and whether it is open.
+	// About gives the alert's severity, priority, time of creation, and whether it is open, in
+	// words.
 	About    string       `json:"about"`
-	Answer   string       `json:"answer"`             // states whether, and since when, the destination has the alert
+	Answer   string       `json:"answer"`             // a sentence on whether, and since when, the destination has the alert
 	Why      string       `json:"why"`                // the reason for the outcome
 	Do       string       `json:"do"`                 // the action for the operator
 	Settings uint64       `json:"settings,omitempty"` // version of the settings that filtered the alert out
 	Steps    []TracedStep `json:"steps"`
 
-	// Delivery states whether the destination has accepted any version of the alert. Delivered is
-	// the newest version with a receipt.
+	// Delivery is DeliveryConfirmed if the destination has accepted any version of the alert, and
+	// otherwise DeliveryNone or DeliveryUnconfirmed. Delivered is the newest accepted version.
 	Delivery  string        `json:"delivery"`
 	Delivered TracedVersion `json:"delivered,omitzero"`
-	// Latest is the newest known version. LatestDelivery states whether the destination has
-	// accepted that version.
+	// Latest is the newest known version of the alert. LatestDelivery is like Delivery, but for
+	// that version alone.
 	Latest         TracedVersion `json:"latest,omitzero"`
 	LatestDelivery string        `json:"latestDelivery"`
 	Removed        bool          `json:"removed,omitempty"` // the destination is no longer in the settings
 
-	// Link is the alert's page in SCOM's web console. It is empty for an event, and if no web
-	// console is known.
+	// Link is the URL of the alert in SCOM's web console. It is empty for one of SCOM's events, and
+	// if no web console is known.
 	Link string `json:"link,omitempty"`
 	// Description is read from SCOM, and may be shortened. It is set only in the first result of a
 	// search by ID.
