@@ -17,8 +17,8 @@ func TLSConfig(cfg Config) (*tls.Config, error) {
 	return certs.tlsConfig(target.Hostname()), nil
 }
 
-// ExplainError describes why a request to a LAM got no response, and returns the remedy if one is
-// known.
+// ExplainError returns why a request to a destination's server got no response, and the remedy if
+// one is known.
 func ExplainError(err error) (summary, remedy string) {
 	out := explainNetworkError(err, defaultConnectTimeout)
 	return out.summary, out.cause.Remedy()

@@ -54,16 +54,20 @@ func (a *attempt) sendOnce(
 const (
 	// defaultRetryAfter is the pause after a 429 without Retry-After.
 	defaultRetryAfter = time.Second
-	// maxReportDelay is how long a rate-limited search may keep results from the caller, which has
-	// to commit them.
+	// maxReportDelay and maxRateLimitWait apply during a search: the series of smaller requests
+	// that finds out which events of a rejected batch are at fault (see search.go).
+	//
+	// maxReportDelay is how long a search may wait out rate limits while it holds results, which
+	// the caller has to commit.
 	maxReportDelay = 30 * time.Second
 	// maxRateLimitWait is how long a search repeats one request that gets 429. It outlasts a
 	// per-minute quota.
 	maxRateLimitWait = 2 * time.Minute
 )
 
-// send sends one request, unless a pause, a rate limit or a drain prevents that. During a search,
-// it waits out a rate limit and repeats the request.
+// send sends one request, unless the endpoint has requested a pause, a rate limit applies, or the
+// caller is draining. During a search for the events at fault, it waits out a rate limit and
+// repeats the request.
 func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, timeout time.Duration) result {
 	if a.rateLimit != nil && a.rateLimit.endpoint == ep {
 		return a.rateLimit.result

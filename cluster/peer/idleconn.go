@@ -27,8 +27,9 @@ type idleConn struct {
 // Call runs exchange, for a request of the kind op, on a reused connection or a new one from
 // connect. c may be nil.
 //
-// Only OpRequest reuses a connection. It may be repeated, idle nodes send it every two seconds, and
-// a TLS handshake costs many times as much as the request. Every other request gets a new
+// Only OpRequest, which carries the daemon's own calls between nodes (see SendRequest), reuses a
+// connection. Such a call may be repeated, even idle nodes make one every two seconds, and a TLS
+// handshake costs many times as much as the call. Every other kind, such as a proposal, gets a new
 // connection, because a reused one may have died unnoticed, which would leave the outcome of a
 // change unknown.
 func (c *Contact) Call(

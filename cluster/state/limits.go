@@ -83,7 +83,8 @@ const (
 const RemovedPipelineRetention = 7 * 24 * time.Hour
 
 // Commands may carry only times that can be printed, in the years 0 to 9999. A bound is needed
-// anyway, because a version's time and state are packed into 64 bits.
+// anyway, because the modification time and the resolution state of a delivered alert (see
+// alert.Version) are packed together into 64 bits.
 const (
 	minMillis alert.Millis = -62_167_219_200_000
 	maxMillis alert.Millis = 253_402_300_799_999

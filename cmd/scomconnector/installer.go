@@ -79,7 +79,9 @@ func (s *nodeInstaller) selectConnector(t terminal, connector string) (err error
 	s.Printf = func(format string, args ...any) { fmt.Fprintln(t.out, v1.Harmless(fmt.Sprintf(format, args...))) }
 	s.Protect = func(path string) error { return service.Protect(s.serviceName, path) }
 	if s.customDir != "" {
-		s.Protect = func(string) error { return nil } // the files are created for this account, which runs the node
+		// With --dir there is no service account to grant access to. The user who runs this command
+		// owns the files, and also runs the node.
+		s.Protect = func(string) error { return nil }
 	}
 
 	s.Dir, err = filepath.Abs(cmp.Or(s.customDir, service.HomeOf(connector)))
@@ -155,14 +157,14 @@ func installQuietly(ctx context.Context, spec service.Spec) error {
 
 var errDoctor = errors.New("doctor has found a fault: see the lines that begin with fail")
 
-// freshness says how much of a node's folder can be assumed to match the cluster's current
-// settings.
+// freshness says which of the settings and secrets in a node's folder are known to be up to date. A
+// node that joins a cluster may have outdated ones, so the doctor tests them less strictly.
 type freshness int
 
 const (
-	allCurrent      freshness = iota
-	settingsCurrent           // file: and env: secrets may be outdated, so the doctor does not log on
-	noneCurrent               // addresses may be outdated too, so a server's failure is only a warning
+	allCurrent      freshness = iota // settings and secrets are up to date
+	settingsCurrent                  // secrets in local files or variables may be outdated, so the doctor does not log on
+	noneCurrent                      // addresses may be outdated too, so a server's failure is only a warning
 )
 
 // runDoctor runs the doctor and prints the problems that it finds. It returns errDoctor if a failed

@@ -59,8 +59,9 @@ func repeatInstall(ctx context.Context, name, nodeFile string) error {
 	return installQuietly(ctx, spec)
 }
 
-// packageAction returns a command that calls do with the default node's service. An installed
-// service may use a different node.json, which its command line then names.
+// packageAction returns a command for the installation package to run. The command calls do with
+// the Spec of the default service, which has the default paths and ports. A service that is already
+// installed may use another node.json than the Spec's; service.NodeFileOf finds that.
 func packageAction(do func(context.Context, service.Spec, func(string)) error) func(*flag.FlagSet) action {
 	return func(*flag.FlagSet) action {
 		return func(t terminal, _ string) error {

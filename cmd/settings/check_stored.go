@@ -14,8 +14,11 @@ import (
 // check must not block a rollback or a change of another key.
 //
 // stored returns the versions, beginning with the one in use, and is called only if there are
-// invalid values. A value with "(hidden)" in place of an account is excused only by the version in
-// use, so that it cannot return once it has been corrected.
+// invalid values.
+//
+// A value that was copied from a masked text, with "(hidden)" in place of an account, is returned
+// only if the version in use has it too. Otherwise an older version would let that mistake back in
+// after it has been corrected.
 func (c *Cluster) UnchangedInvalidValues(stored func() []state.ConfigVersion) Faults {
 	invalid := c.InvalidValues()
 	if len(invalid) == 0 {

@@ -51,7 +51,7 @@ type Cluster struct {
 	ConnectorDescription string
 	ConnectorDisplayName string
 	HAServiceName        string
-	Version              string
+	Version              string // free text; neither this program's release nor the version of the settings
 	IsPrimary            bool
 	SCOMConnectorRestUrl string
 	SiblingConnectorUrl  string

@@ -64,10 +64,12 @@ func ReadInUse(n *Node) (Active, error) {
 	return a, err
 }
 
-// ReadInUseVia is like ReadInUse, but if DataDir has no current copy, it takes the plain: secrets
-// from the node's file even if that file differs from the settings in use. c is the client for
-// querying the node. If c is nil, the local address is used, where a node of another cluster may
-// respond under the same name.
+// ReadInUseVia is like ReadInUse, but tolerates uncertain secrets. A running node masks its
+// unencrypted (plain:) secrets. If DataDir has no current copy of the settings, they are taken from
+// the node's settings file, even if that differs from the settings in use.
+//
+// c is the client for querying the node. If c is nil, the node's local address is queried, and a
+// response from another cluster's node with the same NodeID is ignored.
 func (n *Node) ReadInUseVia(c *client.Client) (Active, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), localResponseTimeout)
 	defer cancel()

@@ -71,10 +71,10 @@ func findHost(a *alert.Alert) (host, rule string) {
 	return fallbackHost(a)
 }
 
-// fallbackHost uses the object itself as the host, unless every installation has an object of that
-// name. Windows translates such names ("Cluster Group", "Clustergruppe"), so they are not all
-// known. A path that looks like a machine name is therefore preferred to a display name that does
-// not.
+// fallbackHost picks a host for an alert that names no computer. It uses the name of the alert's
+// object, unless that is a generic name that would not identify a machine, such as "Cluster Group".
+// Windows translates generic names ("Clustergruppe"), so not all of them can be recognised. A path
+// that looks like a machine name is therefore preferred to a display name that does not.
 func fallbackHost(a *alert.Alert) (host, rule string) {
 	if s := strings.TrimSpace(a.ObjectPath); looksLikeMachine(s) &&
 		!looksLikeMachine(strings.TrimSpace(a.ObjectDisplayName)) {

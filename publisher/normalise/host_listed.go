@@ -76,7 +76,9 @@ func ListedComputer(name string, isListed func(string) bool) string {
 	return ""
 }
 
-// listedHostRule returns the host rule to report for a.Computer.
+// listedHostRule returns the event's custom_info.scom.hostRule for an alert whose host, a.Computer,
+// is in SCOM's list of computers. That field tells the receiver which part of the alert named the
+// host: the object's path or the object's name.
 func listedHostRule(a *alert.Alert) string {
 	if strings.HasPrefix(firstPathPart(a), a.Computer) {
 		return rulePath

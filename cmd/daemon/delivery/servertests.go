@@ -252,9 +252,10 @@ func (r *Runner) consoleTests(inUse, next *settings.Cluster) (all []*serverTest,
 
 // testConsole logs on at the client's console with index i, and returns the result and its text.
 func (r *Runner) testConsole(ctx context.Context, test *serverTest, client *scom.Client, i int) (v1.TestResult, string) {
-	// If the password in use is rejected, the account's password has been changed in the directory.
-	// The new password may have been tested before that change, and work by now. So in that case
-	// (isRepair) it is tried again despite an earlier rejection.
+	// isRepair means that SCOM rejects the password in use, so the account's password has probably
+	// been changed in Active Directory. The proposed password may have been rejected in a test
+	// before that change, and work by now. So it is then tried again, although a rejection normally
+	// pauses its logons.
 	err := client.TestLogOnAt(ctx, i, test.isRepair)
 	if err == nil {
 		return v1.TestPassed, client.AccountNameAt(i) + " can log on and read alerts"

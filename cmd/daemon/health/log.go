@@ -31,14 +31,15 @@ const (
 	maxLoggedVariants = 100
 )
 
-// Assessment holds the findings behind the latest status.
+// Assessment holds the findings behind the latest status. The worst finding decides the status's
+// verdict.
 type Assessment struct {
-	Key     Key    // of the verdict
-	FaultID string // stays the same for as long as that fault lasts
+	Key     Key    // identifies the worst finding
+	FaultID string // identifies the worst finding's fault; constant while that fault lasts
 	// Headline is the verdict in a few words. It has no tense, so it can also describe a past
 	// fault.
 	Headline        string
-	onlyDestination string // of the verdict
+	onlyDestination string // set if the worst finding stops delivery to just this destination
 	leading         bool
 	leader          string
 	healthy         finding // the state to log if nothing is wrong

@@ -67,13 +67,17 @@ func (c Cluster) servePublicKey(context.Context, rpc.None) (publicKeyResponse, e
 	return resp, nil
 }
 
-// withoutMissedSecrets drops a member's faults about sealed secrets that it cannot decrypt, where
-// they would block a repair of the cluster. The status still shows them. It excuses:
+// withoutMissedSecrets filters the faults that a member found in the proposed settings cfg. It
+// drops some faults about encrypted (sealed) secrets that the member cannot decrypt, because
+// rejecting cfg for them would block a repair of the cluster. The status still shows them. They
+// concern:
 //
-//   - secrets from `secret set` that are already in use, because the member was down then;
-//   - all secrets already in use, if the change seals a new one, because after the loss of a key
-//     they are set one by one;
-//   - new secrets from `secret set`, for a standby whose release does not report its public key.
+//   - secrets in use that `secret set` wrote, since the member may have been down then, and so left
+//     out of the encryption;
+//   - all secrets in use, if cfg has a new sealed secret, since after the loss of a key the secrets
+//     are replaced one by one;
+//   - new secrets from `secret set`, if the member is not the leader and does not report its public
+//     key, as in an older release.
 func (s Settings) withoutMissedSecrets(
 	ctx context.Context, member string, cfg *settings.Cluster, faults []reportedFault,
 ) []reportedFault {

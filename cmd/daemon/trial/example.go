@@ -72,7 +72,7 @@ func (x *Example) Add(row *alert.Alert, inGroups bool) {
 		return
 	}
 	body, err := dryRun.proposed.Append(nil, a)
-	if err != nil { // it would be parked
+	if err != nil { // an alert that cannot be encoded is never sent, so it is no example
 		return
 	}
 

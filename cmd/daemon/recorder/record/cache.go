@@ -109,7 +109,9 @@ func (c *Cache) Title(id alert.ID) (name, host, object string, known bool) {
 func (c *Cache) restore(e *Entry) {
 	c.KeepTitle(&e.Change)
 	c.MarkIfNew(e)
-	if e.Outcome == alert.OutcomeFiltered { // the history has counted it, whatever the version of the settings
+	// The delivery statistics (the History page) count a filtered change only once, whatever the
+	// version of the settings. The mark with version 0 shows that this change was already counted.
+	if e.Outcome == alert.OutcomeFiltered {
 		c.MarkSeen(e.Version, e.Outcome, e.Pipeline, 0)
 	}
 }
