@@ -2,6 +2,9 @@ package publisher
 
 import "crypto/tls"
 
+// This file serves code that connects to a destination's server by itself, such as the doctor
+// command. It gives such code the TLS configuration and the error texts that delivery uses.
+
 // TLSConfig returns the TLS configuration for a destination's first endpoint, with its certificate
 // verification and client certificate. The error is worded for an operator.
 func TLSConfig(cfg Config) (*tls.Config, error) {
