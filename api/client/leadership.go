@@ -2,10 +2,8 @@ package client
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"net/url"
-	"strings"
 
 	v1 "scomconnector/api/v1"
 )
@@ -40,53 +38,3 @@ func (c *Client) TakeOver(ctx context.Context, o v1.TakeoverOrder) (v1.Leadershi
 		timeout: takeoverTimeout,
 	})
 }
-
-// Leads reports whether the node polls SCOM. It needs no token. A nil error means that the server
-// responded.
-func (c *Client) Leads(ctx context.Context) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: "/leader"})
-	if err != nil {
-		return false, err
-	}
-	resp.Body.Close()
-	return resp.StatusCode == http.StatusOK, nil
-}
-
-// Unready returns the reasons that /readyz gives for the node not being ready, or nil if it is
-// ready.
-func (c *Client) Unready(ctx context.Context) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: "/readyz"})
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxReasonBytes))
-	switch {
-	case err != nil:
-		return nil, transportError(c.baseURL, err)
-	case resp.StatusCode == http.StatusOK:
-		return nil, nil
-	case resp.StatusCode != http.StatusServiceUnavailable:
-		return nil, responseError(c.baseURL, resp.StatusCode, body)
-	}
-
-	var reasons []string
-	for line := range strings.Lines(string(body)) {
-		line = strings.TrimSpace(line)
-		if line != "" {
-			reasons = append(reasons, line)
-		}
-	}
-	if len(reasons) == 0 {
-		reasons = []string{"no reason was given"}
-	}
-	return reasons, nil
-}
-
-// maxReasonBytes limits the response of /readyz, and is far more than a node's reasons need.
-const maxReasonBytes = 64 << 10

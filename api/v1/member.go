@@ -18,9 +18,6 @@ const (
 	PartAway    = "out of contact" // the member is unreachable
 )
 
-// CauseRetired is the Error.Cause in the responses of a machine that has left the cluster.
-const CauseRetired = "retired"
-
 // Member is one node of the cluster, as seen by the responding node.
 type Member struct {
 	Node        string    `json:"node"`
@@ -109,4 +106,10 @@ func FindMember(members []Member, name string) (Member, error) {
 		}
 	}
 	return Member{}, fmt.Errorf("no member is called %q; there are %s", human.Clip(name, 64), labels(members))
+}
+
+// Members is the response to GET /api/v1/members.
+type Members struct {
+	Leader  string   `json:"leader"`
+	Members []Member `json:"members"`
 }

@@ -64,23 +64,6 @@ func (p Pipeline) Destination() string {
 	return name
 }
 
-// Filtered counts the decisions of the setting Filter on alerts that were not sent before. Each
-// alert counts once. The value is zero if there is no Filter, or if the counts are unknown.
-type Filtered struct {
-	Since  time.Time `json:"since,omitzero"` // when the counting began
-	Passed int       `json:"passed"`
-	Held   int       `json:"held"` // filtered out
-}
-
-// HeldAlert is an alert that the setting Filter excludes.
-type HeldAlert struct {
-	Alert    string `json:"alert"` // the alert's ID in SCOM
-	Name     string `json:"name"`
-	Host     string `json:"host"`
-	Object   string `json:"object,omitempty"` // the affected object, such as a disk
-	Severity string `json:"severity"`
-}
-
 // Flow counts the changes at each step of a pipeline. The counts restart with the leader's term,
 // and when the pipeline's settings, secrets or cursor change. The value is zero if the counts are
 // unknown.
@@ -110,16 +93,4 @@ func (p Pipeline) LastDelivery() time.Time {
 		return p.LastSent
 	}
 	return p.LastAlert
-}
-
-// Vanished is the response to POST /api/v1/reconcile/confirm. If many open alerts disappear from
-// SCOM at once, the connector sends their closes only after an operator has confirmed, with that
-// request, that they are really gone.
-type Vanished struct {
-	// Vanished counts the closes that were waiting for the confirmation.
-	Vanished int `json:"vanished"`
-	// Skipped counts the open alerts that were not sent when the cluster was rebuilt from a backup,
-	// because the setting FirstStart is "now". The request also confirms that these stay unsent.
-	// Both counts are sums over the destinations.
-	Skipped int `json:"skipped,omitempty"`
 }

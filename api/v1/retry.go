@@ -80,6 +80,3 @@ func (n NextTry) Words(now time.Time) (before, after string) {
 func LogOnWarning(attempt int) string {
 	return fmt.Sprintf("This is logon attempt %d with the same password. Many domains lock an account after 5.", attempt)
 }
-
-// Span formats a duration for display: 45 s, 2 min 33 s, 29 min, 3 h 5 min, 2 days.
-func Span(d time.Duration) string { return human.Duration(d) }

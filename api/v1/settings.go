@@ -77,45 +77,23 @@ const (
 	NotTested    TestResult = "not tested"
 )
 
-// PublicKeys is the response to GET /api/v1/config/public-keys. It lists the keys for which a
-// secret in the settings must be encrypted.
-type PublicKeys struct {
-	Members []MemberKey `json:"members"` // without a witness, which only votes and needs no secrets
+// Move is a destination whose address or key changes with new settings, so that later events go to
+// another receiver. The alerts that are open at the old receiver are not closed there.
+type Move struct {
+	Destination string `json:"destination"`    // name in the new settings
+	Open        *int   `json:"open,omitempty"` // number of open alerts; nil if no running node was queried
 }
 
-// MemberKey is one member's public key, or the reason why it is missing. Only one of PublicKey,
-// Fault and Unanswered is set.
-type MemberKey struct {
-	Node      string `json:"node"`
-	PublicKey string `json:"publicKey,omitempty"` // a key of the encryption tool age, which begins with "age1"
-	Fault     string `json:"fault,omitempty"`     // why the member has no usable key
-	// Why the key is unknown: the member is unreachable, or runs an older release.
-	Unanswered string `json:"unanswered,omitempty"`
-	// Replaced is set if the key is outdated: another member had the same key, and has replaced it
-	// with a new one.
-	Replaced bool `json:"replaced,omitempty"`
-}
-
-// ProxyPasswordOrder is the body of POST /api/v1/config/proxy-passwords. A proxy's URL may contain
-// the account of a SCOM server, and must then change with that account's password. The request
-// computes the new URLs, and changes nothing.
-type ProxyPasswordOrder struct {
-	// Settings key of a SCOM server's password, such as ScomServers[0].Password.
-	Key string `json:"key"`
-	// Password is the new password, encrypted ("sealed:..."). If it is empty,
-	// ProxyPassword.Reference is empty too.
-	Password string `json:"password,omitempty"`
-}
-
-// ProxyPasswords is the response to a ProxyPasswordOrder.
-type ProxyPasswords struct {
-	Proxies []ProxyPassword `json:"proxies"`
-}
-
-// ProxyPassword is a ProxyUrl setting that contains the SCOM server's account, or that the node
-// cannot read.
-type ProxyPassword struct {
-	Key       string `json:"key"`                 // settings key of the ProxyUrl
-	Reference string `json:"reference,omitempty"` // the URL with the new password, encrypted ("sealed:...")
-	Unchanged string `json:"unchanged,omitempty"` // why the URL cannot be given the new password
+// ConfigState identifies the version of the settings that is in use.
+type ConfigState struct {
+	Version uint64    `json:"version"`
+	Author  string    `json:"author"`
+	At      time.Time `json:"at,omitzero"`
+	// DiffersFromFile is set if this node's settings file holds an older version, or an edit that
+	// is not in use.
+	DiffersFromFile bool `json:"differsFromFile"`
+	// FileEdited is true if that file holds an edit that is not in use. It is nil from releases up
+	// to 8674215.
+	FileEdited *bool             `json:"fileEdited,omitempty"`
+	Versions   []SettingsVersion `json:"versions"` // the versions that the cluster keeps, newest first
 }

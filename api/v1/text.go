@@ -3,6 +3,7 @@ package v1
 import (
 	"cmp"
 	"strings"
+	"time"
 	"unicode"
 
 	"scomconnector/poller/alert"
@@ -80,3 +81,6 @@ func (a *TracedAlert) Title() string {
 
 // Clip shortens text at a character boundary, and marks the cut.
 func Clip(text string, limit int) string { return human.Clip(text, limit) }
+
+// Span formats a duration for display: 45 s, 2 min 33 s, 29 min, 3 h 5 min, 2 days.
+func Span(d time.Duration) string { return human.Duration(d) }

@@ -1,0 +1,29 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	v1 "scomconnector/api/v1"
+)
+
+// Send sends an alert regardless of the Filter, and waits up to half a minute for the result.
+func (c *Client) Send(ctx context.Context, o v1.SendOrder) (v1.Sent, error) {
+	path := "/api/v1/alerts/" + url.PathEscape(o.Alert) + "/send"
+	if o.Destination != "" {
+		path += "?destination=" + url.QueryEscape(o.Destination)
+	}
+	return fetch[v1.Sent](ctx, c, request{method: http.MethodPost, path: path, timeout: remoteTimeout})
+}
+
+// SendOpen sends a destination all its open alerts again, as a new receiver would need. A pager
+// pages for each.
+func (c *Client) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
+	return fetch[v1.OpenSent](ctx, c, request{
+		method:  http.MethodPost,
+		path:    "/api/v1/alerts/send-open",
+		payload: o,
+		timeout: remoteTimeout,
+	})
+}

@@ -1,0 +1,17 @@
+package v1
+
+// Error is the body of an error response.
+type Error struct {
+	Error string `json:"error"`
+	Hint  string `json:"hint"` // what the caller can do about the error
+	// Cause is a machine-readable reason, for errors that the HTTP status does not identify. It is
+	// empty from releases up to 854f264.
+	Cause string `json:"cause,omitempty"`
+}
+
+// CauseInvalidSettings is the Error.Cause of a simulation that failed because of a mistake in the
+// settings.
+const CauseInvalidSettings = "invalid settings"
+
+// CauseRetired is the Error.Cause in the responses of a machine that has left the cluster.
+const CauseRetired = "retired"
