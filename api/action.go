@@ -163,8 +163,8 @@ var pageActions = map[string]pageAction{
 		},
 	},
 	"try": {
-		title: "Retry a server that is down", targetFields: []string{"what"}, button: "Retry now", timeout: remoteTimeout,
-		preview: previewTry, choices: unlockedCheckbox,
+		title: "Retry a server that is down", targetFields: []string{"what"}, button: "Retry now",
+		timeout: remoteTimeout, preview: previewTry, choices: unlockedCheckbox,
 		run: func(s *server, ctx context.Context, _ string, f formValues) (page.Outcome, error) {
 			unlocked, err := f.checkbox("unlocked")
 			if err != nil {

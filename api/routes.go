@@ -69,9 +69,11 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/compact", s.requireOperator(writeTimeout, s.compact)).Methods(http.MethodPost)
 	r.Handle("/api/v1/simulate", s.requireOperator(remoteTimeout, s.simulate)).Methods(http.MethodPost)
 	r.Handle("/api/v1/alerts/{id}/send", s.requireOperator(remoteTimeout, s.sendAlert)).Methods(http.MethodPost)
-	r.Handle("/api/v1/alerts/send-open", s.requireOperator(remoteTimeout, withJSONBody(s.sendOpen))).Methods(http.MethodPost)
+	r.Handle("/api/v1/alerts/send-open",
+		s.requireOperator(remoteTimeout, withJSONBody(s.sendOpen))).Methods(http.MethodPost)
 	r.Handle("/api/v1/mutes", s.requireOperator(writeTimeout, withJSONBody(s.addMute))).Methods(http.MethodPost)
-	r.Handle("/api/v1/mutes/preview", s.requireOperator(remoteTimeout, withJSONBody(s.previewMute))).Methods(http.MethodPost)
+	r.Handle("/api/v1/mutes/preview",
+		s.requireOperator(remoteTimeout, withJSONBody(s.previewMute))).Methods(http.MethodPost)
 	r.Handle("/api/v1/mutes/{id}", s.requireOperator(writeTimeout, s.endMute)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/try", s.requireOperator(remoteTimeout, withJSONBody(s.try))).Methods(http.MethodPost)
 	r.Handle("/api/v1/maintenance", s.requireOperator(writeTimeout, withJSONBody(s.maintain))).Methods(http.MethodPost)

@@ -90,7 +90,8 @@ func canonicalAlertID(typed string) (string, error) {
 
 // sendAction offers sendAlert as a page.
 var sendAction = pageAction{
-	title: "Send an alert now", targetFields: []string{"id", "destination"}, button: "Send it now", timeout: remoteTimeout,
+	title: "Send an alert now", targetFields: []string{"id", "destination"}, button: "Send it now",
+	timeout: remoteTimeout,
 	preview: func(_ *server, _ v1.Status, f formValues) ([]string, error) {
 		id, err := canonicalAlertID(f["id"])
 		if err != nil {

@@ -23,7 +23,12 @@ func (c *Client) Confirm(ctx context.Context) (v1.Vanished, error) {
 // Try makes the leader retry an unreachable server now, and waits up to half a minute for the
 // result.
 func (c *Client) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	return fetch[v1.Tried](ctx, c, request{method: http.MethodPost, path: "/api/v1/try", payload: o, timeout: remoteTimeout})
+	return fetch[v1.Tried](ctx, c, request{
+		method:  http.MethodPost,
+		path:    "/api/v1/try",
+		payload: o,
+		timeout: remoteTimeout,
+	})
 }
 
 // LogLevel returns the node's log level.

@@ -124,7 +124,8 @@ func outcomeOf(traced *v1.TracedAlert) outcome {
 		o.Fate = v1.TracedWaiting
 		o.Word = "Unconfirmed"
 	}
-	if o.Word == v1.WordDelivered || o.Word == v1.WordReminded { // the destination has the alert, even if a later repeat was not sent
+	// The destination has the alert, even if a later repeat was not sent.
+	if o.Word == v1.WordDelivered || o.Word == v1.WordReminded {
 		o.Fate = v1.TracedDelivered
 	}
 	o.isProblem = o.Fate == v1.TracedParked || o.Fate == v1.TracedWaiting || o.Fate == v1.TracedLate
