@@ -131,8 +131,9 @@ func (s *agentSigner) signAll(t terminal, found []agentcert.FoundRequest) error 
 	return nil
 }
 
-// approve reports whether a request may be signed. It prompts the user, unless the name is expected
-// and the request needs no special confirmation.
+// approve reports whether a request may be signed. An expected name is enough, unless the request
+// needs a special confirmation. Otherwise it prompts the user, or returns false if nobody can
+// answer.
 func (s *agentSigner) approve(t terminal, request *agentcert.FoundRequest) bool {
 	if s.expectedNames[request.Name] && request.ConfirmReason == "" {
 		return true

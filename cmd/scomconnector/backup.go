@@ -99,8 +99,8 @@ func collectBackup(node *settings.Node) (file *joinfile.File, missing []string, 
 	return file, missing, nil
 }
 
-// minPassphraseLength is the minimum for a passphrase that the user chooses. A backup holds all of
-// a node's secrets, and can be attacked offline.
+// minPassphraseLength is the minimum for a passphrase that the user chooses. A backup holds a
+// node's keys and passwords, and can be attacked offline.
 const minPassphraseLength = 12
 
 func readChosenPassphrase(t terminal, file string) (string, error) {

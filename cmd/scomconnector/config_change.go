@@ -140,7 +140,7 @@ var (
 )
 
 // relabelError replaces the default file name in err with the name of the user's file. For a
-// generated text, it removes the file name and line number.
+// generated text, it removes the file name and line number. A rollback's error is left unchanged.
 func (p *settingsChange) relabelError(err error) error {
 	if p.rollbackVersion > 0 {
 		return err

@@ -100,7 +100,7 @@ func editConfig(t terminal, n *nodeClient, file string, force bool) error {
 	}
 
 	fmt.Fprintf(t.err, "Your edit is kept. To resume it: scomconnector config edit %s\n", pending.path)
-	kept, _ := settings.ReadBounded(pending.path, settings.MaxFileBytes) // apply has already reported a read error
+	kept, _ := settings.ReadBounded(pending.path, settings.MaxFileBytes) // if this fails, only the warning is lost
 	if keys := settings.PlaintextSecretKeys(kept); len(keys) > 0 {
 		fmt.Fprintf(t.err, "warning: the kept edit holds %s unencrypted: unless you resume it, delete the folder %s\n",
 			v1.OneLine(strings.Join(keys, ", ")), filepath.Dir(pending.path))

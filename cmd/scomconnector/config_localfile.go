@@ -12,9 +12,9 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// applySettings applies the text on all nodes. It also updates the local node's settings file,
-// because a later reload must start from the settings in use. A file that holds an unapplied edit
-// is left unchanged.
+// applySettings applies the text on all nodes. Without --url, it also tries to update the local
+// node's settings file, because a later reload must start from the settings in use. A file that
+// holds an unapplied edit is left unchanged.
 func (n *nodeClient) applySettings(
 	t terminal, text []byte, expectedVersion, rollbackVersion uint64,
 ) (v1.SettingsApplied, error) {
@@ -75,8 +75,8 @@ func (n *nodeClient) updateFile(file *os.File, active *settings.Active) error {
 	if err := errors.Join(overwrite(file, text), file.Close()); err != nil {
 		return err
 	}
-	// ReadInUse returns once the node has seen the file, so that the user can edit it again at
-	// once.
+	// ReadInUse waits briefly until the node has seen the file, so that the user can edit it again
+	// at once.
 	_, err = settings.ReadInUse(n.localNode)
 	return err
 }
@@ -90,8 +90,8 @@ type rewritableFile interface {
 
 var errFileDamaged = errors.New("this node's file may be damaged")
 
-// overwrite replaces the file's content with text. After a failure it restores the old content,
-// which fits even on a full disk, because the file still has its blocks.
+// overwrite replaces the file's content with text. After a failure it tries to restore the old
+// content, which normally fits even on a full disk, because the file still has its blocks.
 func overwrite(file rewritableFile, text []byte) error {
 	old, err := io.ReadAll(file)
 	if err != nil {
@@ -119,7 +119,7 @@ func (n *nodeClient) refreshLocalFile(t terminal, out string) (bool, error) {
 	saved, _ := n.localNode.ReadActiveCopy() // if this fails, FilePath returns the default file
 	file := saved.FilePath(n.localNode)
 	if info, err := os.Stat(file); err != nil || !os.SameFile(info, target) {
-		return false, nil //nolint:nilerr // the node has no file
+		return false, nil //nolint:nilerr // out is not the node's file
 	}
 
 	active, err := settings.ReadInUse(n.localNode)

@@ -10,8 +10,8 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// simulatedKeyPrefixes are the prefixes of the settings' keys that decide what is sent, and in
-// which form.
+// simulatedKeyPrefixes are the prefixes of the settings' keys whose change is simulated, because it
+// can affect what is sent, or in which form.
 var simulatedKeyPrefixes = []string{
 	"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping", "ManagementGroup", "ConnectorUrl",
 	"WebConsoleUrl",
@@ -26,7 +26,8 @@ func (p *settingsChange) changesKey(prefixes []string) bool {
 }
 
 // previewDelivery simulates the change on the last day's alerts and prints the result, if the
-// change can affect delivery. It reports whether a destination would no longer receive anything.
+// change can affect delivery. It reports whether a destination would no longer receive anything,
+// and returns false if the simulation is skipped or fails.
 func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
 	if p.onlyRemoves {
 		return false

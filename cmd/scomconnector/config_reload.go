@@ -17,7 +17,8 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// reloadConfig applies the edited file of this machine's node, as config apply --yes would.
+// reloadConfig applies the edited file of this machine's node without confirmation. Unlike config
+// apply, it tests no servers, and rejects a file that is not based on the settings in use.
 func reloadConfig(t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
 		return usageError{errors.New(

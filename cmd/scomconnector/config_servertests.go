@@ -12,7 +12,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// serverKeyPrefixes are the prefixes of the settings' keys that hold an address or a secret.
+// serverKeyPrefixes are the prefixes of the settings' keys that can affect where and how the nodes
+// connect, such as a server's address or secret.
 var serverKeyPrefixes = []string{"ScomServers", "WinAuthOverride", "MoogServers", "AuthToken", "Destinations"}
 
 // testServers makes the leader test the new addresses and secrets, and prints the results. The test

@@ -65,7 +65,7 @@ type demoNode struct {
 }
 
 // newDemoEnvironment starts the simulators and writes the nodes' files. The Primary's pages are
-// served at listen, and everything else on free ports of the same IP address.
+// served at listen if that port is free, and everything else on free ports of the same IP address.
 func newDemoEnvironment(dir string, listen netip.AddrPort, destinations ...demoDestination) (*demoEnvironment, error) {
 	ip := listen.Addr()
 	s := &demoEnvironment{group: scomtest.New(scomtest.Options{

@@ -21,8 +21,8 @@ import (
 const (
 	// demoStepTimeout is how long the demo waits for each step of its scenario.
 	demoStepTimeout = 30 * time.Second
-	// demoRetention is how long the simulators keep finished alerts and events. It bounds their
-	// memory, so that a demo can run for days.
+	// demoRetention is how often the simulators are pruned, and the age from which finished alerts
+	// are dropped. It bounds their memory, so that a demo can run for days.
 	demoRetention = time.Hour
 )
 
@@ -165,8 +165,8 @@ func totalsLine(totals []string) string {
 	return line
 }
 
-// pruneSimulators periodically drops finished alerts and events that are older than demoRetention,
-// until ctx is done.
+// pruneSimulators periodically drops the recorded events, and the finished alerts that are older
+// than demoRetention, until ctx is done.
 func (s *demoEnvironment) pruneSimulators(ctx context.Context) {
 	for retry.Sleep(ctx, demoRetention) {
 		before := time.Now().Add(-demoRetention)

@@ -289,8 +289,9 @@ func (a *destinationAdder) readAndSealSecret(t terminal, n *nodeClient, key stri
 	return err
 }
 
-// offerToDisableAlarms offers to turn off the connector's own alarms for the new destination, if an
-// earlier pager already gets them. It does nothing if a member's release would reject that key.
+// offerToDisableAlarms offers to turn off the connector's own alarms for a new pager, if an earlier
+// one of the same type already gets them. It does nothing if the user has set that key, or if a
+// member's release would reject it.
 func (a *destinationAdder) offerToDisableAlarms(t terminal, n *nodeClient, name string) error {
 	first := a.entry.EarlierPagerWithAlarms()
 	if first == "" {
@@ -311,7 +312,8 @@ func (a *destinationAdder) offerToDisableAlarms(t terminal, n *nodeClient, name 
 	return nil
 }
 
-// setReminders sets the recommended RemindMinutes, unless a member's release would reject that key.
+// setReminders sets the RemindMinutes that is recommended for the type, if any. It leaves the key
+// alone if the user has set it, or if a member's release would reject it.
 func (a *destinationAdder) setReminders(t terminal, n *nodeClient, typ string) error {
 	minutes := a.entry.ProposedReminders()
 	if minutes == "" {

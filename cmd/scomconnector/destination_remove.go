@@ -84,7 +84,7 @@ func notesOnAlertsLeft(name string, status v1.Status) []string {
 		}
 
 		switch {
-		case pipeline.Open == nil: // an earlier release does not count them
+		case pipeline.Open == nil: // not counted, for example by an earlier release
 		case *pipeline.Open == 0:
 			notes = append(notes, "no alert is open at "+name)
 		default:

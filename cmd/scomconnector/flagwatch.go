@@ -9,8 +9,8 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// watchedFlag wraps a flag, and warns when package flag would silently drop or misread a value. It
-// never prints a value, because that may be a secret.
+// watchedFlag wraps a flag, and warns when package flag would silently drop or misread a value. Its
+// warnings name only flags and keys, because a value may be a secret.
 type watchedFlag struct {
 	flag.Value
 	name       string

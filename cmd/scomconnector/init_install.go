@@ -219,8 +219,8 @@ func passwordsHint(wanted []install.Password) string {
 		strings.Join(order, "; ")
 }
 
-// finishFirstNode writes the files for the other machines, starts the node, and prints the files'
-// passphrases. The files are written first, because the start cannot be undone.
+// finishFirstNode writes the files for the other machines, normally starts the node, and prints the
+// files' passphrases. The files are written first, because the start cannot be undone.
 func finishFirstNode(
 	t terminal, s *nodeInstaller, first *install.FirstNode, node *settings.Node, opts scaffold.Options,
 ) error {

@@ -113,7 +113,8 @@ func (s *nodeInstaller) withFolderInUseHint(err error) error {
 	}
 }
 
-// checkHost returns an error if the node's host is not this machine, unless --force is given.
+// checkHost returns an error if the node's host name resolves only to addresses that this machine
+// does not have, unless --force is given.
 func (s *nodeInstaller) checkHost(node *settings.Node) error {
 	if err := install.CheckHost(node); err != nil && !s.force {
 		return hintedError{
@@ -125,7 +126,7 @@ func (s *nodeInstaller) checkHost(node *settings.Node) error {
 }
 
 // installService installs the service, or adapts the service that a package has installed. If the
-// node has never run, the service does not yet start at boot.
+// node has never run, the service does not yet start at boot. With --dir it does nothing.
 func (s *nodeInstaller) installService(node *settings.Node) error {
 	if s.customDir != "" {
 		return nil
@@ -225,8 +226,8 @@ func isIrrelevantToInstall(check doctor.Check) bool {
 		noDestinationYet
 }
 
-// start starts the service. If that fails, it stops the service, because the service manager would
-// keep retrying.
+// start starts the service. If that fails, it normally stops the service, because the service
+// manager would keep retrying.
 func (s *nodeInstaller) start() error {
 	ctx, cancel := context.WithTimeout(context.Background(), service.StartTimeout+service.StopTimeout)
 	defer cancel()
@@ -337,8 +338,8 @@ func sudoPrefix() string {
 	return "sudo "
 }
 
-// typedProgram returns the program's name for a command that the user will type. Unless a package
-// installed it, that is the path by which it was called, because it may not be in the PATH.
+// typedProgram returns the program's name for a command that the user will type. Unless a Linux
+// package installed it, that is the path by which it was called, because it may not be in the PATH.
 func typedProgram() string {
 	if isPackaged() {
 		return "scomconnector"

@@ -44,8 +44,8 @@ const (
 	exitOK    = 0
 	exitFail  = 1 // the command failed, or the settings are invalid
 	exitUsage = 2 // the command line is invalid
-	// exitNothingSent means that a destination would no longer be sent anything (simulate), or that
-	// it received no test event (destination test).
+	// exitNothingSent means that simulate has found a destination that would miss everything, or
+	// all of the old connector's alerts, or that destination test got no test event accepted.
 	exitNothingSent = 3
 )
 

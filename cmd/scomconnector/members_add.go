@@ -110,8 +110,8 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 	return err
 }
 
-// hasService reports whether the connector's service runs this node.json. A container has the
-// default folder, but no service manager.
+// hasService reports whether the connector's service runs this node.json, or would by default once
+// it is installed. A container has the default folder, but no service manager.
 func hasService(local *settings.Node, connector string) bool {
 	file := cmp.Or(service.NodeFileOf(service.NameOf(connector)),
 		filepath.Join(service.HomeOf(connector), joinfile.NodeFile))
@@ -119,7 +119,7 @@ func hasService(local *settings.Node, connector string) bool {
 }
 
 // runningMemberURLs returns the members' URLs by node ID, as the running local node reports them.
-// It returns nil if that node does not respond.
+// It returns nil if the node's status cannot be read, normally because the node is not running.
 func runningMemberURLs(local *settings.Node) map[string]string {
 	status, err := fetchLocalStatus(local)
 	if err != nil {

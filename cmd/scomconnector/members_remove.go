@@ -39,9 +39,9 @@ func memberToRemove(n *nodeClient, name string) (member v1.Member, inCluster boo
 			err:  fmt.Errorf("nothing was changed: %s is being replaced by %s", member.Label(), entry.Host()),
 			hint: "finish the steps of members add, which retire the old machine; to remove the node altogether, restart this node first",
 		}
-	case err != nil && listed: // "members add" has listed it, but the node has not restarted since
+	case err != nil && listed: // for example, the node has not restarted since "members add" listed it
 		return v1.Member{Node: name}, false, nil
-	case err != nil && members.HasSeen(n.localNode, name): // the member was removed from Members by hand
+	case err != nil && members.HasSeen(n.localNode, name): // for example, it was removed from Members by hand
 		return v1.Member{Node: name}, true, nil
 	}
 	return member, true, err

@@ -18,8 +18,9 @@ const maxPreviewedWindows = 5
 type previewMuteFunc func(context.Context, v1.MuteOrder) (v1.MutePreview, error)
 
 // printNewWindows previews the weekly mute windows that a change of the settings adds or alters.
-// For each selection of alerts it prints the muted periods, and warns if no alert matches. preview
-// is nil if SCOM's alerts cannot be read.
+// For each selection of alerts it prints the muted periods. For up to maxPreviewedWindows of them,
+// it also prints the matches, or warns that there are none. preview is nil if SCOM's alerts cannot
+// be read.
 func printNewWindows(w io.Writer, inUse, next []settings.MuteWindow, preview previewMuteFunc) {
 	plansInUse := settings.MutePlans(inUse)
 	previews := 0

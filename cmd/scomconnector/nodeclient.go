@@ -209,8 +209,8 @@ func withHint(err error) error {
 	return hintedError{err: err, hint: apiErr.Hint}
 }
 
-// tlsHint returns the remedy for an error in which one side rejected the other's certificate, and
-// "" for any other error.
+// tlsHint returns the remedy if the node's certificate is from an unknown CA, or if the node has
+// rejected the client certificate or requires one. It returns "" for any other error.
 func tlsHint(err error) string {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
 		return "--ca FILE names the CA certificate"

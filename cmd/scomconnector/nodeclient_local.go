@@ -61,8 +61,8 @@ func (n *nodeClient) localClient(local *settings.Node, token string) (*client.Cl
 	return c, nil
 }
 
-// localTransport adds a remedy to failed requests to the local node. One cause is an edit of
-// node.json, which commands use at once, but the node only after a restart.
+// localTransport adds a remedy to common failures of requests to the local node. One cause is an
+// edit of node.json, which commands use at once, but the node only after a restart.
 type localTransport struct {
 	http.RoundTripper
 	localNode *settings.Node

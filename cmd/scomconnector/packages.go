@@ -36,7 +36,7 @@ const otherNodesTimeout = 30 * time.Second
 func waitForOtherNodes(t terminal, serviceName string) error {
 	unit, isNode := service.InstalledUnit(serviceName)
 	if !isNode && serviceName != service.DefaultName {
-		return nil // an SDK gateway
+		return nil // normally an SDK gateway
 	}
 	if printIfRetired(t, serviceName) {
 		return nil // a retired node belongs to no cluster
@@ -74,8 +74,8 @@ func waitForOtherNodes(t terminal, serviceName string) error {
 	}
 }
 
-// isPackaged reports whether a package installed this program, which is then in the PATH and has a
-// service.
+// isPackaged reports whether a Linux package installed this program, which is then in the PATH and
+// has a service.
 func isPackaged() bool {
 	program, err := os.Executable()
 	return err == nil && program == service.PackagedProgram

@@ -11,7 +11,8 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// confirm prompts the user to confirm a change. It returns nil if the change may proceed.
+// confirm prompts the user to confirm a change, and returns nil if the change may proceed. --yes
+// confirms it without a prompt. Otherwise it fails with --json, or if nobody can answer.
 func (n *nodeClient) confirm(t terminal, question string) error {
 	return n.confirmWith(t, question+" [y/N]", "y", "yes")
 }

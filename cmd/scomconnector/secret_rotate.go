@@ -63,7 +63,7 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 	spoolAuditEntry(t, n.localNode, "secret rotate: new key "+result.PublicKey)
 
 	err = result.reseal(t, n)
-	// The other node has just rotated its key.
+	// The settings have changed meanwhile, for example because the other node has rotated its key.
 	if apiErr, is := errors.AsType[*client.Error](err); is && apiErr.Code == http.StatusPreconditionFailed {
 		err = result.reseal(t, n)
 	}

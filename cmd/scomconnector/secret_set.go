@@ -103,7 +103,7 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	// Only an earlier release reports changed receivers here but not in its preview.
+	// The preview lacks the changed receivers if it has failed, or comes from an earlier release.
 	if !n.json && len(preview.Moves) == 0 {
 		printMoves(t.out, result.Moves)
 	}

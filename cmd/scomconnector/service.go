@@ -165,8 +165,9 @@ func installService(t terminal, spec service.Spec, passwordFile string, dryRun b
 	return executePlan(t, plan, dryRun, "Installed. Start it: "+startCommand(typedProgram(), spec.Name))
 }
 
-// startCommand returns the command that starts the named service. Unless a package installed the
-// program, pass its path: on Windows it is not in the PATH, and sudo may not search /usr/local/bin.
+// startCommand returns the command that starts the named service. Unless a Linux package installed
+// the program, pass its path: on Windows it is not in the PATH, and sudo may not search
+// /usr/local/bin.
 func startCommand(program, name string) string {
 	return program + " service start" + service.NameFlag(name)
 }

@@ -23,7 +23,7 @@ import (
 
 // Time limits for a simulation that reads SCOM from this process.
 const (
-	// directTimeout limits the logon and all queries.
+	// directTimeout limits the logon and all queries to SCOM, except with --noise.
 	directTimeout = rest.SDKLogOnTimeout + 3*time.Minute
 	// directSimulateTimeout limits the reading of the last day's alerts and events. It is separate
 	// because events are read until the time is up.
@@ -40,7 +40,7 @@ type directResult struct {
 }
 
 // runDirectly simulates by reading SCOM from this process. status is the running node's status, or
-// nil if no node responds.
+// nil if that cannot be read, for example because the node is stopped or requires a token.
 func (s *simulation) runDirectly(t terminal, n *nodeClient, local *settings.Node, status *v1.Status) error {
 	if local.Role == cluster.Witness {
 		return hintedError{

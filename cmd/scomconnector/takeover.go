@@ -71,8 +71,8 @@ func takeOver(t terminal, n *nodeClient, force bool) error {
 	return nil
 }
 
-// confirmTakeover checks that no member has a leader, prints what may be lost, and asks for
-// confirmation. It returns nil if the takeover may proceed.
+// confirmTakeover checks that no reachable member reports a leader, prints what may be lost, and
+// asks for confirmation. It returns nil if the takeover may proceed.
 func (n *nodeClient) confirmTakeover(t terminal, status v1.Status, force bool) error {
 	const leaderExistsHint = "there is nothing to take over: scomconnector transfer makes another node the leader, and maintenance prepares one for a stop"
 	if status.Leader != "" {
@@ -135,7 +135,7 @@ func newUnverifiedClient(url string) *client.Client {
 }
 
 // queryLeader describes the leader as m reports it. It returns "" if m has no leader or does not
-// respond.
+// respond, and also if m is not the leader and requires a token for its status.
 func queryLeader(ctx context.Context, m v1.Member) string {
 	c := newUnverifiedClient(m.URL)
 	leading, err := c.Leads(ctx)

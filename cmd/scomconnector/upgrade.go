@@ -58,8 +58,9 @@ exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it i
 const memberContactTimeout = 3 * time.Second
 
 // fetchFreshStatus polls the status until the node has had contact with all other members since the
-// first poll, and none is marked NotReady. Otherwise a member that was just restarted would appear
-// in its earlier state. After memberContactTimeout it returns the status as it is.
+// first poll, except those with a fault. Otherwise a member that was just restarted would appear in
+// its earlier state. It also waits while a member is marked NotReady, because the leader's check of
+// a restarted standby takes a moment. After memberContactTimeout it returns the status as it is.
 //
 // The result's Time is that of the first poll, so that lacksFreshContact can detect a silent
 // member.

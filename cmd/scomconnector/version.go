@@ -32,11 +32,12 @@ var versionCommand = command{
 	},
 }
 
-// pseudoVersion matches the version that Go gives to a commit without a tag.
+// pseudoVersion matches the version that Go gives to a commit if neither it nor an ancestor has a
+// version tag.
 var pseudoVersion = regexp.MustCompile(`^v0\.0\.0-(\d{14})-([0-9a-f]{12})(\+dirty)?$`)
 
-// builtVersion returns the version of a binary that `go install` built: the tag, or else the commit
-// in the format that releases use.
+// builtVersion returns the version that Go has recorded in the binary, or "dev" if there is none.
+// It converts a pseudoVersion to the format that releases use.
 func builtVersion(info *debug.BuildInfo, ok bool) string {
 	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" {
 		return "dev"
