@@ -17,8 +17,8 @@ type alertDetail struct {
 // style sheet.
 type systemState struct{ System, Text, Tone string }
 
-// detailOf returns the alert's state in SCOM and in each destination. The result is empty if SCOM
-// does not have the alert.
+// detailOf returns the alert's state in SCOM and in each destination that the page shows. The
+// result is empty if SCOM does not have the alert.
 func (p *Page) detailOf(id string) *alertDetail {
 	a, found := p.scom.Get(id)
 	if !found {
