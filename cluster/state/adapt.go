@@ -10,12 +10,12 @@ import (
 
 // Adapt is the leader's half of a merge between the two sides of a split cluster. It turns an op
 // that Merge or MergeSentAlerts made on the other, yielding side into an op that has the intended
-// effect on this state, or returns nil if this state lacks nothing. otherNames are the names that
-// the op's pipeline may have here after a rename.
+// effect on this state. It returns nil for an AdoptSettings or Commit that would add nothing.
+// otherNames are the names that the op's pipeline may have here after a rename.
 //
 // The leader adapts an op before it proposes it, because the effect of a command in the log must
-// never change between releases. If the state changes in between, the op is rejected with ErrStale
-// or ErrRewound, and may be adapted again.
+// never change between releases. If the settings change or the pipeline is rewound in between, the
+// op may be rejected with ErrStale or ErrRewound, and can be adapted again.
 func (s *State) Adapt(op Op, otherNames []string) Op {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

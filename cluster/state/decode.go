@@ -7,9 +7,9 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// ErrUnknownCommand is wrapped by Decode, Apply and Restore for data that a newer release has
-// written. The node must stop applying commands, take no snapshot, and report that it needs an
-// upgrade.
+// ErrUnknownCommand is wrapped by Decode, Apply, Restore and others for data in the format of a
+// newer release. A node that cannot ignore the data must stop applying commands, take no snapshot,
+// and report that it needs an upgrade.
 var ErrUnknownCommand = errors.New("written by a newer version of this program")
 
 // Decode is the inverse of Encode, in this and all earlier releases. Each command has exactly one

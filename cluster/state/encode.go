@@ -44,8 +44,9 @@ const (
 	kindSetExtendedMute    opKind = 28
 )
 
-// MaxKind is the highest kind of op that this release supports. A leader proposes an op only if
-// every member supports its kind (see KindOf), because a member must stop at an unknown command.
+// MaxKind is the highest kind of op that this release supports. A leader normally proposes no op
+// whose kind a member is known not to support (see KindOf), because a member must stop at an
+// unknown command.
 const MaxKind = byte(kindSetExtendedMute)
 
 // KindOf returns the number that identifies op's kind in an encoded command.

@@ -208,7 +208,7 @@ type Field struct{ Name, Value string }
 // duplicate if:
 //   - its ID is known, so that an Accept may be proposed again;
 //   - its IdempotencyKey belongs to a request that is pending, is parked, or completed within
-//     completedRetention; or
+//     completedRetention and is still kept; or
 //   - it has the same effect as the alert's newest pending request. Older requests do not count,
 //     because a request to reopen the alert may lie between two closes.
 type Accept struct {
@@ -223,7 +223,7 @@ type RequestOutcome uint8
 // The outcomes of a request.
 const (
 	RequestDone        RequestOutcome = iota + 1 // SCOM has the requested change
-	RequestAlreadyDone                           // SCOM already had the change, or has no such alert; nothing was written
+	RequestAlreadyDone                           // SCOM already had the change or has no such alert, or the request was skipped; nothing was written
 	RequestRejected                              // SCOM rejected the request, which is parked for an operator
 )
 
@@ -247,9 +247,9 @@ type Settle struct {
 	At      time.Time
 }
 
-// RequestResult is the outcome of one request. Reason is SCOM's response, of which 1 KiB is kept.
-// It is set for RequestRejected, and for RequestAlreadyDone if SCOM has no such alert. A request
-// from package syncback may have a Reason with any outcome.
+// RequestResult is the outcome of one request. Reason, of which 1 KiB is kept, is normally SCOM's
+// response for RequestRejected. With RequestAlreadyDone it says that SCOM has no such alert, or why
+// the request was skipped. With RequestDone it is a warning, if any.
 type RequestResult struct {
 	ID      string
 	Outcome RequestOutcome

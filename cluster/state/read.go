@@ -200,7 +200,7 @@ func (s *State) ParkedEntry(pipeline string, key alert.ID) (Parked, bool) {
 }
 
 // OutdatedParkedKeys returns the keys of the pipeline's parked entries for which delivered has the
-// same or a newer version of the alert.
+// same or a newer version of the alert. Entries whose version has no time are left out.
 func (s *State) OutdatedParkedKeys(pipeline string, delivered []alert.Version) (keys []alert.ID) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -20,8 +20,8 @@ var (
 )
 
 // Restore replaces the whole state by a snapshot that Snapshot.WriteTo wrote. It reads r to its
-// end. On an error the state is unchanged. The error wraps ErrUnknownCommand if a newer release
-// wrote the snapshot.
+// end. On an error the state is unchanged. The error wraps ErrUnknownCommand if the snapshot has
+// the format of a newer release.
 func (s *State) Restore(r io.Reader) error {
 	d, err := readSnapshot(r)
 	if err != nil {

@@ -17,16 +17,16 @@ type SendRequest struct {
 }
 
 // Send makes a pipeline send an alert in its current state in SCOM. The request survives a change
-// of leader: it stays until a Commit records a version of the alert as sent or parked. An existing
-// request for the alert is left unchanged. ErrFull means that too many requests have piled up,
-// because nothing is being sent.
+// of leader: it stays until a Commit records a version of the alert as sent or parked, or a
+// CancelSend removes it. An existing request for the alert is left unchanged. ErrFull means that
+// too many requests have piled up, because nothing is being sent.
 type Send struct {
 	Pipeline string
 	Request  SendRequest
 }
 
-// CancelSend removes the send requests for alerts that SCOM does not have. It ignores alerts
-// without a request.
+// CancelSend removes send requests, for example for alerts that SCOM does not have. It ignores
+// alerts without a request.
 type CancelSend struct {
 	Pipeline string
 	Alerts   []alert.ID
@@ -52,8 +52,8 @@ func (s *State) HasSendRequest(pipeline string, id alert.ID) bool {
 // or the whole state is replaced. Call it before reading the requests, so that none is missed.
 func (s *State) SendRequestsChanged() <-chan struct{} { return s.sendRequestNotifier.changed() }
 
-// sendRequestList is a list of at most maxSendRequests requests, sorted by alert ID. It is copied
-// on write, because readers and snapshots share it.
+// sendRequestList is a list of requests, sorted by alert ID, that Send limits to maxSendRequests.
+// It is copied on write, because readers and snapshots share it.
 type sendRequestList []SendRequest
 
 func (l sendRequestList) find(id alert.ID) (int, bool) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// Epoch counts the forced takeovers of a cluster. Node distinguishes two takeovers that have the
-// same Number.
+// Epoch counts the breaks in the history of a cluster, such as a forced takeover or a restore of
+// etcd. Node distinguishes two epochs that have the same Number.
 type Epoch struct {
 	Number uint64 `json:"Number"`
 	Node   string `json:"Node"`
@@ -41,7 +41,8 @@ func (t Token) String() string { return fmt.Sprintf("%d.%s.%d", t.Epoch.Number, 
 var (
 	// ErrTermOver means that the command's token is not that of the current term.
 	ErrTermOver = errors.New("term is over")
-	// ErrStale means that the command expected a version or value that is no longer current.
+	// ErrStale means that the command expected a version or value that is no longer current, or
+	// that a LogonBegun came during a pause.
 	ErrStale = errors.New("the version has changed meanwhile")
 	// ErrRewound means that the pipeline was rewound after the proposer read its position.
 	ErrRewound = errors.New("the pipeline was rewound meanwhile")
