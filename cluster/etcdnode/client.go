@@ -73,9 +73,10 @@ func (c *client) Close() error {
 	return errors.Join(errs...)
 }
 
-// tryEndpoints calls call with one endpoint after another, until an endpoint responds, even with a
-// rejection. Each attempt takes at most attemptTimeout. A transaction that writes must set
-// atMostOnce, because it must not be repeated if it may have been applied.
+// tryEndpoints calls call with one endpoint after another, until an endpoint responds with a
+// result, or with a rejection that is not specific to it. Each attempt takes at most
+// attemptTimeout. A transaction that writes must set atMostOnce, because it must not be repeated if
+// it may have been applied.
 func tryEndpoints[T any](
 	ctx context.Context, c *client, atMostOnce bool, call func(context.Context, *clientv3.Client) (T, error),
 ) (T, error) {

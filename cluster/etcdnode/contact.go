@@ -227,7 +227,7 @@ func (c *etcdContact) recordWrite(err error) {
 	}
 }
 
-// stall returns why no node can write at present, or the zero value. A node that does not write
+// stall returns why etcd rejects writes at present, or the zero value. A node that does not write
 // detects a full etcd by its alarm. The alarm is only checked every few seconds, so a recently
 // accepted write overrides it.
 func (c *etcdContact) stall() cluster.Stall {

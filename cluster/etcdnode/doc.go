@@ -41,8 +41,9 @@
 //     After a transaction with an unknown outcome, the leader checks the commit key before it
 //     continues.
 //   - Each transaction in which the leader changes the state also writes the commit key. A change
-//     to a part without that key is external, that is, made by hand or by another program. No node
-//     applies it, and the leader reverts it.
+//     to a part without that key is external, that is, made by hand or by another program. A node
+//     whose watch reports it does not apply it, and the leader reverts it. A read of all keys
+//     cannot recognise it.
 //   - Close requests are the exception: any node writes them without a leader, each as its own key,
 //     and their revisions give their order. The leader's replica may therefore lack some, so after
 //     a loss each node writes back the requests that only it has (missingrequests.go).

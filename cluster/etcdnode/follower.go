@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// keysPerPage keeps a page well below gRPC's message limit. A shard has up to 40 KB.
+	// keysPerPage keeps a page well below gRPC's message limit. A shard of a full delivered map has
+	// about 40 KB, or nearly twice that with severities.
 	keysPerPage = 200
 	// etcdRetryDelay is the pause before a failed call to etcd is retried. rejectedRetryDelay is
 	// the pause after a rejection that only an operator can fix. It is longer, because etcd needs
@@ -44,8 +45,8 @@ type follower struct {
 	depose          func(why error) bool // ends this node's term, and reports whether it had one
 
 	reload chan struct{} // capacity 1; requests a read of all keys
-	// loadLock is a lock of capacity 1, held during a read of all keys and during this node's
-	// transactions. Without it, a read that began before a transaction and was loaded after it
+	// loadLock is a lock of capacity 1, held during a read of all keys and during each commit of
+	// this node's term. Without it, a read that began before a transaction and was loaded after it
 	// would undo the transaction in the replica.
 	loadLock chan struct{}
 	// loadedEpoch is the epoch at the last read of all keys, or zero if etcd has been rolled back
@@ -198,7 +199,8 @@ func readAll(ctx context.Context, kv kv) (int64, []keyValue, error) {
 
 // verifyLoad checks that the keys that were read belong to this cluster, and are at least as new as
 // those that this node had seen. If it returns an error, they must not be loaded. It tries to
-// repair an empty or outdated etcd from the replica; otherwise the error says what to do.
+// repair an empty or outdated etcd from the replica; otherwise the error says what to do. Older
+// keys are accepted in some cases; see handleRollback.
 func (f *follower) verifyLoad(ctx context.Context, before revisions, rev int64, items []keyValue) error {
 	found := newReplica()
 	for _, item := range items {

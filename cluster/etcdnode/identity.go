@@ -33,7 +33,7 @@ type identity struct {
 	// LastSeen holds what the other members last reported about themselves. The map is copied on
 	// write.
 	LastSeen map[string]memberVersion `json:"Seen,omitempty"`
-	// Progress is the state's progress. In the file it lags by about a second at most.
+	// Progress is the state's progress. In the file it normally lags by about a second at most.
 	Progress stateProgress `json:"Progress,omitzero"`
 	// Restored is when this node last started on an etcd that was behind Progress.
 	Restored time.Time `json:"Restored,omitzero"`
@@ -196,8 +196,8 @@ func (f *identityFile) startWrite() <-chan error {
 	return done
 }
 
-// errDiskHangs means that a write has timed out. No further write may be attempted, because the
-// hung write could complete later and overwrite it.
+// errDiskHangs means that a write has timed out. A further write would only wait behind the hung
+// one.
 var errDiskHangs = errors.New("the disk has not responded")
 
 // write writes the identity, and waits for at most saveTimeout.

@@ -17,9 +17,9 @@ const (
 		"repeat any change of the settings or of maintenance made since"
 )
 
-// stateProgress is a position in the history of the state. It never decreases, even if a node
-// writes its replica back to an etcd with lower revisions. Unlike etcd's revision, it is not raised
-// by other programs' keys, or by a restore that bumps the revision.
+// stateProgress is a position in the history of the state. It decreases if data is lost, but not if
+// a node writes its replica back to an etcd with lower revisions. Unlike etcd's revision, it is not
+// raised by other programs' keys, or by a restore that bumps the revision.
 type stateProgress struct {
 	Epoch    uint64 `json:"Epoch"`
 	Revision int64  `json:"Revision"` // revision of the newest change of a part

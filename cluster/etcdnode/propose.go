@@ -52,8 +52,8 @@ func (n *Node) accept(ctx context.Context, q state.Accept) (state.Result, error)
 	return res, err
 }
 
-// putRequest writes the request's key, unless the request is a duplicate. It retries until ctx
-// ends.
+// putRequest writes the request's key, unless the request is a duplicate or the outbox is full. It
+// retries until ctx ends, but gives up if etcd rejects writes and no attempt is in doubt.
 func (n *Node) putRequest(ctx context.Context, accept state.Accept) (state.Result, error) {
 	part := state.StoredRequest(accept.Request)
 	id := accept.Request.ID
@@ -149,8 +149,8 @@ func (t *term) proposeOne(ctx context.Context, op state.Op) (state.Result, error
 	}
 }
 
-// maxNamesPerCommand limits the requests or entries that one command names, so that its changes fit
-// into one transaction.
+// maxNamesPerCommand limits the requests or entries that one command names, so that its changes
+// normally fit into one transaction.
 const maxNamesPerCommand = 25
 
 // splitOp splits an op that names many requests or entries into independent pieces.

@@ -155,9 +155,10 @@ func (w *writeBatch) buildOps(
 		last = append(last, dropStore(store)...)
 	}
 
-	// A Commit with many parked entries, or a Settle with many requests, can exceed one
-	// transaction. The entries and requests then go into earlier transactions, because writing them
-	// again after a crash is harmless.
+	// A batch can exceed one transaction, for example a Commit with many parked entries, or a
+	// Settle after which many completed requests expire. The surplus then goes into earlier
+	// transactions, so a crash can leave the batch partly written. Writing those parts again is
+	// harmless.
 	if n := len(last) - maxTxnOps; n > 0 {
 		slices.SortStableFunc(last, func(a, b txnOp) int { return writeOrder(a) - writeOrder(b) })
 		earlier = last[:n]

@@ -65,7 +65,8 @@ func (d *leaseDeadline) remaining() time.Duration {
 	return max(0, time.Until(d.deadline))
 }
 
-// until returns the deadline. No other node can lead before it, unless this node resigns.
+// until returns the deadline. No other node can lead before it, unless this node resigns or
+// releases the leader key.
 func (d *leaseDeadline) until() time.Time {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -103,8 +104,9 @@ func (t *term) renewLease() {
 	}
 }
 
-// watchClocks ends the term if this machine was suspended. The monotonic clock, which times the
-// lease, may stop during a suspension, and then only the wall clock reveals it.
+// watchClocks ends the term if this machine was suspended, or its wall clock jumps, which looks the
+// same. The monotonic clock, which times the lease, may stop during a suspension, and then only the
+// wall clock reveals it.
 func (t *term) watchClocks() {
 	limit := leaseMargin(t.deadline.ttl) / 2
 	lastMono := time.Now()

@@ -14,9 +14,9 @@ import (
 // installNothing is the install function for a transaction that does not change the replica.
 func installNothing(bool) error { return nil }
 
-// txn commits ops, provided that this term holds the leader key and no other commit has intervened.
-// It retries until the outcome is known, or the term ends. install applies the transaction to the
-// replica; see replica.applyLocalCommit.
+// txn commits ops, provided that this term holds the leader key and etcd has not lost an earlier
+// commit. It retries until the outcome is known, or the term ends. install applies the transaction
+// to the replica; see replica.applyLocalCommit.
 func (t *term) txn(ops []txnOp, install func(unapplied bool) error) error {
 	f := t.follower
 	t.txnCount++

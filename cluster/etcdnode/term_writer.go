@@ -102,7 +102,8 @@ func (t *term) writeGrouped(p *proposal) {
 	t.write(group, nil)
 }
 
-// needsOwnTxn reports whether op may rewrite a whole pipeline, or write many parts.
+// needsOwnTxn reports whether op must not share a transaction. Only a few kinds may share one,
+// because others can rewrite a whole pipeline, or write many parts.
 func needsOwnTxn(op state.Op) bool {
 	switch op.(type) {
 	case state.Commit, state.Accept, state.SetConfig, state.SetMaintenance, state.SetManagementGroup:

@@ -25,8 +25,8 @@ type stateUpload struct {
 }
 
 // write takes the leader key, and writes the state in several transactions. The cluster key comes
-// last, so an unfinished upload is never used. Close requests that other nodes write in the
-// meantime are kept.
+// last, so an unfinished upload is not used, unless the prefix already had a cluster key. Close
+// requests that other nodes write in the meantime are kept.
 func (u stateUpload) write(ctx context.Context, cfg Config, kv kv, process string, log hclog.Logger) error {
 	renewedAt := time.Now()
 	wantedTTL := cfg.TTL
