@@ -92,8 +92,8 @@ func (c *Cluster) AwaitSameState(within time.Duration) {
 	})
 }
 
-// haveSameAppliedIndex reports whether all running nodes have applied the same number of commands.
-// That is cheaper than comparing their states.
+// haveSameAppliedIndex reports whether all running nodes report the same Health.Applied. That is
+// cheaper than comparing their states.
 func (c *Cluster) haveSameAppliedIndex() bool {
 	var applied []uint64
 	for _, r := range c.nodes {
