@@ -16,8 +16,8 @@ const (
 )
 
 // ForEachLatest calls each with the newest entry for each change and pipeline, among the entries
-// written since the given time. It skips markers, reminders, close requests and send requests. It
-// returns false if there were too many changes, or it took too long.
+// written since the given time. It skips markers, reminders, close requests, send requests and
+// unreadable blocks. It returns false if there were too many changes, or it took too long.
 func (r *Record) ForEachLatest(ctx context.Context, since alert.Millis, each func(*Entry)) (complete bool) {
 	if r == nil {
 		return false

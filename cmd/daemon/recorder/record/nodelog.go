@@ -99,9 +99,9 @@ func (l *nodeLog) readTail(snap *logSnapshot) {
 	l.savedTailEntries = len(snap.tail)
 }
 
-// add appends entries to the log. If the tail is empty, their numbers begin no lower than first.
-// Each distinct text is copied once for each block, because the given strings may be parts of
-// larger ones.
+// add appends entries to the log, and drops those that do not fit into the tail. If the tail is
+// empty, their numbers begin no lower than first. Each distinct text is copied once for each block,
+// because the given strings may be parts of larger ones.
 func (l *nodeLog) add(entries []Entry, first uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

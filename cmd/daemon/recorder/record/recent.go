@@ -54,8 +54,8 @@ func (r *Record) Recent(ctx context.Context, n int, prefix string) SearchResult 
 	return result
 }
 
-// IsMinorUpdate reports whether the entry is a change of an open alert that the destination is not
-// sent, such as a repeat.
+// IsMinorUpdate reports whether the entry is a change of an open alert that was too small to be
+// sent: a repeat, or a kind of change that the destination does not get.
 func (e *Entry) IsMinorUpdate() bool {
 	return (e.Outcome == alert.OutcomeRepeat || e.Outcome == alert.OutcomeUnchanged) && e.State < alert.StateResolved
 }

@@ -46,7 +46,7 @@ type Record struct {
 	local *nodeLog
 	wake  chan struct{}
 
-	// Only save uses these fields.
+	// After Open, only save uses these fields.
 	spareQueue     []Entry // the previous queue, for reuse
 	knownDropped   int     // the dropped entries that detectLosses has already seen
 	needsRenumber  bool

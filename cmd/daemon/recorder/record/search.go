@@ -36,8 +36,8 @@ type SearchResult struct {
 	Alerts    []Alert // the newest match first
 	Truncated bool    // more than maxAlerts alerts match
 	Outages   []Entry // oldest first
-	// StoppedAt is how far back the search got before it ran out of time or reached a limit. It is
-	// zero if the search is complete.
+	// StoppedAt is how far back the search got before it ran out of time or reached a limit on
+	// memory. It is zero otherwise, even if the result is Truncated.
 	StoppedAt alert.Millis
 	// CorruptBlocks counts the blocks that could not be read.
 	CorruptBlocks int
@@ -62,11 +62,11 @@ type MissingNode struct {
 type Alert struct {
 	ID      alert.ID
 	Entries []Entry // oldest first
-	Match   Entry   // the newest entry that matches the Query
+	Match   Entry   // the newest entry that matches the Query; zero if the alert is only in ExtraIDs
 }
 
-// maxResultEntries limits a result to about 75 MB. An alert that repeats each second has a million
-// entries in two weeks.
+// maxResultEntries limits a result to about 75 MB, or twice that if the matches alone reach it. An
+// alert that repeats each second has a million entries in two weeks.
 const maxResultEntries = 100_000
 
 // matchTimeout limits the first pass of a search, which finds the matching alerts. A second pass
@@ -74,7 +74,7 @@ const maxResultEntries = 100_000
 const matchTimeout = 1300 * time.Millisecond
 
 // Search returns the alerts that match q, each with all its entries. It returns a partial result if
-// ctx is done first.
+// it runs out of time or reaches a limit.
 func (r *Record) Search(ctx context.Context, q Query) SearchResult {
 	var result SearchResult
 	if r == nil {
@@ -233,8 +233,8 @@ func (r *Record) addRemainingEntries(ctx context.Context, c *collector) {
 	slices.SortStableFunc(result.Outages, older)
 }
 
-// readRemaining returns a source's markers, and its entries about the collected alerts. It omits
-// those entries if the collector already has all of them.
+// readRemaining returns a source's markers, and its entries about the collected alerts. For a
+// block, it omits those entries if the collector already has all of them.
 func (r *Record) readRemaining(decoder *blockDecoder, src *entrySource, c *collector) (rest, markers []Entry, err error) {
 	if src.tail != nil {
 		for i := range src.tail {
