@@ -102,8 +102,9 @@ func (p *PipelineRecorder) AddChange(c alert.Change) {
 // HasReconciled reports whether the pipeline has read all open alerts in a reconcile.
 func (p *PipelineRecorder) HasReconciled() bool { return p.reconciled.Load() }
 
-// count adds the change to the history if it is a delivery, and then sets its InFirstRead. It also
-// sets reconciled when the change marks the end of a reconcile.
+// count adds the change to the history if it is a delivery, and then sets its InFirstRead. A
+// reminder does not count, nor does a close that got HTTP 404. count also sets reconciled when the
+// change marks the end of a reconcile.
 func (p *PipelineRecorder) count(c *alert.Change) {
 	if c.Outcome == alert.OutcomeReconciled {
 		p.reconciled.Store(true)
@@ -131,8 +132,8 @@ func (p *PipelineRecorder) inFirstRead(c *alert.Change) bool {
 	return !p.firstReadDone.Load() && c.LastModified < alert.MillisOf(p.createdAt)
 }
 
-// RecordFiltered records that the Filter excludes an alert. It writes one entry for each change and
-// version of the settings.
+// RecordFiltered records that the Filter excludes an alert. It normally writes one entry for each
+// change and version of the settings.
 func (p *PipelineRecorder) RecordFiltered(
 	a *alert.Alert, failedConditions func(*alert.Alert) []normalise.FailedCondition,
 ) {
@@ -171,8 +172,8 @@ func (p *PipelineRecorder) RecordFiltered(
 	})
 }
 
-// RecordSendRequest records an operator's request to send an alert. It writes one entry for each
-// request, even across a change of leader.
+// RecordSendRequest records an operator's request to send an alert. It normally writes one entry
+// for each request, because a new leader finds the earlier entry in its copy of the record.
 func (p *PipelineRecorder) RecordSendRequest(request state.SendRequest) {
 	version := alert.Version{ID: request.Alert, LastModified: alert.MillisOf(request.At)}
 	if p.recorder.cache.MarkSeen(version, alert.OutcomeSendRequested, p.pipeline, 0) {

@@ -46,8 +46,8 @@ type traceRequest struct {
 // Delivery gives access to the pipelines and the SCOM connection, which exist while this node
 // leads. It must be safe for concurrent use.
 type Delivery interface {
-	// AcquirePipelines returns the pipelines that run on this node. The leader's term does not end
-	// before done is called.
+	// AcquirePipelines returns the pipelines that run on this node. Their clients stay open until
+	// done is called.
 	AcquirePipelines() (all []*poller.Pipeline, done func())
 	// SCOMClient returns the leader's connection to SCOM, or why it must not be used now.
 	SCOMClient() (*scom.Client, error)
@@ -157,6 +157,7 @@ func searchHandler(search func(context.Context, v1.TraceQuery) (v1.Trace, error)
 }
 
 // truncateTrace drops whole alerts from the end, until the rest fits into a response between nodes.
+// It always keeps the first alert.
 func truncateTrace(found v1.Trace) v1.Trace {
 	lines := found.Alerts
 	size := 0

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// maxLookupsPerMinute limits the queries to SCOM that searches can cause.
+	// maxLookupsPerMinute limits the lookups in SCOM that searches can cause, for each lookupCache.
 	maxLookupsPerMinute = 12
 	// maxLookupAge is how long a result is cached.
 	maxLookupAge = time.Minute

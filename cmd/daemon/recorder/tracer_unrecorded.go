@@ -36,10 +36,10 @@ type unrecordedState struct {
 	Posts       []trace.Post         `json:"posts"`
 	Waiting     []trace.QueuedChange `json:"waiting"`
 	MoreWaiting bool                 `json:"moreWaiting"`
-	// CompleteFor is how long the record and Posts have been free of gaps, or zero if they have a
-	// gap now. It is a duration so that the nodes' clocks need not agree.
+	// CompleteFor is how long the record and Posts have been free of gaps. It is zero, or nearly
+	// so, if they have a gap now. It is a duration so that the nodes' clocks need not agree.
 	CompleteFor time.Duration `json:"complete"`
-	SCOMAhead   time.Duration `json:"ahead"` // how far SCOM's clock is ahead of this node's
+	SCOMAhead   time.Duration `json:"ahead"` // the most that SCOM's clock has been ahead of this node's
 }
 
 // localUnrecorded returns this node's unrecorded state for a search. It flushes the record last, so

@@ -79,7 +79,7 @@ func FindFaults(minutes []Minute) []Fault {
 }
 
 // attributeLateDeliveries adds each minute's late deliveries to the last fault that began before
-// them. Both lists are oldest first.
+// them, unless that fault ended lateAttributionWindow or more earlier. Both lists are oldest first.
 func attributeLateDeliveries(faults []Fault, minutes []Minute) {
 	next := 0
 	for i := range minutes {
