@@ -107,8 +107,8 @@ func describeRule(lookup LookupResult) string {
 	return ""
 }
 
-// tracesFor returns an alert's trace for each configured destination, and for each removed
-// destination that has entries.
+// tracesFor returns an alert's trace for each configured destination of its stream, and for each
+// removed destination that has entries.
 func (t *tracer) tracesFor(a record.Alert, lookup LookupResult) []*alertTrace {
 	history := t.newAlertHistory(a, lookup)
 	destinations := t.destinationsOf(history.stream)

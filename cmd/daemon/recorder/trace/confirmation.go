@@ -218,10 +218,10 @@ func (s *alertTrace) existedEarlier() bool {
 	return s.dest.Restored || hasEarlierEntry
 }
 
-// excludedFromTheStart reports whether an open alert has not changed since before the destination
-// was added, and the cluster state shows that it was not sent. Unlike the record, that state has no
-// gaps from restarts and failovers. But it forgets closed alerts, so it proves nothing about an
-// alert that has changed.
+// excludedFromTheStart reports whether an open alert is excluded, has not changed since before the
+// destination was added, and was not sent according to the cluster state. Unlike the record, that
+// state has no gaps from restarts and failovers. But it forgets closed alerts, so it proves nothing
+// about an alert that has changed.
 //
 // A change goes unnoticed if SCOM's clock was set back to before the destination was added, and a
 // crash has lost the entries of the earlier versions.

@@ -27,11 +27,11 @@ type Inputs struct {
 	// ParkedKey returns the key of an alert's parked entry.
 	ParkedKey func(pipeline string, id alert.ID) (key string, ok bool)
 	// DeliveredVersion returns the version of an alert that the cluster state lists as handled by a
-	// pipeline. That version may have been delivered, parked or withheld.
+	// pipeline. That version may have been delivered, parked, withheld, or only attempted.
 	DeliveredVersion func(pipeline string, id alert.ID) (alert.Version, bool)
 	// Leaderless means that this node has no leader, so DeliveredVersion may be out of date.
 	Leaderless bool
-	IsPair     bool // the cluster has two members and thus no witness, so both can lead at once
+	IsPair     bool // the cluster has two members; without etcd, both can then lead at once
 	// DownServers are the servers that are failing now.
 	DownServers []v1.NextTry
 	// Lookup queries SCOM for one alert. LookupWithRule also looks up the alert's Workflow.
@@ -48,8 +48,8 @@ type Destination struct {
 	MapsSignature     bool // its Mapping changes the signature
 	SendsRepeatCounts bool // the setting SendRepeatCounts
 	Groups            []string
-	// Selection combines Filter, Groups and Computers in one text. It is empty if the destination
-	// gets every alert.
+	// Selection combines Filter, GlobalFilter, Groups and Computers in one text. It is empty if the
+	// destination gets every alert.
 	Selection        string
 	Cursor, Floor    alert.Millis // FirstStart skips the changes before Floor
 	AddedAt          alert.Millis // when it first appeared in the settings; zero if unknown
@@ -111,10 +111,11 @@ type Gap struct {
 
 // LookupResult is the result of querying SCOM for one alert.
 type LookupResult struct {
-	Responded     bool   `json:"Known"` // SCOM was queried and responded
+	Responded     bool   `json:"Known"` // SCOM responded to all queries of the lookup
 	Found         bool   `json:"Found"`
 	FailureReason string `json:"Why"` // why the query was not made, or failed
-	// Version and Facts are zero if the row cannot be read, or the leader runs an older release.
+	// Version and Facts are zero if the lookup returned no readable row, or the leader runs an
+	// older release.
 	Version  alert.Version   `json:"Version"`
 	Facts    alert.Facts     `json:"Facts"`
 	Workflow *alert.Workflow `json:"Workflow,omitempty"`

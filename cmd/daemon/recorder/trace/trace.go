@@ -4,8 +4,9 @@
 // ParseQuery parses a typed search, and Explain returns one line for each alert and destination. A
 // line first states whether the alert was delivered (confirmation.go). A delivery is confirmed only
 // by a receipt, which is a recorded acceptance by the destination. It is denied only if no entry
-// can be missing, and is otherwise unconfirmed. The cause (causes.go) comes from a recorded entry
-// or the current state of a pipeline, never from inference, and is stated before any uncertainty.
+// can be missing or the cluster state rules it out, and is otherwise unconfirmed. The cause
+// (causes.go) comes from a recorded entry, or from the current state and settings of a pipeline. It
+// is never a guess, and is stated before any uncertainty.
 //
 // Latest lists the alerts that changed last, with their outcomes only.
 package trace
@@ -77,8 +78,8 @@ func Explain(q Query, inputs Inputs, search SearchFunc) v1.Trace {
 	return result
 }
 
-// find searches the record for the query's alerts. It includes queued alerts that have no entry
-// yet.
+// find searches the record for the query's alerts. If the query admits waiting alerts, it includes
+// the queued alerts that have no entry yet.
 func (t *tracer) find(search SearchFunc) {
 	query := t.recordQuery()
 	wantsWaiting := t.raw.What == v1.TracedWaiting
