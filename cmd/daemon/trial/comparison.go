@@ -140,8 +140,8 @@ func (c *Comparison) addUnsent(s graze.Alert, reason string) {
 	})
 }
 
-// compare counts the fields that differ. It compares only the custom_info fields that Moogsoft
-// already has, since nothing in Moogsoft can depend on the others.
+// compare counts the fields that differ. Within custom_info, it compares only the fields that
+// Moogsoft already has, since nothing in Moogsoft can depend on the others.
 func (c *Comparison) compare(a *alert.Alert) {
 	event, err := c.encoder.Append(nil, a)
 	if err != nil {

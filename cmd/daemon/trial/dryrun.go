@@ -182,7 +182,8 @@ func (d *DryRun) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
 	}
 }
 
-// eventOf returns an alert's event as text without passwords, or "" if n is nil.
+// eventOf returns an alert's event as text without the passwords in URLs, or why it cannot be
+// built. It returns "" if n is nil.
 func eventOf(n *normalise.Normaliser, a *alert.Alert) string {
 	if n == nil {
 		return ""
@@ -266,7 +267,8 @@ func (d *DryRun) countExclusion(a *alert.Alert) {
 	r.Count++
 }
 
-// ChangesEvent reports whether the proposed settings give the alert a different event.
+// ChangesEvent reports whether the proposed settings give the alert a different event. It returns
+// false for a new destination, and if either event cannot be built.
 func (d *DryRun) ChangesEvent(a *alert.Alert) bool {
 	if d.current == nil {
 		return false

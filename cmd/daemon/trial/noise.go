@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// NoiseDays is the period of a report. It equals how long SCOM keeps closed alerts by default.
+	// NoiseDays is the default and the longest period of a report. It equals how long SCOM keeps
+	// closed alerts by default.
 	NoiseDays = 7
 	// MinRecurrences is how often an alert must be raised for one object to count as recurring.
 	MinRecurrences = 5
