@@ -3,8 +3,8 @@
 //
 // MakePlan computes a plan. It does no I/O, and returns the same plan for the same input. The plan
 // moves as few agents as possible, and none that Active Directory would move back. Run applies a
-// plan in batches, and stops if moved agents lose their heartbeat. PlanUndo reverses a plan's
-// moves, which the command saves to a file before the first change.
+// plan in batches, and stops if several agents of a batch lose their heartbeat. PlanUndo reverses a
+// plan's moves, which the command saves to a file before the first change.
 //
 // MakePlan leaves each agent a server that it can reach, by keeping its old primary server in its
 // new list of servers. Emptying a server therefore takes two plans. The second removes the server

@@ -39,9 +39,9 @@ const imbalanceThreshold = 0.05
 
 // Options are the user's constraints for a plan.
 type Options struct {
-	Exclude   []string   // servers that get no agents, not even as failover servers
+	Exclude   []string   // servers to empty; see Plan.NeedsSecondPlan
 	Sites     [][]string // groups of gateway servers that can replace each other
-	KeepApart [][]string // agents that must not share a primary server, such as the nodes of a cluster
+	KeepApart [][]string // agents that get different primary servers where possible, such as a cluster's nodes
 }
 
 // Move changes the servers of an agent.

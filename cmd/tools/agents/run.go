@@ -39,13 +39,13 @@ type Progress struct {
 	Waiting     bool // Run is waiting for agents to report to their new server
 }
 
-// Run applies the moves in batches, and stops if moved agents lose their heartbeat. It skips an
-// agent that somebody else has changed since the plan was made.
+// Run applies the moves in batches, and stops if more than maxSilent agents of a batch lose their
+// heartbeat. It skips an agent that somebody else has changed since the plan was made.
 //
 // After the first batch for each server, Run waits for settleDelay, to prove that the server is
 // reachable. After later batches it waits only one heartbeat, a fifth of settleDelay, but still
-// watches them for the full time. An agent that cannot reach its new server still has the old one
-// in its list.
+// watches them for the full time. With a plan from MakePlan, an agent that cannot reach its new
+// server still has the old one in its list.
 func Run(ctx context.Context, scom SCOM, moves []Move, settleDelay time.Duration, onProgress func(Progress)) error {
 	r := runner{scom: scom, settleDelay: settleDelay, reachable: map[string]bool{}}
 	done := 0
