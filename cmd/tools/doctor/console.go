@@ -18,7 +18,8 @@ import (
 	"scomconnector/poller/scom/sdk"
 )
 
-// consoleSteps are the checks of a console that follow the connection, in order.
+// consoleSteps are the main checks of a console that follow the connection, in order. They are
+// listed as not tried if the connection or the logon fails.
 var consoleSteps = []string{"log-on", "rights", "version", "clock", "poll", "open alerts", "search",
 	"lateness", "close"}
 

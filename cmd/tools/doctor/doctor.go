@@ -34,10 +34,11 @@ type Options struct {
 	Moogsoft *ReadBackOptions
 	// ForceLogOn logs on even while the cluster has paused log-ons to avoid locking the account.
 	ForceLogOn bool
-	// NoLogOn tests only the connections to SCOM and the destinations, for secrets that may be outdated.
+	// NoLogOn skips the logons to SCOM and the destinations, and the checks that need them. It is
+	// for secrets that may be outdated.
 	NoLogOn bool
-	// Progress is called, from several goroutines, with the name of each step as it begins. It may
-	// be nil.
+	// Progress is called, from several goroutines, with the name of each slow step as it begins. It
+	// may be nil.
 	Progress func(doing string)
 
 	capture *capture.Log // collects SCOM's responses for a bundle; otherwise nil
@@ -65,7 +66,7 @@ type reportPart struct {
 	name string // becomes Check.Name
 	// redundancyGroup is shared by servers that can replace each other: the consoles, the LAMs of
 	// one destination, or the endpoints of etcd. One working server in a group is enough. It is
-	// empty for a server without a replacement.
+	// empty for other parts, and for a LAM once it has accepted an event that is to be read back.
 	redundancyGroup string
 	checks          []Check
 }
@@ -123,7 +124,7 @@ func (p *reportPart) works() bool {
 	return reached
 }
 
-// Run performs all checks, of all servers in parallel. It takes at most four minutes.
+// Run performs all checks, of all servers in parallel. It takes at most about four minutes.
 func Run(ctx context.Context, opt Options) Report {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()

@@ -29,8 +29,8 @@ type runningNode struct{ status v1.Status }
 
 func (r *runningNode) responds() bool { return r != nil }
 
-// LogOnPauseReason returns why the cluster with this status has paused its logons to SCOM, or "" if
-// it has not.
+// LogOnPauseReason returns why, according to this status, another logon to SCOM might lock the
+// account. It returns "" if the status shows no such risk.
 func LogOnPauseReason(s v1.Status) string { return (&runningNode{s}).logOnPauseReason() }
 
 func (r *runningNode) logOnPauseReason() string {
@@ -165,9 +165,9 @@ func (p *reportPart) checkPeer(ctx context.Context, member cluster.Member) {
 	}
 }
 
-// downgradeIfNotStarted turns the last check, a failed connection to a peer, into a warning if no
-// node runs on this machine. A cluster is set up one machine after the other, so the first machine
-// finds no peers.
+// downgradeIfNotStarted turns the last check, a failed connection to a peer, into a warning if this
+// machine's node has returned no status. A cluster is set up one machine after the other, so the
+// first machine finds no peers.
 func (p *reportPart) downgradeIfNotStarted(address string) {
 	if p.run.localNode.responds() {
 		return
