@@ -64,8 +64,8 @@ var requestExtensions = []string{".req", ".csr", ".p10"}
 const installerSuffix = "-install.cmd"
 
 // ScanRequests reads the request at path, or all requests in the folder at path. skipped has the
-// names of the folder's other files. In a folder, an unsigned request with the wrong file extension
-// is reported as unusable.
+// names of the folder's other files, except installers and .inf files. In a folder, an unsigned
+// request with the wrong file extension is reported as unusable.
 func (a *Authority) ScanRequests(path string, now time.Time) (found []FoundRequest, skipped []string, err error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -116,8 +116,9 @@ func hasRequestHeader(file string) bool {
 	return err == nil && bytes.Contains(certfile.Decode(data), []byte("CERTIFICATE REQUEST-----"))
 }
 
-// flagDuplicateNames requires confirmation for waiting requests that have the same name but
-// different keys. A person must decide which key is the machine's.
+// flagDuplicateNames requires confirmation for a waiting request whose key differs from that of the
+// first waiting request with its name, and for that first request. A person must decide which key
+// is the machine's.
 func flagDuplicateNames(found []FoundRequest) {
 	first := map[string]*FoundRequest{}
 	for i := range found {
