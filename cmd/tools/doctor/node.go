@@ -214,8 +214,9 @@ func (r *runningNode) evaluateMember(id string) finding {
 	}
 }
 
-// checkPeerTLS checks that both sides trust each other's certificate, without using the nodes'
-// protocol.
+// checkPeerTLS checks that this node trusts the member's certificate, without using the nodes'
+// protocol. It does not notice if the member rejects this node's certificate, which TLS 1.3 reports
+// only after the handshake.
 func (p *reportPart) checkPeerTLS(ctx context.Context, conn net.Conn, member cluster.Member) {
 	files := p.run.node.ClusterTls
 	if files.CertFile == "" {
