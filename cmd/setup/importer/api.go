@@ -17,10 +17,10 @@ const (
 // agents.
 var sdkPorts = []string{":5724", ":5723"}
 
-// chooseAPI decides how the SCOM server at path is queried, and reports the choice. Moogsoft's
-// connector always used SCOM's SDK, but a web console needs nothing installed on the nodes. So the
-// SDK is chosen only if the operator requests it, or if the file shows that the old connector ran
-// next to SCOM.
+// chooseAPI decides how the SCOM server at path is queried, and reports the choice. It skips a
+// server that has a Url or no host. Moogsoft's connector always used SCOM's SDK, but a web console
+// needs nothing installed on the nodes. So the SDK is chosen only if the operator requests it or
+// the file points to it, for example with the SDK's port or with WinAuthOverride.
 func (im *importer) chooseAPI(path, requested string) {
 	host := im.textOf(path + ".ScomAddressHost")
 	if host == "" || im.textOf(path+".Url") != "" {

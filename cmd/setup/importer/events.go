@@ -9,10 +9,10 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// convertEventPolling sets EventStart to where Moogsoft's connector stopped, or turns event polling
-// off if no server can provide SCOM's events. The old connector read them through the SDK, and a
-// web console has none. An address with a port could be an SDK gateway, so event polling stays on
-// for it.
+// convertEventPolling handles a file that has event polling on. It turns event polling off if no
+// server can provide SCOM's events, and otherwise defaults EventStart to where Moogsoft's connector
+// stopped. The old connector read events through the SDK, and a web console has none. An address
+// with a port could be an SDK gateway, so event polling stays on for it.
 func (im *importer) convertEventPolling(position time.Time) {
 	const key = "IsActiveEventPolling"
 	if !strings.EqualFold(im.textOf(key), "true") {

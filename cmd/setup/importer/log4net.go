@@ -91,8 +91,8 @@ func (a *appender) applyFileSettings(log *settings.Log, addFinding func(string, 
 	}
 }
 
-// applyEventLogLevel makes log.Level at least as verbose as the event log's appender, because one
-// level governs both logs. Call it after applyFileSettings.
+// applyEventLogLevel makes log.Level as verbose as the event log's appender needs, up to INFO,
+// because one level governs both logs. Call it after applyFileSettings.
 func (a *appender) applyEventLogLevel(log *settings.Log, addFinding func(string, string, ...any)) {
 	rank := func(level string) int { return slices.Index(logging.Levels, level) }
 	wanted, known := logging.ParseLevel(a.levelMin)

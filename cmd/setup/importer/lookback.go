@@ -11,8 +11,9 @@ import (
 // InitialLookback, which counts back from that start.
 const maxStartDelay = 24 * time.Hour
 
-// setInitialLookback sets InitialLookback so that the first start continues at the position of
-// Moogsoft's connector.
+// setInitialLookback makes the first start reach back to the position of Moogsoft's connector, up
+// to settings.MaxLookback. It leaves InitialLookback alone if that is set, or if its default is
+// enough.
 func (im *importer) setInitialLookback(position, now time.Time) {
 	if im.textOf("InitialLookback") != "" {
 		return // the operator has set it
