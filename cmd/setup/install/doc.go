@@ -7,7 +7,7 @@
 // between two runs, for example to name the CA certificate of SCOM's console. So a second run with
 // the same input keeps the edited files, and a run with different input keeps a copy of them.
 //
-// The join files are collected from the first node's folder only after doctor has passed. They
-// therefore include those edits, and a failed run leaves no files that could be passed on to other
-// machines.
+// The join files are collected from the first node's folder only after doctor has passed, or
+// --force has overridden it. They therefore include those edits, and a run that doctor stops leaves
+// no files that could be passed on to other machines.
 package install

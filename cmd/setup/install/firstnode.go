@@ -27,7 +27,7 @@ const journalName = "install-unfinished.json"
 // journal is the state of an unfinished installation, which is saved so that the next run can
 // continue it.
 type journal struct {
-	Flags     string          `json:"Flags"`     // the command's flags, as they were given
+	Flags     string          `json:"Flags"`     // a fingerprint of the flags from which the draft was made
 	ImportSum string          `json:"ImportSum"` // checksum of the imported file; empty if unknown
 	Draft     *scaffold.Draft `json:"Draft"`
 	// The sealed passwords in the settings file, by the File of the draft's secret.
@@ -44,7 +44,7 @@ type FirstNode struct {
 	// operator has edited the first node's file.
 	NodeFileOf func(first *settings.Node, text []byte, m cluster.Member) ([]byte, error)
 
-	previous *journal // the journal before UseDraft; if nil, Write keeps the existing files
+	previous *journal // the journal before UseDraft; if nil, Write keeps the edits of both settings files
 	ca       *pki.Authority
 	certs    map[string]map[string][]byte // the contents of each node's certificate files, by NodeID and file name
 }
@@ -68,7 +68,7 @@ func (folder Folder) BeginFirstNode() (*FirstNode, error) {
 }
 
 // UseDraft sets the draft to install, and replaces the draft of any earlier run. It fails once the
-// node has run, because the node then ignores its files.
+// node has run, because the node then ignores its settings file.
 func (f *FirstNode) UseDraft(flags, importSum string, draft *scaffold.Draft) error {
 	if f.hasRun() {
 		return fmt.Errorf("%s %w, which has run with the first flags: run init --install without them to finish",

@@ -28,7 +28,8 @@ type Folder struct {
 	Printf func(format string, args ...any)
 }
 
-// ErrInstalled means that the folder already has a node, which was left unchanged.
+// ErrInstalled means that the folder, the DataDir or the service already has a node, which was left
+// unchanged.
 var ErrInstalled = errors.New("already has a node")
 
 // NodeFile returns the path of node.json.

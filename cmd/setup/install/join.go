@@ -19,8 +19,8 @@ import (
 	"scomconnector/cmd/setup/scaffold"
 )
 
-// ErrOtherNode means that the folder holds a different node from the node in the join file or
-// backup.
+// ErrOtherNode means that the node in the folder does not match the join file or backup, for
+// example in its NodeID or its CA.
 var ErrOtherNode = errors.New("the file is not for the node that is installed here")
 
 // originName is the name of the file that records which join file or backup the folder came from.
