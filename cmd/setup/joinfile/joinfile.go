@@ -35,11 +35,11 @@ type Manifest struct {
 	NodeID  string       `json:"node,omitempty"`
 	Role    cluster.Role `json:"role,omitempty"`
 	Created time.Time    `json:"created"`
-	// LeaveStopped leaves the service stopped, because Moogsoft's connector runs until the
-	// cut-over.
+	// LeaveStopped means that the cut-over from Moogsoft's connector may still be pending. "join"
+	// then leaves the service stopped, unless the node has run or another member is up.
 	LeaveStopped bool `json:"stopped,omitempty"`
-	// UpdatesMembers marks a file from "members add". A machine that already has this node takes
-	// only the Members from it.
+	// UpdatesMembers marks a file from "members add". A machine on which this node has already run
+	// takes only the Members from it.
 	UpdatesMembers bool `json:"newMembers,omitempty"`
 	// AdmittedLater means that the cluster admits the node only after later steps of "members add",
 	// so "join" does not wait for that.
