@@ -33,7 +33,7 @@ type Options struct {
 	ReadSettings func() ([]byte, error)
 	OpenCA       func() (*pki.Authority, error)
 	// RunningURLs holds each member's Url, by NodeID, as the running node read it at its start. It
-	// is nil if the node does not run.
+	// is nil if the node does not respond.
 	RunningURLs map[string]string
 }
 

@@ -69,8 +69,8 @@ func URLs(members []cluster.Member) map[string]string {
 	return all
 }
 
-// activeURLs returns the members' URLs that this node uses until its restart. They differ from
-// those in its file if Add has already run.
+// activeURLs returns the members' URLs that this node uses until its restart, or those in its file
+// if it does not respond. The two can differ after an earlier Add.
 func (o Options) activeURLs(n *settings.Node) map[string]string {
 	if o.RunningURLs != nil {
 		return o.RunningURLs
