@@ -11,8 +11,8 @@ import (
 type answerCheck func(answer string) (advice string)
 
 // acceptsOptions reports whether init accepts o, with dummy values for the required options that o
-// lacks. It runs init's own validation, so that a prompt is exactly as strict as the check that
-// follows all prompts.
+// lacks. It runs init's own validation, so that a prompt rejects a value that the check after all
+// prompts would reject.
 func acceptsOptions(o Options) bool {
 	o.Primary = cmp.Or(o.Primary, "primary")
 	o.Out = "out"

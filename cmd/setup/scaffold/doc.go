@@ -2,6 +2,6 @@
 // copy. cmd/scomconnector calls it, and package install uses its Draft for init --install. Start
 // with init.go.
 //
-// Init writes both settings files with a comment for each key, and prints the steps that are left
-// for the operator. It never overwrites a folder, which may hold a cluster's only settings.
+// Init writes both settings files with explanatory comments, and prints the steps that are left for
+// the operator. It never overwrites a folder, which may hold a cluster's only settings.
 package scaffold

@@ -102,8 +102,8 @@ func (p *plan) installNotes() []string {
 }
 
 // promptForInstall prompts for the options that init --install lacks. It skips the hosts of the
-// nodes if the flags already describe the site, unless the user is replacing an unfinished
-// installation and no flag names the Secondary.
+// nodes if the flags already describe the site, unless a user who will type the password is
+// replacing an unfinished installation and no flag names the Secondary.
 func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) error {
 	q := prompter{in: bufio.NewScanner(in), out: out}
 	namesNoNode := o.Primary+o.Secondary == ""

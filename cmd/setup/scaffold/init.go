@@ -32,8 +32,8 @@ type Options struct {
 	// UserTypesPassword is set if a user is about to type SCOM's password. The run is then interactive
 	// anyway, so optional prompts cannot block a script.
 	UserTypesPassword bool
-	// ReplacesUnfinishedInstall is set if the answers of an unfinished installation are discarded,
-	// so that the user is asked for the nodes again.
+	// ReplacesUnfinishedInstall is set if the answers of an unfinished installation are discarded.
+	// The user may then be asked for the nodes again.
 	ReplacesUnfinishedInstall bool
 	// NeedsWindows reports whether the web console at url requires Windows authentication. If it is
 	// nil, no console is probed.
