@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// documents are the README and the files that it links to. Each archive has them besides docs/ and
+// documents are the README and other files for readers. Each archive has them besides docs/ and
 // deploy/.
 var documents = []string{"README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "api/openapi.yaml"}
 

@@ -36,8 +36,8 @@ var extraTables = []string{"CustomAction", "InstallExecuteSequence", "Environmen
 	"RegLocator",
 	"LaunchCondition"}
 
-// windowsPackage builds the MSI from the files of the archive, and returns its name. If a tool is
-// missing, it records the package as skipped and returns "".
+// windowsPackage builds the MSI from the files of the archive, and returns its name. If wixl or
+// msibuild is missing, it records the package as skipped and returns "".
 func (b *build) windowsPackage(ctx context.Context, entries []entry) (string, error) {
 	name := fmt.Sprintf("scomconnector-%s-%s.msi", packageVersion(b.version), b.arch)
 	for tool, debianPackage := range map[string]string{"wixl": "wixl", "msibuild": "msitools"} {
