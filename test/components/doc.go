@@ -1,7 +1,7 @@
 // Package components tests the program and its installation packages together with third-party
 // software.
 //
-// That software is a browser, Prometheus, proxies, Apache with Kerberos, Mono for SCOM's SDK,
-// systemd, Debian's package tools, Docker, Wine, and Rhino for the moobot. A test is skipped if its
-// component is missing. With SCOMCONNECTOR_REAL=1 it fails instead.
+// That software includes a browser, Prometheus, Alertmanager, proxies, Apache with Kerberos, Mono
+// for SCOM's SDK, systemd, Debian's package tools, Docker, Wine, and Rhino for the moobot. A test
+// is skipped if its component is missing. With SCOMCONNECTOR_REAL=1 it fails instead.
 package components

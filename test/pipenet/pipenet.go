@@ -87,10 +87,12 @@ func (n *Net) Dialer(from string) func(ctx context.Context, network, addr string
 // Cut stops all traffic between the two hosts, in both directions, until Heal.
 func (n *Net) Cut(a, b string) { n.setCut(true, [2]string{a, b}, [2]string{b, a}) }
 
-// CutOneWay stops the traffic between two hosts in one direction. The other direction still works.
+// CutOneWay stops the traffic between two hosts in one direction. Open connections still carry data
+// in the other direction, but dials hang in both.
 func (n *Net) CutOneWay(from, to string) { n.setCut(true, [2]string{from, to}) }
 
-// Heal restores the link between the two hosts. Blocked dials and writes continue.
+// Heal restores the link between the two hosts. Waiting dials and writes continue, unless Freeze or
+// BlockDials holds them too.
 func (n *Net) Heal(a, b string) { n.setCut(false, [2]string{a, b}, [2]string{b, a}) }
 
 // Freeze stops all traffic to and from the host until Thaw, as if its processes were suspended. It

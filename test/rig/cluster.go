@@ -173,7 +173,8 @@ type Delivery struct {
 var senderNodePattern = regexp.MustCompile(`"Node":"([^"]+)"`)
 
 // Deliveries returns the requests that the LAM has received since the given time, oldest first.
-// Unless by is nil, it returns only the requests of that node.
+// Unless by is nil, it returns only the requests of that node. It ignores events that name no node,
+// and the alarm that a node has stopped.
 func (p *Testbed) Deliveries(since time.Time, by *Process) []Delivery {
 	var all []Delivery
 	for _, e := range p.Receiver.Received() {

@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// TimingVariable is the environment variable that implements Testbed.KeepLeader. Support for it is
-// the only difference between Program and a release.
+// TimingVariable is the environment variable that implements Testbed.KeepLeader. Program supports
+// it, and a release does not.
 const TimingVariable = "SCOMCONNECTOR_TEST_TIMING"
 
 // Program returns the path of the program built from this tree. It is built once for all packages
