@@ -28,8 +28,7 @@ const (
 	azureEventStream = "Custom-ScomEvents"
 )
 
-// column is a column of an Azure table. Its name is the key in the rows that package normalise
-// builds.
+// column is a column of an Azure table. Its name is the key in the rows that package azure builds.
 type column struct {
 	Name string `json:"name"`
 	Type string `json:"type"`

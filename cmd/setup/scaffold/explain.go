@@ -17,7 +17,7 @@ import (
 )
 
 // printNextSteps prints the steps that are left for the operator. The exported methods of plan in
-// this file are called by its template, explain.tmpl.
+// this file serve its template, explain.tmpl.
 func (p *plan) printNextSteps(out io.Writer) error {
 	text, err := render(explainTemplate, p)
 	if err != nil {
