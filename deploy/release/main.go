@@ -2,8 +2,8 @@
 // materials, and the packages of its operating system. The Makefile runs it. Start with the
 // function release in main.go.
 //
-// Builds are reproducible: the same sources and the same version of Go produce the same bytes on
-// every machine, so that anybody can check SHA256SUMS.
+// Builds are reproducible: the same sources and the same versions of Go and of the other tools
+// produce the same bytes on every machine, so that anybody can check SHA256SUMS.
 //
 //	go run ./deploy/release -version v1.0.0 -out dist
 package main
