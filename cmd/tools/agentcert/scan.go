@@ -116,23 +116,24 @@ func hasRequestHeader(file string) bool {
 	return err == nil && bytes.Contains(certfile.Decode(data), []byte("CERTIFICATE REQUEST-----"))
 }
 
-// flagDuplicateNames requires confirmation for a waiting request whose key differs from that of the
-// first waiting request with its name, and for that first request. A person must decide which key
-// is the machine's.
+// flagDuplicateNames requires confirmation for all waiting requests with one name if their keys
+// differ. A person must decide which key is the machine's.
 func flagDuplicateNames(found []FoundRequest) {
-	first := map[string]*FoundRequest{}
-	for i := range found {
-		f := &found[i]
+	keysByName := map[string]map[string]bool{}
+	for _, f := range found {
 		if f.State != StateWaiting {
 			continue
 		}
-		switch other := first[f.Name]; {
-		case other == nil:
-			first[f.Name] = f
-		case other.request.KeyHash != f.request.KeyHash:
-			reason := fmt.Sprintf("there are requests with different keys for %s", f.Name)
-			f.ConfirmReason = cmp.Or(f.ConfirmReason, reason)
-			other.ConfirmReason = cmp.Or(other.ConfirmReason, reason)
+		if keysByName[f.Name] == nil {
+			keysByName[f.Name] = map[string]bool{}
+		}
+		keysByName[f.Name][f.request.KeyHash] = true
+	}
+
+	for i := range found {
+		f := &found[i]
+		if f.State == StateWaiting && len(keysByName[f.Name]) > 1 {
+			f.ConfirmReason = cmp.Or(f.ConfirmReason, "there are requests with different keys for "+f.Name)
 		}
 	}
 }

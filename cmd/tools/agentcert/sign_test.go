@@ -266,6 +266,19 @@ func TestTwoRequestsForOneNameWaitForAPerson(t *testing.T) {
 	}
 }
 
+func TestACopyOfAContestedRequestAlsoWaitsForAPerson(t *testing.T) {
+	var found []FoundRequest
+	for _, key := range []string{"first", "first", "second"} {
+		found = append(found, FoundRequest{Name: "web01", State: StateWaiting, request: &Request{KeyHash: key}})
+	}
+	flagDuplicateNames(found)
+	for i, f := range found {
+		if f.ConfirmReason == "" {
+			t.Errorf("request %d would be signed without confirmation", i)
+		}
+	}
+}
+
 func TestNothingIsSharedFromTheAuthoritysFolder(t *testing.T) {
 	a := someAuthority(t)
 	if _, _, err := a.ScanRequests(a.dir, time.Now()); err == nil {
