@@ -19,7 +19,7 @@ type access struct {
 	operatorToken  token
 	callbackToken  token
 	localAddresses func() ([]net.Addr, error) // the IP addresses of this machine
-	hostNames      func() []string            // the host names under which others reach this node
+	hostNames      func() []string            // the host names of this cluster's nodes, and of ConnectorUrl
 }
 
 // mayRead reports whether a request has read access. It accepts the operator token too, so that the
@@ -123,7 +123,7 @@ func (s *server) authorizeOperator(r *http.Request, given string, hasToken bool)
 }
 
 // checkLocal returns an error unless the request comes directly from this machine and is addressed
-// to one of this node's names.
+// to a name that isLocalName accepts.
 func (a *access) checkLocal(r *http.Request) error {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || !peer.Addr().Unmap().IsLoopback() {
@@ -193,8 +193,8 @@ func isForwarded(r *http.Request) bool {
 	return false
 }
 
-// isLocalName reports whether a Host header names this node: by a loopback name, an IP address of
-// this machine, or a host name from the node's settings.
+// isLocalName reports whether a Host header is a loopback name, an IP address of this machine, or
+// one of the cluster's host names in the settings.
 func (a *access) isLocalName(hostPort string) bool {
 	host := hostPort
 	if h, _, err := net.SplitHostPort(hostPort); err == nil {

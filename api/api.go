@@ -53,7 +53,7 @@ type Deps struct {
 	Stores            Stores
 	Records           Records
 	Actions           Actions
-	HostNames         func() []string // the host names under which others reach this node, without ports
+	HostNames         func() []string // the host names of this cluster's nodes and of ConnectorUrl, without ports
 	Log               hclog.Logger    // receives the audit log of all writes
 	// ExchangeMemberHeader, if set, lets nodes compare the identities of their clusters. It
 	// receives the MemberHeader of a request from host, and returns the MemberHeader for the

@@ -13,8 +13,9 @@ import (
 // concurrent use.
 type CloseSubmitter interface {
 	// Submit commits the request to the outbox and returns its id. If no leader is found before ctx
-	// is done, it returns ErrNoLeader. It may also return ErrOutboxFull, ErrOtherGroup, ErrInvalid,
-	// a *MisdirectedError or, if the settings reject unknown alerts, ErrUnknownAlert.
+	// is done, it returns ErrNoLeader. Other errors include ErrOutboxFull, ErrOtherGroup,
+	// ErrInvalid, a *MisdirectedError and, if the settings reject unknown alerts, ErrUnknownAlert.
+	// After ErrUnknownOutcome, the request may have been committed.
 	Submit(ctx context.Context, r CloseRequest) (id string, err error)
 	// AwaitResult waits for SCOM's result. If ctx is done first, settled is false.
 	AwaitResult(ctx context.Context, id string) (verdict v1.CloseVerdict, settled bool)
@@ -43,7 +44,7 @@ type CloseRequest struct {
 
 	// A sender that serves several connectors sets these conditions. They are checked only if this
 	// connector does not remember having sent the alert.
-	OnlyForGroup string // if set, reject the request unless this connector reads that management group
+	OnlyForGroup string // if set, reject the request if this connector is known to read another group
 	OnlyIfSent   bool   // if set, reject the request in any case
 }
 

@@ -24,13 +24,15 @@ func (e *statusError) Error() string { return e.text }
 
 // Errors for the implementations of Deps to return. Others are declared next to their handlers.
 var (
-	// ErrNotFound means that there is no such version or entry.
+	// ErrNotFound means that something in the request does not exist, such as a version, a parked
+	// entry or a member.
 	ErrNotFound = newStatusError(http.StatusNotFound, "not found",
 		"see the lists: /api/v1/config/versions, /api/v1/parked, /api/v1/parked-requests, /api/v1/members")
 	// ErrStaleVersion means that a change is based on an outdated version of the settings.
 	ErrStaleVersion = newStatusError(http.StatusPreconditionFailed, "the settings were changed by someone else",
 		"read /api/v1/config again, make the change there, and send its version")
-	// ErrInvalid means that the settings cannot be used. The wrapping error lists the problems.
+	// ErrInvalid means that the settings, or another value in the request, cannot be used. The
+	// wrapping error lists the problems.
 	ErrInvalid = newStatusError(http.StatusUnprocessableEntity, "the settings are not usable",
 		"fix the problems named above and send the text again; nothing was changed")
 	// ErrInvalidRewind means that a cursor cannot be moved to the requested time.
@@ -39,7 +41,8 @@ var (
 	// ErrNoLeader means that no leader was available for the write. Nothing was changed.
 	ErrNoLeader = newStatusError(http.StatusServiceUnavailable, "the cluster has no leader",
 		"nothing was changed; the status page shows why there is no leader; retry when there is one")
-	// ErrStalled means that no node can accept writes at present. Nothing was changed.
+	// ErrStalled means that the change cannot be made at present, for example because the cluster
+	// cannot commit, or a member's release is too old. Nothing was changed.
 	ErrStalled = newStatusError(http.StatusServiceUnavailable, "nothing was changed",
 		"fix the problem that the status page shows, then retry")
 	// ErrNotLeader means that the request must go to another node, which the wrapping error names.

@@ -11,7 +11,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// historyPage serves the history of delivery as a page, as a fragment for another page, or as CSV.
+// historyPage serves the history of delivery as a page, as the page's content without the layout,
+// or as CSV.
 func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 	form := r.URL.Query()
 	if format := form.Get("format"); format != "" && format != "csv" {

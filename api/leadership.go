@@ -23,13 +23,15 @@ type Leadership interface {
 	Transfer(ctx context.Context, o v1.TransferOrder, by string) (v1.Leadership, error)
 	// TakeOver makes this node the leader without a majority, and returns once it leads.
 	TakeOver(ctx context.Context, o v1.TakeoverOrder, by string) (v1.Leadership, error)
-	// RemoveMember drops a member that no node.json names any more.
+	// RemoveMember removes another member from the cluster. If that member leads, leadership
+	// normally moves to this node first.
 	RemoveMember(ctx context.Context, nodeID, by string) error
 }
 
 // Errors of Leadership. A *HintedError wraps them where a more specific hint exists.
 var (
-	// ErrNodeUnfit means that the intended leader cannot lead. Nothing was changed.
+	// ErrNodeUnfit means that a request about leadership or membership was rejected, for example
+	// because the intended leader cannot lead, or a node is not safe to stop.
 	ErrNodeUnfit = newStatusError(http.StatusConflict, "no failover",
 		"fix the problem named above; /maintenance shows what each node can do")
 	// ErrLeaderAlive means that a takeover is pointless because the cluster has a leader.

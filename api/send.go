@@ -20,11 +20,11 @@ var (
 	ErrAlertNotFound = newStatusError(http.StatusNotFound, "SCOM shows no alert with this id",
 		"copy the id from SCOM's console again; if the console shows the alert, it is outside the scope of the account's role")
 	// ErrUnknownDestination means that the destination is missing or unknown. The wrapping error
-	// lists the destinations.
+	// normally lists the destinations. Actions.Try returns it too.
 	ErrUnknownDestination = newStatusError(http.StatusUnprocessableEntity, "the destination is missing or unknown",
 		"with scomconnector send, use --destination NAME")
-	// ErrNoSyncBack means that the request needs the setting SyncBack, which reads a destination's
-	// alert states. The wrapping error names the destination.
+	// ErrNoSyncBack means that the request needs the setting SyncBack to copy a destination's
+	// closes back to SCOM. The wrapping error names the destination.
 	ErrNoSyncBack = newStatusError(http.StatusUnprocessableEntity,
 		"it is unknown which alerts have ended at the destination",
 		"send single alerts with scomconnector send ID, or all open alerts with send --open")

@@ -24,8 +24,8 @@ var (
 	// ErrInvalidQuery means that the search is not valid. The wrapping error gives the reason.
 	ErrInvalidQuery = newStatusError(http.StatusBadRequest, "the search is not valid",
 		"enter part of a host, alert name or object, or an alert ID, and optionally a time such as 02:10 or 2026-01-31T02:10")
-	// ErrNoRecord means that this node has no record to search. The wrapping error gives the
-	// reason, and the node to use instead.
+	// ErrNoRecord means that this node has no record to search. The wrapping error gives the reason
+	// and, on a witness, the nodes to use instead.
 	ErrNoRecord = newStatusError(http.StatusNotFound, "this node keeps no record of alerts", "search on another node")
 )
 
