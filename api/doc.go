@@ -33,7 +33,7 @@
 //
 // The same template renders a page and the fragment that a server-sent event carries; the script
 // only inserts the fragment. Scripts also supply the reader's time zone, and show links to the
-// other nodes when this node stops responding. Without scripts, the browser reloads the page. Each
+// other nodes when this node stops responding. Without scripts, most live pages reload. Each
 // action has a page of its own, so that a reload cannot erase a half-typed token.
 //
 // Reading is open unless a read token is configured, as with Moogsoft's connector. The three probes
