@@ -27,7 +27,7 @@ import (
 
 // Limits of one call.
 const (
-	// A node serves reads from memory, so a slower response means that it is unhealthy.
+	// A node serves most reads from memory, so a slower response means that it is unhealthy.
 	readTimeout = 10 * time.Second
 	// A write waits for the cluster, for up to ten seconds if there is no leader.
 	writeTimeout = 20 * time.Second

@@ -13,7 +13,7 @@ func (c *Client) Members(ctx context.Context) (v1.Members, error) {
 	return get[v1.Members](ctx, c, "/api/v1/members")
 }
 
-// RemoveMember drops a member that no node.json names any more.
+// RemoveMember removes a member other than this client's node from the cluster.
 func (c *Client) RemoveMember(ctx context.Context, nodeID string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/api/v1/members/" + url.PathEscape(nodeID)})
 }

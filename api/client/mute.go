@@ -23,7 +23,7 @@ func (c *Client) Mute(ctx context.Context, o v1.MuteOrder) (v1.Mute, error) {
 	return m, c.explainOldNode(ctx, o, err)
 }
 
-// EndMute ends a mute now. The open alerts that it held back are then sent.
+// EndMute ends a mute now. The open alerts that it held back are then normally sent; see v1.AtEnd.
 func (c *Client) EndMute(ctx context.Context, id string) (v1.Mute, error) {
 	return fetch[v1.Mute](ctx, c, request{method: http.MethodDelete, path: "/api/v1/mutes/" + url.PathEscape(id)})
 }

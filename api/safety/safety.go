@@ -23,7 +23,7 @@ type Blocker struct {
 }
 
 // maxContactAge is how long a member counts as reachable after the last contact, as in
-// cluster.MemberView.Present.
+// cluster.MemberView.InContact.
 const maxContactAge = 1500 * time.Millisecond
 
 const roleWitness = "Witness"
