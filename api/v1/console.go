@@ -21,8 +21,8 @@ type Console struct {
 	Warning    string    `json:"warning,omitempty"`   // problems that an operator should fix, apart from LastError
 	LastTry    time.Time `json:"lastTry,omitzero"`    // last query or probe, whatever its result
 	NextTry    time.Time `json:"nextTry,omitzero"`    // next probe, if one is scheduled
-	// Features lists the console's optional features, as of the responding node's last logon there.
-	// It is nil before the first logon.
+	// Features lists the console's optional features, as of the leader's last logon there. It is
+	// nil before the first logon, and on another node that has no report from the leader.
 	Features *ConsoleFeatures `json:"features,omitempty"`
 }
 

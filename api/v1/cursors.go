@@ -52,13 +52,13 @@ func (c Cursor) Accepts(to, now time.Time) error {
 // RewindOrder is the body of POST /api/v1/cursors/rewind.
 type RewindOrder struct {
 	Pipeline string    `json:"pipeline"` // may be empty if there is only one pipeline of alerts
-	To       time.Time `json:"to"`       // the new cursor
+	To       time.Time `json:"to"`       // the new cursor; a cursor that is already earlier stays unchanged
 }
 
 // Rewound is the response to a RewindOrder.
 type Rewound struct {
 	Pipeline string    `json:"pipeline"`
 	From     time.Time `json:"from"`  // the cursor before the rewind
-	To       time.Time `json:"to"`    // the cursor after the rewind
+	To       time.Time `json:"to"`    // the requested time, from which changes are sent again
 	Again    int       `json:"again"` // open alerts that are sent again; see Cursor.Again
 }

@@ -10,7 +10,7 @@ type Filtered struct {
 	Held   int       `json:"held"` // filtered out
 }
 
-// HeldAlert is an alert that the setting Filter excludes.
+// HeldAlert is an alert that the setting Filter, GlobalFilter or Computers excludes.
 type HeldAlert struct {
 	Alert    string `json:"alert"` // the alert's ID in SCOM
 	Name     string `json:"name"`

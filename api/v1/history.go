@@ -34,7 +34,7 @@ type HistorySpan struct {
 // HistorySlot summarises one interval of a chart: a quarter of an hour, or History.FineMinutes.
 type HistorySlot struct {
 	From         time.Time `json:"from"`
-	Level        Level     `json:"level"`        // worst level in the interval
+	Level        Level     `json:"level"`        // worst level in the interval; NoNode only if no node ran at all
 	Delivered    int       `json:"delivered"`    // changes that were delivered
 	HeldBack     int       `json:"heldBack"`     // changes that were filtered out
 	Late         int       `json:"late"`         // changes that were delivered more than a minute late
@@ -75,7 +75,7 @@ type HistoryHour struct {
 	NothingNew int            `json:"nothingNew"` // not sent, because the destination needed no update
 	Parked     int            `json:"parked"`     // rejected, and kept for an operator
 	Waiting    int            `json:"waiting"`    // not delivered yet
-	Late       int            `json:"late"`       // the part of Delivered that arrived more than a minute late
+	Late       int            `json:"late"`       // the part of Delivered that was over a minute late; see MedianDelaySeconds
 	To         []HistoryCount `json:"to"`         // Delivered, by the server that accepted the change
 	By         []HistoryCount `json:"by"`         // HeldBack, by the part of the Filter that excluded the change
 	Quiet      []HistoryCount `json:"quiet"`      // NothingNew, by reason
@@ -83,9 +83,9 @@ type HistoryHour struct {
 	HeldFrom []HistoryCount `json:"heldFrom,omitempty"`
 	// Changes counts each change once, however many destinations there are.
 	Changes int `json:"changes"`
-	// MedianDelaySeconds is the median time from a change in SCOM to its delivery. It ignores
-	// alerts that were raised before their destination's first start, and is nil if no others were
-	// delivered.
+	// MedianDelaySeconds is the median time from a change in SCOM to its delivery. Like Late, it
+	// ignores changes that predate the history, those of a pipeline's first read, and the closes of
+	// vanished alerts. It is nil if no others were delivered.
 	MedianDelaySeconds *float64 `json:"medianDelaySeconds,omitempty"`
 }
 

@@ -39,7 +39,7 @@ type Takeover struct {
 	// state.
 	LastHeard time.Time `json:"lastHeard,omitzero"`
 	Warnings  []string  `json:"warnings"`    // possible losses; if there are any, the takeover needs force
-	At        time.Time `json:"at,omitzero"` // when the node takes over automatically; zero if it will not
+	At        time.Time `json:"at,omitzero"` // when an automatic takeover is due; zero if none is
 }
 
 // Note is something that a node did while it led without a quorum, and how that was merged into the

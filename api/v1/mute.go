@@ -87,7 +87,7 @@ type Mute struct {
 	// From and Until bound the mute. For a window, they bound its current period, or else its next.
 	From     time.Time `json:"from"`
 	Until    time.Time `json:"until"`
-	Active   bool      `json:"active"`             // the mute has begun
+	Active   bool      `json:"active"`             // the mute has begun, and not ended
 	AtEnd    AtEnd     `json:"atEnd,omitempty"`    // left out for AtEndAll
 	Schedule string    `json:"schedule,omitempty"` // set for a window, such as "Mon-Fri 08:00-18:00 Europe/Berlin"
 	By       string    `json:"by,omitempty"`       // who set the mute

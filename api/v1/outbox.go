@@ -10,11 +10,13 @@ type CloseAnswer struct {
 	// Status is empty if the request was not accepted. Otherwise it is one of:
 	//   - "queued": the request is stored, and SCOM's result is not known yet
 	//   - "closed", or "done" for a change other than a close
-	//   - "already_closed" or "already_done", also if SCOM has no such alert (see Reason)
+	//   - "already_closed" or "already_done": no change was needed, or the alert to close is not in
+	//     SCOM
 	//   - "refused": SCOM rejected the request, which is kept as a ParkedRequest
 	Status string `json:"status,omitempty"`
-	// Reason is SCOM's message if Status is "refused". With "already_closed", it is set if SCOM has
-	// no such alert.
+	// Reason says why the request was rejected if Status is "refused". With "already_closed", it is
+	// set if SCOM has no such alert. With "closed" or "done", it may hold a warning, for example
+	// that the alert's monitor was not reset.
 	Reason string `json:"reason,omitempty"`
 	// Request is the request's ID, as the outbox command lists it.
 	Request string `json:"request,omitempty"`

@@ -60,7 +60,7 @@ type ParkedList struct {
 // The values of ParkedRetried.Status.
 const (
 	RetryDelivered = "delivered" // the destination has accepted the event
-	RetryOvertaken = "overtaken" // a newer state of the alert was delivered already, so nothing was sent
+	RetryOvertaken = "overtaken" // the destination has a newer state of the alert, or needs none
 )
 
 // ParkedRetried is the response to POST /api/v1/parked/{pipeline}/{key}/retry.
@@ -72,6 +72,7 @@ type ParkedRetried struct {
 // ParkedPayload is a parked entry together with the rejected data.
 type ParkedPayload struct {
 	Entry ParkedEntry `json:"entry"`
-	// Payload is the original event, or SCOM's original row. Bytes that are not UTF-8 are replaced.
+	// Payload is the original event, or SCOM's original row. Bytes that are not UTF-8 are replaced,
+	// and passwords in URLs are masked.
 	Payload string `json:"payload"`
 }

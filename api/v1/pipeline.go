@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// Pipeline is the status of the delivery of alerts, or of SCOM's events, to one destination. Fields
-// that only the leader can fill in are zero on other nodes.
+// Pipeline is the status of the delivery of alerts, or of SCOM's events, to one destination. Some
+// fields are known only to the leader. Other nodes copy them from the leader's report, and normally
+// leave them zero without one.
 type Pipeline struct {
 	Name       string    `json:"name"`            // "alerts/DESTINATION" or "events/DESTINATION"
 	Cursor     time.Time `json:"cursor,omitzero"` // time in SCOM up to which everything was delivered
 	LagSeconds float64   `json:"lagSeconds"`      // age of the oldest undelivered change
-	// LagSeconds is valid; false before the first complete poll, or if another node leads.
+	// LagSeconds is valid; false before the first complete poll, or without the leader's report.
 	LagKnown   bool      `json:"lagKnown"`
 	Sent       uint64    `json:"sent"`              // changes that the destination has ever accepted
 	Parked     int       `json:"parked"`            // rejected events that are kept for an operator

@@ -27,7 +27,7 @@ type TryOrder struct {
 
 // Tried is the response to a TryOrder.
 type Tried struct {
-	Works bool   `json:"works"` // the retry succeeded
+	Works bool   `json:"works"` // the retry succeeded, or there was nothing to retry
 	Text  string `json:"text"`  // the result as a sentence; after a failure, the reason and the next retry
 }
 
@@ -37,7 +37,7 @@ type NextTry struct {
 	Name     string    `json:"name"`           // name of the destination's server or of the SCOM console
 	Pipeline string    `json:"pipeline"`       // a pipeline that waits for the server
 	At       time.Time `json:"at,omitzero"`    // time of the next retry; zero while a retry is in progress
-	Since    time.Time `json:"since,omitzero"` // start of the outage
+	Since    time.Time `json:"since,omitzero"` // start of the outage; only with TryLAM
 	Why      string    `json:"why"`            // why the server is down, in a few words; only with TryLAM
 	Try      int       `json:"try"`            // number of the next attempt in this run of failures
 	// Watched is set if the server's port is probed continuously, so that the server is retried as

@@ -17,7 +17,7 @@ type RefusedSender struct {
 	// Blocked is set if the client appears to be a real sender that is locked out: it has named an
 	// open alert without the right callback token, and none of its requests was accepted since. The
 	// status is then Degraded. While the nodes have different callback tokens, only a request that
-	// Node accepts clears Blocked.
+	// Node accepts clears Blocked. It also expires an hour after the last rejection.
 	Blocked bool `json:"blocked"`
 }
 
@@ -35,7 +35,7 @@ const (
 	// CloseUnknownIds rejects.
 	RefusedUnknownAlert CloseRefusal = "unknown_alert"
 	RefusedOutboxFull   CloseRefusal = "outbox_full" // too many requests are already waiting for SCOM
-	RefusedUnavailable  CloseRefusal = "unavailable" // there is no leader, or the node is busy
+	RefusedUnavailable  CloseRefusal = "unavailable" // any other cause, such as no leader or a busy node
 )
 
 // CloseRefusals returns every value of CloseRefusal.

@@ -6,8 +6,7 @@ type OpenOrder struct {
 	Destination string `json:"destination,omitempty"` // may be empty if there is only one destination
 	DryRun      bool   `json:"dryRun,omitempty"`      // count the alerts without sending them
 	// Ended limits the request to the alerts that have ended at the destination, but are still open
-	// in SCOM. It needs the setting SyncBack, with which the connector reads the destination's
-	// alert states.
+	// in SCOM. It needs the setting SyncBack to copy the destination's closes back to SCOM.
 	Ended bool `json:"ended,omitempty"`
 }
 
@@ -16,7 +15,7 @@ type OpenOrder struct {
 type OpenSent struct {
 	OpenOrder
 	Open int `json:"open"` // number of alerts that the request covers
-	// Uncompared is set only with Ended. It counts the alerts whose state at the destination has
-	// not been read yet, and which may have ended too.
+	// Uncompared is set only in a dry run with Ended. It counts the alerts whose state at the
+	// destination has not been read yet, and which may have ended too.
 	Uncompared int `json:"uncompared,omitempty"`
 }

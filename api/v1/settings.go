@@ -10,8 +10,9 @@ type Settings struct {
 	// Text is the settings file, SCOMConnectorConfig.json, with its comments. Unencrypted secrets,
 	// which begin with "plain:", are masked.
 	Text string `json:"text"`
-	// Shortened is set if the caller lacks the operator token. Text then has no comments, and
-	// encrypted ("sealed:") secrets are masked too, as "plain:(hidden)".
+	// Shortened is set if parts of Text were removed because the caller is not an operator. Text
+	// then lacks the file's comments, and encrypted ("sealed:") secrets are masked too, as
+	// "plain:(hidden)".
 	Shortened bool `json:"shortened,omitempty"`
 }
 
@@ -38,8 +39,8 @@ type SettingsApplied struct {
 
 // SettingsPreview is the response to POST /api/v1/config/preview.
 type SettingsPreview struct {
-	// Warnings name each existing secret that would be sent to another host or proxy. There is also
-	// a warning if the text is a shortened copy (see Settings.Shortened).
+	// Warnings are risks of the change, for example that an existing secret would be sent to
+	// another host or proxy, or that the text is a shortened copy (see Settings.Shortened).
 	Warnings []string `json:"warnings"`
 	// Faults are reasons why the change would be rejected. Applying the change may find more.
 	Faults []string `json:"faults,omitempty"`
@@ -61,8 +62,9 @@ type ServerTest struct {
 	Server string     `json:"server"`
 	Result TestResult `json:"result"`
 	Text   string     `json:"text"` // the result in words
-	// NeedsForce is set if the settings should not be applied: the new secret is rejected while the
-	// current one is not, the secret could lock the account, or a group is unknown.
+	// NeedsForce is set if the settings should not be applied, for example because the new secret
+	// is rejected while the current one is not, another logon could lock the account, or a group is
+	// unknown.
 	NeedsForce bool `json:"needsForce"`
 }
 

@@ -45,8 +45,8 @@ type Status struct {
 	// SetAside summarises the alerts that a destination has rejected, and that are still being
 	// retried.
 	SetAside SetAside `json:"setAside"`
-	// HeldBack is a sample of the alerts that the Filter excludes, newest first. Pipeline.Filter
-	// has the counts.
+	// HeldBack is a sample of the alerts that are filtered out, by destination and then newest
+	// first. Pipeline.Filter has the counts.
 	HeldBack []HeldAlert `json:"heldBack"`
 	// Mutes lists the mutes that have not ended, and the weekly windows. It is nil from releases up
 	// to 0.5.0.
@@ -116,7 +116,7 @@ type Store struct {
 // Certificate is the status of a certificate file. If the file holds several certificates, Ends
 // refers to the first to expire.
 type Certificate struct {
-	Name  string    `json:"name"`          // the settings key and the name of the file
+	Name  string    `json:"name"`          // the settings key and the name of the file; empty if Fault is set
 	Ends  time.Time `json:"ends,omitzero"` // expiry; zero if the file cannot be read
-	Fault string    `json:"fault"`         // why the certificate cannot be used; empty if it can
+	Fault string    `json:"fault"`         // why the file cannot be read; an expiry is not a Fault
 }

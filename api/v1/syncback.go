@@ -11,7 +11,8 @@ type SyncBack struct {
 	Compared    int    `json:"compared"`        // alerts whose state at the destination is known
 	Uncompared  int    `json:"uncompared"`      // alerts that a new leader has not looked up yet
 	// Unmatched counts the alerts that the destination's API does not attribute to this connector,
-	// because the destination suppressed them or they were sent before SyncBack was turned on.
+	// for example because the destination suppressed them or they were sent before SyncBack was
+	// turned on.
 	Unmatched int `json:"unmatched"`
 	// Ended counts the alerts that have ended at the destination but are open in SCOM.
 	Ended     int `json:"ended"`
@@ -28,9 +29,9 @@ type EndedAlert struct {
 	Alert string `json:"alert"` // the alert's ID in SCOM
 	// Cause is why the alert stays open in SCOM. Later releases may add values.
 	//   - "unhealthy": its SCOM monitor is still unhealthy
-	//   - "timer": the destination's timer ended it
+	//   - "timer": the destination's timer ended it, or may have
 	//   - "old": it ended over 24 hours ago, or before SyncBack was set to close alerts
-	//   - "no_person": a tool or a job ended it
+	//   - "no_person": it is not certain that a person ended it
 	//   - "skipped": its state has changed in SCOM, or SCOM rejected the close
 	Cause     string    `json:"cause"`
 	Why       string    `json:"why"`       // Cause, for display

@@ -6,12 +6,12 @@ import "time"
 const (
 	TracedHeld      = "held"      // the setting Filter or Computers excludes the alert
 	TracedMuted     = "muted"     // the alert is muted, or ended during a mute
-	TracedWaiting   = "waiting"   // the destination is slow, down or rejects the alert, or has too many open alerts
+	TracedWaiting   = "waiting"   // not delivered yet: for example queued, on hold, or retried
 	TracedParked    = "parked"    // the alert was rejected permanently, and is kept for an operator
 	TracedLate      = "late"      // delivered more than a minute late
 	TracedDelivered = "delivered" // delivered, and not late
-	TracedQuiet     = "quiet"     // there was nothing new to send
-	TracedNone      = "none"      // the record has no such alert, or no entry for this destination
+	TracedQuiet     = "quiet"     // there was nothing that the destination needed
+	TracedNone      = "none"      // no outcome is known, for example because the record has no entry
 )
 
 // The values of TracedAlert.Delivery and TracedAlert.LatestDelivery.

@@ -7,7 +7,8 @@ import (
 )
 
 // Level is the overall health: OK, Degraded or Stopped. Stopped means that delivery has stopped, to
-// one destination or to all.
+// one destination or to all. While other destinations work, an outage that loses no pages is
+// normally only Degraded.
 type Level string
 
 // The levels of a verdict.
