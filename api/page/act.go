@@ -61,7 +61,7 @@ func (a Access) Field(id string) *tokenField {
 type Form struct {
 	Frame
 	Title   string
-	Outcome *Outcome          // nil until the form is submitted
+	Outcome *Outcome          // the result of the submitted form, or why the action is impossible; may be nil
 	Outlook []string          // sentences on the action's effects
 	Mute    *MuteForm         // nil for actions that do not concern a mute
 	Hidden  map[string]string // hidden fields, by name

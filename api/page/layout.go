@@ -22,7 +22,7 @@ type Frame struct {
 type layout struct {
 	Page  string // name of the page's template, and of its entry in the navigation
 	Title string // empty for the Overview
-	Live  bool   // the content refreshes itself; otherwise only the line with the overall state does
+	Live  bool   // the content refreshes itself; otherwise at most the line with the overall state does
 	Form  bool   // the page may have an input for the operator token, and therefore has no script
 	Typed string // the text in the search box
 }
@@ -34,7 +34,8 @@ type layoutView struct {
 	Main template.HTML // the page's rendered content
 }
 
-// StateLine renders only the state line, to refresh a page whose content is not live.
+// StateLine renders only the state line, to refresh a page whose content is not live. f.Update must
+// be set.
 func (p *Pages) StateLine(f Frame) (string, error) { return p.render(f, layout{}, nil) }
 
 // NotFound renders the page for an unknown URL.

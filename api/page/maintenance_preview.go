@@ -35,7 +35,7 @@ func maintenanceEndText(sticky bool) string {
 // node can tell.
 type maintenancePreview struct {
 	Node    string
-	Action  string // "leave" if the node is in maintenance, otherwise "enter"
+	Action  string // "leave" if the node is in maintenance, otherwise "enter"; see selectPreview for exceptions
 	Text    string
 	Refused bool   // the request would be rejected
 	label   string // the node's name with its host
