@@ -1,5 +1,5 @@
 // This script keeps a page up to date. The node renders all content. The script only merges updates into the
-// page, and shows when the node is unreachable. Without the script, the browser reloads the page instead.
+// page, and shows when the node is unreachable. Without the script, most live pages reload instead.
 "use strict";
 (() => {
   const silence = 4000; // ms without an update before the node is polled; events come at least every 3 s
