@@ -196,8 +196,8 @@ func isLabelRune(r rune) bool {
 }
 
 // isHostName reports whether s is an IP address, or a host name with at least one dot. It rejects
-// versions ("10.0.17763"), classes ("Microsoft.SystemCenter.HealthService") and files
-// ("report.log").
+// versions ("10.0.17763"), classes that begin with "Microsoft." or "System.", and files with a
+// common extension ("report.log").
 func isHostName(s string) bool {
 	if len(s) < 2 || len(s) > 253 {
 		return false

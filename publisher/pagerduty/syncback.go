@@ -11,9 +11,10 @@ import (
 	"scomconnector/poller/syncback"
 )
 
-// startupWindow covers a failover and the look-ups of single alerts after it. A scan reads the
-// incidents that changed within this time before the reader's start, and leaves older ones to the
-// look-ups. For this time after the start, it may also list the whole account.
+// startupWindow covers a failover and the look-ups of single alerts after it. A scan leaves an
+// uncached incident to the look-ups if it last changed more than this time before the reader's
+// start, or was resolved without a person. For this time after the start, a scan may also list the
+// most recently resolved incidents of the whole account.
 const startupWindow = 10 * time.Minute
 
 // Source is the syncback.Source for PagerDuty. It reads the incidents of the services in which it

@@ -198,8 +198,8 @@ func evaluateGet(status int, isHTML bool, location string, hasUser bool) finding
 
 const sudoRemedy = "run this with sudo, on Windows in an administrator's terminal"
 
-// conclude returns the report's OK and Text. tolerable[i] means that a failure of checks[i] does
-// not stop delivery, for example because an equivalent server works.
+// conclude returns the report's OK and Text. tolerable[i] means that a failure of checks[i] leaves
+// OK true, because an equivalent server works or the check is of a peer.
 func conclude(checks []Check, tolerable []bool) (ok bool, text string) {
 	counts := map[Result]int{}
 	ok = true
