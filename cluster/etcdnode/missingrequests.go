@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -41,12 +42,22 @@ func (m *missingRequests) addAccepted(q state.CloseRequest) {
 // addLost adds the requests of an earlier replica that the current replica lacks, and returns their
 // number. They go first, because they are older than any request that the watch never delivered.
 func (m *missingRequests) addLost(oldRequests []state.CloseRequest) int {
-	oldRequests = slices.DeleteFunc(oldRequests, func(q state.CloseRequest) bool { return !m.isMissing(q) })
+	var lost []state.CloseRequest
+	hasLostRequest := map[alert.ID]bool{}
+	for _, q := range oldRequests {
+		// A request that follows a lost one may only seem to be a duplicate, like the last of close,
+		// reopen and close. oldest checks it once the earlier requests are back.
+		if hasLostRequest[q.Alert] || m.isMissing(q) {
+			hasLostRequest[q.Alert] = true
+			lost = append(lost, q)
+		}
+	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.list = slices.Concat(oldRequests, m.list)
+	m.list = slices.Concat(lost, m.list)
 	retry.Wake(m.added)
-	return len(oldRequests)
+	return len(lost)
 }
 
 // oldest returns the first request that the replica still lacks, and drops the requests before it.

@@ -101,3 +101,28 @@ func TestANodeThatWasBehindBringsNoSettledRequestBack(t *testing.T) {
 		})
 	}
 }
+
+// The second close looks like a duplicate of the first, until the reopening between them is back.
+func TestALostCloseAfterALostReopeningIsWrittenBack(t *testing.T) {
+	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+		standby := c.Node("secondary")
+		accept := func(id string, q state.CloseRequest) string {
+			q.ID = id
+			return must(t, standby, state.Accept{MaxEntries: 100, MaxBytes: 1 << 20, Request: q}).ID
+		}
+		closing := state.CloseRequest{Alert: alert.ID{9}, State: 255, Node: "secondary", At: time.Now().UTC()}
+		reopening := closing
+		reopening.State = 0
+
+		first := accept("0000000000000001", closing)
+		c.AwaitSameState(time.Minute)
+		restore := r.etcd.backup()
+		all(t, c, 0, 5)
+		r.etcd.change(func() { r.etcd.blind["primary"] = true })
+		second := accept("0000000000000002", reopening)
+		third := accept("0000000000000003", closing)
+		restore()
+		r.etcd.change(func() { clear(r.etcd.blind) })
+		wantWaiting(t, c, first, second, third)
+	})
+}
