@@ -168,8 +168,12 @@ func (w *writeBatch) buildOps(
 }
 
 // writeOrder sorts the pipeline keys and deltas last, because they make the other writes take
-// effect.
+// effect. It sorts the deletions of expired outcomes first. The rest of a Settle then fits into the
+// last transaction (see maxNamesPerCommand), so a rejected request is deleted and parked atomically.
 func writeOrder(o txnOp) int {
+	if o.kind == opDelete && strings.HasPrefix(o.key, dirCompleted) {
+		return -1
+	}
 	isPipelineOrDelta := strings.HasPrefix(o.key, dirPipeline) || strings.HasPrefix(o.key, dirDelta)
 	if o.kind == opPut && isPipelineOrDelta {
 		return 1
