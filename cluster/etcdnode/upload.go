@@ -24,9 +24,9 @@ type stateUpload struct {
 	offline            bool               // no node runs, so existing close requests are leftovers, and are deleted
 }
 
-// write takes the leader key, and writes the state in several transactions. The cluster key comes
-// last, so an unfinished upload is not used, unless the prefix already had a cluster key. Close
-// requests that other nodes write in the meantime are kept.
+// write takes the leader key, and writes the state in several transactions. It deletes the cluster
+// key first and writes it last, so that all nodes treat an unfinished upload as an empty prefix.
+// Pending close requests that etcd already holds are kept.
 func (u stateUpload) write(ctx context.Context, cfg Config, kv kv, process string, log hclog.Logger) error {
 	renewedAt := time.Now()
 	wantedTTL := cfg.TTL
@@ -45,7 +45,7 @@ func (u stateUpload) write(ctx context.Context, cfg Config, kv kv, process strin
 		keyIsFree = ifCreatedAt(keyLeader, 0)
 	}
 	out, err := kv.Txn(ctx, []txnCondition{keyIsFree, ifModifiedAt(keyCluster, u.clusterKeyRevision)},
-		[]txnOp{{kind: opPut, key: keyLeader, value: encodeJSON(leader), lease: lease}}, nil)
+		[]txnOp{{kind: opPut, key: keyLeader, value: encodeJSON(leader), lease: lease}, remove(keyCluster)}, nil)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (u stateUpload) write(ctx context.Context, cfg Config, kv kv, process strin
 	}
 
 	leaderRevision := out.Revision
-	guard := []txnCondition{ifLeaderLease(lease), ifModifiedAt(keyCluster, u.clusterKeyRevision)}
+	guard := []txnCondition{ifLeaderLease(lease), ifModifiedAt(keyCluster, 0)}
 	retired, _ := cfg.Machines.Retired() // without these keys, a retired machine could win the first election
 	steps := append(u.steps(), splitIntoTxns(putRetired(retired...))...)
 	for i, ops := range steps {
