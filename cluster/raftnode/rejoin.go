@@ -79,7 +79,8 @@ func (s *supervisor) rejoin(ctx context.Context, winner greeting) error {
 	return nil
 }
 
-// archiveAndWipe stops Raft, archives data that cannot be used, and empties the folder.
+// archiveAndWipe stops Raft, archives data that cannot be used, offers its close requests to the
+// leader, and empties the folder.
 func (s *supervisor) archiveAndWipe() error {
 	if err := s.stopRaft(); err != nil {
 		return err
@@ -87,6 +88,9 @@ func (s *supervisor) archiveAndWipe() error {
 	content, err := s.folder.Read()
 	if err == nil {
 		_, err = s.folder.Archive(content.State)
+	}
+	if err == nil && s.identity().CatchUpIndex == 0 { // a node that was still catching up has nothing of its own
+		err = s.offerCloseRequests(content.State)
 	}
 	if err == nil { // its records of the other members' folders are just as outdated
 		err = s.folder.UpdateIdentity(func(id *folder.Identity) { id.LastSeen = nil })
