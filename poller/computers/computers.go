@@ -1,5 +1,5 @@
 // Package computers caches SCOM's lists of computers: the list of all computers, and one for each
-// SCOM group of computers that is in use.
+// SCOM group of computers that is in use. Package cmd/daemon/delivery uses it.
 //
 // The query for these lists has never been tested against a real SCOM web console, so delivery must
 // not depend on it. A list is read in the background, starting when it is first needed. Callers may

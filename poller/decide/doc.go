@@ -1,5 +1,6 @@
 // Package decide holds the rules for one alert at one destination. docs/design.md lists the main
-// rules under "What is sent".
+// rules under "What is sent". Package poller applies the rules, and other packages in cmd, poller
+// and publisher use them too. Read row.go first.
 //
 // The package has no clock, lock or I/O. The caller passes the alert's entry in the delivered map,
 // which is the replicated list of sent alerts (Known), and the relevant times (Times). So

@@ -1,6 +1,7 @@
 // Package syncback copies people's actions at a destination, such as a pager, back to SCOM. It
 // reads the destination's state of each alert that was sent there, and turns the differences into
-// requests, usually to close the alert.
+// requests, usually to close the alert. Package cmd/daemon/delivery runs its Worker, and packages
+// in publisher implement its Source. Read worker.go first.
 //
 // It polls, because a cloud service can seldom reach a node. It stores no states, so a new leader
 // looks up each open alert. A vendor's list of changes only decides which alerts are looked up

@@ -1,5 +1,6 @@
 // Package writeback writes changes back to SCOM. It carries out the requests in the outbox, a queue
-// that Raft replicates. Most requests close an alert.
+// that Raft replicates. Most requests close an alert. Package cmd/daemon/delivery runs its Writer.
+// Read writer.go first.
 //
 // A Writer lives for at most one term of leadership. Each request has at most one visible effect in
 // SCOM, and waits in the outbox until it is completed.

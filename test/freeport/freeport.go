@@ -1,4 +1,5 @@
-// Package freeport reserves ports on loopback for programs that a test starts later.
+// Package freeport reserves ports on loopback for programs that a test starts later. Tests in
+// cluster, cmd and test use it. Read freeport.go first.
 package freeport
 
 import "testing"

@@ -1,4 +1,5 @@
-// Package templatetest checks that a test renders every branch of a template.
+// Package templatetest checks that a test renders every branch of a template. Tests in api/page,
+// cmd, deploy/release and poller/kit/wording use it. Read coverage.go first.
 //
 // A template names fields and methods in text, so a wrong name only fails when its branch is
 // executed. Coverage reports the branches that were not, and Generate makes values to reach them.

@@ -1,5 +1,6 @@
 // Package testmain provides the body of TestMain for packages whose tests start nodes, servers or
-// processes. It also reads the environment variables that select long and full-size tests.
+// processes. It also reads the environment variables that select long and full-size tests. Tests in
+// api, cluster, cmd, poller and test use it. Read testmain.go first.
 package testmain
 
 import (

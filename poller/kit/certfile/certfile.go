@@ -1,9 +1,9 @@
 // Package certfile reads the certificates and keys that settings and flags name, in any of the
-// encodings that common tools save them in.
+// encodings that common tools save them in. Nodes and all commands, including "scomconnector
+// check", read through this package, so they accept the same files. Read certfile.go first.
 //
-// Nodes and all commands, including "scomconnector check", read through this package, so they
-// accept the same files. An error about a file's content names the file, except that LoadKeyPair
-// returns the errors of crypto/tls as they are.
+// An error about a file's content names the file, except that LoadKeyPair returns the errors of
+// crypto/tls as they are.
 package certfile
 
 import (

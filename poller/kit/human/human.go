@@ -1,5 +1,5 @@
 // Package human formats values for people, so that one value reads the same on the page, in the log
-// and on the command line.
+// and on the command line. Packages in api, cluster, cmd, poller and publisher use it.
 package human
 
 import (

@@ -1,5 +1,7 @@
 // Package lockout pauses requests whose user name and password a destination or proxy keeps
 // rejecting, so that the user directory (such as Active Directory) does not lock the account.
+// Packages publisher and poller/scom, the node in cmd/daemon and the doctor command use it. Read
+// lockout.go first.
 //
 // Rejections are counted for each account, because one directory may be behind several servers. But
 // a pause applies only to the targets at which the account was rejected: one misconfigured server,

@@ -1,6 +1,7 @@
 // Package netfault explains in plain words why a connection to a server has failed. SCOM's web
 // consoles and the destinations fail in the same ways, so the status, the log and the doctor
-// command use the same words for both.
+// command use the same words for both. Packages in cluster, cmd, poller and publisher use it. Read
+// netfault.go first.
 //
 // A client builds its TLS configuration with ClientTLS, sends requests through RoundTrip, and
 // passes any error to Classify.

@@ -1,4 +1,5 @@
-// Package redact hides our secrets in text that a server has written.
+// Package redact hides our secrets in text that a server has written. Packages in cmd, poller and
+// publisher use it. Read redact.go first.
 //
 // Such text goes into errors, the log, the status page and the replicated state. A server may
 // repeat a secret that it was sent: escaped, encoded, wrapped or cut off. Redact only text that is

@@ -1,6 +1,7 @@
 // Package retry decides when a failed call is repeated, and how large it may be. It serves queries
 // to SCOM, posts to destinations and commits to the cluster. It also has helpers for waits that a
-// context can cancel.
+// context can cancel. Packages in api, cluster, cmd, poller and publisher use it. Read retry.go
+// first.
 package retry
 
 import (

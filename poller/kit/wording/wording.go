@@ -1,7 +1,7 @@
 // Package wording holds the text of every finding (a problem that the status reports) in one table,
 // table.txt. Each cause has a row with its headline, explanation and action. Code decides by the
 // cause and only displays the text, so a row can be reworded freely: only the golden files in
-// testdata change.
+// testdata change. Packages in api, cluster, cmd and poller use it. Read wording.go first.
 //
 // A row begins with its name in brackets, which is the value of an alert.Cause or of a Phrase. Each
 // further line is "field: text", for a field of Row (Row.fields has the names). A line that begins

@@ -1,4 +1,5 @@
-// Package auth logs on to SCOM's web consoles without locking out the account.
+// Package auth logs on to SCOM's web consoles without locking out the account. Package scom and the
+// doctor command use it. Read account.go first.
 //
 // A directory locks an account after a few failed logons, wherever they were made. But Active
 // Directory does not count a logon with either of the two previous passwords, so a password that

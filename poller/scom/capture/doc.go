@@ -1,5 +1,6 @@
 // Package capture records SCOM's responses with their content masked, so that a site can show
-// developers the format that its SCOM sends without revealing the systems that it monitors.
+// developers the format that its SCOM sends without revealing the systems that it monitors. Package
+// scom and the doctor command use it. Read capture.go first.
 //
 // A Log watches the responses of a client. It keeps status codes, the names of headers and cookies,
 // JSON keys and types, and a fixed list of values: times, severities, priorities, resolution

@@ -1,5 +1,6 @@
 // Package rest implements the REST protocol of SCOM's web console: it builds requests, and parses
-// rows, columns, dates, write results and errors. It opens no connections itself.
+// rows, columns, dates, write results and errors. It opens no connections itself. Package scom, its
+// subpackages and some packages in cmd use it. Read protocol.go first.
 //
 // Nothing in it was checked against a live SCOM, and the documentation is thin. So it parses
 // leniently: strings, numbers and nulls are interchangeable, and columns may be missing or in any

@@ -1,5 +1,6 @@
 // Package scomtest simulates SCOM's web consoles. Any number of consoles serve the alerts of one
-// management group over the REST interface, each with its own sessions and fault switches.
+// management group over the REST interface, each with its own sessions and fault switches. The
+// demo, package sdktest, and tests in cmd, poller/scom and test use it. Read group.go first.
 //
 //	group := scomtest.New(scomtest.Options{Version: "2022"})
 //	console := group.Console(scomtest.ConsoleOptions{})

@@ -1,4 +1,5 @@
 // Package sdk emulates SCOM's web console on top of SCOM's SDK, for every version since 2012.
+// Package cmd/tools/gateway serves it, and other packages in cmd use it too. Read gateway.go first.
 //
 //	gateway := sdk.New(sdk.Config{Server: "scom1.contoso.com", Log: log})
 //	defer gateway.Close()

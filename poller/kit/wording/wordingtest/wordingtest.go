@@ -1,6 +1,6 @@
 // Package wordingtest recognises a cause in a page, a log or a command's output, by patterns
 // derived from the table of package wording. A test that uses it need not change when a text is
-// reworded.
+// reworded. Tests in cluster, cmd/daemon, poller, publisher and test use it.
 package wordingtest
 
 import (

@@ -1,4 +1,5 @@
-// Package scomsdk builds scomsdk.exe, the program that calls SCOM's SDK, from its source.
+// Package scomsdk builds scomsdk.exe, the program that calls SCOM's SDK, from its source. Packages
+// deploy/release and sdktest use it.
 package scomsdk
 
 import (

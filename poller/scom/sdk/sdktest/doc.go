@@ -1,7 +1,8 @@
 // Package sdktest simulates SCOM's SDK, for tests of the code that uses it. It provides assemblies
 // with those members of Microsoft's assemblies that scomsdk.exe uses, and the Data Access Service
 // behind them. Each member has the same kind and types as in SCOM 2012 R2 and 2016, and calls the
-// service wherever the real member calls the server. Each call takes time.
+// service wherever the real member calls the server. Each call takes time. Tests in cmd,
+// poller/scom/sdk and test use it. Read service.go first.
 //
 //	service := sdktest.Serve(t, scomtest.New(scomtest.Options{}))
 //	built := sdktest.Build(t)
