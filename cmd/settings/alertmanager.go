@@ -18,7 +18,7 @@ func alertmanagerType() destinationType {
 		paging:    PagesAsCluster,
 		shape:     alertmanager.Shape,
 		lifeCycle: alertmanager.LifeCycle,
-		keys: func(e *DestinationEntry) []keySpec {
+		keys: func(e *DestinationEntry) []key {
 			return e.addressKeys(e.usernameKey(), e.passwordKey(), e.clientCertKey(), e.headersKey())
 		},
 		check: func(e *DestinationEntry, r *reader, path string) {

@@ -14,7 +14,7 @@ func apexType() destinationType {
 	return destinationType{
 		name: TypeApex, product: "APEX AIOps", paging: PagesByRules, shape: apex.Shape, isMoogsoft: true, remindMinutes: 1440,
 		labels: map[string]string{"Url": "endpoint URL", "ApiKey": "API key"},
-		keys:   func(e *DestinationEntry) []keySpec { return e.addressKeys(e.apiKeyKey(), e.remindKey()) },
+		keys:   func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey(), e.remindKey()) },
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.requireKey(r, path, "ApiKey", AcceptedSecretForms, !e.ApiKey.IsZero())
 		},

@@ -30,7 +30,7 @@ func azureType() destinationType {
 	}
 }
 
-func (e *DestinationEntry) azureKeys() []keySpec {
+func (e *DestinationEntry) azureKeys() []key {
 	return e.addressKeys(
 		textKey("RuleId", &e.RuleId, 100),
 		textKey("Stream", &e.Stream, 200),

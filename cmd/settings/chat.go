@@ -39,7 +39,7 @@ func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute
 		sending:       SendPolicy{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
 		lifeCycle:     chat.LifeCycle,
 		remindMinutes: 60,
-		keys:          func(e *DestinationEntry) []keySpec { return e.addressKeys(e.urlSecretKey(), e.remindKey()) },
+		keys:          func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey(), e.remindKey()) },
 		check:         (*DestinationEntry).checkChat,
 		checkSecrets:  (*DestinationEntry).checkChatAddress,
 		kind:          func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },

@@ -271,7 +271,7 @@ func (n *Node) hasState() bool {
 
 // lineFinder returns a function that looks up a key's line in the text, for faults that are found
 // after parsing.
-func lineFinder(text []byte, table []keySpec) func(key string) int {
+func lineFinder(text []byte, table []key) func(key string) int {
 	r := newReader("", text, "")
 	if !r.read(table, nil) {
 		return func(string) int { return 0 }

@@ -17,7 +17,7 @@ const (
 	maxCloseURLBytes = 2048
 )
 
-func (e *DestinationEntry) closeURLKey() keySpec {
+func (e *DestinationEntry) closeURLKey() key {
 	const accepted = "none, or an address in which {FIELD} stands for a field of Mapping"
 	return parsedKey("CloseUrl", accepted,
 		&e.CloseUrl, parseCloseURLValue).matching(`|[Nn][Oo][Nn][Ee]|[hH][tT][tT][pP][sS]?://[^?#@/{}][^#]*`)

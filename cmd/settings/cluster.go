@@ -193,9 +193,9 @@ func ClusterDefaults() Cluster {
 
 // table returns the specification of each key of SCOMConnectorConfig.json, bound to the fields of
 // c.
-func (c *Cluster) table() []keySpec {
+func (c *Cluster) table() []key {
 	const day = 24 * time.Hour
-	return []keySpec{
+	return []key{
 		objectListKey("ScomServers", &c.ScomServers, 1, 16, scomTable).asRequired(),
 		objectListKey("MoogServers", &c.MoogServers, 0, 32, moogTable),
 		objectListKey("Destinations", &c.Destinations, 0, 32, destinationTable),
@@ -256,10 +256,10 @@ func (c *Cluster) table() []keySpec {
 	}
 }
 
-func scomTable(s *ScomServer) []keySpec {
+func scomTable(s *ScomServer) []key {
 	s.Auth = "network"
 	s.Api = apiREST
-	return []keySpec{
+	return []key{
 		textKey("ScomAddressHost", &s.ScomAddressHost, 300),
 		choiceKey("Api", &s.Api, apiREST, apiSDK),
 		textKey("Domain", &s.Domain, 256),
@@ -279,10 +279,10 @@ func scomTable(s *ScomServer) []keySpec {
 	}
 }
 
-func moogTable(m *MoogServer) []keySpec {
+func moogTable(m *MoogServer) []key {
 	m.IsSslEnabled = true
 	m.Destination = defaultDestination
-	return []keySpec{
+	return []key{
 		linkKey("MoogUrl", &m.MoogUrl),
 		textKey("MoogIp", &m.MoogIp, 300),
 		portKey("MoogPort", &m.MoogPort),

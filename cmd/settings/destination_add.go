@@ -22,7 +22,7 @@ type EntryBuilder struct {
 	root              hujson.Value
 	entry             *hujson.Value // the new entry, within root
 	path              string        // the entry's key path, such as Destinations[2]
-	keys              []keySpec     // the keys that the entry may have
+	keys              []key         // the keys that the entry may have
 	typ               destinationType
 	plainReplacements []string // pairs of a secret's reference and its plain: form, both as JSON
 

@@ -28,7 +28,7 @@ type destinationType struct {
 	labels map[string]string
 	// keys returns the type's keys besides commonKeys, and may set their defaults. A key that
 	// several types share is defined by one method of DestinationEntry.
-	keys func(e *DestinationEntry) []keySpec
+	keys func(e *DestinationEntry) []key
 	// check applies the rules between the type's keys. Url has been checked before it is called.
 	check func(e *DestinationEntry, r *reader, path string)
 	// checkSecrets examines the resolved values of the entry's secrets. It may be nil.
@@ -65,7 +65,7 @@ func destinationTypes() []destinationType {
 			product:    "Moogsoft",
 			paging:     PagesByRules,
 			shape:      normalise.MoogsoftShape,
-			keys:       func(*DestinationEntry) []keySpec { return nil },
+			keys:       func(*DestinationEntry) []key { return nil },
 			isMoogsoft: true,
 		},
 		webhookType(),
@@ -105,8 +105,8 @@ func ProductName(typ string) string {
 }
 
 // addressKeys returns the keys of every type that has its own address, followed by more.
-func (e *DestinationEntry) addressKeys(more ...keySpec) []keySpec {
-	return append([]keySpec{
+func (e *DestinationEntry) addressKeys(more ...key) []key {
+	return append([]key{
 		nameKey("PreviousName", &e.PreviousName),
 		publicLinkKey("Url", &e.Url),
 		pathKey("CaFile", &e.CaFile),
@@ -116,13 +116,13 @@ func (e *DestinationEntry) addressKeys(more ...keySpec) []keySpec {
 
 // The keys that several types share.
 
-func (e *DestinationEntry) urlSecretKey() keySpec { return secretKey("UrlSecret", &e.UrlSecret) }
-func (e *DestinationEntry) apiKeyKey() keySpec    { return secretKey("ApiKey", &e.ApiKey) }
-func (e *DestinationEntry) clientCertKey() keySpec {
+func (e *DestinationEntry) urlSecretKey() key { return secretKey("UrlSecret", &e.UrlSecret) }
+func (e *DestinationEntry) apiKeyKey() key    { return secretKey("ApiKey", &e.ApiKey) }
+func (e *DestinationEntry) clientCertKey() key {
 	return pathKey("ClientCertFile", &e.ClientCertFile)
 }
-func (e *DestinationEntry) usernameKey() keySpec { return textKey("Username", &e.Username, 256) }
-func (e *DestinationEntry) passwordKey() keySpec { return secretKey("Password", &e.Password) }
+func (e *DestinationEntry) usernameKey() key { return textKey("Username", &e.Username, 256) }
+func (e *DestinationEntry) passwordKey() key { return secretKey("Password", &e.Password) }
 
 // checkBasicAuth checks the keys for HTTP Basic authentication.
 func (e *DestinationEntry) checkBasicAuth(r *reader, path string) {

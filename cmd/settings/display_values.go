@@ -40,7 +40,7 @@ func DisplayValues(text []byte) []DisplayValue {
 
 // givenValues lists the members of an object recursively. It includes keys that the table lacks,
 // which a later release may have written.
-func givenValues(entry, path string, object *hujson.Value, table []keySpec) []DisplayValue {
+func givenValues(entry, path string, object *hujson.Value, table []key) []DisplayValue {
 	obj, isObject := object.Value.(*hujson.Object)
 	if !isObject {
 		return nil
@@ -51,15 +51,15 @@ func givenValues(entry, path string, object *hujson.Value, table []keySpec) []Di
 		v := &obj.Members[i].Value
 		k, known := findKey(table, name)
 		if !known {
-			k = &keySpec{}
+			k = &key{}
 		}
 		switch kind := v.Value.Kind(); {
 		case kind == 'n': // not given
 		case kind == '{':
-			all = append(all, givenValues(entry, joinPath(path, name), v, k.children)...)
-		case k.isObjectList && entry == "":
+			all = append(all, givenValues(entry, joinPath(path, name), v, k.sub)...)
+		case k.list && entry == "":
 			for n, element := range arrayElements(v) {
-				all = append(all, givenValues(fmt.Sprintf("%s[%d]", name, n), "", element, k.children)...)
+				all = append(all, givenValues(fmt.Sprintf("%s[%d]", name, n), "", element, k.sub)...)
 			}
 		case kind == '"':
 			all = append(all, DisplayValue{Entry: entry, Key: joinPath(path, name), Text: v.Value.(hujson.Literal).String()})
@@ -72,7 +72,7 @@ func givenValues(entry, path string, object *hujson.Value, table []keySpec) []Di
 
 // defaultValues lists the values that the table points to, marked as defaults. Keys without a value
 // are left out.
-func defaultValues(table []keySpec) []DisplayValue {
+func defaultValues(table []key) []DisplayValue {
 	var all []DisplayValue
 	add := func(name, text string) { all = append(all, DisplayValue{Key: name, Text: text, Default: true}) }
 	for _, k := range table {
@@ -95,7 +95,7 @@ func defaultValues(table []keySpec) []DisplayValue {
 	return all
 }
 
-func (k keySpec) withUnit(number string) string {
+func (k key) withUnit(number string) string {
 	if number == "1" {
 		return strings.TrimSpace("1 " + strings.TrimSuffix(k.unit, "s"))
 	}

@@ -104,7 +104,7 @@ func (t destinationType) schema() *jsonSchema {
 }
 
 // memberSchema returns the schema of the key's value in an object, where null means "not set".
-func (k keySpec) memberSchema() *jsonSchema {
+func (k key) memberSchema() *jsonSchema {
 	s := k.schema()
 	s.Description = k.accepted
 	if !k.required {
@@ -115,7 +115,7 @@ func (k keySpec) memberSchema() *jsonSchema {
 	return s
 }
 
-func objectSchema(table []keySpec) *jsonSchema {
+func objectSchema(table []key) *jsonSchema {
 	s := &jsonSchema{Type: []string{"object"}, Properties: map[string]*jsonSchema{}, AdditionalProperties: false}
 	for _, k := range table {
 		s.Properties[k.name] = k.memberSchema()
@@ -127,7 +127,7 @@ func objectSchema(table []keySpec) *jsonSchema {
 }
 
 // mapSchema describes an object of at most limit members, with any names, whose values follow row.
-func mapSchema(row keySpec, limit int) *jsonSchema {
+func mapSchema(row key, limit int) *jsonSchema {
 	member := row.memberSchema()
 	member.Default = nil
 	return &jsonSchema{Type: []string{"object"}, AdditionalProperties: member, MaxProperties: limit}
@@ -180,7 +180,7 @@ func (s *jsonSchema) orValue(n float64) *jsonSchema {
 }
 
 // matching restricts the key's text to a pattern, in the JSON Schema only.
-func (k keySpec) matching(form string) keySpec {
+func (k key) matching(form string) key {
 	inner := k.schema
 	k.schema = func() *jsonSchema {
 		s := inner()

@@ -137,15 +137,15 @@ func TestTheSchemaAgreesWithTheProgramOnBrokenFiles(t *testing.T) {
 func TestTheSchemaAgreesWithTheProgramOnEveryKey(t *testing.T) {
 	values := strings.Fields(`null true "TRUE" "" "x" "a:1" "https://h/p" "file:x" "ENU" "NOW" "Alerts" -1 0 0.5 1 5 30 1e3 1e9 "5" "+5.0" "5m" "1h30m"
 		[] [null] [""] ["Alerts"] [204] ["https://h"] [{}] {} {"a":null} {"a":1} {"a":"file:x"} {"Closed":999} {"Warning":"3"}`)
-	var try func(table []keySpec)
-	try = func(table []keySpec) {
+	var try func(table []key)
+	try = func(table []key) {
 		for _, k := range table {
-			try(k.children)
-			validate := validator(t, objectSchema([]keySpec{k}).encodeDocument(""))
+			try(k.sub)
+			validate := validator(t, objectSchema([]key{k}).encodeDocument(""))
 			for _, value := range values {
 				text := `{"` + k.name + `": ` + value + `}`
 				r := newReader("", []byte(text), "")
-				r.read([]keySpec{k}, nil)
+				r.read([]key{k}, nil)
 				quotedRange := strings.Contains(value, `"`) && slices.ContainsFunc(r.faults, func(f Fault) bool { return strings.Contains(f.Message, " is too ") })
 				missed := len(r.faults) > 0 && !quotedRange && k.name != "EventStart"
 				if err := validate(text); err == nil && missed || err != nil && len(r.faults) == 0 {

@@ -14,8 +14,8 @@ import (
 // This file has the constructors of keys whose values are lists or objects.
 
 // listKey specifies a list of at most limit values. element returns the specification of one value.
-func listKey[T any](name, accepted string, target *[]T, limit int, element func(*T) keySpec) keySpec {
-	k := keySpec{name: name, accepted: accepted}
+func listKey[T any](name, accepted string, target *[]T, limit int, element func(*T) key) key {
+	k := key{name: name, accepted: accepted}
 	k.schema = func() *jsonSchema {
 		s := listSchema(element(new(T)).schema(), 0, limit)
 		s.Default = []T{}
@@ -40,22 +40,22 @@ func listKey[T any](name, accepted string, target *[]T, limit int, element func(
 }
 
 // linkListKey specifies a list of at most limit web addresses.
-func linkListKey(name string, p *[]string, limit int) keySpec {
-	return listKey(name, fmt.Sprintf("a list of at most %d web addresses", limit), p, limit, func(s *string) keySpec {
+func linkListKey(name string, p *[]string, limit int) key {
+	return listKey(name, fmt.Sprintf("a list of at most %d web addresses", limit), p, limit, func(s *string) key {
 		return linkKey(name, s)
 	})
 }
 
 // expressionMapKey specifies an object of at most 64 expressions.
-func expressionMapKey(name string, target *map[string]string) keySpec {
+func expressionMapKey(name string, target *map[string]string) key {
 	const entries, limit = 64, normalise.MaxExpressionBytes
-	k := keySpec{
+	k := key{
 		name:     name,
 		accepted: fmt.Sprintf(`an object of at most %d texts, such as {"class": "category"}`, entries),
 	}
 	k.schema = func() *jsonSchema { return mapSchema(multilineKey("", new(string), limit), entries) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
-		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, func(word string, s *string) keySpec {
+		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, func(word string, s *string) key {
 			return multilineKey(word, s, limit)
 		}); ok {
 			*target = withoutNulls(r, at, m)
@@ -66,8 +66,8 @@ func expressionMapKey(name string, target *map[string]string) keySpec {
 
 // intMapKey specifies an object of integers from lo to hi, which override the defaults in target.
 // If words is not empty, the object may have no other members.
-func intMapKey(name string, target *map[string]int, lo, hi int, words ...string) keySpec {
-	k := keySpec{name: name, accepted: fmt.Sprintf("an object of numbers from %d to %d", lo, hi)}
+func intMapKey(name string, target *map[string]int, lo, hi int, words ...string) key {
+	k := key{name: name, accepted: fmt.Sprintf("an object of numbers from %d to %d", lo, hi)}
 	if len(words) > 0 {
 		k.accepted += " for " + strings.Join(words, ", ")
 	}
@@ -90,7 +90,7 @@ func intMapKey(name string, target *map[string]int, lo, hi int, words ...string)
 		if len(words) > 0 {
 			names = words
 		}
-		if m, ok := readMap(r, at, k.accepted, v, names, 64, func(word string, n *int) keySpec {
+		if m, ok := readMap(r, at, k.accepted, v, names, 64, func(word string, n *int) key {
 			return intKey(word, n, lo, hi)
 		}); ok {
 			*target = withOverrides(*target, withoutNulls(r, at, m))
@@ -102,7 +102,7 @@ func intMapKey(name string, target *map[string]int, lo, hi int, words ...string)
 // readMap reads an object of at most limit members with the given names. row returns the
 // specification of one member. A member that is null or missing gets the zero value.
 func readMap[T any](
-	r *reader, path, accepted string, v *hujson.Value, names []string, limit int, row func(string, *T) keySpec,
+	r *reader, path, accepted string, v *hujson.Value, names []string, limit int, row func(string, *T) key,
 ) (map[string]T, bool) {
 	obj, ok := v.Value.(*hujson.Object)
 	if !ok || len(obj.Members) > limit {
@@ -110,7 +110,7 @@ func readMap[T any](
 		return nil, false
 	}
 
-	table := make([]keySpec, len(names))
+	table := make([]key, len(names))
 	values := make([]T, len(names))
 	for i, name := range names {
 		table[i] = row(name, &values[i])
@@ -133,8 +133,8 @@ func withoutNulls[T any](r *reader, at string, m map[string]T) map[string]T {
 func memberNames(v *hujson.Value) []string { return slices.Sorted(maps.Keys(objectMembers(v))) }
 
 // objectKey specifies a section with its own keys.
-func objectKey(name string, children []keySpec) keySpec {
-	k := keySpec{name: name, accepted: "an object: { ... }", children: children}
+func objectKey(name string, children []key) key {
+	k := key{name: name, accepted: "an object: { ... }", sub: children}
 	k.schema = func() *jsonSchema { return objectSchema(children) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		obj, ok := v.Value.(*hujson.Object)
@@ -149,14 +149,14 @@ func objectKey(name string, children []keySpec) keySpec {
 
 // objectListKey specifies a list of lo to hi objects. table returns the keys of one element, and
 // sets that element's defaults.
-func objectListKey[T any](name string, target *[]T, lo, hi int, table func(*T) []keySpec) keySpec {
-	k := keySpec{
-		name:         name,
-		accepted:     fmt.Sprintf("a list of %d to %d objects: [ {...} ]", lo, hi),
-		children:     table(new(T)),
-		isObjectList: true,
+func objectListKey[T any](name string, target *[]T, lo, hi int, table func(*T) []key) key {
+	k := key{
+		name:     name,
+		accepted: fmt.Sprintf("a list of %d to %d objects: [ {...} ]", lo, hi),
+		sub:      table(new(T)),
+		list:     true,
 	}
-	k.schema = func() *jsonSchema { return listSchema(objectSchema(k.children), lo, hi) }
+	k.schema = func() *jsonSchema { return listSchema(objectSchema(k.sub), lo, hi) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		arr, ok := v.Value.(*hujson.Array)
 		if !ok {
@@ -184,10 +184,10 @@ func objectListKey[T any](name string, target *[]T, lo, hi int, table func(*T) [
 }
 
 // textListKey specifies a list of at most maxEntries non-empty texts, each of at most maxBytes.
-func textListKey(name string, target *[]string, maxEntries, maxBytes int) keySpec {
+func textListKey(name string, target *[]string, maxEntries, maxBytes int) key {
 	accepted := fmt.Sprintf(`a list of at most %d texts: ["...", "..."]`, maxEntries)
-	return listKey(name, accepted, target, maxEntries, func(s *string) keySpec {
-		return keySpec{
+	return listKey(name, accepted, target, maxEntries, func(s *string) key {
+		return key{
 			schema: textKey(name, s, maxBytes).matching(`\S.*`).schema,
 			read: func(r *reader, at string, v *hujson.Value) {
 				textKey(name, s, maxBytes).read(r, at, v)
@@ -200,8 +200,8 @@ func textListKey(name string, target *[]string, maxEntries, maxBytes int) keySpe
 }
 
 // choiceListKey specifies a list whose elements are among the allowed words, in any letter case.
-func choiceListKey(name string, target *[]string, allowed ...string) keySpec {
-	k := keySpec{name: name, accepted: "a list of " + strings.Join(allowed, ", ")}
+func choiceListKey(name string, target *[]string, allowed ...string) key {
+	k := key{name: name, accepted: "a list of " + strings.Join(allowed, ", ")}
 	k.schema = func() *jsonSchema {
 		s := listSchema(wordSchema("", allowed), 0, len(allowed))
 		s.Default = *target
@@ -228,15 +228,15 @@ func choiceListKey(name string, target *[]string, allowed ...string) keySpec {
 }
 
 // statusListKey specifies a list of HTTP statuses.
-func statusListKey(name string, p *[]int) keySpec {
-	return listKey(name, "a list of HTTP statuses from 200 to 599", p, 100, func(n *int) keySpec {
+func statusListKey(name string, p *[]int) key {
+	return listKey(name, "a list of HTTP statuses from 200 to 599", p, 100, func(n *int) key {
 		return intKey(name, n, 200, 599)
 	})
 }
 
 // secretMapKey specifies an object whose values are references to secrets.
-func secretMapKey(name string, p *map[string]Secret, maxEntries int) keySpec {
-	k := keySpec{
+func secretMapKey(name string, p *map[string]Secret, maxEntries int) key {
+	k := key{
 		name:        name,
 		accepted:    `an object such as {"X-Key": "file:hook-key"}, each value ` + AcceptedSecretForms,
 		isSecret:    true,

@@ -27,7 +27,7 @@ func parseNumber(v *hujson.Value) (float64, bool) {
 
 // checkRange reports whether the number is from lo to hi, or is the key's special value. Otherwise
 // it adds a fault.
-func checkRange(r *reader, path string, k *keySpec, v *hujson.Value, number, lo, hi float64) bool {
+func checkRange(r *reader, path string, k *key, v *hujson.Value, number, lo, hi float64) bool {
 	if k.specialValue != nil && number == *k.specialValue {
 		return true
 	}
@@ -56,8 +56,8 @@ func reportNotNumber(r *reader, path, accepted string, v *hujson.Value, expected
 }
 
 // intKey specifies an integer from lo to hi.
-func intKey(name string, target *int, lo, hi int) keySpec {
-	k := keySpec{name: name, accepted: fmt.Sprintf("%d to %d", lo, hi), specialValue: noSpecialValue()}
+func intKey(name string, target *int, lo, hi int) key {
+	k := key{name: name, accepted: fmt.Sprintf("%d to %d", lo, hi), specialValue: noSpecialValue()}
 	k.schema = func() *jsonSchema {
 		return numberSchema("integer", numberForm, float64(*target), float64(lo), float64(hi))
 	}
@@ -78,8 +78,8 @@ func intKey(name string, target *int, lo, hi int) keySpec {
 func noSpecialValue() *float64 { n := math.NaN(); return &n }
 
 // floatKey specifies a number from lo to hi.
-func floatKey(name string, target *float64, lo, hi float64) keySpec {
-	k := keySpec{name: name, accepted: fmt.Sprintf("%g to %g", lo, hi)}
+func floatKey(name string, target *float64, lo, hi float64) key {
+	k := key{name: name, accepted: fmt.Sprintf("%g to %g", lo, hi)}
 	k.schema = func() *jsonSchema { return numberSchema("number", numberForm, *target, lo, hi) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		f, ok := parseNumber(v)
@@ -95,13 +95,13 @@ func floatKey(name string, target *float64, lo, hi float64) keySpec {
 }
 
 // durationKey specifies a duration, written as a number of units or as a text such as "24h".
-func durationKey(name string, target *time.Duration, unit, lo, hi time.Duration) keySpec {
+func durationKey(name string, target *time.Duration, unit, lo, hi time.Duration) key {
 	inUnits := func(d time.Duration) float64 { return float64(d) / float64(unit) }
 	unitName := "seconds"
 	if unit == time.Minute {
 		unitName = "minutes"
 	}
-	k := keySpec{
+	k := key{
 		name:         name,
 		accepted:     fmt.Sprintf("%g to %g %s", inUnits(lo), inUnits(hi), unitName),
 		unit:         unitName,
@@ -132,8 +132,8 @@ func durationKey(name string, target *time.Duration, unit, lo, hi time.Duration)
 }
 
 // portKey specifies a TCP port, with or without quotes. An empty text means no port.
-func portKey(name string, target *int) keySpec {
-	k := keySpec{name: name, accepted: `"", or 1 to 65535`}
+func portKey(name string, target *int) key {
+	k := key{name: name, accepted: `"", or 1 to 65535`}
 	k.schema = func() *jsonSchema { return numberSchema("integer", "|"+numberForm, 0, 0, 65535) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		if lit, ok := v.Value.(hujson.Literal); ok && lit.Kind() == '"' && trimmed(lit.String()) == "" {

@@ -18,15 +18,15 @@ import (
 )
 
 // This file has the constructors of keys with a single value, except numbers (keys_number.go). Each
-// returns a keySpec that describes the accepted values, and stores the parsed value in its target.
+// returns a key that describes the accepted values, and stores the parsed value in its target.
 
 // textKey specifies a single line of text of at most limit bytes.
-func textKey(name string, target *string, limit int) keySpec {
+func textKey(name string, target *string, limit int) key {
 	return textKeyWith(readTrimmed, name, target, limit)
 }
 
 // multilineKey specifies a text that may have several lines.
-func multilineKey(name string, target *string, limit int) keySpec {
+func multilineKey(name string, target *string, limit int) key {
 	return textKeyWith(func(r *reader, at, accepted string, v *hujson.Value) (string, bool) {
 		s, ok := readVerbatim(r, at, accepted, v)
 		return trimmed(s), ok
@@ -35,7 +35,7 @@ func multilineKey(name string, target *string, limit int) keySpec {
 
 // identityKey specifies a text that becomes part of signatures, which identify alerts at
 // destinations. It is stored untrimmed, because surrounding spaces are significant there.
-func identityKey(name string, target *string, limit int) keySpec {
+func identityKey(name string, target *string, limit int) key {
 	return textKeyWith(func(r *reader, at, accepted string, v *hujson.Value) (string, bool) {
 		s, ok := readVerbatim(r, at, accepted, v)
 		if trimmed(s) != s {
@@ -47,8 +47,8 @@ func identityKey(name string, target *string, limit int) keySpec {
 
 func textKeyWith(
 	read func(*reader, string, string, *hujson.Value) (string, bool), name string, target *string, limit int,
-) keySpec {
-	k := keySpec{name: name, accepted: fmt.Sprintf("text of at most %d bytes", limit)}
+) key {
+	k := key{name: name, accepted: fmt.Sprintf("text of at most %d bytes", limit)}
 	k.schema = func() *jsonSchema {
 		return &jsonSchema{Type: []string{"string"}, MaxLength: limit, Default: textSchema(*target).Default}
 	}
@@ -129,7 +129,7 @@ const nameForm = `[A-Za-z0-9._-]{1,64}`
 var namePattern = regexp.MustCompile("^" + nameForm + "$")
 
 // nameKey specifies an identifier that is also used in file names and labels.
-func nameKey(keyName string, target *string) keySpec {
+func nameKey(keyName string, target *string) key {
 	return parsedKey(keyName, "1 to 64 of the characters A-Z a-z 0-9 . _ -", target, func(s string) (string, string) {
 		if s != "" && !namePattern.MatchString(s) {
 			return "", fmt.Sprintf("%q cannot be used as a name", ClipRedacted(s))
@@ -140,8 +140,8 @@ func nameKey(keyName string, target *string) keySpec {
 
 // parsedKey specifies a text that parse converts to a value, or rejects by returning a problem. An
 // empty text that parse accepts leaves the default in place.
-func parsedKey[T ~string](name, accepted string, target *T, parse func(s string) (value T, wrong string)) keySpec {
-	k := keySpec{name: name, accepted: accepted}
+func parsedKey[T ~string](name, accepted string, target *T, parse func(s string) (value T, wrong string)) key {
+	k := key{name: name, accepted: accepted}
 	k.schema = func() *jsonSchema { return textSchema(string(*target)) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := readTrimmed(r, at, k.accepted, v)
@@ -160,7 +160,7 @@ func parsedKey[T ~string](name, accepted string, target *T, parse func(s string)
 
 // choiceKey specifies one of a few words, in any letter case. The stored value is spelled as in
 // words.
-func choiceKey[T ~string](name string, target *T, words ...T) keySpec {
+func choiceKey[T ~string](name string, target *T, words ...T) key {
 	plain := make([]string, len(words))
 	for i, w := range words {
 		plain[i] = string(w)
@@ -178,8 +178,8 @@ func choiceKey[T ~string](name string, target *T, words ...T) keySpec {
 }
 
 // boolKey specifies true or false, with or without quotes.
-func boolKey(name string, target *bool) keySpec {
-	k := keySpec{name: name, accepted: "true, false"}
+func boolKey(name string, target *bool) key {
+	k := key{name: name, accepted: "true, false"}
 	k.schema = func() *jsonSchema {
 		return &jsonSchema{Type: []string{"boolean", "string"}, Default: *target, Pattern: inAnyCase("true", "false")}
 	}
@@ -203,8 +203,8 @@ func boolKey(name string, target *bool) keySpec {
 var shellExpansion = regexp.MustCompile(`%\w+%|^~(?:/|\\|$)|\$\{?\w+\}?`)
 
 // pathKey specifies a path. A relative path is resolved from node.json's folder.
-func pathKey(name string, target *string) keySpec {
-	k := keySpec{name: name, accepted: "a path; a relative one starts at node.json's folder"}
+func pathKey(name string, target *string) key {
+	k := key{name: name, accepted: "a path; a relative one starts at node.json's folder"}
 	k.schema = func() *jsonSchema { return textSchema("") }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := readTrimmed(r, at, k.accepted, v)
@@ -225,7 +225,7 @@ func pathKey(name string, target *string) keySpec {
 }
 
 // hostPortKey specifies a HOST:PORT. example is shown in messages.
-func hostPortKey(name, example string, target *string) keySpec {
+func hostPortKey(name, example string, target *string) key {
 	return parsedKey(name, "HOST:PORT, such as "+example, target, func(s string) (string, string) {
 		_, portText, err := net.SplitHostPort(s)
 		n, perr := strconv.Atoi(portText)
@@ -237,7 +237,7 @@ func hostPortKey(name, example string, target *string) keySpec {
 }
 
 // linkKey specifies an http or https address. An empty text means no address.
-func linkKey(name string, target *string) keySpec {
+func linkKey(name string, target *string) key {
 	return parsedKey(name, "an address that begins with http:// or https://", target, func(s string) (string, string) {
 		if s == "" {
 			return "", ""
@@ -270,8 +270,8 @@ func linkProblem(s string) string {
 }
 
 // secretKey specifies a reference to a password or token.
-func secretKey(name string, target *Secret) keySpec {
-	k := keySpec{name: name, accepted: AcceptedSecretForms, isSecret: true}
+func secretKey(name string, target *Secret) key {
+	k := key{name: name, accepted: AcceptedSecretForms, isSecret: true}
 	k.schema = func() *jsonSchema { return &jsonSchema{Type: []string{"string"}, Pattern: padded(referenceForm)} }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := readVerbatim(r, at, k.accepted, v)
@@ -296,8 +296,8 @@ func secretKey(name string, target *Secret) keySpec {
 }
 
 // secretLinkKey specifies a proxy's address, or a reference to an address that contains a password.
-func secretLinkKey(name string, target *Secret) keySpec {
-	k := keySpec{
+func secretLinkKey(name string, target *Secret) key {
+	k := key{
 		name:     name,
 		accepted: "http://HOST:PORT, or for one with a password a reference to the whole address: " + AcceptedSecretForms,
 		isSecret: true,
@@ -338,7 +338,7 @@ func secretLinkKey(name string, target *Secret) keySpec {
 
 // publicLinkKey is linkKey for an address that is displayed to everybody. If the address has a
 // query, the fault points to UrlSecret.
-func publicLinkKey(name string, p *string) keySpec {
+func publicLinkKey(name string, p *string) key {
 	k := linkKey(name, p)
 	return parsedKey(name, k.accepted, p, func(s string) (string, string) {
 		if s == "" {

@@ -12,18 +12,18 @@ import (
 )
 
 // rows flattens a table to "key: range".
-func rows(prefix string, table []keySpec) []string {
+func rows(prefix string, table []key) []string {
 	var all []string
 	for _, k := range table {
-		if len(k.children) == 0 {
+		if len(k.sub) == 0 {
 			all = append(all, prefix+k.name+": "+k.accepted)
 			continue
 		}
 		mark := "."
-		if k.isObjectList {
+		if k.list {
 			mark = "[]."
 		}
-		all = append(all, rows(prefix+k.name+mark, k.children)...)
+		all = append(all, rows(prefix+k.name+mark, k.sub)...)
 	}
 	return all
 }
@@ -142,7 +142,7 @@ func compareRows(t *testing.T, got, want []string) {
 
 // TestFieldsAreNamedAsTheKeys holds the Go structs to the files' words.
 func TestFieldsAreNamedAsTheKeys(t *testing.T) {
-	check := func(table []keySpec, v any, derived ...string) {
+	check := func(table []key, v any, derived ...string) {
 		t.Helper()
 		typ := reflect.TypeOf(v)
 		for i := range typ.NumField() {

@@ -44,7 +44,7 @@ var manualTypes = strings.NewReplacer(
 )
 
 // manualRows are the table's rows as the manual writes them.
-func manualRows(table []keySpec) []string {
+func manualRows(table []key) []string {
 	all := rows("", table)
 	for i, row := range all {
 		all[i] = manualTypes.Replace(row)

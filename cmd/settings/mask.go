@@ -175,13 +175,13 @@ func maskComment(extra hujson.Extra) hujson.Extra {
 // secretKeys returns the names of the keys, in both files, that hold secrets.
 func secretKeys() map[string]bool {
 	names := map[string]bool{}
-	var walk func([]keySpec)
-	walk = func(table []keySpec) {
+	var walk func([]key)
+	walk = func(table []key) {
 		for _, k := range table {
 			if k.isSecret {
 				names[k.name] = true
 			}
-			walk(k.children)
+			walk(k.sub)
 		}
 	}
 	walk(new(Node).table())
@@ -199,7 +199,7 @@ func clusterKeys() map[string]string {
 	return fileByKey(new(Cluster).table(), "SCOMConnectorConfig.json")
 }
 
-func fileByKey(table []keySpec, file string) map[string]string {
+func fileByKey(table []key, file string) map[string]string {
 	m := map[string]string{}
 	for _, k := range table {
 		m[k.name] = file

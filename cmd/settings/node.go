@@ -112,8 +112,8 @@ func NodeDefaults() Node {
 }
 
 // table returns the specification of each key of node.json, bound to the fields of n.
-func (n *Node) table() []keySpec {
-	return []keySpec{
+func (n *Node) table() []key {
+	return []key{
 		nameKey("NodeID", &n.NodeID).asRequired(),
 		choiceKey("Role", &n.Role, cluster.Primary, cluster.Secondary, cluster.Witness).asRequired(),
 		hostPortKey("ListenAddress", "0.0.0.0:8085", &n.ListenAddress).asRequired(),
@@ -126,7 +126,7 @@ func (n *Node) table() []keySpec {
 		choiceKey("PairTakeover", &n.PairTakeover, "availability", "claim", "operator"),
 		durationKey("TakeoverAfter", &n.TakeoverAfter, time.Second, 5*time.Second, time.Hour),
 		pathKey("ClaimDir", &n.ClaimDir),
-		objectKey("Etcd", []keySpec{
+		objectKey("Etcd", []key{
 			linkListKey("Endpoints", &n.Etcd.Endpoints, 9),
 			textKey("Prefix", &n.Etcd.Prefix, 200),
 			durationKey("TTLSeconds", &n.Etcd.TTLSeconds, time.Second, 3*time.Second, time.Minute),
@@ -136,25 +136,25 @@ func (n *Node) table() []keySpec {
 			textKey("User", &n.Etcd.User, 256),
 			secretKey("Password", &n.Etcd.Password),
 		}),
-		objectKey("Tls", []keySpec{
+		objectKey("Tls", []key{
 			pathKey("CertFile", &n.Tls.CertFile),
 			pathKey("KeyFile", &n.Tls.KeyFile),
 			pathKey("CaFile", &n.Tls.CaFile),
 			boolKey("RequireClientCert", &n.Tls.RequireClientCert),
 		}),
-		objectKey("ClusterTls", []keySpec{
+		objectKey("ClusterTls", []key{
 			pathKey("CertFile", &n.ClusterTls.CertFile),
 			pathKey("KeyFile", &n.ClusterTls.KeyFile),
 			pathKey("CaFile", &n.ClusterTls.CaFile),
 		}),
-		objectKey("Auth", []keySpec{
+		objectKey("Auth", []key{
 			pathKey("OperatorTokenFile", &n.Auth.OperatorTokenFile),
 			pathKey("CallbackTokenFile", &n.Auth.CallbackTokenFile),
 			pathKey("ReadTokenFile", &n.Auth.ReadTokenFile),
 		}),
 		intKey("RecordDays", &n.RecordDays, 0, 365),
 		intKey("RecordMB", &n.RecordMB, 16, 100_000),
-		objectKey("Log", []keySpec{
+		objectKey("Log", []key{
 			choiceKey("Level", &n.Log.Level, "OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "ALL"),
 			choiceKey("Format", &n.Log.Format, "text", "json"),
 			pathKey("File", &n.Log.File),
@@ -164,15 +164,15 @@ func (n *Node) table() []keySpec {
 			intKey("MaxBackups", &n.Log.MaxBackups, 1, 100),
 			boolKey("EventLog", &n.Log.EventLog),
 		}),
-		objectKey("Sdk", []keySpec{
+		objectKey("Sdk", []key{
 			pathKey("Folder", &n.Sdk.Folder),
 			commandKey("Bridge", &n.Sdk.Bridge),
 		}),
 	}
 }
 
-func memberTable(m *cluster.Member) []keySpec {
-	return []keySpec{
+func memberTable(m *cluster.Member) []key {
+	return []key{
 		nameKey("NodeID", &m.NodeID).asRequired(),
 		choiceKey("Role", &m.Role, cluster.Primary, cluster.Secondary, cluster.Witness).asRequired(),
 		hostPortKey("ClusterAddress", "scomc1.contoso.com:8086", &m.ClusterAddress).asRequired(),

@@ -9,15 +9,15 @@ import (
 	"scomconnector/publisher"
 )
 
-func (e *DestinationEntry) clientIDKey() keySpec { return textKey("ClientId", &e.ClientId, 100) }
+func (e *DestinationEntry) clientIDKey() key { return textKey("ClientId", &e.ClientId, 100) }
 
-func (e *DestinationEntry) clientSecretKey() keySpec {
+func (e *DestinationEntry) clientSecretKey() key {
 	return secretKey("ClientSecret", &e.ClientSecret)
 }
 
 // oauthKeys returns the keys for OAuth2's client credentials flow.
-func (e *DestinationEntry) oauthKeys() []keySpec {
-	return []keySpec{
+func (e *DestinationEntry) oauthKeys() []key {
+	return []key{
 		linkKey("TokenUrl", &e.TokenUrl), e.clientIDKey(), e.clientSecretKey(), textKey("Scope", &e.Scope, 1024),
 		textKey("Audience", &e.Audience, 1024), textKey("Resource", &e.Resource, 1024),
 	}

@@ -18,17 +18,20 @@ const maxFaults = 200
 // longest known key.
 const maxDisplayedKey = 100
 
-// keySpec specifies one key of a settings file: its name, its accepted values, and how to read it.
-// A file's table is a list of keySpecs.
-type keySpec struct {
-	name         string
-	accepted     string // describes the valid values, for messages
-	unit         string // the unit of a duration that is written as a number
-	required     bool
-	isSecret     bool
-	isSecretMap  bool      // the value is an object of secrets, with freely chosen member names
-	children     []keySpec // the keys of an object, or of each element of a list
-	isObjectList bool
+// key specifies one key of a settings file: its name, its accepted values, and how to read it. A
+// file's table is a list of keys.
+//
+// test/processes/testdata/probe is compiled into this package and into every earlier release, so
+// the names that it uses here must not change.
+type key struct {
+	name        string
+	accepted    string // describes the valid values, for messages
+	unit        string // the unit of a duration that is written as a number
+	required    bool
+	isSecret    bool
+	isSecretMap bool  // the value is an object of secrets, with freely chosen member names
+	sub         []key // the keys of an object, or of each element of a list
+	list        bool  // true if the value is a list of objects
 	// read parses and stores the value, or reports a fault. It is not called for null, which means
 	// "not set".
 	read func(r *reader, at string, v *hujson.Value)
@@ -40,10 +43,10 @@ type keySpec struct {
 }
 
 // asRequired marks a key that has no default.
-func (k keySpec) asRequired() keySpec { k.required = true; return k }
+func (k key) asRequired() key { k.required = true; return k }
 
 // orValue makes the key also accept one number outside its range, such as -1 for "no limit".
-func (k keySpec) orValue(n float64, description string) keySpec {
+func (k key) orValue(n float64, description string) key {
 	*k.specialValue = n
 	k.accepted = description + ", or " + k.accepted
 	innerRead := k.read
@@ -67,7 +70,7 @@ type reader struct {
 	text     []byte
 	dir      string // the base of relative paths
 	root     *hujson.Value
-	table    []keySpec      // the file's top-level keys
+	table    []key          // the file's top-level keys
 	offsets  map[string]int // byte offset of each key that is set and not null, by key path
 	faults   []Fault
 	warnings []Fault
@@ -82,7 +85,7 @@ func newReader(file string, text []byte, dir string) *reader {
 // read fills the fields that the table points to. foreign holds the keys of the other settings
 // file, for people who confuse the two. read reports whether the text was a JSON object, so that
 // the rules between keys can be applied.
-func (r *reader) read(table []keySpec, foreign map[string]string) bool {
+func (r *reader) read(table []key, foreign map[string]string) bool {
 	v, fault := ParseJSON(r.file, r.text)
 	if fault != nil {
 		r.faults = append(r.faults, *fault)
@@ -100,7 +103,7 @@ func (r *reader) read(table []keySpec, foreign map[string]string) bool {
 }
 
 // readObject reads one object's members according to its table.
-func (r *reader) readObject(path string, start int, obj *hujson.Object, table []keySpec, foreign map[string]string) {
+func (r *reader) readObject(path string, start int, obj *hujson.Object, table []key, foreign map[string]string) {
 	seen := map[string]int{}
 	for i := range obj.Members {
 		name := obj.Members[i].Name
@@ -138,7 +141,7 @@ func (r *reader) readObject(path string, start int, obj *hujson.Object, table []
 	}
 }
 
-func findKey(table []keySpec, name string) (*keySpec, bool) {
+func findKey(table []key, name string) (*key, bool) {
 	for i := range table {
 		if table[i].name == name {
 			return &table[i], true
@@ -147,7 +150,7 @@ func findKey(table []keySpec, name string) (*keySpec, bool) {
 	return nil, false
 }
 
-func (r *reader) reportUnknownKey(offset int, path, keyName string, table []keySpec, foreign map[string]string) {
+func (r *reader) reportUnknownKey(offset int, path, keyName string, table []key, foreign map[string]string) {
 	if len(r.faults) == maxFaults {
 		return // the report is full, and finding the nearest key is slow
 	}
@@ -182,12 +185,12 @@ func (r *reader) reportUnknownKey(offset int, path, keyName string, table []keyS
 
 // findSection returns the name of the section in which the key is known. section names the given
 // table.
-func findSection(table []keySpec, keyName, section string) (string, bool) {
+func findSection(table []key, keyName, section string) (string, bool) {
 	if _, found := findKey(table, keyName); found {
 		return section, true
 	}
 	for i := range table {
-		if inner, found := findSection(table[i].children, keyName, table[i].name); found {
+		if inner, found := findSection(table[i].sub, keyName, table[i].name); found {
 			return inner, true
 		}
 	}

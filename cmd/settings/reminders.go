@@ -14,7 +14,7 @@ const RemindKey = "RemindMinutes"
 
 // remindKey specifies RemindMinutes. It is for the types that silently accept a second event for an
 // open alert, and for chats, which are reminded only when a SCOM rule fires again.
-func (e *DestinationEntry) remindKey() keySpec {
+func (e *DestinationEntry) remindKey() key {
 	return durationKey(RemindKey, &e.RemindMinutes, time.Minute, 0, 24*time.Hour)
 }
 

@@ -29,8 +29,8 @@ type Sdk struct {
 }
 
 // commandKey specifies a command with its arguments.
-func commandKey(name string, target *[]string) keySpec {
-	k := keySpec{name: name, accepted: "a program, or a command with its arguments; a path with spaces in double quotes"}
+func commandKey(name string, target *[]string) key {
+	k := key{name: name, accepted: "a program, or a command with its arguments; a path with spaces in double quotes"}
 	k.schema = func() *jsonSchema { return textSchema("") }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := readTrimmed(r, at, k.accepted, v)
@@ -51,7 +51,7 @@ func commandKey(name string, target *[]string) keySpec {
 }
 
 // languageKey specifies a Windows three-letter language name.
-func languageKey(name string, target *string) keySpec {
+func languageKey(name string, target *string) key {
 	return parsedKey(name, "three letters, such as ENU, DEU or FRA", target, func(s string) (string, string) {
 		if upper := strings.ToUpper(s); rest.IsLanguage(upper) {
 			return upper, ""

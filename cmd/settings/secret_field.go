@@ -39,7 +39,7 @@ func secretFields(text []byte) []SecretField {
 func secretFieldsIn(root *hujson.Value) []SecretField {
 	c, _ := ParseCluster("", WithDummySecrets(bytes.TrimSpace(root.Pack())), Options{})
 	var all []SecretField
-	add := func(p SecretField, table []keySpec) {
+	add := func(p SecretField, table []key) {
 		for _, k := range table {
 			if !k.isSecret {
 				continue

@@ -134,7 +134,7 @@ func TestEveryAddressKeyIsEdited(t *testing.T) {
 		edited[c.key] = true
 	}
 	for _, list := range new(Cluster).table() {
-		for _, k := range list.children {
+		for _, k := range list.sub {
 			if strings.Contains(k.accepted, "http://") && !edited[k.name] {
 				t.Errorf("%s of %s is an address: add it to ownerOf and to ownerEdits", k.name, list.name)
 			}

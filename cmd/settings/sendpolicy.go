@@ -34,8 +34,8 @@ const (
 	maxRequestRate = 60_000
 )
 
-func (e *DestinationEntry) sendingKeys() []keySpec {
-	return []keySpec{
+func (e *DestinationEntry) sendingKeys() []key {
+	return []key{
 		choiceKey("Changes", &e.Changes, "all", "state", "open-close"),
 		choiceKey("FirstStart", &e.FirstStart, "open", "now"),
 		boolKey("SendRepeatCounts", &e.SendRepeatCounts),

@@ -70,8 +70,8 @@ func (e *DestinationEntry) apiURL() string {
 	return cmp.Or(e.ApiUrl, t.apiURL(e.Url))
 }
 
-func (e *DestinationEntry) syncBackKeys() []keySpec {
-	return []keySpec{
+func (e *DestinationEntry) syncBackKeys() []key {
+	return []key{
 		choiceListKey("SyncBack", &e.SyncBack, string(syncback.ActionClose), string(syncback.ActionAcknowledge),
 			string(syncback.ActionTicket)),
 		publicLinkKey("ApiUrl", &e.ApiUrl),

@@ -148,10 +148,10 @@ func (p textSpan) walkComments(e *hujson.Extra, change func(textSpan) string) {
 	}
 }
 
-var clusterTable = sync.OnceValue(func() []keySpec { return new(Cluster).table() })
+var clusterTable = sync.OnceValue(func() []key { return new(Cluster).table() })
 
-func holdsSecret(table []keySpec, path string) bool {
+func holdsSecret(table []key, path string) bool {
 	name, rest, _ := strings.Cut(path, ".")
 	k, known := findKey(table, name)
-	return known && (k.isSecret || holdsSecret(k.children, rest))
+	return known && (k.isSecret || holdsSecret(k.sub, rest))
 }

@@ -28,7 +28,7 @@ func webhookType() destinationType {
 	}
 }
 
-func (e *DestinationEntry) webhookKeys() []keySpec {
+func (e *DestinationEntry) webhookKeys() []key {
 	e.Body = publisher.BodyList
 	e.WrapName = "events"
 	return append(e.addressKeys(
@@ -105,7 +105,7 @@ func (e *DestinationEntry) webhookLifeCycle(cycle decide.LifeCycle, stream strin
 	return cycle
 }
 
-func (e *DestinationEntry) headersKey() keySpec { return secretMapKey("Headers", &e.Headers, 32) }
+func (e *DestinationEntry) headersKey() key { return secretMapKey("Headers", &e.Headers, 32) }
 
 func (e *DestinationEntry) checkHeaders(r *reader, path string) {
 	for name := range e.Headers {
