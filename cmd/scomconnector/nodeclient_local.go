@@ -147,7 +147,7 @@ func (f *defaultURLError) Unwrap() error { return f.err }
 
 // withHint wraps err, the failed request, with the expected path of node.json and a remedy.
 func (f *defaultURLError) withHint(err error) error {
-	if errors.Is(f.defaultURLTransport.statErr, fs.ErrPermission) {
+	if errors.Is(f.statErr, fs.ErrPermission) {
 		return hintedError{
 			err:  fmt.Errorf("this account may not read %s, so the default address was tried: %w", f.path, err),
 			hint: "run it with sudo; elsewhere --url names the node to ask",

@@ -20,7 +20,7 @@ type Warning struct {
 func (n *Normaliser) Warnings() []Warning {
 	var warnings []Warning
 	for _, s := range n.selectors {
-		warnings = append(warnings, s.expression.warningsFor(s.key)...)
+		warnings = append(warnings, s.warningsFor(s.key)...)
 		warnings = append(warnings, n.agentOnlyFieldWarnings(s)...)
 	}
 	for i := range n.mapping {
