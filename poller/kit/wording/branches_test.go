@@ -14,7 +14,7 @@ func TestEveryTemplateBranchIsRendered(t *testing.T) {
 	const maxFixtures = 1000
 
 	// Instrumenting changes the templates, so the test needs a table of its own.
-	wording.Use(t, wording.Source())
+	t.Cleanup(wording.ReplaceTable(wording.Source()))
 	var coverage templatetest.Coverage
 	var texts []*template.Template
 	var row wording.Row

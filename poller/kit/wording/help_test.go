@@ -30,7 +30,7 @@ func TestAGeneralTextNamesItsFacts(t *testing.T) {
 		`{if eq .Count 1}once{else}{.Count} times{end} rejected`: "‹n› times rejected",
 		`{.Subject}: {.Detail}`:                                  "",
 	} {
-		wording.Use(t, "[cause]\nexplanation: "+template)
+		t.Cleanup(wording.ReplaceTable("[cause]\nexplanation: " + template))
 		if got := wording.RowOf("cause").Explanation.WithPlaceholders(); got != want {
 			t.Errorf("%s: got %q, want %q", template, got, want)
 		}

@@ -194,7 +194,7 @@ func TestRewordingChangesNoLevelAndNoLogCount(t *testing.T) {
 		"with varying facts": func(string) string { return "{.Time} {.Count} {.Detail} 404" },
 	} {
 		t.Run(name, func(t *testing.T) {
-			wording.Use(t, reworded(change))
+			t.Cleanup(wording.ReplaceTable(reworded(change)))
 			got := walk(t)
 			if slices.Contains(transcripts, got) {
 				t.Errorf("the texts have not changed:\n%s", got)

@@ -4,7 +4,7 @@
 // testdata change. Packages in api, cluster, cmd and poller use it. Read wording.go first.
 //
 // A row begins with its name in brackets, which is the value of an alert.Cause or of a Phrase. Each
-// further line is "field: text", for a field of Row (Row.fields has the names). A line that begins
+// further line is "field: text", for a field of Row (Row.Fields has the names). A line that begins
 // with # is the Help page's heading for the rows below it.
 //
 // A text is a text/template over Facts, with the delimiters { and }. Use only fields, "if", "with",
@@ -119,7 +119,7 @@ func parse(source string) []Row {
 		}
 		r := &rows[len(rows)-1]
 		field, text, _ := strings.Cut(line, ": ")
-		target := r.fields()[field]
+		target := r.Fields()[field]
 		if target == nil {
 			panic(fmt.Sprintf("table.txt: row %q has the unknown field %q", r.Name, field))
 		}
@@ -131,8 +131,8 @@ func parse(source string) []Row {
 	return rows
 }
 
-// fields returns the texts of the row by their names in table.txt.
-func (r *Row) fields() map[string]*Text {
+// Fields returns the texts of the row by their names in table.txt.
+func (r *Row) Fields() map[string]*Text {
 	return map[string]*Text{
 		"headline": &r.Headline, "explanation": &r.Explanation, "action": &r.Action,
 		"elsewhere": &r.NonLAMAction, "help": &r.Help,
