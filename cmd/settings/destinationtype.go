@@ -3,6 +3,7 @@ package settings
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
@@ -57,8 +58,22 @@ type destinationType struct {
 	certIsForLogon bool
 }
 
-// destinationTypes returns all types, in the order in which messages list them.
+// typeCache holds the result of destinationTypes, because each status looks up types many times.
+// An initialiser cannot fill it: the types' functions refer to it, which Go rejects as a cycle.
+var typeCache struct {
+	once  sync.Once
+	types []destinationType
+}
+
+// destinationTypes returns all types, in the order in which messages list them. Callers must not
+// change the result.
 func destinationTypes() []destinationType {
+	typeCache.once.Do(func() { typeCache.types = newDestinationTypes() })
+	return typeCache.types
+}
+
+// newDestinationTypes builds the list that destinationTypes returns. Add a new type here.
+func newDestinationTypes() []destinationType {
 	return []destinationType{
 		{
 			name:       TypeLAM,
