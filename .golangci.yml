@@ -1,6 +1,8 @@
 version: "2"
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck, unused
+  disable:
+    - govet # .ci/run and `make check` run go vet themselves
   enable:
     - bodyclose      # a body left open leaks the connection
     - errorlint      # errors.Is and As, never == on wrapped ones
