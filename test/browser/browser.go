@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // Browser is a headless Chromium with one tab. It is driven over its debugging pipe, which carries
@@ -50,9 +51,10 @@ type message struct {
 const testTimeout = 5 * time.Minute
 
 // Require returns the path of Chromium. If it is not installed, the test is skipped, or fails with
-// SCOMCONNECTOR_REAL=1.
+// SCOMCONNECTOR_REAL=1. A test with a browser is a long test, so a plain "go test" skips it.
 func Require(t *testing.T) string {
 	t.Helper()
+	testmain.SkipUnlessReal(t)
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path

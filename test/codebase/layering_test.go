@@ -73,7 +73,7 @@ var fakeMayImport = map[string][]string{
 		"cluster", "cluster/peer", "cluster/state", "cluster/raftnode", "cluster/raftnode/folder", "cluster/raftnode/claims", "poller/alert",
 		"test/pipenet", "test/memdisk",
 	},
-	"test/browser":    {"test/rig"},
+	"test/browser":    {"test/rig", "test/testmain"},
 	"test/pipenet":    {},
 	"test/memdisk":    {"cluster/raftnode/folder"},
 	"test/etcdrig":    {"test/freeport", "test/testmain"},
@@ -87,7 +87,7 @@ var fakeMayImport = map[string][]string{
 
 	"poller/kit/wording/wordingtest": {"poller/alert", "poller/kit/wording"},
 
-	"poller/scom/sdk/sdktest": {"poller/scom/scomtest", "poller/scom/sdk/scomsdk"},
+	"poller/scom/sdk/sdktest": {"poller/scom/scomtest", "poller/scom/sdk/scomsdk", "test/testmain"},
 }
 
 type pkg struct {

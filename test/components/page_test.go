@@ -45,7 +45,7 @@ func refusing(lam http.Handler) http.Handler {
 // connector showed and the verdict, fits, loads nothing from elsewhere, breaks no rule of its own policy, and
 // what an attacker wrote into an alert and a LAM's answer stays text.
 func TestThePageInARealBrowser(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	b := browser.New(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{WrapReceiver: refusing, ClusterSettings: `"MinPollCycleTime": 0.5,`})
 	p.Group.Populate(40, time.Hour)

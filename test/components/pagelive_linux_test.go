@@ -57,7 +57,7 @@ func makeLeader(pr *rig.Process) {
 // is focused and unfolded, has maintenance and a hand-over done by click, with and without JavaScript, follows a fail-over, and says that
 // its node is gone when it is.
 func TestThePageLives(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	b := browser.New(t)
 	p := operated(t)
 	n1, n2 := p.Procs[0], p.Procs[1]

@@ -133,7 +133,7 @@ func (w *iis) storm(c *scom.Client, callers, each int) int {
 
 // Behind a real Apache with NTLM and Kerberos, 16 callers at once get 4,000 good answers of 4,000.
 func TestRealWindowsAuthentication(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	w := newIIS(t, "10h", "")
 	robot, err := os.ReadFile(w.realm.path("robot.keytab"))
 	if err != nil {
@@ -166,7 +166,7 @@ func TestRealWindowsAuthentication(t *testing.T) {
 
 // A connection may end at any time: by itself after some requests, or when nothing was asked for a while.
 func TestRealConnectionsDropped(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	// As short as can be without ending in the middle of a log-on on a machine that is busy.
 	w := newIIS(t, "10h", "MaxKeepAliveRequests 5\nKeepAliveTimeout 250ms")
 	for name, c := range map[string]scom.Console{
@@ -194,7 +194,7 @@ func TestRealConnectionsDropped(t *testing.T) {
 
 // Where every third connection ends in the middle of the log-on, each poll is good, and no log-on is a bad one.
 func TestRealConnectionsDroppedInTheMiddleOfTheLogOn(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	w := newIIS(t, "10h", "MaxKeepAliveRequests 5")
 	c := w.windows("ntlm", false)
 	c.URL = "http://localhost:" + portOf(cutChallenges(t, w.apache.plain, 3)) + "/ntlm"
@@ -244,7 +244,7 @@ func cutChallenges(t *testing.T, server string, n int64) string {
 
 // A wrong password costs one bad log-on, however many ask at once, and is told in plain words.
 func TestRealWrongPassword(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	w := newIIS(t, "10h", "")
 	for name, c := range map[string]struct {
 		console scom.Console
@@ -292,7 +292,7 @@ func TestRealWrongPassword(t *testing.T) {
 
 // Tickets end, and are renewed before. Their time here is the shortest in which that shows: the rule is a share of it.
 func TestRealTicketsAreRenewed(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	w := newIIS(t, "3s", "")
 	client := w.client(w.kerberos("krb", false))
 	tick := time.NewTicker(50 * time.Millisecond)
@@ -314,7 +314,7 @@ func TestRealTicketsAreRenewed(t *testing.T) {
 // A whole node with Kerberos against real servers: a wrong password is one bad log-on, told in plain words and in Moogsoft, and
 // ends with the corrected settings.
 func TestRealNodeWithKerberos(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	w := newIIS(t, "10h", "")
 	p := rig.NewTestbed(t, rig.TestbedOptions{})
 	p.Group = w.group

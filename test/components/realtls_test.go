@@ -35,7 +35,7 @@ SSLVerifyClient optional
 
 // Windows authentication has connections of its own, each of which is logged on after the renegotiation.
 func TestRealRenegotiationWithWindowsAuthentication(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	w := newIIS(t, "10h", asIIS)
 	for name, c := range map[string]scom.Console{"NTLM": w.windows("ntlm", true), "Kerberos": w.kerberos("krb", true)} {
 		if got := w.storm(w.client(c), 4, 5); got != 20 {
@@ -95,7 +95,7 @@ func renegotiates(lines string) string {
 // A whole node whose console, LAM and webhooks all ask for a certificate by renegotiating. The first batch is larger than what
 // Apache, like IIS, holds while it renegotiates.
 func TestRealRenegotiation(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: `"LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "Destinations": [],`})
 	f := newFronts(p, newBench(t), map[string]string{
 		// The log-on makes a kept connection renegotiate a second time, and must not be repeated on a new one.
@@ -195,7 +195,7 @@ var tlsFailures = map[string]tlsFailure{
 
 // Each way in which TLS fails is named as that, by each client and by doctor, and does not count as a log-on.
 func TestRealTLSFailuresAreNamed(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{})
 	sites := map[string]string{}
 	for name, c := range tlsFailures {

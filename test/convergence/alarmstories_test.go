@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // gotAlarm reports whether an alarm was ever raised at the receiver whose kind begins with prefix.
@@ -18,6 +19,7 @@ func (r *receiver) gotAlarm(prefix string) bool {
 }
 
 func TestAfterASharedOutageOnlyADestinationThatStaysDownIsReported(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	warning := selectedByAll
 	warning.Severity = scomtest.Warning
 	for name, row := range map[string]scomtest.Alert{"an alert waits for both": selectedByAll, "the pager is idle": warning} {
@@ -91,6 +93,7 @@ func (s *site) expectAlarm(d destination, kind, want string) {
 }
 
 func TestAfterANetworkCutSCOMIsReportedOnlyIfItStaysDown(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, f := range []fault{down, unavailable} {
 		plainStory(t, 1, pagerDuty, nil, func(s *site, to destination) {
 			cut := func(afterwards scomtest.Faults) {
@@ -115,6 +118,7 @@ func TestAfterANetworkCutSCOMIsReportedOnlyIfItStaysDown(t *testing.T) {
 }
 
 func TestWithoutATestEventOneAlarmIsTriedDuringANetworkCut(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	peopleStory{kind: serviceNow}.run(t, func(s *site, to destination) {
 		other := s.versions[0].destinations[1]
 		cut := func(back ...destination) {
@@ -138,6 +142,7 @@ func TestWithoutATestEventOneAlarmIsTriedDuringANetworkCut(t *testing.T) {
 }
 
 func TestAMissingGroupPagesOnceAcrossARestart(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	plainStory(t, 1, pagerDuty, []string{webServers, databases}, func(s *site, to destination) {
 		s.scom.DeleteGroup(webServers)
 		s.pass(30 * time.Second)

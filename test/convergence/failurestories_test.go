@@ -7,6 +7,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 const (
@@ -60,6 +61,7 @@ func (s *site) raiseMonitor() *alert {
 }
 
 func TestAnAcknowledgedRulePagesOnlyAfterAPause(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
 		paged := s.delivered()
 		unpaged := s.raise(inState(selectedByAll, acknowledged))
@@ -79,6 +81,7 @@ func TestAnAcknowledgedRulePagesOnlyAfterAPause(t *testing.T) {
 }
 
 func TestOnlyARepeatCountsAcrossARestart(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for kind, opened := range map[*dialect]string{pagerDuty: "open open", slack: "open"} { // a pager's acknowledge reads as "open"
 		adjustedStory(t, 1, kind, func(d *destination) { d.remind = storyRemind }, func(s *site, to destination) {
 			edited, fails := s.delivered(), s.delivered()
@@ -112,6 +115,7 @@ func TestAWiderFilterPagesForNoOldFailureOfAnAcknowledgedAlert(t *testing.T) {
 }
 
 func TestThePreviewOfARemovedWindowCountsItsPostponedRepeats(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for dropsRules, want := range map[bool]int{false: 1, true: 0} {
 		adjustedStory(t, 1, pagerDuty, func(d *destination) { d.remind = storyRemind }, func(s *site, _ destination) {
 			fails, edited := s.delivered(), s.delivered()
@@ -129,6 +133,7 @@ func TestThePreviewOfARemovedWindowCountsItsPostponedRepeats(t *testing.T) {
 }
 
 func TestAChatHearsOfANewFaultAndGetsNoTimedReminder(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	failureStory(t, slack, func(s *site, to destination, maybeCrash func()) {
 		monitor := s.raiseMonitor()
 		rule, scheduled := s.delivered(), s.delivered()
@@ -147,6 +152,7 @@ func TestAChatHearsOfANewFaultAndGetsNoTimedReminder(t *testing.T) {
 }
 
 func TestAWindowForMonitorsLeavesRulesToTheirNextFailure(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
 		paged, pagedAndAcknowledged := s.delivered(), s.delivered()
 		s.do(setState(acknowledged), pagedAndAcknowledged)
@@ -178,6 +184,7 @@ func TestAWindowForMonitorsLeavesRulesToTheirNextFailure(t *testing.T) {
 }
 
 func TestOneMuteForMonitorsDropsTheFailuresOfItsTimeAtAPager(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for kind, want := range map[*dialect]string{pagerDuty: "", slack: "open", lam: "open"} {
 		adjustedStory(t, 1, kind, func(*destination) {}, func(s *site, to destination) {
 			s.muteFor(5*time.Minute, onDB1)
@@ -227,6 +234,7 @@ func TestASlowQueryDropsNoFailureFromAfterTheMute(t *testing.T) {
 }
 
 func TestAnOperatorsMuteDropsANewFaultAndTheNextFailurePages(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
 		a := s.delivered()
 		s.do(setState(acknowledged), a)
@@ -243,6 +251,7 @@ func TestAnOperatorsMuteDropsANewFaultAndTheNextFailurePages(t *testing.T) {
 }
 
 func TestAWindowCountsAndSendsOnlyTheRepeatsThatNobodyHasAcknowledged(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
 		fails, edited, dealtWith, scheduled := s.delivered(), s.delivered(), s.delivered(), s.delivered()
 		s.raiseMonitor()

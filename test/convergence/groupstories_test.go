@@ -9,6 +9,7 @@ import (
 	cause "scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func (s *site) raiseOnWebServer() *alert {
@@ -26,6 +27,7 @@ func (s *site) expectMissingGroup(group string) {
 }
 
 func TestAGroupDisappearsAndReturns(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	plainStory(t, 1, lam, []string{webServers, databases}, func(s *site, to destination) {
 		closed, hidden := s.raiseOnWebServer(), s.raiseOnWebServer()
 		s.pass(moment)
@@ -55,6 +57,7 @@ func TestAGroupDisappearsAndReturns(t *testing.T) {
 }
 
 func TestWithNoGroupLeftADestinationHasAnOutageAndCatchesUp(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	plainStory(t, 1, lam, []string{webServers, databases}, func(s *site, to destination) {
 		s.raiseOnWebServer()
 		s.delivered()

@@ -6,6 +6,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func (s *site) muteFor(lasts time.Duration, selection v1.MuteSelection) (id string) {
@@ -50,6 +51,7 @@ func TestAMuteDelaysNewAlertsAndLeavesSentOnesAlone(t *testing.T) {
 }
 
 func TestAChatNeverHearsOfAnAlertThatClosedJustBeforeTheEndOfItsMute(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	peopleStory{nodes: 3, kind: slack}.run(t, func(s *site, to destination) {
 		s.stepClock(7 * time.Minute)
 		s.pass(time.Minute)
@@ -117,6 +119,7 @@ func TestAMuteFollowsARenameAndThePreviewLeavesOutItsAlerts(t *testing.T) {
 }
 
 func TestAMutePostponesOnlyAMonitorsReminder(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, crash := range []bool{false, true} {
 		adjust := func(d *destination) { d.remind = 10 * time.Minute }
 		adjustedStory(t, 1, pagerDuty, adjust, func(s *site, to destination) {
@@ -185,6 +188,7 @@ func TestAMuteOfAlarmsHoldsBackThatThereIsNoLeader(t *testing.T) {
 
 // A job that fails each day within the window would otherwise never page again.
 func TestAWindowPostponesARulesFailure(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, crash := range []bool{false, true} {
 		adjust := func(d *destination) { d.remind = time.Hour }
 		adjustedStory(t, 1, pagerDuty, adjust, func(s *site, to destination) {

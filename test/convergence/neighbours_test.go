@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"scomconnector/test/testmain"
 )
 
 const (
@@ -120,6 +122,7 @@ func (all spans) idleFor(from time.Time, idle time.Duration) time.Time {
 // Random histories have so many faults that they excuse most delays. Here nothing is wrong but one neighbour, which a storm leaves behind,
 // and the settings change meanwhile.
 func TestNoNeighbourDelaysAHealthyDestination(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const probes = 12
 	for _, f := range []fault{slow, throttled, unavailable, mute} {
 		t.Run(string(f), func(t *testing.T) {

@@ -6,10 +6,12 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // Somebody may have resolved the incident while the alert was a warning.
 func TestEachRiseIsATrigger(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, fallAndRise := range map[string]func(*site, destination, *alert){
 		"across a crash": func(s *site, _ destination, a *alert) {
 			s.do(toWarning, a)
@@ -55,6 +57,7 @@ func TestTheRepeatOfAnOlderMonitorAlertIsNoNews(t *testing.T) {
 }
 
 func TestOnlyChangesThatAPagerNeedsAreABacklog(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		precautions, resolves, triggers int
 		want                            v1.Level

@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 var errorsOutsideMaintenance = filter{
@@ -127,6 +128,7 @@ func inState(row scomtest.Alert, state int) scomtest.Alert {
 }
 
 func TestAStormThatNeedsNobodyStopsPaging(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		change func(*site, *alert)
 		within time.Duration
@@ -225,6 +227,7 @@ func TestAcknowledgementsAreIgnoredWithOpenClose(t *testing.T) {
 }
 
 func TestARiseIsNotSilencedOrLostByAnOutageAndAFailover(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	peopleStory{nodes: 3, kind: pagerDuty}.run(t, func(s *site, to destination) {
 		s.setFault(to, unavailable)
 		tried := s.raise(inState(aWarning, acknowledged))
@@ -334,6 +337,7 @@ func TestAnAcknowledgeGoesBeforePrecautionaryResolves(t *testing.T) {
 }
 
 func TestAnOlderAlertIsSentOnlyWhenItIsNews(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, kind := range []*dialect{pagerDuty, slack} {
 		var edited, repeated, worse, reopened, maintained, widened *alert
 		peopleStory{kind: kind, later: true, before: func(s *site) {

@@ -105,6 +105,7 @@ func TestAlertsThatOnlyTheReturningNodeSentAreClosed(t *testing.T) {
 }
 
 func TestARollbackOnOneSideWinsAndChangesOnBothAreShown(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	filter := func(f filter) func(*site, *destination) { return func(_ *site, d *destination) { d.filter = f } }
 	for _, both := range []bool{false, true} {
 		patchNight(t, func(n night) {

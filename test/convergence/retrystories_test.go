@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // crashBeforeResponse kills the only node once the slow destination has stored n events of a. It starts the node again after meanwhile.
@@ -51,6 +52,7 @@ func TestAStateThatHasWaitedBehindItsOpeningIsKnownAfterACrash(t *testing.T) {
 }
 
 func TestUpdatesFollowAnAttemptThatTheOtherLeaderHasCompleted(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	plainStory(t, 2, table, nil, func(s *site, to destination) {
 		s.setFault(to, down)
 		a := s.raise(selectedByAll)
@@ -69,6 +71,7 @@ func TestUpdatesFollowAnAttemptThatTheOtherLeaderHasCompleted(t *testing.T) {
 }
 
 func TestARiseFollowsTheSeverityThatAParkedRetryHasSent(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	severity := func(to int) func(*site, *alert) { return update(func(a *scomtest.Alert) { a.Severity = to }) }
 	for _, kind := range []*dialect{pagerDuty, serviceNow, slack} {
 		plainStory(t, 1, kind, nil, func(s *site, to destination) {

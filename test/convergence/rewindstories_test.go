@@ -7,6 +7,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func (s *site) rewindAMinute(d destination) {
@@ -76,6 +77,7 @@ func TestANodeThatHasMissedARewindAsksToRepeatTheNext(t *testing.T) {
 }
 
 func TestARewindThatArrivesAfterARenameFailsAndLosesNoClose(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, later := range []string{"fourth", "first"} {
 		t.Run("later renamed to "+later, func(t *testing.T) {
 			plainStory(t, 3, pager, nil, func(s *site, to destination) {
@@ -113,6 +115,7 @@ func TestARewindThatArrivesAfterARenameFailsAndLosesNoClose(t *testing.T) {
 
 // The Primary cannot know of the reopening, and sends the close that has waited.
 func TestARewindReopensAnAlertThatOneOfTwoLeadersHasClosed(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	plainStory(t, 2, serviceNow, nil, func(s *site, to destination) {
 		const away = 3 * time.Minute
 		a, backlogBegan := s.delivered(), time.Now()

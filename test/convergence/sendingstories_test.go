@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // keyedStory runs nodes with one destination that has these keys.
@@ -34,6 +35,7 @@ func (s *site) traced(a *alert) v1.TracedAlert {
 }
 
 func TestAHoldSurvivesAFailoverAndIsShown(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const hold = 3 * time.Minute
 	keyedStory(t, 3, pager, sending{changes: "open-close", hold: hold}, func(s *site, to destination) {
 		lasting, brief, ordered := s.delivered(), s.delivered(), s.delivered()
@@ -144,6 +146,7 @@ func TestAPacedDestinationIsRateLimitedAndNotDown(t *testing.T) {
 }
 
 func TestTheParkedCloseOfAnUnhealthyMonitorEndsWithARecoveryOrASend(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	story(t, []*dialect{lam}, func(s *site, to []destination) {
 		wantParked := func(after time.Duration, want int) {
 			s.t.Helper()

@@ -7,6 +7,7 @@ import (
 
 	cause "scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // The test knows each alert's server as its PrincipalName. SCOM's row may name the server only as these forms do.
@@ -88,6 +89,7 @@ func (s *site) breakLists() {
 }
 
 func TestDeadServersAndInstancesReachTheirGroupAcrossAFailover(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	adjust := func(d *destination) {
 		d.groups = []string{backends}
 		d.filter = filter{"host endsWith '.emea.contoso.com'", inEMEA}
@@ -119,6 +121,7 @@ func TestDeadServersAndInstancesReachTheirGroupAcrossAFailover(t *testing.T) {
 }
 
 func TestADeadServerReachesItsGroupAfterALateQueryForWatchers(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, kind := range []*dialect{lam, pagerDuty} {
 		for _, latency := range []time.Duration{45 * time.Second, time.Hour} {
 			adjustedStory(t, 3, kind, func(d *destination) { d.groups = []string{backends} }, func(s *site, to destination) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func TestAReopeningWithTheDateOfTheAlertsBeginningIsNotClosed(t *testing.T) {
@@ -105,6 +106,7 @@ func TestTheRequestsOfAnAlertThatLooksOlderShareOneWait(t *testing.T) {
 }
 
 func TestACloseWaitsFiveMinutesAlthoughItsDestinationIsAskedAgain(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
 		a := s.delivered()
 		s.raiseMany(500, selectedByAll) // so that a poll seldom looks it up unasked
@@ -124,6 +126,7 @@ func TestACloseWaitsFiveMinutesAlthoughItsDestinationIsAskedAgain(t *testing.T) 
 }
 
 func TestAnOutageOfSCOMDoesNotUseUpTheWaitOfATicket(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
 		a := s.withWaitingTicket(to)
 		s.setConsole(scomtest.Faults{ServiceDown: true})

@@ -159,6 +159,7 @@ func TestSendStillWaitsAfterARenameIsRolledBack(t *testing.T) {
 }
 
 func TestAfterALossOfDataClosesPassTheFilter(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, with := range []comeback{oldData, emptyData} {
 		for _, behind := range []time.Duration{0, time.Hour} {
 			t.Run(fmt.Sprintf("%s, the node's clock %v behind", with, behind), func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // syncBackStory runs once for each kind, with one destination that has all of SyncBack.
@@ -50,6 +51,7 @@ func (s *site) expectState(a *alert, want int) {
 }
 
 func TestANewLeaderFollowsWhatWasMissedAndSparesWhatWasReopened(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	syncBackStory(t, 3, bothVendors, func(s *site, to destination) {
 		followed, missed, taken, reopened := s.raise(selectedByAll), s.raise(selectedByAll), s.raise(selectedByAll), s.delivered()
 		s.resolveThere(to, followed)
@@ -202,6 +204,7 @@ func TestTheLogNamesEachAlertThatATimerHasEnded(t *testing.T) {
 
 // Both accounts give their log entries or rows the same IDs, as a clone of a ServiceNow instance does.
 func TestATimerInOneAccountHidesNoResolveInAnother(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, kind := range bothVendors {
 		storyWithAccounts(t, 1, kind, []string{kind.name, "other"}, func(s *site, to []destination) {
 			a := s.delivered()
@@ -218,6 +221,7 @@ func TestATimerInOneAccountHidesNoResolveInAnother(t *testing.T) {
 
 // Random histories have so many faults that they excuse most delays. Here only the vendor has some.
 func TestSCOMFollowsPeopleWithinAMinute(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	syncBackStory(t, 1, bothVendors, func(s *site, _ destination) {
 		for range 60 {
 			s.after(s.between(0, historyTime), func() { s.raise(selectedByAll) })
@@ -294,6 +298,7 @@ func TestANoteClosesNothingWhileTheVendorProcessesTheReopening(t *testing.T) {
 }
 
 func TestANewLeaderTakesNoNoteForACloseWhileTheVendorProcessesTheReopening(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	syncBackStory(t, 3, []*dialect{serviceNow}, func(s *site, to destination) {
 		to.account.instance.Configure(publishertest.ServiceNowSetup{ClearKeepsFields: true})
 		a := s.delivered()

@@ -6,9 +6,11 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func TestAnAlertThatEndsDuringAnOutageIsNotOpenedAfterwards(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for kind, want := range map[*dialect]string{serviceNow: "close", slack: "close", pager: "close", tickets: ""} {
 		t.Run(kind.name, func(t *testing.T) {
 			plainStory(t, 1, kind, nil, func(s *site, to destination) {
@@ -85,6 +87,7 @@ func TestWaitingRepeatsDelayNoPageAndDoNotOutliveAnAcknowledgement(t *testing.T)
 }
 
 func TestAPagersOutageKeepsARiseAndOnlyTheLastRepeat(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, f := range []fault{down, unavailable} {
 		t.Run(string(f), func(t *testing.T) {
 			adjustedStory(t, 1, pagerDuty, allChanges, func(s *site, to destination) {

@@ -23,7 +23,7 @@ func Require(t testing.TB, have bool, what string) {
 }
 
 // ParallelLong is Parallel for a test that takes too long for a plain "go test". It skips the test
-// unless SCOMCONNECTOR_REAL=1.
+// as testmain.SkipUnlessReal does.
 func ParallelLong(t *testing.T) {
 	t.Helper()
 	testmain.SkipUnlessReal(t)

@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // alarmedOutages are faults with the alarm that the webhook gets about each.
@@ -46,6 +47,7 @@ func (w *world) expectAlarms(l *publishertest.Receiver, kind, when string, want 
 }
 
 func TestANewPipelineContinuesTheWaitForAnAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, outage := range alarmedOutages {
 		for event, replace := range newPipelines {
 			t.Run(name+"/"+event, func(t *testing.T) {
@@ -74,6 +76,7 @@ func TestANewPipelineContinuesTheWaitForAnAlarm(t *testing.T) {
 
 // The server may have been back in between, and be starting again now.
 func TestTimeWithoutARunningNodeDoesNotCountForAnAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, outage := range alarmedOutages {
 		t.Run(name, func(t *testing.T) {
 			withHook(t, 1, func(w *world, l *publishertest.Receiver) {

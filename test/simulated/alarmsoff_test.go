@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // alarmsOff has Moogsoft do without alarms, beside a webhook that gets them. keys are further keys of Moogsoft's entry.
@@ -24,6 +25,7 @@ func (w *world) awaitAlarm(at *publishertest.Receiver, kind string, severities .
 }
 
 func TestAlarmsThatOthersGetAreWithheld(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for kind, c := range map[string]struct {
 		nodes int
 		fault func(w *world)
@@ -80,6 +82,7 @@ func TestADestinationWithoutAlarmsHearsOnlyOfItsOwnOutage(t *testing.T) {
 
 // The loss of its only group has the kind of SCOM's outage, but no other destination is told.
 func TestADestinationWithoutAlarmsHearsOfItsMissingGroup(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for kind, groups := range map[string]string{"group-missing": `"Contoso.SQL", "Contoso.Web"`, "scom-outage": `"Contoso.SQL"`} {
 		t.Run(kind, func(t *testing.T) {
 			scom := scomtest.Options{Groups: map[string][]string{"Contoso.SQL": nil, "Contoso.Web": nil}}

@@ -141,6 +141,7 @@ func TestAlertsKeepFiringWhileSCOMIsAway(t *testing.T) {
 }
 
 func TestANewLeaderResumesAndResolvesWhatHasChanged(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, postOnly := range []bool{false, true} {
 		t.Run(fmt.Sprintf("POST only=%t", postOnly), func(t *testing.T) {
 			withAlertmanager(t, site{settings: quick + `"ReconcileMinutes": 0,`}, func(w *world, am *alertmanager) {
@@ -170,6 +171,7 @@ func TestANewLeaderResumesAndResolvesWhatHasChanged(t *testing.T) {
 }
 
 func TestNewLabelsAndRemovedAlertsLeaveNothingFiring(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withAlertmanager(t, site{settings: quick + `"ReconcileMinutes": 1,`}, func(w *world, am *alertmanager) {
 		_, early, late := w.warning("a"), w.warning("b"), w.warning("c")
 		am.shows(5*time.Second, "a warning", "b warning", "c warning")

@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 func TestTheStatusIsNotOKWhileASlowDestinationIsBehind(t *testing.T) {
@@ -50,6 +51,7 @@ func TestRarePollsAreNoBacklog(t *testing.T) {
 }
 
 func TestTheOthersAreToldOfADestinationsOutage(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const soon = `"OutageAlertAfter": 60,`
 	for name, end := range map[string]func(*world, *publishertest.Receiver){
 		"it is back":    func(_ *world, l *publishertest.Receiver) { l.SetFaults(publishertest.Faults{}) },

@@ -216,6 +216,7 @@ func (c *changeSite) restartPrimary() {
 }
 
 func TestADestinationsMemoryBelongsToItsReceiver(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withChanges(t, site{}, func(c *changeSite) {
 		test, production := changedEntry{name: "tickets", receiver: "webhook0"}, changedEntry{name: "tickets", receiver: "webhook1"}
 		c.opens(29, test)

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/test/testmain"
 )
 
 func TestAChatThatAnswers200IsNotFlooded(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		kind, answer string
 		confirms     bool

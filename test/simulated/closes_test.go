@@ -266,6 +266,7 @@ func (w *world) awaitSent(id string, state, n int) {
 // Closed, reopened and closed again through different nodes, while SCOM is away: all three arrive, in the order in which they were
 // accepted.
 func TestCloseReopenCloseArriveInOrder(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick + `"CallbackActions": {"Closed": 255, "Reopened": 0},`}, func(w *world) {
 		w.formed()
 		ids := w.raise(5)

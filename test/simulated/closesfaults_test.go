@@ -81,6 +81,7 @@ func (w *world) closedIn(ids []string) (n int) {
 
 // A write that SCOM makes and never answers is looked for before it is repeated, by the same leader too.
 func TestLostAnswersOfSCOMAreLookedUp(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		ids := w.raise(30)

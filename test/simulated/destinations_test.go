@@ -88,6 +88,7 @@ func TestADestinationAwayForADayHoldsUpNoOther(t *testing.T) {
 
 // What is taken out is kept for a week, and then gone, without a new term or a change of the settings.
 func TestARemovedDestinationLeavesNoTrace(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: slowly}, func(w *world) {
 		w.raise(3)
 		w.awaitDelivered(2 * time.Minute)

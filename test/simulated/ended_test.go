@@ -109,6 +109,7 @@ func TestThousandsOfEndedAlertsAreSentAgain(t *testing.T) {
 }
 
 func TestANewLeaderSaysHowManyAlertsAreLeftToCompare(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.incident(diskFull)
 		v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 200))
@@ -158,7 +159,6 @@ func TestAKeyThatShowsNoAlertIsToldWithItsCommand(t *testing.T) {
 }
 
 func TestTheFirstScreenWithEndedAlerts(t *testing.T) {
-	testmain.SkipUnlessReal(t)
 	browser.Require(t)
 	var ended scene
 	r := syncBackRecipe(t, "pagerduty")

@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // newPair is a pair with the settings that init writes.
@@ -30,6 +31,7 @@ func (w *world) awaitLeader(id string, limit time.Duration) {
 }
 
 func TestFailbackWaitsWhileDeliveryIsBehind(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, newPair(), func(w *world) {
 		w.formed()
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", Latency: 45 * time.Second})
@@ -53,6 +55,7 @@ func TestFailbackWaitsWhileDeliveryIsBehind(t *testing.T) {
 }
 
 func TestFailbackDoesNotWaitForTheEndOfAnOutage(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, begin := range map[string]func(*world){
 		"SCOM":     func(w *world) { w.consoles[0].SetFaults(scomtest.Faults{ServiceDown: true}) },
@@ -73,6 +76,7 @@ func TestFailbackDoesNotWaitForTheEndOfAnOutage(t *testing.T) {
 }
 
 func TestALateDeliveryDoesNotRestartALongFailbackDelay(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	s := newPair()
 	s.settings = `"FailbackDelay": 600,`
 	inWorld(t, s, func(w *world) {
@@ -89,6 +93,7 @@ func TestALateDeliveryDoesNotRestartALongFailbackDelay(t *testing.T) {
 
 // The Primary could deliver through the first LAM, but transfer refuses it all the same.
 func TestFailbackWaitsForTheSecretOfASpareLAM(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	s := site{nodes: 2, node: fewHeartbeats(), lams: 2, home: t.TempDir()}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 var keepNode = flag.String("keep-node", "", "write testdata/nodes/`VERSION`.zip, once for each release")
@@ -37,6 +38,7 @@ const (
 // A node that starts on the data folder of a release shows all that the folder holds, and finishes the work that was pending.
 // The files in testdata/nodes are never written again.
 func TestANodeResumesFromTheFolderOfEveryRelease(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	if *keepNode != "" {
 		freezeNode(t, filepath.Join("testdata", "nodes", *keepNode+".zip"))
 	}

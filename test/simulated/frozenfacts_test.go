@@ -19,6 +19,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // A frozenFact is a baseline or flag in a data folder. Each has its own folder, since one flag's fault would hide the effect of another.
@@ -37,6 +38,7 @@ type frozenFact struct {
 // The state stores baselines and flags without understanding them, so a folder would still open after their spelling has changed. Only
 // their effect shows that they are read. The files in testdata/nodes are never written again.
 func TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, f := range []frozenFact{
 		frozenBaselines, frozenReplay, frozenSelection, frozenNewFilter, frozenReconcileFails,
 		frozenVanished, frozenSkipped, frozenConsole, frozenShown, frozenClosesSince,

@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // The alerts in the frozen data folder of a node with a pager.
@@ -23,6 +24,7 @@ const (
 // Only the third format holds the severities that were sent, and times that went back. A LAM needs no severities, so this node has a pager.
 // The files in testdata/nodes/pager are never written again.
 func TestANodeResumesFromTheFolderOfEveryReleaseWithAPager(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	if *keepNode != "" {
 		dir := t.TempDir()
 		onPagersFolder(t, dir, func(w *world, _ *rig.Pager) { w.playPagersPast(true) })

@@ -11,6 +11,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 const withoutNoisy = `"GlobalFilter": "let n = name; n != 'Noisy' // for good",`
@@ -53,6 +54,7 @@ func (c *changeSite) expectAtAllFour(what, text string, want int) {
 }
 
 func TestOneEditSilencesAnAlertAtFourDestinationsWithTheirOwnFilters(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withFourFilters(t, func(c *changeSite) {
 		sentBefore := c.raiseWith("Noisy", scomtest.Error)
 		c.expectAtAllFour("before the edit", sentBefore, 1)
@@ -118,6 +120,7 @@ func TestTheGlobalFilterIsNamedAsTheCause(t *testing.T) {
 }
 
 func TestAFailingGlobalFilterBypassesNoFilter(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withFourFilters(t, func(c *changeSite) {
 		c.change("primary", `"Destinations"`, `"GlobalFilter": "int(name) > 0", "Destinations"`)
 		c.expectAtAllFour("a warning", c.raiseWith("Disk full", scomtest.Warning), 0)
@@ -126,6 +129,7 @@ func TestAFailingGlobalFilterBypassesNoFilter(t *testing.T) {
 }
 
 func TestAlarmsPassTheGlobalFilter(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withFourFilters(t, func(c *changeSite) {
 		c.change("primary", `"Destinations"`, `"GlobalFilter": "name == 'Rare'", "Destinations"`)
 		c.pass(time.Minute)

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // The two minutes of docs/design.md hold up to these numbers of groups and alerts, if SCOM answers a query in 100 ms.
 func TestAChangeOfGroupArrivesWithinTwoMinutes(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const groups, each = 10, 200
 	members := map[string][]string{}
 	var names, objects []string

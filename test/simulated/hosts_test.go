@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 const (
@@ -78,6 +79,7 @@ func (w *world) awaitLevelOK(limit time.Duration) {
 func (w *world) listsRead() int { return w.consoles[0].Counters().Requests[scomtest.ComputersPath] }
 
 func TestADeadServersAlertReachesTheGroupThatHasTheComputer(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, form := range []scomtest.ComputersForm{scomtest.ComputersDocumented, scomtest.ComputersOtherForm} {
 		t.Run(fmt.Sprint("form ", form), func(t *testing.T) {
 			inWorld(t, site{scom: withComputers(form), settings: ofPrinters}, func(w *world) {
@@ -120,6 +122,7 @@ func TestADeadServerReachesItsGroupWhicheverFieldSelectsComputers(t *testing.T) 
 }
 
 func TestAListOfComputersThatTakesMinutesIsUsed(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	slow := scomtest.Faults{Path: scomtest.ComputersPath, Latency: 290 * time.Second}
 	t.Run("for Groups", func(t *testing.T) {
 		inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
@@ -156,6 +159,7 @@ func TestADeadGatewayOrManagementServerReachesItsGroup(t *testing.T) {
 }
 
 func TestAFailingQueryForWatchersIsOnlyAWarning(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, f := range map[string]scomtest.Faults{
 		"error": {Path: scomtest.WatchersQueryPath, Status: 500}, "hang": {Path: scomtest.WatchersQueryPath, Hang: true},
 		"no list": {Path: scomtest.ComputersPath, Status: 404},
@@ -198,6 +202,7 @@ func TestAPassingErrorOfTheWatchersQueryLosesNoShortAlert(t *testing.T) {
 }
 
 func TestTheListOfComputersIsReadOnlyForAnAlertInDoubtAndThenSixTimesAnHour(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{scom: withComputers(0), settings: ofOurDomain + `"MinPollCycleTime": 5, "ReconcileMinutes": 0,`}, func(w *world) {
 		w.printerFails()
 		w.serverDies(sqlServer)
@@ -238,6 +243,7 @@ func TestOnlyAnAlertInDoubtWaitsForTheFirstListAndAtMost30Seconds(t *testing.T) 
 }
 
 func TestWithoutAListThereIsAWarningAndThenTheAlertsAreJudgedAgain(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, form := range []scomtest.ComputersForm{scomtest.ComputersEmpty, scomtest.ComputersMissing, scomtest.ComputersError} {
 		t.Run(fmt.Sprint("form ", form), func(t *testing.T) {
 			inWorld(t, site{scom: withComputers(form), settings: ofOurDomain + `"ReconcileMinutes": 0,`}, func(w *world) {
@@ -262,6 +268,7 @@ func TestWithoutAListThereIsAWarningAndThenTheAlertsAreJudgedAgain(t *testing.T)
 }
 
 func TestAConsoleThatListsNoComputersAtAllIsAWarningForGroups(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{scom: withComputers(scomtest.ComputersEmpty), settings: ofPrinters}, func(w *world) {
 		w.printerFails()
 		dead := w.serverDies("prn2.contoso.corp")
@@ -293,6 +300,7 @@ func TestASlowQueryForWatchersSucceedsAndLengthensNoPause(t *testing.T) {
 }
 
 func TestAMissingListAfterARestartSendsNoOldAlertOfAnotherTeam(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const filter = `"Filter": "not (host endsWith '.corp') and not inMaintenance",`
 	inWorld(t, site{scom: withComputers(0), settings: filter}, func(w *world) {
 		restartWithoutList := func() {

@@ -40,6 +40,7 @@ func (v *vendorSite) expectRecoveryWithoutIncident() {
 }
 
 func TestAnIdlePagersOutageRaisesAndClearsItsAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withIdlePager(t, func(v *vendorSite) {
 		v.cutOffPager()
 		v.pass(295 * time.Second)
@@ -82,6 +83,7 @@ func TestAnIdlePagersOutageOutlastsItsPipeline(t *testing.T) {
 }
 
 func TestAnIdlePagersShortOutageRaisesNoAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withIdlePager(t, func(v *vendorSite) {
 		v.cutOffPager()
 		v.pass(4 * time.Minute)
@@ -93,6 +95,7 @@ func TestAnIdlePagersShortOutageRaisesNoAlarm(t *testing.T) {
 }
 
 func TestAHealthyIdlePagerGetsNoRequestAndRaisesNoAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withIdlePager(t, func(v *vendorSite) {
 		v.pass(8 * time.Minute)
 		v.stop("primary")
@@ -105,6 +108,7 @@ func TestAHealthyIdlePagerGetsNoRequestAndRaisesNoAlarm(t *testing.T) {
 }
 
 func TestALeaderThatAloneCannotReachAnIdlePagerHandsOver(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withIdlePager(t, func(v *vendorSite) {
 		v.net.Cut(host("primary"), vendorHost)
 		v.await("a handover", 10*time.Minute, func() bool { return v.leader() == "secondary" })

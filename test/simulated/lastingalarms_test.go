@@ -11,6 +11,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // newPipelines are the ways in which the pipelines of a pair are replaced.
@@ -42,6 +43,7 @@ func severitiesAt(l *publishertest.Receiver, kind string) (all []int) {
 // A new pipeline of a destination with Groups first asks for SCOM's clock. The console's delay lets the sender look at the alarms between
 // that answer and the next.
 func TestAnAlarmAboutSCOMOutlastsItsPipeline(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const delay = 3 * time.Second
 	deleteGroup := func(w *world) { w.group.DeleteGroup("Contoso.SQL") }
 	faults := map[string]struct {
@@ -92,6 +94,7 @@ func TestAnAlarmAboutSCOMOutlastsItsPipeline(t *testing.T) {
 
 // Once the waiting alert is acknowledged in SCOM, the next pipeline has nothing to post that would show the outage.
 func TestAPagersOutageOutlastsItsPipeline(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	faults := map[string]struct {
 		status       int
 		acknowledged bool
@@ -137,6 +140,7 @@ func TestAPagersOutageOutlastsItsPipeline(t *testing.T) {
 
 // In a quiet hour only a heartbeat shows that a LAM is down, and the next pipeline sends none before it has read SCOM.
 func TestAnIdleLAMsOutageOutlastsItsPipeline(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const alarm = "destination-outage-default"
 	for event, replace := range newPipelines {
 		t.Run(event, func(t *testing.T) {

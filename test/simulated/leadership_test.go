@@ -183,6 +183,7 @@ func TestMaintenanceOutlastsACrashByFiveMinutes(t *testing.T) {
 
 // A transfer under flow loses nothing, repeats nothing, and the next poll is the new leader's at once.
 func TestTransferUnderFlow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	inShapes(t, site{settings: quick + `"Failback": "manual",`}, func(w *world) {
 		w.formed()

@@ -15,6 +15,7 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // serveProxy starts the proxy at proxy:8080.
@@ -63,6 +64,7 @@ func TestARejectedPasswordIsPausedUntilItIsReplaced(t *testing.T) {
 }
 
 func TestARejectedProxyPasswordIsPaused(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, name := range []string{"pagerduty", "events", "azure"} { // the last two ask for a token first
 		t.Run(name, func(t *testing.T) {
 			r := printedRecipe(t, name)
@@ -77,6 +79,7 @@ func TestARejectedProxyPasswordIsPaused(t *testing.T) {
 }
 
 func TestAForgottenProxyPasswordDoesNotLockTheAccount(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	r := printedRecipe(t, "pagerduty")
 	r["ProxyUrl"], r["HoldSeconds"] = "plain:http://svc:outdated@proxy:8080", 0
 	withRecipe(t, r, site{server: `, "ProxyUrl": "plain:http://svc:current@proxy:8080"`}, func(v *vendorSite) {
@@ -190,6 +193,7 @@ func TestDestinationsShareThePauseOfTheirProxy(t *testing.T) {
 }
 
 func TestOneAlertThatGets401DoesNotHoldUpTheOthers(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, r := range []recipe{{"Name": "servicenow", "Type": "servicenow"}, printedRecipe(t, "tickets")} {
 		for _, along := range []int{0, 30} {
 			t.Run(fmt.Sprint(r["Name"], along), func(t *testing.T) {

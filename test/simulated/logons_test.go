@@ -194,6 +194,7 @@ func TestAPasswordThatHasWorkedLocksNoAccount(t *testing.T) {
 
 // Only the password that was accepted last has the mark, wherever and by whom that was.
 func TestTheMarkStaysWithTheLastAcceptedPassword(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	first, second := passwordFiles(t, scomtest.DefaultAccount.Password, "second")
 	changes := maps.Clone(newPipelines)
 	changes["a new address"] = func(w *world) { w.change("primary", "scom1:80/OperationsManager", "scom1/OperationsManager") }
@@ -394,6 +395,7 @@ func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
 }
 
 func TestAFormerLeaderMakesNoLogOns(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for consoles := 1; consoles <= 2; consoles++ {
 		t.Run(fmt.Sprint(consoles), func(t *testing.T) {
 			inWorld(t, site{nodes: 2, consoles: consoles, node: fewHeartbeats(), settings: `"Failback": "manual",`}, func(w *world) {
@@ -429,6 +431,7 @@ func TestLogOnsWithoutAResultAreAnOutage(t *testing.T) {
 
 // IIS refuses the right password while a domain controller restarts.
 func TestOnlyARefusalByIISThatLastsIsAnAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		then scomtest.Faults
 		want string

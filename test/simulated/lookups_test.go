@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 const (
@@ -91,6 +92,7 @@ func TestANewAlertWaitsAMinuteForItsLookUpAndDelaysNobodyElse(t *testing.T) {
 }
 
 func TestOlderAlertsWaitForTheirLookUpsAcrossAFailover(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: byPack + `"ReconcileMinutes": 0,`}, func(w *world) {
 		w.failLookUps()
 		ours, other := w.raiseBoth()
@@ -111,6 +113,7 @@ func TestOlderAlertsWaitForTheirLookUpsAcrossAFailover(t *testing.T) {
 }
 
 func TestANewLeaderTakesOnlyUndecidedAlertsForNew(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, age := range []time.Duration{3 * time.Second, 20 * time.Second, 200 * time.Second} {
 		t.Run(age.String(), func(t *testing.T) {
 			inWorld(t, site{nodes: 3, settings: byPack}, func(w *world) {
@@ -150,6 +153,7 @@ func (w *world) verdictAfter(d time.Duration, level v1.Level, text string) {
 }
 
 func TestTheStatusIsDegradedUntilLookUpsWorkAgain(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, settings := range map[string]string{"Filter": byPack, "Mapping": withHelp + quick} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{settings: settings}, func(w *world) {
@@ -193,6 +197,7 @@ func TestAMissingArticleDoesNotSendOtherTeamsAlerts(t *testing.T) {
 }
 
 func TestAChatGetsTheArticleAsTextAndNoClosesOfOtherTeams(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"slack", "teams"}, site{settings: `"Filter": "managementPack == 'SQL'",` + withHelp}, func(v *vendorSite, _ string) {
 		ours, other := v.raiseBoth()
 		v.sees("the raise", "New")
@@ -274,6 +279,7 @@ func TestADeletedAlertStopsWaitingForItsLookUp(t *testing.T) {
 }
 
 func TestAChangeOfAnOlderAlertPassesTheLookUpsAfterARestart(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	// With the first Filter, the alert needs no look-up before its rise. With the second, it is already in the long call.
 	for name, filter := range map[string]string{"errors": "severity == 'Error'", "all": "(severity == 'Error' or rule == 'x')"} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // raiseOfNewMonitors raises three alerts for each of n monitors that no node has seen.
@@ -27,6 +28,7 @@ func (w *world) raiseOfNewMonitors(pack string, n int) (ids []string) {
 }
 
 func TestAlertsThatQueueBehindSlowLookUpsReachOnlyTheirTeam(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	// The alerts of 200 monitors are more than SCOM is asked for at once.
 	for latency, monitors := range map[time.Duration]int{time.Second: 45, 2 * time.Second: 200, 3 * time.Second: 45} {
 		t.Run(latency.String(), func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 const (
@@ -76,6 +77,7 @@ func (w *world) expectMoogsoftAlarms(when, kind string, want ...int) {
 }
 
 func TestAnOutageWithinAMuteOfAlarmsPagesNobody(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, selection := range moogsoftPatchMutes {
 		t.Run(name, func(t *testing.T) {
 			withMoogsoftAndPager(t, func(v *vendorSite) {
@@ -103,6 +105,7 @@ func TestAnOutageWithinAMuteOfAlarmsPagesNobody(t *testing.T) {
 }
 
 func TestAnOutageThatOutlastsAMuteOfAlarmsPagesAtItsEnd(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	mutes := maps.Clone(moogsoftPatchMutes)
 	mutes["alarms at the pager"] = v1.MuteSelection{Destination: "pagerduty", Alarms: true}
 	for name, selection := range mutes {
@@ -136,6 +139,7 @@ func (w *world) muteForMinutes(minutes int64, selection v1.MuteSelection) v1.Mut
 }
 
 func TestAMuteStopsTheRemindersOfAnOutageButNotItsClear(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withMoogsoftAndPager(t, func(v *vendorSite) {
 		v.stopMoogsoft(v.raiseAndDeliver())
 		v.pass(3 * time.Minute)

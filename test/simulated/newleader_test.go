@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // quietFor has SCOM's only alert delivered, which was last changed d ago. That leaves the
@@ -23,6 +24,7 @@ func (w *world) quietFor(d time.Duration) {
 }
 
 func TestANewLeaderDeliversSoonBesideASlowSCOM(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		settings string
 		quiet    time.Duration
@@ -94,6 +96,7 @@ func (w *world) switchOff(id string) {
 
 // The nodes were down for a day, in which alerts came and went. No reconcile would find those.
 func TestANewLeaderLosesNothingOfADaysBacklog(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	berlin := time.FixedZone("Berlin", 3600)
 	newYork := time.FixedZone("New York", -5*3600)
 	slow := scomtest.Faults{Path: "data/alert", Latency: 12 * time.Second}

@@ -10,6 +10,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 func offline(database string) scomtest.Alert {
@@ -105,6 +106,7 @@ func TestTheOverviewCountsTheOpenAlertsOfEachDestination(t *testing.T) {
 }
 
 func TestTheSkippedAlertsOfAnAddedDestinationAreOnlyCounted(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, node: fewHeartbeats()}, func(w *world) {
 		defer w.openHook().Close()
 		w.await("the Primary leads", time.Minute, func() bool { return w.leader() == "primary" })

@@ -14,6 +14,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // operator is somebody logged on at the node's machine.
@@ -335,6 +336,7 @@ func TestSettingsWithoutALeader(t *testing.T) {
 
 // What a LAM refused for good is shown with its payload on any node, also by the next leader, and goes when it is removed.
 func TestParkedEntriesAreShownAndRemoved(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick + `"ReconcileMinutes": 5,`}, func(w *world) {
 		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })
 		w.lams[0].SetFaults(publishertest.Faults{RejectIf: func(e []byte) bool { return strings.Contains(string(e), "poison") }})

@@ -159,6 +159,7 @@ func TestTheSearchForAnotherGroupLetsAFailoverHappen(t *testing.T) {
 }
 
 func TestAfterARestartWithoutTheDeliveredAlertsAndWithOneConsoleDead(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		scom  scomtest.Options
 		dead  int // after the restart; before it, the second one is dead
@@ -200,6 +201,7 @@ func TestAfterARestartWithoutTheDeliveredAlertsAndWithOneConsoleDead(t *testing.
 }
 
 func TestAnAdmittedAddressThatLeadsToAnotherGroupIsNotUsed(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		ours, other scomtest.Options
 		secondDead  bool

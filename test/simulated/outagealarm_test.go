@@ -10,10 +10,12 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // People acknowledge the waiting alerts in SCOM when they read the alarm. That says nothing about the pager.
 func TestAPagersOutageOutlastsItsWaitingAlerts(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const alarm = "destination-outage-pagerduty"
 	for _, status := range []int{http.StatusUnauthorized, http.StatusServiceUnavailable} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
@@ -55,6 +57,7 @@ func TestTheAlarmAboutAChatThatWasAddedLaterIsAWarning(t *testing.T) {
 }
 
 func TestTheRowAndTheVerdictAgreeOnAnIdleDestination(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 2, lams: 2, settings: quick + `"OutageAlertAfter": 30,`}, func(w *world) {
 		w.formed()
 		want := func(when string, after time.Duration, level v1.Level, row v1.Condition) {

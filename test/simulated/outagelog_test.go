@@ -288,6 +288,7 @@ var (
 
 // The outages of a single node: their lines, and also their whole text, without what changes by chance.
 func TestGoldenOutageLogs(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, o := range outages {
 		if o.site.nodes > 1 {

@@ -67,6 +67,7 @@ const (
 )
 
 func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	lives := map[string]string{
 		"default": everyVersion, "hook": everyVersion, "incidents": everyVersion, "azure": everyVersion,
@@ -91,6 +92,7 @@ func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
 }
 
 func TestTheWebhookRecipesOfTheSecondReleaseWorkAsBefore(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	var messages []string
 	for said, n := strings.Fields("New New New New New Closed Closed New Closed"), 1; n <= len(said); n++ {
@@ -262,6 +264,7 @@ func TestAVanishedAlertIsClosedByItsName(t *testing.T) {
 
 // An outage is neither tested with an event nor reported afterwards, since people would see both.
 func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const secret = "wrongWrongWrongWrongWrongWrong00"
 	wrong := map[string]struct {
 		file, text string

@@ -14,6 +14,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 const rightToken = "the-current-callback-token"
@@ -32,6 +33,7 @@ func (w *world) postWith(token, node, body string, want int) {
 }
 
 func TestAWrongTokenShowsOnEveryNodeUntilARequestIsAccepted(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, withCallbackToken(t, 3), func(w *world) {
 		w.formed()
 		body := fmt.Sprintf(`{"id": %q, "description": %q}`, w.raise(1)[0], strings.Repeat("long ", 2000))
@@ -54,6 +56,7 @@ func TestAWrongTokenShowsOnEveryNodeUntilARequestIsAccepted(t *testing.T) {
 }
 
 func TestOnlyARefusalForAnOpenAlertDegradesTheStatus(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, withCallbackToken(t, 1), func(w *world) {
 		w.formed()
 		ids := w.raise(2)
@@ -93,6 +96,7 @@ func TestOnlyARefusalForAnOpenAlertDegradesTheStatus(t *testing.T) {
 }
 
 func TestARefusedCloseShowsUntilItsOwnAlertIsDealtWith(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, withCallbackToken(t, 3), func(w *world) {
 		w.formed()
 		ids := w.raise(3)
@@ -119,6 +123,7 @@ func TestARefusedCloseShowsUntilItsOwnAlertIsDealtWith(t *testing.T) {
 }
 
 func TestARefusedCloseOutlastsTheRestartOfAllNodes(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {

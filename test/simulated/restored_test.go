@@ -62,6 +62,7 @@ func TestSkippedAlertsAfterARestoreAreAFindingUntilTheyAreAccepted(t *testing.T)
 }
 
 func TestSkippedAlertsAfterARestoreAreNoFindingOnceNoneIsLeft(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const paged = "triggered triggered triggered"
 	for name, end := range map[string]func(v *vendorSite, ids []string){
 		"closed": func(v *vendorSite, ids []string) {

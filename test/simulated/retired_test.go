@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // startOnDisk gives the node a real data folder, where it keeps its machine's ID and its alarms.
@@ -99,6 +100,7 @@ func retirePrimary(t *testing.T, nodes int, isolate func(w *world), wantCleared 
 }
 
 func TestARetiredMachineClearsItsNoLeaderAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	retirePrimary(t, 3, func(w *world) {
 		w.linkPrimary(w.cut)
 		w.awaitOwn("noleader", 5)
@@ -106,6 +108,7 @@ func TestARetiredMachineClearsItsNoLeaderAlarm(t *testing.T) {
 }
 
 func TestARetiredMachineClearsTheAlarmThatItRaisedAlone(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	retirePrimary(t, 2, func(w *world) {
 		w.linkPrimary(w.cut)
 		w.pass(20 * time.Second)
@@ -115,6 +118,7 @@ func TestARetiredMachineClearsTheAlarmThatItRaisedAlone(t *testing.T) {
 }
 
 func TestARetiredMachineLeavesTheClustersAlarmOpen(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	retirePrimary(t, 2, func(w *world) {
 		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
 		w.awaitOwn("scom-outage", 5)

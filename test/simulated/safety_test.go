@@ -10,10 +10,12 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // The status, maintenance and the outcome of really stopping the node all agree.
 func TestANodeIsCalledSafeToStopExactlyIfDeliveryGoesOn(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		nodes int
 		fault func(*world)
@@ -71,6 +73,7 @@ func TestMaintenanceNoticesAWitnessThatHasJustStopped(t *testing.T) {
 }
 
 func TestOnlyAStandbysOwnLackDegradesTheStatus(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, node: rig.DefaultTiming}, func(w *world) {
 		w.formed()
 		w.sever("secondary", "lam1")

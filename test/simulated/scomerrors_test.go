@@ -80,6 +80,7 @@ func TestAFaultOfTheDatabaseIsAnOutage(t *testing.T) {
 }
 
 func TestNoTimeIsSkippedForAFaultOfTheDatabase(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: quick}, func(w *world) {
 		w.raise(1)
 		w.awaitDelivered(time.Minute)
@@ -99,6 +100,7 @@ func TestNoTimeIsSkippedForAFaultOfTheDatabase(t *testing.T) {
 }
 
 func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: `"ReconcileMinutes": 10,` + hook}, func(w *world) {
 		defer w.openHook().Close()
 		w.raise(1)

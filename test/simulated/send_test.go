@@ -13,6 +13,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // lowly is an alert that the Filter `priority != 'Low'` holds back.
@@ -32,6 +33,7 @@ const noLow = `"Filter": "priority != 'Low'",` + quick
 
 // What the Filter holds back is sent by order through any node, and from then on Moogsoft is told of it.
 func TestAnAlertThatWasHeldBackIsSentByOrder(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: noLow}, func(w *world) {
 		w.formed()
 		id, other := w.lowly("sql07.contoso.com"), w.lowly("sql08.contoso.com")

@@ -13,10 +13,12 @@ import (
 
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // The servers are a console in use, a standby, and two quiet destinations, of which one is behind a proxy.
 func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, site{consoles: 2, home: t.TempDir(), server: `, "CaFile": "ca.crt"`, settings: `"Destinations": [

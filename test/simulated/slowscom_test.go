@@ -65,6 +65,7 @@ func (w *world) keepMoving(toClose []string, latency time.Duration) {
 
 // No poll of a new leader is complete before the test of the console, which takes several queries.
 func TestANodeThatStartsBesideASlowSCOMRaisesNoAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for consoles := 1; consoles <= 2; consoles++ {
 		t.Run(fmt.Sprint(consoles), func(t *testing.T) {
 			inWorld(t, site{consoles: consoles}, func(w *world) {
@@ -108,6 +109,7 @@ func TestASlowLogonDoesNotLengthenThePauseAfterIt(t *testing.T) {
 }
 
 func TestASCOMThatReturnsSlowlyRaisesNoAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, latency := range []time.Duration{12 * time.Second, 45 * time.Second} {
 		for _, down := range []time.Duration{20 * time.Second, 3 * time.Minute, 4 * time.Minute} {
 			t.Run(fmt.Sprint(latency, " after ", down), func(t *testing.T) {
@@ -130,6 +132,7 @@ func TestASCOMThatReturnsSlowlyRaisesNoAlarm(t *testing.T) {
 
 // With Groups, a new leader needs several queries for its first poll.
 func TestANodeWithGroupsThatStartsBesideASlowSCOMIsNeverRed(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
 		w.awaitEvents(w.printerFails(), time.Minute, "prn1.contoso.corp 0")
 		w.stop("primary")

@@ -56,6 +56,7 @@ func (w *world) wantFailovers(want ...string) {
 }
 
 func TestThePairFailsOverBeforeItPages(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		begin  func(w *world)

@@ -193,6 +193,7 @@ func TestSyncBackResetsAMonitorIfTheSettingsSaySo(t *testing.T) {
 }
 
 func TestSyncBackThatFailsIsAmberAndCatchesUp(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		for _, c := range []publishertest.VendorConditions{{ReadStatus: http.StatusForbidden}, {ReadStatus: http.StatusOK}, {ReadHangs: true}} {
 			v.setConditions(c)
@@ -316,6 +317,7 @@ func TestSyncBackPutsClosesBeforeTheTicketsOfAStorm(t *testing.T) {
 }
 
 func TestSyncBackWithdrawsAWaitingCloseWhoseIncidentIsReopened(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		for _, restart := range []bool{false, true} {
 			reopened, resolved := v.incident(diskFull), v.incident(diskFull)
@@ -437,6 +439,7 @@ func TestAnAcknowledgementThatOvertakesAResolveDoesNotPreventTheClose(t *testing
 }
 
 func TestAnUnhealthyCloseStaysAWarningAfterTheOutboxHasForgottenIt(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		assigned, edited, healed := v.incident(unhealthyDisk()), v.incident(unhealthyDisk()), v.incident(unhealthyDisk())
 		for _, id := range []string{assigned, edited, healed} {
@@ -474,6 +477,7 @@ func TestRejectedCredentialsAreNamedAfterThreeFailedPolls(t *testing.T) {
 }
 
 func TestSyncBackOnlyWarnsOfOneAlertThatServiceNowHides(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		v.incident(diskFull)
 		v.pass(10 * time.Minute)

@@ -170,6 +170,7 @@ func (v *vendorSite) manyIncidents(n int) (ids []string) {
 }
 
 func TestAHundredResolvesAtOnceAreFollowedWithinAMinute(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		ids := v.manyIncidents(100)
 		for _, id := range ids {
@@ -183,6 +184,7 @@ func TestAHundredResolvesAtOnceAreFollowedWithinAMinute(t *testing.T) {
 }
 
 func TestANewLeaderFollowsAResolveInAServiceThatItHasNotFoundYet(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		ids := v.manyIncidents(200)
 		v.pager.Move(v.keyOf(ids[0]), v.pager.AddService(routingKeyOf(1)))
@@ -218,6 +220,7 @@ func TestTheResolveOfALargeGroupDelaysNoOtherResolve(t *testing.T) {
 }
 
 func TestAnotherToolsStormInOneOfOurServicesDelaysNothing(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		known := v.manyIncidents(2)[0]
 		fresh := v.incident(diskFull)

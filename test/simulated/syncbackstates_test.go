@@ -16,63 +16,6 @@ import (
 	"scomconnector/test/testmain"
 )
 
-// configurePager keeps the recipe's API key.
-func (v *vendorSite) configurePager(setup publishertest.PagerSetup) {
-	setup.APIKey = recipeSecrets["pagerduty-api-key"]
-	v.pager.Configure(setup)
-}
-
-// keepsEscalating checks that the alert's incident is still triggered a minute later, and that no event has tried to silence it.
-func (v *vendorSite) keepsEscalating(id string) {
-	v.t.Helper()
-	v.pass(time.Minute)
-	if i, open := v.pager.IncidentOf(v.keyOf(id)); !open || i.Status != "triggered" {
-		v.t.Errorf("got the incident %d %s, want it triggered", i.Number, i.Status)
-	}
-	for _, e := range v.pager.Received() {
-		if strings.Contains(string(e.Body), `"event_action":"acknowledge"`) {
-			v.t.Errorf("PagerDuty got %s", e.Body)
-		}
-	}
-}
-
-// staysOK lets time pass, and fails as soon as the leader's status is anything else.
-func (w *world) staysOK(d time.Duration) {
-	w.t.Helper()
-	for end := time.Now().Add(d); time.Now().Before(end); w.pass(5 * time.Second) {
-		if got := w.status(w.leader()).Verdict; got.Level != v1.OK {
-			w.t.Fatalf("got %s, want OK throughout", got.Text)
-		}
-	}
-}
-
-// restarted returns when the only node leads again, and has had time for a poll.
-func (w *world) restarted() {
-	w.stop("primary")
-	w.start("primary")
-	w.pass(10 * time.Second)
-}
-
-// awaitState returns within a millisecond of the change.
-func (w *world) awaitState(id string, state int) {
-	w.t.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); w.pass(time.Millisecond) {
-		if a, _ := w.group.Get(id); a.ResolutionState == state {
-			return
-		}
-	}
-	w.t.Fatalf("the alert did not get the state %d within a minute", state)
-}
-
-// endedThere checks that the alert stays open with an amber status, until somebody closes it in SCOM.
-func (v *vendorSite) endedThere(id string) {
-	v.t.Helper()
-	v.wantFinding("after it has ended there", alert.CauseEndedButOpenInSCOM)
-	v.scomShows(id, 0)
-	v.group.SetState(id, scomtest.Closed, onCall)
-	v.wantFinding("after it was closed in SCOM", "")
-}
-
 func TestAnIncidentThatIsHandedOnIsNotAcknowledgedAgain(t *testing.T) {
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		for _, repeats := range []bool{false, true} {
@@ -214,6 +157,7 @@ func TestTheKeyOfAnotherAccountIsAmber(t *testing.T) {
 }
 
 func TestAResolvedAlertClosesOnceItsMonitorIsHealthy(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		id := v.incident(unhealthyDisk())
 		v.resolve(id)
@@ -228,6 +172,7 @@ func TestAResolvedAlertClosesOnceItsMonitorIsHealthy(t *testing.T) {
 }
 
 func TestRetriesOfUnhealthyClosesLeaveOtherRequestsInTheOutbox(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		first := v.incident(diskFull)
 		unhealthy := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{unhealthyDisk()}, 40)) // three tries of each exceed the 100 that are listed
@@ -274,6 +219,7 @@ func TestANoteDoesNotMakeARulesAcknowledgementAPersons(t *testing.T) {
 }
 
 func TestASecondaryAlertThatEndsWithItsPrimary(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		group := func() (primary, secondary string) {
 			primary, secondary = v.incident(diskFull), v.incident(diskFull)
@@ -313,6 +259,7 @@ func TestOldRowsCostFewRequestsIfServiceNowIgnoresConditions(t *testing.T) {
 }
 
 func TestAPageWithMoreEntriesThanAskedForIsRefused(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		id := v.incident(diskFull)
 		v.pass(30 * time.Second)
@@ -328,6 +275,7 @@ func TestAPageWithMoreEntriesThanAskedForIsRefused(t *testing.T) {
 }
 
 func TestPagesOfUnhealthyMonitorsThatPeopleResolveAreNeverAmber(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		for range 4 {
 			v.resolve(v.incident(unhealthyDisk()))
@@ -340,6 +288,7 @@ func TestPagesOfUnhealthyMonitorsThatPeopleResolveAreNeverAmber(t *testing.T) {
 }
 
 func TestPagerDutysTimerIsNeverAmber(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		var ids []string
 		for _, channel := range []string{"timeout", "auto"} {
@@ -377,6 +326,7 @@ func TestSuppressedAlertsAreNeverAmber(t *testing.T) {
 }
 
 func TestIncidentsFromBeforeSyncBackAreNeverAmber(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{}, func(v *vendorSite) {
 		var old []string
 		for range 5 {
@@ -400,6 +350,7 @@ func TestIncidentsFromBeforeSyncBackAreNeverAmber(t *testing.T) {
 }
 
 func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Run("with reminders", func(t *testing.T) { resolveADayAgo(t, true) })
 	t.Run("without reminders", func(t *testing.T) { resolveADayAgo(t, false) })
 }
@@ -434,6 +385,7 @@ func resolveADayAgo(t *testing.T, reminders bool) {
 }
 
 func TestOnlyAnEndSinceSCOMWasToFollowIsAmber(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, before := range map[string]string{"no SyncBack": `[]`, "no close": `["ticket"]`} {
 		t.Run(name, func(t *testing.T) {
 			withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
@@ -484,6 +436,7 @@ func TestIncidentsOfAnEarlierRoutingKeyDoNotProveTheAPIKey(t *testing.T) {
 }
 
 func TestAJobsEditDoesNotMakeAnUnhealthyCloseAmber(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		id := v.incident(unhealthyDisk())
 		v.resolve(id)

@@ -18,6 +18,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // withTokenFiles is a site whose three nodes each have the token "first" in a file of their own.
@@ -55,6 +56,7 @@ func (w *world) wantWarnings(topic string, want ...string) {
 }
 
 func TestAnOldTokenIsAcceptedAndAuditedUntilItIsRemoved(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for key, path := range map[string]string{"CallbackTokenFile": "/event_post/", "OperatorTokenFile": "/api/v1/loglevel", "ReadTokenFile": ""} {
 		t.Run(key, func(t *testing.T) {
 			s := withTokenFiles(t, key)
@@ -123,6 +125,7 @@ func TestANodeThatKeepsAReplacedOperatorTokenIsAWarning(t *testing.T) {
 }
 
 func TestACloseAcceptedElsewhereDoesNotHideANodeWithAnotherToken(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, withTokenFiles(t, "CallbackTokenFile"), func(w *world) {
 		w.formed()
 		ids := w.raise(2)

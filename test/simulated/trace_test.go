@@ -370,6 +370,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 
 // An alert that one destination has and another has not, since that one is away, is told as one that waits.
 func TestAnAlertWaitsForADestinationThatIsAway(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: quick + hook}, func(w *world) {
 		before := w.group.Raise(disk("sql06.contoso.com"))
 		l := w.openHook()

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/test/testmain"
 )
 
 func TestTraceDoubtsNothingFromBeforeADestinationExisted(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: noLow}, func(w *world) {
 		defer w.openHook().Close()
 		old := disk("sql06.contoso.com")

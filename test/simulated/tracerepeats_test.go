@@ -10,6 +10,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 const stateScheduled = 250
@@ -91,6 +92,7 @@ func TestTraceDoesNotTakeAnEditForARepeat(t *testing.T) {
 }
 
 func TestTraceOfARepeatThatAPagerDoesNotNeed(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withOnly(t, "pagerduty", 10, "", func(v *vendorSite) {
 		id := v.incident(diskFull)
 		v.repeatAfter(time.Minute, id)
@@ -111,6 +113,7 @@ func TestTraceOfARepeatThatAPagerDoesNotNeed(t *testing.T) {
 }
 
 func TestTraceOfARepeatThatAChatDoesNotNeed(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withOnly(t, "slack", 10, "", func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
 		v.repeatAfter(6*time.Minute, id)

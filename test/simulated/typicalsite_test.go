@@ -13,6 +13,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // typicalSettings returns the complete settings file that the manual prints.
@@ -73,6 +74,7 @@ func startTypicalSite(t *testing.T) *vendorSite {
 }
 
 func TestTheManualsCompleteSettingsDoWhatTheirCommentsSay(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		v := startTypicalSite(t)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // raiseNamed raises n alerts, each with a name and a host of its own.
@@ -34,6 +35,7 @@ func (v *vendorSite) hasCloses(n int) {
 }
 
 func TestAChatNamesAnAlertThatVanishedWhileNoNodeRan(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"slack", "teams"}, site{}, func(v *vendorSite, _ string) {
 		id := v.raiseNamed(2)[0]
 		v.pass(time.Minute)
@@ -47,6 +49,7 @@ func TestAChatNamesAnAlertThatVanishedWhileNoNodeRan(t *testing.T) {
 }
 
 func TestANewLeaderNamesManyVanishedAlertsFromItsCopyOfTheRecord(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"slack"}, site{nodes: 3}, func(v *vendorSite, _ string) {
 		ids := v.raiseNamed(1200) // more than one reconcile asks for
 		v.pass(5 * time.Minute)
@@ -64,6 +67,7 @@ func TestANewLeaderNamesManyVanishedAlertsFromItsCopyOfTheRecord(t *testing.T) {
 }
 
 func TestAChatGetsTheCloseOfAVanishedAlertWithoutARecord(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"slack"}, site{node: `"RecordDays": 0,`}, func(v *vendorSite, _ string) {
 		id := v.raiseNamed(2)[0]
 		v.pass(time.Minute)

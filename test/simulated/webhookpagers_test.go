@@ -105,6 +105,7 @@ func TestJiraGetsTheConnectorsAlarmAndItsClear(t *testing.T) {
 }
 
 func TestAnIdleJirasOutageIsRedAndRaisesAnAlarm(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "jira"), site{settings: `"OutageAlertAfter": 60,`}, func(v *vendorSite) {
 		v.cutOffPager()
 		v.pass(2 * time.Minute)

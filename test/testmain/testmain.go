@@ -39,11 +39,12 @@ func Size[N any](usual, full N) N {
 func RequiresReal() bool { return os.Getenv("SCOMCONNECTOR_REAL") == "1" }
 
 // SkipUnlessReal skips a long test unless RequiresReal, so that a plain "go test ./..." stays
-// short.
-func SkipUnlessReal(t *testing.T) {
+// short. It does not skip a test that was selected with -run or -bench.
+func SkipUnlessReal(t testing.TB) {
 	t.Helper()
-	if !RequiresReal() {
-		t.Skip("takes long: set SCOMCONNECTOR_REAL=1")
+	selected := flag.Lookup("test.run").Value.String() != "" || flag.Lookup("test.bench").Value.String() != ""
+	if !RequiresReal() && !selected {
+		t.Skip("takes long: set SCOMCONNECTOR_REAL=1, or select it with -run")
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/test/testmain"
 )
 
 var overlayDir = flag.String("reword", "", "write a reworded table into this folder, and overlay.json for go test -overlay")
@@ -184,6 +185,7 @@ func walk(t *testing.T) (transcript string) {
 }
 
 func TestRewordingChangesNoLevelAndNoLogCount(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	if *overlayDir != "" {
 		writeOverlay(t, *overlayDir)
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"scomconnector/poller/scom/sdk/scomsdk"
+	"scomconnector/test/testmain"
 )
 
 var (
@@ -39,9 +40,11 @@ var buildCache struct {
 }
 
 // Build compiles the simulated SDK and scomsdk.exe, once for all tests with the same sources. On a
-// machine without mono it skips the test, or fails it if SCOMCONNECTOR_REAL is set.
+// machine without mono it skips the test, or fails it if SCOMCONNECTOR_REAL is set. A test with mono
+// is a long test, so a plain "go test" skips it.
 func Build(t testing.TB) Installation {
 	t.Helper()
+	testmain.SkipUnlessReal(t)
 	buildCache.Lock()
 	defer buildCache.Unlock()
 	if buildCache.Folder == "" && buildCache.err == nil {
