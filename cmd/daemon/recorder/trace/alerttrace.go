@@ -307,12 +307,7 @@ func (s *alertTrace) buildLine() v1.TracedAlert {
 	line.Steps = s.timeline()
 	s.explainOutcome(&line)
 	if s.pagerGotOnlyResolves() {
-		line.Word = wordResolveOnly
-		line.Why = joinSentences("A resolve pages nobody.", line.Why)
-		line.Do = "look on the History page for an outage while the alert was open."
-		if s.muteBeforeReceipt() != nil {
-			line.Do = ""
-		}
+		s.explainResolveOnly(&line)
 	}
 
 	uncertainty := s.setDeliveryStatus(&line)

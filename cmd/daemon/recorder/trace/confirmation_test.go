@@ -125,6 +125,27 @@ func TestAResolveWithoutATriggerIsNotCalledDelivered(t *testing.T) {
 	}
 }
 
+func TestAResolveOfAnAlertFromBeforeThePagerIsNotBlamedOnAnOutage(t *testing.T) {
+	resolve := receipt(time.Now())
+	resolve.State = alert.StateClosed
+	resolve.RaisedAt = resolve.At.Add(-time.Hour)
+	for _, raisedFirst := range []bool{true, false} {
+		addedAt := resolve.RaisedAt.Add(-time.Minute)
+		if raisedFirst {
+			addedAt = resolve.RaisedAt.Add(time.Minute)
+		}
+		k := oneLAM()
+		k.Destinations[0] = Destination{Pipeline: resolve.Pipeline, IsPager: true, AddedAt: addedAt}
+
+		got := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, resolve)).Alerts[0]
+		namesAddition := strings.Contains(got.Why, "before this destination was added")
+		suggestsOutage := strings.Contains(got.Do, "outage")
+		if namesAddition != raisedFirst || suggestsOutage == raisedFirst {
+			t.Errorf("raised before the pager was added: %t; got %q, %q", raisedFirst, got.Why, got.Do)
+		}
+	}
+}
+
 func TestASearchAsksAFailingSCOMOnceAndSaysSo(t *testing.T) {
 	now := time.Now()
 	held := receipt(now.Add(-time.Hour))

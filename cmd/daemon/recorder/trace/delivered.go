@@ -66,6 +66,25 @@ func (s *alertTrace) pagerGotOnlyResolves() bool {
 	return s.dest.IsPager && s.firstReceipt != nil && !triggered && s.latest.State >= alert.StateResolved
 }
 
+// explainResolveOnly amends the line of an alert for which pagerGotOnlyResolves is true. It
+// suggests an outage only if no other cause is known.
+func (s *alertTrace) explainResolveOnly(line *v1.TracedAlert) {
+	line.Word = wordResolveOnly
+	line.Why = joinSentences("A resolve pages nobody.", line.Why)
+
+	raisedBeforeDestination := s.raisedAt != 0 && s.raisedAt < s.dest.AddedAt && !s.existedEarlier()
+	switch {
+	case s.muteBeforeReceipt() != nil: // line.Why already names the mute
+		line.Do = ""
+	case raisedBeforeDestination:
+		cause := "The alert was raised before this destination was added at " + s.formatTime(s.dest.AddedAt) + "."
+		line.Why = joinSentences(line.Why, cause)
+		line.Do = ""
+	default:
+		line.Do = "look on the History page for an outage while the alert was open."
+	}
+}
+
 // destinationKey returns the ID or signature under which the alert can be found at the destination.
 func (s *alertTrace) destinationKey() string {
 	if !s.dest.IsLAM || s.dest.MapsSignature || s.ManagementGroup == "" || s.stream == streamEvents {
