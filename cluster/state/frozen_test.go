@@ -237,7 +237,7 @@ func TestASnapshotBeyondTheLimitsIsRestored(t *testing.T) {
 // that node alone.
 func TestLimitsOfWhatIsAppliedNeverChange(t *testing.T) {
 	got := fmt.Sprint(MaxRemembered, MaxParked, MaxParkedBytes, MaxOutbox, MaxOutboxBytes, MaxCompleted,
-		completedRetention, MaxPipelines, maxAlarmKinds, MaxConfigVersions,
+		CompletedRetention, MaxPipelines, maxAlarmKinds, MaxConfigVersions,
 		maxLeaderChanges, maxTextBytes, maxNotes, maxNoteBytes, maxReasonBytes, maxMaintenance, maxLogons, logonRetention,
 		maxUnknownOutcomes, RemovedPipelineRetention, bucketMillis, maxMutes)
 	const want = "500000 1000 16777216 1000000 1073741824 1000 24h0m0s 64 64 20 100 512 50 2048 1024 32 64 24h0m0s 2 168h0m0s 10000 2000"

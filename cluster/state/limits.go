@@ -44,10 +44,10 @@ const (
 	// limits.
 	MaxOutbox      = 1_000_000
 	MaxOutboxBytes = 1 << 30
-	// MaxCompleted and completedRetention bound the completed close requests. These are kept for
+	// MaxCompleted and CompletedRetention bound the completed close requests. These are kept for
 	// display, and to recognise a repeated Idempotency-Key.
 	MaxCompleted       = 1000
-	completedRetention = 24 * time.Hour
+	CompletedRetention = 24 * time.Hour
 	// MaxPipelines bounds the number of pipelines, including removed ones that are still kept.
 	MaxPipelines = 64
 	// MaxConfigVersions is the number of versions of the settings that are kept for a rollback.

@@ -208,7 +208,7 @@ type Field struct{ Name, Value string }
 // duplicate if:
 //   - its ID is known, so that an Accept may be proposed again;
 //   - its IdempotencyKey belongs to a request that is pending, is parked, or completed within
-//     completedRetention and is still kept; or
+//     CompletedRetention and is still kept; or
 //   - it has the same effect as the alert's newest pending request. Older requests do not count,
 //     because a request to reopen the alert may lie between two closes.
 type Accept struct {

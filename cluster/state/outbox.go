@@ -80,7 +80,7 @@ func (o *outbox) findByIDOrKey(q *CloseRequest) (string, bool) {
 		return id, true
 	}
 	for _, e := range slices.Backward(o.completed) {
-		if e.Request.IdempotencyKey == q.IdempotencyKey && q.At.Sub(e.At) < completedRetention {
+		if e.Request.IdempotencyKey == q.IdempotencyKey && q.At.Sub(e.At) < CompletedRetention {
 			return e.Request.ID, true
 		}
 	}
@@ -226,7 +226,7 @@ func (o *outbox) recordCompleted(q CloseRequest, outcome RequestOutcome, reason 
 // after a leader whose clock was ahead, nothing would be kept until the real time had caught up.
 func (o *outbox) forgetCompleted(now time.Time) []Part {
 	excess := len(o.completed) - MaxCompleted
-	tooOld := func(e *CompletedRequest) bool { return now.Sub(e.At) >= completedRetention }
+	tooOld := func(e *CompletedRequest) bool { return now.Sub(e.At) >= CompletedRetention }
 	if excess <= 0 && !slices.ContainsFunc(o.completed, tooOld) {
 		return nil
 	}

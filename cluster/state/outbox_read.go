@@ -57,7 +57,7 @@ func (s *State) PendingRequest(id string) (CloseRequest, bool) {
 }
 
 // CompletedRequest returns the outcome of the request with this ID, within the limits of
-// completedRetention and MaxCompleted. A rejected request counts as completed until it is retried.
+// CompletedRetention and MaxCompleted. A rejected request counts as completed until it is retried.
 func (s *State) CompletedRequest(id string) (CompletedRequest, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

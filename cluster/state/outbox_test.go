@@ -216,8 +216,8 @@ func TestAKeyIsKnownWhereverItsRequestStands(t *testing.T) {
 	mustApply(t, s, 1, retry("a"))
 	mustName(t, s, keyed("b", 2, "k"), "a") // waiting again
 	mustApply(t, s, 1, settle(t0, RequestDone, "a"))
-	mustName(t, s, with(keyed("b", 2, "k"), func(q *CloseRequest) { q.At = t0.Add(completedRetention - 1) }), "a") // settled
-	mustName(t, s, with(keyed("b", 9, "k"), func(q *CloseRequest) { q.At = t0.Add(completedRetention) }), "b")
+	mustName(t, s, with(keyed("b", 2, "k"), func(q *CloseRequest) { q.At = t0.Add(CompletedRetention - 1) }), "a") // settled
+	mustName(t, s, with(keyed("b", 9, "k"), func(q *CloseRequest) { q.At = t0.Add(CompletedRetention) }), "b")
 	mustName(t, s, keyed("e", 8, "k"), "b")
 }
 
@@ -304,18 +304,18 @@ func TestTheLastThousandSettledOfOneDayAreRemembered(t *testing.T) {
 		list[0].Request.ID != requestID(MaxCompleted+4) || list[MaxCompleted-1].Request.ID != requestID(5) {
 		t.Errorf("%d are remembered, the fifth among them: %v; want the last %d", len(list), ok, MaxCompleted)
 	}
-	end(2000, t0.Add(completedRetention-1))
+	end(2000, t0.Add(CompletedRetention-1))
 	if got := len(s.CompletedRequests(MaxOutbox)); got != MaxCompleted {
 		t.Errorf("%d are remembered within a day, want %d", got, MaxCompleted)
 	}
-	end(2001, t0.Add(completedRetention))
+	end(2001, t0.Add(CompletedRetention))
 	if got := s.CompletedRequests(MaxOutbox); len(got) != 2 || got[1].Request.ID != requestID(2000) {
 		t.Errorf("got %d, want the two of the last day", len(got))
 	}
 	// A node whose clock is a year ahead leads for a moment: later ones are remembered all the same.
 	end(2002, t0.AddDate(1, 0, 0))
-	end(2003, t0.Add(completedRetention))
-	end(2004, t0.Add(completedRetention))
+	end(2003, t0.Add(CompletedRetention))
+	end(2004, t0.Add(CompletedRetention))
 	if got := s.CompletedRequests(MaxOutbox); len(got) != 3 || got[0].Request.ID != requestID(2004) {
 		t.Errorf("got %+v, want the three", got)
 	}

@@ -191,7 +191,7 @@ func TestASnapshotStaysAsItWasTaken(t *testing.T) {
 	}
 	mustApply(t, s, 1, Discard{IDs: []string{"q"}})
 	mustApply(t, s, 1, Retry{IDs: []string{waiting[0].ID}, MaxEntries: MaxOutbox, MaxBytes: MaxOutboxBytes})
-	mustApply(t, s, 1, settle(t0.Add(completedRetention+time.Hour), RequestDone, waiting[0].ID))
+	mustApply(t, s, 1, settle(t0.Add(CompletedRetention+time.Hour), RequestDone, waiting[0].ID))
 	var got bytes.Buffer
 	if _, err := snap.WriteTo(&got); err != nil {
 		t.Fatal(err)

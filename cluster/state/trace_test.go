@@ -143,7 +143,7 @@ func TestTrace(t *testing.T) {
 				Parked: []ParkedRequest{{Request: named("g", 4), Reason: "no such alert", At: t0}}}},
 		{"the refused one is tried again", 5, retry("d")},
 		{"the other is dealt with", 5, Discard{IDs: []string{"g"}}},
-		{"a day later everything is done", 5, settle(t0.Add(completedRetention), RequestDone, "f", "d")},
+		{"a day later everything is done", 5, settle(t0.Add(CompletedRetention), RequestDone, "f", "d")},
 		{"the destination is renamed", 5, SetPipelines{Names: []string{"alerts/main"}, PreviousNames: map[string]string{"alerts/main": "alerts/default"}, At: t0}},
 		{"it is removed", 5, SetPipelines{At: t0}},
 		{"a week later", 5, SetPipelines{At: t0.AddDate(0, 0, 7)}},
