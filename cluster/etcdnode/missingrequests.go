@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"scomconnector/cluster/state"
-	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -21,10 +20,11 @@ type missingRequests struct {
 	list []state.CloseRequest // in the order in which they were accepted
 }
 
-// isMissing reports whether the replica has neither the request nor a duplicate of it, whether
-// pending, parked or completed.
+// isMissing reports whether the replica lacks the request, whether pending, parked or completed.
+// Another request with the same effect does not count: after a restore it may be an old one, which
+// was carried out before the alert was reopened.
 func (m *missingRequests) isMissing(q state.CloseRequest) bool {
-	_, known, _ := m.state.CheckAccept(state.Accept{Request: q})
+	_, known := m.state.FindRequest(q)
 	return !known
 }
 
@@ -42,16 +42,7 @@ func (m *missingRequests) addAccepted(q state.CloseRequest) {
 // addLost adds the requests of an earlier replica that the current replica lacks, and returns their
 // number. They go first, because they are older than any request that the watch never delivered.
 func (m *missingRequests) addLost(oldRequests []state.CloseRequest) int {
-	var lost []state.CloseRequest
-	hasLostRequest := map[alert.ID]bool{}
-	for _, q := range oldRequests {
-		// A request that follows a lost one may only seem to be a duplicate, like the last of close,
-		// reopen and close. oldest checks it once the earlier requests are back.
-		if hasLostRequest[q.Alert] || m.isMissing(q) {
-			hasLostRequest[q.Alert] = true
-			lost = append(lost, q)
-		}
-	}
+	lost := slices.DeleteFunc(oldRequests, func(q state.CloseRequest) bool { return !m.isMissing(q) })
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,6 +1,7 @@
 package etcdnode
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -102,7 +103,7 @@ func TestANodeThatWasBehindBringsNoSettledRequestBack(t *testing.T) {
 	}
 }
 
-// The second close looks like a duplicate of the first, until the reopening between them is back.
+// The second close has the same effect as the first, which the backup holds.
 func TestALostCloseAfterALostReopeningIsWrittenBack(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		standby := c.Node("secondary")
@@ -125,4 +126,57 @@ func TestALostCloseAfterALostReopeningIsWrittenBack(t *testing.T) {
 		r.etcd.change(func() { clear(r.etcd.blind) })
 		wantWaiting(t, c, first, second, third)
 	})
+}
+
+// closeOfOneAlert returns requests that differ only in their ID.
+func closeOfOneAlert(id string) state.Accept {
+	q := state.CloseRequest{ID: id, Alert: alert.ID{9}, State: 255, Node: "secondary", At: time.Now().UTC()}
+	return state.Accept{MaxEntries: 100, MaxBytes: 1 << 20, Request: q}
+}
+
+// The backup brings back a first close that was carried out. The alert may have been reopened since.
+func TestALostCloseIsWrittenBackBesideAnEarlierOne(t *testing.T) {
+	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+		standby := c.Node("secondary")
+		first := must(t, standby, closeOfOneAlert("0000000000000001")).ID
+		c.AwaitSameState(time.Minute)
+		restore := r.etcd.backup()
+		all(t, c, 0, 5)
+		settleDone(t, c.Node("primary"), first)
+		c.AwaitSameState(time.Minute)
+
+		r.etcd.change(func() { r.etcd.blind["primary"] = true })
+		second := must(t, standby, closeOfOneAlert("0000000000000002")).ID
+		restore()
+		r.etcd.change(func() { clear(r.etcd.blind) })
+		wantWaiting(t, c, first, second)
+	})
+}
+
+func TestANodeThatIsBehindTakesNoCloseForTheDuplicateOfACompletedOne(t *testing.T) {
+	faults := map[string]func(f *fake){
+		"its watch is behind": func(f *fake) { f.change(func() { f.blind["secondary"] = true }) },
+		"it is cut off":       func(f *fake) { f.setCut("secondary", true) },
+	}
+	for name, fault := range faults {
+		t.Run(name, func(t *testing.T) {
+			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+				standby := c.Node("secondary")
+				first := must(t, standby, closeOfOneAlert("0000000000000001")).ID
+				if got := must(t, standby, closeOfOneAlert("0000000000000002")).ID; got != first {
+					t.Errorf("the duplicate of a pending request got the ID %s, want %s", got, first)
+				}
+				c.AwaitSameState(time.Minute)
+				fault(r.etcd)
+				settleDone(t, c.Node("primary"), first)
+
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				res, err := standby.Propose(ctx, closeOfOneAlert("0000000000000003"))
+				if err == nil && res.ID == first {
+					t.Error("the request was confirmed, but not stored")
+				}
+			})
+		})
+	}
 }

@@ -45,6 +45,9 @@ func (n *Node) Transfer(ctx context.Context, nodeID string, why cluster.Reason) 
 // same request at once. It is then carried out twice, but the second time changes nothing, because
 // the alert's state in SCOM is read first.
 func (n *Node) accept(ctx context.Context, q state.Accept) (state.Result, error) {
+	if id, found := n.findPendingDuplicate(ctx, q); found {
+		return state.Result{ID: id}, nil
+	}
 	res, err := n.putRequest(ctx, q)
 	if err == nil && res.ID == q.Request.ID {
 		n.follower.missingRequests.addAccepted(q.Request)
@@ -52,16 +55,30 @@ func (n *Node) accept(ctx context.Context, q state.Accept) (state.Result, error)
 	return res, err
 }
 
-// putRequest writes the request's key, unless the request is a duplicate or the outbox is full. It
-// retries until ctx ends, but gives up if etcd rejects writes and no attempt is in doubt.
+// findPendingDuplicate returns the ID of a pending request that the new one duplicates. It asks
+// etcd whether that request is still pending, because the replica may be behind. If the request has
+// been carried out, the alert may have been reopened since.
+func (n *Node) findPendingDuplicate(ctx context.Context, accept state.Accept) (id string, found bool) {
+	id, isDuplicate, _ := n.replica.state.CheckAccept(accept)
+	if !isDuplicate || !n.contact.isCurrent() {
+		return "", false
+	}
+	key := state.Part{Kind: state.PartOutbox, Request: id}.String()
+	out, err := n.kv.Txn(ctx, nil, []txnOp{get(key)}, nil)
+	return id, err == nil && out.Found[0] != nil
+}
+
+// putRequest writes the request's key, unless its ID or Idempotency-Key is known, or the outbox is
+// full. It retries until ctx ends, but gives up if etcd rejects writes and no attempt is in doubt.
 func (n *Node) putRequest(ctx context.Context, accept state.Accept) (state.Result, error) {
 	part := state.StoredRequest(accept.Request)
 	id := accept.Request.ID
 	inDoubt := false // a transaction with an unknown outcome was sent
 	for {
-		if known, ok, full := n.replica.state.CheckAccept(accept); ok {
-			return state.Result{ID: known}, nil
-		} else if full && !inDoubt {
+		if knownID, known := n.replica.state.FindRequest(accept.Request); known {
+			return state.Result{ID: knownID}, nil
+		}
+		if _, _, full := n.replica.state.CheckAccept(accept); full && !inDoubt {
 			return state.Result{Err: state.ErrOutboxFull}, nil
 		}
 

@@ -122,6 +122,14 @@ func (s *State) CheckAccept(op Accept) (id string, known, full bool) {
 	return "", false, !o.fits(1, q.size(), op.MaxEntries, op.MaxBytes)
 }
 
+// FindRequest returns the ID of the pending, parked or completed request that has q's ID or
+// Idempotency-Key. Unlike CheckAccept, it ignores another request with the same effect.
+func (s *State) FindRequest(q CloseRequest) (id string, known bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.outbox.findByIDOrKey(&q)
+}
+
 // StoredRequest returns the part that accepting q would add.
 func StoredRequest(q CloseRequest) Stored {
 	return Stored{Part: Part{Kind: PartOutbox, Request: q.ID}, Content: appendEncoded(nil, &q, (*codec).pendingRequest)}
