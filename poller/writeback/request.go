@@ -82,8 +82,8 @@ var (
 	// ErrTermOver means that this node is no longer leader, or that the outcome of a commit is
 	// unknown.
 	ErrTermOver = errors.New("term is over")
-	// ErrParkedFull means that nothing was committed, because the list of parked requests
-	// (rejected, and set aside for an operator) is full.
+	// ErrParkedFull means that some or all results were not committed, because the list of parked
+	// requests (rejected, and set aside for an operator) is full. Repeating the others is harmless.
 	ErrParkedFull = errors.New("parked requests are at their limit")
 )
 
