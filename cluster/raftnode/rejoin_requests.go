@@ -4,34 +4,79 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/kit/retry"
 )
 
-// offerCloseRequests sends the leader the close requests in local, because an older copy may have
-// led and accepted them. The leader ignores those that it knows. If no leader takes them in time,
-// they remain only in the archive: this node must not run Raft on its data again, and the cluster
-// may need the node back in order to commit anything. Raft must not be running.
+const (
+	// maxOfferedAge is the age from which a close request is no longer offered. The leader forgets
+	// a completed request after that time. It would then carry the request out again, and could
+	// close an alert that has since been reopened.
+	maxOfferedAge = state.CompletedRetention
+	// lossNoticeAge is how long the status reports that an offer has failed.
+	lossNoticeAge = time.Hour
+)
+
+// offerCloseRequests sends the leader the recent close requests in local, because an older copy may
+// have led and accepted them. The leader ignores those that it knows. If no leader takes them in
+// time, they remain only in the archive, and the status says so. The offer cannot wait longer: this
+// node must not run Raft on its data again, and the cluster may need the node back in order to
+// commit anything. Raft must not be running.
 func (s *supervisor) offerCloseRequests(local *state.State) error {
-	for _, op := range state.Merge(s.cfg.NodeID, local, time.Now().UTC()) {
-		if _, carriesRequests := op.(state.AdoptOutbox); !carriesRequests {
-			continue
-		}
+	for _, op := range recentRequestOps(s.cfg.NodeID, local, time.Now().UTC()) {
 		err := s.proposeToOtherLeader(op)
 		if retry.IsClosed(s.Closed) {
 			return errClosed // the data stays, so the next start repeats the offer
 		}
 		if err != nil {
 			s.log.Error("the close requests of this node were not passed to the leader, and may be lost",
-				"reason", err, "do", "look in SCOM for alerts that were closed at a destination, and close them")
+				"reason", err, "do", lossRemedy)
+			s.offerFailedAt.Store(new(time.Now()))
 			break
 		}
 	}
 	return nil
+}
+
+// recentRequestOps returns the ops that hand over local's pending and parked close requests,
+// without those that have reached maxOfferedAge.
+func recentRequestOps(nodeID string, local *state.State, now time.Time) []state.AdoptOutbox {
+	isOld := func(q state.CloseRequest) bool { return now.Sub(q.At) >= maxOfferedAge }
+	var ops []state.AdoptOutbox
+	for _, mergeOp := range state.Merge(nodeID, local, now) {
+		op, carriesRequests := mergeOp.(state.AdoptOutbox)
+		if !carriesRequests {
+			continue
+		}
+		op.Requests = slices.DeleteFunc(op.Requests, isOld)
+		op.Parked = slices.DeleteFunc(op.Parked, func(p state.ParkedRequest) bool { return isOld(p.Request) })
+		if len(op.Requests)+len(op.Parked) > 0 {
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}
+
+const lossRemedy = "look in SCOM for alerts that were closed at a destination, and close them"
+
+// describeFailedOffer returns the report about a recent failure of offerCloseRequests, or the zero
+// value.
+func (s *supervisor) describeFailedOffer() cluster.DataLoss {
+	failedAt := s.offerFailedAt.Load()
+	if failedAt == nil || time.Since(*failedAt) >= lossNoticeAge {
+		return cluster.DataLoss{}
+	}
+	return cluster.DataLoss{
+		Text: fmt.Sprintf("this node's outdated data was archived at %s: close requests that were waiting in it may be lost",
+			failedAt.UTC().Format("15:04 UTC")),
+		Remedy: lossRemedy,
+	}
 }
 
 // proposeToOtherLeader offers op to the other members until one commits it, for at most

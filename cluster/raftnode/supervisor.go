@@ -28,6 +28,8 @@ type supervisor struct {
 	restarts   chan string   // the reason for a pending restart of Raft; has one slot
 	serving    chan struct{} // a lock with one slot, held while terms are served
 	justFormed atomic.Bool   // this node has formed the cluster, and has not led it yet
+
+	offerFailedAt atomic.Pointer[time.Time] // when offerCloseRequests last failed; nil if it never has
 }
 
 // run is the supervisor's goroutine. It forms or joins a cluster, rejoins a newer epoch, takes

@@ -18,6 +18,7 @@ func (n *Node) View() cluster.View {
 		v.Leading = n.terms.Leading() && t.ctx.Err() == nil
 	}
 	v.Archives = n.folder.Archives()
+	v.Loss = n.supervisor.describeFailedOffer()
 	waiting := n.status.current().NoLeaderReason
 	id := n.identity()
 	v.StartCount = id.StartCount
