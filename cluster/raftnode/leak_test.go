@@ -3,6 +3,7 @@ package raftnode
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -72,5 +73,7 @@ func raftLeak(stack []byte) bool {
 			return true
 		}
 	}
-	return bytes.Contains(stack, []byte("raft.(*deferError).Error(")) && bytes.Contains(stack, []byte("raftnode.(*engine).settle.func1()"))
+	// The name is looked up, so that it follows a rename.
+	awaitFuture := runtime.FuncForPC(reflect.ValueOf((*engine).awaitFuture).Pointer()).Name()
+	return bytes.Contains(stack, []byte("raft.(*deferError).Error(")) && bytes.Contains(stack, []byte(awaitFuture+".func1()"))
 }
