@@ -11,7 +11,7 @@ func Source() string { return source }
 // for concurrent use.
 func ReplaceTable(source string) (restore func()) {
 	original := table
-	rows := parse(source)
-	table = func() []Row { return rows }
+	replacement := newParsedTable(source)
+	table = func() parsedTable { return replacement }
 	return func() { table = original }
 }

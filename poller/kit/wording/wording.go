@@ -65,12 +65,16 @@ type Facts struct {
 // Text is a template for one field of a row. The zero value is empty.
 type Text struct {
 	Template func() *template.Template // parses on first use, because a node needs few of the texts
+	literal  string                    // the whole text if it has no placeholders, and otherwise empty
 }
 
 // Fill renders the text with these facts. They are inserted without escaping.
 func (t Text) Fill(f Facts) string {
 	if t.Template == nil {
 		return ""
+	}
+	if t.literal != "" {
+		return t.literal
 	}
 	var b strings.Builder
 	if err := t.Template().Execute(&b, f); err != nil {
@@ -82,22 +86,31 @@ func (t Text) Fill(f Facts) string {
 // RowOf returns the row of a cause or a phrase. An unknown name, such as the empty cause, has an
 // empty row.
 func RowOf[Name ~string](name Name) Row {
-	rows := table()
-	for i := range rows { // iterate by index, because rows are large to copy
-		if rows[i].Name == string(name) {
-			return rows[i]
-		}
-	}
-	return Row{}
+	return table().byName[string(name)]
 }
 
 // Rows returns all rows in the order of the table. The rows without a headline are phrases.
-func Rows() []Row { return slices.Clone(table()) }
+func Rows() []Row { return slices.Clone(table().rows) }
 
 //go:embed table.txt
 var source string
 
-var table = sync.OnceValue(func() []Row { return parse(source) })
+var table = sync.OnceValue(func() parsedTable { return newParsedTable(source) })
+
+// parsedTable holds the rows of table.txt, and an index of them.
+type parsedTable struct {
+	rows   []Row
+	byName map[string]Row
+}
+
+func newParsedTable(source string) parsedTable {
+	rows := parse(source)
+	byName := make(map[string]Row, len(rows))
+	for _, row := range rows {
+		byName[row.Name] = row
+	}
+	return parsedTable{rows: rows, byName: byName}
+}
 
 // parse parses table.txt. It panics if the table is malformed, because the table is part of the
 // program.
@@ -122,6 +135,9 @@ func parse(source string) []Row {
 		target := r.Fields()[field]
 		if target == nil {
 			panic(fmt.Sprintf("table.txt: row %q has the unknown field %q", r.Name, field))
+		}
+		if !strings.Contains(text, "{") {
+			target.literal = text
 		}
 		name := r.Name
 		target.Template = sync.OnceValue(func() *template.Template {
