@@ -47,7 +47,7 @@ func probe(t *testing.T, source string) []byte {
 		t.Fatal(err)
 	}
 	var errs bytes.Buffer
-	run := exec.Command("go", "run", "-trimpath", "-buildvcs=false", "-overlay", overlay, "./cmd/probe")
+	run := exec.Command("go", "run", "-trimpath", "-buildvcs=false", rig.UnoptimizedFlag, "-overlay", overlay, "./cmd/probe")
 	run.Dir, run.Stderr = source, &errs
 	out, err := run.Output()
 	if err != nil {

@@ -92,10 +92,15 @@ var releaseVersions = map[string]string{
 	LastRelease:   "0.0.0~git20270104054111.c19557cb7ae2",
 }
 
+// UnoptimizedFlag makes "go build" compile this module's packages without optimizations, which
+// saves about a third of the time. It suits a program that a test runs only briefly.
+const UnoptimizedFlag = "-gcflags=scomconnector/...=-N -l -dwarf=false"
+
 // BuildCommit builds the program of a commit from git's history.
-func BuildCommit(t testing.TB, commit string) string {
+func BuildCommit(t testing.TB, commit string, flags ...string) string {
 	t.Helper()
-	return BuildSource(t, CheckOut(t, commit), "-ldflags=-s -X main.version="+cmp.Or(releaseVersions[commit], "dev"))
+	version := "-ldflags=-s -X main.version=" + cmp.Or(releaseVersions[commit], "dev")
+	return BuildSource(t, CheckOut(t, commit), append([]string{version}, flags...)...)
 }
 
 // CheckOut writes the files of a commit to a temporary folder, and returns that folder.
@@ -129,11 +134,11 @@ func BuildSource(t testing.TB, source string, flags ...string) string {
 }
 
 // ReleasedProgram returns the path of a release's program. It is built from git's history, once for
-// all packages of a test run.
+// all packages of a test run. It is not optimized, so benchmarks use BuildCommit.
 func ReleasedProgram(t testing.TB, commit string) string {
 	t.Helper()
 	return SharedPath(t, "scomconnector-"+commit, func(path string) {
-		if err := os.Rename(BuildCommit(t, commit), path); err != nil {
+		if err := os.Rename(BuildCommit(t, commit, UnoptimizedFlag), path); err != nil {
 			t.Fatal(err)
 		}
 	})
