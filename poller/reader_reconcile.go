@@ -120,10 +120,13 @@ func newReconciler(
 	// Decide whether a first pass is needed, and how soon. It counts the skipped alerts, and finds
 	// alerts that are in maintenance mode or need reminders. It also stores missing baselines (the
 	// last known states of unsent alerts), which must happen before those alerts change.
+	// If hosts matter, the previous pipeline may have excluded alerts by a guessed host, because it
+	// lacked SCOM's list of computers.
 	skipsOpenAlerts := !pos.Started && cfg.FirstStart == FirstStartNow
-	c.passWanted = skipsOpenAlerts || pos.Floor != 0 || cfg.UsesMaintenance ||
+	c.passWanted = skipsOpenAlerts || pos.Floor != 0 || cfg.UsesMaintenance || cfg.UsesHost ||
 		cfg.LifeCycle.InterruptsPeople || cfg.RemindInterval > 0 || !merged.IsZero()
-	needsEarlyPass := cfg.UsesMaintenance || cfg.HasGroups || cfg.LifeCycle.InterruptsPeople || cfg.RemindInterval > 0
+	needsEarlyPass := cfg.UsesMaintenance || cfg.UsesHost || cfg.HasGroups ||
+		cfg.LifeCycle.InterruptsPeople || cfg.RemindInterval > 0
 	sendsSkipped := pos.Floor != 0 && cfg.SendSkipped
 	resumesAtOnce := pos.Started && needsEarlyPass
 	if skipsOpenAlerts || sendsSkipped || resumesAtOnce || p.firing.isIncomplete() {

@@ -3,6 +3,7 @@ package convergence
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cause "scomconnector/poller/alert"
@@ -137,5 +138,39 @@ func TestADeadServerReachesItsGroupAfterALateQueryForWatchers(t *testing.T) {
 				s.expect(to, dead, "open close")
 			})
 		}
+	}
+}
+
+// While SCOM's list of computers is unreadable, the Filter excludes a named instance's alert by its
+// guessed host. The next leader has never seen the list fail, and must still send that alert.
+func TestAnAlertWithAGuessedHostIsEvaluatedAgainAfterARestart(t *testing.T) {
+	for _, kind := range []*dialect{lam, pagerDuty} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t, 0)
+			to := destination{
+				receiver: s.newReceiver(kind.name, kind),
+				name:     kind.name,
+				filter:   filter{"host endsWith '.emea.contoso.com'", inEMEA},
+			}
+			if kind.vendor != nil {
+				to.sending = *kind.vendor
+			}
+			s.install(1, config{reconcile: never, destinations: []destination{to}})
+			defer s.close()
+			s.setConsole(scomtest.Faults{Status: 500, Path: scomtest.ComputersPath})
+			s.start(s.nodes[0])
+			s.pass(moment)
+
+			database := s.raiseAs(ofInstance, scomtest.Alert{PrincipalName: app2, Severity: scomtest.Error})
+			s.pass(5 * time.Minute)
+			s.delivered() // moves the cursor, so that the next leader's polls do not return the first alert
+			s.expect(to, database, "")
+
+			s.kill(s.nodes[0])
+			s.setConsole(scomtest.Faults{})
+			s.start(s.nodes[0])
+			s.pass(moment)
+			s.expect(to, database, "open")
+		})
 	}
 }
