@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/stored"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
@@ -109,20 +110,29 @@ func (f frozenFact) freeze(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	f.afterPast(t, t.TempDir(), func(v *vendorSite) {
-		found := false
-		err := filepath.WalkDir(v.dataDir, func(file string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() {
-				return err
-			}
-			content, err := os.ReadFile(file)
-			found = found || bytes.Contains(content, []byte(f.stored))
-			return err
-		})
-		if err != nil || !found {
-			v.t.Fatalf("the folder lacks %q: %v", f.stored, err)
+		if !v.hasStored(f.stored) {
+			v.t.Fatalf("the folder lacks %q", f.stored)
 		}
 		zipFolder(v.t, v.dataDir, path)
 	})
+}
+
+// hasStored reports whether any file in the node's data folder contains the text.
+func (w *world) hasStored(text string) bool {
+	w.t.Helper()
+	found := false
+	err := filepath.WalkDir(w.dataDir, func(file string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(file)
+		found = found || bytes.Contains(content, []byte(text))
+		return err
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return found
 }
 
 func (w *world) untilMinute(n int) { w.pass(time.Until(frozenMinute(n))) }
@@ -212,12 +222,13 @@ var frozenReplay = frozenFact{
 	},
 }
 
-// An unchanged Filter is not taken for a new one, which would have all open alerts read although reconciles are off.
+// An unchanged Filter is not taken for a new one. A destination with Computers reads the open
+// alerts at each start anyway, so only the stored flag shows the difference.
 var frozenSelection = frozenFact{
 	name:       "selection",
 	stored:     "flag:selection-",
 	site:       site{settings: `"ReconcileMinutes": 0,`},
-	serviceNow: true, // a pager reconciles at each start anyway
+	serviceNow: true,
 	keys:       `"Filter": "owner != 'lab'", "Computers": ["sql07.contoso.com", "sql08.contoso.com"],`,
 	past: func(v *vendorSite) {
 		v.raiseFrozen(scomtest.Alert{}, 1, 2)
@@ -225,12 +236,13 @@ var frozenSelection = frozenFact{
 		v.raiseFrozen(scomtest.Alert{}, 3)
 	},
 	effect: func(v *vendorSite) {
-		v.group.StepClock(-40 * time.Minute) // only a reconcile would notice a close behind the cursor
-		v.group.SetState(frozenID(1), scomtest.Closed, onCall)
-		v.group.StepClock(40 * time.Minute)
+		v.consoles[0].SetFaults(scomtest.Faults{Status: 503}) // or the flag would soon be cleared
 		v.start("primary")
-		v.pass(5 * time.Minute)
-		v.sees("the start", "open open open")
+		v.pass(time.Minute)
+		v.stop("primary")
+		if v.hasStored(stored.FlagNewFilter) {
+			v.t.Errorf("the node has stored %q, although its settings are unchanged", stored.FlagNewFilter)
+		}
 	},
 }
 
