@@ -69,6 +69,7 @@ func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() 
 	publicKeyCall.Serve(c.Peers, c.servePublicKey)
 	hasSecretCall.Serve(c.Peers, c.serveHasSecret)
 	storeCall.Serve(c.Peers, c.serveStore)
+	appliedIndexCall.Serve(c.Peers, c.serveAppliedIndex)
 	return a
 }
 

@@ -18,7 +18,10 @@ import (
 // their data readable for older releases.
 type Stores struct{ Cluster }
 
-const storeCall rpc.Call[storeRequest, v1.MemberStore] = "store"
+const (
+	storeCall        rpc.Call[storeRequest, v1.MemberStore] = "store"
+	appliedIndexCall rpc.Call[rpc.None, uint64]             = "applied index"
+)
 
 type storeRequest struct {
 	Store storeOptions `json:"store,omitzero"`
@@ -51,6 +54,7 @@ func (s Stores) Compatibility(ctx context.Context, release string) v1.Compatibil
 // would otherwise stay as long as their cursors.
 func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
 	s.queryMembers(ctx, storeOptions{Pause: true}) // first, or the next delivery would undo the downgrade
+	s.catchUpWithLeader(ctx)
 	if s.State.NeedsDowngrade() {
 		if err := proposalError(s.Propose(ctx, state.Downgrade{})); err != nil {
 			return v1.Compatibility{}, err
@@ -76,6 +80,21 @@ func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
 		awaitBriefly(ctx, func() bool { return len(s.State.SendRequests(p.Name)) == 0 })
 	}
 	return s.queryMembers(ctx, storeOptions{Compact: true, Applied: s.Health().Applied}), nil
+}
+
+// catchUpWithLeader waits briefly until this node has applied all that the leader has, because
+// Compact decides from this node's state what to drop. It returns at once if the leader cannot be
+// asked, as with release 0.6.0. upgrade-check then reports whatever Compact has missed.
+func (s Stores) catchUpWithLeader(ctx context.Context) {
+	leaderIndex, err := appliedIndexCall.RequestFromLeader(ctx, s.Peers, rpc.None{})
+	if err != nil {
+		return
+	}
+	awaitBriefly(ctx, func() bool { return s.Health().Applied >= leaderIndex })
+}
+
+func (c Cluster) serveAppliedIndex(context.Context, rpc.None) (uint64, error) {
+	return c.Health().Applied, nil
 }
 
 func (s Stores) dropEndedMutes(ctx context.Context) error {
