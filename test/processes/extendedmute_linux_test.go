@@ -51,9 +51,14 @@ func TestAnExtendedMuteBetweenARollingUpgradeAndTheWayBack(t *testing.T) {
 		primary.Executable = newer
 		primary.Start()
 		p.AwaitFollower(primary, next)
-		if code, found := obstacles(p, secondary, sixthRelease); code != 0 {
-			t.Errorf("with a plain mute: the obstacles are %v", found)
-		}
+		// Until the leader has heard from the restarted node, upgrade-check rightly says to wait.
+		rig.Await(t, "upgrade-check allows going back with a plain mute", time.Minute, func() bool {
+			code, found := obstacles(p, secondary, sixthRelease)
+			if len(found) > 0 && !found[compat.CauseUnknown] {
+				t.Fatalf("with a plain mute: the obstacles are %v", found)
+			}
+			return code == 0
+		})
 
 		s.extendedMutePreventsGoingBackUntilForgotten(primary, secondary)
 		rollBy(p, older, newer, "--to", sixthRelease)
