@@ -54,7 +54,7 @@ type reconciler struct {
 	handledMerge   time.Time       // time of the last merge of two nodes' states that was handled
 	handledMutes   muteStamp       // state of the mutes when they last triggered a pass
 	lastPassAt     time.Time       // when the last pass began
-	// passWanted is set if one pass must run even if the settings disable reconciles.
+	// passWanted is set if a pass must complete even if the settings disable reconciles.
 	passWanted bool
 	// passRequired is set if the destination may be missing changes that only a pass finds. Until a
 	// pass completes, polls do not prove that the destination is current.
@@ -270,7 +270,6 @@ func (c *reconciler) scheduleNext(pause time.Duration) (complete bool) {
 		c.nextQueryAt = time.Now().Add(c.interval())
 	case c.pass.nextPart == len(c.parts) && len(c.pass.missing) == 0:
 		c.pass = nil
-		c.passWanted = c.passRequired
 		complete = true
 	}
 	return complete

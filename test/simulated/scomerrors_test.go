@@ -130,3 +130,25 @@ func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
 		w.wantFinding("after one more failure", "")
 	})
 }
+
+// With ReconcileMinutes 0, no regular pass follows the one at the start. So that one must be
+// repeated until it has read all open alerts, or its warnings would stay for ever.
+func TestAnIncompleteFirstPassIsRepeatedAlthoughReconcilesAreOff(t *testing.T) {
+	byHost := strings.Replace(hook, `"Type"`, `"Computers": ["*.corp"], "FirstStart": "open", "Type"`, 1)
+	inWorld(t, site{settings: `"ReconcileMinutes": 0,` + byHost}, func(w *world) {
+		defer w.openHook().Close()
+		w.printerFails()
+		w.wantFinding("at first", "")
+
+		w.consoles[0].SetFaults(scomtest.Faults{FailsCriteria: "ResolutionState <> '255'"})
+		w.crashAndStart("primary")
+		w.pass(3 * time.Minute)
+		w.consoles[0].Heal()
+		w.pass(15 * time.Minute)
+
+		w.wantFinding("after the repair", "")
+		if warnings := w.status("primary").Warnings; strings.Contains(strings.Join(warnings, "\n"), "SCOM does not show") {
+			w.t.Errorf("got %q, want no warning about unread alerts", warnings)
+		}
+	})
+}
