@@ -203,7 +203,7 @@ func agentsHint(err error) error {
 	case is && rejection.Status == http.StatusNotFound:
 		return hintedError{
 			err:  err,
-			hint: "--url must name an SDK gateway of this release; a SCOM web console cannot manage agents",
+			hint: "--url must name an SDK gateway; a SCOM web console cannot manage agents",
 		}
 	case is:
 		return hintedError{err: err, hint: "`scomconnector gateway --help` says what the SDK gateway needs"}

@@ -62,7 +62,7 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
 		if result.Tried > 0 || result.Events != nil {
 			printSimulation(t, result, p.name, false)
 		}
-		p.printMessages(t, result, slices.ContainsFunc(next.AlertPipelines(), origins.HasNewMessages))
+		p.printMessages(t, result)
 		printMoves(t.out, result.Moves)
 		p.movesPrinted = true
 	}

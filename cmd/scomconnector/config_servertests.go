@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"scomconnector/api/client"
@@ -22,8 +21,6 @@ func (n *nodeClient) testServers(t terminal, text []byte, force bool) ([]v1.Serv
 	results, err := n.TestSettings(context.Background(), text)
 	switch apiErr, failed := errors.AsType[*client.Error](err); {
 	case !failed:
-	case apiErr.Code == http.StatusNotFound, apiErr.Code == http.StatusMethodNotAllowed:
-		results = []v1.ServerTest{{Result: v1.NotTested, Text: "this node runs an earlier release"}}
 	case apiErr.Code/100 == 4:
 		return nil, err
 	default:

@@ -21,8 +21,7 @@ func (n *nodeClient) rejectWitness() error {
 
 // previewAndWarn returns the node's preview of a settings text, and prints its warnings.
 func (n *nodeClient) previewAndWarn(t terminal, text []byte) v1.SettingsPreview {
-	// Ignore errors. Earlier releases have no preview, and the command's own request reports other
-	// errors.
+	// Ignore errors. The command's own request reports them.
 	preview, _ := n.PreviewSettings(context.Background(), text, 0)
 	for _, w := range preview.Warnings {
 		fmt.Fprintln(t.err, "warning:", v1.OneLine(w))
@@ -53,8 +52,7 @@ func (p *settingsChange) printWarnings(t terminal) {
 
 // newReceiverWarnings returns warnings about existing secrets that the change would send to other
 // hosts or proxies. It queries the node, which can compare the actual secrets. With only the read
-// token, or with an earlier release, it compares the references to the secrets, and treats all
-// plain: secrets as equal.
+// token, it compares the references to the secrets, and treats all plain: secrets as equal.
 func (p *settingsChange) newReceiverWarnings() (warnings []string) {
 	if preview, err := p.node.PreviewSettings(context.Background(), p.text, p.rollbackVersion); err == nil {
 		return preview.Warnings

@@ -15,7 +15,6 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/settings/compat"
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/kit/human"
 )
@@ -81,11 +80,9 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 	if err := a.promptForMissingKeys(t, n, typ); err != nil {
 		return err
 	}
-	if err := a.offerToDisableAlarms(t, n, name); err != nil {
-		return err
-	}
-	if err := a.setReminders(t, n, typ); err != nil {
-		return err
+	a.offerToDisableAlarms(t, n, name)
+	if minutes := a.entry.ProposedReminders(); minutes != "" {
+		a.entry.Set(settings.RemindKey, minutes)
 	}
 
 	change := &settingsChange{
@@ -274,8 +271,7 @@ func (a *destinationAdder) readAndSealSecret(t terminal, n *nodeClient, key stri
 	}
 
 	// A key is usually pasted, so it is not typed a second time, as a password is. With --yes the
-	// prompt always comes twice, because scripts that drive a terminal expect that from earlier
-	// releases.
+	// prompt always comes twice, because scripts that drive a terminal expect that.
 	secret, err := secretInput{
 		key:       key,
 		prompt:    "Enter the " + a.entry.Label(key),
@@ -290,65 +286,16 @@ func (a *destinationAdder) readAndSealSecret(t terminal, n *nodeClient, key stri
 }
 
 // offerToDisableAlarms offers to turn off the connector's own alarms for a new pager, if an earlier
-// one of the same type already gets them. It does nothing if the user has set that key, or if a
-// member's release would reject it.
-func (a *destinationAdder) offerToDisableAlarms(t terminal, n *nodeClient, name string) error {
+// one of the same type already gets them. It does nothing if the user has set that key.
+func (a *destinationAdder) offerToDisableAlarms(t terminal, n *nodeClient, name string) {
 	first := a.entry.EarlierPagerWithAlarms()
 	if first == "" {
-		return nil
-	}
-	s, err := n.Status(context.Background())
-	if err != nil {
-		return err
-	}
-	if slices.ContainsFunc(s.Members, rejectsKey(settings.AlarmsKey)) {
-		return nil
+		return
 	}
 	question := fmt.Sprintf("Destination %s already gets the connector's own alarms, such as an outage of SCOM or of another destination.\n"+
 		"Turn those alarms off for %s?", v1.OneLine(first), v1.OneLine(name))
 	if n.offerStep(t, question, false) {
 		a.entry.Set(settings.AlarmsKey, "false")
-	}
-	return nil
-}
-
-// setReminders sets the RemindMinutes that is recommended for the type, if any. It leaves the key
-// alone if the user has set it, or if a member's release would reject it.
-func (a *destinationAdder) setReminders(t terminal, n *nodeClient, typ string) error {
-	minutes := a.entry.ProposedReminders()
-	if minutes == "" {
-		return nil
-	}
-	s, err := n.Status(context.Background())
-	if err != nil {
-		return err
-	}
-	if i := slices.IndexFunc(s.Members, rejectsReminders(typ)); i >= 0 {
-		fmt.Fprintf(t.err, "warning: %s runs a release without reminders for %s. "+
-			"Once all nodes are upgraded, add \"%s\": %s with scomconnector config edit.\n",
-			v1.OneLine(s.Members[i].Node), typ, settings.RemindKey, minutes)
-		return nil
-	}
-	a.entry.Set(settings.RemindKey, minutes)
-	return nil
-}
-
-// rejectsReminders returns a predicate that reports whether a member's release rejects
-// RemindMinutes for this type of destination.
-func rejectsReminders(typ string) func(v1.Member) bool {
-	return func(m v1.Member) bool {
-		release, earlier := compat.Find(m.Version)
-		return earlier && !release.AcceptsReminders(typ)
-	}
-}
-
-// rejectsKey returns a predicate that reports whether a member's release rejects this key in a
-// destination's entry.
-func rejectsKey(key string) func(v1.Member) bool {
-	return func(m v1.Member) bool {
-		release, earlier := compat.Find(m.Version)
-		_, knowsKey := release.Settings["Destinations[]."+key]
-		return earlier && !knowsKey
 	}
 }
 

@@ -66,7 +66,7 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 		return err
 	}
 	mutes, err := n.Mutes(context.Background())
-	if err != nil && !isNotFound(err) { // an earlier release has no mutes
+	if err != nil {
 		return err
 	}
 	change.diff.Notes = slices.Concat(change.diff.Notes, notesOnAlertsLeft(destination.Name, status),
@@ -84,7 +84,7 @@ func notesOnAlertsLeft(name string, status v1.Status) []string {
 		}
 
 		switch {
-		case pipeline.Open == nil: // not counted, for example by an earlier release
+		case pipeline.Open == nil: // not counted
 		case *pipeline.Open == 0:
 			notes = append(notes, "no alert is open at "+name)
 		default:

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,17 +18,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/api"
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/system/logging"
 	"scomconnector/test/freeport"
 )
 
 // scene is a node with a real API whose cluster is made up. It is an api.Leadership that does what it is asked at once.
 type scene struct {
-	mu     sync.Mutex // guards what follows
-	status v1.Status
-	err    error // of whatever it is asked for
-	closes sceneCloses
+	mu       sync.Mutex // guards what follows
+	status   v1.Status
+	err      error // of whatever it is asked for
+	closes   sceneCloses
+	settings sceneSettings
 }
 
 var sceneTime = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -45,23 +49,25 @@ func scenes(t *testing.T, gone string) string {
 			status: pairStatus(srv.URL, gone),
 			err:    &api.HintedError{Err: fmt.Errorf("%w: secondary is 40 entries behind", api.ErrNodeUnfit), Hint: "wait until it has caught up, or stop primary"},
 		},
-		"noleader":   {status: loneStatus(gone), err: fmt.Errorf("%w: none for 10 s", api.ErrNoLeader)},
-		"alive":      {status: loneStatus(srv.URL + "/pair")},
-		"told":       {status: loneStatus(srv.URL + "/standby")},
-		"standby":    {status: standbyStatus(srv.URL, gone)},
-		"impossible": {status: impossibleStatus(gone)},
-		"lone":       {status: loneStatus(gone)},
-		"calm":       {status: calmStatus(gone)},
-		"whole":      {status: wholeStatus(srv.URL)},
-		"lost":       {status: calmStatus(gone), err: fmt.Errorf("%w: primary is back", api.ErrLeaderAlive)},
-		"closing":    {status: pairStatus(srv.URL, gone), closes: closingScene()},
-		"away":       {status: awayStatus(srv.URL, gone), closes: sceneCloses{events: awayStatus("", "").Parked.Newest}},
-		"refusing":   {status: pairStatus(srv.URL, gone), closes: closingScene()},
+		"noleader":      {status: loneStatus(gone), err: fmt.Errorf("%w: none for 10 s", api.ErrNoLeader)},
+		"alive":         {status: loneStatus(srv.URL + "/pair")},
+		"told":          {status: loneStatus(srv.URL + "/standby")},
+		"standby":       {status: standbyStatus(srv.URL, gone)},
+		"impossible":    {status: impossibleStatus(gone)},
+		"lone":          {status: loneStatus(gone)},
+		"calm":          {status: calmStatus(gone)},
+		"whole":         {status: wholeStatus(srv.URL)},
+		"outdated":      {status: outdatedStatus(srv.URL)},
+		"misconfigured": {status: wholeStatus(srv.URL), settings: sceneSettings{filter: "colour == 1"}},
+		"lost":          {status: calmStatus(gone), err: fmt.Errorf("%w: primary is back", api.ErrLeaderAlive)},
+		"closing":       {status: pairStatus(srv.URL, gone), closes: closingScene()},
+		"away":          {status: awayStatus(srv.URL, gone), closes: sceneCloses{events: awayStatus("", "").Parked.Newest}},
+		"refusing":      {status: pairStatus(srv.URL, gone), closes: closingScene()},
 	} {
 		deps := api.Deps{
 			Status: s.now, ReadinessProblems: func() []string { return nil }, IsLeader: func() bool { now := s.now(); return now.Leader == now.Node },
 			Gatherer: prometheus.NewRegistry(), Leadership: s, Closes: &s.closes, Parked: &s.closes, Cursors: s, Actions: trying{scene: s},
-			HostNames: func() []string { return nil }, Log: hclog.NewNullLogger(), LogLevels: quiet(t), Settings: sceneStores{}, Stores: sceneStores{},
+			HostNames: func() []string { return nil }, Log: hclog.NewNullLogger(), LogLevels: quiet(t), Settings: s.settings,
 		}
 		h := sync.OnceValue(func() http.Handler { return http.StripPrefix("/"+name, api.New(api.Config{}, deps)) }) // most tests ask for none
 		mux.HandleFunc("/"+name+"/", func(w http.ResponseWriter, r *http.Request) { h().ServeHTTP(w, r) })
@@ -82,7 +88,14 @@ func quiet(t *testing.T) *logging.Log {
 func (s *scene) now() v1.Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.status
+
+	// A node derives these parts from the rest of its status.
+	status := s.status
+	status.Members = slices.Clone(status.Members)
+	status.Destinations = health.EvaluateDestinations(&status)
+	status.Verdict.Headline = cmp.Or(status.Verdict.Headline, status.Verdict.Text)
+	safety.MarkSafeToStop(&status)
+	return status
 }
 
 func (s *scene) SetMaintenance(_ context.Context, o v1.MaintenanceOrder, _ string) (v1.Leadership, error) {
@@ -92,7 +105,11 @@ func (s *scene) SetMaintenance(_ context.Context, o v1.MaintenanceOrder, _ strin
 	if o.Action == "leave" {
 		return v1.Leadership{Leader: s.now().Leader}, nil
 	}
-	return v1.Leadership{Leader: other(o.Node), Maintenance: []string{o.Node}}, nil
+	leadership := v1.Leadership{Leader: other(o.Node), Maintenance: []string{o.Node}}
+	if member, _ := v1.FindMember(s.now().Members, o.Node); member.WhyUnsafe != "" {
+		leadership.Warning = safety.StopWarning(member.Node, member.WhyUnsafe)
+	}
+	return leadership, nil
 }
 
 func other(node string) string {
@@ -300,3 +317,10 @@ type trying struct {
 }
 
 func (t trying) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) { return t.scene.Try(ctx, o) }
+
+// outdatedStatus is wholeStatus with a leader that is two releases behind.
+func outdatedStatus(url string) v1.Status {
+	s := wholeStatus(url)
+	s.Members[0].Version = "0.6.0"
+	return s
+}

@@ -75,7 +75,7 @@ func commands() []command {
 		completionCommand, migrateCommand,
 		statusCommand, muteCommand, configCommand, destinationCommand, simulateCommand, membersCommand, maintenanceCommand,
 		transferCommand, takeoverCommand,
-		upgradeCommand, compactCommand, logsCommand, logLevelCommand,
+		upgradeCommand, logsCommand, logLevelCommand,
 		traceCommand, sendCommand, tryCommand, parkedCommand, outboxCommand, cursorsCommand, reconcileCommand,
 		agentsCommand, agentCertCommand,
 	}

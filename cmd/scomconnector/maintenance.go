@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 
-	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -50,7 +49,7 @@ exit code: 0 once another node is the leader and the cluster has recorded it; 1 
 }
 
 func showMaintenance(t terminal, n *nodeClient, _ string) error {
-	status, err := fetchEvaluatedStatus(n)
+	status, err := n.Status(context.Background())
 	if err != nil {
 		return err
 	}
@@ -85,7 +84,7 @@ func maintenanceSentence(nodes []string) string {
 
 func changeMaintenance(fs *flag.FlagSet, request *v1.MaintenanceOrder) action {
 	return changeCommand(fs, func(t terminal, n *nodeClient, target string) error {
-		status, err := fetchEvaluatedStatus(n)
+		status, err := n.Status(context.Background())
 		if err != nil {
 			return err
 		}
@@ -99,11 +98,6 @@ func changeMaintenance(fs *flag.FlagSet, request *v1.MaintenanceOrder) action {
 		leadership, err := n.Maintain(context.Background(), *request)
 		if err != nil {
 			return err
-		}
-		// A node of an earlier release, which reports no Host, does not check whether the member is
-		// safe to stop.
-		if request.Action == "enter" && member.Host == "" && member.WhyUnsafe != "" {
-			leadership.Warning = cmp.Or(leadership.Warning, safety.StopWarning(member.Node, member.WhyUnsafe))
 		}
 		defer printStopWarning(t, leadership)
 

@@ -138,14 +138,10 @@ func (f *muteFlags) request(now time.Time) (request v1.MuteOrder, err error) {
 	return request, nil
 }
 
-// parseAtEnd parses --at-end. It returns "" for "all", because a node of release 0.6.0 rejects the
-// field.
 func parseAtEnd(text string) (v1.AtEnd, error) {
-	switch v1.AtEnd(strings.ToLower(text)) {
-	case "", v1.AtEndAll:
-		return "", nil
-	case v1.AtEndMonitors:
-		return v1.AtEndMonitors, nil
+	switch atEnd := v1.AtEnd(strings.ToLower(text)); atEnd {
+	case "", v1.AtEndAll, v1.AtEndMonitors:
+		return atEnd, nil
 	}
 	return "", fmt.Errorf("--at-end %q: expected all or monitors", clip(text, 60))
 }
@@ -178,7 +174,7 @@ func addMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
 
 	m, err := n.Mute(context.Background(), request)
 	if err != nil {
-		return explainOldNode(n, err)
+		return err
 	}
 	printMuteWarning(t, m)
 	return n.printResult(t,
@@ -188,7 +184,7 @@ func addMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
 func confirmMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
 	preview, err := n.PreviewMute(context.Background(), request)
 	if err != nil {
-		return explainOldNode(n, err)
+		return err
 	}
 
 	if !n.json {
@@ -235,20 +231,4 @@ func printMutePreview(w io.Writer, preview v1.MutePreview, now time.Time) {
 		fmt.Fprintf(w, "and %s more\n", human.Number(more))
 	}
 	fmt.Fprintln(w)
-}
-
-// explainOldNode replaces the error of a node whose release cannot serve the request. It returns any
-// other error unchanged.
-func explainOldNode(n *nodeClient, err error) error {
-	if !isNotFound(err) {
-		return err
-	}
-	s, err := n.Status(context.Background())
-	if err != nil {
-		return err
-	}
-	return hintedError{
-		err:  fmt.Errorf("%s runs %s, which has no mutes", s.Node, s.Version),
-		hint: "finish the upgrade of all members first; scomconnector members shows their versions",
-	}
 }

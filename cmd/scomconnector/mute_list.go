@@ -21,9 +21,6 @@ const mutedAlertsAdvice = "Alerts of rules do not close themselves. To keep an a
 // newest state only from a leader.
 func fetchMutes(t terminal, n *nodeClient) ([]v1.Mute, error) {
 	all, err := n.Mutes(context.Background())
-	if isNotFound(err) {
-		return nil, explainOldNode(n, err)
-	}
 	if s, statusErr := n.Status(context.Background()); statusErr == nil && s.Leader == "" {
 		fmt.Fprintln(t.err, "warning: there is no leader, so this node may not know all mutes")
 	}

@@ -84,36 +84,3 @@ func TestAScriptsMuteReadsNoAlertsAndPrintsTheNodesWarning(t *testing.T) {
 		}
 	}
 }
-
-func TestMuteNamesANodeThatRejectsTheObject(t *testing.T) {
-	old := http.NewServeMux()
-	old.HandleFunc("/api/v1/status", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, `{"node": "secondary", "version": "0.6.0"}`)
-	})
-	old.HandleFunc("POST /api/v1/mutes/preview", func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusBadRequest)
-		fmt.Fprint(w, `{"error": "the body must be a JSON object as in openapi.yaml, such as {}: json: unknown field \"object\""}`)
-	})
-	server := httptest.NewServer(old)
-	defer server.Close()
-
-	_, errs, code := typed("", append(words("mute --object C: --for 8h"), "--url", server.URL)...)
-	if code != exitFail || !strings.Contains(errs, "secondary runs 0.6.0, which knows neither --object") {
-		t.Errorf("got %d and %q", code, errs)
-	}
-}
-
-func TestMuteNamesANodeWithAnEarlierRelease(t *testing.T) {
-	old := http.NewServeMux()
-	old.HandleFunc("/api/v1/status", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, `{"node": "secondary", "version": "0.5.0"}`)
-	})
-	server := httptest.NewServer(old)
-	defer server.Close()
-	for _, line := range []string{"mute --host web01 --for 8h", "mute --host web01 --for 8h --yes --json", "mute list", "mute remove 1a2b3c4d"} {
-		_, errs, code := typed("", append(words(line), "--url", server.URL)...)
-		if code != exitFail || !strings.Contains(errs, "secondary runs 0.5.0, which has no mutes") {
-			t.Errorf("%s: got %d and %q", line, code, errs)
-		}
-	}
-}

@@ -168,7 +168,7 @@ func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
 	case err != nil:
 		problems = append(problems, err.Error())
 	default:
-		text = settings.AsUTF8(text) // the text becomes the cluster's copy, and older nodes read only UTF-8
+		text = settings.AsUTF8(text) // the text becomes the cluster's copy, which is stored as UTF-8
 		opts.ClusterText = text
 		if _, faults := settings.ParseCluster(paths.cluster,
 			text, settings.Options{Dir: filepath.Dir(paths.node)}); len(faults) > 0 {

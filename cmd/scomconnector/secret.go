@@ -55,8 +55,8 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 			},
 		},
 	},
-	notes: `If a node has no secret.key, run secret keygen there, and repeat secret set. Also repeat it if the standby was unreachable or
-ran an earlier release. If it warns that a ProxyUrl keeps the old password, set that key too, with the whole address.
+	notes: `If a node has no secret.key, run secret keygen there, and repeat secret set. Also repeat it if the standby was unreachable.
+If it warns that a ProxyUrl keeps the old password, set that key too, with the whole address.
 Before you pipe a secret in Windows PowerShell 5.1, set $OutputEncoding = [Text.Encoding]::UTF8, or letters outside ASCII
 become question marks.
 

@@ -104,7 +104,7 @@ func otherKeyHolders(n *nodeClient) ([]v1.MemberKey, error) {
 		case m.Unanswered != "":
 			return nil, hintedError{
 				err:  fmt.Errorf("the key of %s is unknown (%s)", m.Node, m.Unanswered),
-				hint: "start, upgrade, replace or remove that node, and repeat this command",
+				hint: "start, replace or remove that node, and repeat this command",
 			}
 		case m.Fault != "":
 			return nil, hintedError{

@@ -103,7 +103,7 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	// The preview lacks the changed receivers if it has failed, or comes from an earlier release.
+	// The preview lacks the changed receivers if it has failed.
 	if !n.json && len(preview.Moves) == 0 {
 		printMoves(t.out, result.Moves)
 	}
@@ -142,9 +142,6 @@ func planProxies(t terminal, n *nodeClient, text []byte, changed []settings.Secr
 	}
 	plan := accountProxies{key: changed[i].Key}
 	all, err := n.ProxyPasswords(context.Background(), v1.ProxyPasswordOrder{Key: plan.key})
-	if isNotFound(err) { // an earlier release; its preview warns that the two passwords differ
-		return plan, nil
-	}
 	if err != nil {
 		return plan, err
 	}
@@ -195,12 +192,6 @@ func (a accountProxies) setPassword(n *nodeClient, sealed string) error {
 // the command on a node or over HTTPS.
 func fetchRecipients(t terminal, n *nodeClient) (recipients []age.Recipient, nodes []string, err error) {
 	members, err := n.PublicKeys(context.Background())
-	if isNotFound(err) {
-		return nil, nil, hintedError{
-			err:  errors.New("this node runs an earlier release, which has no secret set"),
-			hint: "upgrade it, or name an upgraded node with --url",
-		}
-	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -237,13 +228,13 @@ func fetchRecipients(t terminal, n *nodeClient) (recipients []age.Recipient, nod
 	if len(recipients) == 0 {
 		return nil, nil, hintedError{
 			err:  fmt.Errorf("nothing was changed:\n%s", strings.Join(unreachable, "\n")),
-			hint: "start or upgrade the Primary or the Secondary, and repeat this command",
+			hint: "start the Primary or the Secondary, and repeat this command",
 		}
 	}
 	for _, s := range unreachable {
 		fmt.Fprintf(t.err,
 			"warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready for failover: "+
-				"run scomconnector secret set once it is reachable and upgraded. A node that is not installed yet gets that key from its join file.\n",
+				"run scomconnector secret set once it is reachable. A node that is not installed yet gets that key from its join file.\n",
 			v1.OneLine(s), settings.SecretKeyFileName, v1.OneLine(nodes[0]))
 	}
 	return recipients, nodes, nil

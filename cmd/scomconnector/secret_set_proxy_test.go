@@ -3,8 +3,6 @@ package main
 import (
 	"fmt"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"path/filepath"
 	"regexp"
@@ -87,24 +85,4 @@ func TestANewPasswordAlsoGoesIntoTheProxiesOfItsAccount(t *testing.T) {
 		return strings.Contains(warnings, "ScomServers[0].Password and Destinations[3].ProxyUrl have different passwords") &&
 			!strings.Contains(warnings, "ScomServers[0].Password and Destinations[0]")
 	})
-}
-
-func TestAnEarlierReleaseStillTakesANewScomPassword(t *testing.T) {
-	t.Parallel()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/api/v1/config":
-			fmt.Fprint(w, `{"version": 1, "text": "{\"ScomServers\": [{\"ScomAddressHost\": \"s\", \"UserId\": \"u\", \"Password\": \"file:p\"}]}"}`)
-		case "/api/v1/config/public-keys":
-			fmt.Fprint(w, `{"members": [{"node": "primary", "publicKey": "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"}]}`)
-		case "/api/v1/config/proxy-passwords":
-			http.NotFound(w, r)
-		default:
-			fmt.Fprint(w, `{}`)
-		}
-	}))
-	defer s.Close()
-	if out, errs, code := typed("word", "secret", "set", "ScomServers[0].Password", "--yes", "--url", s.URL); code != 0 || !strings.Contains(out, "is in use") {
-		t.Errorf("exit code %d, prints\n%s%s", code, out, errs)
-	}
 }

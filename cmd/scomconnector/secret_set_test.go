@@ -109,18 +109,14 @@ func TestSettingASecretWhileMembersDoNotTellTheirKeys(t *testing.T) {
 		errs          string
 	}{
 		{"one is away", primary + "," + secondary, 0, `^warning: the key of secondary is unknown .*out of contact.*same secret.key as primary.*secret set once`},
-		{"all are away", secondary, 1, `^error: nothing was changed:\nthe key of secondary is unknown.*\nhint: start or upgrade`},
-		{"an earlier release", "", 1, `^error: this node runs an earlier release.*\nhint: upgrade it`},
+		{"all are away", secondary, 1, `^error: nothing was changed:\nthe key of secondary is unknown.*\nhint: start the Primary`},
 	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			switch {
-			case r.URL.Path == "/api/v1/config":
+			if r.URL.Path == "/api/v1/config" {
 				fmt.Fprint(w, `{"version": 1, "text": "{}"}`)
-			case c.members == "":
-				http.NotFound(w, r)
-			default:
-				fmt.Fprintf(w, `{"members": [%s]}`, c.members)
+				return
 			}
+			fmt.Fprintf(w, `{"members": [%s]}`, c.members)
 		}))
 		_, errs, code := typed("token", "secret", "set", "AuthTokenCode", "--yes", "--url", s.URL)
 		s.Close()

@@ -6,10 +6,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
-	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -72,19 +70,7 @@ func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 		fmt.Fprintf(t.err, "warning: SyncBack has %s left to compare, so more may have ended\n",
 			human.Count(sent.Uncompared, "alert", "alerts"))
 	}
-	apiErr, isAPIErr := errors.AsType[*client.Error](err)
-	badRequest := isAPIErr && apiErr.Code == http.StatusBadRequest
 	switch {
-	case dryRun.Ended && (isNotFound(err) || badRequest):
-		return hintedError{
-			err:  errors.New("this node runs an earlier release, which has no send --ended"),
-			hint: "upgrade it, or name an upgraded node with --url",
-		}
-	case isNotFound(err):
-		return hintedError{
-			err:  errors.New("this node runs an earlier release, which has no send --open"),
-			hint: "upgrade it, or name an upgraded node with --url",
-		}
 	case err != nil:
 		return err
 	case sent.Open == 0 && sent.Ended:

@@ -67,19 +67,14 @@ func printDroppedFields(w io.Writer, d v1.SimulatedDestination) {
 	fmt.Fprintln(w, human.Wrap(v1.OneLine(text), 2, helpWidth))
 }
 
-// printMessages prints the sample messages in the preview of a change. expectsMessage is true if
-// the node should have returned one. If the output is logged, it prints only the warnings about
-// dropped fields.
-func (p *settingsChange) printMessages(t terminal, s v1.Simulation, expectsMessage bool) {
-	switch all := destinationsWithMessage(s); {
-	case len(all) == 0 && expectsMessage:
-		fmt.Fprintln(t.out,
-			"No message is shown, because a node runs an earlier release. scomconnector simulate FILE --alert ID shows one alert's event.")
-	case p.outputIsLogged:
-		for _, d := range all {
-			printDroppedFields(t.out, d)
-		}
-	default:
+// printMessages prints the sample messages in the preview of a change. If the output is logged, it
+// prints only the warnings about dropped fields.
+func (p *settingsChange) printMessages(t terminal, s v1.Simulation) {
+	if !p.outputIsLogged {
 		printMessages(t.out, s)
+		return
+	}
+	for _, d := range destinationsWithMessage(s) {
+		printDroppedFields(t.out, d)
 	}
 }

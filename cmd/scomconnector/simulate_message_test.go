@@ -37,18 +37,8 @@ func TestALogGetsTheFieldsThatGoWithoutTheMessage(t *testing.T) {
 	message := &v1.SimulatedMessage{Alert: "id", Text: "confidential", GoneFields: []string{"source"}}
 	var out strings.Builder
 	(&settingsChange{outputIsLogged: true}).printMessages(terminal{out: &out},
-		v1.Simulation{Destinations: []v1.SimulatedDestination{{Name: "hook", Message: message}}}, true)
+		v1.Simulation{Destinations: []v1.SimulatedDestination{{Name: "hook", Message: message}}})
 	if want := "Warning: hook would no longer get these fields: source.\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
-	}
-}
-
-func TestThePreviewSaysWhyAnEarlierReleaseShowsNoMessage(t *testing.T) {
-	for _, expected := range []bool{true, false} {
-		var out strings.Builder
-		new(settingsChange).printMessages(terminal{out: &out}, v1.Simulation{Destinations: []v1.SimulatedDestination{{Name: "hook"}}}, expected)
-		if strings.Contains(out.String(), "earlier release") != expected {
-			t.Errorf("expected %t: got %q", expected, &out)
-		}
 	}
 }

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -24,7 +24,7 @@ Times are in UTC.`,
 	notes: `example: scomconnector status --url http://scomc1:8085
 exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 	flags: plainReadCommand(func(t terminal, n *nodeClient, _ string) error {
-		s, err := fetchEvaluatedStatus(n)
+		s, err := n.Status(context.Background())
 		if err != nil {
 			return err
 		}
@@ -120,8 +120,8 @@ func printNotesAndWarnings(t terminal, s *v1.Status) {
 // the first line beginning with OK, DEGRADED or STOPPED.
 func printVerdict(t terminal, s *v1.Status) {
 	verdict := s.Verdict
-	headline := cmp.Or(verdict.Headline, verdict.Text) // an earlier release sends only Text
-	if verdict.Headline != "" && verdict.Level != v1.OK && !verdict.Since.IsZero() {
+	headline := verdict.Headline
+	if verdict.Level != v1.OK && !verdict.Since.IsZero() {
 		state := ""
 		if verdict.Level == v1.Stopped { // make clear that the node itself is still running
 			state = "not delivering "

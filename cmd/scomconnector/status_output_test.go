@@ -2,8 +2,6 @@ package main
 
 import (
 	"bytes"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -76,26 +74,10 @@ func TestStatusBeginsWithHeadlineCauseAndAction(t *testing.T) {
 			Level: v1.Stopped, Text: "the sentence", Headline: "hook is down", Explanation: "It returns HTTP 503.", Do: "check it", Since: since,
 		},
 		"OK: Delivering\nAll is sent.\n\n": {Level: v1.OK, Text: "the sentence", Headline: "Delivering", Explanation: "All is sent.", Since: since},
-		// An earlier release sends no headline.
-		"DEGRADED: the sentence\nAction: check it\n\n": {Level: v1.Degraded, Text: "the sentence", Do: "check it", Since: since},
 	} {
 		var out strings.Builder
 		if err := printStatus(terminal{out: &out}, &v1.Status{Time: now, Verdict: v}); err != nil || !strings.HasPrefix(out.String(), want) {
 			t.Errorf("got %v\n%s\nwant it to begin with\n%s", err, &out, want)
-		}
-	}
-}
-
-func TestStatusShowsTheDestinationsOfANodeOfAnyRelease(t *testing.T) {
-	const older = `"node":"a","leader":"a","lams":[{"name":"moog1","destination":"default","inUse":true,"state":"failing"}]`
-	for answer, want := range map[string]string{
-		`{` + older + `}`: "default Moogsoft Down backlog unknown",
-		`{` + older + `,"destinations":[{"name":"default","product":"Later","state":"Paused","detail":"by alice"}]}`: "default Later Paused by alice",
-	} {
-		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(answer)) }))
-		t.Cleanup(srv.Close)
-		if out, errs, _ := typed("", "status", "--url", srv.URL); !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
-			t.Errorf("got %s%s, want %q in it", out, errs, want)
 		}
 	}
 }

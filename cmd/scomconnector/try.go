@@ -49,7 +49,7 @@ exit code: 0 if it works, 1 if it fails or could not be retried`,
 // findDestination returns the name of the destination that matches typed in any letter case. It
 // prefers an exact match.
 func (n *nodeClient) findDestination(typed string) (name string, err error) {
-	status, err := fetchEvaluatedStatus(n)
+	status, err := n.Status(context.Background())
 	var names []string
 	for _, d := range status.Destinations {
 		names = append(names, d.Name)

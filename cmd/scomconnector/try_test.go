@@ -11,7 +11,13 @@ import (
 // awayStatus is what the leader shows whose LAM is away, while another one refuses two alerts; strangers have written into both.
 func awayStatus(url, gone string) v1.Status {
 	s := pairStatus(url, gone)
-	s.Verdict = v1.Verdict{Level: v1.Stopped, Text: "NOT DELIVERING since 02:52 UTC: LAM lam1 cannot serve now (HTTP 502 Bad Gateway).", Do: "look at the LAM", Since: sceneTime.Add(-12 * time.Minute)}
+	s.Verdict = v1.Verdict{
+		Level:    v1.Stopped,
+		Text:     "NOT DELIVERING since 02:52 UTC: LAM lam1 cannot serve now (HTTP 502 Bad Gateway).",
+		Headline: "LAM lam1 is down",
+		Do:       "look at the LAM",
+		Since:    sceneTime.Add(-12 * time.Minute),
+	}
 	s.Pipelines = []v1.Pipeline{{Name: "alerts/default", Cursor: sceneTime, Phase: "waiting for the LAM", LagKnown: true, LagSeconds: 720, LastError: "LAM lam1: 502\n\x1b[2Jgone",
 		Filter: v1.Filtered{Since: sceneTime.Add(-11 * time.Hour), Passed: 871, Held: 291}}}
 	s.HeldBack = []v1.HeldAlert{{Alert: "7c1d6f0e-3b1d-4c57-9f0e-2a6d5b0c4e12", Name: "Total CPU is too high", Host: "web11.contoso.com", Severity: "Warning"}}

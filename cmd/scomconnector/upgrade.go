@@ -3,9 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
-	"flag"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +13,7 @@ import (
 	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cmd/settings/compat"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
 )
@@ -27,30 +26,81 @@ var upgradeCommand = command{
 and last the leader, which fails over when it is stopped. It changes nothing. Run it before each node, against a node
 that is running: it waits until the previous node has rejoined, caught up and got its vote.
 
-It also checks that the new version can read the stored state and the settings in use, and prints what to do if not. To
-downgrade, run the newer program with --to and the earlier release's number or commit, such as 0.4.0.`,
+Run it with the new program. It also checks that this program can use the settings, and can work beside the nodes'
+release. A node works only beside its own release and the one before.`,
 	notes: `example: scomconnector upgrade-check --url http://scomc1.contoso.com:8085
 exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, or the version is not compatible`,
-	flags: func(fs *flag.FlagSet) action {
-		to := fs.String("to", version, "`VERSION` the new version (default: that of this program; so use the new program)")
-		return readCommand(fs, func(t terminal, n *nodeClient, _ string) error {
-			if *to == "" {
-				return usageError{errors.New("--to needs a version, as scomconnector version prints it")}
-			}
-			ctx := context.Background()
-			status, err := fetchFreshStatus(ctx, n.Client)
-			if err != nil {
-				return err
-			}
-			compatibility, err := checkCompatibility(ctx, n.Client, status, *to)
-			if err != nil {
-				return err
-			}
-			progress := nextUpgrade(status, queryUnreadyMembers(ctx, status.Members), *to)
-			progress.applyCompatibility(compatibility)
-			return printOutcome(t, n.json, progress, progress.Wait == "", func() { progress.print(t, status) })
-		})
-	},
+	flags: plainReadCommand(checkUpgrade),
+}
+
+func checkUpgrade(t terminal, n *nodeClient, _ string) error {
+	ctx := context.Background()
+	status, err := fetchFreshStatus(ctx, n.Client)
+	if err != nil {
+		return err
+	}
+	inUse, err := n.Settings(ctx, 0)
+	if err != nil && !isNotFound(err) { // a new cluster has no settings yet
+		return err
+	}
+
+	progress := nextUpgrade(status, queryUnreadyMembers(ctx, status.Members), version)
+	if obstacle := cmp.Or(releaseObstacle(status.Members), checkSettingsInUse(t, inUse.Text)); obstacle != "" {
+		progress.Wait = obstacle
+		progress.Next = ""
+		progress.Leads = false
+	}
+	return printOutcome(t, n.json, progress, progress.Wait == "", func() { progress.print(t, status) })
+}
+
+// The only other release that a node of this program works beside.
+const (
+	previousRelease           = "0.7.0"
+	previousReleaseCommitTime = "20270105034720" // in UTC
+)
+
+// refusedVersions matches the releases before previousRelease. The first ones name only a commit.
+var refusedVersions = regexp.MustCompile(`^(v?0\.[1-6]\.\d+|[0-9a-f]{7,})$`)
+
+// releaseObstacle returns why the members cannot be upgraded one by one, or "" if they can. A
+// single node never runs beside another release.
+func releaseObstacle(members []v1.Member) string {
+	i := slices.IndexFunc(members, func(m v1.Member) bool { return predatesPreviousRelease(m.Version) })
+	if i < 0 || len(members) == 1 {
+		return ""
+	}
+	return fmt.Sprintf("%s runs %s, and %s refuses such a member: first upgrade every node to %s, "+
+		"or stop all nodes and upgrade them together", members[i].Node, members[i].Version, version, previousRelease)
+}
+
+// predatesPreviousRelease reports whether a version is known to be older than previousRelease. A
+// program that was built without a tag has its commit's time in its version; see builtVersion.
+func predatesPreviousRelease(version string) bool {
+	if commitTime, isUntagged := strings.CutPrefix(version, "0.0.0~git"); isUntagged {
+		return commitTime < previousReleaseCommitTime
+	}
+	return refusedVersions.MatchString(version)
+}
+
+// checkSettingsInUse returns why this program rejects the cluster's settings, or "" if it accepts
+// them. It warns about invalid values that the program tolerates.
+func checkSettingsInUse(t terminal, text string) (obstacle string) {
+	if text == "" {
+		return ""
+	}
+	// The nodes may run on another platform, and Windows accepts everything that the others do.
+	anyPlatform := settings.Options{GOOS: "windows"}
+	parsed, faults := settings.ParseCluster(settings.InUseName, settings.WithDummySecrets([]byte(text)), anyPlatform)
+	for _, invalid := range parsed.InvalidValues() {
+		if !invalid.IsAboutMask() {
+			fmt.Fprintln(t.err, "warning:", v1.OneLine(invalid.String()))
+		}
+	}
+	if len(faults) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s rejects the settings, so correct them with config edit of the installed program: %v",
+		version, faults)
 }
 
 // memberContactTimeout is how long to wait for the nodes to contact each other, which they do three
@@ -104,8 +154,7 @@ type upgradeProgress struct {
 	// Leads is true if Next is the leader, which fails over when it is stopped.
 	Leads bool `json:"leads"`
 	// Wait is the reason why no node may be stopped yet.
-	Wait          string        `json:"wait,omitempty"`
-	Compatibility compat.Result `json:"compatibility"`
+	Wait string `json:"wait,omitempty"`
 }
 
 // maxEntriesBehind is how many log entries a node may lag and still count as caught up. During an
@@ -118,7 +167,7 @@ func nextUpgrade(s v1.Status, unready map[string]string, to string) upgradeProgr
 	progress := upgradeProgress{To: to, Done: []string{}, Left: []string{}}
 	var left []v1.Member
 	for _, m := range s.Members {
-		if compat.SameRelease(m.Version, to) {
+		if strings.TrimPrefix(m.Version, "v") == strings.TrimPrefix(to, "v") {
 			progress.Done = append(progress.Done, m.Node)
 			continue
 		}
@@ -197,17 +246,13 @@ func queryUnreadyMembers(ctx context.Context, members []v1.Member) map[string]st
 func (u *upgradeProgress) print(t terminal, s v1.Status) {
 	for _, m := range s.Members {
 		suffix := ""
-		if r, known := compat.Find(m.Version); known {
-			suffix = " (release " + r.Name + ")"
-		}
 		if m.Node == s.Leader {
-			suffix += ", leader"
+			suffix = ", leader"
 		}
 		fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node),
 			v1.OneLine(human.Join(", on ", cmp.Or(m.Version, "version unknown")+suffix, m.Machine())))
 	}
 
-	u.printCompatibility(t)
 	switch {
 	case u.Wait != "":
 		fmt.Fprintln(t.out, "Do not stop a node yet:", human.Sentence(v1.OneLine(u.Wait)))
@@ -230,7 +275,6 @@ func (u *upgradeProgress) print(t terminal, s v1.Status) {
 that the service was first installed with, if any (--account, --name, --node):
   Linux    sudo ./scomconnector service install && sudo ./scomconnector service stop && sudo ./scomconnector service start
   Windows  .\scomconnector.exe service stop, replace scomconnector.exe and scomsdk.exe with the new ones, .\scomconnector.exe service start
-An older .msi does not replace a newer one: see "Going back" in the upgrade notes.
 Then run this again before the next node.
 `)
 }

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 )
 
@@ -22,16 +25,6 @@ func trio(versions ...string) v1.Status {
 	return s
 }
 
-func TestANodeThatNamesItsCommitIsShownWithItsRelease(t *testing.T) {
-	s := trio("primary=0.0.0~git20261231012558.4abbe0e57e6e")
-	u := nextUpgrade(s, nil, "0.4.0")
-	var out strings.Builder
-	u.print(terminal{out: &out}, s)
-	if want := "(release 0.4.0), leader"; len(u.Done) != 1 || !strings.Contains(out.String(), want) {
-		t.Errorf("got %+v\n%swant the node done, and %q", u, &out, want)
-	}
-}
-
 func TestTheLeaderIsUpgradedLast(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -45,7 +38,6 @@ func TestTheLeaderIsUpgradedLast(t *testing.T) {
 		{"the secondary leads", trio("secondary=1", "primary=1", "witness=1"), "primary", false},
 		{"the new one leads already", trio("secondary=2", "primary=1", "witness=2"), "primary", false},
 		{"nothing left", trio("primary=2", "secondary=2", "witness=2"), "", false},
-		{"back to the version before", trio("primary=3", "secondary=3"), "secondary", false},
 		{"one node", trio("primary=1"), "primary", true},
 	} {
 		u := nextUpgrade(c.status, nil, "2")
@@ -83,4 +75,40 @@ func TestNoNodeIsStoppedWhileTheClusterIsNotWhole(t *testing.T) {
 			t.Errorf("got %+v, want to wait: %s", u, want)
 		}
 	}
+}
+
+func TestOnlyThePreviousReleaseIsUpgradedNodeByNode(t *testing.T) {
+	for version, refused := range map[string]bool{
+		"0.6.0":                                true,
+		"7742a0b":                              true,
+		"v0.4.0":                               true,
+		"0.0.0~git20270104054111.c19557cb7ae2": true,
+		"0.0.0~git20270105034720.021ace871838": false,
+		"0.7.0":                                false,
+		"v0.10.0":                              false,
+		"dev":                                  false,
+		"":                                     false,
+	} {
+		got := releaseObstacle(trio("primary=0.7.0", "secondary="+version).Members)
+		if strings.Contains(got, "first upgrade every node to 0.7.0") != refused {
+			t.Errorf("%q: got %q, want a refusal: %t", version, got, refused)
+		}
+	}
+	if got := releaseObstacle(trio("primary=0.6.0").Members); got != "" {
+		t.Errorf("a single node is refused: %s", got)
+	}
+}
+
+// sceneSettings serves the settings of a scene.
+type sceneSettings struct {
+	api.Settings
+	filter string
+}
+
+func (sceneSettings) Redact(whole v1.Settings) v1.Settings { return whole }
+
+func (s sceneSettings) Version(uint64) (v1.Settings, error) {
+	text := fmt.Sprintf(`{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:(hidden)"}],
+	"MoogServers": [{"MoogUrl": "https://m/e"}], "Filter": %q}`, cmp.Or(s.filter, "severity == 'Critical'"))
+	return v1.Settings{Version: 1, Text: text}, nil
 }
