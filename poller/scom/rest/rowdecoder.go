@@ -15,9 +15,10 @@ import (
 )
 
 // rowDecoder converts one row's JSON into an alert. It reuses its buffers, so that a row costs only
-// two allocations, even in a storm of 100,000 alerts. It is not safe for concurrent use.
+// three allocations, even in a storm of 100,000 alerts. It is not safe for concurrent use.
 type rowDecoder struct {
 	alert    alert.Alert
+	valueErr error // the first error in the row's values
 	stateErr error // an UnknownStateError, unless the row has a known resolution state
 	// text collects the row's unescaped text columns, which finishTexts converts to a single
 	// string. spans has the position of each column in text. A value that is the same as in an
@@ -31,7 +32,10 @@ type rowDecoder struct {
 	textTargets      [numTextColumns]*string
 	collectedColumns []column // the columns of this row whose values are in rowDecoder.text
 
-	scratch []byte // reused by the method unescape
+	times     timeColumns
+	timeBytes []byte // holds the texts in times
+
+	scratch []byte // reused by the method unquote
 	// cachedNames maps JSON member names to columns, in the order in which the rows have them.
 	cachedNames   []cachedName
 	nextNameIndex int // the index in cachedNames at which this row's next name is expected
@@ -51,8 +55,8 @@ type span struct{ from, to int32 }
 
 // cachedName is a JSON member name together with the column that it stands for.
 type cachedName struct {
-	escapedName string // the name without its quotes, still escaped
-	col         column
+	quotedName string // as it was received
+	col        column
 }
 
 // maxCachedNames limits the length of rowDecoder.cachedNames. SCOM has some 50 columns.
@@ -64,17 +68,46 @@ var (
 	errNoTime    = errors.New("the row has no lastmodified")
 )
 
-// decode decodes one row, which must be valid JSON. The result is valid until the next call. If the
-// only problem is an unknown resolution state, the result has both an alert and an
-// UnknownStateError.
-func (d *rowDecoder) decode(raw []byte) alert.Row {
+// readColumns reads the next row from dec, and fails only if dec does. It continues after an invalid
+// value, so that the id is found in any position. finishRow returns the result.
+func (d *rowDecoder) readColumns(dec *jsontext.Decoder) error {
 	d.beginRow()
-	return d.finishRow(raw, d.decodeFields(raw))
+	if dec.PeekKind() != '{' {
+		d.valueErr = errNotObject
+		_, err := dec.ReadValue()
+		return err
+	}
+	if _, err := dec.ReadToken(); err != nil {
+		return err
+	}
+
+	for dec.PeekKind() != '}' {
+		name, err := dec.ReadValue()
+		if err != nil {
+			return err
+		}
+		col := d.lookUpColumn(name)
+		value, err := dec.ReadValue()
+		if err != nil {
+			return err
+		}
+		if col == colUnknown {
+			continue
+		}
+		if err := d.setColumn(col, value); err != nil && d.valueErr == nil {
+			d.valueErr = err
+		}
+	}
+	_, err := dec.ReadToken()
+	return err
 }
 
 // beginRow clears the state of the previous row.
 func (d *rowDecoder) beginRow() {
 	d.alert = alert.Alert{}
+	d.times = timeColumns{}
+	d.timeBytes = d.timeBytes[:0]
+	d.valueErr = nil
 	d.text = d.text[:0]
 	d.collectedColumns = d.collectedColumns[:0]
 	d.nextNameIndex = 0
@@ -84,10 +117,15 @@ func (d *rowDecoder) beginRow() {
 	}
 }
 
-// finishRow builds the result once all JSON members of the row have been read. err is the first
-// error in their values, or nil.
-func (d *rowDecoder) finishRow(raw []byte, err error) alert.Row {
+// finishRow returns the row that readColumns has read, whose JSON is raw. The result is valid until
+// the next row is read. If the only problem is an unknown resolution state, the result has both an
+// alert and an UnknownStateError.
+func (d *rowDecoder) finishRow(raw []byte) alert.Row {
 	row := alert.Row{ID: d.alert.ID}
+	err := d.valueErr
+	if err == nil {
+		err = d.finishTimes()
+	}
 	if err == nil && row.ID.IsZero() {
 		err = errNoID
 	}
@@ -109,68 +147,31 @@ func (d *rowDecoder) finishRow(raw []byte, err error) alert.Row {
 	return row
 }
 
-// decodeFields decodes the row's members, and returns the first error. It continues after an error,
-// so that the id is found in any position.
-func (d *rowDecoder) decodeFields(raw []byte) (firstErr error) {
-	p := skipWhitespace(raw, 0)
-	if p >= len(raw) || raw[p] != '{' {
-		return errNotObject
-	}
-	var times timeColumns
-	p = skipWhitespace(raw, p+1)
-	for p < len(raw) && raw[p] != '}' {
-		nameEnd := valueEnd(raw, p)
-		col := d.lookUpColumn(raw[p+1 : nameEnd-1])
-		p = skipWhitespace(raw, nameEnd)
-		p = skipWhitespace(raw, p+1) // the colon
-		end := valueEnd(raw, p)
-		if col != colUnknown {
-			if err := d.setColumn(col, newRawValue(raw[p:end]), &times); err != nil && firstErr == nil {
-				firstErr = err
-			}
-		}
-		p = skipWhitespace(raw, end)
-		if p < len(raw) && raw[p] == ',' {
-			p = skipWhitespace(raw, p+1)
-		}
-	}
-	return d.finishTimes(&times, firstErr)
-}
-
-// finishTimes sets the alert's times after all members have been read. It returns firstErr, the
-// first error so far, or else its own error.
-func (d *rowDecoder) finishTimes(times *timeColumns, firstErr error) error {
+// finishTimes sets the alert's times after all members have been read.
+func (d *rowDecoder) finishTimes() error {
 	if d.decodesEvents {
 		// An event is never modified, so the time when it was added serves as lastmodified.
-		times.base[modifiedIndex] = times.base[addedIndex]
-		times.base[addedIndex] = timeText{}
+		d.times.base[modifiedIndex] = d.times.base[addedIndex]
+		d.times.base[addedIndex] = timeText{}
 	}
-	if err := times.applyTo(&d.alert, d.utcOnly && !d.decodesEvents); err != nil && firstErr == nil {
-		firstErr = err
-	}
-	return firstErr
+	return d.times.applyTo(&d.alert, d.utcOnly && !d.decodesEvents)
 }
 
 // lookUpColumn returns the column for a member's name. A server prints the members of all rows in
 // the same order and omits empty ones, so the name is usually among the next few in d.cachedNames.
-func (d *rowDecoder) lookUpColumn(name []byte) column {
+func (d *rowDecoder) lookUpColumn(name jsontext.Value) column {
 	for i := d.nextNameIndex; i < len(d.cachedNames); i++ {
-		if d.cachedNames[i].escapedName == string(name) {
+		if d.cachedNames[i].quotedName == string(name) {
 			d.nextNameIndex = i + 1
 			return d.cachedNames[i].col
 		}
 	}
 
-	unescaped := string(name)
-	if strings.IndexByte(unescaped, '\\') >= 0 {
-		b, _ := jsontext.AppendUnquote(nil, `"`+unescaped+`"`)
-		unescaped = string(b)
-	}
 	names := columnNames
 	if d.decodesEvents {
 		names = eventColumnNames
 	}
-	col, ok := names[strings.ToLower(unescaped)]
+	col, ok := names[strings.ToLower(string(d.unquote(name)))]
 	if !ok {
 		col = colUnknown
 	}
@@ -179,7 +180,7 @@ func (d *rowDecoder) lookUpColumn(name []byte) column {
 		d.cachedNames = d.cachedNames[:0]
 		d.nextNameIndex = 0
 	}
-	d.cachedNames = slices.Insert(d.cachedNames, d.nextNameIndex, cachedName{escapedName: string(name), col: col})
+	d.cachedNames = slices.Insert(d.cachedNames, d.nextNameIndex, cachedName{quotedName: string(name), col: col})
 	d.nextNameIndex++
 	return col
 }
@@ -241,6 +242,9 @@ func (t *timeColumns) applyTo(a *alert.Alert, utcOnly bool) error {
 // parse returns the zero time if the text is not a time after the Unix epoch. That includes
 // 0001-01-01, which means "never" in .NET.
 func (t timeText) parse() time.Time {
+	if len(t.text) == 0 {
+		return time.Time{}
+	}
 	if at, ok := parseTime(t.text); ok && at.UnixMilli() > 0 {
 		return at
 	}
@@ -250,34 +254,31 @@ func (t timeText) parse() time.Time {
 // setColumn stores the value of one column. Strings, numbers, booleans and nulls are
 // interchangeable, since SCOM's versions and even its endpoints differ in the types that they send.
 // An object or array is an error.
-func (d *rowDecoder) setColumn(col column, src rawValue, times *timeColumns) error {
-	switch src.raw[0] {
+func (d *rowDecoder) setColumn(col column, src jsontext.Value) error {
+	switch src[0] {
 	case '{', '[':
-		return fmt.Errorf("column %s holds %s where a plain value belongs", columnName(col), Clip(string(src.raw)))
+		return fmt.Errorf("column %s holds %s where a plain value belongs", columnName(col), Clip(string(src)))
 	case 'n':
 		return nil
 	}
+	v := d.unquote(src)
 	if col < numTextColumns {
-		d.setText(col, src)
+		d.setText(col, v)
 		return nil
 	}
 
-	v := d.unescape(src)
 	a := &d.alert
 	switch col {
 	case colID:
-		if parseCanonicalID(v, &a.ID) {
-			return nil
-		}
 		id, err := alert.ParseID(string(v))
 		if err != nil {
 			return err
 		}
 		a.ID = id
 	case colLastModified, colTimeAdded, colTimeResolved:
-		times.base[(col-colLastModified)/2].text = detachFromScratch(v, src)
+		d.times.base[(col-colLastModified)/2] = d.keepTime(v)
 	case colLastModifiedUTC, colTimeAddedUTC, colTimeResolvedUTC:
-		times.utc[(col-colLastModifiedUTC)/2].text = detachFromScratch(v, src)
+		d.times.utc[(col-colLastModifiedUTC)/2] = d.keepTime(v)
 	case colState:
 		d.setState(v)
 	case colSeverity:
@@ -311,59 +312,28 @@ func (d *rowDecoder) setState(v []byte) {
 	d.stateErr = nil
 }
 
-// rawValue is a JSON value as it was received.
-type rawValue struct {
-	raw      []byte // including the quotes of a string
-	escaped  bool   // raw contains backslashes
-	nonASCII bool   // raw may contain bytes beyond ASCII
-}
-
-func newRawValue(raw []byte) rawValue {
-	return rawValue{raw: raw, escaped: bytes.IndexByte(raw, '\\') >= 0, nonASCII: true}
-}
-
-// detachFromScratch returns v in memory that the next call of unescape does not overwrite. Usually
-// v has no escapes and is a slice of the row, so it needs no copy.
-func detachFromScratch(v []byte, src rawValue) []byte {
-	if !src.escaped {
-		return v
-	}
-	return bytes.Clone(v)
+// keepTime copies the value of a time column, which is parsed only at the end of the row.
+func (d *rowDecoder) keepTime(v []byte) timeText {
+	from := len(d.timeBytes)
+	d.timeBytes = append(d.timeBytes, v...)
+	return timeText{text: d.timeBytes[from:]}
 }
 
 // setText stores one text column. A value that differs from the previous row's is usually only
 // appended to d.text, and finishTexts assigns it later.
-func (d *rowDecoder) setText(col column, v rawValue) {
-	s := trimQuotes(v.raw)
-	if !v.escaped && d.lastTexts[col] == string(s) {
-		*d.textTargets[col] = d.lastTexts[col]
-		return
-	}
-
-	from := len(d.text)
-	isString := v.raw[0] == '"'
-	hasEscapes := isString && v.escaped
-	needsUTF8Check := isString && v.nonASCII
-	if hasEscapes || needsUTF8Check && !utf8.Valid(s) {
-		// The only possible error is invalid UTF-8, which AppendUnquote has replaced.
-		d.text, _ = jsontext.AppendUnquote(d.text, v.raw)
-	} else {
-		d.text = append(d.text, s...)
-	}
-	s = d.text[from:]
+func (d *rowDecoder) setText(col column, v []byte) {
 	switch {
-	case len(s) == 0:
-		return
+	case d.lastTexts[col] == string(v):
+		*d.textTargets[col] = d.lastTexts[col]
+	case len(v) == 0:
 	case col == colDescription:
 		// The description gets a string of its own. The other texts are substrings of one shared
 		// string, and the connector's local record of alerts keeps some of them for a while. If the
 		// long description were part of that string, it would stay in memory too.
-		*d.textTargets[col] = string(s)
-		d.text = d.text[:from]
-	case v.escaped && d.lastTexts[col] == string(s):
-		d.text = d.text[:from]
-		*d.textTargets[col] = d.lastTexts[col]
+		*d.textTargets[col] = string(v)
 	default:
+		from := len(d.text)
+		d.text = append(d.text, v...)
 		d.spans[col] = span{from: int32(from), to: int32(len(d.text))}
 		d.collectedColumns = append(d.collectedColumns, col)
 	}
@@ -396,11 +366,17 @@ func textFields(a *alert.Alert) [numTextColumns]*string {
 	return all
 }
 
-// unescape returns the value without quotes and escapes. The result is valid until the next call.
-func (d *rowDecoder) unescape(v rawValue) []byte {
-	if v.raw[0] == '"' && v.escaped {
-		d.scratch, _ = jsontext.AppendUnquote(d.scratch[:0], v.raw)
-		return d.scratch
+// unquote returns the text of a string, or any other value as it was received. The result is valid
+// until the next call, or until the JSON decoder reads on.
+func (d *rowDecoder) unquote(v jsontext.Value) []byte {
+	if v[0] != '"' {
+		return v
 	}
-	return trimQuotes(v.raw)
+	// Most strings need no change, and these two checks are much faster than AppendUnquote.
+	if bytes.IndexByte(v, '\\') < 0 && utf8.Valid(v) {
+		return v[1 : len(v)-1]
+	}
+	// The only possible error is invalid UTF-8, which AppendUnquote replaces.
+	d.scratch, _ = jsontext.AppendUnquote(d.scratch[:0], v)
+	return d.scratch
 }

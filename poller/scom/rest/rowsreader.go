@@ -32,10 +32,6 @@ type RowsReader struct {
 	dec        *jsontext.Decoder
 	rowDecoder rowDecoder
 	wrapped    bool // the response is wrapped in an array of one element
-
-	// State of the fast path (readPlainRows), which decodes flat rows without the JSON decoder.
-	plainBuf  []byte
-	fallbacks int // how often the fast path has fallen back to the JSON decoder in this response
 }
 
 // NewRowsReader returns a reader for any number of responses, one after the other.
@@ -88,7 +84,6 @@ func (r *RowsReader) readTable(body io.Reader, readRows func() (int, error)) (in
 	}
 	r.shortener = shortener{limits: &r.limits, in: r.in, text: r.shortener.text[:0]}
 	r.resetDecoder()
-	r.fallbacks = 0
 
 	// Some published example scripts show SCOM's response wrapped in an array of one element.
 	r.wrapped = r.peek() == '['
@@ -152,8 +147,7 @@ func (r *RowsReader) peek() jsontext.Kind {
 
 // limitNextValue makes the decoder fail if the next value needs more than maxBytes.
 func (r *RowsReader) limitNextValue(maxBytes int64) {
-	r.limiter.valueStart = r.dec.InputOffset()
-	r.limiter.maxBytes = maxBytes
+	r.limiter.beginValue(r.dec.InputOffset(), maxBytes)
 }
 
 // readObject reads the response's top-level object, whose members may come in any order.
@@ -225,19 +219,9 @@ func (r *RowsReader) readRowList(readRows func() (int, error)) (int, error) {
 	return readRows()
 }
 
-// readAlertRows reads the rows and the closing bracket. It uses the fast path for plain rows (flat
-// JSON objects), and the general JSON decoder for the others.
+// readAlertRows reads the rows and the closing bracket.
 func (r *RowsReader) readAlertRows(onRow func(alert.Row) error) (n int, err error) {
-	for {
-		plain, err := r.readPlainRows(onRow, n > 0)
-		n += plain
-		if err != nil {
-			return n, err
-		}
-		if r.peek() == ']' {
-			_, err := r.dec.ReadToken()
-			return n, err
-		}
+	for r.peek() != ']' {
 		row, err := r.readRow(n > 0)
 		if err != nil {
 			return n, err
@@ -247,36 +231,31 @@ func (r *RowsReader) readAlertRows(onRow func(alert.Row) error) (n int, err erro
 			return n, CallbackError{err}
 		}
 	}
+	_, err = r.dec.ReadToken()
+	return n, err
 }
 
-// readRow reads one row with the JSON decoder. afterRow is false for the first row.
+// readRow reads one row. afterRow is false for the first row.
 func (r *RowsReader) readRow(afterRow bool) (alert.Row, error) {
-	raw, err := r.dec.ReadValue()
+	err := r.rowDecoder.readColumns(r.dec)
+	raw := r.rawRow()
 	switch {
-	case errors.Is(err, errValueTooLarge):
+	case errors.Is(err, errValueTooLarge), err == nil && int64(len(raw)) > r.limits.maxRowBytes:
 		return r.readLongRow(afterRow)
 	case err != nil:
 		return alert.Row{}, err
-	case int64(len(raw)) > r.limits.maxRowBytes: // over the limit, but already in memory
-		return r.shortenBufferedRow(raw)
 	}
-	return r.rowDecoder.decode(raw), nil
+	return r.rowDecoder.finishRow(raw), nil
 }
 
-// shortenBufferedRow decodes an oversized row that is already in memory, with its long strings
-// shortened.
-func (r *RowsReader) shortenBufferedRow(raw []byte) (alert.Row, error) {
-	s := shortener{limits: &r.limits, in: bufio.NewReader(bytes.NewReader(raw))}
-	s.shortenNext("", nil)
-	shortened, err := io.ReadAll(&s)
-	if err != nil {
-		return alert.Row{}, err
-	}
-	row := r.rowDecoder.decode(shortened)
-	if int64(len(shortened)) > r.limits.maxShortenedBytes {
-		return alert.Row{ID: row.ID, Err: errRowTooLarge, Raw: shortened[:r.limits.maxRawBytes]}, nil
-	}
-	return row, nil
+// rowSeparators are the bytes that may precede a row in the list.
+const rowSeparators = ", \t\r\n"
+
+// rawRow returns as much of the current row as the JSON decoder has consumed. The result is valid
+// until the next read.
+func (r *RowsReader) rawRow() []byte {
+	consumed := r.dec.InputOffset() - r.limiter.valueStart
+	return bytes.TrimLeft(r.limiter.received.Bytes()[:consumed], rowSeparators)
 }
 
 // readLongRow rereads a row that exceeds the size limit, with its long strings shortened. The row
@@ -286,15 +265,15 @@ func (r *RowsReader) readLongRow(afterRow bool) (alert.Row, error) {
 	if err := r.rewindAndShorten(afterRow); err != nil {
 		return alert.Row{}, err
 	}
+	depth := r.dec.StackDepth()
 	r.limitNextValue(r.limits.maxShortenedBytes)
-	raw, err := r.dec.ReadValue()
-	switch {
+	switch err := r.rowDecoder.readColumns(r.dec); {
 	case errors.Is(err, errValueTooLarge):
-		return r.skipOversizedRow()
+		return r.skipOversizedRow(depth)
 	case err != nil:
 		return alert.Row{}, err
 	}
-	return r.rowDecoder.decode(raw), nil
+	return r.rowDecoder.finishRow(r.rawRow()), nil
 }
 
 // rewindAndShorten arranges for the current row to be read again from its beginning, shortened. A
@@ -302,14 +281,8 @@ func (r *RowsReader) readLongRow(afterRow bool) (alert.Row, error) {
 // which puts it into the state that precedes a row.
 func (r *RowsReader) rewindAndShorten(afterRow bool) error {
 	prefix, tokens := r.rowPrefix(afterRow)
-	r.shortener.shortenNext(prefix, r.dec.UnreadBuffer())
+	r.shortener.shortenNext(prefix, r.limiter.received.Bytes())
 	r.dec = new(jsontext.Decoder) // this also frees the old decoder's large buffer
-	return r.restartDecoder(tokens)
-}
-
-// restartDecoder resets the JSON decoder, and skips the given number of tokens, which make up the
-// synthetic prefix from rowPrefix.
-func (r *RowsReader) restartDecoder(tokens int) error {
 	r.resetDecoder()
 	for range tokens {
 		if _, err := r.dec.ReadToken(); err != nil {
@@ -335,33 +308,34 @@ func (r *RowsReader) rowPrefix(afterRow bool) (prefix string, tokens int) {
 	return prefix, tokens
 }
 
-// skipOversizedRow skips a row that is too large even when shortened, such as one with thousands of
-// columns. The result identifies the row by its first bytes and by its id, which may be in any
-// position.
-func (r *RowsReader) skipOversizedRow() (alert.Row, error) {
-	raw := bytes.TrimLeft(r.dec.UnreadBuffer(), ", \t\r\n")
-	row := alert.Row{Err: errRowTooLarge, Raw: bytes.Clone(raw[:min(len(raw), r.limits.maxRawBytes)])}
-	for depth := r.dec.StackDepth(); ; {
+// skipOversizedRow skips the rest of a row that is too large even when shortened, such as one with
+// thousands of columns. listDepth is the JSON decoder's depth between rows. The result identifies
+// the row by its first bytes and by its id, which may be in any position.
+func (r *RowsReader) skipOversizedRow(listDepth int) (alert.Row, error) {
+	raw := bytes.TrimLeft(r.limiter.received.Bytes(), rowSeparators)
+	row := alert.Row{
+		ID:  r.rowDecoder.alert.ID,
+		Err: errRowTooLarge,
+		Raw: bytes.Clone(raw[:min(len(raw), r.limits.maxRawBytes)]),
+	}
+	for {
+		depth := r.dec.StackDepth()
+		kind, n := r.dec.StackIndex(depth)
+		isColumnValue := depth == listDepth+1 && kind == '{' && n%2 == 1
+		isID := isColumnValue && strings.EqualFold(r.dec.StackPointer().LastToken(), "id")
+
 		r.limitNextValue(r.limits.maxShortenedBytes)
 		token, err := r.dec.ReadToken()
 		if err != nil {
 			return alert.Row{}, err
 		}
-		at := r.dec.StackDepth()
-		if at <= depth {
+		if r.dec.StackDepth() <= listDepth {
 			return row, nil
 		}
-
-		kind, n := r.dec.StackIndex(at)
-		if isName := at == depth+1 && kind == '{' && n%2 == 1; !isName || !strings.EqualFold(token.String(), "id") {
+		if !isID {
 			continue
 		}
-		r.limitNextValue(r.limits.maxShortenedBytes)
-		value, err := r.dec.ReadValue()
-		if err != nil {
-			return alert.Row{}, err
-		}
-		if id, err := alert.ParseID(string(r.rowDecoder.unescape(newRawValue(value)))); err == nil {
+		if id, err := alert.ParseID(token.String()); err == nil {
 			row.ID = id
 		}
 	}
@@ -394,15 +368,24 @@ var errValueTooLarge = errors.New("a single value of the response is too large")
 // have been read since valueStart, the offset of the current value.
 type valueLimiter struct {
 	source               io.Reader
-	bytesRead            int64
 	valueStart, maxBytes int64
+	// received is the input from valueStart on. The JSON decoder discards each token that it has
+	// read, but a row is needed as a whole if it is undecodable or must be shortened.
+	received bytes.Buffer
+}
+
+// beginValue starts a new value at an offset that has already been read.
+func (c *valueLimiter) beginValue(offset, maxBytes int64) {
+	c.received.Next(int(offset - c.valueStart))
+	c.valueStart = offset
+	c.maxBytes = maxBytes
 }
 
 func (c *valueLimiter) Read(p []byte) (int, error) {
-	if c.bytesRead-c.valueStart > c.maxBytes {
+	if int64(c.received.Len()) > c.maxBytes {
 		return 0, errValueTooLarge
 	}
 	n, err := c.source.Read(p)
-	c.bytesRead += int64(n)
+	c.received.Write(p[:n])
 	return n, err
 }

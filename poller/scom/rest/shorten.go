@@ -25,10 +25,6 @@ type sizeLimits struct {
 	maxTokenBytes int64
 	// maxRawBytes is how much is kept of a row that is too large even when shortened.
 	maxRawBytes int
-	// maxFallbacks is how often, within one response, the fast parser for flat rows may hand over
-	// to the general JSON decoder. After that the JSON decoder reads all remaining rows, because
-	// switching takes time.
-	maxFallbacks int
 }
 
 var defaultLimits = sizeLimits{
@@ -38,7 +34,6 @@ var defaultLimits = sizeLimits{
 	maxSkippedBytes:   256 << 20,
 	maxTokenBytes:     16 << 20,
 	maxRawBytes:       64 << 10,
-	maxFallbacks:      16,
 }
 
 // shortenedSuffix is appended to a string that was shortened.
@@ -66,21 +61,14 @@ type shortener struct {
 }
 
 // shortenNext starts shortening the next value. The parameter unread is input that the caller has
-// buffered but not consumed. It is put back, and may hold the beginning of that value. Read returns
-// the given prefix before the value.
+// already received, from the beginning of that value. It is put back. Read returns the given prefix
+// before the value.
 func (s *shortener) shortenNext(prefix string, unread []byte) {
 	s.pushedBack = slices.Concat(unread, s.out, s.pushedBack)
 	s.out = []byte(prefix)
 	s.active = true
 	s.depth = 0
 	s.inString = false
-}
-
-// putBack makes Read return the given prefix next, followed by the unread bytes. Neither is
-// shortened.
-func (s *shortener) putBack(prefix string, unread []byte) {
-	s.pushedBack = slices.Concat(unread, s.out, s.pushedBack)
-	s.out = []byte(prefix)
 }
 
 func (s *shortener) Read(p []byte) (int, error) {
