@@ -97,14 +97,14 @@ func ClipEscaped(s string, limit int) string {
 		return ""
 	}
 	available := limit - len(ellipsis)
-	end := 0
-	for end < len(s) {
-		escaped, size := firstRuneSizes(s[end:])
-		if escaped > available {
+	if escapedLen(s) <= available {
+		return s
+	}
+	for end, r := range s {
+		available -= escapedLen(string(r))
+		if available < 0 {
 			return s[:end] + ellipsis
 		}
-		available -= escaped
-		end += size
 	}
 	return s
 }
