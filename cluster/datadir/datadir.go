@@ -6,6 +6,7 @@ package datadir
 
 import (
 	"bufio"
+	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -15,6 +16,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/gofrs/flock"
 )
 
 // lockTimeout is how long Lock waits for an exiting process to release the lock.
@@ -49,31 +52,23 @@ func Lock(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, ExplainUnusable(dir, err)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
+
+	// The file is opened for writing, so that a folder that is not writable is reported at once.
+	lock := flock.New(filepath.Join(dir, "lock"), flock.SetFlag(os.O_CREATE|os.O_RDWR), flock.SetPermissions(0o600))
+	ctx, cancel := context.WithTimeout(context.Background(), lockTimeout)
+	defer cancel()
+	_, err := lock.TryLockContext(ctx, 50*time.Millisecond)
+	_, cannotOpen := errors.AsType[*fs.PathError](err)
+	switch {
+	case cannotOpen:
 		return nil, ExplainUnusable(dir, err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return nil, fmt.Errorf("the data folder %s %w: is scomconnector already running?", dir, ErrInUse)
+	case err != nil:
+		return nil, fmt.Errorf("lock the data folder %s: %w", dir, err)
 	}
-
-	for deadline := time.Now().Add(lockTimeout); ; time.Sleep(50 * time.Millisecond) {
-		locked, err := lockFile(f)
-		if err == nil && locked {
-			return fileLock{f}, nil
-		}
-		if err != nil || time.Now().After(deadline) {
-			f.Close()
-			if err != nil {
-				return nil, fmt.Errorf("lock the data folder %s: %w", dir, err)
-			}
-			return nil, fmt.Errorf("the data folder %s %w: is scomconnector already running?", dir, ErrInUse)
-		}
-	}
+	return lock, nil
 }
-
-type fileLock struct{ file *os.File }
-
-// Close unlocks the file before closing it. Closing alone would leave the lock with any child
-// process that is between its fork and its exec.
-func (l fileLock) Close() error { return errors.Join(unlockFile(l.file), l.file.Close()) }
 
 // ExplainUnusable wraps an error from using the data folder. It adds a remedy if the disk is full
 // or the folder is not writable.

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"os"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // IsDiskFull reports whether a write failed for lack of space or quota.
@@ -20,17 +18,6 @@ const ErrReadOnly = syscall.EROFS
 
 // isLocked returns false, because Unix can rename open files.
 func isLocked(error) bool { return false }
-
-// lockFile tries to lock f without waiting. Closing f releases the lock.
-func lockFile(f *os.File) (locked bool, err error) {
-	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-	if errors.Is(err, unix.EWOULDBLOCK) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-func unlockFile(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
 
 // SyncDir flushes a folder's entries, so that they survive a crash of the machine.
 func SyncDir(path string) error {

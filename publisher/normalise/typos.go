@@ -6,14 +6,21 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/hbollon/go-edlib"
 )
 
 // NearestName returns the name with the smallest edit distance from word, and that distance. It
-// ignores letter case, and the first name wins a tie.
+// ignores letter case, a swap of adjacent characters is one edit, and the first name wins a tie.
 func NearestName(word string, names []string) (nearest string, typos int) {
+	// No known name is longer than this, so the exact distance of a longer text does not matter.
+	const maxWordBytes = 64
+	word = strings.ToLower(word)
+	word = word[:min(len(word), maxWordBytes)]
+
 	typos = 1 << 30
 	for _, n := range names {
-		if d := editDistance(strings.ToLower(word), strings.ToLower(n)); d < typos {
+		if d := edlib.OSADamerauLevenshteinDistance(word, strings.ToLower(n)); d < typos {
 			nearest = n
 			typos = d
 		}
@@ -40,36 +47,4 @@ func looksLikeText(text string, fields []string) bool {
 		_, typos := NearestName(word, fields)
 		return typos <= len(word)/3
 	})
-}
-
-// editDistance counts the insertions, deletions, replacements and swaps of adjacent bytes that turn
-// a into b.
-func editDistance(a, b string) int {
-	// No known name is longer than this, so the exact distance of a longer text does not matter.
-	if len(a) > 64 {
-		a = a[:64]
-	}
-
-	prev2 := make([]int, len(b)+1)
-	prev := make([]int, len(b)+1)
-	cur := make([]int, len(b)+1)
-	for j := range prev {
-		prev[j] = j
-	}
-
-	for i := 1; i <= len(a); i++ {
-		cur[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			cur[j] = min(prev[j]+1, cur[j-1]+1, prev[j-1]+cost)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				cur[j] = min(cur[j], prev2[j-2]+1)
-			}
-		}
-		prev2, prev, cur = prev, cur, prev2
-	}
-	return prev[len(b)]
 }

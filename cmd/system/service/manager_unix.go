@@ -21,7 +21,7 @@ import (
 // cancelled, because the manager stops a service with a signal.
 func Run(f func(ctx context.Context, s Starter) error) error {
 	s := Starter{Supervisor: NopSupervisor{}, StopSignals: stopSignals(runtime.GOOS, false)}
-	if n, ok := newNotifier(os.Getenv, os.Getpid()); ok {
+	if n, ok := newNotifier(); ok {
 		s.Supervisor = n
 		s.IsManaged = true
 	}

@@ -1,61 +1,48 @@
 package service
 
 import (
-	"context"
-	"net"
-	"strconv"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// notifier is the Supervisor for systemd. It implements the sd_notify(3) protocol, which sends one
-// datagram for each change and is too small to justify a library.
+// notifier is the Supervisor for systemd.
 type notifier struct {
-	socket       string
+	messages     chan string   // waiting to be sent
 	beatInterval time.Duration // minimum time between two watchdog messages; 0 if there is no watchdog
 	lastBeat     atomic.Int64  // UnixNano of the last watchdog message
 }
 
-// newNotifier configures a notifier from systemd's environment variables. ok is false if systemd
-// expects no notifications.
-func newNotifier(getenv func(string) string, pid int) (n *notifier, ok bool) {
-	socket := getenv("NOTIFY_SOCKET")
-	if !strings.HasPrefix(socket, "/") && !strings.HasPrefix(socket, "@") {
+// newNotifier starts a notifier, which runs until the process exits. ok is false if systemd expects
+// no notifications.
+func newNotifier() (n *notifier, ok bool) {
+	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return nil, false
 	}
-	n = &notifier{socket: socket}
-	usec, err := strconv.ParseInt(getenv("WATCHDOG_USEC"), 10, 64)
-	owner := getenv("WATCHDOG_PID")
-	isForThisProcess := owner == "" || owner == strconv.Itoa(pid)
-	if err == nil && usec > 0 && isForThisProcess {
-		n.beatInterval = time.Duration(usec) * time.Microsecond / 4
-	}
+	watchdogTimeout, _ := daemon.SdWatchdogEnabled(false) // 0 if the variables are invalid
+	n = &notifier{messages: make(chan string, 16), beatInterval: watchdogTimeout / 4}
+	go func() {
+		for message := range n.messages {
+			_, _ = daemon.SdNotify(false, message)
+		}
+	}()
 	return n, true
 }
 
-// sendTimeout limits sending one datagram to the local socket.
-const sendTimeout = time.Second
-
-// send ignores errors, because an unresponsive service manager must not stop the delivery of
-// alerts.
-func (n *notifier) send(state string) {
-	ctx, cancel := context.WithTimeout(context.Background(), sendTimeout)
-	defer cancel()
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "unixgram", n.socket)
-	if err != nil {
-		return
+// send queues a message, or drops it if the queue is full. SdNotify has no timeout, and an
+// unresponsive service manager must not stop the delivery of alerts.
+func (n *notifier) send(message string) {
+	select {
+	case n.messages <- message:
+	default:
 	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(sendTimeout)); err != nil {
-		return
-	}
-	_, _ = conn.Write([]byte(state))
 }
 
 // Ready implements Supervisor.
-func (n *notifier) Ready() { n.send("READY=1") }
+func (n *notifier) Ready() { n.send(daemon.SdNotifyReady) }
 
 // Verdict implements Supervisor. `systemctl status` shows the sentence.
 func (n *notifier) Verdict(sentence string) {
@@ -77,8 +64,8 @@ func (n *notifier) Beat() {
 	if now-last < n.beatInterval.Nanoseconds() || !n.lastBeat.CompareAndSwap(last, now) {
 		return
 	}
-	n.send("WATCHDOG=1")
+	n.send(daemon.SdNotifyWatchdog)
 }
 
 // Stopping implements Supervisor.
-func (n *notifier) Stopping() { n.send("STOPPING=1") }
+func (n *notifier) Stopping() { n.send(daemon.SdNotifyStopping) }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"testing"
 	"time"
 )
@@ -36,16 +37,22 @@ func ear(t *testing.T) (path string, hear func() string) {
 	}
 }
 
-func environment(m map[string]string) func(string) string {
-	return func(k string) string { return m[k] }
+// notifierFor starts a notifier with these values of systemd's variables.
+func notifierFor(t *testing.T, socket, watchdogUsec string, watchdogPID int) *notifier {
+	t.Helper()
+	t.Setenv("NOTIFY_SOCKET", socket)
+	t.Setenv("WATCHDOG_USEC", watchdogUsec)
+	t.Setenv("WATCHDOG_PID", strconv.Itoa(watchdogPID))
+	n, ok := newNotifier()
+	if !ok {
+		t.Fatal("it does not take the socket")
+	}
+	return n
 }
 
 func TestTheNotifierSpeaksSystemdsProtocol(t *testing.T) {
 	path, hear := ear(t)
-	n, ok := newNotifier(environment(map[string]string{"NOTIFY_SOCKET": path, "WATCHDOG_USEC": "60000000", "WATCHDOG_PID": "42"}), 42)
-	if !ok {
-		t.Fatal("it does not take the socket")
-	}
+	n := notifierFor(t, path, "60000000", os.Getpid())
 	n.Ready()
 	n.Verdict("Delivering.\nSTOPPING=1")
 	n.Beat()
@@ -60,23 +67,34 @@ func TestTheNotifierSpeaksSystemdsProtocol(t *testing.T) {
 
 func TestBeatsOnlyWhereSystemdWatchesThisProcess(t *testing.T) {
 	path, hear := ear(t)
-	for _, env := range []map[string]string{{}, {"WATCHDOG_USEC": "0"}, {"WATCHDOG_USEC": "x"}, {"WATCHDOG_USEC": "1000000", "WATCHDOG_PID": "7"}} {
-		env["NOTIFY_SOCKET"] = path
-		n, _ := newNotifier(environment(env), 42)
+	for usec, pid := range map[string]int{"": os.Getpid(), "x": os.Getpid(), "1000000": os.Getpid() + 1} {
+		n := notifierFor(t, path, usec, pid)
 		n.Beat()
 		n.Ready()
 		if got := hear(); got != "READY=1" {
-			t.Errorf("%v: got %q before READY=1", env, got)
+			t.Errorf("%q: got %q before READY=1", usec, got)
 		}
 	}
 }
 
 func TestWithoutASocketNobodyIsTold(t *testing.T) {
-	for _, socket := range []string{"", "vsock:2:1234", "relative"} {
-		if _, ok := newNotifier(environment(map[string]string{"NOTIFY_SOCKET": socket}), 1); ok {
-			t.Errorf("%q is taken for a socket", socket)
-		}
+	t.Setenv("NOTIFY_SOCKET", "")
+	if _, ok := newNotifier(); ok {
+		t.Error("there is a notifier")
 	}
-	gone, _ := newNotifier(environment(map[string]string{"NOTIFY_SOCKET": "/absent/gone"}), 1)
-	gone.Ready() // returns, and nothing else is asked of it
+}
+
+func TestASystemdThatDoesNotReadBlocksNoCaller(t *testing.T) {
+	path, hear := ear(t)
+	n := notifierFor(t, path, "", os.Getpid())
+	for range 10_000 { // more than the socket holds
+		n.Ready()
+		runtime.Gosched()
+	}
+
+	// Empty the queue, so that no message reaches the socket of a later test.
+	go func() { n.messages <- "last" }()
+	for message := hear(); message != "last"; {
+		message = hear()
+	}
 }
