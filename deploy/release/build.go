@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -59,13 +61,17 @@ func (b *build) run(ctx context.Context) (files []string, err error) {
 			file, err = b.writeArchive(entries)
 		case kind == "sbom":
 			file = b.baseName + ".cdx.json"
-			err = b.writeSBOM(filepath.Join(b.out, file))
+			err = b.writeSBOM(ctx, filepath.Join(b.out, file))
 		case b.goos == "linux" && (kind == "deb" || kind == "rpm"):
 			file, err = b.linuxPackage(ctx, kind, entries)
 		case b.goos == "windows" && kind == "msi":
 			file, err = b.windowsPackage(ctx, entries)
 		case !slices.Contains(allKinds, kind):
 			err = fmt.Errorf("nothing of that kind is built: there are %v", allKinds)
+		}
+		if errors.Is(err, errCannotDownload) {
+			b.skipped.add("the "+kind+" of "+b.baseName, err.Error())
+			continue
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", kind, err)
@@ -89,6 +95,24 @@ func (b *build) compile(ctx context.Context) error {
 		return fmt.Errorf("build: %w\n%s", err, text)
 	}
 	return nil
+}
+
+var errCannotDownload = errors.New("cannot download a tool")
+
+// runTool runs a Go program, given as PACKAGE@VERSION. That keeps the tool's dependencies out of
+// go.mod, where they would raise the versions of the product's dependencies.
+func runTool(ctx context.Context, tool string, args ...string) error {
+	cmd := exec.CommandContext(ctx, "go", append([]string{"run", tool}, args...)...)
+	// As in compile, to share the build cache.
+	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOOS=", "GOARCH=")
+	out, err := cmd.CombinedOutput()
+	switch {
+	case err == nil:
+		return nil
+	case bytes.HasPrefix(out, []byte("go: ")) && bytes.Contains(out, []byte(tool)):
+		return fmt.Errorf("%w: %s", errCannotDownload, bytes.TrimSpace(out))
+	}
+	return fmt.Errorf("%s: %w\n%s", tool, err, out)
 }
 
 // archiveEntries writes the licence file and lists the files of the archive. The packages contain

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -40,5 +42,23 @@ func TestNoticesAndTheLicensesOfCopiedCodeAreKept(t *testing.T) {
 		if !strings.Contains(m.texts, name+" ---\n\n"+string(file.Data)) {
 			t.Errorf("%s is missing in\n%s", name, m.texts)
 		}
+	}
+}
+
+func TestTheModulesAreGoItselfAndWhatWasLinked(t *testing.T) {
+	info := &debug.BuildInfo{GoVersion: "go1.26.8", Deps: []*debug.Module{
+		{Path: "golang.org/x/sys", Version: "v1.0.0"},
+		{Path: "example.com/b", Version: "v1.0.0", Replace: &debug.Module{Path: "example.com/c", Version: "v2.0.0"}},
+	}}
+	modules, err := modulesOf(info, func(dep debug.Module) (module, error) { return module{Module: dep}, nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, m := range modules {
+		got = append(got, m.Path+"@"+m.Version)
+	}
+	if want := []string{"stdlib@1.26.8", "golang.org/x/sys@v1.0.0", "example.com/c@v2.0.0"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

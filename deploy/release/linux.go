@@ -19,8 +19,7 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-// nfpm is the tool that builds debs and rpms. It runs as a separate program to keep its
-// dependencies out of go.mod, where they would raise the versions of the product's dependencies.
+// nfpm is the tool that builds debs and rpms.
 const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0"
 
 // nfpmConfig is the needed part of nfpm's configuration. It is written as JSON, which nfpm's YAML
@@ -64,8 +63,7 @@ func (r *nfpmConfig) add(source, to string, mode fs.FileMode) {
 	r.Contents = append(r.Contents, packageFile{Source: source, To: to, Info: fileInfo{Mode: mode, MTime: r.fileInfoTime}})
 }
 
-// linuxPackage builds a deb or an rpm, and returns its name. If nfpm cannot be downloaded, it
-// records the package as skipped and returns "".
+// linuxPackage builds a deb or an rpm, and returns its name.
 func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) (string, error) {
 	const summary = "Forwards Microsoft SCOM alerts to Moogsoft and other destinations"
 	config := nfpmConfig{
@@ -106,21 +104,8 @@ func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) 
 	}
 
 	name := packageName(kind, config.Version, b.arch)
-	cmd := exec.CommandContext(ctx, "go", "run", nfpm, "package", "--config", configFile, "--packager", kind, "--target",
+	return name, runTool(ctx, nfpm, "package", "--config", configFile, "--packager", kind, "--target",
 		filepath.Join(b.out, name))
-	// As in compile, to share the build cache.
-	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOOS=", "GOARCH=")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		isDownloadError := bytes.Contains(out, []byte("nfpm/v2/cmd/nfpm@")) &&
-			!bytes.Contains(out, []byte("created package")) &&
-			bytes.HasPrefix(out, []byte("go: "))
-		if isDownloadError {
-			b.skipped.add(name, "Go cannot download nfpm: "+strings.TrimSpace(string(out)))
-			return "", nil
-		}
-		return "", fmt.Errorf("nfpm: %w\n%s", err, out)
-	}
-	return name, nil
 }
 
 // packageName returns the conventional file name of a deb or an rpm.
@@ -178,7 +163,7 @@ func (b *build) addPackageFiles(ctx context.Context, config *nfpmConfig, kind st
 
 	bill := filepath.Join(b.tempDir, "sbom.cdx.json")
 	config.add(bill, path.Join(docDir, "sbom.cdx.json"), 0o644)
-	return b.writeSBOM(bill)
+	return b.writeSBOM(ctx, bill)
 }
 
 // programOutput runs the program and returns its output. A program for another platform cannot run

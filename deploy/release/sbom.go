@@ -1,97 +1,70 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"os"
+	"slices"
 	"time"
 )
 
-// These types are the needed part of CycloneDX 1.5: https://cyclonedx.org/docs/1.5/json/.
-type (
-	bom struct {
-		Format       string       `json:"bomFormat"`
-		Spec         string       `json:"specVersion"`
-		Version      int          `json:"version"`
-		Metadata     bomMetadata  `json:"metadata"`
-		Components   []component  `json:"components"`
-		Dependencies []dependency `json:"dependencies"`
-	}
-	bomMetadata struct {
-		Timestamp string    `json:"timestamp"`
-		Component component `json:"component"`
-	}
-	component struct {
-		Type       string     `json:"type"`
-		Ref        string     `json:"bom-ref"`
-		Name       string     `json:"name"`
-		Version    string     `json:"version"`
-		PURL       string     `json:"purl,omitempty"`
-		Licenses   []license  `json:"licenses"`
-		Properties []property `json:"properties,omitempty"`
-	}
-	license struct {
-		Expression string `json:"expression"`
-	}
-	property struct {
-		Name  string `json:"name"`
-		Value string `json:"value"`
-	}
-	dependency struct {
-		Ref       string   `json:"ref"`
-		DependsOn []string `json:"dependsOn"`
-	}
-)
+// cyclonedx is the tool that writes bills of materials.
+const cyclonedx = "github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0"
 
 // writeSBOM writes the software bill of materials. It lists only the modules that are linked into
 // the program.
-func (b *build) writeSBOM(file string) error {
-	text, err := json.MarshalIndent(b.billOfMaterials(), "", "  ")
+func (b *build) writeSBOM(ctx context.Context, file string) error {
+	err := runTool(ctx, cyclonedx, "bin", "-json", "-std", "-noserial", "-short-purls", "-version", b.version,
+		"-output", file, b.program)
+	if err != nil {
+		return err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	var bill map[string]any
+	if err := json.Unmarshal(text, &bill); err != nil {
+		return err
+	}
+
+	// The time and the checksums of the tool's own executable would differ between machines.
+	metadata := bill["metadata"].(map[string]any)
+	metadata["timestamp"] = b.modTime.Format(time.RFC3339)
+	delete(metadata, "tools")
+
+	setLicense(metadata["component"].(map[string]any), projectLicense)
+	for _, component := range bill["components"].([]any) {
+		if err := b.completeComponent(component.(map[string]any)); err != nil {
+			return err
+		}
+	}
+
+	text, err = json.MarshalIndent(bill, "", "  ")
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(file, append(text, '\n'), 0o644)
 }
 
-func (b *build) billOfMaterials() bom {
-	program := component{
-		Type:    "application",
-		Ref:     "scomconnector",
-		Name:    "scomconnector",
-		Version: b.version,
-		Properties: []property{
-			{"platform", b.goos + "/" + b.arch},
-		},
+// completeComponent adds a module's licence. The tool's own detection misses some licences, and
+// takes that of Go for BSD-Source-Code.
+func (b *build) completeComponent(component map[string]any) error {
+	if component["name"] == "std" { // Go's database of vulnerabilities calls it stdlib
+		std := b.modules[0]
+		component["name"] = std.Path
+		component["version"] = std.Version
+		component["purl"] = "pkg:golang/" + std.Path + "@" + std.Version
 	}
-	program.Licenses = []license{{projectLicense}}
-	var all []component
-	needs := dependency{Ref: program.Ref}
-	for _, m := range b.modules {
-		c := moduleComponent(m)
-		all = append(all, c)
-		needs.DependsOn = append(needs.DependsOn, c.Ref)
+	i := slices.IndexFunc(b.modules, func(m module) bool { return m.Path == component["name"] })
+	if i < 0 {
+		return fmt.Errorf("the licence of %s is unknown", component["name"])
 	}
-	return bom{
-		Format:       "CycloneDX",
-		Spec:         "1.5",
-		Version:      1,
-		Metadata:     bomMetadata{Timestamp: b.modTime.Format(time.RFC3339), Component: program},
-		Components:   all,
-		Dependencies: []dependency{needs},
-	}
+	setLicense(component, b.modules[i].spdxExpression())
+	return nil
 }
 
-func moduleComponent(m module) component {
-	purl := "pkg:golang/" + m.Path + "@" + m.Version
-	c := component{
-		Type:     "library",
-		Ref:      purl,
-		Name:     m.Path,
-		Version:  m.Version,
-		PURL:     purl,
-		Licenses: []license{{m.spdxExpression()}},
-	}
-	if m.Sum != "" {
-		c.Properties = []property{{"go.sum", m.Sum}} // CycloneDX has no field for this hash of the module's files
-	}
-	return c
+func setLicense(component map[string]any, expression string) {
+	component["licenses"] = []map[string]string{{"expression": expression}}
 }

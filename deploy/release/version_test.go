@@ -1,7 +1,6 @@
 package main
 
 import (
-	"runtime/debug"
 	"testing"
 	"time"
 )
@@ -31,30 +30,6 @@ func TestVersionsAsPackagesWriteThem(t *testing.T) {
 	for _, version := range []string{"v256.0.0", "v1.2.65536", "v0.156.0"} {
 		if got, err := msiVersion(version, commit); err == nil {
 			t.Errorf("%s, which Windows cannot compare: got %s, want an error", version, got)
-		}
-	}
-}
-
-// The bill names what the program was linked from, replaced modules as what replaces them, and Go itself.
-func TestTheBillOfMaterials(t *testing.T) {
-	b := build{options: options{version: "v1.2.3"}, goos: "linux", arch: "amd64", modTime: time.Unix(0, 0).UTC()}
-	info := &debug.BuildInfo{GoVersion: "go1.26.8", Deps: []*debug.Module{
-		{Path: "golang.org/x/sys", Version: "v1.0.0", Sum: "h1:a"},
-		{Path: "example.com/b", Version: "v1.0.0", Replace: &debug.Module{Path: "example.com/c", Version: "v2.0.0"}},
-	}}
-	modules, err := modulesOf(info, func(dep debug.Module) (module, error) { return module{Module: dep, licenses: []string{"MIT"}}, nil })
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.modules = modules
-	got := b.billOfMaterials()
-	want := []string{"pkg:golang/stdlib@1.26.8", "pkg:golang/golang.org/x/sys@v1.0.0", "pkg:golang/example.com/c@v2.0.0"}
-	if len(got.Components) != len(want) {
-		t.Fatalf("got %+v, want %v", got.Components, want)
-	}
-	for i, c := range got.Components {
-		if c.PURL != want[i] || got.Dependencies[0].DependsOn[i] != want[i] || c.Licenses[0].Expression != "MIT" {
-			t.Errorf("got %+v, want %s", c, want[i])
 		}
 	}
 }
