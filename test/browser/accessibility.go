@@ -2,7 +2,9 @@ package browser
 
 import (
 	_ "embed"
-	"fmt"
+	"encoding/json"
+
+	"github.com/chromedp/cdproto/accessibility"
 )
 
 //go:embed access.js
@@ -23,26 +25,20 @@ func (b *Browser) CheckAccessibility() {
 	b.SetDarkMode(false)
 }
 
-// axNode is a node of the accessibility tree, which is the page as a screen reader gets it.
-type axNode struct {
-	Ignored    bool
-	Role, Name struct{ Value any }
-	Properties []struct {
-		Name  string
-		Value struct{ Value any }
-	}
-}
-
-// AccessibleNames returns the names in the page's accessibility tree, by role.
+// AccessibleNames returns the names in the page's accessibility tree, by role. That tree is
+// the page as a screen reader gets it.
 func (b *Browser) AccessibleNames() map[string][]string {
 	b.T.Helper()
-	var tree struct{ Nodes []axNode }
-	b.Call("Accessibility.getFullAXTree", Params{}, &tree)
+	text := func(v *accessibility.Value) (s string) {
+		if v != nil {
+			b.check("read the accessibility tree", json.Unmarshal(v.Value, &s))
+		}
+		return s
+	}
 	all := map[string][]string{}
-	for _, n := range tree.Nodes {
+	for _, n := range call(b, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{}).Nodes {
 		if !n.Ignored {
-			role := fmt.Sprint(n.Role.Value)
-			all[role] = append(all[role], fmt.Sprint(n.Name.Value))
+			all[text(n.Role)] = append(all[text(n.Role)], text(n.Name))
 		}
 	}
 	return all

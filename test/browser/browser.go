@@ -1,49 +1,39 @@
-// Package browser drives a headless Chromium through the DevTools protocol. The tests of the pages,
+// Package browser drives a headless Chromium with chromedp. The tests of the pages,
 // in the other folders of test/, use it. Start with browser.go.
 package browser
 
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/audits"
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
+
 	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
 )
 
-// Browser is a headless Chromium with one tab. It is driven over its debugging pipe, which carries
-// JSON messages that each end with a zero byte.
+// Browser is a headless Chromium with one tab.
 type Browser struct {
-	T        *testing.T // receives the failures; set it in each subtest
-	ctx      context.Context
-	commands io.Writer // the pipe to Chromium
-	session  string    // ID of the session that is attached to the tab
+	T   *testing.T // receives the failures; set it in each subtest
+	ctx context.Context
 
-	mu           sync.Mutex           // guards the fields below
-	lastID       int                  // of the last command
-	responses    map[int]chan message // for each pending command, by ID
-	events       []message            // since the last load or click
-	eventArrived chan struct{}        // closed and replaced with each event
-}
-
-// message is a command, a response or an event of the DevTools protocol. An event has no ID.
-type message struct {
-	ID      int             `json:"id,omitempty"`
-	Session string          `json:"sessionId,omitempty"`
-	Method  string          `json:"method,omitempty"`
-	Params  json.RawMessage `json:"params,omitempty"`
-	Result  json.RawMessage `json:"result,omitempty"`
-	Error   json.RawMessage `json:"error,omitempty"`
+	mu     sync.Mutex // guards events
+	events []any      // since the last load or click
 }
 
 // testTimeout limits a whole test with a browser. A busy machine needs seconds just to start
@@ -68,144 +58,47 @@ func Require(t *testing.T) string {
 func New(t *testing.T) *Browser {
 	t.Helper()
 	path := Require(t)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	profile, err := os.MkdirTemp("", "chromium-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+	t.Cleanup(cancel)
 
-	cmd := exec.CommandContext(ctx, path, "--headless", "--remote-debugging-pipe", "--user-data-dir="+profile,
-		"--no-first-run", "--disable-gpu",
-		"--disable-dev-shm-usage", "--disable-background-networking", "--disable-component-update", "--no-proxy-server")
-	if os.Geteuid() == 0 {
-		cmd.Args = append(cmd.Args, "--no-sandbox") // Chromium does not run as root with the sandbox
-	}
-
-	theirIn, ourOut, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	ourIn, theirOut, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd.ExtraFiles = []*os.File{theirIn, theirOut} // descriptors 3 and 4, for --remote-debugging-pipe
-	cmd.WaitDelay = 10 * time.Second
-	err = cmd.Start()
-	theirIn.Close()
-	theirOut.Close()
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	b := &Browser{T: t, ctx: ctx, commands: ourOut, responses: map[int]chan message{}, eventArrived: make(chan struct{})}
-	readerDone := make(chan struct{})
-	go func() {
-		defer close(readerDone)
-		b.readMessages(ourIn)
-	}()
+	b := &Browser{T: t}
+	options := chromedp.WithAllocatorOptions(chromedp.ExecPath(path), chromedp.DisableGPU,
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true))
+	ctx, stop := chromedp.NewContext(ctx, options, chromedp.WithListener(b.recordEvent))
 	t.Cleanup(func() {
-		ourOut.Close() // Chromium exits when its pipe is closed
-		exited := make(chan struct{})
-		go func() { cmd.Wait(); close(exited) }() //nolint:errcheck // how it ends does not matter
-		select {
-		case <-exited:
-		case <-time.After(10 * time.Second):
-			cmd.Process.Kill() //nolint:errcheck // it may have ended meanwhile
-			<-exited
-		}
-		cancel()
-		ourIn.Close()
-		<-readerDone
-		os.RemoveAll(profile)
+		chromedp.Cancel(ctx) //nolint:errcheck // unlike stop alone, it lets Chromium remove its temporary files
+		stop()
 	})
-	b.openTab()
+	b.ctx = ctx
+	call(b, audits.Enable, cdp.Empty{})
 	return b
 }
 
-// readMessages passes each response to its caller and records each event, until the pipe is closed.
-func (b *Browser) readMessages(r io.Reader) {
-	dec := json.NewDecoder(&zeroToSpaceReader{r})
-	for {
-		var m message
-		if err := dec.Decode(&m); err != nil {
-			return
-		}
-		b.mu.Lock()
-		if m.ID != 0 {
-			b.responses[m.ID] <- m
-			delete(b.responses, m.ID)
-		} else {
-			b.events = append(b.events, m)
-			close(b.eventArrived)
-			b.eventArrived = make(chan struct{})
-		}
-		b.mu.Unlock()
-	}
-}
-
-// zeroToSpaceReader replaces the zero bytes between messages with spaces, which a json.Decoder
-// skips.
-type zeroToSpaceReader struct{ r io.Reader }
-
-func (u *zeroToSpaceReader) Read(p []byte) (int, error) {
-	n, err := u.r.Read(p)
-	copy(p, bytes.ReplaceAll(p[:n], []byte{0}, []byte{' '}))
-	return n, err
-}
-
-// Call sends one command, and decodes its result into the value that into points to. into may be
-// nil.
-func (b *Browser) Call(method string, params, into any) {
-	b.T.Helper()
-	args, err := json.Marshal(params)
-	if err != nil {
-		b.T.Fatal(err)
-	}
-
-	response := make(chan message, 1)
+func (b *Browser) recordEvent(event any) {
 	b.mu.Lock()
-	b.lastID++
-	m := message{ID: b.lastID, Session: b.session, Method: method, Params: args}
-	b.responses[m.ID] = response
-	b.mu.Unlock()
-
-	text, err := json.Marshal(m)
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	if _, err := b.commands.Write(append(text, 0)); err != nil {
-		b.T.Fatalf("%s: %v", method, err)
-	}
-
-	select {
-	case reply := <-response:
-		if reply.Error != nil {
-			b.T.Fatalf("%s: %s", method, reply.Error)
-		}
-		if into != nil {
-			if err := json.Unmarshal(reply.Result, into); err != nil {
-				b.T.Fatalf("%s: %v in %s", method, err, reply.Result)
-			}
-		}
-	case <-b.ctx.Done():
-		b.T.Fatalf("%s: %v", method, b.ctx.Err())
-	}
+	defer b.mu.Unlock()
+	b.events = append(b.events, event)
 }
 
-// Params are the parameters of a command.
-type Params map[string]any
+func (b *Browser) clearEvents() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.events = nil
+}
 
-// openTab opens the tab, and enables the events that report page loads and errors.
-func (b *Browser) openTab() {
+// call sends one command of the DevTools protocol, and returns its result.
+func call[P, R any](b *Browser, command cdp.Command[P, R], params P) R {
 	b.T.Helper()
-	var target struct{ TargetID string }
-	b.Call("Target.createTarget", Params{"url": "about:blank"}, &target)
-	var session struct{ SessionID string }
-	b.Call("Target.attachToTarget", Params{"targetId": target.TargetID, "flatten": true}, &session)
-	b.session = session.SessionID
-	for _, domain := range []string{"Page", "Runtime", "Log", "Network", "Audits"} {
-		b.Call(domain+".enable", Params{}, nil)
+	result, err := chromedp.Call(b.ctx, command, params)
+	b.check(command.Method, err)
+	return result
+}
+
+// check ends the test if the given step has failed.
+func (b *Browser) check(step string, err error) {
+	b.T.Helper()
+	if err != nil {
+		b.T.Fatalf("%s: %v", step, err)
 	}
 }
 
@@ -227,60 +120,23 @@ func (b *Browser) Load(url string, width int) {
 // LoadOn is like Load, in a window of the size of s.
 func (b *Browser) LoadOn(url string, s Screen) {
 	b.T.Helper()
-	b.Call("Emulation.setDeviceMetricsOverride",
-		Params{"width": s.Width, "height": s.Height, "deviceScaleFactor": 1, "mobile": s.Width < 600}, nil)
-	b.mu.Lock()
-	b.events = nil
-	b.mu.Unlock()
-	b.Call("Page.navigate", Params{"url": url}, nil)
-	b.awaitLoad(url)
-}
-
-// awaitLoad waits for the page's load event. url is only used in the failure message.
-func (b *Browser) awaitLoad(url string) {
-	b.T.Helper()
-	if !b.awaitEvent(time.Minute, "Page.loadEventFired") {
-		b.T.Fatalf("%s does not load within a minute: %v", url, b.ctx.Err())
-	}
-}
-
-// awaitEvent waits until b.events holds an event with one of the methods, and reports whether that
-// happened within limit.
-func (b *Browser) awaitEvent(limit time.Duration, methods ...string) bool {
-	timeout := time.After(limit)
-	for {
-		b.mu.Lock()
-		found := slices.ContainsFunc(b.events, func(m message) bool { return slices.Contains(methods, m.Method) })
-		eventArrived := b.eventArrived
-		b.mu.Unlock()
-		if found {
-			return true
-		}
-		select {
-		case <-eventArrived:
-		case <-timeout:
-			return false
-		case <-b.ctx.Done():
-			return false
-		}
-	}
+	call(b, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{
+		Width:             int64(s.Width),
+		Height:            int64(s.Height),
+		DeviceScaleFactor: 1,
+		Mobile:            s.Width < 600,
+	})
+	b.clearEvents()
+	b.check(url, chromedp.Do(b.ctx, chromedp.Navigate(url)))
 }
 
 // Eval evaluates a JavaScript expression in the page, and decodes its value into the value that
 // into points to.
 func (b *Browser) Eval(expression string, into any) {
 	b.T.Helper()
-	var r struct {
-		Result           struct{ Value json.RawMessage }
-		ExceptionDetails json.RawMessage
-	}
-	b.Call("Runtime.evaluate", Params{"expression": expression, "returnByValue": true}, &r)
-	if r.ExceptionDetails != nil {
-		b.T.Fatalf("%s: %s", expression, r.ExceptionDetails)
-	}
-	if err := json.Unmarshal(r.Result.Value, into); err != nil {
-		b.T.Fatalf("%s: %v in %s", expression, err, r.Result.Value)
-	}
+	value, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]byte](expression))
+	b.check(expression, err)
+	b.check(expression, json.Unmarshal(value, into))
 }
 
 // Texts returns the trimmed text of each element that matches selector.
@@ -307,21 +163,19 @@ func (b *Browser) Problems(origin string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var all []string
-	for _, e := range b.events {
-		switch e.Method {
-		case "Audits.issueAdded":
+	for _, event := range b.events {
+		switch e := event.(type) {
+		case *audits.EventIssueAdded, *log.EventEntryAdded, *runtime.EventConsoleAPICalled,
+			*runtime.EventExceptionThrown, *page.EventJavascriptDialogOpening:
+			details, err := json.Marshal(e)
+			b.check("describe an event", err)
 			// Ignore the hint that reading a cookie is slow. api/page/zone.js reads one on purpose.
-			if !bytes.Contains(e.Params, []byte(`"DocumentCookie"`)) {
-				all = append(all, fmt.Sprintf("%s %s", e.Method, e.Params))
+			if !bytes.Contains(details, []byte(`"DocumentCookie"`)) {
+				all = append(all, fmt.Sprintf("%T %s", e, details))
 			}
-		case "Log.entryAdded", "Runtime.consoleAPICalled", "Runtime.exceptionThrown", "Page.javascriptDialogOpening":
-			all = append(all, fmt.Sprintf("%s %s", e.Method, e.Params))
-		case "Network.requestWillBeSent":
-			var r struct{ Request struct{ URL string } }
-			err := json.Unmarshal(e.Params, &r)
-			isLocal := strings.HasPrefix(r.Request.URL, origin+"/") || strings.HasPrefix(r.Request.URL, "data:")
-			if err != nil || !isLocal {
-				all = append(all, "it asks for "+r.Request.URL)
+		case *network.EventRequestWillBeSent:
+			if url := e.Request.URL; !strings.HasPrefix(url, origin+"/") && !strings.HasPrefix(url, "data:") {
+				all = append(all, "it asks for "+url)
 			}
 		}
 	}
@@ -348,28 +202,31 @@ func (b *Browser) AwaitTrue(what string, limit time.Duration, expression string)
 // SetDarkMode emulates a user who prefers dark colours, or light ones if on is false.
 func (b *Browser) SetDarkMode(on bool) {
 	b.T.Helper()
-	b.Call("Emulation.setEmulatedMedia",
-		Params{"features": []Params{{
-			"name":  "prefers-color-scheme",
-			"value": map[bool]string{true: "dark", false: "light"}[on],
-		}}}, nil)
+	scheme := emulation.MediaFeature{Name: "prefers-color-scheme", Value: "light"}
+	if on {
+		scheme.Value = "dark"
+	}
+	call(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{&scheme}})
+}
+
+// SetTimeZone emulates a zone such as Asia/Tokyo, or restores the machine's zone if name is empty.
+func (b *Browser) SetTimeZone(name string) {
+	b.T.Helper()
+	call(b, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: name})
+}
+
+// SetJavaScript turns the scripts of pages on or off.
+func (b *Browser) SetJavaScript(on bool) {
+	b.T.Helper()
+	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: !on})
 }
 
 // Screenshot writes a PNG of the page's top left area, of the given size, to file.
 func (b *Browser) Screenshot(file string, width, height int) {
 	b.T.Helper()
-	var shot struct{ Data string }
-	b.Call("Page.captureScreenshot",
-		Params{
-			"format":                "png",
-			"captureBeyondViewport": true,
-			"clip":                  Params{"x": 0, "y": 0, "width": width, "height": height, "scale": 1},
-		}, &shot)
-	png, err := base64.StdEncoding.DecodeString(shot.Data)
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	if err := os.WriteFile(file, png, 0o644); err != nil {
-		b.T.Fatal(err)
-	}
+	shot := call(b, page.CaptureScreenshot, page.CaptureScreenshotParams{
+		CaptureBeyondViewport: new(true),
+		Clip:                  &page.Viewport{Width: float64(width), Height: float64(height), Scale: 1},
+	})
+	b.check("save the screenshot", os.WriteFile(file, shot.Data, 0o644))
 }

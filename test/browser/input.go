@@ -1,8 +1,14 @@
 package browser
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
 
 	"scomconnector/test/rig"
 )
@@ -15,19 +21,23 @@ func (b *Browser) Click(selector string) {
 	const maxClicks = 4
 	for range maxClicks {
 		center := b.awaitCenter(selector)
-		b.mu.Lock()
-		b.events = nil
-		b.mu.Unlock()
-		for _, eventType := range []string{"mousePressed", "mouseReleased"} {
-			b.Call("Input.dispatchMouseEvent",
-				Params{"type": eventType, "x": center.X, "y": center.Y, "button": "left", "clickCount": 1}, nil)
-		}
-		if b.awaitEvent(10*time.Second, "Page.frameRequestedNavigation", "Page.frameStartedLoading", "Page.loadEventFired") {
-			b.awaitLoad(selector)
+		b.clearEvents()
+		_, err := chromedp.Run(b.ctx, chromedp.WaitEvent(page.LoadEventFired, nil, startNavigation(center)))
+		if !errors.Is(err, context.DeadlineExceeded) {
+			b.check(selector, err)
 			return
 		}
 	}
 	b.T.Fatalf("%d clicks on %s lead nowhere", maxClicks, selector)
+}
+
+// startNavigation clicks at p, and times out unless that starts a navigation.
+func startNavigation(p point) chromedp.Action[page.EventFrameRequestedNavigation] {
+	return func(ctx context.Context, tab *chromedp.Target) (page.EventFrameRequestedNavigation, error) {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
+		return chromedp.WaitEvent(page.FrameRequestedNavigation, nil, chromedp.MouseClickXY(p.X, p.Y))(ctx, tab)
+	}
 }
 
 type point struct{ X, Y float64 }
@@ -54,18 +64,11 @@ func (b *Browser) Fill(selector, text string) {
 	if !found {
 		b.T.Fatalf("%s takes no text", selector)
 	}
-	b.Call("Input.insertText", Params{"text": text}, nil)
+	call(b, input.InsertText, input.InsertTextParams{Text: text})
 }
 
-// Press presses and releases a key. code is its Windows virtual-key code.
-func (b *Browser) Press(key string, code int) {
+// Press presses and releases a key, such as "\t".
+func (b *Browser) Press(key string) {
 	b.T.Helper()
-	for _, eventType := range []string{"keyDown", "keyUp"} {
-		b.Call("Input.dispatchKeyEvent", Params{
-			"type":                  eventType,
-			"key":                   key,
-			"code":                  key,
-			"windowsVirtualKeyCode": code,
-		}, nil)
-	}
+	b.check("press a key", chromedp.Do(b.ctx, chromedp.KeyEvent(key)))
 }

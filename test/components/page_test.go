@@ -33,7 +33,7 @@ func refusing(lam http.Handler) http.Handler {
 			w.WriteHeader(http.StatusBadRequest)
 			answer := json.NewEncoder(w)
 			answer.SetEscapeHTML(false) // a stranger's encoder does not, either
-			answer.Encode(browser.Params{"success": false, "message": "refused: " + hostile})
+			answer.Encode(map[string]any{"success": false, "message": "refused: " + hostile})
 			return
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))

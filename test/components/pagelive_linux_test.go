@@ -124,7 +124,7 @@ func TestThePageLives(t *testing.T) {
 		b.Load(n1.URL+"/", 1920)
 		var stops []string
 		for range 12 {
-			b.Press("Tab", 9)
+			b.Press("\t")
 			var stop string
 			b.Eval(`(e => (e.textContent || e.name) + ": " + getComputedStyle(e).outlineStyle)(document.activeElement)`, &stop)
 			stops = append(stops, strings.TrimSuffix(stop, ": solid"))
@@ -135,8 +135,8 @@ func TestThePageLives(t *testing.T) {
 		}
 	})
 	part("one time zone on all pages", func(t *testing.T) {
-		b.Call("Emulation.setTimezoneOverride", browser.Params{"timezoneId": "Asia/Tokyo"}, nil)
-		defer b.Call("Emulation.setTimezoneOverride", browser.Params{"timezoneId": ""}, nil)
+		b.SetTimeZone("Asia/Tokyo")
+		defer b.SetTimeZone("")
 		const inTokyo = `document.querySelector("footer")?.textContent.includes("JST (UTC+09:00)")`
 		for _, path := range []string{"/", "/alerts", "/history", "/destinations", "/settings", "/maintenance", "/cluster"} {
 			b.Load(n1.URL+path, 1920)
@@ -181,8 +181,8 @@ func TestThePageLives(t *testing.T) {
 		}
 	})
 	part("a hand-over without JavaScript", func(t *testing.T) {
-		b.Call("Emulation.setScriptExecutionDisabled", browser.Params{"value": true}, nil)
-		defer b.Call("Emulation.setScriptExecutionDisabled", browser.Params{"value": false}, nil)
+		b.SetJavaScript(false)
+		defer b.SetJavaScript(true)
 		makeLeader(n2)
 		b.Load(n2.URL+"/cluster", 1920)
 		b.Click(`a[href="/act/transfer"]`)

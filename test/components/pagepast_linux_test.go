@@ -45,7 +45,7 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, %d pixels", name, width), func(t *testing.T) {
 				b.T = t
 				for _, script := range []bool{false, true} {
-					b.Call("Emulation.setScriptExecutionDisabled", browser.Params{"value": !script}, nil)
+					b.SetJavaScript(script)
 					b.Load(address, width)
 				}
 				var harm []string
@@ -73,7 +73,7 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 	}
 
 	// Pages that are opened directly use the browser's zone, as the status page does. This one has no summer time.
-	b.Call("Emulation.setTimezoneOverride", browser.Params{"timezoneId": "Pacific/Marquesas"}, nil)
+	b.SetTimeZone("Pacific/Marquesas")
 	typed := time.Now().In(time.FixedZone("", -570*60)).Format("3:04 PM")
 	b.Load(node.URL+"/alerts?q="+url.QueryEscape("sql07* "+typed), 1280)
 	b.AwaitTrue("the alert is found by its local time", time.Minute, `!!document.querySelector(".fate.delivered, .fate.late")`)
