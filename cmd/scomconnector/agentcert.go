@@ -1,83 +1,114 @@
 package main
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"scomconnector/cmd/tools/agentcert"
 	"scomconnector/poller/kit/certfile"
 )
 
-var agentCertCommand = command{
-	group: agentsGroup,
-	name:  "agentcert",
-	short: "issue certificates for SCOM agents in untrusted domains",
-	about: `An agent in a domain that SCOM does not trust needs a certificate. You make the request on the agent's machine, where
-the private key stays. sign then writes an installer: a script that installs the certificate and the CA certificate, and
-restarts the agent. No network connection is needed.`,
-	subcommands: []command{
-		{
-			name:  "ca",
-			about: "creates a CA for agents in --out, once. Keep the folder safe, and away from the share with the requests",
-			flags: func(fs *flag.FlagSet) action {
-				out := outFlag(fs)
-				roots := fs.String("server-root", "",
-					"`FILE` the root CA certificate of SCOM's management servers, if another CA issued theirs; agents must trust it too")
-				return withCertHints(func(t terminal, _ string) error { return createAgentCA(t, *out, *roots) })
-			},
-		},
-		{
-			name: "request",
-			arg:  "NAME",
-			about: "writes NAME.inf, from which certreq creates the key and the request on that machine, and prints the steps. " +
-				"NAME is the machine's full name; in a workgroup, its computer name",
-			flags: func(fs *flag.FlagSet) action {
-				out := fs.String("out", ".", "`DIR` the folder for the file")
-				return withCertHints(func(t terminal, name string) error { return writeAgentRequestINF(t, name, *out) })
-			},
-		},
-		{
-			name:  "sign",
-			about: "lists the requests in --in, asks which to sign, and writes an installer for each signed one to --out",
-			flags: func(fs *flag.FlagSet) action {
-				s := agentSigner{}
-				ca := agentCAFlag(fs)
-				fs.StringVar(&s.in, "in", "", "`PATH` a request, or a folder with requests (.req, .csr, .p10)")
-				fs.StringVar(&s.out, "out", "", "`DIR` the folder for the installers; without it, that of the requests")
-				names := fs.String("names", "", "`FILE` expected names, one per line; these are signed without confirmation")
-				watch := fs.String("watch", "",
-					"`DIR` keep signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
-				s.json = jsonFlag(fs)
-				return withCertHints(func(t terminal, _ string) error { return signAgentRequests(t, &s, *ca, *names, *watch) })
-			},
-		},
-		{
-			name: "list", about: "lists the certificates and their expiry dates",
-			flags: func(fs *flag.FlagSet) action {
-				ca := agentCAFlag(fs)
-				days := fs.Int("within", int(agentcert.RenewBefore/(24*time.Hour)),
-					"`DAYS` exit code 1 if a certificate expires within this many days")
-				file := fs.String("metrics", "",
-					"`FILE` also write the expiry dates for Prometheus' textfile collector, such as agentcert.prom in its folder")
-				asJSON := jsonFlag(fs)
-				return withCertHints(func(t terminal, _ string) error { return listAgentCerts(t, *ca, *days, *file, *asJSON) })
-			},
-		},
-	},
-	notes: `To renew, make a new request on the machine and sign it. The agent uses its old certificate until its next restart:
+func newAgentCertCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "agentcert",
+		Short: "issue certificates for SCOM agents in untrusted domains",
+		Long: `An agent in a domain that SCOM does not trust needs a certificate. You make the request on the agent's
+machine, where the private key stays. sign then writes an installer: a script that installs the certificate and the CA
+certificate, and restarts the agent. No network connection is needed.
+
+To renew, make a new request on the machine and sign it. The agent uses its old certificate until its next restart:
 run the installer with /later to leave the restart to a quiet hour.
 
-example: scomconnector agentcert sign --ca agent-ca --in //files/scom-requests
-exit code: 0 success, 1 failure; sign: 1 also if a request is unusable, or needs confirmation and there is no terminal;
-           list: 1 also if a certificate expires soon`,
+Exit code: 0 success, 1 failure; sign: 1 also if a request is unusable, or needs confirmation and there is no
+terminal; list: 1 also if a certificate expires soon.`,
+	}
+	cmd.AddCommand(
+		newAgentCertCACommand(),
+		newAgentCertRequestCommand(),
+		newAgentCertSignCommand(),
+		newAgentCertListCommand(),
+	)
+	return withDefaultSubcommand(cmd, "list")
 }
 
-func agentCAFlag(fs *flag.FlagSet) *string {
-	return fs.String("ca", "", "`DIR` the folder of the agents' CA, created by agentcert ca")
+func newAgentCertCACommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "ca",
+		Short: "create a CA for agents",
+		Long:  `Creates a CA for agents in --out, once. Keep the folder safe, and away from the share with the requests.`,
+	}
+	flags := cmd.Flags()
+	out := outFlag(flags)
+	roots := flags.String("server-root", "",
+		"`FILE` the root CA certificate of SCOM's management servers, if another CA issued theirs; agents must trust it too")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return certHint(createAgentCA(terminalOf(cmd), *out, *roots))
+	}
+	return cmd
+}
+
+func newAgentCertRequestCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "request NAME",
+		Short: "write the file from which certreq makes a machine's request",
+		Long: `Writes NAME.inf, from which certreq creates the key and the request on that machine, and prints the
+steps. NAME is the machine's full name; in a workgroup, its computer name.`,
+	}
+	out := cmd.Flags().String("out", ".", "`DIR` the folder for the file")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return certHint(writeAgentRequestINF(terminalOf(cmd), args[0], *out))
+	}
+	return cmd
+}
+
+func newAgentCertSignCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "sign",
+		Short:   "sign requests, and write their installers",
+		Long:    `Lists the requests in --in, asks which to sign, and writes an installer for each signed one to --out.`,
+		Example: `  scomconnector agentcert sign --ca agent-ca --in //files/scom-requests`,
+	}
+	flags := cmd.Flags()
+	s := agentSigner{}
+	ca := agentCAFlag(flags)
+	flags.StringVar(&s.in, "in", "", "`PATH` a request, or a folder with requests (.req, .csr, .p10)")
+	flags.StringVar(&s.out, "out", "", "`DIR` the folder for the installers; without it, that of the requests")
+	names := flags.String("names", "", "`FILE` expected names, one per line; these are signed without confirmation")
+	watch := flags.String("watch", "",
+		"`DIR` keep signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
+	s.json = jsonFlag(flags)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return certHint(signAgentRequests(terminalOf(cmd), &s, *ca, *names, *watch))
+	}
+	return cmd
+}
+
+func newAgentCertListCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "list the certificates and their expiry dates",
+	}
+	flags := cmd.Flags()
+	ca := agentCAFlag(flags)
+	days := flags.Int("within", int(agentcert.RenewBefore/(24*time.Hour)),
+		"`DAYS` exit code 1 if a certificate expires within this many days")
+	file := flags.String("metrics", "",
+		"`FILE` also write the expiry dates for Prometheus' textfile collector, such as agentcert.prom in its folder")
+	asJSON := jsonFlag(flags)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return certHint(listAgentCerts(terminalOf(cmd), *ca, *days, *file, *asJSON))
+	}
+	return cmd
+}
+
+func agentCAFlag(flags *pflag.FlagSet) *string {
+	return flags.String("ca", "", "`DIR` the folder of the agents' CA, created by agentcert ca")
 }
 
 func openAgentCA(dir string) (*agentcert.Authority, error) {

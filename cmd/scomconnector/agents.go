@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,6 +19,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/tools/agents"
@@ -27,67 +29,85 @@ import (
 	"scomconnector/poller/scom/sdk"
 )
 
-var agentsCommand = command{
-	group: agentsGroup,
-	name:  "agents",
-	short: "list SCOM's agents, or balance them across management servers",
-	about: `Spreads SCOM's Windows agents evenly over its management servers, moving as few as possible. Nothing is changed without
---apply. It needs an account in SCOM's role Administrators, and SCOM's console on this Windows machine (--scom) or an
-SDK gateway (--url).`,
-	subcommands: []command{
-		{
-			name: "list", about: "shows each agent with its servers and its health",
-			flags: func(fs *flag.FlagSet) action {
-				conn := agentsConnectionFlags(fs)
-				metrics := fs.String("metrics", "",
-					"`FILE` also write how many agents each server has for Prometheus' textfile collector, such as agents.prom in its folder")
-				return func(t terminal, _ string) error { return conn.list(t, *metrics) }
-			},
-		},
-		{
-			name: "balance", about: "shows which agents would move to which server. With --apply it moves 50 at a time, " +
-				"and stops if more than 2 lose their heartbeat. The first 50 of each server get 5 minutes to report there; after that, " +
-				"a batch follows every minute",
-			flags: func(fs *flag.FlagSet) action {
-				conn := agentsConnectionFlags(fs)
-				var exclude listFlag
-				var sites, apart nameGroupsFlag
-				fs.Var(&exclude, "exclude", "`SERVER` a server that gets no agents; may be repeated")
-				fs.Var(&sites, "site",
-					"`GATEWAY,GATEWAY` SCOM gateway servers that fail over to each other; may be repeated. Agents of other gateway servers stay where they are")
-				fs.Var(&apart, "apart",
-					"`AGENT,AGENT` agents that must not share a server, such as the nodes of a cluster; may be repeated")
-				file := fs.String("undo-file", "",
-					"`FILE` the undo file, which --apply writes first (default agents-undo-TIME.json)")
-				run := applyFlags(fs)
-				return func(t terminal, _ string) error {
-					return conn.balance(t, run, *file, agents.Options{Exclude: exclude, Sites: sites, KeepApart: apart})
-				}
-			},
-		},
-		{
-			name:  "undo",
-			arg:   "FILE",
-			about: "shows which agents of an undo file would return to their old servers; --apply moves them. Agents that were changed since are left alone",
-			flags: func(fs *flag.FlagSet) action {
-				conn := agentsConnectionFlags(fs)
-				run := applyFlags(fs)
-				return func(t terminal, file string) error { return conn.undo(t, run, file) }
-			},
-		},
-	},
-	notes: `To retire a server, run balance --exclude SERVER --apply. Run it again when the agents have moved, to remove the server
+func newAgentsCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "agents",
+		Short: "list SCOM's agents, or balance them across management servers",
+		Long: `Spreads SCOM's Windows agents evenly over its management servers, moving as few as possible. Nothing is
+changed without --apply. It needs an account in SCOM's role Administrators, and SCOM's console on this Windows machine
+(--scom) or an SDK gateway (--url).
+
+To retire a server, run balance --exclude SERVER --apply. Run it again when the agents have moved, to remove the server
 from their failover lists too. Agents that cannot be moved are listed, and stay on the server: those whose health is
 critical or unknown, those without a heartbeat, and those whose servers Active Directory assigns.
 
-example: scomconnector agents balance --scom ms1.contoso.com --exclude ms3.contoso.com
-exit code: 0 success, 1 failure; with --apply, 1 also if it was stopped`,
+Exit code: 0 success, 1 failure; with --apply, 1 also if it was stopped.`,
+	}
+	cmd.AddCommand(newAgentsListCommand(), newAgentsBalanceCommand(), newAgentsUndoCommand())
+	return withDefaultSubcommand(cmd, "list")
+}
+
+func newAgentsListCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "show each agent with its servers and its health",
+	}
+	flags := cmd.Flags()
+	conn := agentsConnectionFlags(flags)
+	metrics := flags.String("metrics", "",
+		"`FILE` also write how many agents each server has for Prometheus' textfile collector, such as agents.prom in its folder")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return conn.list(terminalOf(cmd), *metrics) }
+	return cmd
+}
+
+func newAgentsBalanceCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "balance",
+		Short: "spread the agents evenly over the management servers",
+		Long: `Shows which agents would move to which server. With --apply it moves 50 at a time, and stops if more
+than 2 lose their heartbeat. The first 50 of each server get 5 minutes to report there; after that, a batch follows
+every minute.`,
+		Example: `  scomconnector agents balance --scom ms1.contoso.com --exclude ms3.contoso.com`,
+	}
+	flags := cmd.Flags()
+	conn := agentsConnectionFlags(flags)
+	var exclude listFlag
+	var sites, apart nameGroupsFlag
+	flags.Var(&exclude, "exclude", "`SERVER` a server that gets no agents; may be repeated")
+	flags.Var(&sites, "site",
+		"`GATEWAY,GATEWAY` SCOM gateway servers that fail over to each other; may be repeated. Agents of other gateway servers stay where they are")
+	flags.Var(&apart, "apart",
+		"`AGENT,AGENT` agents that must not share a server, such as the nodes of a cluster; may be repeated")
+	file := flags.String("undo-file", "",
+		"`FILE` the undo file, which --apply writes first (default agents-undo-TIME.json)")
+	run := applyFlags(flags)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return conn.balance(terminalOf(cmd), run, *file, agents.Options{Exclude: exclude, Sites: sites, KeepApart: apart})
+	}
+	return cmd
+}
+
+func newAgentsUndoCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "undo FILE",
+		Short: "return agents to their old servers",
+		Long: `Shows which agents of an undo file would return to their old servers; --apply moves them. Agents that
+were changed since are left alone.`,
+	}
+	flags := cmd.Flags()
+	conn := agentsConnectionFlags(flags)
+	run := applyFlags(flags)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return conn.undo(terminalOf(cmd), run, args[0])
+	}
+	return cmd
 }
 
 // nameGroupsFlag is a flag that may be repeated. Each value is a group of two or more
 // comma-separated names.
 type nameGroupsFlag [][]string
 
+func (g *nameGroupsFlag) Type() string   { return repeatableType }
 func (g *nameGroupsFlag) String() string { return fmt.Sprint([][]string(*g)) }
 func (g *nameGroupsFlag) Set(s string) error {
 	var names listFlag
@@ -107,9 +127,9 @@ type applyOptions struct {
 	settleDelay *time.Duration // how long agents have to report to their new server
 }
 
-func applyFlags(fs *flag.FlagSet) applyOptions {
+func applyFlags(flags *pflag.FlagSet) applyOptions {
 	settle := agents.DefaultSettleDelay
-	fs.Func("settle",
+	flags.Func("settle",
 		"`TIME` how long agents have to report to their new server (default 5m, which is five of SCOM's heartbeats)",
 		func(text string) (err error) {
 			if settle, err = time.ParseDuration(text); err != nil || settle < time.Second || settle > time.Hour {
@@ -117,7 +137,7 @@ func applyFlags(fs *flag.FlagSet) applyOptions {
 			}
 			return nil
 		})
-	return applyOptions{apply: fs.Bool("apply", false, "apply the plan"), yes: yesFlag(fs), settleDelay: &settle}
+	return applyOptions{apply: flags.Bool("apply", false, "apply the plan"), yes: yesFlag(flags), settleDelay: &settle}
 }
 
 // agentsConnection holds the flags that say how the agents command connects to SCOM.
@@ -126,15 +146,15 @@ type agentsConnection struct {
 	json                              *bool
 }
 
-func agentsConnectionFlags(fs *flag.FlagSet) *agentsConnection {
+func agentsConnectionFlags(flags *pflag.FlagSet) *agentsConnection {
 	var a agentsConnection
-	fs.StringVar(&a.scom, "scom", "", "`HOST` a management server; SCOM's console must be on this Windows machine")
-	fs.StringVar(&a.url, "url", "", "`URL` an SDK gateway (scomconnector gateway --help), from any machine")
-	fs.StringVar(&a.user, "user", "",
+	flags.StringVar(&a.scom, "scom", "", "`HOST` a management server; SCOM's console must be on this Windows machine")
+	flags.StringVar(&a.url, "url", "", "`URL` an SDK gateway (scomconnector gateway --help), from any machine")
+	flags.StringVar(&a.user, "user", "",
 		"`DOMAIN\\USER` the account, in SCOM's role Administrators (default with --scom: your own)")
-	fs.StringVar(&a.passwordFile, "password-file", "", "`FILE` the password of --user")
-	fs.StringVar(&a.ca, "ca", "", "`FILE` the CA certificate of the SDK gateway, in PEM or DER")
-	a.json = jsonFlag(fs)
+	flags.StringVar(&a.passwordFile, "password-file", "", "`FILE` the password of --user")
+	flags.StringVar(&a.ca, "ca", "", "`FILE` the CA certificate of the SDK gateway, in PEM or DER")
+	a.json = jsonFlag(flags)
 	return &a
 }
 

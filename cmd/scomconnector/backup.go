@@ -2,9 +2,10 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"unicode/utf8"
+
+	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/pki"
@@ -14,24 +15,26 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-var backupCommand = command{
-	group: setUpGroup,
-	name:  "backup",
-	arg:   "FILE",
-	short: "back up this node's settings and secrets to an encrypted file",
-	about: `Writes node.json, the settings in use, secret.key, and every file that the settings name into one encrypted file, from which
-scomconnector join rebuilds this node. DataDir is not included, and neither are mutes. The node may be running or stopped.
-It prints a new passphrase, unless you give one. An existing file is not overwritten.`,
-	notes: `The JSON is {"node","path","passphrase","lacks"}; lacks says what the file cannot hold, such as env: secrets.
+func newBackupCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "backup FILE",
+		Short: "back up this node's settings and secrets to an encrypted file",
+		Long: `Writes node.json, the settings in use, secret.key, and every file that the settings name into one
+encrypted file, from which scomconnector join rebuilds this node. DataDir is not included, and neither are mutes. The
+node may be running or stopped. It prints a new passphrase, unless you give one. An existing file is not overwritten.
 
-example: scomconnector backup primary.backup`,
-	flags: func(fs *flag.FlagSet) action {
-		nodeFile := nodeFileFlag(fs)
-		asJSON := jsonFlag(fs)
-		passphraseFile := fs.String("passphrase-file", "",
-			"`FILE` a passphrase of your own, on one line; - is the terminal or standard input")
-		return func(t terminal, path string) error { return backUp(t, *nodeFile, path, *passphraseFile, *asJSON) }
-	},
+The JSON is {"node","path","passphrase","lacks"}; lacks says what the file cannot hold, such as env: secrets.`,
+		Example: `  scomconnector backup primary.backup`,
+	}
+	flags := cmd.Flags()
+	nodeFile := nodeFileFlag(flags)
+	asJSON := jsonFlag(flags)
+	passphraseFile := flags.String("passphrase-file", "",
+		"`FILE` a passphrase of your own, on one line; - is the terminal or standard input")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return backUp(terminalOf(cmd), *nodeFile, args[0], *passphraseFile, *asJSON)
+	}
+	return cmd
 }
 
 // backupResult is the output of backup --json.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"io/fs"
 	"net"
@@ -11,85 +10,112 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
 )
 
-var certCommand = command{
-	group: setUpGroup,
-	name:  "cert",
-	short: "create, renew or show the cluster's certificates",
-	about: `Manages the certificates with which the nodes authenticate each other (ClusterTls in node.json). init creates the first
-ones. These commands renew them, and create them for a new node or for a node.json that you wrote by hand.`,
-	subcommands: []command{
-		{
-			name: "ca",
-			about: "creates a new CA in --out: " + pki.AuthorityCertFile + " for every node, and " + pki.AuthorityKeyFile +
-				", the CA's private key. " +
-				"Keep the folder safe, and not on a node",
-			flags: func(fs *flag.FlagSet) action {
-				out := outFlag(fs)
-				return withCertHints(func(t terminal, _ string) error { return certCA(t, *out) })
-			},
-		},
-		{
-			name: "issue", about: "creates the key and certificate of one node, valid for two years, " +
-				"and a copy of " + pki.AuthorityCertFile + "; needs --ca, --node and --out",
-			flags: func(fs *flag.FlagSet) action {
-				ca := caFlag(fs)
-				out := outFlag(fs)
-				node := fs.String("node", "", "`ID` the node's NodeID")
-				host := fs.String("host", "", "`HOST` the host of its ClusterAddress")
-				return withCertHints(func(t terminal, _ string) error { return certIssue(t, ca, *node, *host, *out) })
-			},
-		},
-		{
-			name: "renew",
-			about: "replaces the node's certificate by a new one for the same key; needs --ca. Run it on each node, which uses the certificate " +
-				"without a restart. The key need not be there: you can also renew in a folder that init has written, and copy cluster.crt to the node",
-			flags: func(fs *flag.FlagSet) action {
-				ca := caFlag(fs)
-				file := certNodeFlag(fs)
-				return withCertHints(func(t terminal, _ string) error { return certRenew(t, ca, *file) })
-			},
-		},
-		{
-			name:  "show",
-			arg:   "[FILE]",
-			about: "lists the certificates in FILE with their expiry dates; without FILE, those that node.json names",
-			flags: func(fs *flag.FlagSet) action {
-				nodeFile := certNodeFlag(fs)
-				asJSON := jsonFlag(fs)
-				return withCertHints(func(t terminal, file string) error { return certShow(t, file, *nodeFile, *asJSON) })
-			},
-		},
-	},
-	notes: `To replace the CA without a restart, create a new one and append its cluster-ca.crt to that of every node. Renew every
+func newCertCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "cert",
+		Short: "create, renew or show the cluster's certificates",
+		Long: `Manages the certificates with which the nodes authenticate each other (ClusterTls in node.json). init
+creates the first ones. These commands renew them, and create them for a new node or for a node.json that you wrote by
+hand.
+
+To replace the CA without a restart, create a new one and append its cluster-ca.crt to that of every node. Renew every
 node's certificate with it (if a key may have leaked, issue a new one instead, and copy cluster.crt and cluster.key).
 Then remove the old CA certificate from every cluster-ca.crt.
 
 If HTTPS uses these certificates, Moogsoft and Prometheus must trust the new CA before the first node gets a certificate
-from it, and cert issue needs --host (docs/https.md).
-
-example: scomconnector cert renew --ca cluster-ca.age
-         scomconnector cert renew --ca nodes/ca --node nodes/primary/node.json`,
+from it, and cert issue needs --host (docs/https.md).`,
+	}
+	cmd.AddCommand(newCertCACommand(), newCertIssueCommand(), newCertRenewCommand(), newCertShowCommand())
+	return withDefaultSubcommand(cmd, "show")
 }
 
-func certNodeFlag(fs *flag.FlagSet) *string {
-	file := nodeFileFlag(fs)
-	fs.StringVar(file, "node-file", *file, "`FILE` the same as --node")
+func newCertCACommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "ca",
+		Short: "create a new CA",
+		Long: `Creates a new CA in --out: ` + pki.AuthorityCertFile + ` for every node, and
+` + pki.AuthorityKeyFile + `, the CA's private key. Keep the folder safe, and not on a node.`,
+	}
+	out := outFlag(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return certHint(certCA(terminalOf(cmd), *out)) }
+	return cmd
+}
+
+func newCertIssueCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "issue",
+		Short: "create the key and certificate of one node",
+		Long: `Creates the key and certificate of one node, valid for two years, and a copy of
+` + pki.AuthorityCertFile + `; needs --ca, --node and --out.`,
+	}
+	flags := cmd.Flags()
+	ca := caFlag(flags)
+	out := outFlag(flags)
+	node := flags.String("node", "", "`ID` the node's NodeID")
+	host := flags.String("host", "", "`HOST` the host of its ClusterAddress")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return certHint(certIssue(terminalOf(cmd), ca, *node, *host, *out))
+	}
+	return cmd
+}
+
+func newCertRenewCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "renew",
+		Short: "renew a node's certificate",
+		Long: `Replaces the node's certificate by a new one for the same key; needs --ca. Run it on each node, which
+uses the certificate without a restart. The key need not be there: you can also renew in a folder that init has
+written, and copy cluster.crt to the node.`,
+		Example: `  scomconnector cert renew --ca cluster-ca.age
+  scomconnector cert renew --ca nodes/ca --node nodes/primary/node.json`,
+	}
+	flags := cmd.Flags()
+	ca := caFlag(flags)
+	file := certNodeFlag(flags)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return certHint(certRenew(terminalOf(cmd), ca, *file))
+	}
+	return cmd
+}
+
+func newCertShowCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "show [FILE]",
+		Aliases: []string{"list"},
+		Short:   "list certificates with their expiry dates",
+		Long:    `Lists the certificates in FILE with their expiry dates; without FILE, those that node.json names.`,
+	}
+	flags := cmd.Flags()
+	nodeFile := certNodeFlag(flags)
+	asJSON := jsonFlag(flags)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return certHint(certShow(terminalOf(cmd), argText(args), *nodeFile, *asJSON))
+	}
+	return cmd
+}
+
+func certNodeFlag(flags *pflag.FlagSet) *string {
+	file := nodeFileFlag(flags)
+	flags.StringVar(file, "node-file", *file, "`FILE` the same as --node")
 	return file
 }
 
 // caSource holds the flags that locate the cluster's CA and its passphrase.
 type caSource struct{ path, passphraseFile *string }
 
-func caFlag(fs *flag.FlagSet) caSource {
+func caFlag(flags *pflag.FlagSet) caSource {
 	return caSource{
-		path: fs.String("ca",
+		path: flags.String("ca",
 			"", "`FILE` the cluster's CA: the encrypted "+joinfile.CAFileName+", or a folder such as nodes/ca"),
-		passphraseFile: passphraseFlag(fs),
+		passphraseFile: passphraseFlag(flags),
 	}
 }
 
@@ -120,15 +146,11 @@ func (ca caSource) open(t terminal) (*pki.Authority, error) {
 	return pki.ParseAuthority(f.Files, *ca.path)
 }
 
-func outFlag(fs *flag.FlagSet) *string {
-	return fs.String("out", "", "`DIR` the folder for the new files; existing files are not overwritten")
+func outFlag(flags *pflag.FlagSet) *string {
+	return flags.String("out", "", "`DIR` the folder for the new files; existing files are not overwritten")
 }
 
-// withCertHints wraps an action so that common errors get a remedy.
-func withCertHints(do action) action {
-	return func(t terminal, arg string) error { return certHint(do(t, arg)) }
-}
-
+// certHint adds a remedy to common errors.
 func certHint(err error) error {
 	switch {
 	case errors.Is(err, pki.ErrExists):

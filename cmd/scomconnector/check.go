@@ -2,33 +2,36 @@ package main
 
 import (
 	"cmp"
-	"flag"
+
+	"github.com/spf13/cobra"
 
 	"scomconnector/cmd/settings"
 )
 
-var checkCommand = command{
-	group: setUpGroup,
-	name:  "check",
-	short: "check both settings files for errors",
-	about: `Reads the settings and what they name on this machine (secrets, certificates, tokens, folders, ports), and prints every
-error and warning with its line. It starts nothing, and logs on only to etcd. Run by root or an administrator, it also
-tests whether the service's account can read the files.
+func newCheckCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "check",
+		Short: "check both settings files for errors",
+		Long: `Reads the settings and what they name on this machine (secrets, certificates, tokens, folders, ports),
+and prints every error and warning with its line. It starts nothing, and logs on only to etcd. Run by root or an
+administrator, it also tests whether the service's account can read the files.
 
-Its first line says which settings it tested: the file that --config names; else the node's file before the first start, or
-if it has an edit that config reload would apply; else the settings in use. An edit of an outdated file is an error,
-because config reload would refuse it.`,
-	notes: `The JSON is {"tested", "ok", "errors", "warnings", "notes"}.
+Its first line says which settings it tested: the file that --config names; else the node's file before the first
+start, or if it has an edit that config reload would apply; else the settings in use. An edit of an outdated file is
+an error, because config reload would refuse it.
 
-example: scomconnector check --node /etc/scomconnector/node.json`,
-	flags: func(fs *flag.FlagSet) action {
-		f := settingsPathFlags(fs)
-		asJSON := jsonFlag(fs)
-		return func(t terminal, _ string) error {
-			report := settings.Check(cmp.Or(f.node, defaultNodeFile()), f.cluster)
-			return printOutcome(t, *asJSON, checkReportJSON(&report), report.OK(), func() { report.Print(t.out) })
-		}
-	},
+The JSON is {"tested", "ok", "errors", "warnings", "notes"}.`,
+		Example: `  scomconnector check --node /etc/scomconnector/node.json`,
+	}
+	flags := cmd.Flags()
+	f := settingsPathFlags(flags)
+	asJSON := jsonFlag(flags)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		t := terminalOf(cmd)
+		report := settings.Check(cmp.Or(f.node, defaultNodeFile()), f.cluster)
+		return printOutcome(t, *asJSON, checkReportJSON(&report), report.OK(), func() { report.Print(t.out) })
+	}
+	return cmd
 }
 
 // checkReportJSON returns the report in the form that --json prints.

@@ -3,155 +3,176 @@ package main
 import (
 	"cmp"
 	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"scomconnector/poller/kit/human"
 )
 
-// helpGroup is a heading in the output of "help all".
-type helpGroup string
-
-const (
-	runGroup     helpGroup = "Run"
-	setUpGroup   helpGroup = "Set up"
-	operateGroup helpGroup = "Operate"
-	deliverGroup helpGroup = "Fix deliveries"
-	agentsGroup  helpGroup = "For SCOM's administrators"
-)
-
-// command is one command, or a subcommand such as "issue" of "cert".
-type command struct {
-	group helpGroup
-	name  string
-	// arg names the positional argument, such as "FILE". It is "[FILE]" if the argument is
-	// optional, "[TEXT...]" if it may have several words, and empty if the command takes none.
-	arg         string
-	short       string // summary in the list of commands
-	about       string // text that --help prints before the flags
-	notes       string // text that --help prints after the flags: examples and exit codes
-	subcommands []command
-	// flags defines the command's flags, and returns the action to run after they are parsed. The
-	// usage of a flag that takes a value begins with the value's name in backquotes. flags is nil
-	// if only the subcommands have actions.
-	flags func(fs *flag.FlagSet) action
+func init() {
+	cobra.EnableCommandSorting = false
+	cobra.MousetrapHelpText = "" // otherwise the program exits if Windows' Explorer has started it
 }
 
-// action does a command's work. arg is the positional argument, or empty if there is none.
-type action func(t terminal, arg string) error
-
-// run parses args, and runs the command or the subcommand that they name.
-func (c *command) run(t terminal, args []string) error {
-	if len(args) > 0 {
-		for _, sub := range c.subcommands {
-			if sub.name == args[0] {
-				sub.name = c.name + " " + sub.name
-				return sub.run(t, args[1:])
-			}
-		}
+// newRootCommand returns the tree of all commands. It can be executed only once, because the
+// commands keep the values of their flags.
+func newRootCommand(t terminal) *cobra.Command {
+	root := &cobra.Command{
+		Use:           "scomconnector",
+		Short:         "forward alerts from Microsoft SCOM to Moogsoft and other destinations",
+		Version:       versionLine(),
+		SilenceErrors: true, // reportError prints them
+		SilenceUsage:  true,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			printHelp(cmd, nil)
+			return errNoCommand
+		},
 	}
+	root.SetIn(t.in)
+	root.SetOut(t.out)
+	root.SetErr(t.err)
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.SetFlagErrorFunc(rewordFlagError)
 
-	fs := flag.NewFlagSet(c.name, flag.ContinueOnError)
-	fs.SetOutput(io.Discard) // reportError prints the errors
-	act := func(terminal, string) error { return c.subcommandError(args) }
-	if flags := c.defaultFlags(); flags != nil {
-		act = flags(fs)
-	} else if len(args) > 0 && args[0] != "--help" && args[0] != "-h" {
-		return c.subcommandError(args)
-	}
+	addGroup(root, "Run", newRunCommand(), newGatewayCommand(), newDemoCommand(), newVersionCommand())
+	addGroup(root, setUpGroup,
+		newInitCommand(), newJoinCommand(), newBackupCommand(), newCheckCommand(), newDoctorCommand(),
+		newCertCommand(), newSecretCommand(), newServiceCommand(), newMigrateCommand())
+	addGroup(root, "Operate",
+		newStatusCommand(), newMuteCommand(), newConfigCommand(), newDestinationCommand(), newSimulateCommand(),
+		newMembersCommand(), newMaintenanceCommand(), newTransferCommand(), newTakeoverCommand(),
+		newUpgradeCommand(), newLogsCommand(), newLogLevelCommand())
+	addGroup(root, "Fix deliveries",
+		newTraceCommand(), newSendCommand(), newTryCommand(), newParkedCommand(), newOutboxCommand(),
+		newCursorsCommand(), newReconcileCommand())
+	addGroup(root, "For SCOM's administrators", newAgentsCommand(), newAgentCertCommand())
+	root.AddCommand(packageCommands()...)
+	addCompletionCommand(root)
 
-	watchFlags(fs, t.err)
-	arg, err := c.parse(fs, args)
-	if err != nil {
-		return err
-	}
-	return act(t, arg)
+	visitCommands(root, applyConventions)
+	addHelp(root)
+	return root
 }
 
-// parse parses the flags, which may come before and after the positional argument, and returns that
-// argument.
-func (c *command) parse(fs *flag.FlagSet, args []string) (arg string, err error) {
-	err = fs.Parse(args)
-	if err == nil && fs.NArg() > 0 && c.arg != "" {
-		arg = fs.Arg(0)
-		err = fs.Parse(fs.Args()[1:])
-		for err == nil && fs.NArg() > 0 && strings.HasSuffix(c.arg, "...]") {
-			arg += " " + fs.Arg(0)
-			err = fs.Parse(fs.Args()[1:])
+const setUpGroup = "Set up"
+
+// addGroup adds commands that "help all" lists under one title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
+}
+
+// visitCommands calls visit for cmd and for each command below it.
+func visitCommands(cmd *cobra.Command, visit func(*cobra.Command)) {
+	visit(cmd)
+	for _, sub := range cmd.Commands() {
+		visitCommands(sub, visit)
+	}
+}
+
+// subcommand returns the subcommand of this name, which must exist.
+func subcommand(cmd *cobra.Command, name string) *cobra.Command {
+	all := cmd.Commands()
+	return all[slices.IndexFunc(all, func(sub *cobra.Command) bool { return sub.Name() == name })]
+}
+
+// withDefaultSubcommand makes cmd do the same as the named subcommand if none is given.
+func withDefaultSubcommand(cmd *cobra.Command, name string) *cobra.Command {
+	sub := subcommand(cmd, name)
+	sub.Short += " (the default)"
+	sub.Flags().SortFlags = false // so that they are copied in the order of their definition
+	cmd.Flags().AddFlagSet(sub.Flags())
+	cmd.RunE = sub.RunE
+	return cmd
+}
+
+// applyConventions sets what all commands have in common.
+func applyConventions(cmd *cobra.Command) {
+	cmd.Args = checkArgs
+	cmd.SuggestionsMinimumDistance = 2
+	cmd.Flags().SortFlags = false // so that a command's own flags precede those that select the node
+	// Stop parsing at a mistyped subcommand, so that the error is about it and not about its flags.
+	cmd.Flags().SetInterspersed(!cmd.HasSubCommands())
+	if !cmd.Runnable() { // cobra would print the help, and exit with 0
+		cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+			return usageError{fmt.Errorf("%s needs a subcommand: %s", commandName(cmd), listSubcommands(cmd))}
 		}
 	}
+	completeByPlaceholders(cmd)
+}
+
+// commandName returns the command's path without the program's name, such as "config show".
+func commandName(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// argPlaceholder returns the name of the command's argument, which follows the command's name in
+// Use. It is like "FILE" if the argument is required, "[FILE]" if it is optional, "[TEXT...]" if it
+// may have several words, and empty if the command takes none.
+func argPlaceholder(cmd *cobra.Command) string {
+	_, placeholder, _ := strings.Cut(cmd.Use, " ")
+	return placeholder
+}
+
+// argText returns a command's argument, or "" if an optional one is left out.
+func argText(args []string) string { return strings.Join(args, " ") }
+
+// checkArgs checks the arguments against argPlaceholder. Unlike cobra's validators, it names what
+// is missing, and never prints what may be a secret.
+func checkArgs(cmd *cobra.Command, args []string) error {
+	placeholder := argPlaceholder(cmd)
+	isRequired := placeholder != "" && !strings.HasPrefix(placeholder, "[")
+	maxArgs := len(strings.Fields(placeholder))
+	followsValue := false
+	cmd.Flags().Visit(func(f *pflag.Flag) { followsValue = followsValue || f.NoOptDefVal == "" })
+
 	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return "", err
-	case err != nil:
-		return "", usageError{rewordFlagError(err)}
-	case fs.NArg() > 0:
-		return "", c.unexpectedArgument(fs, args)
-	case arg == "" && c.arg != "" && c.arg[0] != '[':
-		return "", usageError{fmt.Errorf("%s needs %s", c.name, c.arg)}
-	}
-	return arg, nil
-}
-
-// unexpectedArgument returns the error for the first argument that fs did not parse.
-func (c *command) unexpectedArgument(fs *flag.FlagSet, args []string) error {
-	if strings.HasPrefix(c.name, "secret ") { // do not print the argument, which may be the secret
+	case isRequired && argText(args) == "":
+		return usageError{fmt.Errorf("%s needs %s", commandName(cmd), placeholder)}
+	case len(args) <= maxArgs, strings.HasSuffix(placeholder, "...]"):
+		return nil
+	case strings.HasPrefix(commandName(cmd), "secret "):
 		return usageError{errors.New("too many arguments: the secret is asked for, or read from standard input")}
+	case followsValue:
+		return usageError{fmt.Errorf("unexpected argument %q: a value with blanks needs quotation marks",
+			clip(args[maxArgs], 60))}
+	case cmd.HasSubCommands():
+		return unknownSubcommand(cmd, args[0])
 	}
-
-	word := fs.Arg(0)
-	flagName := lastFlagWithValue(fs, args[:len(args)-fs.NArg()])
-	resemblesSubcommand := len(c.subcommands) > 0 && didYouMean(word, c.name, c.subcommands) != ""
-	switch {
-	case flagName != "" && !resemblesSubcommand:
-		return usageError{fmt.Errorf(
-			"unexpected argument %q: --%s takes one value, and a value with blanks needs quotation marks",
-			clip(word, 60), flagName)}
-	case len(c.subcommands) > 0:
-		return c.subcommandError(fs.Args())
-	}
-	return usageError{fmt.Errorf("unexpected argument %q", clip(word, 60))}
+	return usageError{fmt.Errorf("unexpected argument %q", clip(args[maxArgs], 60))}
 }
 
-// lastFlagWithValue returns the name of the flag whose value is the last of the parsed arguments.
-// It returns "" if the last argument is not a flag's value.
-func lastFlagWithValue(fs *flag.FlagSet, parsed []string) string {
-	name := ""
-	for i := 0; i < len(parsed); i++ {
-		typed, _, includesValue := strings.Cut(parsed[i], "=")
-		f := fs.Lookup(strings.TrimLeft(typed, "-"))
-		if f == nil || isSwitch(f) || !strings.HasPrefix(typed, "-") {
-			name = ""
-			continue
-		}
-
-		name = f.Name
-		if !includesValue {
-			i++
+// unknownSubcommand returns the error for a word that is none of cmd's subcommands.
+func unknownSubcommand(cmd *cobra.Command, word string) error {
+	suggestions := cmd.SuggestionsFor(word)
+	for _, sub := range cmd.Commands() { // the word may be a subcommand that lacks its command
+		if slices.ContainsFunc(sub.Commands(), func(c *cobra.Command) bool { return c.Name() == word }) {
+			suggestions = append(suggestions, sub.Name()+" "+word)
 		}
 	}
-	return name
-}
+	advice := ""
+	if len(suggestions) > 0 {
+		advice = "; did you mean " + human.List(suggestions, "or") + "?"
+	}
 
-// subcommandError returns the usage error for arguments that do not begin with a subcommand.
-func (c *command) subcommandError(args []string) error {
-	var known []string
-	for _, sub := range c.subcommands {
-		known = append(known, strings.TrimSpace(sub.name+" "+sub.arg))
-	}
-	all := strings.Join(known, ", ")
-	switch {
-	case len(args) == 0:
-		return usageError{fmt.Errorf("%s needs a subcommand: %s", c.name, all)}
-	case strings.HasPrefix(args[0], "-"):
-		return usageError{fmt.Errorf("%s needs a subcommand before the flags: %s", c.name, all)}
-	}
-	if slices.ContainsFunc(spellings(c.name, c.subcommands), func(s string) bool {
-		return strings.HasPrefix(s, args[0]+"\t")
-	}) {
-		return usageError{fmt.Errorf("write %s before the flags: %s %[1]s", args[0], c.name)}
+	if !cmd.HasParent() {
+		return usageError{fmt.Errorf("there is no command %q%s", clip(word, 40), advice)}
 	}
 	return usageError{fmt.Errorf("%s has no subcommand %q%s",
-		c.name, clip(args[0], 40), cmp.Or(didYouMean(args[0], c.name, c.subcommands), ": it has "+all))}
+		commandName(cmd), clip(word, 40), cmp.Or(advice, ": it has "+listSubcommands(cmd)))}
+}
+
+func listSubcommands(cmd *cobra.Command) string {
+	var all []string
+	for _, sub := range cmd.Commands() {
+		all = append(all, sub.Use)
+	}
+	return strings.Join(all, ", ")
 }

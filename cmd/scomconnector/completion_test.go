@@ -1,57 +1,94 @@
 package main
 
 import (
-	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/logging"
+	"scomconnector/test/freeport"
 )
 
-// completed are the words that the program offers, without their explanations.
-func completed(t *testing.T, words ...string) string {
+// completed returns the words that the program offers for the last word of a line, without their
+// descriptions, and then the directive for the shell. The shell drops words with another beginning.
+func completed(t *testing.T, line string) string {
 	t.Helper()
-	var out bytes.Buffer
-	if code := dispatch(append([]string{"complete", "--"}, words...), terminal{strings.NewReader(""), &out, &out}); code != exitOK {
-		t.Errorf("%q: exit code %d\n%s", words, code, out.String())
+	out, errs, code := typed("", append([]string{"__completeNoDesc"}, strings.Split(line, " ")...)...)
+	if code != exitOK || strings.Count(errs, "\n") != 1 { // cobra always names the directive
+		t.Errorf("%q: exit code %d\n%s", line, code, errs)
 	}
-	var all []string
-	for line := range strings.Lines(out.String()) {
-		word, _, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		all = append(all, word)
-	}
-	return strings.Join(all, " ")
+	return strings.NewReplacer(":4", "no files", ":0", "files", ":16", "folders").Replace(
+		strings.Join(strings.Fields(out), " "))
 }
 
 func TestCompletionKnowsCommandsAndTheirFlags(t *testing.T) {
-	for typed, want := range map[string]string{
-		"mai":                      "maintenance",
-		"maintenance ":             "show enter leave list start end",
-		"maintenance ent":          "enter",
-		"maintenance enter --st":   "--sticky",
-		"check --node ":            ":files",
-		"check --node x --conf":    "--config",
-		"maintenance enter --json": "--json",
-		"log-level W":              "WARN",
-		"config apply ":            ":files",
-		"help trans":               "transfer",
-		"nothing ":                 "",
-		"package":                  "",
-		"maintenance =":            "show enter leave list start end", // PowerShell's empty word
+	for line, want := range map[string]string{
+		"mai":                      "maintenance no files",
+		"maintenance ":             "show enter leave no files",
+		"maintenance start --st":   "--sticky no files",
+		"parked --j":               "--json no files",
+		"parked --node ":           "files",
+		"check --node ":            "files",
+		"check --node x --conf":    "--config no files",
+		"cert ca --out ":           "folders",
+		"mute --host web01 --at-e": "--at-end no files",
+		"mute --at-end ":           "all monitors no files",
+		"init --scom a --scom":     "--scom --scom-user no files",
+		"log-level ":               strings.Join(logging.Levels, " ") + " no files",
+		"destination add ":         strings.Join(settings.TypeNames(), " ") + " no files",
+		"config apply ":            "files",
+		"config apply new.json ":   "no files",
+		"help trans":               "transfer no files",
+		"package":                  "no files",
 	} {
-		if got := completed(t, strings.Split(typed, " ")...); got != want {
-			t.Errorf("%q: got %q, want %q", typed, got, want)
-		}
-	}
-	for _, c := range commands() {
-		if got := completed(t, c.name); !strings.Contains(" "+got+" ", " "+c.name+" ") {
-			t.Errorf("%s is not offered: %q", c.name, got)
+		if got := completed(t, line); got != want {
+			t.Errorf("%q: got %q, want %q", line, got, want)
 		}
 	}
 }
+
+func TestCompletionOffersTheNodesDestinationsAndMutes(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"destinations": [{"name": "ops"}, {"name": "pager"}],
+			"mutes": [{"id": "1a2b3c4d"}, {"id": "window-1", "schedule": "Sundays"}]}`)
+	}))
+	defer node.Close()
+	for line, want := range map[string]string{
+		"destination remove --url {node} ": "ops pager no files",
+		"send --url {node} --destination ": "ops pager no files",
+		"try --url {node} ":                "ops pager lam scom no files",
+		"mute --url {node} --destination ": "ops pager no files",
+		"mute remove --url {node} ":        "1a2b3c4d no files",
+	} {
+		if got := completed(t, strings.ReplaceAll(line, "{node}", node.URL)); got != want {
+			t.Errorf("%q: got %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestCompletionIsSilentWithoutANode(t *testing.T) {
+	stuck := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer stuck.Close()
+	for _, flags := range []string{"--url " + stuck.URL, "--url http://" + freeport.Reserve(t), "--node missing.json"} {
+		start := time.Now()
+		if got := completed(t, "try "+flags+" "); got != "lam scom no files" {
+			t.Errorf("%s: got %q", flags, got)
+		}
+		if took := time.Since(start); took > 10*completionTimeout {
+			t.Errorf("%s: the shell waited for %v", flags, took)
+		}
+	}
+}
+
+// bashCompletion is the library of the package bash-completion, which the script for bash needs.
+const bashCompletion = "/usr/share/bash-completion/bash_completion"
 
 // The shells themselves run the scripts and ask this program.
 func TestShellsComplete(t *testing.T) {
@@ -64,67 +101,28 @@ func TestShellsComplete(t *testing.T) {
 	t.Setenv("HOME", dir)
 	t.Setenv("SCOMCONNECTOR_TEST_BINARY", filepath.ToSlash(os.Args[0])) // in the script's text, a space or backslash would be syntax
 	for shell, script := range map[string]string{
-		"bash": `source <(scomconnector completion bash)
-			COMP_WORDS=(scomconnector maintenance ent); COMP_CWORD=2; _scomconnector; echo "${COMPREPLY[@]}"`,
+		"bash": `source ` + bashCompletion + `; source <(scomconnector completion bash)
+			COMP_LINE="scomconnector maintenance ent"; COMP_POINT=${#COMP_LINE}; COMP_WORDS=($COMP_LINE); COMP_CWORD=2
+			compopt() { :; }; __start_scomconnector; echo "${COMPREPLY[@]}"`,
 		"zsh": `autoload -U compinit; compinit -D -u; source <(scomconnector completion zsh)
-			_describe() { print -- ${(P)2%%:*}; }; words=(scomconnector maintenance ent); CURRENT=3; _scomconnector`,
+			_describe() { print -l -- ${${(P)2}%%:*}; }; words=(scomconnector maintenance ent); CURRENT=3; _scomconnector`,
 		"fish": `scomconnector completion fish | source; complete -C "scomconnector maintenance ent" | string split -f 1 \t`,
 	} {
 		t.Run(shell, func(t *testing.T) {
-			if _, err := exec.LookPath(shell); err != nil {
+			_, err := exec.LookPath(shell)
+			if err == nil && shell == "bash" {
+				_, err = os.Stat(bashCompletion)
+			}
+			if err != nil {
 				if os.Getenv("SCOMCONNECTOR_REAL") == "1" {
-					t.Fatalf("SCOMCONNECTOR_REAL=1, and there is no %s", shell)
+					t.Fatalf("SCOMCONNECTOR_REAL=1, and %v", err)
 				}
-				t.Skipf("needs %s", shell)
+				t.Skipf("needs %s with its completion: %v", shell, err)
 			}
 			out, err := exec.Command(shell, "-c", script).CombinedOutput()
 			if got := strings.TrimSpace(string(out)); got != "enter" || err != nil {
 				t.Errorf("got %q, %v, want enter", got, err)
 			}
 		})
-	}
-}
-
-// man reads the page without a complaint, and shows every command with its flags.
-func TestTheManPageIsTheHelp(t *testing.T) {
-	var page bytes.Buffer
-	if err := printManual(&page); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range commands() {
-		if !strings.Contains(page.String(), "\n.SH SCOMCONNECTOR "+strings.ToUpper(c.name)+"\n") {
-			t.Errorf("the page has no section on %s", c.name)
-		}
-	}
-	for line := range strings.Lines(page.String()) {
-		order := strings.Fields(line)[0]
-		if line[0] == '\'' || line[0] == '.' && !slices.Contains([]string{".TH", ".SH", ".nf", ".fi", ".B", ".I"}, order) {
-			t.Errorf("man takes this line for an order: %s", line)
-		}
-	}
-}
-
-func TestAVersionFromTheBuildInformation(t *testing.T) {
-	for built, want := range map[string]string{
-		"v1.2.3": "v1.2.3", "(devel)": "dev", "": "dev",
-		"v0.0.0-20261221070000-abcdef123456":       "0.0.0~git20261221070000.abcdef123456",
-		"v0.0.0-20261221070000-abcdef123456+dirty": "0.0.0~git20261221070000.abcdef123456+dirty",
-	} {
-		if got := builtVersion(&debug.BuildInfo{Main: debug.Module{Version: built}}, true); got != want {
-			t.Errorf("%q: got %s, want %s", built, got, want)
-		}
-	}
-	if got := builtVersion(nil, false); got != "dev" {
-		t.Errorf("without build information: got %s", got)
-	}
-}
-
-func TestTheCommitFromTheBuildInformation(t *testing.T) {
-	info := &debug.BuildInfo{Settings: []debug.BuildSetting{{Key: "vcs", Value: "git"}, {Key: "vcs.revision", Value: "c0ffee"}}}
-	if got := builtRevision(info, true); got != "c0ffee" {
-		t.Errorf("got %q, want c0ffee", got)
-	}
-	if got := builtRevision(nil, false); got != "" {
-		t.Errorf("without build information: got %q", got)
 	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -11,112 +10,148 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
 )
 
-var configCommand = command{
-	group: operateGroup,
-	name:  "config",
-	short: "show, edit or roll back the cluster's settings",
-	about: `Shows and changes the settings that a running cluster shares. A witness can only show them. Passwords are never shown. They
-appear encrypted (sealed:...) or as plain:(hidden), and applying that text keeps the current password. Without the operator
-token, the text has neither comments nor sealed values.`,
-	subcommands: []command{
-		{
-			name: "edit",
-			arg:  "[FILE]",
-			about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
-				"and FILE resumes it",
-			flags: forcibleSettingsCommand(editConfig),
-		},
-		{
-			name: "reload",
-			about: "applies the edited " + settings.ClusterFileName +
-				" of this machine's node, as systemctl reload and SIGHUP do. It refuses " +
-				"if the settings in use have changed since the node last loaded that file, or if a destination would no longer receive anything",
-			flags: plainReadCommand(reloadConfig),
-		},
-		{name: "show", about: "prints the settings in use, or writes them to a file", flags: func(fs *flag.FlagSet) action {
-			version := fs.String("version", "", "`N` another version than the one in use")
-			versions := fs.Bool("versions", false, "list the versions that are kept, with author and time")
-			out := fs.String("out", "",
-				"`FILE` where to write the settings, instead of standard output; no existing file is overwritten, except the node's own")
-			return readCommand(fs, func(t terminal, n *nodeClient, _ string) error {
-				if *out != "" && (*versions || n.json) {
-					return usageError{errors.New("--out writes the settings themselves: leave out --json and --versions")}
-				}
-				if *versions {
-					return showVersions(t, n)
-				}
-				return showConfig(t, n, *version, *out)
-			})
-		}},
-		{
-			name:  "diff",
-			arg:   "FILE",
-			about: "shows what FILE would change, key by key, and the effects",
-			flags: plainReadCommand(diffConfig),
-		},
-		{
-			name: "apply",
-			arg:  "FILE",
-			about: "shows the diff, asks for confirmation, has the leader test new addresses and secrets, and applies FILE on all nodes. " +
-				"Every reachable node checks the text, and the " +
-				"secrets and certificates that it names; if anything is wrong, it is listed and nothing is changed",
-			flags: forcibleSettingsCommand(applyConfig),
-		},
-		{
-			name:  "rollback",
-			arg:   "[N]",
-			about: "applies version N again; without N, the previous version. Secrets from secret set are kept if their address and account are the same",
-			flags: func(fs *flag.FlagSet) action {
-				oldSecrets := fs.Bool("old-secrets", false, "also undo secret set")
-				return changeCommand(fs, func(t terminal, n *nodeClient, version string) error {
-					return rollbackConfig(t, n, version, *oldSecrets)
-				})
-			},
-		},
-		{
-			name: "import",
-			arg:  "FILE",
-			about: "converts the SCOMConnectorConfig.json of Moogsoft's connector: it keeps the keys, replaces what cannot be used, with a " +
-				"comment at each place, and reports what is left to do. That connector's last poll time, in SCOMLastPollTime.json next to FILE, becomes " +
-				"InitialLookback; its log levels, in SCOMConnector.exe.config, are shown in the form of node.json. No running node is needed",
-			flags: importFlags,
-		},
-		configSchemaCommand,
-	},
-	notes: `The test takes up to 30 seconds and pages nobody; reload and rollback make none. A rejected secret needs --force, unless the
-one in use is rejected too. An unreachable server needs another confirmation. "not tested" is normal where only an alert
-could prove delivery, as with PagerDuty, Teams, APEX AIOps and webhooks. To avoid a lockout, an account is not tested after
-several failed logons: wait until the time that is printed, or add --force. A mistake that an earlier release accepted
-in the settings, such as severity == 'Fatal', causes only a warning.
+func newConfigCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "config",
+		Short: "show, edit or roll back the cluster's settings",
+		Long: `Shows and changes the settings that a running cluster shares. A witness can only show them. Passwords
+are never shown. They appear encrypted (sealed:...) or as plain:(hidden), and applying that text keeps the current
+password. Without the operator token, the text has neither comments nor sealed values.
 
 A change also updates this node's file, unless you give --url or the file has edits. An outdated file is harmless;
-config show --out FILE refreshes it. Only the pipelines that use a changed setting restart, and their counts start again.
+config show --out FILE refreshes it. Only the pipelines that use a changed setting restart, and their counts start
+again.`,
+	}
+	cmd.AddCommand(
+		newConfigEditCommand(),
+		newConfigReloadCommand(),
+		newConfigShowCommand(),
+		readCommand(&cobra.Command{
+			Use:   "diff FILE",
+			Short: "show what FILE would change, key by key, and the effects",
+		}, diffConfig),
+		newConfigApplyCommand(),
+		newConfigRollbackCommand(),
+		newConfigImportCommand(),
+		newConfigSchemaCommand(),
+	)
+	return cmd
+}
 
-example: scomconnector config edit
-         scomconnector config show --out new.json     then edit new.json
-         scomconnector config apply new.json --url http://scomc1:8085 --token-file operator-token
-         scomconnector config rollback --yes
-         scomconnector config import SCOMConnectorConfig.json --out new/SCOMConnectorConfig.json`,
+func newConfigEditCommand() *cobra.Command {
+	return forcibleSettingsCommand(&cobra.Command{
+		Use:   "edit [FILE]",
+		Short: "edit the settings in use, and apply them",
+		Long: `Opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit
+is kept, and FILE resumes it.`,
+		Example: `  scomconnector config edit`,
+	}, editConfig)
+}
+
+func newConfigReloadCommand() *cobra.Command {
+	return readCommand(&cobra.Command{
+		Use:   "reload",
+		Short: "apply the edited file of this machine's node",
+		Long: `Applies the edited ` + settings.ClusterFileName + ` of this machine's node, as systemctl reload and
+SIGHUP do. It refuses if the settings in use have changed since the node last loaded that file, or if a destination
+would no longer receive anything.`,
+	}, reloadConfig)
+}
+
+func newConfigShowCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:        "show",
+		SuggestFor: []string{"export"},
+		Short:      "print the settings in use, or write them to a file",
+		Example:    `  scomconnector config show --out new.json     then edit new.json`,
+	}
+	flags := cmd.Flags()
+	version := flags.String("version", "", "`N` another version than the one in use")
+	versions := flags.Bool("versions", false, "list the versions that are kept, with author and time")
+	out := flags.String("out", "",
+		"`FILE` where to write the settings, instead of standard output; no existing file is overwritten, except the node's own")
+	return readCommand(cmd, func(t terminal, n *nodeClient, _ string) error {
+		if *out != "" && (*versions || n.json) {
+			return usageError{errors.New("--out writes the settings themselves: leave out --json and --versions")}
+		}
+		if *versions {
+			return showVersions(t, n)
+		}
+		return showConfig(t, n, *version, *out)
+	})
+}
+
+func newConfigApplyCommand() *cobra.Command {
+	return forcibleSettingsCommand(&cobra.Command{
+		Use:   "apply FILE",
+		Short: "apply FILE on all nodes",
+		Long: `Shows the diff, asks for confirmation, has the leader test new addresses and secrets, and applies FILE
+on all nodes. Every reachable node checks the text, and the secrets and certificates that it names; if anything is
+wrong, it is listed and nothing is changed.
+
+The test takes up to 30 seconds and pages nobody; reload and rollback make none. A rejected secret needs --force,
+unless the one in use is rejected too. An unreachable server needs another confirmation. "not tested" is normal where
+only an alert could prove delivery, as with PagerDuty, Teams, APEX AIOps and webhooks. To avoid a lockout, an account
+is not tested after several failed logons: wait until the time that is printed, or add --force. A mistake that an
+earlier release accepted in the settings, such as severity == 'Fatal', causes only a warning.`,
+		Example: `  scomconnector config apply new.json --url http://scomc1:8085 --token-file operator-token`,
+	}, applyConfig)
+}
+
+func newConfigRollbackCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "rollback [N]",
+		Short: "apply an earlier version again",
+		Long: `Applies version N again; without N, the previous version. Secrets from secret set are kept if their
+address and account are the same.`,
+		Example: `  scomconnector config rollback --yes`,
+	}
+	oldSecrets := cmd.Flags().Bool("old-secrets", false, "also undo secret set")
+	return changeCommand(cmd, func(t terminal, n *nodeClient, version string) error {
+		return rollbackConfig(t, n, version, *oldSecrets)
+	})
+}
+
+func newConfigImportCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "import FILE",
+		Short: "convert the settings of Moogsoft's connector",
+		Long: `Converts the SCOMConnectorConfig.json of Moogsoft's connector: it keeps the keys, replaces what cannot
+be used, with a comment at each place, and reports what is left to do. That connector's last poll time, in
+SCOMLastPollTime.json next to FILE, becomes InitialLookback; its log levels, in SCOMConnector.exe.config, are shown in
+the form of node.json. No running node is needed.`,
+		Example: `  scomconnector config import SCOMConnectorConfig.json --out new/SCOMConnectorConfig.json`,
+	}
+	flags := cmd.Flags()
+	opts := importOptionFlags(flags)
+	out := flags.String("out", "",
+		"`FILE` where to write the settings, instead of standard output; an existing file is not overwritten")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return importConfig(terminalOf(cmd), args[0], *out, opts)
+	}
+	return cmd
 }
 
 // forcibleSettingsCommand is changeCommand for a command that changes the settings. It adds the
 // flag --force, and rejects a witness.
-func forcibleSettingsCommand(do func(t terminal, n *nodeClient, file string, force bool) error) func(*flag.FlagSet) action {
-	return func(fs *flag.FlagSet) action {
-		force := fs.Bool("force", false,
-			"apply even if a new secret or group is rejected, or a destination would no longer receive anything")
-		return changeCommand(fs, func(t terminal, n *nodeClient, file string) error {
-			if err := n.rejectWitness(); err != nil {
-				return err
-			}
-			return do(t, n, file, *force)
-		})
-	}
+func forcibleSettingsCommand(
+	cmd *cobra.Command, do func(t terminal, n *nodeClient, file string, force bool) error,
+) *cobra.Command {
+	force := cmd.Flags().Bool("force", false,
+		"apply even if a new secret or group is rejected, or a destination would no longer receive anything")
+	return changeCommand(cmd, func(t terminal, n *nodeClient, file string) error {
+		if err := n.rejectWitness(); err != nil {
+			return err
+		}
+		return do(t, n, file, *force)
+	})
 }
 
 func showConfig(t terminal, n *nodeClient, typed, out string) error {

@@ -2,11 +2,12 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"runtime"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/importer"
@@ -19,13 +20,13 @@ type importOptions struct {
 	answers             pairsFlag // values that the import needs, by key
 }
 
-func importOptionFlags(fs *flag.FlagSet) *importOptions {
+func importOptionFlags(flags *pflag.FlagSet) *importOptions {
 	opts := importOptions{answers: pairsFlag{}}
-	fs.StringVar(&opts.pollTime, "poll-time", "",
+	flags.StringVar(&opts.pollTime, "poll-time", "",
 		"`FILE` the old connector's SCOMLastPollTime.json, if it is not next to its settings")
-	fs.StringVar(&opts.logConfig, "log-config", "", "`FILE` the old connector's SCOMConnector.exe.config, "+
+	flags.StringVar(&opts.logConfig, "log-config", "", "`FILE` the old connector's SCOMConnector.exe.config, "+
 		"if it is neither next to its settings nor in the folder above")
-	fs.Func("api",
+	flags.Func("api",
 		"`rest|sdk` how to query SCOM: through its web console, or through SCOM's SDK on each node (default rest, "+
 			"or sdk where the imported file suggests it)", func(s string) error {
 			opts.api = strings.ToLower(s)
@@ -34,16 +35,9 @@ func importOptionFlags(fs *flag.FlagSet) *importOptions {
 			}
 			return nil
 		})
-	fs.Var(opts.answers, "answer",
+	flags.Var(opts.answers, "answer",
 		"`KEY=VALUE` a value that the import needs, such as \"ScomServers[0].Password=env:SCOM_PASSWORD\"; may be repeated")
 	return &opts
-}
-
-func importFlags(fs *flag.FlagSet) action {
-	opts := importOptionFlags(fs)
-	out := fs.String("out", "",
-		"`FILE` where to write the settings, instead of standard output; an existing file is not overwritten")
-	return func(t terminal, file string) error { return importConfig(t, file, *out, opts) }
 }
 
 func importConfig(t terminal, file, outFile string, opts *importOptions) error {
@@ -94,6 +88,7 @@ func printImportFindings(t terminal, report []importer.Finding) {
 // pairsFlag is a KEY=VALUE flag that may be given several times.
 type pairsFlag map[string]string
 
+func (p pairsFlag) Type() string   { return repeatableType }
 func (p pairsFlag) String() string { return "" }
 func (p pairsFlag) Set(s string) error {
 	k, v, ok := strings.Cut(s, "=")

@@ -1,24 +1,29 @@
 package main
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"scomconnector/cmd/settings"
 )
 
-var configSchemaCommand = command{
-	name: "schema",
-	arg:  "[FILE]",
-	about: "prints a JSON Schema with which editors complete and check the keys. FILE is node.json, or by default SCOMConnectorConfig.json. " +
-		`Name the schema in the editor's settings: the files take no "$schema" key. No running node is needed`,
-	flags: func(fs *flag.FlagSet) action {
-		out := fs.String("out", "",
-			"`FILE` where to write the schema, instead of standard output; an existing file is not overwritten")
-		return func(t terminal, file string) error { return writeConfigSchema(t, file, *out) }
-	},
+func newConfigSchemaCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "schema [FILE]",
+		Short: "print a JSON Schema for editors",
+		Long: `Prints a JSON Schema with which editors complete and check the keys. FILE is node.json, or by default
+SCOMConnectorConfig.json. Name the schema in the editor's settings: the files take no "$schema" key. No running node
+is needed.`,
+	}
+	out := cmd.Flags().String("out", "",
+		"`FILE` where to write the schema, instead of standard output; an existing file is not overwritten")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return writeConfigSchema(terminalOf(cmd), argText(args), *out)
+	}
+	return cmd
 }
 
 func writeConfigSchema(t terminal, file, out string) error {

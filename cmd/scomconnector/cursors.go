@@ -3,46 +3,50 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	v1 "scomconnector/api/v1"
 )
 
-var cursorsCommand = command{
-	group: deliverGroup,
-	name:  "cursors",
-	short: "show each pipeline's cursor, or rewind it to send alerts again",
-	about: `A cursor is the time up to which a pipeline has delivered. If a destination has lost alerts, for example because its
-database was restored, rewind the cursor to send them again.`,
-	subcommands: []command{
-		{
-			name:  "show",
-			about: "shows each pipeline's cursor, and how far it can be rewound",
-			flags: plainReadCommand(showCursors),
-		},
-		{
-			name: "rewind",
-			arg:  "[PIPELINE]",
-			about: "shows what will be sent again, asks for confirmation, and rewinds the cursor to --to; " +
-				"PIPELINE is needed if there are several. " +
-				"Everything in SCOM that has changed since then is sent again, the oldest first; new alerts may wait until that is done. " +
-				"Events keep their signatures. " +
-				"A cursor cannot be moved forward, so nothing is skipped. At most 7 days back: by default SCOM deletes resolved alerts after that",
-			flags: func(fs *flag.FlagSet) action {
-				to := fs.String("to", "", "`TIME` 2026-01-02T03:04:05Z, or how long ago: 90m, 6h, 7d, 1d12h")
-				return changeCommand(fs, func(t terminal, n *nodeClient, pipeline string) error {
-					return rewindCursor(t, n, pipeline, *to)
-				})
-			},
-		},
-	},
-	notes: `A rewind begins OverlapSeconds before --to. An Acknowledged alert that PagerDuty never had stays unsent.
+func newCursorsCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "cursors",
+		Short: "show each pipeline's cursor, or rewind it to send alerts again",
+		Long: `A cursor is the time up to which a pipeline has delivered. If a destination has lost alerts, for
+example because its database was restored, rewind the cursor to send them again.`,
+	}
+	cmd.AddCommand(
+		readCommand(&cobra.Command{
+			Use:     "show",
+			Aliases: []string{"list"},
+			Short:   "show each pipeline's cursor, and how far it can be rewound",
+			Example: `  scomconnector cursors show`,
+		}, showCursors),
+		newCursorsRewindCommand(),
+	)
+	return withDefaultSubcommand(cmd, "show")
+}
 
-example: scomconnector cursors show
-         scomconnector cursors rewind --to 6h`,
+func newCursorsRewindCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "rewind [PIPELINE]",
+		Short: "rewind a cursor, to send alerts again",
+		Long: `Shows what will be sent again, asks for confirmation, and rewinds the cursor to --to; PIPELINE is
+needed if there are several. Everything in SCOM that has changed since then is sent again, the oldest first; new
+alerts may wait until that is done. Events keep their signatures. A cursor cannot be moved forward, so nothing is
+skipped. At most 7 days back: by default SCOM deletes resolved alerts after that.
+
+A rewind begins OverlapSeconds before --to. An Acknowledged alert that PagerDuty never had stays unsent.`,
+		Example: `  scomconnector cursors rewind --to 6h`,
+	}
+	to := cmd.Flags().String("to", "", "`TIME` 2026-01-02T03:04:05Z, or how long ago: 90m, 6h, 7d, 1d12h")
+	return changeCommand(cmd, func(t terminal, n *nodeClient, pipeline string) error {
+		return rewindCursor(t, n, pipeline, *to)
+	})
 }
 
 func showCursors(t terminal, n *nodeClient, _ string) error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -17,6 +16,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/spf13/cobra"
 )
 
 // maxStorm is the limit of --storm, because the simulators keep all alerts in memory. It equals one
@@ -33,62 +34,63 @@ type demoOptions struct {
 	simulatorsIP string // if set, only the simulators run, at this address
 }
 
-var demoCommand = command{
-	group: runGroup,
-	name:  "demo",
-	short: "try it out: three nodes with a simulated SCOM, Moogsoft, pager and chat",
-	about: `Runs a cluster of three nodes (Primary, Secondary, witness) on this machine, and prints the address of its pages.
-A simulated SCOM keeps raising and closing alerts. Moogsoft and Slack receive all of them, and PagerDuty and
-ServiceNow only errors. These are simulated too. A second address shows what people would see in Moogsoft,
-PagerDuty and Slack. Close an alert there, and SCOM and the others follow. The nodes' files are in a temporary
-folder that is removed at the end. Ctrl-C stops the demo.`,
-	notes: `example: scomconnector demo --storm 20000
-         scomconnector demo --fault lam
-         scomconnector demo --azure`,
-	flags: func(fs *flag.FlagSet) action {
-		var opts demoOptions
-		fs.BoolVar(&opts.azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as another destination")
-		fs.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+describeDemoFaults(),
-			func(s string) (err error) {
-				opts.fault, err = findDemoFault(s)
-				return err
-			})
-		fs.Func("listen",
-			"`IP:PORT` loopback address of the Primary's pages; by default 127.0.0.1:8085. If the port is in use, a free one is chosen",
-			func(s string) (err error) {
-				opts.listen, err = netip.ParseAddrPort(s)
-				if err != nil || !opts.listen.Addr().IsLoopback() {
-					return errors.New("accepted is a loopback address with a port, such as 127.0.0.1:9000")
-				}
-				return nil
-			})
-		fs.Func("simulators",
-			"`IP` run only the simulators, for nodes that run elsewhere, as in deploy/compose.yaml: at this address, SCOM has port 8080 and "+
-				"the LAM 8081; port 8082 shows which alerts have arrived and which are missing", func(s string) error {
-				opts.simulatorsIP = s
-				if net.ParseIP(s) == nil {
-					return errors.New("accepted is an IP address of this machine, such as 127.0.0.1 or 0.0.0.0")
-				}
-				return nil
-			})
-		fs.Func("storm",
-			"`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty and Slack do not get them",
-			func(s string) (err error) {
-				opts.storm, err = strconv.Atoi(s)
-				if err != nil || opts.storm < 0 || opts.storm > maxStorm {
-					return fmt.Errorf("accepted are 0 to %d", maxStorm)
-				}
-				return nil
-			})
-		fs.Func("for", "`TIME` stop after this time, such as 30s", func(s string) (err error) {
-			opts.duration, err = time.ParseDuration(s)
-			if err != nil || opts.duration <= 0 {
-				return errors.New("accepted is a time such as 30s, 5m or 1h")
+func newDemoCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "try it out: three nodes with a simulated SCOM, Moogsoft, pager and chat",
+		Long: `Runs a cluster of three nodes (Primary, Secondary, witness) on this machine, and prints the address of
+its pages. A simulated SCOM keeps raising and closing alerts. Moogsoft and Slack receive all of them, and PagerDuty
+and ServiceNow only errors. These are simulated too. A second address shows what people would see in Moogsoft,
+PagerDuty and Slack. Close an alert there, and SCOM and the others follow. The nodes' files are in a temporary folder
+that is removed at the end. Ctrl-C stops the demo.`,
+		Example: `  scomconnector demo --storm 20000
+  scomconnector demo --fault lam
+  scomconnector demo --azure`,
+	}
+	flags := cmd.Flags()
+	var opts demoOptions
+	flags.BoolVar(&opts.azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as another destination")
+	flags.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+describeDemoFaults(),
+		func(s string) (err error) {
+			opts.fault, err = findDemoFault(s)
+			return err
+		})
+	flags.Func("listen",
+		"`IP:PORT` loopback address of the Primary's pages; by default 127.0.0.1:8085. If the port is in use, a free one is chosen",
+		func(s string) (err error) {
+			opts.listen, err = netip.ParseAddrPort(s)
+			if err != nil || !opts.listen.Addr().IsLoopback() {
+				return errors.New("accepted is a loopback address with a port, such as 127.0.0.1:9000")
 			}
 			return nil
 		})
-		return func(t terminal, _ string) error { return runDemo(t, opts) }
-	},
+	flags.Func("simulators",
+		"`IP` run only the simulators, for nodes that run elsewhere, as in deploy/compose.yaml: at this address, SCOM has port 8080 and "+
+			"the LAM 8081; port 8082 shows which alerts have arrived and which are missing", func(s string) error {
+			opts.simulatorsIP = s
+			if net.ParseIP(s) == nil {
+				return errors.New("accepted is an IP address of this machine, such as 127.0.0.1 or 0.0.0.0")
+			}
+			return nil
+		})
+	flags.Func("storm",
+		"`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty and Slack do not get them",
+		func(s string) (err error) {
+			opts.storm, err = strconv.Atoi(s)
+			if err != nil || opts.storm < 0 || opts.storm > maxStorm {
+				return fmt.Errorf("accepted are 0 to %d", maxStorm)
+			}
+			return nil
+		})
+	flags.Func("for", "`TIME` stop after this time, such as 30s", func(s string) (err error) {
+		opts.duration, err = time.ParseDuration(s)
+		if err != nil || opts.duration <= 0 {
+			return errors.New("accepted is a time such as 30s, 5m or 1h")
+		}
+		return nil
+	})
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return runDemo(terminalOf(cmd), opts) }
+	return cmd
 }
 
 func runDemo(t terminal, opts demoOptions) error {

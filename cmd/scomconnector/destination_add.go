@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"filippo.io/age"
+	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -19,29 +19,45 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
+func newDestinationAddCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "add TYPE",
+		Short: "add a destination on all nodes",
+		Long: `Asks for what is missing, shows what would be sent, asks for confirmation, tests the destination
+without paging anybody, and adds it. Secrets are typed without echo, or one is read from standard input with --yes;
+they are stored encrypted. TYPE is ` + human.List(settings.TypeNames(), "or") + `.
+
+With --yes, it proposes no Filter and posts no test message. If a value in a list contains a comma, write the list as
+JSON. To keep a secret in a file, give --set RoutingKey=file:NAME, and put that file next to node.json on Primary and
+Secondary.`,
+		Example: `  scomconnector destination add pagerduty --filter "severity == 'Error'"
+  scomconnector destination add servicenow --set SyncBack=close,ticket
+  cat slack-address | scomconnector destination add slack --name ops --set HoldSeconds=300 --yes
+  scomconnector destination add webhook --address https://events.contoso.com/scom --secret Headers.X-Key=key-file --yes`,
+	}
+	flags := cmd.Flags()
+	var a destinationAdder
+	flags.StringVar(&a.name, "name", "", "`NAME` of the destination (default: its type)")
+	flags.StringVar(&a.address, "address", "", "`URL` of the destination; --url is that of a node")
+	flags.Func("filter",
+		"`FILTER` selects its alerts, instead of the shared Filter; an empty one selects all that pass the GlobalFilter",
+		func(s string) error { a.filter = &s; return nil })
+	flags.StringArrayVar(&a.values, "set", nil,
+		"`KEY=VALUE` any other key of its entry, such as Username=scom or, for a list, SyncBack=close,ticket; may be repeated")
+	flags.StringArrayVar(&a.secrets, "secret", nil,
+		"`KEY[=FILE]` a secret to ask for, or to read from FILE, such as Headers.X-Key; may be repeated")
+	return forcibleSettingsCommand(cmd, a.run)
+}
+
 // destinationAdder holds the flags and the state of one run of "destination add".
 type destinationAdder struct {
 	name, address   string
-	filter          *string      // nil if --filter is not given; an empty filter selects all alerts
-	values, secrets repeatedFlag // --set KEY=VALUE, and --secret KEY[=FILE]
+	filter          *string  // nil if --filter is not given; an empty filter selects all alerts
+	values, secrets []string // --set KEY=VALUE, and --secret KEY[=FILE]
 
 	entry      *settings.EntryBuilder // the new entry in the settings
 	recipients []age.Recipient        // public keys for encrypting secrets; nil until the first secret
 	stdinUsed  bool                   // a secret has been read from standard input
-}
-
-func addDestinationFlags(fs *flag.FlagSet) action {
-	var a destinationAdder
-	fs.StringVar(&a.name, "name", "", "`NAME` of the destination (default: its type)")
-	fs.StringVar(&a.address, "address", "", "`URL` of the destination; --url is that of a node")
-	fs.Func("filter",
-		"`FILTER` selects its alerts, instead of the shared Filter; an empty one selects all that pass the GlobalFilter",
-		func(s string) error { a.filter = &s; return nil })
-	fs.Var(&a.values, "set",
-		"`KEY=VALUE` any other key of its entry, such as Username=scom or, for a list, SyncBack=close,ticket; may be repeated")
-	fs.Var(&a.secrets, "secret",
-		"`KEY[=FILE]` a secret to ask for, or to read from FILE, such as Headers.X-Key; may be repeated")
-	return forcibleSettingsCommand(a.run)(fs)
 }
 
 func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool) error {

@@ -5,18 +5,22 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/spf13/cobra"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/human"
 )
 
-var destinationRemoveCommand = command{
-	name: "remove",
-	arg:  "NAME",
-	about: "shows what would change, asks for confirmation, and removes the destination on all nodes, with its LAMs and the " +
-		"MuteWindows that name it. Its open alerts stay open at the receiver. The last destination cannot be removed. " +
-		"config rollback undoes the removal",
-	flags: plainChangeCommand(removeDestination),
+func newDestinationRemoveCommand() *cobra.Command {
+	return changeCommand(&cobra.Command{
+		Use:   "remove DESTINATION",
+		Short: "remove a destination on all nodes",
+		Long: `Shows what would change, asks for confirmation, and removes the destination on all nodes, with its LAMs
+and the MuteWindows that name it. Its open alerts stay open at the receiver. The last destination cannot be removed.
+config rollback undoes the removal.`,
+		Example: `  scomconnector destination remove ops`,
+	}, removeDestination)
 }
 
 func removeDestination(t terminal, n *nodeClient, typedName string) error {

@@ -28,7 +28,7 @@ func (a *destinationAdder) keyAssignments(typ string) []keyAssignment {
 	if a.address != "" {
 		all = append(all, keyAssignment{argument: "--address", key: a.entry.AddressKey, value: a.address})
 	}
-	add := func(flag string, pairs repeatedFlag) {
+	add := func(flag string, pairs []string) {
 		for _, pair := range pairs {
 			key, value, _ := strings.Cut(pair, "=")
 			all = append(all, keyAssignment{argument: flag + " " + key, key: key, value: value})
@@ -58,7 +58,7 @@ func (a *destinationAdder) warnIfReplaced(t terminal, earlier, later keyAssignme
 	switch {
 	case earlier.key == later.key && earlier.value == later.value:
 	case earlier.argument == later.argument:
-		warnOfRepeat(t.err, later.key)
+		fmt.Fprintf(t.err, "warning: %s is given more than once: only the last value counts\n", v1.OneLine(later.key))
 		if a.entry.IsList(later.key) {
 			fmt.Fprintf(t.err, "hint: for several values, write --set %s=A,B\n", later.key)
 		}

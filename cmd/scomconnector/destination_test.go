@@ -1,8 +1,10 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/normalise"
 )
@@ -17,5 +19,17 @@ func TestTheProposedFilterOnlyNarrowsTheSharedOne(t *testing.T) {
 		if !pages("a", alert.Error) || pages("a", alert.Warning) || pages("lab", alert.Error) {
 			t.Errorf("%s selects other alerts than the errors of the shared Filter", proposedFilter(shared))
 		}
+	}
+}
+
+func TestAQuotedAnswerForANewDestinationIsAskedForAgain(t *testing.T) {
+	entry, err := settings.AddDestination([]byte("{}"), "webhook", "hook")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := destinationAdder{entry: entry}
+	err = a.promptForKey(terminal{in: strings.NewReader("\"wrong\"\nright\n"), err: new(strings.Builder)}, nil, "Username", "a name")
+	if text := string(entry.Text()); err != nil || !strings.Contains(text, `"Username": "right"`) {
+		t.Errorf("got %v and %s", err, text)
 	}
 }

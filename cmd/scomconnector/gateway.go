@@ -3,13 +3,15 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/logging"
@@ -18,25 +20,26 @@ import (
 	"scomconnector/poller/scom/sdk"
 )
 
-var gatewayCommand = command{
-	group: runGroup,
-	name:  "gateway",
-	short: "run the SDK gateway, through which other machines use SCOM's SDK",
-	about: `Runs the SDK gateway until it is stopped. It lets nodes without SCOM's SDK, such as those on Linux, read SCOM 2012 and
-later: to them it looks like a SCOM web console. It is unrelated to SCOM's own gateway servers.
+func newGatewayCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "gateway",
+		Short: "run the SDK gateway, through which other machines use SCOM's SDK",
+		Long: `Runs the SDK gateway until it is stopped. It lets nodes without SCOM's SDK, such as those on Linux,
+read SCOM 2012 and later: to them it looks like a SCOM web console. It is unrelated to SCOM's own gateway servers.
 
 Run it on a management server, or on a Windows machine with SCOM's console. It stores no password, and queries SCOM with
-the account that the node logs on with. A renewed certificate is used without a restart.`,
-	notes: `On each node: "ScomServers": [{"Url": "https://THIS-MACHINE:8087/OperationsManager", "Domain": ..., "UserId": ..., "Password": ...}]
+the account that the node logs on with. A renewed certificate is used without a restart.
 
-example: scomconnector gateway --cert gateway.crt --key gateway.key
-         scomconnector service install --gateway --cert C:\certs\gateway.crt --key C:\certs\gateway.key`,
-	flags: func(fs *flag.FlagSet) action {
-		g := gatewayFlags(fs)
-		return func(t terminal, _ string) error {
-			return service.Run(func(ctx context.Context, s service.Starter) error { return g.run(ctx, t, s) })
-		}
-	},
+On each node: "ScomServers": [{"Url": "https://THIS-MACHINE:8087/OperationsManager", "Domain": ..., "UserId": ...,
+"Password": ...}]`,
+		Example: `  scomconnector gateway --cert gateway.crt --key gateway.key
+  scomconnector service install --gateway --cert C:\certs\gateway.crt --key C:\certs\gateway.key`,
+	}
+	g := gatewayFlags(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return service.Run(func(ctx context.Context, s service.Starter) error { return g.run(ctx, terminalOf(cmd), s) })
+	}
+	return cmd
 }
 
 // gatewayOptions holds the flags of the SDK gateway. "service install" also copies them into the
@@ -47,21 +50,21 @@ type gatewayOptions struct {
 
 const defaultGatewayAddress = "0.0.0.0:8087"
 
-func gatewayFlags(fs *flag.FlagSet) *gatewayOptions {
+func gatewayFlags(flags *pflag.FlagSet) *gatewayOptions {
 	var g gatewayOptions
-	fs.StringVar(&g.listen, "listen", defaultGatewayAddress,
+	flags.StringVar(&g.listen, "listen", defaultGatewayAddress,
 		"`HOST:PORT` the address to listen on (default "+defaultGatewayAddress+")")
-	fs.StringVar(&g.scom, "scom", "localhost", "`HOST` the management server (default this machine)")
-	fs.StringVar(&g.cert, "cert", "",
+	flags.StringVar(&g.scom, "scom", "localhost", "`HOST` the management server (default this machine)")
+	flags.StringVar(&g.cert, "cert", "",
 		"`FILE` the SDK gateway's certificate, in PEM or DER; may be left out if --listen is a loopback address")
-	fs.StringVar(&g.key, "key", "", "`FILE` the certificate's private key, in PEM")
-	fs.StringVar(&g.folder, "sdk", "",
+	flags.StringVar(&g.key, "key", "", "`FILE` the certificate's private key, in PEM")
+	flags.StringVar(&g.folder, "sdk", "",
 		"`FOLDER` the files of SCOM's SDK (default those of SCOM's console or management server on this machine)")
-	fs.StringVar(&g.bridge, "bridge", "",
+	flags.StringVar(&g.bridge, "bridge", "",
 		"`COMMAND` the program that calls the SDK (default scomsdk.exe next to this program)")
-	fs.StringVar(&g.logFile, "log", "",
+	flags.StringVar(&g.logFile, "log", "",
 		"`FILE` the log (default standard error; for a service on Windows a file in %ProgramData%\\scomconnector-gateway)")
-	fs.StringVar(&g.level, "log-level", "INFO", "`LEVEL` ERROR, WARN, INFO or DEBUG (default INFO)")
+	flags.StringVar(&g.level, "log-level", "INFO", "`LEVEL` ERROR, WARN, INFO or DEBUG (default INFO)")
 	return &g
 }
 

@@ -1,175 +1,143 @@
 package main
 
 import (
-	"flag"
+	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"scomconnector/poller/kit/human"
 )
 
+// Layout of the help text.
 const (
-	helpHead         = "scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations.\n\nusage: scomconnector COMMAND [flags]\n"
-	commandRowFormat = "  %-13s %s\n"
+	textColumn = 24  // column at which the description of a command or flag begins
+	helpWidth  = 120 // column at which lines are wrapped
 )
 
-// printHelp prints the output of plain --help, which fits on one screen.
-func printHelp(w io.Writer) {
-	all := commands()
-	section := func(title string, names []string) {
-		fmt.Fprintf(w, "\n%s\n", title)
-		for _, name := range names {
-			fmt.Fprintf(w, commandRowFormat,
-				name, all[slices.IndexFunc(all, func(c command) bool { return c.name == name })].short)
+const helpHead = `scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations.
+
+usage: scomconnector COMMAND [flags]
+`
+
+// addHelp sets the layout of --help, and extends cobra's command "help" by "help all".
+func addHelp(root *cobra.Command) {
+	root.SetHelpFunc(printHelp)
+	root.PersistentFlags().BoolP("help", "h", false, "show the command's help")
+	root.PersistentFlags().Lookup("help").Hidden = true
+
+	root.InitDefaultHelpCmd()
+	help := subcommand(root, "help")
+	help.Long = "Shows the same as a command's --help, as in scomconnector help config show."
+	help.Args = func(_ *cobra.Command, args []string) error { // cobra would accept an unknown command
+		topic, rest, err := root.Find(args)
+		if len(rest) > 0 && topic.HasSubCommands() {
+			return unknownSubcommand(topic, rest[0])
 		}
+		return err
 	}
-	fmt.Fprint(w, helpHead)
-	section("The first day", firstDayCommands)
-	section("Every day", everydayCommands)
-	fmt.Fprint(w,
-		"\nscomconnector COMMAND --help shows its own flags and an example.\nscomconnector help all lists all commands.\n")
+	help.AddCommand(&cobra.Command{
+		Use:   "all",
+		Short: "list all commands",
+		Run:   func(cmd *cobra.Command, _ []string) { printAllCommands(cmd.OutOrStdout(), root) },
+	})
 }
 
-func printAllHelp(w io.Writer) {
-	fmt.Fprint(w, helpHead)
-	currentGroup := helpGroup("")
-	for _, c := range commands() {
-		if c.group != currentGroup {
-			currentGroup = c.group
-			fmt.Fprintf(w, "\n%s\n", c.group)
-		}
-		fmt.Fprintf(w, commandRowFormat, c.name, c.short)
+// printHelp prints the command's --help. A command with subcommands also shows their examples.
+func printHelp(cmd *cobra.Command, _ []string) {
+	w := cmd.OutOrStdout()
+	if !cmd.HasParent() {
+		printCommonCommands(w, cmd)
+		return
 	}
-	fmt.Fprint(w, "\nFlags of all commands that connect to a running node\n")
-	addressFlags().VisitAll(func(f *flag.Flag) { printFlag(w, f, nil) })
+
+	usage := cmd.UseLine()
+	if cmd.HasSubCommands() {
+		usage = cmd.CommandPath() + " [SUBCOMMAND] [flags]"
+	}
+	fmt.Fprintf(w, "usage: %s\n", usage)
+	if len(cmd.Aliases) > 0 {
+		fmt.Fprintf(w, "also:  %s %s\n", cmd.Parent().CommandPath(), strings.Join(cmd.Aliases, ", "))
+	}
+	for paragraph := range strings.SplitSeq(strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short)), "\n\n") {
+		if !isPreformatted(paragraph) {
+			paragraph = human.Wrap(paragraph, 0, helpWidth)
+		}
+		fmt.Fprintf(w, "\n%s\n", paragraph)
+	}
+
+	var subcommands, flags string
+	examples := cmd.Example
+	for _, sub := range cmd.Commands() {
+		subcommands += helpRow(sub.Use, sub.Short)
+		examples = human.Join("\n", examples, sub.Example)
+	}
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if placeholder, text := splitUsage(f); !f.Hidden {
+			flags += helpRow("--"+f.Name+" "+placeholder, text)
+		}
+	})
+	printHelpSection(w, "Subcommands, each with its own --help", subcommands)
+	printHelpSection(w, "Flags", flags)
+	printHelpSection(w, "Examples", examples)
+	if parent := cmd.Parent(); parent.HasParent() {
+		fmt.Fprintf(w, "\nSee also %s --help.\n", parent.CommandPath())
+	}
+}
+
+// isPreformatted reports whether a paragraph of a command's Long is indented, as a table is. Such a
+// paragraph keeps its lines.
+func isPreformatted(paragraph string) bool { return strings.TrimLeft(paragraph, " \t") != paragraph }
+
+// printCommonCommands prints the output of plain --help, which fits on one screen.
+func printCommonCommands(w io.Writer, root *cobra.Command) {
+	rows := func(names ...string) (text string) {
+		for _, name := range names {
+			text += helpRow(name, subcommand(root, name).Short)
+		}
+		return text
+	}
+	fmt.Fprint(w, helpHead)
+	printHelpSection(w, "The first day", rows("demo", "init", "destination", "doctor", "members", "join", "backup"))
+	printHelpSection(w, "Every day", rows("status", "trace", "mute", "parked", "config", "secret", "maintenance"))
+	fmt.Fprint(w, `
+scomconnector COMMAND --help shows its own flags and an example.
+scomconnector help all lists all commands.
+`)
+}
+
+func printAllCommands(w io.Writer, root *cobra.Command) {
+	fmt.Fprint(w, helpHead)
+	for _, group := range root.Groups() {
+		rows := ""
+		for _, cmd := range root.Commands() {
+			if cmd.GroupID == group.ID {
+				rows += helpRow(cmd.Name(), cmd.Short)
+			}
+		}
+		printHelpSection(w, group.Title, rows)
+	}
 	fmt.Fprint(w, `
 scomconnector COMMAND --help shows its own flags and an example.
 exit code: 0 success, 1 failure (also invalid settings), 2 wrong flags
 `)
 }
 
-// printHelp prints the command's --help, which also describes its subcommands.
-func (c *command) printHelp(w io.Writer) {
-	args := c.arg
-	if len(c.subcommands) > 0 {
-		var names []string
-		for _, sub := range c.subcommands {
-			names = append(names, sub.name)
-		}
-		args = strings.Join(names, "|")
-		if c.defaultFlags() != nil {
-			args = "[" + args + "]"
-		}
-	}
-
-	fmt.Fprintf(w, "usage: scomconnector %s [flags]\n\n%s\n", strings.TrimSpace(c.name+" "+args), c.about)
-	for _, sub := range c.subcommands {
-		fmt.Fprintf(w, "\n  %s\n      %s\n", strings.TrimSpace(c.name+" "+sub.name+" "+sub.arg),
-			human.Wrap(sub.about, 6, helpWidth))
-	}
-	fmt.Fprintln(w)
-	if same := c.otherSpellings(); same != "" {
-		fmt.Fprintf(w, "%s\n\n", human.Wrap("also: "+same, 6, helpWidth))
-	}
-	c.printFlags(w)
-	fmt.Fprintf(w, "\n%s\n", c.notes)
-}
-
-// sharedFlags is a set of flags that another help text explains. A command's help only names them.
-type sharedFlags struct {
-	flags     *flag.FlagSet
-	reference string   // says which help text explains them
-	used      []string // the flags of the set that the command has
-}
-
-// collect reports whether f belongs to the set. If so, and if no other subcommand has had the flag
-// yet (firstSeen), it adds f to e.used.
-func (e *sharedFlags) collect(f *flag.Flag, firstSeen bool) bool {
-	known := e.flags.Lookup(f.Name)
-	if known == nil || known.Usage != f.Usage {
-		return false
-	}
-	if firstSeen {
-		e.used = append(e.used, "--"+f.Name)
-	}
-	return true
-}
-
-// printFlags prints the flags of the command and its subcommands. A flag that only some of them
-// have is marked with their names. Shared flags, such as those that select the node, are only
-// named.
-func (c *command) printFlags(w io.Writer) {
-	type flagKey struct{ name, usage string }
-	var flags []*flag.Flag
-	owners := map[flagKey][]string{}
-	shared := []*sharedFlags{{flags: addressFlags(), reference: "the node to connect to, see scomconnector help all"}}
-	if c.name != gatewayCommand.name {
-		shared = append(shared, &sharedFlags{
-			flags: flag.NewFlagSet("", flag.ContinueOnError),
-			reference: "of the SDK gateway, " +
-				"see scomconnector gateway --help",
-		})
-		gatewayFlags(shared[1].flags)
-	}
-
-	parts := 0
-	for _, part := range append([]command{*c}, c.subcommands...) {
-		if part.flags == nil {
-			continue
-		}
-		parts++
-		fs := flag.NewFlagSet(part.name, flag.ContinueOnError)
-		part.flags(fs)
-		fs.VisitAll(func(f *flag.Flag) {
-			id := flagKey{name: f.Name, usage: f.Usage}
-			known := slices.ContainsFunc(shared, func(e *sharedFlags) bool { return e.collect(f, owners[id] == nil) })
-			if !known && owners[id] == nil {
-				flags = append(flags, f)
-			}
-			owners[id] = append(owners[id], part.name)
-		})
-	}
-
-	slices.SortStableFunc(flags, func(a, b *flag.Flag) int { return strings.Compare(a.Name, b.Name) })
-	for _, f := range flags {
-		flagOwners := owners[flagKey{name: f.Name, usage: f.Usage}]
-		if len(flagOwners) == parts {
-			flagOwners = nil
-		}
-		printFlag(w, f, flagOwners)
-		// "members add" defines its own --ca, and a help text must give a flag only one meaning.
-		if f.Name == "ca" {
-			shared[0].used = slices.DeleteFunc(shared[0].used, func(name string) bool { return name == "--ca" })
-		}
-	}
-
-	for _, e := range shared {
-		if len(e.used) > 0 {
-			fmt.Fprintf(w, "  %s: %s\n", strings.Join(e.used, ", "), e.reference)
-		}
+// printHelpSection prints nothing if the section has no lines.
+func printHelpSection(w io.Writer, title, lines string) {
+	if lines != "" {
+		fmt.Fprintf(w, "\n%s\n%s\n", title, strings.TrimSuffix(lines, "\n"))
 	}
 }
 
-// Layout of the help text.
-const (
-	flagColumn = 24  // column at which a flag's usage begins
-	helpWidth  = 120 // column at which lines are wrapped
-)
-
-// printFlag prints the help for one flag. owners names the subcommands that have the flag, and is
-// empty if all have it.
-func printFlag(w io.Writer, f *flag.Flag, owners []string) {
-	value, usage := flag.UnquoteUsage(f)
-	if strings.Contains(f.Usage, "`") {
-		usage = strings.TrimPrefix(usage, value+" ")
-	} else {
-		value = ""
+// helpRow returns the lines that describe a command or a flag. A long name gets a line of its own.
+func helpRow(name, text string) string {
+	row := fmt.Sprintf("  %-*s ", textColumn-3, strings.TrimSpace(name))
+	if len(row) > textColumn {
+		row = strings.TrimRight(row, " ") + "\n" + strings.Repeat(" ", textColumn)
 	}
-	if len(owners) > 0 {
-		usage = strings.Join(owners, ", ") + ": " + usage
-	}
-	fmt.Fprintf(w, "  %-*s %s\n", flagColumn-3, strings.TrimSpace("--"+f.Name+" "+value),
-		human.Wrap(usage, flagColumn, helpWidth))
+	return row + human.Wrap(text, textColumn, helpWidth) + "\n"
 }

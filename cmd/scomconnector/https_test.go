@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"scomconnector/api/client"
 	"scomconnector/cmd/setup/scaffold"
@@ -26,9 +27,10 @@ func TestATokenForARemoteHTTPAddressGetsAWarning(t *testing.T) {
 		{"https://c1.invalid:8085", token, false}, {"http://localhost:8085", token, false}, {"http://[::1]:8085", token, false},
 	} {
 		var said strings.Builder
-		flags := flag.NewFlagSet("", flag.ContinueOnError)
-		run := readCommand(flags, func(terminal, *nodeClient, string) error { return nil }) // sends nothing
-		err := errors.Join(flags.Parse([]string{"--url", c.url, "--token-file", c.token}), run(terminal{err: &said}, ""))
+		cmd := readCommand(&cobra.Command{}, func(terminal, *nodeClient, string) error { return nil }) // sends nothing
+		cmd.SetErr(&said)
+		cmd.SetArgs([]string{"--url", c.url, "--token-file", c.token})
+		err := cmd.Execute()
 		if err != nil || strings.Contains(said.String(), "unencrypted") != c.want {
 			t.Errorf("%+v: got %q, %v", c, &said, err)
 		}

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -276,12 +275,12 @@ func addFirstDestination(s *nodeInstaller, local *settings.Node, typ string, sta
 	fmt.Fprintf(s.term.out,
 		"\nThe node is installed. The next step adds the destination. If it fails or you cancel it, repeat only that step:\n    %s\n\n",
 		command)
-	fs := flag.NewFlagSet("", flag.ContinueOnError)
-	add := addDestinationFlags(fs)
-	if err := cmp.Or(fs.Set("node", local.Path), waitUntilJoined(local)); err != nil {
+	if err := waitUntilJoined(local); err != nil {
 		return err
 	}
-	return add(s.term, typ)
+	root := newRootCommand(s.term)
+	root.SetArgs([]string{"destination", "add", typ, "--node", local.Path})
+	return root.Execute()
 }
 
 func printExportedFiles(

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +11,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/spf13/pflag"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -35,11 +36,11 @@ type nodeInstaller struct {
 }
 
 // installerFlags defines the installer's flags. usagePrefix says in their help when they apply.
-func installerFlags(fs *flag.FlagSet, usagePrefix string) *nodeInstaller {
-	s := &nodeInstaller{asJSON: jsonFlag(fs)}
-	fs.StringVar(&s.customDir, "dir", "",
+func installerFlags(flags *pflag.FlagSet, usagePrefix string) *nodeInstaller {
+	s := &nodeInstaller{asJSON: jsonFlag(flags)}
+	flags.StringVar(&s.customDir, "dir", "",
 		"`DIR` "+usagePrefix+"write the node's folder there and install no service, as for a container or a trial")
-	fs.BoolVar(&s.force, "force", false,
+	flags.BoolVar(&s.force, "force", false,
 		usagePrefix+
 			"continue although doctor fails, the node's host name is not an address of this machine, or a file seems outdated")
 	return s

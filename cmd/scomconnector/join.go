@@ -3,9 +3,10 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/raftnode/folder"
@@ -15,49 +16,52 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-var joinCommand = command{
-	group: setUpGroup,
-	name:  "join",
-	arg:   "FILE",
-	short: "install this machine's node from a join file or a backup",
-	about: `Installs this machine's node from the file that init --install or members add wrote for it, or rebuilds it from a backup.
-It asks for the file's passphrase, writes the node's folder, runs doctor, starts the service, and prints the address of the
-status page. After a failure, run it again: it keeps your edits. It never replaces another node, or one that has data:
-from a file of members add, such a node takes only the new Members, and is restarted. While another node runs, it never logs
-on with a password from the file, which may be outdated. From a backup, it keeps and lists the files that are newer in the
-node's folder.`,
-	notes: `The JSON is {"node","folder","page","started"}.
+func newJoinCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "join FILE",
+		Aliases: []string{"restore"},
+		Short:   "install this machine's node from a join file or a backup",
+		Long: `Installs this machine's node from the file that init --install or members add wrote for it, or rebuilds
+it from a backup. It asks for the file's passphrase, writes the node's folder, runs doctor, starts the service, and
+prints the address of the status page. After a failure, run it again: it keeps your edits. It never replaces another
+node, or one that has data: from a file of members add, such a node takes only the new Members, and is restarted.
+While another node runs, it never logs on with a password from the file, which may be outdated. From a backup, it
+keeps and lists the files that are newer in the node's folder.
 
-example: scomconnector join secondary.join`,
-	flags: func(fs *flag.FlagSet) action {
-		s := installerFlags(fs, "")
-		passphraseFile := passphraseFlag(fs)
-		return func(t terminal, path string) error {
-			if err := s.checkCanInstall(); err != nil {
-				return err
-			}
-			file, err := readJoinFile(t, path, *passphraseFile)
-			if err != nil {
-				return err
-			}
-			if err := s.selectConnector(t, file.Name); err != nil {
-				return err
-			}
-			switch file.Kind {
-			case joinfile.KindNode, joinfile.KindBackup:
-				return joinNode(t, s, file)
-			case joinfile.KindCA:
-				return hintedError{
-					err:  fmt.Errorf("%s has the CA's key, and no node", path),
-					hint: "join takes a node's file, such as secondary.join, or a backup",
-				}
-			}
+The JSON is {"node","folder","page","started"}.`,
+		Example: `  scomconnector join secondary.join`,
+	}
+	flags := cmd.Flags()
+	s := installerFlags(flags, "")
+	passphraseFile := passphraseFlag(flags)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		t := terminalOf(cmd)
+		path := args[0]
+		if err := s.checkCanInstall(); err != nil {
+			return err
+		}
+		file, err := readJoinFile(t, path, *passphraseFile)
+		if err != nil {
+			return err
+		}
+		if err := s.selectConnector(t, file.Name); err != nil {
+			return err
+		}
+		switch file.Kind {
+		case joinfile.KindNode, joinfile.KindBackup:
+			return joinNode(t, s, file)
+		case joinfile.KindCA:
 			return hintedError{
-				err:  fmt.Errorf("%s is of the unknown kind %q", path, clip(string(file.Kind), 40)),
-				hint: "install the version that wrote it",
+				err:  fmt.Errorf("%s has the CA's key, and no node", path),
+				hint: "join takes a node's file, such as secondary.join, or a backup",
 			}
 		}
-	},
+		return hintedError{
+			err:  fmt.Errorf("%s is of the unknown kind %q", path, clip(string(file.Kind), 40)),
+			hint: "install the version that wrote it",
+		}
+	}
+	return cmd
 }
 
 // joinNode installs this machine's node from a join file or a backup. If the node has already run

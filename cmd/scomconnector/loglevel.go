@@ -5,21 +5,23 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/system/logging"
 )
 
-var logLevelCommand = command{
-	group: operateGroup,
-	name:  "log-level",
-	arg:   "[LEVEL]",
-	short: "show or change the log level of a running node",
-	about: `Shows a node's log level, or changes it until the node restarts. A node starts with Log.Level of its node.json. Changes
-made by operators are logged at every level.
+func newLogLevelCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "log-level [LEVEL]",
+		Short: "show or change the log level of a running node",
+		Long: `Shows a node's log level, or changes it until the node restarts. A node starts with Log.Level of its
+node.json. Changes made by operators are logged at every level.
 
   LEVEL   OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL`,
-	notes: `example: scomconnector log-level DEBUG`,
-	flags: plainReadCommand(func(t terminal, n *nodeClient, level string) error {
+		Example: `  scomconnector log-level DEBUG`,
+	}
+	return readCommand(cmd, func(t terminal, n *nodeClient, level string) error {
 		var current string
 		var err error
 		if level == "" {
@@ -33,5 +35,5 @@ made by operators are logged at every level.
 			return err
 		}
 		return n.printResult(t, v1.LogLevel{Level: current}, current)
-	}),
+	})
 }

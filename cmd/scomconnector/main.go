@@ -7,14 +7,12 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
 	"runtime/debug"
-	"slices"
-	"strings"
 
+	"github.com/spf13/cobra"
 	_ "golang.org/x/crypto/x509roots/fallback" // public root CAs, for systems that have none
 	"golang.org/x/term"
 
@@ -55,6 +53,10 @@ type terminal struct {
 	out, err io.Writer
 }
 
+func terminalOf(cmd *cobra.Command) terminal {
+	return terminal{in: cmd.InOrStdin(), out: cmd.OutOrStdout(), err: cmd.ErrOrStderr()}
+}
+
 // canPrompt reports whether a person can answer a prompt, which means that the input is not
 // redirected from a file or a pipe.
 func (t terminal) canPrompt() bool {
@@ -66,26 +68,6 @@ func isTerminal(stream any) bool {
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
-
-// commands returns the commands in the order in which "help all" lists them.
-func commands() []command {
-	return []command{
-		runCommand, gatewayCommand, demoCommand, versionCommand,
-		initCommand, joinCommand, backupCommand, checkCommand, doctorCommand, certCommand, secretCommand, serviceCommand,
-		completionCommand, migrateCommand,
-		statusCommand, muteCommand, configCommand, destinationCommand, simulateCommand, membersCommand, maintenanceCommand,
-		transferCommand, takeoverCommand,
-		upgradeCommand, logsCommand, logLevelCommand,
-		traceCommand, sendCommand, tryCommand, parkedCommand, outboxCommand, cursorsCommand, reconcileCommand,
-		agentsCommand, agentCertCommand,
-	}
-}
-
-// The commands that plain --help shows.
-var (
-	firstDayCommands = []string{"demo", "init", "destination", "doctor", "members", "join", "backup"}
-	everydayCommands = []string{"status", "trace", "mute", "parked", "config", "secret", "maintenance"}
-)
 
 // usageError is an error in the command line. The process exits with exitUsage.
 type usageError struct{ err error }
@@ -106,62 +88,33 @@ func (h hintedError) Unwrap() error { return h.err }
 // already printed the failure.
 var errReported = errors.New("already reported")
 
+// errNoCommand makes the process exit with exitUsage, after the help was printed.
+var errNoCommand = errors.New("no command")
+
 // dispatch runs the command that args name, and returns the exit code.
 func dispatch(args []string, t terminal) int {
-	if len(args) > 1 && args[0] == "help" {
-		if args[1] == "all" {
-			printAllHelp(t.out)
-			return exitOK
-		}
-		args = []string{args[1], "--help"}
-	}
-
-	args = resolveAliases(args)
-	if len(args) == 0 || args[0] == "help" || args[0] == "-h" || args[0] == "--help" {
-		printHelp(t.out)
-		if len(args) == 0 {
-			return exitUsage
-		}
-		return exitOK
-	}
-
-	name := args[0]
-	rest := args[1:]
-	if name == "--version" {
-		name = "version"
-	}
-	if name == "complete" && len(rest) > 0 && rest[0] == "--" { // called by the shell completion scripts
-		printCompletions(t, rest[1:])
-		return exitOK
-	}
-
-	for _, c := range slices.Concat(commands(), packageCommands()) {
-		if c.name == name {
-			return reportError(t, &c, c.run(t, rest))
-		}
-	}
-	fmt.Fprintf(t.err, "error: there is no command %q%s\nhint: scomconnector help all lists the commands\n",
-		name, didYouMean(name, "", commands()))
-	return exitUsage
+	root := newRootCommand(t)
+	root.SetArgs(args)
+	cmd, err := root.ExecuteC()
+	return reportError(t, cmd, err)
 }
 
 // reportError prints a command's error and returns the exit code. It sanitises the text for the
 // terminal, because an error may quote a node or a server.
-func reportError(t terminal, c *command, err error) int {
+func reportError(t terminal, cmd *cobra.Command, err error) int {
 	var usage usageError
 	var hint hintedError
 	switch {
 	case err == nil:
 		return exitOK
-	case errors.Is(err, flag.ErrHelp):
-		c.printHelp(t.out)
-		return exitOK
+	case errors.Is(err, errNoCommand):
+		return exitUsage
 	case errors.Is(err, errReported):
 		return exitFail
 	case errors.Is(err, errNothingSent):
 		return exitNothingSent
 	case errors.As(err, &usage):
-		fmt.Fprintf(t.err, "error: %s\nhint: scomconnector %s --help\n", v1.Harmless(usage.err.Error()), c.name)
+		fmt.Fprintf(t.err, "error: %s\nhint: %s\n", v1.Harmless(usage.err.Error()), usageHint(cmd))
 		return exitUsage
 	case errors.As(err, &hint):
 		fmt.Fprintf(t.err, "error: %s\nhint: %s\n", v1.Harmless(err.Error()), v1.OneLine(hint.hint))
@@ -171,37 +124,9 @@ func reportError(t terminal, c *command, err error) int {
 	return exitFail
 }
 
-// rewordFlagError rewords an error of package flag, which writes one hyphen where the help writes
-// two, and speaks of "defined" flags. These errors have no types, so their text is matched. An
-// error that is not recognised is returned unchanged.
-func rewordFlagError(err error) error {
-	text := err.Error()
-	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
-		return fmt.Errorf("there is no flag --%s", strings.TrimPrefix(name, "-"))
+func usageHint(cmd *cobra.Command) string {
+	if !cmd.HasParent() || cmd.Name() == "help" {
+		return "scomconnector help all lists the commands"
 	}
-	if name, ok := strings.CutPrefix(text, "flag needs an argument: -"); ok {
-		return fmt.Errorf("--%s needs a value", strings.TrimPrefix(name, "-"))
-	}
-	if rest, ok := strings.CutPrefix(text, "invalid value "); ok {
-		if value, rest, ok := strings.Cut(rest, " for flag -"); ok {
-			if name, why, ok := strings.Cut(rest, ": "); ok {
-				return fmt.Errorf("--%s %s: %s", name, value, why)
-			}
-		}
-	}
-	return err
-}
-
-// listFlag is a flag that may be given several times, or once with comma-separated values.
-type listFlag []string
-
-func (l *listFlag) String() string { return strings.Join(*l, ",") }
-func (l *listFlag) Set(s string) error {
-	for _, part := range strings.Split(s, ",") {
-		part = strings.TrimSpace(part)
-		if part != "" {
-			*l = append(*l, part)
-		}
-	}
-	return nil
+	return cmd.CommandPath() + " --help"
 }

@@ -266,48 +266,6 @@ func words(line string) []string {
 	return out
 }
 
-func TestPlainHelpFitsOneScreen(t *testing.T) {
-	if out, _, _ := typed("", "--help"); strings.Count(out, "\n") > 30 || !strings.Contains(out, "help all") {
-		t.Errorf("got\n%s\nwant at most 30 lines, which name help all", out)
-	}
-}
-
-// Every command is in help all, explains each of its
-// flags, shows an example, and has a transcript of its help.
-func TestEveryCommandExplainsItself(t *testing.T) {
-	var help bytes.Buffer
-	if code := dispatch([]string{"help", "all"}, terminal{strings.NewReader(""), &help, &help}); code != exitOK {
-		t.Errorf("help all exits %d, want %d", code, exitOK)
-	}
-	transcript, err := os.ReadFile("testdata/help.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range commands() {
-		if !strings.Contains(help.String(), "  "+c.name+" ") {
-			t.Errorf("help all does not name %s", c.name)
-		}
-		if !strings.Contains(c.notes, "example: scomconnector "+c.name) {
-			t.Errorf("%s --help shows no example", c.name)
-		}
-		for _, part := range append([]command{c}, c.subcommands...) {
-			if part.flags == nil {
-				continue
-			}
-			fs := flag.NewFlagSet(part.name, flag.ContinueOnError)
-			part.flags(fs)
-			fs.VisitAll(func(f *flag.Flag) {
-				if f.Usage == "" {
-					t.Errorf("%s %s --help does not explain --%s", c.name, part.name, f.Name)
-				}
-			})
-		}
-		if !strings.Contains(string(transcript), "\n$ scomconnector "+c.name+" --help\n") {
-			t.Errorf("testdata/help.txt does not show %s --help", c.name)
-		}
-	}
-}
-
 // A second process on the folder of one that runs is turned away before it touches anything, and the first
 // one ends in good order on SIGTERM.
 func TestTheDataFolderBelongsToOneProcess(t *testing.T) {

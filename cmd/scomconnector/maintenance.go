@@ -3,49 +3,65 @@ package main
 import (
 	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
 
-var maintenanceCommand = command{
-	group: operateGroup,
-	name:  "maintenance",
-	short: "put a node into maintenance, so that it can be stopped",
-	about: `A node in maintenance is never the leader, so it can be stopped. If it is the leader, a planned failover to the standby
-comes first, in which nothing is lost. The page /maintenance of each node does the same in a browser.
-It is refused if stopping the node would stop delivery. NODE is a node's name or its host.`,
-	flags: plainReadCommand(showMaintenance),
-	subcommands: []command{
-		{
-			name:  "show",
-			about: "shows the leader and the nodes in maintenance; this is the default",
-			flags: plainReadCommand(showMaintenance),
-		},
-		{
-			name: "enter", arg: "[NODE]", about: "puts NODE into maintenance; without NODE, the node that you connect to. " +
-				"Maintenance ends when the node restarts after a clean stop, or has been healthy for 5 minutes after a crash",
-			flags: func(fs *flag.FlagSet) action {
-				request := v1.MaintenanceOrder{Action: "enter"}
-				fs.BoolVar(&request.Force, "force", false,
-					"even if delivery will stop, because the standby is not ready or the other nodes would have no majority")
-				fs.BoolVar(&request.Sticky, "sticky", false, "stay in maintenance after a restart")
-				return changeMaintenance(fs, &request)
-			},
-		},
-		{name: "leave", arg: "[NODE]", about: "ends the maintenance", flags: func(fs *flag.FlagSet) action {
-			return changeMaintenance(fs, &v1.MaintenanceOrder{Action: "leave"})
-		}},
-	},
-	notes: `--force does not help if there is no leader, or if the standby is down, catching up or in maintenance. If you repeat enter,
-repeat --sticky too. A node that was restored from a snapshot stays in maintenance until you end it.
+func newMaintenanceCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "maintenance",
+		Short: "put a node into maintenance, so that it can be stopped",
+		Long: `A node in maintenance is never the leader, so it can be stopped. If it is the leader, a planned
+failover to the standby comes first, in which nothing is lost. The page /maintenance of each node does the same in a
+browser. It is refused if stopping the node would stop delivery. NODE is a node's name or its host.`,
+	}
+	cmd.AddCommand(
+		readCommand(&cobra.Command{
+			Use:     "show",
+			Aliases: []string{"list"},
+			Short:   "show the leader and the nodes in maintenance",
+		}, showMaintenance),
+		newMaintenanceEnterCommand(),
+		newMaintenanceLeaveCommand(),
+	)
+	return withDefaultSubcommand(cmd, "show")
+}
 
-example: scomconnector maintenance enter primary --url http://scomc1:8085 --token-file operator-token
-         scomconnector maintenance leave primary
-exit code: 0 once another node is the leader and the cluster has recorded it; 1 if it was refused`,
+func newMaintenanceEnterCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "enter [NODE]",
+		Aliases: []string{"start"},
+		Short:   "put a node into maintenance",
+		Long: `Puts NODE into maintenance; without NODE, the node that you connect to. Maintenance ends when the node
+restarts after a clean stop, or has been healthy for 5 minutes after a crash.
+
+--force does not help if there is no leader, or if the standby is down, catching up or in maintenance. If you repeat
+enter, repeat --sticky too. A node that was restored from a snapshot stays in maintenance until you end it.
+
+Exit code: 0 once another node is the leader and the cluster has recorded it; 1 if it was refused.`,
+		Example: `  scomconnector maintenance enter primary --url http://scomc1:8085 --token-file operator-token`,
+	}
+	flags := cmd.Flags()
+	request := v1.MaintenanceOrder{Action: "enter"}
+	flags.BoolVar(&request.Force, "force", false,
+		"even if delivery will stop, because the standby is not ready or the other nodes would have no majority")
+	flags.BoolVar(&request.Sticky, "sticky", false, "stay in maintenance after a restart")
+	return changeMaintenance(cmd, &request)
+}
+
+func newMaintenanceLeaveCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "leave [NODE]",
+		Aliases: []string{"end"},
+		Short:   "end a node's maintenance",
+		Example: `  scomconnector maintenance leave primary`,
+	}
+	return changeMaintenance(cmd, &v1.MaintenanceOrder{Action: "leave"})
 }
 
 func showMaintenance(t terminal, n *nodeClient, _ string) error {
@@ -82,8 +98,8 @@ func maintenanceSentence(nodes []string) string {
 	return "In maintenance: " + v1.OneLine(strings.Join(nodes, ", ")) + "."
 }
 
-func changeMaintenance(fs *flag.FlagSet, request *v1.MaintenanceOrder) action {
-	return changeCommand(fs, func(t terminal, n *nodeClient, target string) error {
+func changeMaintenance(cmd *cobra.Command, request *v1.MaintenanceOrder) *cobra.Command {
+	return changeCommand(cmd, func(t terminal, n *nodeClient, target string) error {
 		status, err := n.Status(context.Background())
 		if err != nil {
 			return err

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
@@ -23,35 +24,39 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-var membersAddCommand = command{
-	name: "add",
-	arg:  "HOST",
-	about: "adds a node on HOST, or replaces the member that has --role; also for a node that has lost its disk. Run it on the " +
-		"Primary or the Secondary. It changes Members in this node.json, writes a join file for each other node, and prints the steps. It restarts " +
-		"nothing. It needs --ca, except that a single node without a CA makes one",
-	flags: func(fs *flag.FlagSet) action {
-		var opts members.Options
-		nodeFile := nodeFileFlag(fs)
-		ca := caFlag(fs)
-		asJSON := jsonFlag(fs)
-		role := fs.String("role", "", "`ROLE` primary, secondary or witness; a member that has the role is replaced")
-		fs.StringVar(&opts.Witness, "witness", "",
-			"`HOST` also add a witness there, which grows a single node to three; --role then defaults to secondary")
-		fs.StringVar(&opts.LocalHost, "own-host", "",
-			"`HOST` the name of this machine, for a single node whose address is localhost")
-		fs.StringVar(&opts.Out, "out", "", "`DIR` the folder for the join files (default: a new one, such as add-secondary)")
-		return func(t terminal, host string) (err error) {
-			opts.Role, err = parseRole(*role, opts.Witness != "")
-			if err != nil {
-				return err
-			}
-			opts.Host = host
-			if *ca.path != "" {
-				opts.OpenCA = func() (*pki.Authority, error) { return ca.open(t) }
-			}
-			return certHint(addMember(t, *nodeFile, opts, *asJSON))
+func newMembersAddCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "add HOST",
+		Short: "add or replace a node",
+		Long: `Adds a node on HOST, or replaces the member that has --role; also for a node that has lost its disk.
+Run it on the Primary or the Secondary. It changes Members in this node.json, writes a join file for each other node,
+and prints the steps. It restarts nothing. It needs --ca, except that a single node without a CA makes one.`,
+		Example: `  scomconnector members add scomc2.contoso.com --witness scomw.contoso.com`,
+	}
+	flags := cmd.Flags()
+	var opts members.Options
+	nodeFile := nodeFileFlag(flags)
+	ca := caFlag(flags)
+	asJSON := jsonFlag(flags)
+	role := flags.String("role", "", "`ROLE` primary, secondary or witness; a member that has the role is replaced")
+	flags.StringVar(&opts.Witness, "witness", "",
+		"`HOST` also add a witness there, which grows a single node to three; --role then defaults to secondary")
+	flags.StringVar(&opts.LocalHost, "own-host", "",
+		"`HOST` the name of this machine, for a single node whose address is localhost")
+	flags.StringVar(&opts.Out, "out", "", "`DIR` the folder for the join files (default: a new one, such as add-secondary)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		t := terminalOf(cmd)
+		opts.Role, err = parseRole(*role, opts.Witness != "")
+		if err != nil {
+			return err
 		}
-	},
+		opts.Host = args[0]
+		if *ca.path != "" {
+			opts.OpenCA = func() (*pki.Authority, error) { return ca.open(t) }
+		}
+		return certHint(addMember(t, *nodeFile, opts, *asJSON))
+	}
+	return cmd
 }
 
 func parseRole(text string, withWitness bool) (cluster.Role, error) {

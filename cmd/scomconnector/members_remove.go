@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
@@ -13,12 +15,15 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-var membersRemoveCommand = command{
-	name: "remove",
-	arg:  "ID",
-	about: "asks for confirmation, removes a member, retires its machine, and takes it out of this node.json. " +
-		"The member may be running or gone. Run it on each node that stays, the witness last, and then restart those nodes one at a time",
-	flags: plainChangeCommand(removeMember),
+func newMembersRemoveCommand() *cobra.Command {
+	return changeCommand(&cobra.Command{
+		Use:   "remove ID",
+		Short: "remove a node",
+		Long: `Asks for confirmation, removes a member, retires its machine, and takes it out of this node.json. The
+member may be running or gone. Run it on each node that stays, the witness last, and then restart those nodes one at a
+time.`,
+		Example: `  scomconnector members remove witness`,
+	}, removeMember)
 }
 
 // memberToRemove finds the member that the user has named. inCluster is false if only the local

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"strings"
@@ -10,39 +9,44 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/spf13/cobra"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
 )
 
-var migrateCommand = command{
-	group: setUpGroup,
-	name:  "migrate",
-	short: "move a stopped cluster's state to or from etcd",
-	about: `Moves the cluster's state to or from the etcd that node.json names: cursors, sent and parked alerts, close requests, and
-the settings with their history. All nodes must be stopped. It shows what it has read, and asks for confirmation.
+func newMigrateCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "migrate",
+		Short: "move a stopped cluster's state to or from etcd",
+		Long: `Moves the cluster's state to or from the etcd that node.json names: cursors, sent and parked alerts,
+close requests, and the settings with their history. All nodes must be stopped. It shows what it has read, and asks
+for confirmation.
 
 To replace Moogsoft's SCOM connector, use scomconnector init --import instead (docs/migrate.md).
 
-  --to etcd   from this node's DataDir to the keys below Etcd.Prefix, which must hold no cluster. Run it on the node that
-              was the leader last
-  --to raft   from etcd to the Primary's DataDir, which must hold no state`,
-	notes: `Existing state is never overwritten, and the source is not changed. An interrupted run may be repeated. Afterwards set
+  --to etcd   from this node's DataDir to the keys below Etcd.Prefix, which must hold no cluster.
+              Run it on the node that was the leader last
+  --to raft   from etcd to the Primary's DataDir, which must hold no state
+
+Existing state is never overwritten, and the source is not changed. An interrupted run may be repeated. Afterwards set
 Coordination in every node.json, and start the nodes; never start a node on the old state.
 
-example: scomconnector migrate --to etcd
-         scomconnector migrate --to raft --yes --node /etc/scomconnector/node.json
-exit code: 0 once everything was moved; otherwise 1, and the target must not be used`,
-	flags: func(fs *flag.FlagSet) action {
-		file := nodeFileFlag(fs)
-		to := fs.String("to", "", "`WHERE` etcd or raft; node.json needs Etcd for both, whatever its Coordination")
-		force := fs.Bool("force", false, "even if a newer state may exist elsewhere")
-		yes := yesFlag(fs)
-		asJSON := jsonFlag(fs)
-		return func(t terminal, _ string) error {
-			return migrate(t, &nodeClient{yes: *yes, json: *asJSON}, *file, *to, *force)
-		}
-	},
+Exit code: 0 once everything was moved; otherwise 1, and the target must not be used.`,
+		Example: `  scomconnector migrate --to etcd
+  scomconnector migrate --to raft --yes --node /etc/scomconnector/node.json`,
+	}
+	flags := cmd.Flags()
+	file := nodeFileFlag(flags)
+	to := flags.String("to", "", "`WHERE` etcd or raft; node.json needs Etcd for both, whatever its Coordination")
+	force := flags.Bool("force", false, "even if a newer state may exist elsewhere")
+	yes := yesFlag(flags)
+	asJSON := jsonFlag(flags)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return migrate(terminalOf(cmd), &nodeClient{yes: *yes, json: *asJSON}, *file, *to, *force)
+	}
+	return cmd
 }
 
 // migrateTimeout is long enough for the largest possible state.

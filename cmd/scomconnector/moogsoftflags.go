@@ -2,10 +2,11 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/publisher/graze"
@@ -13,21 +14,21 @@ import (
 
 // moogsoftOptions holds the flags for reading alerts from Moogsoft through its Graze API.
 type moogsoftOptions struct {
-	flags                                    *flag.FlagSet
+	flags                                    *pflag.FlagSet
 	url, user, passwordFile, ca, destination string
 }
 
-func moogsoftFlags(fs *flag.FlagSet, purpose string) *moogsoftOptions {
-	m := &moogsoftOptions{flags: fs}
-	fs.StringVar(&m.url, "moogsoft", "", "`URL` Moogsoft's web interface: "+purpose)
-	fs.StringVar(&m.user, "moogsoft-user", "graze", "`USER` a user of Moogsoft with the role Grazer (default graze)")
-	fs.StringVar(&m.passwordFile, "moogsoft-password-file",
+func moogsoftFlags(flags *pflag.FlagSet, purpose string) *moogsoftOptions {
+	m := &moogsoftOptions{flags: flags}
+	flags.StringVar(&m.url, "moogsoft", "", "`URL` Moogsoft's web interface: "+purpose)
+	flags.StringVar(&m.user, "moogsoft-user", "graze", "`USER` a user of Moogsoft with the role Grazer (default graze)")
+	flags.StringVar(&m.passwordFile, "moogsoft-password-file",
 		"", "`FILE` the password of --moogsoft-user (default: asked for on a terminal, "+
 			"else standard input)")
-	fs.StringVar(&m.ca, "moogsoft-ca", "",
+	flags.StringVar(&m.ca, "moogsoft-ca", "",
 		"`FILE` Moogsoft's certificate or its CA certificate (default: MoogPublicKey of a LAM at the same address)")
-	fs.StringVar(&m.destination, "moogsoft-destination", "",
-		"`NAME` the destination that feeds this Moogsoft, if there are several")
+	flags.StringVar(&m.destination, "moogsoft-destination", "",
+		"`DESTINATION` the destination that feeds this Moogsoft, if there are several")
 	return m
 }
 
@@ -35,7 +36,7 @@ func moogsoftFlags(fs *flag.FlagSet, purpose string) *moogsoftOptions {
 // given.
 func (m *moogsoftOptions) config(t terminal) (cfg graze.Config, err error) {
 	if m.url == "" {
-		m.flags.Visit(func(f *flag.Flag) {
+		m.flags.Visit(func(f *pflag.Flag) {
 			if strings.HasPrefix(f.Name, "moogsoft") {
 				err = usageError{fmt.Errorf("--%s needs Moogsoft's address: --moogsoft URL", f.Name)}
 			}
@@ -65,10 +66,10 @@ func (m *moogsoftOptions) config(t terminal) (cfg graze.Config, err error) {
 
 // readBackFlags defines the doctor's flags for reading a test event back from Moogsoft. The
 // returned function turns them into options, which are nil if --moogsoft is not given.
-func readBackFlags(fs *flag.FlagSet) func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
-	m := moogsoftFlags(fs,
+func readBackFlags(flags *pflag.FlagSet) func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
+	m := moogsoftFlags(flags,
 		"--probe-lam then posts one event of severity 1 to each LAM, reads it back through the Graze API, compares and clears it")
-	wait := fs.Duration("moogsoft-wait", 30*time.Second,
+	wait := flags.Duration("moogsoft-wait", 30*time.Second,
 		"`DURATION` how long the event may take to show, up to 90s (default 30s)")
 	return func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
 		switch {

@@ -3,60 +3,63 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
 
-var muteCommand = command{
-	group: operateGroup,
-	name:  "mute",
-	short: "keep a server's alerts, or one alert, from being sent for a while",
-	about: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent. With --at-end monitors, a
-rule that failed during the mute pages only at its next failure. An alert that was sent before is still updated and
-closed, but a rule's repeats of it are dropped.
+func newMuteCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "mute",
+		Short: "keep a server's alerts, or one alert, from being sent for a while",
+		Long: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent. With --at-end
+monitors, a rule that failed during the mute pages only at its next failure. An alert that was sent before is still
+updated and closed, but a rule's repeats of it are dropped.
 
 An alert must match each of --host, --alert, --object and --destination that is given. The command shows the open and
 recent alerts that match, and asks for confirmation. With both --yes and --json, it does not read those alerts. It works
 through any Primary or Secondary.
 
 A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
-	subcommands: []command{
-		{
-			name:  "list",
-			about: "lists the mutes and weekly windows, and how many open alerts are sent when each ends",
-			flags: plainReadCommand(listMutes),
-		},
-		{
-			name:  "remove",
-			arg:   "ID",
-			about: "asks for confirmation, and ends the mute now; the open alerts that it holds back are sent",
-			flags: plainChangeCommand(removeMute),
-		},
-	},
-	notes: `example: scomconnector mute --host web01 --for 8h --comment "disk swap"
-         scomconnector mute --host web01 --for 2h --at-end monitors --comment "patching"
-         scomconnector mute --host sql07 --object "Orders (SALES)" --for 2d
-         scomconnector mute --alert "Logical Disk Free Space is low" --destination pagerduty --until 07:00
-         scomconnector mute --alarms --from 22:00 --until 02:00 --comment "patching SCOM"
-         scomconnector mute remove 1a2b3c4d`,
-	flags: func(fs *flag.FlagSet) action {
-		var typed muteFlags
-		var request v1.MuteOrder
-		typed.define(fs)
-		add := changeCommand(fs, func(t terminal, n *nodeClient, _ string) error { return addMute(t, n, request) })
-		return func(t terminal, _ string) (err error) {
-			if request, err = typed.request(time.Now()); err != nil {
-				return usageError{err}
-			}
-			return add(t, "")
+		Example: `  scomconnector mute --host web01 --for 8h --comment "disk swap"
+  scomconnector mute --host web01 --for 2h --at-end monitors --comment "patching"
+  scomconnector mute --host sql07 --object "Orders (SALES)" --for 2d
+  scomconnector mute --alert "Logical Disk Free Space is low" --destination pagerduty --until 07:00
+  scomconnector mute --alarms --from 22:00 --until 02:00 --comment "patching SCOM"`,
+	}
+	cmd.AddCommand(
+		readCommand(&cobra.Command{
+			Use:   "list",
+			Short: "list the mutes and weekly windows, and how many open alerts are sent when each ends",
+		}, listMutes),
+		newMuteRemoveCommand(),
+	)
+	var typed muteFlags
+	var request v1.MuteOrder
+	typed.define(cmd.Flags())
+	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+		if request, err = typed.request(time.Now()); err != nil {
+			return usageError{err}
 		}
-	},
+		return nil
+	}
+	return changeCommand(cmd, func(t terminal, n *nodeClient, _ string) error { return addMute(t, n, request) })
+}
+
+func newMuteRemoveCommand() *cobra.Command {
+	return changeCommand(&cobra.Command{
+		Use:     "remove MUTE",
+		Short:   "end a mute now",
+		Long:    `Asks for confirmation, and ends the mute now; the open alerts that it holds back are sent.`,
+		Example: `  scomconnector mute remove 1a2b3c4d`,
+	}, removeMute)
 }
 
 // muteFlags holds the flags of the mute command, not yet parsed.
@@ -68,23 +71,23 @@ type muteFlags struct {
 	comment                          string
 }
 
-func (f *muteFlags) define(fs *flag.FlagSet) {
-	fs.Var(&f.host, "host",
+func (f *muteFlags) define(flags *pflag.FlagSet) {
+	flags.Var(&f.host, "host",
 		"`HOST` the server, as in Computers: a name without a domain matches in any domain, and * replaces any part")
-	fs.Var(&f.alert, "alert", "`NAME` the alert's whole name, in any letter case")
-	fs.Var(&f.object, "object",
+	flags.Var(&f.alert, "alert", "`NAME` the alert's whole name, in any letter case")
+	flags.Var(&f.object, "object",
 		"`OBJECT` the whole object, such as a disk or a database, as the alert's title shows it, in any letter case")
-	fs.Var(&f.destination, "destination", "`NAME` only at this destination; alone, it selects all alerts there")
-	fs.BoolVar(&f.all, "all", false, "every alert")
-	fs.BoolVar(&f.alarms, "alarms", false,
+	flags.Var(&f.destination, "destination", "`DESTINATION` only at this destination; alone, it selects all alerts there")
+	flags.BoolVar(&f.all, "all", false, "every alert")
+	flags.BoolVar(&f.alarms, "alarms", false,
 		"the alarms that SCOM cannot be read, that there is no leader, or that a destination other than a pager is down; "+
 			"no alert is muted unless --host, --alert, --object or --all is given too")
-	fs.Var(&f.length, "for", "`DURATION` how long, such as 90m, 8h, 2d, 1d12h or 1w")
-	fs.Var(&f.from, "from", "`TIME` when it begins, written as for --until; the default is now")
-	fs.Var(&f.until, "until", "`TIME` when it ends, instead of --for: "+muteTimeForms)
-	fs.Var(&f.atEnd, "at-end",
+	flags.Var(&f.length, "for", "`DURATION` how long, such as 90m, 8h, 2d, 1d12h or 1w")
+	flags.Var(&f.from, "from", "`TIME` when it begins, written as for --until; the default is now")
+	flags.Var(&f.until, "until", "`TIME` when it ends, instead of --for: "+muteTimeForms)
+	flags.Var(&f.atEnd, "at-end",
 		"`all|monitors` which of the held-back alerts a pager gets when the mute ends (default all)")
-	fs.StringVar(&f.comment, "comment", "", "`TEXT` why, for the other operators")
+	flags.StringVar(&f.comment, "comment", "", "`TEXT` why, for the other operators")
 }
 
 // request converts the flags to a request for a mute. A time without a zone is in the zone of now.
@@ -150,11 +153,12 @@ func parseAtEnd(text string) (v1.AtEnd, error) {
 // also rejects an empty value, so that a script's unset variable cannot widen the mute.
 type singleValueFlag string
 
+func (t *singleValueFlag) Type() string   { return "string" }
 func (t *singleValueFlag) String() string { return string(*t) }
 
 func (t *singleValueFlag) Set(value string) error {
 	switch {
-	case *t != "":
+	case *t != "" && string(*t) != value: // completion parses each flag twice
 		return errors.New("it is given more than once, but a mute has only one: run the command for each")
 	case strings.TrimSpace(value) == "":
 		return errors.New("it is empty")

@@ -18,7 +18,7 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	says := func(answer, line string, wantCode int, wants ...string) string {
 		t.Helper()
 		out, errs, code := typed(answer, append(words(line), "--url", url)...)
-		unwrapped := collapseSpaces(out + errs)
+		unwrapped := strings.Join(strings.Fields(out+errs), " ")
 		for _, want := range wants {
 			if code != wantCode || !strings.Contains(unwrapped, want) {
 				t.Fatalf("%s: got %d and\n%s%s\nwant %d and %q", line, code, out, errs, wantCode, want)

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -13,6 +12,9 @@ import (
 	"os/user"
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
@@ -32,36 +34,36 @@ type nodeClient struct {
 }
 
 // defineAddressFlags defines the flags that select the node to connect to.
-func (n *nodeClient) defineAddressFlags(fs *flag.FlagSet) {
-	fs.StringVar(&n.nodeFile, "node", "",
+func (n *nodeClient) defineAddressFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&n.nodeFile, "node", "",
 		"`FILE` node.json of the local node, which is used unless --url is given "+nodeFileDefaultNote)
-	fs.StringVar(&n.url, "url", "", "`URL` connect to this node instead of the local one")
-	fs.StringVar(&n.tokenFile, "token-file", "",
+	flags.StringVar(&n.url, "url", "", "`URL` connect to this node instead of the local one")
+	flags.StringVar(&n.tokenFile, "token-file", "",
 		"`FILE` the operator token for --url, or the read token for read-only commands. The local node's token is found through its node.json")
-	fs.StringVar(&n.ca, "ca", "", "`FILE` the CA certificate with which to verify that node's HTTPS certificate")
-	fs.StringVar(&n.cert, "cert", "", "`FILE` your client certificate, if that node requires one")
-	fs.StringVar(&n.key, "key", "", "`FILE` the private key of your client certificate")
+	flags.StringVar(&n.ca, "ca", "", "`FILE` the CA certificate with which to verify that node's HTTPS certificate")
+	flags.StringVar(&n.cert, "cert", "", "`FILE` your client certificate, if that node requires one")
+	flags.StringVar(&n.key, "key", "", "`FILE` the private key of your client certificate")
 }
 
-// addressFlags returns the flags that select a node, for the help texts.
-func addressFlags() *flag.FlagSet {
-	fs := flag.NewFlagSet("", flag.ContinueOnError)
-	new(nodeClient).defineAddressFlags(fs)
-	return fs
+func jsonFlag(flags *pflag.FlagSet) *bool {
+	return flags.Bool("json", false, "print the result as JSON")
+}
+func yesFlag(flags *pflag.FlagSet) *bool {
+	return flags.Bool("yes", false, "do not ask for confirmation; needed with --json or without a terminal")
 }
 
-func jsonFlag(fs *flag.FlagSet) *bool { return fs.Bool("json", false, "print the result as JSON") }
-func yesFlag(fs *flag.FlagSet) *bool {
-	return fs.Bool("yes", false, "do not ask for confirmation; needed with --json or without a terminal")
-}
+// nodeAction does the work of a command that is connected to a node. arg is the command's argument,
+// or empty if there is none.
+type nodeAction func(t terminal, n *nodeClient, arg string) error
 
-// readCommand defines the flags of a command that connects to a running node and asks for no
-// confirmation, and returns its action. Most such commands only read.
-func readCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string) error) action {
+// readCommand makes cmd connect to a running node and call do, and adds the flags for that. The
+// command asks for no confirmation. Most such commands only read.
+func readCommand(cmd *cobra.Command, do nodeAction) *cobra.Command {
 	var n nodeClient
-	n.defineAddressFlags(fs)
-	asJSON := jsonFlag(fs)
-	return func(t terminal, arg string) (err error) {
+	asJSON := jsonFlag(cmd.Flags())
+	n.defineAddressFlags(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		t := terminalOf(cmd)
 		n.json = *asJSON
 		n.Client, err = n.connect(t)
 		if err != nil {
@@ -71,28 +73,19 @@ func readCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string
 			fmt.Fprintln(t.err,
 				"warning: with http:// the token is sent unencrypted: run this on the node without --url, or turn on HTTPS (docs/https.md)")
 		}
-		return withHint(do(t, &n, arg))
+		return withHint(do(t, &n, argText(args)))
 	}
+	return cmd
 }
 
 // changeCommand is like readCommand, for a command that may ask for confirmation. It adds the flag
 // --yes.
-func changeCommand(fs *flag.FlagSet, do func(t terminal, n *nodeClient, arg string) error) action {
-	yes := yesFlag(fs)
-	return readCommand(fs, func(t terminal, n *nodeClient, arg string) error {
+func changeCommand(cmd *cobra.Command, do nodeAction) *cobra.Command {
+	yes := yesFlag(cmd.Flags())
+	return readCommand(cmd, func(t terminal, n *nodeClient, arg string) error {
 		n.yes = *yes
 		return do(t, n, arg)
 	})
-}
-
-// plainReadCommand is readCommand for a command without flags of its own.
-func plainReadCommand(do func(t terminal, n *nodeClient, arg string) error) func(*flag.FlagSet) action {
-	return func(fs *flag.FlagSet) action { return readCommand(fs, do) }
-}
-
-// plainChangeCommand is changeCommand for a command without flags of its own.
-func plainChangeCommand(do func(t terminal, n *nodeClient, arg string) error) func(*flag.FlagSet) action {
-	return func(fs *flag.FlagSet) action { return changeCommand(fs, do) }
 }
 
 // connect returns a client for the node at --url, or else for the local node.

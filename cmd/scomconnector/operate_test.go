@@ -120,7 +120,7 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 		{"back", nil, "", "rollback --yes", 0, `(?s)^version 1, against version 2:\n  ~ ConnectorName: "demo2" -> "demo"\nVersion 3 is in use`, `^$`},
 		{"back to a named one", nil, "", "rollback 2 --yes --json", 0, `^{\n  "version": 4,\n  "unchecked": \[\]\n}\n$`, `^$`},
 		{"back to nothing", nil, "", "rollback 9 --yes", 1, `^$`, `^error: version 9 of the settings: not found; versions 1 to 4 are kept\nhint: scomconnector config show --versions`},
-		{"no file", nil, "", "apply", 2, `^$`, `^error: config apply needs FILE\nhint: scomconnector config --help\n$`},
+		{"no file", nil, "", "apply", 2, `^$`, `^error: config apply needs FILE\nhint: scomconnector config apply --help\n$`},
 		{"two files", nil, "", "diff FILE other", 2, `^$`, `^error: unexpected argument "other"`},
 		{"no version", nil, "", "rollback latest", 2, `^$`, `^error: "latest" is not a version`},
 		{"no verb", nil, "", "change", 2, `^$`, `^error: config has no subcommand "change": it has edit `},

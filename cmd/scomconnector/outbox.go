@@ -2,39 +2,45 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
+
+	"github.com/spf13/cobra"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
 
-var outboxCommand = command{
-	group: deliverGroup,
-	name:  "outbox",
-	short: "list the close requests that are waiting for SCOM",
-	about: `Lists the close requests from destinations that are waiting for SCOM, with their sender, time and progress. Requests
-that SCOM has rejected permanently are parked: parked list shows them.`,
-	notes: `example: scomconnector outbox
-         scomconnector outbox --settled --url http://scomc1.contoso.com:8085`,
-	flags: func(fs *flag.FlagSet) action {
-		settled := fs.Bool("settled", false,
-			"also show the last 100 finished requests with their outcome; --json always has them")
-		return readCommand(fs, func(t terminal, n *nodeClient, _ string) error {
-			list, err := n.Outbox(context.Background())
-			if err != nil {
-				return err
-			}
-			if n.json {
-				return printJSON(t, list)
-			}
-			if err := printOutbox(t, list); err != nil || !*settled {
-				return err
-			}
-			return printSettled(t, list.Settled)
-		})
-	},
+func newOutboxCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "outbox",
+		Short: "list the close requests that are waiting for SCOM",
+		Long: `Lists the close requests from destinations that are waiting for SCOM, with their sender, time and
+progress. Requests that SCOM has rejected permanently are parked: parked list shows them.`,
+		Example: `  scomconnector outbox
+  scomconnector outbox --settled --url http://scomc1.contoso.com:8085`,
+	}
+	cmd.AddCommand(newOutboxListCommand())
+	return withDefaultSubcommand(cmd, "list")
+}
+
+func newOutboxListCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "list the close requests"}
+	settled := cmd.Flags().Bool("settled", false,
+		"also show the last 100 finished requests with their outcome; --json always has them")
+	return readCommand(cmd, func(t terminal, n *nodeClient, _ string) error {
+		list, err := n.Outbox(context.Background())
+		if err != nil {
+			return err
+		}
+		if n.json {
+			return printJSON(t, list)
+		}
+		if err := printOutbox(t, list); err != nil || !*settled {
+			return err
+		}
+		return printSettled(t, list.Settled)
+	})
 }
 
 func printOutbox(t terminal, list v1.OutboxList) error {

@@ -3,10 +3,11 @@ package main
 import (
 	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/system/service"
@@ -14,16 +15,14 @@ import (
 )
 
 // packageCommands returns the hidden commands that the installation packages and their build run.
-func packageCommands() []command {
-	return append(systemCommands(), []command{
-		{name: "package-await", flags: func(fs *flag.FlagSet) action {
-			name := fs.String("service", service.DefaultName, "`NAME` the service that is to be restarted")
-			return func(t terminal, _ string) error { return waitForOtherNodes(t, *name) }
-		}},
-		{name: "package-man", flags: func(*flag.FlagSet) action {
-			return func(t terminal, _ string) error { return printManual(t.out) }
-		}},
-	}...)
+func packageCommands() []*cobra.Command {
+	await := &cobra.Command{Use: "package-await", Hidden: true}
+	name := await.Flags().String("service", service.DefaultName, "`NAME` the service that is to be restarted")
+	await.RunE = func(cmd *cobra.Command, _ []string) error { return waitForOtherNodes(terminalOf(cmd), *name) }
+
+	man := &cobra.Command{Use: "package-man DIR", Hidden: true}
+	man.RunE = func(cmd *cobra.Command, args []string) error { return writeManPages(cmd.Root(), args[0]) }
+	return append(systemCommands(), await, man)
 }
 
 // otherNodesTimeout is how long an upgrade waits for the other nodes. A restarted node has its vote

@@ -3,20 +3,22 @@
 package main
 
 import (
-	"flag"
 	"fmt"
+
+	"github.com/spf13/cobra"
 
 	"scomconnector/cmd/system/service"
 )
 
 // systemCommands returns the hidden commands that only this operating system's packages run.
-func systemCommands() []command {
-	return []command{{name: "package-adopt", flags: func(*flag.FlagSet) action { return adoptExistingNode }}}
+func systemCommands() []*cobra.Command {
+	return []*cobra.Command{{Use: "package-adopt", Hidden: true, RunE: adoptExistingNode}}
 }
 
 // adoptExistingNode makes the package's service run the node that "service install" set up before
 // the package was installed.
-func adoptExistingNode(t terminal, _ string) error {
+func adoptExistingNode(cmd *cobra.Command, _ []string) error {
+	t := terminalOf(cmd)
 	oldUnit, ok := service.PrePackageUnit()
 	if !ok {
 		fmt.Fprintln(t.err,

@@ -4,24 +4,25 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/spf13/cobra"
 
 	"scomconnector/cmd/system/service"
 )
 
 // systemCommands returns the hidden commands that only this operating system's packages run.
-func systemCommands() []command {
-	return []command{
-		{name: "package-installed", flags: packageAction(packageInstalled)},
-		{name: "package-removed", flags: packageAction(func(ctx context.Context, s service.Spec, report func(string)) error {
+func systemCommands() []*cobra.Command {
+	return []*cobra.Command{
+		packageCommand("package-installed", packageInstalled),
+		packageCommand("package-removed", func(ctx context.Context, s service.Spec, report func(string)) error {
 			return service.BeforePackageRemoval(ctx, s, false, report)
-		})},
-		{name: "package-replaced", flags: packageAction(func(ctx context.Context, s service.Spec, report func(string)) error {
+		}),
+		packageCommand("package-replaced", func(ctx context.Context, s service.Spec, report func(string)) error {
 			return service.BeforePackageRemoval(ctx, s, true, report)
-		})},
+		}),
 	}
 }
 
@@ -59,28 +60,28 @@ func repeatInstall(ctx context.Context, name, nodeFile string) error {
 	return installQuietly(ctx, spec)
 }
 
-// packageAction returns a command for the installation package to run. The command calls do with
+// packageCommand returns a command for the installation package to run. The command calls do with
 // the Spec of the default service, which has the default paths and ports. A service that is already
 // installed may use another node.json than the Spec's; service.NodeFileOf finds that.
-func packageAction(do func(context.Context, service.Spec, func(string)) error) func(*flag.FlagSet) action {
-	return func(*flag.FlagSet) action {
-		return func(t terminal, _ string) error {
-			program, err := os.Executable()
-			if err != nil {
-				return fmt.Errorf("find this program: %w", err)
-			}
-			home := filepath.Dir(defaultNodeFile())
-			s := service.Spec{
-				Name:     service.DefaultName,
-				Program:  program,
-				NodeFile: defaultNodeFile(),
-				Home:     home,
-				DataDir:  filepath.Join(home, "data"),
-				Ports:    []string{"8085", "8086"},
-			}
-			ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
-			defer cancel()
-			return do(ctx, s, func(step string) { fmt.Fprintln(t.out, step) })
+func packageCommand(name string, do func(context.Context, service.Spec, func(string)) error) *cobra.Command {
+	cmd := &cobra.Command{Use: name, Hidden: true}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		program, err := os.Executable()
+		if err != nil {
+			return fmt.Errorf("find this program: %w", err)
 		}
+		home := filepath.Dir(defaultNodeFile())
+		s := service.Spec{
+			Name:     service.DefaultName,
+			Program:  program,
+			NodeFile: defaultNodeFile(),
+			Home:     home,
+			DataDir:  filepath.Join(home, "data"),
+			Ports:    []string{"8085", "8086"},
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
+		defer cancel()
+		return do(ctx, s, func(step string) { fmt.Fprintln(cmd.OutOrStdout(), step) })
 	}
+	return cmd
 }

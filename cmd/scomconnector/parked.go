@@ -4,63 +4,73 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/spf13/cobra"
+
 	v1 "scomconnector/api/v1"
 )
 
-var parkedCommand = command{
-	group: deliverGroup,
-	name:  "parked",
-	short: "list, retry or remove rejected alerts and close requests",
-	about: `Whatever is rejected permanently is parked: it is kept until you retry or remove it, and everything else continues. This
-applies to events that a destination rejects, rows from SCOM that cannot be parsed, and close requests that SCOM
-rejects.`,
-	subcommands: []command{
-		{name: "list", about: "lists the parked entries, newest first", flags: plainReadCommand(listParked)},
-		{
-			name:  "show",
-			arg:   "KEY",
-			about: "shows one entry, with who rejected it and why",
-			flags: plainReadCommand(showParked),
-		},
-		{
-			name: "retry", arg: "[KEY]", about: "retries the entry, once you have fixed the cause. " +
-				"An alert is read from SCOM again and sent with the current Mapping. If the destination rejects it again, " +
-				"it stays parked with the new response. " +
-				"A close request returns to the end of the outbox",
-			flags: func(fs *flag.FlagSet) action {
-				all := fs.Bool("all", false, "retry all parked close requests, after confirmation")
-				return changeCommand(fs, func(t terminal, n *nodeClient, key string) error {
-					if hasKey := key != ""; hasKey == *all {
-						return usageError{errors.New("parked retry needs KEY or --all")}
-					}
-					if *all {
-						return retryAllRequests(t, n)
-					}
-					return retryParked(t, n, key)
-				})
-			},
-		},
-		{
-			name:  "remove",
-			arg:   "KEY",
-			about: "asks for confirmation, and removes the entry; it is not sent again",
-			flags: plainChangeCommand(removeParked),
-		},
-	},
-	notes: `If several pipelines have the same KEY, write the pipeline before it, as in alerts/default/KEY. The parked copy is sent for
-an event, and for an alert that SCOM no longer has. A row that could not be parsed cannot be retried: fix the cause, remove
-the entry, and rewind the cursor if scomconnector trace shows no delivery.
+func newParkedCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "parked",
+		Short: "list, retry or remove rejected alerts and close requests",
+		Long: `Whatever is rejected permanently is parked: it is kept until you retry or remove it, and everything
+else continues. This applies to events that a destination rejects, rows from SCOM that cannot be parsed, and close
+requests that SCOM rejects.
 
-example: scomconnector parked list
-         scomconnector parked show 00c0ffee00c0ffee
-         scomconnector parked retry 00c0ffee00c0ffee --token-file operator-token
-         scomconnector parked remove 00c0ffee00c0ffee --token-file operator-token --yes`,
+If several pipelines have the same KEY, write the pipeline before it, as in alerts/default/KEY. The parked copy is
+sent for an event, and for an alert that SCOM no longer has. A row that could not be parsed cannot be retried: fix the
+cause, remove the entry, and rewind the cursor if scomconnector trace shows no delivery.`,
+	}
+	cmd.AddCommand(
+		readCommand(&cobra.Command{
+			Use:     "list",
+			Short:   "list the parked entries, newest first",
+			Example: `  scomconnector parked list`,
+		}, listParked),
+		readCommand(&cobra.Command{
+			Use:     "show KEY",
+			Short:   "show one entry, with who rejected it and why",
+			Example: `  scomconnector parked show 00c0ffee00c0ffee`,
+		}, showParked),
+		newParkedRetryCommand(),
+		newParkedRemoveCommand(),
+	)
+	return withDefaultSubcommand(cmd, "list")
+}
+
+func newParkedRetryCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "retry [KEY]",
+		Short: "retry an entry, or all close requests",
+		Long: `Retries the entry, once you have fixed the cause. An alert is read from SCOM again and sent with the
+current Mapping. If the destination rejects it again, it stays parked with the new response. A close request returns
+to the end of the outbox.`,
+		Example: `  scomconnector parked retry 00c0ffee00c0ffee --token-file operator-token`,
+	}
+	all := cmd.Flags().Bool("all", false, "retry all parked close requests, after confirmation")
+	return changeCommand(cmd, func(t terminal, n *nodeClient, key string) error {
+		if hasKey := key != ""; hasKey == *all {
+			return usageError{errors.New("parked retry needs KEY or --all")}
+		}
+		if *all {
+			return retryAllRequests(t, n)
+		}
+		return retryParked(t, n, key)
+	})
+}
+
+func newParkedRemoveCommand() *cobra.Command {
+	return changeCommand(&cobra.Command{
+		Use:     "remove KEY",
+		Short:   "remove an entry",
+		Long:    `Asks for confirmation, and removes the entry; it is not sent again.`,
+		Example: `  scomconnector parked remove 00c0ffee00c0ffee --token-file operator-token --yes`,
+	}, removeParked)
 }
 
 // parkedLists is the output of parked list --json.

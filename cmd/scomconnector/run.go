@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,6 +17,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/spf13/cobra"
+
 	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/daemon"
@@ -26,26 +27,27 @@ import (
 	"scomconnector/cmd/system/service"
 )
 
-var runCommand = command{
-	group: runGroup,
-	name:  "run",
-	short: "run this node until it is stopped",
-	about: `Runs this node until SIGINT or SIGTERM. Then it finishes the requests in progress, fails over if it is the leader, and
-stops within 10 seconds. A second signal stops it at once.
+func newRunCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "run",
+		Short: "run this node until it is stopped",
+		Long: `Runs this node until SIGINT or SIGTERM. Then it finishes the requests in progress, fails over if it is
+the leader, and stops within 10 seconds. A second signal stops it at once.
 
-The Primary's file with the cluster's settings is only used at the cluster's first start. After that the nodes share a copy,
-which scomconnector config shows and changes. SIGHUP does the same as scomconnector config reload, and logs the result.`,
-	notes: `Under systemd it reports readiness, status and a watchdog signal. As a Windows service it treats stop and shutdown like
-SIGTERM. As a service it logs to DataDir/logs unless node.json has a Log.File.
+The Primary's file with the cluster's settings is only used at the cluster's first start. After that the nodes share a
+copy, which scomconnector config shows and changes. SIGHUP does the same as scomconnector config reload, and logs the
+result.
 
-example: scomconnector run --node /etc/scomconnector/node.json`,
-	flags: func(fs *flag.FlagSet) action {
-		f := settingsPathFlags(fs)
-		return func(t terminal, _ string) error {
-			f.applyDefaults()
-			return service.Run(func(ctx context.Context, s service.Starter) error { return f.runNode(ctx, t, s) })
-		}
-	},
+Under systemd it reports readiness, status and a watchdog signal. As a Windows service it treats stop and shutdown like
+SIGTERM. As a service it logs to DataDir/logs unless node.json has a Log.File.`,
+		Example: `  scomconnector run --node /etc/scomconnector/node.json`,
+	}
+	f := settingsPathFlags(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		f.applyDefaults()
+		return service.Run(func(ctx context.Context, s service.Starter) error { return f.runNode(ctx, terminalOf(cmd), s) })
+	}
+	return cmd
 }
 
 // runNode runs the node until ctx is done or a stop signal arrives.

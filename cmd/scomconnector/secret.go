@@ -2,67 +2,85 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"time"
 
 	"filippo.io/age"
+	"github.com/spf13/cobra"
 
 	"scomconnector/cmd/settings"
 )
 
-var secretCommand = command{
-	group: setUpGroup,
-	name:  "secret",
-	short: "change a password or key on all nodes; encrypt secrets",
-	about: `Both settings files can hold passwords and tokens in encrypted form: "Password": "sealed:...". Only a machine with a key
-that they were encrypted for can read them; its key is in the file secret.key next to node.json.`,
-	subcommands: []command{
-		{
-			name: "set",
-			arg:  "KEY",
-			about: "changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is a key of " +
-				"the settings, with the index or the name of its entry. The secret is typed without echo, or read from standard input with --yes, and is " +
-				"encrypted before it is sent. The leader tests it first",
-			flags: forcibleSettingsCommand(secretSet),
-		},
-		{
-			name: "rotate",
-			about: "puts a new key first in this node's key file, and seals the secrets in the settings for the current keys of " +
-				"Primary and Secondary. Run it on both, while both are running. The earlier keys stay for reading. If it is interrupted, run it again",
-			flags: plainChangeCommand(secretRotate),
-		},
-		{
-			name: "keygen",
-			about: "creates this node's key file, and prints the public key. Only this account can read the file; if root makes it, " +
-				"only the owner of the node's folder",
-			flags: func(fs *flag.FlagSet) action {
-				node := nodeFileFlag(fs)
-				return func(t terminal, _ string) error { return secretKeygen(t, secretKeyFile(*node)) }
-			},
-		},
-		{
-			name: "seal",
-			about: "reads a secret, from a terminal without showing it, else from standard input, and prints the sealed:... " +
-				"value for the settings. It is sealed (encrypted) for this machine's key and those of --for",
-			flags: func(fs *flag.FlagSet) action {
-				var to listFlag
-				node := nodeFileFlag(fs)
-				fs.Var(&to, "for", "`KEY` the public key of another node (age1...); may be repeated")
-				return func(t terminal, _ string) error { return secretSeal(t, secretKeyFile(*node), to) }
-			},
-		},
-	},
-	notes: `If a node has no secret.key, run secret keygen there, and repeat secret set. Also repeat it if the standby was unreachable.
-If it warns that a ProxyUrl keeps the old password, set that key too, with the whole address.
-Before you pipe a secret in Windows PowerShell 5.1, set $OutputEncoding = [Text.Encoding]::UTF8, or letters outside ASCII
-become question marks.
+func newSecretCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "secret",
+		Short: "change a password or key on all nodes; encrypt secrets",
+		Long: `Both settings files can hold passwords and tokens in encrypted form: "Password": "sealed:...". Only a
+machine with a key that they were encrypted for can read them; its key is in the file secret.key next to node.json.
 
-example: scomconnector secret set "ScomServers[0].Password"
-         cat new-key | scomconnector secret set "Destinations[hook].Headers.X-Key" --yes
-         cat etcd-password | scomconnector secret seal`,
+If a node has no secret.key, run secret keygen there, and repeat secret set. Also repeat it if the standby was
+unreachable. If it warns that a ProxyUrl keeps the old password, set that key too, with the whole address. Before you
+pipe a secret in Windows PowerShell 5.1, set $OutputEncoding = [Text.Encoding]::UTF8, or letters outside ASCII become
+question marks.`,
+	}
+	cmd.AddCommand(newSecretSetCommand(), newSecretRotateCommand(), newSecretKeygenCommand(), newSecretSealCommand())
+	return cmd
+}
+
+func newSecretSetCommand() *cobra.Command {
+	return forcibleSettingsCommand(&cobra.Command{
+		Use:   "set KEY",
+		Short: "change a password or key on all nodes",
+		Long: `Changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is
+a key of the settings, with the index or the name of its entry. The secret is typed without echo, or read from
+standard input with --yes, and is encrypted before it is sent. The leader tests it first.`,
+		Example: `  scomconnector secret set "ScomServers[0].Password"
+  cat new-key | scomconnector secret set "Destinations[hook].Headers.X-Key" --yes`,
+	}, secretSet)
+}
+
+func newSecretRotateCommand() *cobra.Command {
+	return changeCommand(&cobra.Command{
+		Use:   "rotate",
+		Short: "replace this node's key",
+		Long: `Puts a new key first in this node's key file, and seals the secrets in the settings for the current
+keys of Primary and Secondary. Run it on both, while both are running. The earlier keys stay for reading. If it is
+interrupted, run it again.`,
+	}, secretRotate)
+}
+
+func newSecretKeygenCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "keygen",
+		Short: "create this node's key file",
+		Long: `Creates this node's key file, and prints the public key. Only this account can read the file; if root
+makes it, only the owner of the node's folder.`,
+	}
+	node := nodeFileFlag(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return secretKeygen(terminalOf(cmd), secretKeyFile(*node))
+	}
+	return cmd
+}
+
+func newSecretSealCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "seal",
+		Short: "encrypt a secret for the settings",
+		Long: `Reads a secret, from a terminal without showing it, else from standard input, and prints the sealed:...
+value for the settings. It is sealed (encrypted) for this machine's key and those of --for.`,
+		Example: `  cat etcd-password | scomconnector secret seal`,
+	}
+	flags := cmd.Flags()
+	var to listFlag
+	node := nodeFileFlag(flags)
+	flags.Var(&to, "for", "`KEY` the public key of another node (age1...); may be repeated")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return secretSeal(terminalOf(cmd), secretKeyFile(*node), to)
+	}
+	return cmd
 }
 
 func secretKeyFile(nodeFile string) string {

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -71,5 +72,19 @@ func TestAPassphraseIsTriedAsTypedAndThenWithoutInvisibleCharacters(t *testing.T
 	}
 	if got, err := readChosenPassphrase(terminal{strings.NewReader("my long\u200b phrase"), io.Discard, io.Discard}, "-"); got != "my long phrase" {
 		t.Errorf("a new backup gets %q, %v", got, err)
+	}
+}
+
+func TestTextBesideATokenOrKeyIsKeptWithAWarning(t *testing.T) {
+	const line = "Bearer s3cret"
+	var said strings.Builder
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte(line), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	token, _ := readTokenFile(terminal{err: &said}, file)
+	key, _ := secretInput{key: "ApiKey", file: file}.read(terminal{err: &said})
+	if token != line || key != line || strings.Count(said.String(), "warning:") != 2 || strings.Contains(said.String(), "s3cret") {
+		t.Errorf("got %q and %q, with:\n%s", token, key, &said)
 	}
 }

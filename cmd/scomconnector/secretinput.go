@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -13,12 +12,14 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/spf13/pflag"
+
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
 )
 
-func passphraseFlag(fs *flag.FlagSet) *string {
-	return fs.String("passphrase-file", "",
+func passphraseFlag(flags *pflag.FlagSet) *string {
+	return flags.String("passphrase-file", "",
 		"`FILE` the passphrase, on one line (default: asked for on a terminal, else standard input)")
 }
 

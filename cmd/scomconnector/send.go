@@ -3,63 +3,65 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
 
-var sendCommand = command{
-	group: deliverGroup,
-	name:  "send",
-	arg:   "[ID]",
-	short: "send an alert that was filtered out, or send open alerts again",
-	about: `Sends one alert as SCOM shows it now, even if it is filtered out. Later changes of this alert and its close are sent
-too. The Filter is not changed. ID is the alert's id in SCOM, which scomconnector trace shows. The command works through
-any node. If SCOM or the destination is down, the cluster keeps the request and sends the alert later, also after a
-failover.
+func newSendCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "send [ID]",
+		Short: "send an alert that was filtered out, or send open alerts again",
+		Long: `Sends one alert as SCOM shows it now, even if it is filtered out. Later changes of this alert and its
+close are sent too. The Filter is not changed. ID is the alert's id in SCOM, which scomconnector trace shows. The
+command works through any node. If SCOM or the destination is down, the cluster keeps the request and sends the alert
+later, also after a failover.
 
 With --open, it sends every alert again that is open at the destination. Use it after the destination has got a new
 address or key, because the new receiver has none of them. A pager pages for each alert, and a chat posts each.
 
 With --ended, it sends only the alerts that have ended at a destination with SyncBack and are still open in SCOM. The
 Destinations page lists them. They include those that a timer has ended, and those whose monitor is unhealthy.
-Such a timer starts again. One run sends a pager at most 1,000 Acknowledged alerts; the others stay listed.`,
-	notes: `example: scomconnector send 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
-         scomconnector send --open --destination servicenow
-         scomconnector send --ended --destination pagerduty
-exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 once the cluster has saved the request`,
-	flags: func(fs *flag.FlagSet) action {
-		to := fs.String("destination", "", "`NAME` where to send it; needed if the settings have several destinations")
-		open := fs.Bool("open", false,
-			"instead of one alert, send all that are open at the destination; asks for confirmation")
-		ended := fs.Bool("ended", false,
-			"instead of one alert, send all that have ended at the destination and are open in SCOM; asks for confirmation")
-		send := changeCommand(fs, func(t terminal, n *nodeClient, id string) error {
-			if id == "" {
-				return sendOpen(t, n, v1.OpenOrder{Destination: *to, Ended: *ended, DryRun: true})
-			}
-			sent, err := n.Send(context.Background(), v1.SendOrder{Alert: id, Destination: *to})
-			if err != nil {
-				return err
-			}
-			return printOutcome(t, n.json, sent, sent.Status == v1.SentDelivered, func() {
-				fmt.Fprintln(t.out, v1.OneLine(sent.Text))
-			})
-		})
-		return func(t terminal, id string) error {
-			sendsMany := *open || *ended
-			hasID := id != ""
-			hasBothFlags := *open && *ended
-			if sendsMany == hasID || hasBothFlags {
-				return usageError{errors.New("send needs one of ID, --open and --ended")}
-			}
-			return send(t, id)
+Such a timer starts again. One run sends a pager at most 1,000 Acknowledged alerts; the others stay listed.
+
+Exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 once the cluster has saved the request.`,
+		Example: `  scomconnector send 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
+  scomconnector send --open --destination servicenow
+  scomconnector send --ended --destination pagerduty`,
+	}
+	flags := cmd.Flags()
+	to := flags.String("destination", "", "`DESTINATION` where to send it; needed if the settings have several destinations")
+	open := flags.Bool("open", false,
+		"instead of one alert, send all that are open at the destination; asks for confirmation")
+	ended := flags.Bool("ended", false,
+		"instead of one alert, send all that have ended at the destination and are open in SCOM; asks for confirmation")
+	cmd.PreRunE = func(_ *cobra.Command, args []string) error {
+		sendsMany := *open || *ended
+		hasID := argText(args) != ""
+		hasBothFlags := *open && *ended
+		if sendsMany == hasID || hasBothFlags {
+			return usageError{errors.New("send needs one of ID, --open and --ended")}
 		}
-	},
+		return nil
+	}
+	return changeCommand(cmd, func(t terminal, n *nodeClient, id string) error {
+		if id == "" {
+			return sendOpen(t, n, v1.OpenOrder{Destination: *to, Ended: *ended, DryRun: true})
+		}
+		sent, err := n.Send(context.Background(), v1.SendOrder{Alert: id, Destination: *to})
+		if err != nil {
+			return err
+		}
+		return printOutcome(t, n.json, sent, sent.Status == v1.SentDelivered, func() {
+			fmt.Fprintln(t.out, v1.OneLine(sent.Text))
+		})
+	})
+
 }
 
 // sendOpen implements send --open and send --ended. It counts the alerts with a dry run, asks for

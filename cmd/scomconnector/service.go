@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -13,108 +12,54 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/service"
 )
 
-var serviceCommand = command{
-	group: setUpGroup,
-	name:  "service",
-	short: "run this node as a system service",
-	about: `Runs this node as a service of the operating system, which starts it with the machine, restarts it after failures and
-stops it cleanly. With --gateway it manages the SDK gateway's service instead, and install takes the flags of
-scomconnector gateway.`,
-	subcommands: []command{
-		{
-			name: "install",
-			about: "installs the service and does not start it; node.json says which folders and ports it needs. On Linux: the program in " +
-				"/usr/local/bin, an account and folders of its own, and a hardened systemd unit; run it again after an upgrade. On Windows: a service with " +
-				"delayed start, restart after failures and an event source; only SYSTEM, Administrators and the service's account can read the node's " +
-				"folders; the firewall rule that you need is printed; run it again after a change of DataDir",
-			flags: serviceInstallFlags,
-		},
-		{
-			name:  "uninstall",
-			about: "stops and removes the service; settings and data stay",
-			flags: func(fs *flag.FlagSet) action {
-				name, _ := serviceNameFlags(fs)
-				dryRun := dryRunFlag(fs)
-				return func(t terminal, _ string) error {
-					plan, err := service.HostManager().PlanUninstall(*name)
-					if err != nil {
-						return err
-					}
-					return executePlan(t, plan, *dryRun, "Removed. Settings and data are still there.")
-				}
-			},
-		},
-		{
-			name:  "start",
-			about: "starts the service, and returns once the node is ready; succeeds if it is already running",
-			flags: serviceControlCommand(service.Manager.Start, service.StartTimeout, func(subject string) string {
-				return "Started: the " + subject + " is running."
-			}),
-		},
-		{
-			name:  "stop",
-			about: "stops the node, after a planned failover if it is the leader, and returns once it has exited; succeeds if it is already stopped",
-			flags: serviceControlCommand(service.Manager.Stop, service.StopTimeout, func(string) string { return "Stopped." }),
-		},
-		{
-			name:  "restart",
-			about: "stops and starts the service, as is needed after an edit of node.json",
-			flags: serviceControlCommand(restartService, service.StopTimeout+service.StartTimeout, func(subject string) string {
-				return "Restarted: the " + subject + " is running."
-			}),
-		},
-		{
-			name: "status",
-			about: "says whether the service is running, and exits with 1 if not, or if its machine is retired; " +
-				"scomconnector status shows the delivery",
-			flags: serviceStatus,
-		},
-	},
-	notes: `example: scomconnector service install --dry-run
-         sudo ./scomconnector service restart`,
+func newServiceCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "service",
+		Short: "run this node as a system service",
+		Long: `Runs this node as a service of the operating system, which starts it with the machine, restarts it
+after failures and stops it cleanly. With --gateway it manages the SDK gateway's service instead, and install takes
+the flags of scomconnector gateway.`,
+	}
+	cmd.AddCommand(
+		newServiceInstallCommand(),
+		newServiceUninstallCommand(),
+		newServiceStartCommand(),
+		newServiceStopCommand(),
+		newServiceRestartCommand(),
+		newServiceStatusCommand(),
+	)
+	return cmd
 }
 
-// serviceNameFlags defines --name and --gateway. --gateway also changes the default name to that of
-// the gateway's service.
-func serviceNameFlags(fs *flag.FlagSet) (name *string, isGateway *bool) {
-	name = new(string)
-	isGateway = new(bool)
-	fs.StringVar(name, "name", service.DefaultName,
-		"`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+
-			service.NameOf("emea"))
-	fs.BoolFunc("gateway", "manage the SDK gateway's service, by default called "+service.GatewayName,
-		func(value string) error {
-			if on, err := strconv.ParseBool(value); err == nil && !on {
-				return nil
-			}
-			*isGateway = true
-			if *name == service.DefaultName {
-				*name = service.GatewayName
-			}
-			return nil
-		})
-	return name, isGateway
-}
-
-func dryRunFlag(fs *flag.FlagSet) *bool {
-	return fs.Bool("dry-run", false, "print what would be done, on Linux as a shell script, and change nothing")
-}
-
-func serviceInstallFlags(fs *flag.FlagSet) action {
+func newServiceInstallCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "install",
+		Short: "install the service",
+		Long: `Installs the service and does not start it; node.json says which folders and ports it needs. On Linux:
+the program in /usr/local/bin, an account and folders of its own, and a hardened systemd unit; run it again after an
+upgrade. On Windows: a service with delayed start, restart after failures and an event source; only SYSTEM,
+Administrators and the service's account can read the node's folders; the firewall rule that you need is printed; run
+it again after a change of DataDir.`,
+		Example: `  scomconnector service install --dry-run`,
+	}
+	flags := cmd.Flags()
 	var spec service.Spec
-	paths := settingsPathFlags(fs)
-	dryRun := dryRunFlag(fs)
-	gatewayOpts := gatewayFlags(fs)
-	name, isGateway := serviceNameFlags(fs)
-	fs.StringVar(&spec.Account, "account",
+	paths := settingsPathFlags(flags)
+	dryRun := dryRunFlag(flags)
+	gatewayOpts := gatewayFlags(flags)
+	name, isGateway := serviceNameFlags(flags)
+	flags.StringVar(&spec.Account, "account",
 		"", "`NAME` the account that runs it (default scomconnector, on Windows NT SERVICE\\scomconnector, which "+
 			"file servers and web consoles know as the machine's own account, DOMAIN\\MACHINE$)")
-	passwordFile := fs.String("password-file", "", "`FILE` the password of a Windows account that has one")
-	return func(t terminal, _ string) error {
+	passwordFile := flags.String("password-file", "", "`FILE` the password of a Windows account that has one")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if oldUnit, ok := service.PrePackageUnit(); ok && paths.node == "" && *name == service.DefaultName {
 			paths.node = oldUnit.NodeFile
 			paths.cluster = cmp.Or(paths.cluster, oldUnit.ConfigFile)
@@ -131,8 +76,115 @@ func serviceInstallFlags(fs *flag.FlagSet) action {
 		if err := fill(); err != nil {
 			return err
 		}
-		return installService(t, spec, *passwordFile, *dryRun)
+		return installService(terminalOf(cmd), spec, *passwordFile, *dryRun)
 	}
+	return cmd
+}
+
+func newServiceUninstallCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "uninstall",
+		Short: "stop and remove the service; settings and data stay",
+	}
+	flags := cmd.Flags()
+	name, _ := serviceNameFlags(flags)
+	dryRun := dryRunFlag(flags)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		plan, err := service.HostManager().PlanUninstall(*name)
+		if err != nil {
+			return err
+		}
+		return executePlan(terminalOf(cmd), plan, *dryRun, "Removed. Settings and data are still there.")
+	}
+	return cmd
+}
+
+func newServiceStartCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "start",
+		Short: "start the service",
+		Long:  `Starts the service, and returns once the node is ready; succeeds if it is already running.`,
+	}
+	return serviceControlCommand(cmd, service.Manager.Start, service.StartTimeout, func(subject string) string {
+		return "Started: the " + subject + " is running."
+	})
+}
+
+func newServiceStopCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "stop",
+		Short: "stop the service",
+		Long: `Stops the node, after a planned failover if it is the leader, and returns once it has exited; succeeds
+if it is already stopped.`,
+	}
+	return serviceControlCommand(cmd, service.Manager.Stop, service.StopTimeout, func(string) string { return "Stopped." })
+}
+
+func newServiceRestartCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "restart",
+		Short:   "stop and start the service, as is needed after an edit of node.json",
+		Example: `  sudo ./scomconnector service restart`,
+	}
+	return serviceControlCommand(cmd, restartService, service.StopTimeout+service.StartTimeout, func(subject string) string {
+		return "Restarted: the " + subject + " is running."
+	})
+}
+
+func newServiceStatusCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "say whether the service is running",
+		Long: `Says whether the service is running, and exits with 1 if not, or if its machine is retired;
+scomconnector status shows the delivery.`,
+	}
+	name, _ := serviceNameFlags(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		t := terminalOf(cmd)
+		ctx, cancel := context.WithTimeout(context.Background(), service.StopTimeout)
+		defer cancel()
+		running, err := service.HostManager().Running(ctx, *name)
+		if err != nil {
+			return serviceHint(err)
+		}
+		if printIfRetired(t, *name) {
+			return errReported
+		}
+		if !running {
+			fmt.Fprintf(t.out, "The service %s is not running. Start it: %s\n",
+				*name, startCommand(sudoPrefix()+typedProgram(), *name))
+			return errReported
+		}
+		fmt.Fprintf(t.out, "The service %s is running.\n", *name)
+		return nil
+	}
+	return cmd
+}
+
+// serviceNameFlags defines --name and --gateway. --gateway also changes the default name to that of
+// the gateway's service.
+func serviceNameFlags(flags *pflag.FlagSet) (name *string, isGateway *bool) {
+	name = new(string)
+	isGateway = new(bool)
+	flags.StringVar(name, "name", service.DefaultName,
+		"`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+
+			service.NameOf("emea"))
+	flags.BoolFunc("gateway", "manage the SDK gateway's service, by default called "+service.GatewayName,
+		func(value string) error {
+			if on, err := strconv.ParseBool(value); err == nil && !on {
+				return nil
+			}
+			*isGateway = true
+			if *name == service.DefaultName {
+				*name = service.GatewayName
+			}
+			return nil
+		})
+	return name, isGateway
+}
+
+func dryRunFlag(flags *pflag.FlagSet) *bool {
+	return flags.Bool("dry-run", false, "print what would be done, on Linux as a shell script, and change nothing")
 }
 
 // nodeFileForService returns the node.json that init --name wrote for the named service, or "" if
@@ -227,30 +279,30 @@ func executePlan(t terminal, plan service.Plan, dryRun bool, successText string)
 	return nil
 }
 
-// serviceControlCommand returns a subcommand that starts, stops or restarts the service by calling
-// do.
+// serviceControlCommand makes cmd start, stop or restart the service by calling do.
 func serviceControlCommand(
+	cmd *cobra.Command,
 	do func(service.Manager, context.Context, string) error,
 	timeout time.Duration,
 	successText func(subject string) string,
-) func(*flag.FlagSet) action {
-	return func(fs *flag.FlagSet) action {
-		name, isGateway := serviceNameFlags(fs)
-		return func(t terminal, _ string) error {
-			subject := "node"
-			if *isGateway {
-				subject = "SDK gateway"
-			}
-			ctx, cancel := context.WithTimeout(context.Background(), timeout+10*time.Second)
-			defer cancel()
-			if err := do(service.HostManager(), ctx, *name); err != nil {
-				return serviceHint(err)
-			}
-			fmt.Fprintln(t.out, successText(subject))
-			printIfRetired(t, *name)
-			return nil
+) *cobra.Command {
+	name, isGateway := serviceNameFlags(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		t := terminalOf(cmd)
+		subject := "node"
+		if *isGateway {
+			subject = "SDK gateway"
 		}
+		ctx, cancel := context.WithTimeout(context.Background(), timeout+10*time.Second)
+		defer cancel()
+		if err := do(service.HostManager(), ctx, *name); err != nil {
+			return serviceHint(err)
+		}
+		fmt.Fprintln(t.out, successText(subject))
+		printIfRetired(t, *name)
+		return nil
 	}
+	return cmd
 }
 
 func restartService(host service.Manager, ctx context.Context, name string) error {
@@ -258,28 +310,6 @@ func restartService(host service.Manager, ctx context.Context, name string) erro
 		return err
 	}
 	return host.Start(ctx, name)
-}
-
-func serviceStatus(fs *flag.FlagSet) action {
-	name, _ := serviceNameFlags(fs)
-	return func(t terminal, _ string) error {
-		ctx, cancel := context.WithTimeout(context.Background(), service.StopTimeout)
-		defer cancel()
-		running, err := service.HostManager().Running(ctx, *name)
-		if err != nil {
-			return serviceHint(err)
-		}
-		if printIfRetired(t, *name) {
-			return errReported
-		}
-		if !running {
-			fmt.Fprintf(t.out, "The service %s is not running. Start it: %s\n",
-				*name, startCommand(sudoPrefix()+typedProgram(), *name))
-			return errReported
-		}
-		fmt.Fprintf(t.out, "The service %s is running.\n", *name)
-		return nil
-	}
 }
 
 // printIfRetired prints a notice if the service's node is retired, and reports whether it is. The

@@ -3,11 +3,12 @@ package main
 import (
 	"cmp"
 	"errors"
-	"flag"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/service"
@@ -21,19 +22,19 @@ const nodeFileDefaultNote = "(default /etc/scomconnector/node.json, on Windows %
 
 const nodeFileUsage = "`FILE` this node's settings " + nodeFileDefaultNote
 
-func nodeFileFlag(fs *flag.FlagSet) *string {
+func nodeFileFlag(flags *pflag.FlagSet) *string {
 	file := defaultNodeFile()
-	fs.StringVar(&file, "node", file, nodeFileUsage)
+	flags.StringVar(&file, "node", file, nodeFileUsage)
 	return &file
 }
 
 // settingsPaths holds the paths of node.json and of the cluster's settings file.
 type settingsPaths struct{ node, cluster string }
 
-func settingsPathFlags(fs *flag.FlagSet) *settingsPaths {
+func settingsPathFlags(flags *pflag.FlagSet) *settingsPaths {
 	var f settingsPaths
-	fs.StringVar(&f.node, "node", "", nodeFileUsage)
-	fs.StringVar(&f.cluster, "config", "",
+	flags.StringVar(&f.node, "node", "", nodeFileUsage)
+	flags.StringVar(&f.cluster, "config", "",
 		"`FILE` the cluster's settings (default "+settings.ClusterFileName+" next to node.json)")
 	return &f
 }

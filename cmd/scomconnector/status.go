@@ -8,22 +8,26 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/kit/human"
 )
 
-var statusCommand = command{
-	group: operateGroup,
-	name:  "status",
-	short: "show the state of delivery, SCOM, the destinations and the nodes",
-	about: `Prints the status of a running node. The first line is OK, DEGRADED or STOPPED (not delivering) with a headline; the
-cause and the action follow. The tables show the destinations, the SCOM servers, the nodes and the pipelines.
-Times are in UTC.`,
-	notes: `example: scomconnector status --url http://scomc1:8085
-exit code: 0 also if something is wrong; 1 if the node is unreachable`,
-	flags: plainReadCommand(func(t terminal, n *nodeClient, _ string) error {
+func newStatusCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "show the state of delivery, SCOM, the destinations and the nodes",
+		Long: `Prints the status of a running node. The first line is OK, DEGRADED or STOPPED (not delivering) with a
+headline; the cause and the action follow. The tables show the destinations, the SCOM servers, the nodes and the
+pipelines. Times are in UTC.
+
+Exit code: 0 also if something is wrong; 1 if the node is unreachable.`,
+		Example: `  scomconnector status --url http://scomc1:8085`,
+	}
+	return readCommand(cmd, func(t terminal, n *nodeClient, _ string) error {
 		s, err := n.Status(context.Background())
 		if err != nil {
 			return err
@@ -32,7 +36,7 @@ exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 			return printJSON(t, s)
 		}
 		return printStatus(t, &s)
-	}),
+	})
 }
 
 func printStatus(t terminal, s *v1.Status) error {

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"scomconnector/api/client"
 	"scomconnector/api/page"
@@ -17,21 +18,21 @@ import (
 	"scomconnector/cluster"
 )
 
-var takeoverCommand = command{
-	group: operateGroup,
-	name:  "takeover",
-	short: "make a node the leader without a majority",
-	about: `Makes a node the leader although it has no majority: the survivor of a pair without a witness, or the last node of a
-pair with a witness. It first contacts the other nodes. If one of them is the leader, the takeover is refused even with
---force; use transfer instead. It shows what may be lost, and asks for confirmation.
-A witness that takes over passes its data to the Primary or Secondary, which becomes the leader.`,
-	notes: `example: scomconnector takeover
-         scomconnector takeover --force --yes --url http://scomc2:8085 --token-file operator-token
-exit code: 0 once the node is the leader, also if it already was; 1 if it was refused`,
-	flags: func(fs *flag.FlagSet) action {
-		force := fs.Bool("force", false, "take over despite warnings, such as that this node lacks data")
-		return changeCommand(fs, func(t terminal, n *nodeClient, _ string) error { return takeOver(t, n, *force) })
-	},
+func newTakeoverCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "takeover",
+		Short: "make a node the leader without a majority",
+		Long: `Makes a node the leader although it has no majority: the survivor of a pair without a witness, or the
+last node of a pair with a witness. It first contacts the other nodes. If one of them is the leader, the takeover is
+refused even with --force; use transfer instead. It shows what may be lost, and asks for confirmation. A witness that
+takes over passes its data to the Primary or Secondary, which becomes the leader.
+
+Exit code: 0 once the node is the leader, also if it already was; 1 if it was refused.`,
+		Example: `  scomconnector takeover
+  scomconnector takeover --force --yes --url http://scomc2:8085 --token-file operator-token`,
+	}
+	force := cmd.Flags().Bool("force", false, "take over despite warnings, such as that this node lacks data")
+	return changeCommand(cmd, func(t terminal, n *nodeClient, _ string) error { return takeOver(t, n, *force) })
 }
 
 // memberQueryTimeout is how long to wait for another member's response. A member that is down may

@@ -2,48 +2,48 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
 )
 
-var tryCommand = command{
-	group: deliverGroup,
-	name:  "try",
-	arg:   "NAME|lam|scom",
-	short: "retry a destination or SCOM server that is down, without waiting",
-	about: `Makes the leader retry a failed destination or SCOM server immediately, and shows the result. This takes up to 30
-seconds, works through any node, and is limited to once in 5 seconds. scomconnector status shows the next automatic
-retry.
+func newTryCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "try DESTINATION|lam|scom",
+		Short: "retry a destination or SCOM server that is down, without waiting",
+		Long: `Makes the leader retry a failed destination or SCOM server immediately, and shows the result. This
+takes up to 30 seconds, works through any node, and is limited to once in 5 seconds. scomconnector status shows the
+next automatic retry.
 
-  NAME    the destination of this name
-  lam     the destinations, of any type, that are down
-  scom    the SCOM servers that are down`,
-	notes: `example: scomconnector try pagerduty
-exit code: 0 if it works, 1 if it fails or could not be retried`,
-	flags: func(fs *flag.FlagSet) action {
-		unlocked := fs.Bool("unlocked",
-			false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
-				"Without this flag, only a password that has worked is retried, to avoid a lockout")
-		return readCommand(fs, func(t terminal, n *nodeClient, target string) error {
-			request := v1.TryOrder{What: target, Unlocked: *unlocked}
-			if target != v1.TryLAM && target != v1.TrySCOM {
-				name, err := n.findDestination(target)
-				if err != nil {
-					return err
-				}
-				request.What = v1.TryLAM
-				request.Destination = name
-			}
-			result, err := n.Try(context.Background(), request)
+  DESTINATION   the destination of this name
+  lam           the destinations, of any type, that are down
+  scom          the SCOM servers that are down
+
+Exit code: 0 if it works, 1 if it fails or could not be retried.`,
+		Example: `  scomconnector try pagerduty`,
+	}
+	unlocked := cmd.Flags().Bool("unlocked",
+		false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
+			"Without this flag, only a password that has worked is retried, to avoid a lockout")
+	return readCommand(cmd, func(t terminal, n *nodeClient, target string) error {
+		request := v1.TryOrder{What: target, Unlocked: *unlocked}
+		if target != v1.TryLAM && target != v1.TrySCOM {
+			name, err := n.findDestination(target)
 			if err != nil {
 				return err
 			}
-			return printOutcome(t, n.json, result, result.Works, func() { fmt.Fprintln(t.out, v1.OneLine(result.Text)) })
-		})
-	},
+			request.What = v1.TryLAM
+			request.Destination = name
+		}
+		result, err := n.Try(context.Background(), request)
+		if err != nil {
+			return err
+		}
+		return printOutcome(t, n.json, result, result.Works, func() { fmt.Fprintln(t.out, v1.OneLine(result.Text)) })
+	})
 }
 
 // findDestination returns the name of the destination that matches typed in any letter case. It

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"scomconnector/api/client"
 	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
@@ -18,19 +20,21 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-var upgradeCommand = command{
-	group: operateGroup,
-	name:  "upgrade-check",
-	short: "show which node to upgrade next in a rolling upgrade",
-	about: `Shows which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby, then the witness,
-and last the leader, which fails over when it is stopped. It changes nothing. Run it before each node, against a node
-that is running: it waits until the previous node has rejoined, caught up and got its vote.
+func newUpgradeCommand() *cobra.Command {
+	return readCommand(&cobra.Command{
+		Use:   "upgrade-check",
+		Short: "show which node to upgrade next in a rolling upgrade",
+		Long: `Shows which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby,
+then the witness, and last the leader, which fails over when it is stopped. It changes nothing. Run it before each
+node, against a node that is running: it waits until the previous node has rejoined, caught up and got its vote.
 
 Run it with the new program. It also checks that this program can use the settings, and can work beside the nodes'
-release. A node works only beside its own release and the one before.`,
-	notes: `example: scomconnector upgrade-check --url http://scomc1.contoso.com:8085
-exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, or the version is not compatible`,
-	flags: plainReadCommand(checkUpgrade),
+release. A node works only beside its own release and the one before.
+
+Exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, or the version is not
+compatible.`,
+		Example: `  scomconnector upgrade-check --url http://scomc1.contoso.com:8085`,
+	}, checkUpgrade)
 }
 
 func checkUpgrade(t terminal, n *nodeClient, _ string) error {

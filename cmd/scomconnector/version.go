@@ -2,34 +2,43 @@ package main
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"regexp"
 	"runtime"
 	"runtime/debug"
+
+	"github.com/spf13/cobra"
 )
 
-var versionCommand = command{
-	group: runGroup, name: "version", short: "print the version",
-	about: `Prints the program's version, the Go version it was built with, its platform, and its commit.`,
-	notes: `example: scomconnector version`,
-	flags: func(fs *flag.FlagSet) action {
-		asJSON := jsonFlag(fs)
-		return func(t terminal, _ string) error {
-			platform := runtime.GOOS + "/" + runtime.GOARCH
-			if *asJSON {
-				return printJSON(t, map[string]string{
-					"version":  version,
-					"revision": revision,
-					"go":       runtime.Version(),
-					"platform": platform,
-				})
-			}
-			fmt.Fprintf(t.out, "scomconnector %s (%s, %s) commit %s\n",
-				version, runtime.Version(), platform, cmp.Or(revision, "unknown"))
-			return nil
+func newVersionCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "version",
+		Short:   "print the version",
+		Long:    `Prints the program's version, the Go version it was built with, its platform, and its commit.`,
+		Example: `  scomconnector version`,
+	}
+	asJSON := jsonFlag(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		t := terminalOf(cmd)
+		if *asJSON {
+			return printJSON(t, map[string]string{
+				"version":  version,
+				"revision": revision,
+				"go":       runtime.Version(),
+				"platform": platform,
+			})
 		}
-	},
+		fmt.Fprintln(t.out, versionLine())
+		return nil
+	}
+	return cmd
+}
+
+const platform = runtime.GOOS + "/" + runtime.GOARCH
+
+func versionLine() string {
+	return fmt.Sprintf("scomconnector %s (%s, %s) commit %s",
+		version, runtime.Version(), platform, cmp.Or(revision, "unknown"))
 }
 
 // pseudoVersion matches the version that Go gives to a commit if neither it nor an ancestor has a

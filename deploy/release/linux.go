@@ -118,7 +118,7 @@ func packageName(kind, version, arch string) string {
 }
 
 // addPackageFiles adds the files of the archive to the package, and the generated ones: the systemd
-// unit, the man page, the shell completions and the bill of materials.
+// unit, the man pages, the shell completions and the bill of materials.
 func (b *build) addPackageFiles(ctx context.Context, config *nfpmConfig, kind string, entries []entry) error {
 	for _, e := range entries {
 		if e.isExecutable {
@@ -135,9 +135,6 @@ func (b *build) addPackageFiles(ctx context.Context, config *nfpmConfig, kind st
 		text func() ([]byte, error)
 	}{
 		{service.PackagedUnitFile, func() ([]byte, error) { return []byte(service.PackagedUnitText()), nil }},
-		{"/usr/share/man/man1/scomconnector.1.gz", func() ([]byte, error) {
-			return gzipped(b.programOutput(ctx, "package-man"))
-		}},
 		{"/usr/share/bash-completion/completions/scomconnector", func() ([]byte, error) {
 			return b.programOutput(ctx, "completion", "bash")
 		}},
@@ -161,9 +158,41 @@ func (b *build) addPackageFiles(ctx context.Context, config *nfpmConfig, kind st
 		config.add(file, g.to, 0o644)
 	}
 
+	if err := b.addManPages(ctx, config); err != nil {
+		return fmt.Errorf("man pages: %w", err)
+	}
+
 	bill := filepath.Join(b.tempDir, "sbom.cdx.json")
 	config.add(bill, path.Join(docDir, "sbom.cdx.json"), 0o644)
 	return b.writeSBOM(ctx, bill)
+}
+
+// addManPages adds the compressed man page of each command to the package.
+func (b *build) addManPages(ctx context.Context, config *nfpmConfig) error {
+	dir, err := os.MkdirTemp(b.tempDir, "man")
+	if err != nil {
+		return err
+	}
+	if _, err := b.programOutput(ctx, "package-man", dir); err != nil {
+		return err
+	}
+	pages, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+
+	for _, page := range pages {
+		file := filepath.Join(dir, page.Name())
+		compressed, err := gzipped(os.ReadFile(file))
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(file, compressed, 0o600); err != nil {
+			return err
+		}
+		config.add(file, "/usr/share/man/man1/"+page.Name()+".gz", 0o644)
+	}
+	return nil
 }
 
 // programOutput runs the program and returns its output. A program for another platform cannot run
@@ -179,7 +208,9 @@ func (b *build) programOutput(ctx context.Context, args ...string) ([]byte, erro
 		}
 		b.hostProgram = hostBuild.program
 	}
-	out, err := exec.CommandContext(ctx, b.hostProgram, args...).Output()
+	cmd := exec.CommandContext(ctx, b.hostProgram, args...)
+	cmd.Env = append(os.Environ(), fmt.Sprint("SOURCE_DATE_EPOCH=", b.modTime.Unix())) // the man pages' date
+	out, err := cmd.Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		return nil, fmt.Errorf("%w: %s", err, failed.Stderr)
 	}

@@ -144,14 +144,23 @@ var commandLine = regexp.MustCompile(`(?:^|\s)(?:go run )?(?:\./cmd/|\./|\.\\)?s
 func TestTheManualsCommandLinesAreReal(t *testing.T) {
 	rig.Parallel(t)
 	_, general := rig.RunProgram(t, nil, "help", "all")
-	commands := map[string]string{"help": general}
-	for _, m := range regexp.MustCompile(`(?m)^  ([a-z-]+) +\S`).FindAllStringSubmatch(general, -1) {
+	commands := map[string]string{"help": general} // the help of each command and subcommand
+	rows := regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +\S`)
+	for _, m := range rows.FindAllStringSubmatch(general, -1) {
 		_, commands[m[1]] = rig.RunProgram(t, nil, m[1], "--help")
+		_, subcommands, _ := strings.Cut(commands[m[1]], "\nSubcommands")
+		subcommands, _, _ = strings.Cut(subcommands, "\n\n")
+		for _, sub := range rows.FindAllStringSubmatch(subcommands, -1) {
+			_, commands[m[1]+" "+sub[1]] = rig.RunProgram(t, nil, m[1], sub[1], "--help")
+		}
 	}
 	n := 0
 	for _, p := range manualPages(t) {
 		check := func(line, name, rest string) {
 			n++
+			if words := strings.Fields(rest); len(words) > 0 && commands[name+" "+words[0]] != "" {
+				name += " " + words[0]
+			}
 			help, known := commands[name]
 			if !known {
 				t.Errorf("%s shows %q: there is no command %s", p.Name, line, name)
