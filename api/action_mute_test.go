@@ -168,10 +168,10 @@ func TestBothFormsAndTheirResultsSayThatRepeatsAreDropped(t *testing.T) {
 	}
 }
 
-// The leader rejects an object while a member runs 0.6.0, but accepts the wider choices.
+// The leader rejects the object, but accepts the wider choices.
 func TestARejectedPreviewLeavesTheOtherChoices(t *testing.T) {
 	got := openAct(acted().handler(""), "/act/mute?host=web01&alert=Full&object=rejected").Body.String()
-	if !strings.Contains(got, "secondary runs 0.6.0") || !strings.Contains(got, `name="scope" value="both"`) {
+	if !strings.Contains(got, "the object is too long") || !strings.Contains(got, `name="scope" value="both"`) {
 		t.Errorf("got %s, want the reason and the other choices", text(got))
 	}
 }

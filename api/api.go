@@ -50,7 +50,6 @@ type Deps struct {
 	Closes            CloseSubmitter
 	Senders           SenderTracker // optional
 	LogLevels         LogLevels
-	Stores            Stores
 	Records           Records
 	Actions           Actions
 	HostNames         func() []string // the host names of this cluster's nodes and of ConnectorUrl, without ports

@@ -63,7 +63,7 @@ func (n *node) handler(token string) http.Handler {
 		IsLeader: func() bool { return n.leads }, Gatherer: reg,
 		Settings: &n.settings, Parked: &n.parked, Leadership: &n.office, Closes: &n.closes, LogLevels: &n.levels,
 		Cursors: &n.cursors, Log: hclog.New(&hclog.LoggerOptions{Output: &n.log}),
-		Stores: fakeStores{}, Records: n, Actions: n,
+		Records: n, Actions: n,
 		HostNames: func() []string { return []string{"scomc1.contoso.com", "vip.contoso.com"} },
 	})
 }

@@ -25,7 +25,7 @@ func healthy() v1.Status {
 		Totals:  v1.Totals{Processed: 1284377, Parked: 2},
 		Pipelines: []v1.Pipeline{{
 			Name: "alerts/default", Cursor: before(32 * time.Second), LagSeconds: 0.8, LagKnown: true, Sent: 1284377, Remembered: 812,
-			LastPoll: before(time.Second), LastSent: before(9 * time.Second), Phase: "idle",
+			LastPoll: before(time.Second), LastSent: before(9 * time.Second), LastAlert: before(9 * time.Second), Phase: "idle",
 			Flow: v1.Flow{Since: before(26 * time.Hour), RatesKnown: true, Polls: v1.Step{Count: 46800, PerMinute: 30}, Read: v1.Step{Count: 90210, PerMinute: 12.6}, Sent: v1.Step{Count: 90214, PerMinute: 12.6}, Accepted: v1.Step{Count: 90209, PerMinute: 11.6}, Waiting: 1}, LatenessSeconds: 3.4,
 		}},
 		SCOM: []v1.Console{
@@ -38,9 +38,9 @@ func healthy() v1.Status {
 		},
 		Destinations: only(v1.ConditionOK, "Up to date", "last alert 9 s ago"),
 		Members: []v1.Member{
-			{Node: "primary", Role: "Primary", URL: "http://scomc1.contoso.com:8085", Voter: true, Leader: true, LastContact: now, Version: "v0.1.0"},
-			{Node: "secondary", Role: "Secondary", URL: "http://scomc2.contoso.com:8085", Voter: true, LastContact: before(300 * time.Millisecond), Version: "v0.1.0"},
-			{Node: "witness", Role: "Witness", URL: "http://scomw.contoso.com:8085", Voter: true, LastContact: before(400 * time.Millisecond), Version: "v0.1.0"},
+			{Node: "primary", Role: "Primary", URL: "http://scomc1.contoso.com:8085", Host: "scomc1.contoso.com", Voter: true, Leader: true, LastContact: now, Version: "v0.1.0"},
+			{Node: "secondary", Role: "Secondary", URL: "http://scomc2.contoso.com:8085", Host: "scomc2.contoso.com", Voter: true, LastContact: before(300 * time.Millisecond), Version: "v0.1.0"},
+			{Node: "witness", Role: "Witness", URL: "http://scomw.contoso.com:8085", Host: "scomw.contoso.com", Voter: true, LastContact: before(400 * time.Millisecond), Version: "v0.1.0"},
 		},
 		Config: v1.ConfigState{Version: 3, Author: "alice", At: before(50 * time.Hour), Versions: []v1.SettingsVersion{
 			{Version: 3, Author: "alice", At: before(50 * time.Hour)}, {Version: 2, Author: "bob", At: before(90 * time.Hour)}, {Version: 1, Author: "file of primary", At: before(900 * time.Hour)},

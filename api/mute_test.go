@@ -16,7 +16,7 @@ func (*node) Mute(_ context.Context, o v1.MuteOrder, by string) (v1.Mute, error)
 		return v1.Mute{}, fmt.Errorf("%w: there is no such destination", ErrInvalidMute)
 	}
 	if o.Object == "rejected" {
-		return v1.Mute{}, fmt.Errorf("%w: secondary runs 0.6.0", ErrInvalidMute)
+		return v1.Mute{}, fmt.Errorf("%w: the object is too long", ErrInvalidMute)
 	}
 	from := before(0)
 	until := from.Add(time.Duration(o.Seconds) * time.Second)

@@ -32,7 +32,6 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/cursors", s.requireReader(http.HandlerFunc(s.cursors)))
 	get("/api/v1/mutes", s.requireReader(http.HandlerFunc(s.mutes)))
 	get("/api/v1/members", s.requireReader(http.HandlerFunc(s.members)))
-	get("/api/v1/compatibility", s.requireReader(http.HandlerFunc(s.compatibility)))
 	get("/api/v1/loglevel", s.requireReader(http.HandlerFunc(s.logLevel)))
 	get("/api/v1/maintenance", s.requireReader(http.HandlerFunc(s.maintenance)))
 	get("/", s.requireReader(http.HandlerFunc(s.overviewPage)))
@@ -66,7 +65,6 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle(parkedPath, s.requireOperator(writeTimeout, s.removeParked)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/cursors/rewind", s.requireOperator(writeTimeout, withJSONBody(s.rewind))).Methods(http.MethodPost)
 	r.Handle("/api/v1/reconcile/confirm", s.requireOperator(writeTimeout, s.confirmVanished)).Methods(http.MethodPost)
-	r.Handle("/api/v1/compact", s.requireOperator(writeTimeout, s.compact)).Methods(http.MethodPost)
 	r.Handle("/api/v1/simulate", s.requireOperator(remoteTimeout, s.simulate)).Methods(http.MethodPost)
 	r.Handle("/api/v1/alerts/{id}/send", s.requireOperator(remoteTimeout, s.sendAlert)).Methods(http.MethodPost)
 	r.Handle("/api/v1/alerts/send-open",

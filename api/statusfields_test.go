@@ -69,6 +69,7 @@ func disturb(v reflect.Value) {
 // unshown are fields that the page shows by something else, or not of the entry that is disturbed.
 var unshown = map[string]string{
 	"nextTries[].onlyGroups":           "trace uses it; the verdict names the group",
+	"pipelines[].lastSent":             "for programs: the page has lastAlert",
 	"term":                             "the token has it",
 	"epoch":                            "the token has it",
 	"leaderChanges[].term":             "its token has it",

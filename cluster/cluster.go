@@ -261,7 +261,7 @@ type MemberView struct {
 	// Unreachable says why the last attempt to open a connection to the member failed.
 	Unreachable Unreachable
 	// UnreachableMembers are the nodes that this member cannot reach, and ClaimFault says why it
-	// cannot use ClaimDir. Older releases and the etcd backend report neither.
+	// cannot use ClaimDir. The etcd backend reports neither.
 	UnreachableMembers []string
 	ClaimFault         string
 	// MembersHash is the hash of the Members that the member was started with. It is empty if

@@ -26,6 +26,7 @@ const (
 	ImpasseMembersDiffer Impasse = "members"      // the nodes' node.json files list different members
 	ImpasseTwoClusters   Impasse = "two-clusters" // the data folders belong to different clusters
 	ImpasseCertificate   Impasse = "certificate"  // a certificate has expired or is not valid yet
+	ImpasseOldRelease    Impasse = "old-release"  // a member runs a release that is too old
 	ImpasseVoteNeeded    Impasse = "vote-needed"  // a node was taken out of Members while the others needed its vote
 	ImpasseRejoining     Impasse = "rejoining"    // this node is rejoining a newer epoch
 

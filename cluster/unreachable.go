@@ -18,6 +18,7 @@ const (
 	LinkCertificate LinkCause = "certificate" // a node's or the CA's certificate has expired or is not valid yet
 	// The member lists this machine as retired, but this node does not trust the list.
 	LinkRetired LinkCause = "retired"
+	LinkRelease LinkCause = "release" // the member runs a release that is too old
 	LinkOther   LinkCause = "other"
 )
 

@@ -60,7 +60,7 @@ type AlarmKind int
 
 // The kinds of faults in View.Alarm.
 const (
-	AlarmMemberMismatch AlarmKind = iota // a member's certificate, cluster or settings do not fit this node's
+	AlarmMemberMismatch AlarmKind = iota // a member's certificate, release, cluster or settings do not fit this node's
 	AlarmClone                           // two processes use one name
 	AlarmDiskSpace                       // a disk is nearly full
 	AlarmSharedStore                     // ClaimDir or the etcd cannot be used

@@ -15,24 +15,23 @@ import (
 
 // fakeState is the replicated state of one pipeline; ledgers of terms come and go.
 type fakeState struct {
-	mu        sync.Mutex
-	pos       Position
-	sent      map[alert.ID]alert.Version
-	rated     map[alert.ID]alert.Severity
-	oldFormat bool
-	parked    map[alert.ID]ParkedEntry
-	raised    map[string]bool
-	room      int // ids the map may hold
-	term      int
-	rewinds   int
-	merged    time.Time
-	commits   []Commit
-	maxPark   int
-	slow      time.Duration
-	faults    int // the next so many commits fail with an error nobody knows
-	largest   int // payload of a parked entry that fits; zero: any does
-	tried     int // commits of parked entries
-	count     int // versions accepted, as the replicated state counts them
+	mu      sync.Mutex
+	pos     Position
+	sent    map[alert.ID]alert.Version
+	rated   map[alert.ID]alert.Severity
+	parked  map[alert.ID]ParkedEntry
+	raised  map[string]bool
+	room    int // ids the map may hold
+	term    int
+	rewinds int
+	merged  time.Time
+	commits []Commit
+	maxPark int
+	slow    time.Duration
+	faults  int // the next so many commits fail with an error nobody knows
+	largest int // payload of a parked entry that fits; zero: any does
+	tried   int // commits of parked entries
+	count   int // versions accepted, as the replicated state counts them
 }
 
 func newState() *fakeState {
@@ -94,8 +93,6 @@ func (l *fakeLedger) Amend(_ context.Context, a Amendment) error {
 	switch {
 	case s.term != l.term:
 		return ErrTermOver
-	case s.oldFormat:
-		return ErrOldFormat
 	case a.SetBackTo != 0:
 		s.pos.Cursor, s.pos.Floor = min(s.pos.Cursor, a.SetBackTo), min(s.pos.Floor, a.SetBackTo)
 	}

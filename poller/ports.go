@@ -127,7 +127,7 @@ type Ledger interface {
 	// Commit applies one update. A large update is stored in several steps with the cursor last, so
 	// a failure may leave the earlier steps applied. Its errors are listed below.
 	Commit(ctx context.Context, c Commit) error
-	// Amend commits an Amendment. It returns the errors of Commit, or ErrOldFormat.
+	// Amend commits an Amendment. It returns the errors of Commit.
 	Amend(ctx context.Context, a Amendment) error
 	// Unpark removes the parked entries of these versions and of older ones. It is cheap if there
 	// are none, and returns the errors of Commit.
@@ -172,9 +172,6 @@ var (
 	// ErrParkedFull means that the destination's parked entries are at their limit. Nothing was
 	// changed.
 	ErrParkedFull = errors.New("parked entries are at their limit")
-	// ErrOldFormat means that the state must stay readable for an earlier release. Nothing was
-	// changed.
-	ErrOldFormat = errors.New("the state cannot be amended at present")
 	// ErrTooLarge means that one of the parked entries is too large to commit. Nothing was changed.
 	ErrTooLarge = errors.New("a parked entry is too large to be recorded")
 )

@@ -287,36 +287,25 @@ func (r *reader) queryByID(ctx context.Context, q alert.Query) (returned map[ale
 // after maxConsoleLag. Such a row shows that SCOM's clock was set back. acceptOlderRows backdates
 // the stored versions, so that the rows count as ordinary changes. A change that is undone during
 // the wait is never sent.
-//
-// While the replicated state must stay readable for an earlier release, stored versions cannot be
-// backdated. Then only a row that ends its alert is sent.
 func (r *reader) acceptOlderRows(ctx context.Context) {
 	rows := r.rereads.verifiedOlderRows
 	r.rereads.verifiedOlderRows = nil
 	if len(rows) == 0 {
 		return
 	}
-	var stored, backdated []alert.Version
+	var backdated []alert.Version
 	for _, a := range rows {
 		known := r.pipeline.withParked(r.pipeline.known(a.ID))
-		stored = append(stored, known.Last)
 		backdated = append(backdated, decide.BackdatedEntry(a.Version(), known))
 	}
 	err := retry.CommitAccepted(ctx, func(ctx context.Context) error {
 		return r.pipeline.ledger.Amend(ctx, Amendment{Replaced: backdated})
 	})
+	if err != nil {
+		return
+	}
 
-	for i, a := range rows {
-		switch {
-		case err == nil:
-		case !errors.Is(err, ErrOldFormat):
-			return
-		case r.pipeline.policy.IsEndState(a.ResolutionState):
-			a.LastModified = stored[i].LastModified.Time() // with the stored time and a new state, the row counts as newer
-		default:
-			delete(r.rereads.byAlert, a.ID)
-			continue
-		}
+	for _, a := range rows {
 		if r.processRow(ctx, a) != nil {
 			return
 		}

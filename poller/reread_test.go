@@ -26,36 +26,29 @@ func (r *rig) queriesByID() (n int) {
 
 func TestChangesArriveAfterTheClockWasSetBack(t *testing.T) {
 	for _, step := range []time.Duration{20 * time.Second, 3 * time.Minute, 55 * 24 * time.Hour} {
-		for _, oldFormat := range []bool{false, true} {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				r.state.oldFormat = oldFormat
-				r.stepClock(step)
-				r.begin()
-				r.pass(time.Minute)
-				r.setRange(0, 2, 0)
-				r.pass(5 * time.Second)
-				r.stepClock(-step)
-				r.setNow(0, alert.StateClosed)
-				r.setNow(1, alert.StateAcknowledged)
-				r.setNow(2, alert.StateNew)
-				r.pass(20 * time.Second)
-				r.wantStates(2, 0)
-				r.restart()
-				r.pass(maxConsoleLag - time.Second)
-				r.wantStates(0, 0)
-				r.pass(10 * time.Second)
-				r.wantStates(0, 0, 255)
-				if oldFormat {
-					r.wantStates(1, 0)
-				} else {
-					r.wantStates(1, 0, 249)
-				}
-				r.pass(10 * time.Minute)
-				r.end()
-				r.wantStates(0, 0, 255)
-			})
-		}
+		bubble(t, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			r.stepClock(step)
+			r.begin()
+			r.pass(time.Minute)
+			r.setRange(0, 2, 0)
+			r.pass(5 * time.Second)
+			r.stepClock(-step)
+			r.setNow(0, alert.StateClosed)
+			r.setNow(1, alert.StateAcknowledged)
+			r.setNow(2, alert.StateNew)
+			r.pass(20 * time.Second)
+			r.wantStates(2, 0)
+			r.restart()
+			r.pass(maxConsoleLag - time.Second)
+			r.wantStates(0, 0)
+			r.pass(10 * time.Second)
+			r.wantStates(0, 0, 255)
+			r.wantStates(1, 0, 249)
+			r.pass(10 * time.Minute)
+			r.end()
+			r.wantStates(0, 0, 255)
+		})
 	}
 }
 

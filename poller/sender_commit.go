@@ -111,9 +111,6 @@ func (s *sender) addClearedFlags(c *Commit) {
 // commitAmendment commits the changes that a normal commit cannot make: it stores severities, and
 // moves the cursor back if the cursor was ahead of SCOM's clock. It must precede the main commit,
 // so that a crash between the two does not cause an accepted severity to be sent again.
-//
-// If the replicated state must stay readable for an earlier release, no amendment is stored. Then
-// severities stay unknown, and each pipeline sets its cursor back by itself.
 func (s *sender) commitAmendment(ctx context.Context) error {
 	if to := s.pipeline.setBacks.pop(); to != 0 {
 		s.uncommitted.amendment.SetBackTo = to
@@ -127,9 +124,6 @@ func (s *sender) commitAmendment(ctx context.Context) error {
 		return s.pipeline.ledger.Amend(ctx, s.uncommitted.amendment)
 	})
 	s.uncommitted.amendment = Amendment{}
-	if errors.Is(err, ErrOldFormat) {
-		return nil
-	}
 	return err
 }
 
@@ -148,8 +142,7 @@ func (s *sender) commit(ctx context.Context, c Commit) error {
 // ends.
 func (s *sender) retryLedgerWrite(ctx context.Context, write func(context.Context) error) error {
 	isFinal := func(err error) bool {
-		return endsPipeline(err) || errors.Is(err, ErrParkedFull) ||
-			errors.Is(err, ErrTooLarge) || errors.Is(err, ErrOldFormat)
+		return endsPipeline(err) || errors.Is(err, ErrParkedFull) || errors.Is(err, ErrTooLarge)
 	}
 	err := retry.UntilCommitted(ctx, func() error {
 		return retry.CommitAccepted(ctx, write)

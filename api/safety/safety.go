@@ -1,7 +1,6 @@
 // Package safety decides whether a node can take over as leader, and whether it is safe to stop.
 // The commands, the pages and the daemon all use it, so their results agree. Its input is a
-// v1.Status, because commands also query nodes of earlier releases. Start with CheckTakeover and
-// CheckStop.
+// v1.Status, because that is all that a command has. Start with CheckTakeover and CheckStop.
 package safety
 
 import (

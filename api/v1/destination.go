@@ -11,7 +11,7 @@ type Destination struct {
 	Condition Condition `json:"condition"`
 	Detail    string    `json:"detail"` // the backlog, the last alert or the cause of a fault, as of Status.Time
 	// Pager is set if the destination pages people: it is PagerDuty, or a webhook with the setting
-	// Pages. It is false from releases up to 0.5.0.
+	// Pages.
 	Pager bool `json:"pager,omitempty"`
 }
 
@@ -53,6 +53,5 @@ type LAM struct {
 	Warning     string    `json:"warning,omitempty"`   // problems that an operator should fix, apart from LastError
 }
 
-// IsLAM reports whether the server is a Moogsoft LAM. A leader of an older release supports only
-// LAMs, and leaves Type empty.
+// IsLAM reports whether the server is a Moogsoft LAM.
 func (l LAM) IsLAM() bool { return l.Type == "" || l.Type == "lam" }

@@ -5,6 +5,5 @@
 // Other programs may import the package, so its exported names are frozen and it has no third-party
 // dependencies. Some names need a translation: a "LAM" is a server of any destination, an "order"
 // is a request body, "held back" means filtered out or muted, and "parked" means rejected and kept
-// for an operator. Names such as Filter and FirstStart in the comments are keys of the settings. An
-// older release is identified by its version, such as 0.5.0, or by its Git commit, such as 854f264.
+// for an operator. Names such as Filter and FirstStart in the comments are keys of the settings.
 package v1

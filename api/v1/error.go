@@ -4,8 +4,7 @@ package v1
 type Error struct {
 	Error string `json:"error"`
 	Hint  string `json:"hint"` // what the caller can do about the error
-	// Cause is a machine-readable reason, for errors that the HTTP status does not identify. It is
-	// empty from releases up to 854f264.
+	// Cause is a machine-readable reason, for errors that the HTTP status does not identify.
 	Cause string `json:"cause,omitempty"`
 }
 

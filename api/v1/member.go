@@ -23,7 +23,7 @@ type Member struct {
 	Node        string    `json:"node"`
 	Role        string    `json:"role"` // "Primary", "Secondary" or "Witness"; empty if no node.json lists the member
 	URL         string    `json:"url"`
-	Host        string    `json:"host,omitempty"` // host of the member's ClusterAddress; empty from releases up to 854f264
+	Host        string    `json:"host,omitempty"` // host of the member's ClusterAddress
 	Voter       bool      `json:"voter"`          // the member has a Raft vote; with etcd, it reaches etcd and could lead
 	Part        string    `json:"part,omitempty"` // only with etcd: PartReady, PartWithout or PartAway
 	Leader      bool      `json:"leader"`
@@ -40,8 +40,7 @@ type Member struct {
 	// reach SCOM or a destination, lacks a file or a secret, or has a different SCOM password from
 	// the leader's.
 	NotReady string `json:"notReady,omitempty"`
-	// SafeToStop is true if delivery would continue without the member. It is nil from releases up
-	// to 854f264.
+	// SafeToStop is true if delivery would continue without the member.
 	SafeToStop *bool  `json:"safeToStop,omitempty"`
 	WhyUnsafe  string `json:"whyUnsafe,omitempty"` // the reason, if SafeToStop is false
 	// Unreached lists the members that this member cannot reach, separated by spaces. It is not a

@@ -5,7 +5,7 @@ import "testing"
 func TestAMemberIsFoundByItsNameOrHost(t *testing.T) {
 	members := []Member{
 		{Node: "primary", Host: "scomc1.contoso.com"},
-		{Node: "secondary", URL: "http://scomc2.contoso.com:8085"}, // from an earlier release
+		{Node: "secondary", Host: "scomc2.contoso.com"},
 		{Node: "witness", Host: "scomc1.fabrikam.com"},
 		{Node: "old", Host: "192.0.2.1"},
 	}

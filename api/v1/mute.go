@@ -115,6 +115,3 @@ type MuteOrder struct {
 	Seconds int64     `json:"seconds,omitempty"` // duration of the mute, counted from From
 	AtEnd   AtEnd     `json:"atEnd,omitempty"`
 }
-
-// IsExtended reports whether the request uses a field that nodes of release 0.6.0 do not support.
-func (o MuteOrder) IsExtended() bool { return o.Object != "" || o.AtEnd == AtEndMonitors }

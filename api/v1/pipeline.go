@@ -32,27 +32,23 @@ type Pipeline struct {
 	// OnHold counts the new alerts that wait out the destination's setting HoldSeconds, in case
 	// they close by themselves. They are not in Flow.Waiting.
 	OnHold int `json:"onHold,omitempty"`
-	// Retrying counts the alerts that the destination has rejected and that are still retried. It
-	// is 0 from releases up to 854f264.
+	// Retrying counts the alerts that the destination has rejected and that are still retried.
 	Retrying int `json:"retrying,omitempty"`
-	// LastAlert is like LastSent, but ignores the connector's own heartbeats and alarms. It is zero
-	// from releases up to 4abbe0e5.
+	// LastAlert is like LastSent, but ignores the connector's own heartbeats and alarms.
 	LastAlert time.Time `json:"lastAlert,omitzero"`
 	// Paced is set if changes wait because of the rate limit in the setting MaxRequestsPerMinute,
-	// except during the pipeline's first read of SCOM. It is false from releases up to 4abbe0e5.
+	// except during the pipeline's first read of SCOM.
 	Paced bool `json:"paced,omitempty"`
-	// Finding is the headline of a fault that affects the pipeline. It is empty from releases up to
-	// 4abbe0e5.
+	// Finding is the headline of a fault that affects the pipeline.
 	Finding string `json:"finding,omitempty"`
 	// RereadSeconds is the interval at which SCOM's maintenance modes or group memberships are read
 	// again, for the alerts whose delivery depends on them. It is 0 if there are no such alerts.
 	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
 	// Open counts the alerts that were sent or parked, and whose close has been neither sent nor
-	// parked. It is nil for a pipeline of events, on a node without settings, and from releases up
-	// to 0.5.0.
+	// parked. It is nil for a pipeline of events, and on a node without settings.
 	Open *int `json:"open,omitempty"`
 	// Skipped counts the open alerts that were not sent because they predate the pipeline, and the
-	// setting FirstStart is "now". It is 0 from releases up to 0.5.0.
+	// setting FirstStart is "now".
 	Skipped int `json:"skipped,omitempty"`
 }
 
@@ -85,13 +81,4 @@ type Flow struct {
 type Step struct {
 	Count     uint64  `json:"count"`
 	PerMinute float64 `json:"perMinute"` // over the last minute
-}
-
-// LastDelivery returns when an alert was last delivered. A leader of an older release does not
-// report LastAlert, so LastSent is used instead.
-func (p Pipeline) LastDelivery() time.Time {
-	if p.LastAlert.IsZero() && p.Flow.Accepted.Count > 0 {
-		return p.LastSent
-	}
-	return p.LastAlert
 }

@@ -16,8 +16,7 @@ const (
 // TryOrder is the body of POST /api/v1/try, which retries failing servers at once.
 type TryOrder struct {
 	What string `json:"what"` // TryLAM or TrySCOM
-	// Destination limits TryLAM to the named destination. Leaders of releases up to 854f264 retry
-	// all destinations.
+	// Destination limits TryLAM to the named destination.
 	Destination string `json:"destination,omitempty"`
 	// Unlocked confirms that the account that SCOM rejects has been unlocked, or its password
 	// corrected in the directory. Without it a rejected logon is not retried, because too many

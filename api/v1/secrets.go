@@ -12,7 +12,7 @@ type MemberKey struct {
 	Node      string `json:"node"`
 	PublicKey string `json:"publicKey,omitempty"` // a key of the encryption tool age, which begins with "age1"
 	Fault     string `json:"fault,omitempty"`     // why the member has no usable key
-	// Why the key is unknown: the member is unreachable, or runs an older release.
+	// Why the key is unknown: the member is unreachable.
 	Unanswered string `json:"unanswered,omitempty"`
 	// Replaced is set if the key is outdated: another member had the same key, and has replaced it
 	// with a new one.

@@ -94,8 +94,7 @@ type ConfigState struct {
 	// DiffersFromFile is set if this node's settings file holds an older version, or an edit that
 	// is not in use.
 	DiffersFromFile bool `json:"differsFromFile"`
-	// FileEdited is true if that file holds an edit that is not in use. It is nil from releases up
-	// to 8674215.
+	// FileEdited is true if that file holds an edit that is not in use.
 	FileEdited *bool             `json:"fileEdited,omitempty"`
 	Versions   []SettingsVersion `json:"versions"` // the versions that the cluster keeps, newest first
 }

@@ -30,7 +30,7 @@ type Status struct {
 	Pipelines []Pipeline `json:"pipelines"`
 	SCOM      []Console  `json:"scom"`
 	LAMs      []LAM      `json:"lams"` // the servers of all destinations
-	// Destinations are in the order of the settings. The field is nil from releases up to 854f264.
+	// Destinations are in the order of the settings.
 	Destinations []Destination `json:"destinations"`
 	// SyncBacks has the leader's report for each destination whose alert states are copied back to
 	// SCOM (the setting SyncBack).
@@ -48,8 +48,7 @@ type Status struct {
 	// HeldBack is a sample of the alerts that are filtered out, by destination and then newest
 	// first. Pipeline.Filter has the counts.
 	HeldBack []HeldAlert `json:"heldBack"`
-	// Mutes lists the mutes that have not ended, and the weekly windows. It is nil from releases up
-	// to 0.5.0.
+	// Mutes lists the mutes that have not ended, and the weekly windows.
 	Mutes []Mute `json:"mutes"`
 	// Refused counts the close requests that SCOM has rejected permanently, and lists the newest
 	// 20.

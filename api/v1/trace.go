@@ -35,7 +35,7 @@ type TraceQuery struct {
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
 	What string    `json:"what,omitempty"` // one of Traces; empty means any outcome
-	// Open limits the result to open alerts, without SCOM's events. Releases up to 0.5.0 ignore it.
+	// Open limits the result to open alerts, without SCOM's events.
 	Open bool `json:"open,omitempty"`
 	// AllDestinations also returns the other destinations' results for each alert that matches
 	// What.

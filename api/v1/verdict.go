@@ -26,8 +26,7 @@ type Verdict struct {
 	Do    string    `json:"do"`   // the action for the operator; empty if none is needed
 	Since time.Time `json:"since,omitzero"`
 	// Headline is the state in a few words. Explanation is Text without the level and the time.
-	// Cause is the anchor of the matching entry on the Help page. All three are empty from releases
-	// up to 8674215.
+	// Cause is the anchor of the matching entry on the Help page.
 	Headline    string `json:"headline,omitempty"`
 	Explanation string `json:"explanation,omitempty"`
 	Cause       string `json:"cause,omitempty"`

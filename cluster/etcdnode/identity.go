@@ -21,7 +21,7 @@ import (
 
 // identity is the content of the node's identity file: its name, and the newest positions that it
 // has seen in etcd. With these the node notices that etcd has lost its data or reverted to an older
-// state. The JSON names must not change. Older releases ignore unknown fields.
+// state. The JSON names must not change.
 type identity struct {
 	NodeID      string      `json:"NodeID"`
 	Incarnation string      `json:"Incarnation"` // random; created with the folder

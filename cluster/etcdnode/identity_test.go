@@ -8,7 +8,7 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// An upgraded node is the one that it was, and an older program that comes back reads what it has written.
+// An upgraded node is the one that it was.
 func TestTheIdentityOfAReleasedVersionIsReadAndWrittenAsItWas(t *testing.T) {
 	const released = `{"NodeID":"primary","Incarnation":"0f1e2d3c4b5a69788796a5b4c3d2e1f0","Start":7,"Clean":true,` +
 		`"ClusterID":"00112233445566778899aabbccddeeff","Revision":4711,"Token":{"Epoch":{"Number":2,"Node":"secondary"},"Term":4520}}`

@@ -105,10 +105,22 @@ func (m *memberSet) watch(ctx context.Context, p *peer.Contact) {
 	p.Watch(ctx, m.port, func() bool {
 		return retry.Sleep(ctx, peer.StatusInterval)
 	}, func(g peer.Greeting, rejected bool) {
-		if !rejected {
+		isOlderMember := g.IsTooOld() && g.ClusterID == m.identityFile.current().ClusterID
+		if !rejected || isOlderMember {
 			m.recordGreeting(p, g)
 		}
 	})
+}
+
+// olderMemberMayLead reports whether a member that is refused as too old runs and reaches etcd.
+// Refusing its connections does not keep it from leading, so this node stays out of its cluster.
+func (m *memberSet) olderMemberMayLead() bool {
+	for _, p := range m.others {
+		if status := p.Status(); status.Unreachable.Cause == cluster.LinkRelease && status.Ready {
+			return true
+		}
+	}
+	return false
 }
 
 // call sends one request to a member.
@@ -130,30 +142,19 @@ func (m *memberSet) call(ctx context.Context, nodeID string, r peer.Request) (pe
 	})
 }
 
-// checkAllSupport rejects an op that a member does not support, because that member would have to
-// stop. It uses the releases recorded in the identity file, so it also covers members that are
-// down. A member that was never seen passes.
-func (m *memberSet) checkAllSupport(op state.Op) error {
-	for id := range m.others {
-		if err := m.checkSupports(id, op); err != nil {
-			return err
+// checkAllSupport rejects a kind of op that a member does not support, because that member would
+// have to stop. It uses the releases recorded in the identity file, so it also covers members that
+// are down. A member that was never seen passes, and so does a removed one.
+func (m *memberSet) checkAllSupport(kind byte) error {
+	for id, p := range m.others {
+		s, seen := m.identityFile.current().LastSeen[id]
+		if !seen || state.CanApply(s.MaxKind, kind) || m.cfg.Machines.RetirementOf(p.Member) == cluster.Removed {
+			continue
 		}
+		return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first",
+			cluster.ErrOldMember, id, s.Version)
 	}
 	return nil
-}
-
-// checkSupports is checkAllSupport for one member. It ignores a removed member, which will not
-// return.
-func (m *memberSet) checkSupports(nodeID string, op state.Op) error {
-	s, seen := m.identityFile.current().LastSeen[nodeID]
-	if !seen || s.MaxKind >= state.KindOf(op) {
-		return nil
-	}
-	if member, _ := cluster.FindMember(m.cfg.Members, nodeID); m.cfg.Machines.RetirementOf(member) == cluster.Removed {
-		return nil
-	}
-	return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first",
-		cluster.ErrOldMember, nodeID, s.Version)
 }
 
 // highestToken returns the greatest token that any other member has seen.

@@ -1,14 +1,12 @@
 package etcdnode
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/test/etcdrig"
@@ -63,52 +61,5 @@ func TestTheLeadersCopyHasAllStepsOfALongWrite(t *testing.T) {
 		if left := len(n.View().State.Mutes()); left > 0 {
 			t.Errorf("the leader's copy keeps %d mutes that etcd has deleted", left)
 		}
-	})
-}
-
-func TestWithAnOldMemberAMuteCanEndButNotBegin(t *testing.T) {
-	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
-		n, now := c.Node("primary").(*Node), time.Now()
-		must(t, n, state.SetMute{Mute: state.Mute{ID: "a", Until: now.Add(time.Hour)}})
-		c.Crash("secondary")
-		synctest.Wait() // no true greeting is on its way
-		p := n.members.others["secondary"]
-		g := p.Status().Greeting
-		g.MaxKind = state.KindOf(state.Downgrade{})
-		g.Version = "0.5.0"
-		n.members.recordGreeting(p, g)
-
-		_, err := n.Propose(t.Context(), state.SetMute{Mute: state.Mute{ID: "b", Until: now.Add(time.Hour)}})
-		if !errors.Is(err, cluster.ErrOldMember) || !strings.Contains(err.Error(), "secondary runs 0.5.0") {
-			t.Errorf("got %v, want a refusal that names the member", err)
-		}
-		must(t, n, state.SetMute{Mute: state.Mute{ID: "a", Until: now}})
-		must(t, n, state.SetMute{ForgetBefore: now.Add(time.Second)})
-		if got := n.View().State.Mutes(); len(got) > 0 {
-			t.Errorf("got %+v, want no mute", got)
-		}
-	})
-}
-
-func TestAMemberOfTheSixthReleasePreventsOnlyAnExtendedMute(t *testing.T) {
-	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
-		n := c.Node("primary").(*Node)
-		until := time.Now().UTC().Add(time.Hour)
-		earlier := state.Mute{ID: "earlier", Until: until, Object: "Sales"}
-		must(t, n, state.SetMute{Mute: earlier})
-
-		synctest.Wait() // no true greeting is on its way
-		member := n.members.others["secondary"]
-		greeting := member.Status().Greeting
-		greeting.MaxKind = state.KindOf(state.SetMute{})
-		n.members.recordGreeting(member, greeting)
-
-		_, err := n.Propose(t.Context(), state.SetMute{Mute: state.Mute{ID: "extended", Until: until, Object: "Sales"}})
-		if !errors.Is(err, cluster.ErrOldMember) {
-			t.Errorf("got %v, want %v", err, cluster.ErrOldMember)
-		}
-		must(t, n, state.SetMute{Mute: state.Mute{ID: "plain", Until: until, Host: "sql07"}})
-		earlier.Until = until.Add(-time.Hour)
-		must(t, n, state.SetMute{Mute: earlier})
 	})
 }

@@ -2,50 +2,75 @@ package etcdnode
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
+	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
 )
 
-// A command that a member does not know would end it, whether it is running or away, and the caller
-// has to learn that this is the reason.
-func TestNewCommandsWaitForOldMembers(t *testing.T) {
+func TestANodeDoesNotCampaignBesideAMemberThatIsTooOld(t *testing.T) {
+	for name, reachesEtcd := range map[string]bool{"it reaches etcd": true, "it cannot lead": false} {
+		t.Run(name, func(t *testing.T) {
+			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+				n := c.Node("secondary").(*Node)
+				g := clustertest.GreetingOf(t, r.net, clustertest.Pair[0])
+				g.Ready = reachesEtcd
+				c.Crash("primary")
+				old := clustertest.RunOldMember(t, r.net, clustertest.Pair[0], g)
+				time.Sleep(time.Minute)
+
+				const advice = "install release " + peer.PreviousRelease + " on primary first"
+				if v := n.View(); v.Leading == reachesEtcd || !strings.Contains(v.Alarm, advice) {
+					t.Errorf("leading: %t, with the alarm %q", v.Leading, v.Alarm)
+				}
+				_, _, err := old.Call(t.Context(), peer.KindCall, clustertest.Pair[1])
+				if err == nil || !strings.Contains(err.Error(), advice) {
+					t.Errorf("the old member's call: got %v, want %q", err, advice)
+				}
+
+				old.Close()
+				c.AwaitLeader(2 * time.Second)
+			})
+		})
+	}
+}
+
+// A command that a member does not know would end it, whether it is running or away.
+func TestANewKindOfCommandWaitsForEveryMember(t *testing.T) {
 	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
-		op := state.SetMaintenance{Node: "secondary", On: true, At: time.Now()}
-		seenAsOld := func(by, of string) {
-			synctest.Wait() // no true greeting is on its way
-			n := c.Node(by).(*Node)
-			p := n.members.others[of]
-			g := p.Status().Greeting
-			g.MaxKind, g.Version = state.KindOf(op)-1, "0.9"
-			n.members.recordGreeting(p, g)
-		}
 		refused := func(when string) {
 			t.Helper()
-			if _, err := c.Node("primary").Propose(t.Context(), op); !errors.Is(err, cluster.ErrOldMember) {
-				t.Errorf("%s: got %v, want cluster.ErrOldMember", when, err)
+			err := c.Node("primary").(*Node).members.checkAllSupport(state.MaxKind + 1)
+			if !errors.Is(err, cluster.ErrOldMember) || !strings.Contains(err.Error(), "secondary runs test") {
+				t.Errorf("%s: got %v, want a refusal that names the member", when, err)
 			}
 		}
-		old := func() { seenAsOld("primary", "secondary") }
-		old()
-		refused("while it is there")
-		seenAsOld("secondary", "primary")
-		if _, err := c.Node("secondary").Propose(t.Context(), op); !errors.Is(err, cluster.ErrOldMember) {
-			t.Errorf("to a leader that is the old one: got %v, want cluster.ErrOldMember", err)
-		}
+		refused("while it runs")
+
 		c.Crash("secondary")
-		old()
-		refused("while it is away")
 		c.Crash("primary")
 		c.Start("primary")
 		c.AwaitLeader(time.Minute)
-		refused("to a process that has never heard from it")
-		c.Start("secondary")
-		c.AwaitVoters(2, time.Minute)
-		must(t, c.Node("primary"), op)
+		refused("in a process that has never heard from it")
+	})
+}
+
+// After all nodes were stopped and upgraded together, the stored greetings are those of any release.
+func TestAMemberThatWasLastSeenWithAnOldReleaseBlocksNoCommand(t *testing.T) {
+	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
+		n := c.Node("primary").(*Node)
+		c.Crash("secondary")
+		synctest.Wait() // no true greeting is on its way
+		member := n.members.others["secondary"]
+		g := member.Status().Greeting
+		g.MaxKind = 1
+		n.members.recordGreeting(member, g)
+
+		must(t, n, state.SetMute{Mute: state.Mute{ID: "a", Until: time.Now().Add(time.Hour), Object: "Sales"}})
 	})
 }

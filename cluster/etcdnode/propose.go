@@ -1,7 +1,6 @@
 package etcdnode
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,22 +17,14 @@ const txnRetryDelay = 20 * time.Millisecond
 
 // Propose commits op, from any node; see cluster.Coordinator.
 func (n *Node) Propose(ctx context.Context, op state.Op) (state.Result, error) {
-	leader, _ := n.terms.Backend.Leader() // a leader of an older release could not even decode op
-	if err := cmp.Or(n.follower.checkReadableByAll(op), n.members.checkSupports(leader, op)); err != nil {
+	// Checked here too, because a leader of the previous release could not even decode op.
+	if err := n.members.checkAllSupport(state.KindOf(op)); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
 	if a, ok := op.(state.Accept); ok {
 		return n.accept(ctx, a)
 	}
 	return n.terms.Propose(ctx, op)
-}
-
-// checkReadableByAll rejects an op that would write data that a member cannot read.
-func (f *follower) checkReadableByAll(op state.Op) error {
-	if f.replica.state.OnlyEndsMutes(op) {
-		return nil
-	}
-	return f.members.checkAllSupport(op)
 }
 
 // Transfer hands leadership to the named node, from any node; see cluster.Coordinator.
@@ -127,7 +118,7 @@ func (r *replica) awaitRevision(ctx context.Context, rev int64) {
 // propose commits op under this term's token. A split op ends at the first piece that is rejected.
 // The earlier pieces stay committed, and change nothing if the caller repeats them.
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
-	if err := t.follower.checkReadableByAll(op); err != nil {
+	if err := t.follower.members.checkAllSupport(state.KindOf(op)); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
 	// Some pieces may name only entries that are already gone. ErrNotFound is reported only if no

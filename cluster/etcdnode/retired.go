@@ -14,19 +14,14 @@ import (
 // copy later becomes leader in the real etcd.
 func (n *Node) Remove(_ context.Context, nodeID string) error {
 	leader, ok := n.follower.leader()
-	status := n.members.others[leader].Status()
-	// Only the leader writes the key of a retired machine.
-	leaderCanRetire := leader == n.cfg.NodeID
-	if !leaderCanRetire {
-		leaderCanRetire = status.IsReachable() && status.Machine != ""
-	}
 	switch {
 	case !ok:
 		return cluster.ErrNoLeader
 	case leader == nodeID:
 		return fmt.Errorf("%s is the leader", nodeID)
-	case !leaderCanRetire:
-		return fmt.Errorf("%s, the leader, runs an older version or is unreachable", leader)
+	case leader != n.cfg.NodeID && !n.members.others[leader].Status().IsReachable():
+		// Only the leader writes the key of a retired machine.
+		return fmt.Errorf("%s, the leader, is unreachable", leader)
 	}
 	if err := n.cfg.Machines.CheckRemoval(n.members.others[nodeID].Status()); err != nil {
 		return err

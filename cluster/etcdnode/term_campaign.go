@@ -94,6 +94,8 @@ func (n *Node) campaignDelay() (wait time.Duration, changed <-chan struct{}) {
 	vacantFor := time.Since(control.vacancy.since)
 	handover := decodeValue[handoverValue](control.handover)
 	switch {
+	case n.members.olderMemberMayLead():
+		return pollInterval, control.changed
 	case control.vacancy.resigned && handover.To == n.cfg.NodeID:
 		return 0, control.changed
 	case control.vacancy.resigned && handover.To != "" && vacantFor < successorTimeout:

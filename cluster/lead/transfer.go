@@ -187,8 +187,7 @@ func (s *Server) Transfer(ctx context.Context, nodeID string, why cluster.Reason
 }
 
 // requestTransfer makes the leader hand over, whether that is this node or another. It returns the
-// number of the ended term, or 0 if the leader is an older release. It returns cluster.ErrTermOver
-// if it found no term to end.
+// number of the ended term, or cluster.ErrTermOver if it found no term to end.
 func (s *Server) requestTransfer(ctx context.Context, nodeID string, why cluster.Reason) (endedTerm uint64, err error) {
 	if term := s.current.Load(); term != nil {
 		return term.Token.Term, s.requestHandover(ctx, term, nodeID, why)
@@ -248,7 +247,7 @@ func (s *Server) requestHandover(ctx context.Context, term *activeTerm, nodeID s
 
 // AwaitTerm waits until a term of nodeID that is later than before is committed on this node. If
 // another node begins a term after endedTerm, then nodeID was lost before it could lead, and
-// AwaitTerm fails. An endedTerm of 0 disables that check.
+// AwaitTerm fails.
 func (s *Server) AwaitTerm(ctx context.Context, nodeID string, before state.Token, endedTerm uint64) error {
 	for {
 		token := s.State.Token()
@@ -256,7 +255,7 @@ func (s *Server) AwaitTerm(ctx context.Context, nodeID string, before state.Toke
 		if token.Compare(before) > 0 && s.IsLeader(nodeID) {
 			return nil
 		}
-		if endedTerm != 0 && token.Term > endedTerm && leader != nodeID {
+		if token.Term > endedTerm && leader != nodeID {
 			return fmt.Errorf("%s did not become leader, and %s is the leader now: check the log of %s", nodeID, leader, nodeID)
 		}
 		if !retry.Sleep(ctx, retryInterval/4) {

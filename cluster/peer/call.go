@@ -37,8 +37,7 @@ type Response struct {
 	Version   uint64   `json:"Version"` // for OpPropose: see state.Result
 	ID        string   `json:"ID"`      // for OpPropose: see state.Result
 	Body      []byte   `json:"Body"`    // for OpRequest
-	// Term is the term that a transfer has ended, or 0 from an older release. With etcd,
-	// ResignedRevision is used instead.
+	// Term is the term that a transfer has ended. With etcd, ResignedRevision is used instead.
 	Term             uint64 `json:"Term,omitempty"`
 	ResignedRevision int64  `json:"Resigned,omitempty"`
 }

@@ -16,9 +16,7 @@ import (
 	"scomconnector/cluster/datadir"
 )
 
-// MachineFile is the file in DataDir that holds the machine's ID and the retired machines. It is a
-// separate file because an older release drops unknown fields from the other files. The list thus
-// survives a downgrade, and applies again after the next upgrade.
+// MachineFile is the file in DataDir that holds the machine's ID and the retired machines.
 const MachineFile = "machine.json"
 
 // saveTimeout limits a write of the file, so that a hung disk cannot keep the process from exiting.
@@ -183,7 +181,7 @@ func (ms *Machines) CheckRemoval(status MemberStatus) error {
 	last, seen := ms.LastSeen(status.NodeID)
 	machineIsUnknown := !seen || last.ID != status.Machine
 	if status.IsReachable() && machineIsUnknown {
-		return fmt.Errorf("%s runs an older version, or has not joined yet: stop it first", status.NodeID)
+		return fmt.Errorf("%s has not joined yet: stop it first", status.NodeID)
 	}
 	return nil
 }

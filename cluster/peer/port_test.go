@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/state"
 	"scomconnector/test/pipenet"
 )
 
@@ -17,7 +18,7 @@ func openPort(t *testing.T, network *pipenet.Net, id string, take func(net.Conn)
 	if err != nil {
 		t.Fatal(err)
 	}
-	own := Greeting{NodeID: id, Process: rand.Text()}
+	own := Greeting{NodeID: id, Process: rand.Text(), MaxKind: state.MaxKind}
 	p := &Port{
 		Listener: ln, Dial: network.Dialer(id), LocalGreeting: func() Greeting { return own },
 		CheckCaller: func(byte, Greeting) string { return "" }, Handle: func(_ byte, _ Greeting, c net.Conn) { take(c) },

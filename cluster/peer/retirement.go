@@ -36,9 +36,8 @@ func (m Machine) RecentlyRetired() bool { return time.Since(m.RetiredAt) < maxAn
 //   - It reaches no member that it trusts. Without etcd, a machine that boots together with its
 //     former partner trusts no member.
 //   - Its ID is shared with a clone.
-//   - Its ID is unknown: it runs 0.4.0 or older, no remaining Primary or Secondary has seen it
-//     since the upgrade, the others were restored from before they saw it, or it starts without
-//     its machine.json and so gets a new ID.
+//   - Its ID is unknown: no remaining Primary or Secondary has seen it, the others were restored
+//     from before they saw it, or it starts without its machine.json and so gets a new ID.
 //   - All members have lost their DataDir, since backups lack the list.
 //   - It boots from a snapshot of a single node, which has no cluster port.
 //   - The nodes of a split pair remove each other and restart.

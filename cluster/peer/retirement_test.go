@@ -143,7 +143,7 @@ func TestOnlyAMachineThatHasJoinedElsewhereReplacesAnother(t *testing.T) {
 		"seen by a witness": {"witness", func(*cluster.Member, *Greeting) {}, false},
 		"same address":      {"secondary", func(m *cluster.Member, _ *Greeting) { m.ClusterAddress = "old:8086" }, false},
 		"same machine":      {"secondary", func(_ *cluster.Member, g *Greeting) { g.Machine = "old" }, false},
-		"older release":     {"secondary", func(_ *cluster.Member, g *Greeting) { g.Machine = "" }, false},
+		"no machine":        {"secondary", func(_ *cluster.Member, g *Greeting) { g.Machine = "" }, false},
 		"empty":             {"secondary", func(_ *cluster.Member, g *Greeting) { g.Empty = true }, false},
 		"not ready":         {"secondary", func(_ *cluster.Member, g *Greeting) { g.Ready = false }, false},
 		"another cluster":   {"secondary", func(_ *cluster.Member, g *Greeting) { g.ClusterID = "another" }, false},

@@ -89,11 +89,28 @@ func describeInvalidDates(cert *x509.Certificate) string {
 	return "expired on " + cert.NotAfter.UTC().Format(layout)
 }
 
+// tooOldError is a handshake with a member that runs a release before PreviousRelease.
+type tooOldError struct{ cluster.Unreachable }
+
+func (e *tooOldError) Error() string { return e.Text }
+
+func explainTooOld(theirs Greeting) cluster.Unreachable {
+	return cluster.Unreachable{
+		Cause: cluster.LinkRelease,
+		Text:  fmt.Sprintf("%s runs %s, a release that is too old for an upgrade node by node", theirs.NodeID, theirs.Version),
+		Remedy: fmt.Sprintf("install release %s on %s first, or stop all nodes and upgrade them together",
+			PreviousRelease, theirs.NodeID),
+	}
+}
+
 // ExplainUnreachable converts an error of Port.Call to a cause and a remedy. It returns the zero
 // value for nil.
 func ExplainUnreachable(to cluster.Member, err error) cluster.Unreachable {
 	if err == nil {
 		return cluster.Unreachable{}
+	}
+	if e, ok := errors.AsType[*tooOldError](err); ok {
+		return e.Unreachable
 	}
 	if local, ok := errors.AsType[*localCertificateError](err); ok {
 		return explainInvalidDates("this node", local.cert)
@@ -165,12 +182,12 @@ func explainInvalidDates(owner string, cert *x509.Certificate) cluster.Unreachab
 	}
 }
 
-// AppendAlarm adds a sentence to the sorted alarms if a certificate or a retirement keeps this node
-// from connecting to the member. Unlike a network outage, those faults do not end by themselves.
-// Duplicates are dropped, so that this node's own certificate is named only once.
+// AppendAlarm adds a sentence to the sorted alarms if a certificate, a retirement or an old release
+// keeps this node from connecting to the member. Unlike a network outage, those faults do not end
+// by themselves. Duplicates are dropped, so that this node's own certificate is named only once.
 func (c *Contact) AppendAlarm(alarms []string) []string {
 	why := c.Status().Unreachable
-	if why.Cause != cluster.LinkCertificate && why.Cause != cluster.LinkRetired {
+	if why.Cause != cluster.LinkCertificate && why.Cause != cluster.LinkRetired && why.Cause != cluster.LinkRelease {
 		return alarms
 	}
 	alarms = append(alarms, "Nodes cannot connect, because "+why.Text+": "+why.Remedy)

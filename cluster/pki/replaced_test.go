@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/pki"
+	"scomconnector/cluster/state"
 	"scomconnector/test/pipenet"
 )
 
@@ -55,10 +56,12 @@ func TestConnectionsEndOnceNobodyVouchesForTheOtherSide(t *testing.T) {
 					}
 					q := &peer.Port{
 						Listener: ln, Dial: network.Dialer(m.NodeID),
-						TLS:           peer.FileTLS(p.file(m.NodeID, pki.NodeCertFile), p.file(m.NodeID, pki.NodeKeyFile), p.file(m.NodeID, pki.AuthorityCertFile)),
-						LocalGreeting: func() peer.Greeting { return peer.Greeting{Protocol: peer.ProtocolVersion, NodeID: m.NodeID} },
-						CheckCaller:   func(byte, peer.Greeting) string { return "" },
-						Handle:        func(_ byte, _ peer.Greeting, conn net.Conn) { taken <- conn },
+						TLS: peer.FileTLS(p.file(m.NodeID, pki.NodeCertFile), p.file(m.NodeID, pki.NodeKeyFile), p.file(m.NodeID, pki.AuthorityCertFile)),
+						LocalGreeting: func() peer.Greeting {
+							return peer.Greeting{Protocol: peer.ProtocolVersion, NodeID: m.NodeID, MaxKind: state.MaxKind}
+						},
+						CheckCaller: func(byte, peer.Greeting) string { return "" },
+						Handle:      func(_ byte, _ peer.Greeting, conn net.Conn) { taken <- conn },
 					}
 					q.UseMachines(peer.NewMachines(m.NodeID), m.NodeID, nil)
 					q.Serve(t.Context())

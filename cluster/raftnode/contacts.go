@@ -138,7 +138,7 @@ const settingsRemedy = "set the same in node.json of each node, and restart thos
 
 // updateSettingsAlarm raises or clears the alarm about settings that must be equal on all nodes,
 // since one node.json is easily forgotten. The alarm stays while the member is unreachable, which
-// is when the difference matters. Older releases do not report these settings.
+// is when the difference matters.
 func (c *contacts) updateSettingsAlarm(g greeting) {
 	var differences []string
 	if c.pair != nil && g.PairTakeover != "" && g.PairTakeover != c.cfg.PairTakeover {
@@ -146,7 +146,7 @@ func (c *contacts) updateSettingsAlarm(g greeting) {
 			fmt.Sprintf("PairTakeover is %s here and %s on %s, so both could become leader if they lose contact",
 				c.cfg.PairTakeover, g.PairTakeover, g.NodeID))
 	}
-	if g.Timing != "" && g.Timing != c.cfg.Timing {
+	if g.Timing != c.cfg.Timing {
 		differences = append(differences,
 			fmt.Sprintf("Timing is %s here and %s on %s, so one may be elected before the other has stepped down",
 				c.cfg.Timing, g.Timing, g.NodeID))
@@ -208,46 +208,23 @@ func (c *contacts) unreachableMembers() (ids []string) {
 	return ids
 }
 
-// checkMembersSupport rejects a command that a member's release cannot apply, because that member
-// would have to stop. It accepts a command that only ends mutes, and mustSupport says which members
-// count. For a member that has not responded since this process started, it uses the stored last
-// greeting.
-func (c *contacts) checkMembersSupport(op state.Op) error {
-	if c.state.OnlyEndsMutes(op) {
-		return nil
-	}
+// checkMembersSupport rejects a kind of command that a member in Raft's configuration cannot apply,
+// because that member would have to stop. For a member that has not responded since this process
+// started, it uses the stored last greeting.
+func (c *contacts) checkMembersSupport(kind byte) error {
 	lastSeen := c.identity().LastSeen
 	for _, p := range c.peers {
-		peerStatus := p.Status()
-		stored := lastSeen[p.NodeID]
-		maxKind := peerStatus.MaxKind
-		version := peerStatus.Version
-		if peerStatus.Protocol == 0 {
-			maxKind = stored.MaxKind
-			version = stored.Version
+		seen := lastSeen[p.NodeID]
+		if peerStatus := p.Status(); peerStatus.Protocol != 0 {
+			seen = seen.Updated(peerStatus.Greeting)
 		}
-		tooOld := maxKind != 0 && maxKind < state.KindOf(op)
-		if tooOld && c.mustSupport(p, op) {
+		mustStop := seen.MaxKind != 0 && !state.CanApply(seen.MaxKind, kind)
+		if mustStop && suffrage(c.raft.servers(), p.NodeID) != "none" {
 			return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first",
-				cluster.ErrOldMember, p.NodeID, version)
+				cluster.ErrOldMember, p.NodeID, seen.Version)
 		}
 	}
 	return nil
-}
-
-// mustSupport reports whether op may be committed only if the member supports it. That holds for
-// every member in Raft's configuration. After a takeover the other members are not in it, but will
-// return. A password mark or a mute is not urgent, and would keep an older release from rejoining,
-// so these two also need the support of every member that was not removed.
-func (c *contacts) mustSupport(p *remote, op state.Op) bool {
-	if suffrage(c.raft.servers(), p.NodeID) != "none" {
-		return true
-	}
-	switch op.(type) {
-	case state.PasswordMark, state.SetMute:
-		return c.cfg.Machines.RetirementOf(p.Member) != cluster.Removed
-	}
-	return false
 }
 
 // higherEpoch returns a member of this cluster that has committed the start of a higher epoch.

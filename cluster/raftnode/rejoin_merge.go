@@ -93,17 +93,17 @@ func (s *supervisor) sendUnreplicated(
 		if err != nil {
 			return fmt.Errorf("send what only this node has: %w", err)
 		}
-		r := request{Command: data}
+		r := request{Op: opAdopt, Command: data}
 		if pipeline := state.PipelineOf(op); pipeline != "" {
 			r.Names = s.cfg.OtherPipelineNames(local.ConfigHistory(), pipeline)
 		}
 
 		for {
-			err := s.sendMergePart(ctx, r, op)
+			err := s.sendMergePart(ctx, r)
 			if err == nil {
 				break
 			}
-			if mute, ok := op.(state.SetMute); ok && rejectsMutes(err) {
+			if mute, ok := op.(state.SetMute); ok && errors.Is(err, cluster.ErrWitnessSettings) {
 				s.log.Warn("a mute was not passed to the leader: set it again if it is missing", "mute", mute.ID, "reason", err)
 				break
 			}
@@ -125,12 +125,6 @@ func (s *supervisor) sendUnreplicated(
 		}
 	}
 	return nil
-}
-
-// rejectsMutes reports whether err means that the winner will never accept a mute from this node.
-// The node must rejoin anyway.
-func rejectsMutes(err error) bool {
-	return errors.Is(err, cluster.ErrWitnessSettings) || errors.Is(err, cluster.ErrOldMember)
 }
 
 // transientRemedy is the advice for a situation that ends by itself.
@@ -156,33 +150,16 @@ var errWinnerGone = errors.New("the node of the higher epoch is unreachable")
 // errWinnerHasNoLeader means that no member of a higher epoch could commit a part of the merge.
 var errWinnerHasNoLeader = errors.New("the higher epoch has no leader at the moment")
 
-// sendMergePart offers op to each member of a higher epoch, one of which leads, and to an older
-// copy that leads. A release without opAdopt would commit op as it is, without reducing it to the
-// data that it lacks, so it is sent no alerts.
-func (s *supervisor) sendMergePart(ctx context.Context, r request, op state.Op) error {
-	_, carriesAlerts := op.(state.Commit)
+// sendMergePart offers r to each member of a higher epoch, one of which leads, and to an older copy
+// that leads.
+func (s *supervisor) sendMergePart(ctx context.Context, r request) error {
 	lastErr := errWinnerHasNoLeader
 	localEpoch := s.identity().Epoch
 	older, _ := s.others.olderLeader()
 	for _, p := range s.peers {
 		theirs := p.Status()
-		if p.NodeID == older.NodeID {
-			theirs.Greeting = older
-		} else if !theirs.IsFresh() || theirs.Epoch.Compare(localEpoch) <= 0 {
-			continue
-		}
-
-		_, isMute := op.(state.SetMute)
-		switch {
-		case isMute && theirs.MaxKind < state.KindOf(op):
-			return fmt.Errorf("%w: %s runs %s", cluster.ErrOldMember, p.NodeID, theirs.Version)
-		case theirs.SupportsAdopt:
-			r.Op = opAdopt
-		case !carriesAlerts:
-			r.Op = opPropose
-		case theirs.Leader == p.NodeID:
-			return nil
-		default:
+		hasHigherEpoch := theirs.IsFresh() && theirs.Epoch.Compare(localEpoch) > 0
+		if !hasHigherEpoch && p.NodeID != older.NodeID {
 			continue
 		}
 
@@ -235,10 +212,5 @@ func (n *Node) adoptMute(ctx context.Context, t *term, op state.SetMute) (state.
 	if _, known := n.state.Mute(op.ID); !known && time.Since(op.From) > state.MuteRetention {
 		return state.Result{}, nil
 	}
-	res, err := t.propose(ctx, op)
-	if errors.Is(err, cluster.ErrOldMember) { // after an error the other node would retry for ever
-		n.log.Warn("a mute of a node that rejoins was left out: set it again if it is missing", "mute", op.ID, "reason", err)
-		return state.Result{}, nil
-	}
-	return res, err
+	return t.propose(ctx, op)
 }

@@ -81,15 +81,10 @@ func TestNodesWithOtherSettingsSaySo(t *testing.T) {
 	}
 }
 
-// A node of a release before does not say what it has.
-func TestSettingsThatAreNotSaidAreNotOtherOnes(t *testing.T) {
+func TestDifferentSettingsRaiseAnAlarmUntilTheyAreEqual(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := inMemory(t, pipenet.New(), "primary", two...)
 		says := greeting{NodeID: "secondary", Incarnation: "i", StartCount: 1, Process: "p", Serial: 1, Empty: true, MembersHash: n.membersHash}
-		n.others.recordGreeting(says)
-		if got := n.View().Alarm; got != "" {
-			t.Errorf("of a node that does not say: %q", got)
-		}
 		says.Serial, says.Timing, says.PairTakeover = 2, "relaxed", takeoverClaim
 		n.others.recordGreeting(says)
 		if got := n.View().Alarm; !strings.Contains(got, "Timing is lan here and relaxed on secondary") || !strings.Contains(got, "PairTakeover is availability here and claim on secondary") {

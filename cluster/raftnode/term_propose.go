@@ -25,7 +25,7 @@ const (
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
 	data, err := state.Encode(state.Command{Token: t.token, Op: op})
 	if err == nil {
-		err = t.others.checkMembersSupport(op)
+		err = t.others.checkMembersSupport(state.KindOf(op))
 	}
 	if err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)

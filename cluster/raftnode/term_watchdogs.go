@@ -96,7 +96,7 @@ func (c Config) leaseLimit() time.Duration {
 // leader is elected without this node.
 func (t *term) leaseShortfall(p *remote) time.Duration {
 	theirs := Config{Timing: p.Status().Timing, Members: t.cfg.Members}
-	if _, known := timings[theirs.Timing]; !known || t.pair != nil { // older releases do not report their Timing
+	if _, known := timings[theirs.Timing]; !known || t.pair != nil { // a member that has not responded has no Timing
 		return 0
 	}
 	return max(0, t.cfg.leaseLimit()-theirs.leaseLimit())

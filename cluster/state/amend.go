@@ -8,8 +8,7 @@ import (
 )
 
 // Amend exists because a Commit only moves times forward, and cannot record a severity. An amended
-// pipeline is stored in the third format (see doc.go), which releases without Amend reject, until a
-// Downgrade.
+// pipeline is stored in the third format (see doc.go).
 
 // Amend makes the changes to a pipeline that a Commit cannot make. It ignores alerts that are not
 // in the delivered map.
@@ -27,21 +26,9 @@ type Amend struct {
 // MaxAmendEntries limits the length of each list of an Amend, so that it fits into a command.
 const MaxAmendEntries = 1000
 
-// Downgrade removes all severities and password marks, so that releases without Amend can read a
-// state without mutes again. Times that were set back stay as they are.
+// Downgrade removes all severities and password marks. Nothing proposes it, but a stored log can
+// contain it.
 type Downgrade struct{}
-
-// NeedsDowngrade reports whether a Downgrade would change the state.
-func (s *State) NeedsDowngrade() bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for _, p := range s.pipelines {
-		if p.amended {
-			return true
-		}
-	}
-	return len(s.passwordMarks) > 0
-}
 
 // Severity returns the highest severity that was sent since the alert opened, if the pipeline
 // records severities.

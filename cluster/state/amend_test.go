@@ -38,8 +38,8 @@ func TestADowngradeLeavesTheBytesOfTheSecondFormat(t *testing.T) {
 	mustApply(t, s, 1, Amend{
 		Pipeline: "p", SetBack: early.LastModified, Replaced: []alert.Version{early}, Severities: []alert.SeverityUpdate{{ID: late.ID, Severity: alert.Error}},
 	})
-	if !s.NeedsDowngrade() || s.Format() != withAmendments {
-		t.Errorf("an amended state has the format %d", s.Format())
+	if s.Snapshot().version() != withAmendments {
+		t.Errorf("an amended state has the format %d", s.Snapshot().version())
 	}
 	mustApply(t, s, 1, Downgrade{})
 	pipe, shard := Part{Kind: PartPipeline, Pipeline: "p"}, shardOf(late.ID)

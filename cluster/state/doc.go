@@ -38,17 +38,15 @@
 //
 // The stored format has grown in steps. The third format (snapshot version 4) adds Amend, which
 // records severities, and moves times back after SCOM's clock was set back. The fourth (version 5)
-// adds PasswordMark and Mute. A Downgrade returns the state to the second format, once a SetMute
-// has removed the last mute. The fifth (version 6) adds a mute's Object and AtEndMonitors, and
-// lasts until a SetMute has removed the last mute that uses either.
+// adds PasswordMark and Mute. The fifth (version 6) adds a mute's Object and AtEndMonitors.
 //
 // A backend without snapshots stores the state in parts. Apply returns the parts that changed,
 // ExportPart and EncodeDelta encode them, and Install and InstallDelta load them. A new kind of
 // part needs a row in partCodecs.
 //
-// Every release reads the data of all earlier releases. An older release reads a newer one's data
-// until a new feature is used. A new feature therefore needs a new kind of command, or a field at
-// the end of a stored part that is omitted while it is zero. A snapshot is written in the oldest
-// format that can hold the state. testdata/frozen has samples from released versions, and limits.go
-// says which limits may change.
+// Every release reads the data of all earlier releases. During an upgrade, the previous release
+// must also read this one's data, until all members are upgraded. A new feature therefore needs a
+// new kind of command (see CanApply), or a field at the end of a stored part that is omitted while
+// it is zero. A snapshot is written in the oldest format that can hold the state. testdata/frozen
+// has samples from released versions, and limits.go says which limits may change.
 package state

@@ -41,13 +41,21 @@ const (
 	kindDowngrade          opKind = 25
 	kindPasswordMark       opKind = 26
 	kindSetMute            opKind = 27
-	kindSetExtendedMute    opKind = 28
+	kindSetExtendedMute    opKind = 28 // a SetMute whose mute IsExtended
 )
 
-// MaxKind is the highest kind of op that this release supports. A leader normally proposes no op
-// whose kind a member is known not to support (see KindOf), because a member must stop at an
-// unknown command.
-const MaxKind = byte(kindSetExtendedMute)
+const (
+	// MaxKind is the highest kind of op that this release supports.
+	MaxKind = byte(kindSetExtendedMute)
+	// PreviousMaxKind is the MaxKind of the previous release. A node with a lower one is too old to
+	// be a member.
+	PreviousMaxKind = byte(kindSetExtendedMute)
+)
+
+// CanApply reports whether a member that last reported maxKind can apply an op of this kind. A
+// leader proposes no other op, because a member must stop at an unknown command. Whatever was last
+// reported, a member that takes part again supports PreviousMaxKind.
+func CanApply(maxKind, kind byte) bool { return kind <= max(maxKind, PreviousMaxKind) }
 
 // KindOf returns the number that identifies op's kind in an encoded command.
 func KindOf(op Op) byte { return byte(op.kind()) }
@@ -82,7 +90,6 @@ func (c Commit) kind() opKind {
 	return kindCommit
 }
 
-// kind has a separate value for LogonUnchecked, which older releases do not support.
 func (l NoteLogon) kind() opKind {
 	if l.Event == LogonUnchecked {
 		return kindUncheckedLogon
@@ -90,8 +97,6 @@ func (l NoteLogon) kind() opKind {
 	return kindNoteLogon
 }
 
-// kind has a separate value for KeepDelivered, because older releases would drop the versions that
-// it keeps.
 func (r Rewind) kind() opKind {
 	if r.KeepDelivered {
 		return kindRewindKeeping
@@ -99,8 +104,6 @@ func (r Rewind) kind() opKind {
 	return kindRewind
 }
 
-// kind has a separate value for an extended mute, so that release 0.6.0 cannot ignore the extra
-// fields and mute more than intended.
 func (op SetMute) kind() opKind {
 	if op.IsExtended() {
 		return kindSetExtendedMute

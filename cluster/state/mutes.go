@@ -8,12 +8,6 @@ import (
 	"time"
 )
 
-// A state with a Mute has the fourth format, which releases up to 0.5.0 reject. A Downgrade keeps
-// all mutes, because it carries no time by which to recognise the ended ones.
-//
-// A state with an extended Mute has the fifth format, which releases up to 0.6.0 reject. All other
-// mutes keep the encoding of the fourth format.
-
 // Mute keeps alerts or alarms from being sent for a while. Package mute says what its fields mean.
 type Mute struct {
 	ID              string
@@ -30,11 +24,10 @@ type Mute struct {
 	AtEndMonitors bool
 }
 
-// IsExtended reports whether the mute uses a field that release 0.6.0 does not support.
+// IsExtended reports whether the mute uses a field that only the fifth format stores (see doc.go).
 func (m Mute) IsExtended() bool { return m.Object != "" || m.AtEndMonitors }
 
-// MuteRetention is how long a mute is kept after its end. An operator who prepares a return to an
-// earlier release removes ended mutes sooner.
+// MuteRetention is how long a mute is kept after its end.
 const MuteRetention = 7 * 24 * time.Hour
 
 // SetMute removes the mutes that ended before ForgetBefore, and then adds Mute if it has an ID. If
@@ -65,22 +58,6 @@ func (s *State) Mute(id string) (m Mute, ok bool) {
 		return Mute{}, false
 	}
 	return s.mutes[i], true
-}
-
-// OnlyEndsMutes reports whether op only shortens or removes existing mutes. Such an op does not
-// harm a member of an earlier release, which cannot read the mutes anyway, and it is needed to go
-// back to that release.
-func (s *State) OnlyEndsMutes(op Op) bool {
-	set, ok := op.(SetMute)
-	if !ok {
-		return false
-	}
-	if set.ID == "" {
-		return len(s.Mutes()) > 0
-	}
-	stored, known := s.Mute(set.ID)
-	needsNewerFormat := set.IsExtended() && !stored.IsExtended()
-	return known && !needsNewerFormat
 }
 
 func (ms muteList) find(id string) (int, bool) {

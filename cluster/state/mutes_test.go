@@ -117,12 +117,12 @@ func TestMutesKeepTheirBytes(t *testing.T) {
 func TestForgottenMutesLeaveNoTrace(t *testing.T) {
 	s, never := withMutes(t), started(t)
 	mustApply(t, s, 1, Downgrade{})
-	if len(s.Mutes()) != 2 || s.NeedsDowngrade() || s.Format() != withMarksAndMutes {
-		t.Errorf("after a downgrade: got %+v in format %d, want both mutes in the fourth", s.Mutes(), s.Format())
+	if len(s.Mutes()) != 2 || s.Snapshot().version() != withMarksAndMutes {
+		t.Errorf("after a downgrade: got %+v in format %d, want both mutes in the fourth", s.Mutes(), s.Snapshot().version())
 	}
 	mustApply(t, s, 1, SetMute{ForgetBefore: t0.Add(3 * time.Hour)})
 	if !bytes.Equal(snapshotBytes(t, s), snapshotBytes(t, never)) || !slices.Equal(s.StoredParts(), never.StoredParts()) {
-		t.Errorf("got format %d and the parts %v, want those of a state that never had a mute", s.Format(), s.StoredParts())
+		t.Errorf("got format %d and the parts %v, want those of a state that never had a mute", s.Snapshot().version(), s.StoredParts())
 	}
 }
 
@@ -159,7 +159,7 @@ func TestExtendedMutesSurviveSnapshotsPartsAndMerges(t *testing.T) {
 
 func TestOnlyAnExtendedMuteUsesTheFifthFormat(t *testing.T) {
 	s, plain := withExtensions(t), withMutes(t)
-	if got := s.Format(); got != withExtendedMutes {
+	if got := s.Snapshot().version(); got != withExtendedMutes {
 		t.Errorf("got the snapshot version %d, want %d", got, withExtendedMutes)
 	}
 	if part := mutePart("b"); !bytes.Equal(s.ExportPart(part).Content, plain.ExportPart(part).Content) {
@@ -168,7 +168,7 @@ func TestOnlyAnExtendedMuteUsesTheFifthFormat(t *testing.T) {
 
 	mustApply(t, s, 1, SetMute{ForgetBefore: t0.Add(2 * time.Minute)})
 	if !bytes.Equal(snapshotBytes(t, s), snapshotBytes(t, plain)) {
-		t.Errorf("after the extended mutes were forgotten: got version %d, want the earlier snapshot", s.Format())
+		t.Errorf("after the extended mutes were forgotten: got version %d, want the earlier snapshot", s.Snapshot().version())
 	}
 }
 
@@ -179,16 +179,6 @@ func TestAMuteWithTheFieldsOfALaterReleaseIsRecognised(t *testing.T) {
 		part.Content = append(part.Content, muteExtensionMark+1, 0)
 		if err := New().Install(part); !errors.Is(err, ErrUnknownCommand) {
 			t.Errorf("mute %s: got %v, want %v", m.ID, err, ErrUnknownCommand)
-		}
-	}
-}
-
-// The command would be in the log of a member that can read the stored mute, but not the extension.
-func TestAnExtendedCommandDoesNotCountAsTheEndOfAPlainMute(t *testing.T) {
-	s := withExtensions(t)
-	for id, want := range map[string]bool{"b": false, "c": true, "unknown": false} {
-		if got := s.OnlyEndsMutes(SetMute{Mute: Mute{ID: id, Object: "Sales"}}); got != want {
-			t.Errorf("mute %s: got %t, want %t", id, got, want)
 		}
 	}
 }

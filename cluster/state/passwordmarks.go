@@ -7,9 +7,6 @@ import (
 	"time"
 )
 
-// A state with a PasswordMark has the fourth format, which releases up to 0.5.0 reject, until a
-// Downgrade.
-
 // PasswordMark identifies the password that SCOM last accepted for a domain account. As an Op, it
 // replaces the account's mark if its At is later.
 type PasswordMark struct {
@@ -79,8 +76,7 @@ func (f *codec) passwordMark(x *PasswordMark) {
 	f.time(&x.FailingSince)
 }
 
-// passwordMarksCodec returns the codec of a part that exists only while there is a mark, because
-// earlier releases reject an unknown part.
+// passwordMarksCodec returns the codec of a part that exists only while there is a mark.
 func passwordMarksCodec() partCodec {
 	code := func(f *codec, s *State) { codeList(f, (*[]PasswordMark)(&s.passwordMarks), 1, (*codec).passwordMark) }
 	part := singlePartCodec(PartPasswordMarks, "password-marks", code)

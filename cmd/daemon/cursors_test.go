@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -10,8 +9,6 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cluster"
-	"scomconnector/cluster/state"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -76,38 +73,6 @@ func TestACursorIsPutNowhereElse(t *testing.T) {
 		}
 		if _, err := d.Rewind(t.Context(), v1.RewindOrder{To: earliest.Add(-30 * time.Minute)}, "ann"); err != nil {
 			t.Errorf("the earliest that was shown half an hour ago is refused: %v", err)
-		}
-	})
-}
-
-// withOldMember refuses the commands that 8674215 does not know.
-type withOldMember struct{ cluster.Coordinator }
-
-func (c withOldMember) Propose(ctx context.Context, op state.Op) (state.Result, error) {
-	if state.KindOf(op) > state.KindOf(state.CancelSend{}) {
-		return state.Result{}, cluster.ErrOldMember
-	}
-	return c.Coordinator.Propose(ctx, op)
-}
-
-func TestARewindWithAnOldMemberKeepsOpenAlerts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newRewindSiteWith(t, `"Filter": "severity == 'Error'",`)
-		defer s.end()
-		id := s.group.Raise(scomtest.Alert{Severity: scomtest.Error})
-		s.pass(time.Minute)
-		s.group.Update(id, "System", func(a *scomtest.Alert) { a.Severity = scomtest.Warning })
-		s.pass(time.Minute)
-		d := s.cursors()
-		d.Coordinator = withOldMember{d.Coordinator}
-		if _, err := d.Rewind(t.Context(), v1.RewindOrder{To: time.Now().Add(-time.Hour)}, "operator"); err != nil {
-			t.Fatal(err)
-		}
-		s.pass(2 * time.Minute)
-		s.group.SetState(id, scomtest.Closed, "System")
-		s.pass(time.Minute)
-		if got := s.lam.Received(); len(got) != 4 || got[3].ResolutionState != scomtest.Closed {
-			t.Errorf("the LAM got %d events, want two versions, the second again, and the close", len(got))
 		}
 	})
 }

@@ -18,8 +18,8 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-func TestAMembersMissingKeyIsRecognisedByItsCodeOrItsReleasedText(t *testing.T) {
-	const key, released = "ScomServers[0].Password", "SCOMConnectorConfig.json:1: ScomServers[0].Password: open the sealed secret: "
+func TestAMembersMissingKeyIsRecognisedByItsCode(t *testing.T) {
+	const key = "ScomServers[0].Password"
 	identity, err := sealing.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -31,15 +31,14 @@ func TestAMembersMissingKeyIsRecognisedByItsCodeOrItsReleasedText(t *testing.T) 
 	}
 	text := []byte(strings.Replace(settingsText(""), "plain:p", sealed, 1))
 	own := operator.CheckSettings(&settings.Node{Dir: t.TempDir()}, text, nil)
-	if len(own.Faults) != 1 || !strings.HasPrefix(own.Faults[0], released) || !slices.Equal(own.Codes, []string{"no key: " + key}) {
-		t.Fatalf("a node without the key says %q, want the released text and the code", own)
+	if len(own.Faults) != 1 || !slices.Equal(own.Codes, []string{"no key: " + key}) {
+		t.Fatalf("a node without the key says %q, want one fault with the code", own)
 	}
 	for name, c := range map[string]struct {
 		said operator.SettingsCheck
 		want []string
 	}{
 		"reworded":      {operator.SettingsCheck{Faults: []string{"in other words"}, Codes: own.Codes}, []string{key}},
-		"older release": {operator.SettingsCheck{Faults: []string{released + "no such file"}}, []string{key}},
 		"another fault": {operator.SettingsCheck{Faults: []string{"in other words"}, Codes: []string{""}}, nil},
 	} {
 		f := newFakeCluster(t, 2, "primary", "primary")
@@ -55,17 +54,15 @@ func TestAMembersMissingKeyIsRecognisedByItsCodeOrItsReleasedText(t *testing.T) 
 	}
 }
 
-func TestAMembersFaultAboutAnUnchangedValueIsExcusedByItsCodeOrItsText(t *testing.T) {
+func TestAMembersFaultAboutAnUnchangedValueIsExcusedByItsCode(t *testing.T) {
 	const useless = `"CallbackActions": {"Closed": 0},`
 	text := []byte(settingsText(useless + ` "ReconcileMinutes": 20,`))
-	own := operator.CheckSettings(&settings.Node{}, text, nil)
 	for name, c := range map[string]struct {
 		said operator.SettingsCheck
 		want error
 	}{
-		"reworded":      {operator.SettingsCheck{Faults: []string{"in other words"}, Codes: []string{"useless: CallbackActions.Closed"}}, nil},
-		"older release": {operator.SettingsCheck{Faults: own.Faults}, nil},
-		"another key":   {operator.SettingsCheck{Faults: []string{"in other words"}, Codes: []string{"useless: ConnectorUrl"}}, api.ErrInvalid},
+		"reworded":    {operator.SettingsCheck{Faults: []string{"in other words"}, Codes: []string{"useless: CallbackActions.Closed"}}, nil},
+		"another key": {operator.SettingsCheck{Faults: []string{"in other words"}, Codes: []string{"useless: ConnectorUrl"}}, api.ErrInvalid},
 	} {
 		f := newFakeCluster(t, 2, "primary", "primary").seeded(useless)
 		f.answer("secondary", c.said)

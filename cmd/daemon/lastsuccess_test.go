@@ -18,7 +18,7 @@ func TestAGoodAnswerOutlivesItsLeader(t *testing.T) {
 	n := nodeOf(f, nil)
 	read, sent := time.Now().Add(-time.Minute).UTC(), time.Now().Add(-time.Hour).UTC()
 	cet := time.FixedZone("CET", 3600)
-	said := health.Report{Level: v1.OK,
+	said := health.Report{Level: v1.OK, Leader: "primary", Epoch: f.view.Token.Epoch.Number, Term: f.view.Token.Term,
 		Pipelines: []v1.Pipeline{{Name: "alerts/default", LastPoll: read, LastSent: sent}},
 		SCOM:      []v1.Console{{Name: "scom", URL: "http://scom:80/OperationsManager", LastOK: read.In(cet)}},
 		Endpoints: []v1.LAM{{Name: "http://lam:80/events", URL: "http://lam:80/events", Destination: "default", LastOK: sent}}}
@@ -45,7 +45,7 @@ func TestAGoodAnswerOutlivesItsLeader(t *testing.T) {
 	f.seeded(`"AuthTokenRequired": false,`)
 	told("other settings", read, sent)
 	f.lead("primary", cluster.CauseReelected)
-	said = health.Report{Level: v1.OK, SCOM: []v1.Console{{Name: "scom", URL: "http://scom:80/OperationsManager", State: "unknown"}}, Endpoints: said.Endpoints}
+	said = health.Report{Level: v1.OK, Leader: "primary", Epoch: f.view.Token.Epoch.Number, Term: f.view.Token.Term, SCOM: []v1.Console{{Name: "scom", URL: "http://scom:80/OperationsManager", State: "unknown"}}, Endpoints: said.Endpoints}
 	n.health.SetLeaderReport("primary", said)
 	told("a leader that has asked nothing yet", read, sent)
 	if got := said.SCOM[0].LastOK; !got.IsZero() {

@@ -231,7 +231,7 @@ func TestRemovingAMember(t *testing.T) {
 func TestALeaderThatCannotBeRetiredKeepsLeading(t *testing.T) {
 	f := newFakeCluster(t, 2, "secondary", "primary").seeded("")
 	err := nodeOf(f, nil).leadership.RemoveMember(t.Context(), "primary", "alice")
-	if !errors.Is(err, api.ErrNodeUnfit) || !strings.Contains(err.Error(), "older version") || len(f.handedOver()) > 0 {
-		t.Errorf("got %v and the handovers %v, want a refusal that names the version, and none", err, f.handedOver())
+	if !errors.Is(err, api.ErrNodeUnfit) || !strings.Contains(err.Error(), "only just joined") || len(f.handedOver()) > 0 {
+		t.Errorf("got %v and the handovers %v, want a refusal with its reason, and none", err, f.handedOver())
 	}
 }

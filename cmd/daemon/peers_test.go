@@ -31,11 +31,8 @@ type question struct {
 		Cluster string `json:"cluster"`
 		Node    string `json:"node"`
 	} `json:"stopped"`
-	Store struct {
-		Release string `json:"release"`
-		Compact bool   `json:"compact"`
-		Applied uint64 `json:"applied"`
-	} `json:"store"`
+	Destination string `json:"destination"`
+	Ended       bool   `json:"ended"`
 }
 
 // releasedForm fails the test if a node of a released version would overlook a part of the request.
@@ -54,7 +51,9 @@ func TestEveryReleasedRequestIsAnswered(t *testing.T) {
 	for request, want := range map[string]string{
 		`{"ask":"work"}`: `"version":1`,
 		`{"ask":"settings","settings":"eyJGaWx0ciI6MX0="}`:                       `Filtr`,
-		`{"ask":"store","store":{"compact":true,"applied":1}}`:                   `{`,
+		`{"ask":"extended mute","id":"a"}`:                                       `"refusal"`,
+		`{"ask":"preview extended mute","id":"a"}`:                               `{`,
+		`{"ask":"send ended","destination":"default","ended":true}`:              `"pending":true`,
 		`{"ask":"certificates"}`:                                                 `{`,
 		`{"ask":"report"}`:                                                       `"level"`,
 		`{"ask":"resend","id":"a","pipeline":"alerts/default","key":` + id + `}`: `"fault":"no pipeline"`,

@@ -23,16 +23,16 @@ import (
 // Whoever is woken opens any node's page: it says what the leader says, as long as that is known.
 func TestAnyNodeTellsWhatTheLeaderSays(t *testing.T) {
 	since := time.Date(2026, 1, 2, 3, 2, 0, 0, time.UTC)
-	stopped := health.Report{Level: v1.Stopped, Text: "LAM lam1 answers 401, token refused", Remedy: "check AuthTokenCode", Since: since,
-		Endpoints: []v1.LAM{{Name: "lam1", State: "failing", InUse: true}}}
+	stopped := health.Report{Level: v1.Stopped, Explanation: "LAM lam1 answers 401, token refused", Remedy: "check AuthTokenCode", Since: since,
+		Leader: "primary", Epoch: 1, Term: 5, Endpoints: []v1.LAM{{Name: "lam1", State: "failing", InUse: true}}}
 	token := state.Token{Epoch: state.Epoch{Number: 1, Node: "primary"}, Term: 5}
 	dated := func(leader string, term uint64) health.Report {
 		r := stopped
 		r.Leader, r.Epoch, r.Term = leader, 1, term
 		return r
 	}
-	fine := health.Report{Level: v1.OK, Text: "Delivering: all that SCOM shows has reached Moogsoft."}
-	relayed := alert.CauseLeaderReports.Wording().Explanation.Fill(wording.Facts{Node: "primary", Detail: stopped.Text}) + ". Do: " + stopped.Remedy
+	fine := health.Report{Level: v1.OK, Explanation: "All alerts have reached Moogsoft.", Leader: "primary", Epoch: 1, Term: 5}
+	relayed := alert.CauseLeaderReports.Wording().Explanation.Fill(wording.Facts{Node: "primary", Detail: stopped.Explanation}) + ". Do: " + stopped.Remedy
 	unknown := wording.SeeLeader.Fill(wording.Facts{})
 	for name, c := range map[string]struct {
 		self    string
@@ -44,15 +44,14 @@ func TestAnyNodeTellsWhatTheLeaderSays(t *testing.T) {
 		lams    int
 		failing bool
 	}{
-		"the leader does not deliver":    {"secondary", stopped, 0, "", v1.Stopped, relayed, 1, true},
-		"the witness says so, too":       {"witness", stopped, 0, "", v1.Stopped, relayed, 1, true},
-		"the leader is fine":             {"secondary", fine, 0, "", v1.OK, fine.Text, 0, false},
-		"the leader is of an older time": {"secondary", nil, 0, "", v1.OK, unknown, 1, false},
-		"what it said is old":            {"secondary", stopped, 8 * time.Second, "", v1.OK, unknown, 1, false},
-		"what it says is of its term":    {"secondary", dated("primary", 5), 0, "", v1.Stopped, relayed, 1, true},
-		"it speaks of an earlier term":   {"secondary", dated("primary", 4), 0, "", v1.OK, unknown, 1, false},
-		"it did not know that it leads":  {"secondary", dated("", 5), 0, "", v1.OK, unknown, 1, false},
-		"another one leads":              {"secondary", stopped, 0, "witness", v1.OK, unknown, 1, false},
+		"the leader does not deliver":   {"secondary", stopped, 0, "", v1.Stopped, relayed, 1, true},
+		"the witness says so, too":      {"witness", stopped, 0, "", v1.Stopped, relayed, 1, true},
+		"the leader is fine":            {"secondary", fine, 0, "", v1.OK, fine.Explanation, 0, false},
+		"the leader does not respond":   {"secondary", nil, 0, "", v1.OK, unknown, 1, false},
+		"what it said is old":           {"secondary", stopped, 8 * time.Second, "", v1.OK, unknown, 1, false},
+		"it speaks of an earlier term":  {"secondary", dated("primary", 4), 0, "", v1.OK, unknown, 1, false},
+		"it did not know that it leads": {"secondary", dated("", 5), 0, "", v1.OK, unknown, 1, false},
+		"another one leads":             {"secondary", stopped, 0, "witness", v1.OK, unknown, 1, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -89,7 +88,9 @@ func TestAnyNodeTellsWhatTheLeaderSays(t *testing.T) {
 func TestALeaderOutOfContactSaysNothing(t *testing.T) {
 	f := newFakeCluster(t, 3, "secondary", "primary").seeded("")
 	n := nodeOf(f, nil)
-	n.health.SetLeaderReport("primary", health.Report{Level: v1.OK, Text: "Delivering."})
+	n.health.SetLeaderReport("primary", health.Report{
+		Level: v1.OK, Explanation: "Delivering.", Leader: "primary", Epoch: f.view.Token.Epoch.Number, Term: f.view.Token.Term,
+	})
 	if got := n.status().Verdict.Text; !wordingtest.HasExplanation(got, wording.LeaderReports) || !strings.Contains(got, "Delivering.") {
 		t.Errorf("what a leader in contact says is not shown: %s", got)
 	}

@@ -49,7 +49,6 @@ func (n *node) newAPIServer() (*http.Server, error) {
 		Settings:             operator.Settings{Cluster: n.cluster, Log: n.log},
 		Parked:               operator.Parked{Cluster: n.cluster, Titles: n.tracer.Title},
 		Cursors:              operator.Cursors{Cluster: n.cluster},
-		Stores:               operator.Stores{Cluster: n.cluster},
 	})
 	return n.newHTTPServer(handler)
 }

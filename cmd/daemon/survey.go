@@ -17,8 +17,7 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// surveyCall queries a member about its tokens, secrets and failed handshakes. Releases up to
-// commit 854f264 do not support it, and their members are left out.
+// surveyCall queries a member about its tokens, secrets and failed handshakes.
 const (
 	surveyCall     rpc.Call[rpc.None, surveyResponse] = "survey"
 	surveyInterval                                    = 5 * time.Second

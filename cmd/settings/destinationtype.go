@@ -110,8 +110,8 @@ func typeNamed(name string) destinationType {
 	return all[max(slices.IndexFunc(all, func(t destinationType) bool { return t.name == name }), 0)]
 }
 
-// ProductName returns a type's display name. An empty type means a LAM, because an older leader
-// reports no type and has only LAMs. An unknown type, from a newer leader, is returned unchanged.
+// ProductName returns a type's display name. An empty type means a LAM. An unknown type, from a
+// newer leader, is returned unchanged.
 func ProductName(typ string) string {
 	if t := typeNamed(typ); t.name == cmp.Or(typ, TypeLAM) {
 		return t.product

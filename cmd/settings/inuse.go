@@ -115,8 +115,8 @@ func (n *Node) dataOwner() (datadir.Owner, error) {
 // copySaveTimeout is how long a running node may take to save its copy after a change.
 const copySaveTimeout = 2 * time.Second
 
-// readFromRunningNode queries the node, and trusts the copy in DataDir only if the two agree. An
-// earlier release leaves the copy stale, and so does a full disk.
+// readFromRunningNode queries the node, and trusts the copy in DataDir only if the two agree. A
+// full disk leaves the copy stale.
 func (n *Node) readFromRunningNode(c *client.Client, config v1.ConfigState) (Active, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), etcdTimeout)
 	defer cancel()
@@ -129,10 +129,9 @@ func (n *Node) readFromRunningNode(c *client.Client, config v1.ConfigState) (Act
 	defer stop()
 	active, _ := n.ReadActiveCopy() // without a copy, the node's response is used
 	history := sync.OnceValue(func() []state.ConfigVersion { return FetchHistory(context.Background(), c) })
-	keepsCopy := config.FileEdited != nil // releases that keep no copy do not report FileEdited
 	copyIsCurrent := func() bool {
 		// A restarted node reports its last snapshot until there is a leader, so the copy can be ahead.
-		if keepsCopy && active.Version > reported.Version && active.At.After(reported.At) {
+		if active.Version > reported.Version && active.At.After(reported.At) {
 			return true
 		}
 		return active.Version == reported.Version && active.At.Equal(reported.At)
@@ -141,7 +140,7 @@ func (n *Node) readFromRunningNode(c *client.Client, config v1.ConfigState) (Act
 		active.History = history
 		return copyIsCurrent() && active.digestsAreCurrent(n)
 	}
-	for keepsCopy && !ready() && retry.Sleep(waitCtx, 20*time.Millisecond) {
+	for !ready() && retry.Sleep(waitCtx, 20*time.Millisecond) {
 		if active, err = n.ReadActiveCopy(); errors.Is(err, fs.ErrPermission) {
 			break
 		}
@@ -173,8 +172,7 @@ func (n *Node) hiddenSecretsError() error {
 // peekTimeout limits reading the state from etcd. If the read fails, the copy in DataDir is used.
 const peekTimeout = 5 * time.Second
 
-// readFromStoppedNode prefers the store to the copy in DataDir, which releases up to 0.2.0 neither
-// write nor update.
+// readFromStoppedNode prefers the store to the copy in DataDir, which can be missing or stale.
 func (n *Node) readFromStoppedNode() (Active, error) {
 	if _, err := n.dataOwner(); errors.Is(err, fs.ErrPermission) {
 		return Active{}, fmt.Errorf("read the settings in use: %w", err)

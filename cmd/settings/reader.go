@@ -20,9 +20,6 @@ const maxDisplayedKey = 100
 
 // key specifies one key of a settings file: its name, its accepted values, and how to read it. A
 // file's table is a list of keys.
-//
-// test/processes/testdata/probe is compiled into this package and into every earlier release, so
-// the names that it uses here must not change.
 type key struct {
 	name        string
 	accepted    string // describes the valid values, for messages
@@ -154,7 +151,7 @@ func (r *reader) reportUnknownKey(offset int, path, keyName string, table []key,
 	if len(r.faults) == maxFaults {
 		return // the report is full, and finding the nearest key is slow
 	}
-	if keyName == "$schema" { // earlier releases would reject settings with this key
+	if keyName == "$schema" {
 		r.addFaultAt(offset, path, "",
 			"is not accepted: name the schema in the editor's settings instead, see docs/settings.md")
 		return

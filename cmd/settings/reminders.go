@@ -33,7 +33,7 @@ func (c *checker) suggestReminders(s *Cluster, e *DestinationEntry, path string)
 	getsAlerts := slices.ContainsFunc(s.AlertPipelines(), func(d Destination) bool { return d.Name == e.Name })
 	if e.Type == TypePagerDuty && getsAlerts && !e.setsRemind {
 		c.warn(path, `add "%s": %d to %s, so that a fault that lasts or comes back pages again after a resolve; `+
-			"0 ends this advice. All nodes must be newer than 0.5.0",
+			"0 ends this advice",
 			RemindKey, typeNamed(e.Type).remindMinutes, e.Name)
 	}
 }

@@ -28,8 +28,7 @@ var sealedEncoding = base64.RawURLEncoding
 // ageHeader begins everything that age encrypts.
 const ageHeader = "age-encryption.org/v1\n"
 
-// errNoKey means that this node lacks the key for a sealed secret. Its text must not change,
-// because releases up to 0.3.0 search for it.
+// errNoKey means that this node lacks the key for a sealed secret.
 var errNoKey = errors.New("open the sealed secret")
 
 var errBrokenSeal = errors.New("is not a complete sealed secret: copy the whole line that scomconnector secret seal printed")

@@ -45,11 +45,10 @@ func (c *Cluster) SecretsFromSecretSet() []SecretRef {
 	return slices.DeleteFunc(c.SealedSecrets(), func(r SecretRef) bool { return !isFromSecretSet(r.Secret.String()) })
 }
 
-// IsDecryptionFault reports whether a node's fault says that it cannot decrypt this secret.
-// Releases up to 0.3.0 send only the fault's text, without a code.
-func (r SecretRef) IsDecryptionFault(text, code string) bool {
-	return code == Fault{Key: r.Key, lacksSecretKey: true}.Code() ||
-		strings.Contains(text, ": "+r.Key+": "+errNoKey.Error())
+// IsDecryptionFault reports whether a node's fault, given by its Fault.Code, says that the node
+// cannot decrypt this secret.
+func (r SecretRef) IsDecryptionFault(code string) bool {
+	return code == Fault{Key: r.Key, lacksSecretKey: true}.Code()
 }
 
 // SecretRollback describes what a rollback does with the secrets that "secret set" has written.

@@ -222,7 +222,7 @@ function route(request) {
         } else if (answer.last && isSender) {
             return "failed";
         } else if (answer.accepted) {
-            request.takenBy.push(addresses[i]); // an earlier release or Moogsoft's connector, which accepts the alerts of any group
+            request.takenBy.push(addresses[i]); // Moogsoft's connector, which accepts the alerts of any group
         } else if (answer.misdirected) {
             unaware.push(answer);
         } else if (!answer.last) {
@@ -295,8 +295,8 @@ function post(request, address, onlyIfSent) {
     return {
         address: address,
         accepted: status >= 200 && status < 300 && says.success === true,
-        // Moogsoft's own connector lists no ignored keys, so also require scomconnector's id and status.
-        checked: !!says && !!says.id && !!says.status && !has(listOf(says.ignored), "onlyIfSent"),
+        // Moogsoft's own connector ignores onlyIfSent. Its answer lacks scomconnector's id and status.
+        checked: !!says && !!says.id && !!says.status,
         // 400: invalid. 404: unknown alert. 409: SCOM rejected it, and it awaits an operator. 413: too large.
         last: has([400, 404, 409, 413], status),
         unreachable: reply.status === 0,

@@ -250,18 +250,6 @@ tests:
         eval_time: 29m
         exp_samples:
           - {labels: '{job="scomconnector"}', value: 5}
-  - name: only a standby of release 0.4.0 can be scraped
-    interval: 1m
-    input_series:
-      - {series: 'up{job="scomconnector", instance="a"}', values: '1x9 0x19'}
-      - {series: 'scomconnector_is_leader{job="scomconnector", instance="a"}', values: '1x9 stale'}
-      - {series: 'scomconnector_verdict{job="scomconnector", instance="a", level="stopped"}', values: '0x9 stale'}
-      - {series: 'up{job="scomconnector", instance="b"}', values: '1x29'}
-      - {series: 'scomconnector_is_leader{job="scomconnector", instance="b"}', values: '0x29'}
-      - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '0x29'}
-    promql_expr_test:
-      - expr: *minutes
-        eval_time: 29m
   - name: each of two clusters has its own outage
     interval: 1m
     input_series:

@@ -15,8 +15,8 @@ groups:
     rules:
       - record: job:scomconnector:outage
         # Exists while no node of the job reports delivery, whatever the cause. One delivering leader is enough: a former leader may be
-        # cut off beside it. Other nodes repeat their leader's verdict, and count only if no leader can be scraped. Releases up to 0.4.0
-        # lack has_leader. A job that only has the name counts while all its targets are down: it may scrape something else.
+        # cut off beside it. Other nodes repeat their leader's verdict, and count only if no leader can be scraped.
+        # A job that only has the name counts while all its targets are down: it may scrape something else.
         expr: |
           group by (job) (
             scomconnector_verdict
@@ -28,7 +28,7 @@ groups:
             )
             unless on (job) (
               scomconnector_verdict{level="stopped"} == 0
-                unless on (job, instance) scomconnector_has_leader == 0
+                and on (job, instance) scomconnector_has_leader == 1
                 unless on (job) scomconnector_is_leader == 1
             )
 
@@ -112,7 +112,7 @@ groups:
           runbook_url: "docs/alerts.md#scomconnectordown"
 
       - alert: ScomconnectorNoRedundancy
-        # Members in maintenance do not count. Releases up to 0.5.0 lack that metric.
+        # Members in maintenance do not count.
         expr: |
           (
               count by (job, instance) (

@@ -1,8 +1,7 @@
 package alert
 
 // RepeatCause says why a pager or chat was not sent the last repeat of a rule's alert. A repeat is
-// a further failure of the rule while its alert is open. The causes are not new values of Outcome,
-// so that releases up to 0.6.0 can still read the stored changes.
+// a further failure of the rule while its alert is open.
 type RepeatCause uint8
 
 // The values of RepeatCause. Their numbers are stored on disk, so new values must be added at the

@@ -5,8 +5,7 @@ package alert
 // be sent again. A mark (AsResend, AsAttempt) is an entry that states only the first fact.
 //
 // A mark is encoded as an ordinary Version that the marked version and all later versions
-// supersede. So every release of the connector can store marks, and a release that does not know
-// them still sends the alert and its close.
+// supersede.
 
 // StateResend is the state that AsResend gives an open alert. A second AsResend keeps this state.
 // It says that the alert's state at the destination is unknown, so its next version is always sent.

@@ -220,10 +220,5 @@ func computersQueryError(resp response, s *session) error {
 	f.Cause = alert.CauseBadResponse
 	f.Brief = "cannot list computers"
 	f.Err = fmt.Errorf("%s: %s", rest.PathObjectState, rest.StatusText(resp.status, resp.errorText))
-	if s.sdkVersion != "" {
-		f.Cause = alert.CauseGatewaySDK
-		f.Brief = "is an SDK gateway that is too old to list computers"
-		f.Err = errors.New("this SDK gateway is too old to list computers: upgrade it")
-	}
 	return f
 }

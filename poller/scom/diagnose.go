@@ -69,12 +69,11 @@ func (c *Client) WorkflowAt(ctx context.Context, i int, a alert.WorkflowRef) (*a
 }
 
 // CheckSDKAt checks console i, which must be a gateway to SCOM's SDK: it tests that the installed
-// SDK has all the methods and properties that the gateway uses. It returns alert.ErrUnsupported if
-// the gateway is too old for this check.
+// SDK has all the methods and properties that the gateway uses.
 func (c *Client) CheckSDKAt(ctx context.Context, i int) (rest.SDKCheck, error) {
 	var result rest.SDKCheck
 	con := c.consoles[i]
-	err := con.call(ctx, apiCall{method: "GET", path: rest.PathSDKCheck, optional: true}, func(resp response) error {
+	err := con.call(ctx, apiCall{method: "GET", path: rest.PathSDKCheck}, func(resp response) error {
 		return json.Unmarshal(resp.body, &result)
 	})
 	return result, con.recordAsFault(err)

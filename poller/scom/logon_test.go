@@ -69,7 +69,7 @@ func TestWrongPasswordCostsOneBadLogOnThenMinutes(t *testing.T) {
 				t.Fatalf("got %v", f)
 			}
 			if !strings.Contains(f.Error(), "so that the account is not locked") {
-				t.Fatalf("the doctor of release 7742a0b would not see the pause in %v", f)
+				t.Fatalf("the error does not explain the pause: %v", f)
 			}
 			time.Sleep(2 * time.Second)
 		}

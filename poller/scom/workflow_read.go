@@ -123,10 +123,6 @@ func fetchAndParse[T any](ctx context.Context, r ruleReader, req request, parse 
 	switch {
 	case rest.NoSuchObject(req.path, resp.status, resp.body):
 		f.Err = fmt.Errorf("%w: %s", errNoObject, resp.errorText)
-	case resp.status == http.StatusNotFound && r.session.sdkVersion != "":
-		f.Cause = alert.CauseGatewaySDK
-		f.Brief = "is an SDK gateway that is too old to look up rules"
-		f.Err = errors.New("this SDK gateway is too old to look up rules: upgrade it")
 	case len(resp.body) == maxLookUpResponse:
 		f.Cause = alert.CauseBadResponse
 		f.Brief = ""

@@ -8,7 +8,7 @@ import (
 // unconfirmedPrefix marks an alarm whose state at the destination is unknown. Before an alarm is
 // raised or cleared, its kind is stored with this prefix among the raised kinds. The commit of the
 // result removes that entry. If it is still there after a crash or a lost response, the alarm's
-// state is sent again. Older releases keep the entry like any kind that they do not know.
+// state is sent again.
 const unconfirmedPrefix = "?"
 
 // MaxAlarmKindBytes is the maximum length of an alarm's kind. The replicated state allows 64 bytes,

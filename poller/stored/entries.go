@@ -10,8 +10,7 @@ import (
 // A baseline is the state of an open alert that people are assumed to know, although it was not
 // sent. It is stored in the delivered map (the last delivered version of each alert) under a
 // separate key. The entry looks like a closed alert with a future time. (Undecodable rows are
-// stored in the same way.) So every release keeps the entry, no earlier release acts on it, and it
-// expires once SCOM has not returned the alert for a month.
+// stored in the same way.) So the entry expires once SCOM has not returned the alert for a month.
 //
 // The low bits of the entry's time hold the baseline. The lowest six are spare, because each rewind
 // of the cursor subtracts a millisecond from the time, and that must not change the baseline.

@@ -42,7 +42,7 @@ func TestADroppedBaselineAndItsLastRepeatAreReadBack(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if packed := entries[BaselineKey(id)]; packed != 1<<40|0b1_00_11_00000011_111111 {
-		t.Errorf("the baseline is stored as %b, which is not the form that earlier releases ignore", packed)
+		t.Errorf("the baseline is stored as %b, which is not its stored form", packed)
 	}
 	if key := BaselineRepeatKey(alert.ID{}).String(); key != "6c617374-2072-6570-6561-742074696d65" {
 		t.Errorf("got the key %s", key)

@@ -21,8 +21,7 @@ const (
 )
 
 // appendEvent appends the data from which Compose makes a message. A close has no severity. The
-// text also ends with the mapped fields, because release 0.5.0 shows only the text of a parked
-// event.
+// text also ends with the mapped fields.
 func appendEvent(dst []byte, e *normalise.Event) []byte {
 	severity := e.SeverityName()
 	text := normalise.ClipChars(e.Details(), maxText)

@@ -55,8 +55,8 @@ type FieldValue struct{ Field, Value string }
 // The value is stored in records.
 const ConditionComputers = "Computers"
 
-// globalMarker follows the condition in FailedCondition.Text if Global is set. It has the form of a
-// value, so that earlier releases can read the record.
+// globalMarker follows the condition in FailedCondition.Text if Global is set. The record stores it
+// in the form of a value.
 var globalMarker = FieldValue{Field: "setting", Value: GlobalFilterKey}
 
 // WhyFiltered returns the reasons why an alert is not selected: Computers, and the first few false

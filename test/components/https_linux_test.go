@@ -156,10 +156,6 @@ func TestHTTPSIsTurnedOnAsTheManualSaysAndNoCloseIsLost(t *testing.T) {
 		return s
 	}
 	t.Run("three nodes", func(t *testing.T) { three(t).turnOnHTTPS(&moogfarmd{t: t, source: moobot(t)}) })
-	t.Run("the moobot of 854f264", func(t *testing.T) {
-		s := three(t)
-		s.turnOnHTTPS(&moogfarmd{t: t, lenient: true, source: string(s.ReadFile(filepath.Join(rig.CheckOut(t, rig.ThirdRelease), "deploy/moogsoft/AlertMgr.js")))})
-	})
 	t.Run("a single node", func(t *testing.T) {
 		s, said := newHTTPSSite(t, "--primary", "127.0.0.1"), ""
 		s.awaitWhole()
@@ -177,9 +173,7 @@ func (s *httpsSite) turnOnHTTPS(m *moogfarmd) {
 	template := strings.Replace(m.source, `var TOKEN = "";`, regexp.MustCompile(`var TOKEN = .*`).FindString(string(s.ReadFile(s.files["moobot"].Path))), 1)
 	restartMoogfarmd := func(connectors string) {
 		m.source = strings.Replace(template, "var CONNECTORS = [];", connectors, 1)
-		if m.start("alert_manager.conf", "scheduler.conf"); m.lenient { // that moobot retries in the thread that got the close
-			m.threads = []*mooletThread{m.scheduler}
-		}
+		m.start("alert_manager.conf", "scheduler.conf")
 	}
 	s.awaitWhole()
 	older := s.deliver(m, 3*len(s.Procs)+2)

@@ -2,7 +2,6 @@ package components
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -14,21 +13,6 @@ import (
 	"scomconnector/api"
 	"scomconnector/test/freeport"
 )
-
-// secondRelease answers as 8674215 does: it accepts any alert, and names the keys that it does not know.
-func secondRelease(t *testing.T, c *counter) string {
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		c.Submit(r.Context(), api.CloseRequest{})
-		ignored := `"managementGroup"`
-		if strings.Contains(string(body), "onlyIfSent") {
-			ignored += `, "onlyIfSent"`
-		}
-		fmt.Fprintf(w, `{"success": true, "id": %q, "status": "queued", "ignored": [%s]}`, alertID, ignored)
-	}))
-	t.Cleanup(srv.Close)
-	return srv.URL
-}
 
 // notMigrated stands for Moogsoft's own connector, whose answer is not documented: it accepts any alert, and says nothing more.
 func notMigrated(t *testing.T, c *counter) string {
@@ -49,7 +33,7 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 		sender    string
 		forgotten bool   // A does not remember the alert
 		otherName bool   // the groups have different names
-		faults    string // -a1: stopped; !a1: wants another token; ~a1: second release; *a1: Moogsoft's; ?a1: refuses unknown ids; /a1: not listed
+		faults    string // -a1: stopped; !a1: wants another token; *a1: Moogsoft's; ?a1: refuses unknown ids; /a1: not listed
 		want      string
 		a, b      int // requests that each connector has accepted
 	}{
@@ -64,12 +48,9 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 		{name: "B has A's old address, A not listed", connector: ours, sender: "b1", otherName: true, faults: "/a1 /a2", want: "waiting"},
 		{name: "B refuses for good", connector: ours, sender: "a1", faults: "-a1 ?b1 ?b2", want: "successful", a: 1},
 		{name: "A refuses for good", connector: ours, sender: "a1", faults: "?a1", want: "failed"},
-		{name: "B of the second release", connector: ours, sender: "a1", faults: "-a1 ~b1 -b2", want: "successful", a: 1, b: 1},
-		{name: "B of the second release, A stopped", connector: ours, sender: "a1", faults: "-a1 -a2 ~b1 -b2", want: "waiting", b: 1},
 		{name: "B is Moogsoft's", connector: ours, sender: "a1", faults: "-a1 *b1 -b2", want: "successful", a: 1, b: 1},
 		{name: "B is Moogsoft's, A stopped", connector: ours, sender: "a1", faults: "-a1 -a2 *b1 -b2", want: "waiting", b: 1},
 		{name: "A is Moogsoft's, and stopped", connector: vendors, sender: "a1", forgotten: true, faults: "-a1 /a2", want: "waiting"},
-		{name: "sender of the second release", connector: ours, sender: "a1", faults: "~a1", want: "successful", a: 1},
 		{name: "old connector's alert", connector: vendors, sender: "gone", want: "successful", a: 1},
 		{name: "old connector's alert, unknown", connector: vendors, sender: "gone", forgotten: true, faults: "-a1 -b1", want: "successful", a: 1, b: 1},
 		{name: "old connector's alert, A stopped", connector: vendors, sender: "gone", forgotten: true, faults: "-a1 -a2", want: "waiting"},
@@ -90,8 +71,6 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 						urls[name] = "http://" + freeport.Reserve(t)
 					case has("!"):
 						urls[name] = n.serve(t, "another")
-					case has("~"):
-						urls[name] = secondRelease(t, n)
 					case has("*"):
 						urls[name] = notMigrated(t, n)
 					case has("?"):

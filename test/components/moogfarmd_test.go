@@ -28,8 +28,8 @@ type moogfarmd struct {
 	t      *testing.T
 	source string
 
-	release7  bool         // there is neither Bot nor updateClosedAlert
-	lenient   bool         // allows the modules and calls with which the moobot of 854f264 breaks these rules
+	release7 bool // there is neither Bot nor updateClosedAlert
+
 	client    *http.Client // with the CAs that Java trusts; nil: the default
 	preempt   func()       // called before each use of Constants and of MoogDb
 	now       time.Time
@@ -124,11 +124,11 @@ func (m *moogfarmd) must(err error) {
 func (m *moogfarmd) module(th *mooletThread, name string) (map[string]any, error) {
 	line := func(level string) func(string) { return func(s string) { fmt.Fprintln(&m.log, level, s) } }
 	switch {
-	case name == "Events" && (th.moolet != "Scheduler" || m.lenient):
+	case name == "Events" && th.moolet != "Scheduler":
 		return map[string]any{"onEvent": func(function, event string) map[string]any {
 			return map[string]any{"listen": func() { th.handlers[event] = function }}
 		}}, nil
-	case name == "Scheduler" && (th.moolet == "Scheduler" || m.lenient):
+	case name == "Scheduler" && th.moolet == "Scheduler":
 		return map[string]any{"scheduleJob": func(this *goja.Object, function string, _, _ int, rerun bool) error {
 			if this != th.vm.GlobalObject() {
 				return errors.New("the first argument must be this")
@@ -197,9 +197,6 @@ func (m *moogfarmd) moogDB(th *mooletThread) map[string]any {
 			return write(id, moogOpened, info)
 		},
 	}
-	if m.lenient {
-		db["updateAlert"] = func(any) bool { return false }
-	}
 	if !m.release7 {
 		db["updateClosedAlert"] = func(event map[string]any) bool {
 			value := event["value"].(func(string) any)
@@ -220,9 +217,6 @@ func (m *moogfarmd) cevent(th *mooletThread, a *moogAlert) map[string]any {
 		"set":            func(name string, value any) { fields[name] = value },
 		"evaluateFilter": func(filter string) bool { return filter == fmt.Sprintf("agent == '%v'", fields["agent"]) },
 		"getCustomInfo":  func() (goja.Value, error) { return th.vm.RunString("(" + string(info) + ")") },
-	}
-	if m.lenient {
-		event["setCustomInfo"] = func(any) {}
 	}
 	return event
 }

@@ -140,7 +140,7 @@ func TestTheDebIsInstalledUpgradedRemovedAndPurged(t *testing.T) {
 func TestTheDebTakesOverWhatServiceInstallWrote(t *testing.T) {
 	d := newDebian(t)
 	d.put(packed(t, newerPackage, "deb"), "root/newer.deb")
-	d.put(rig.ReleasedProgram(t, rig.FirstRelease), "root/scomconnector")
+	d.put(rig.ReleasedProgram(t, rig.LastRelease), "root/scomconnector")
 	d.do("./scomconnector " + aNode + " && cp -r nodes/primary /srv/node && echo secret > /srv/node/scom-password")
 	d.do(`sed -i 's|"DataDir": "data"|"DataDir": "/var/lib/alerts"|' /srv/node/node.json && mkdir /var/lib/alerts && touch /var/lib/alerts/identity.json`)
 	d.do("useradd --system svc-moog && ./scomconnector service install --node /srv/node/node.json --account svc-moog --dry-run | sed 's/^systemctl daemon-reload//' | sh")

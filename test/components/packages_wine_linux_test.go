@@ -2,7 +2,6 @@ package components
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,7 +25,7 @@ func (w *wine) msiOf(name, src, epoch string, flags ...string) (msi string) {
 }
 
 // The msi, by Wine's installer and service manager: nothing starts before there are settings; then the service delivers, goes on doing so
-// through upgrades from the second release and from this version, and leaves its settings behind when the package is removed. So does a
+// through upgrades from the last release and from this version, and leaves its settings behind when the package is removed. So does a
 // gateway that runs the same program.
 func TestTheMSIUnderWine(t *testing.T) {
 	rig.ParallelLong(t)
@@ -41,7 +40,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 	w.build("this.exe", "scomconnector/cmd/scomconnector")
 	program, other := filepath.Join(drive, "this.exe"), filepath.Join(drive, "next.exe")
 	p.WriteFile(other, string(p.ReadFile(program))+"other bytes")
-	second := w.msiOf("second", rig.CheckOut(t, rig.SecondRelease), "1798180873")
+	last := w.msiOf("last", rig.CheckOut(t, rig.LastRelease), "1798180873")
 	this := w.msiOf("this", "../..", "1798200000", "-program", program)
 	next := w.msiOf("next", "../..", "1798300000", "-program", other)
 
@@ -63,7 +62,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 	windows(server2012R2) // where a package is installed already, it can be removed and upgraded
 	w.do("msiexec", "/x", this, "/qn")
 
-	w.do("msiexec", "/i", second, "/qn")
+	w.do("msiexec", "/i", last, "/qn")
 	settings := filepath.Join(home, "node.json")
 	if out, err := exec.Command("cp", "-r", p.Procs[0].Dir+"/.", home).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -75,9 +74,9 @@ func TestTheMSIUnderWine(t *testing.T) {
 	p.EditFile(settings, `"DataDir": "data"`, `"DataDir": "S:/data"`)
 	before := p.ReadFile(settings)
 	w.awaitStart(installed)
-	p.WriteFile(filepath.Join(drive, "second", "Microsoft.EnterpriseManagement.OperationsManager.dll"), "") // nobody logs on to the gateway
+	p.WriteFile(filepath.Join(drive, "last", "Microsoft.EnterpriseManagement.OperationsManager.dll"), "") // nobody logs on to the gateway
 	for _, name := range []string{"gateway", "resting"} {
-		w.do(installed, "service", "install", "--gateway", "--name", name, "--sdk", `C:\second`, "--listen", freeport.Reserve(t))
+		w.do(installed, "service", "install", "--gateway", "--name", name, "--sdk", `C:\last`, "--listen", freeport.Reserve(t))
 	}
 	w.awaitStart(installed, "--name", "gateway")
 	is := func(name, state string) {
@@ -105,11 +104,6 @@ func TestTheMSIUnderWine(t *testing.T) {
 		rig.RaiseTypical(p.Group, 5)
 		p.AwaitAllDelivered(time.Minute)
 	}
-	// The second release leaves the gateway running. Windows' installer then moves the file in use aside, and Wine's does not.
-	inUse, aside := filepath.Join(folder, "scomconnector.exe"), filepath.Join(drive, "aside")
-	if err := errors.Join(os.Rename(inUse, aside), os.WriteFile(inUse, p.ReadFile(aside), 0o755)); err != nil {
-		t.Fatal(err)
-	}
 	w.putOpen(dataDir + "/open")
 	upgrade(this, "this", 1)
 	w.wantClosed(dataDir + "/open")
@@ -118,13 +112,13 @@ func TestTheMSIUnderWine(t *testing.T) {
 	}
 	upgrade(next, "next", 2)
 
-	p.EditFile(settings, `"S:/data"`, `"C:/second"`)
+	p.EditFile(settings, `"S:/data"`, `"C:/last"`)
 	if said := w.do(installed, "package-installed"); !strings.Contains(said, "no node has used this DataDir") {
 		t.Errorf("the package gives the service a folder that only node.json names:\n%s", said)
 	}
 	p.WriteFile(settings, string(before))
 
-	repeated := []string{installed, "service", "install", "--gateway", "--name", "repeated", "--sdk", `C:\second`, "--listen", freeport.Reserve(t)}
+	repeated := []string{installed, "service", "install", "--gateway", "--name", "repeated", "--sdk", `C:\last`, "--listen", freeport.Reserve(t)}
 	w.do(append(repeated, "--account", "LocalSystem")...)
 	if said := w.do(repeated...); !strings.Contains(said, "the service's account, LocalSystem, must be able to read") {
 		t.Errorf("a repeated install names another account:\n%s", said)
@@ -135,7 +129,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 		t.Errorf("after the removal there is still a service: %s", said)
 	}
 	is("gateway", "STOPPED")
-	if _, err := os.Stat(inUse); err == nil {
+	if _, err := os.Stat(filepath.Join(folder, "scomconnector.exe")); err == nil {
 		t.Error("the removal leaves the program")
 	}
 	if after := p.ReadFile(settings); !bytes.Equal(after, before) {

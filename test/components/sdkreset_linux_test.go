@@ -26,7 +26,7 @@ func behindGateway(p *rig.Testbed, built sdktest.Installation, service *sdktest.
 
 // SCOM 2016 closes the alert of an unhealthy monitor, so nothing but its version asks for the reset.
 func TestAMonitorOfSCOM2016IsResetBeforeItsAlertIsClosed(t *testing.T) {
-	for _, way := range []string{"own SDK", "gateway", "gateway of the fifth release"} {
+	for _, way := range []string{"own SDK", "gateway", "gateway of the last release"} {
 		t.Run(way, func(t *testing.T) {
 			rig.ParallelLong(t)
 			built := sdktest.Build(t)
@@ -40,7 +40,7 @@ func TestAMonitorOfSCOM2016IsResetBeforeItsAlertIsClosed(t *testing.T) {
 			case "gateway":
 				behindGateway(p, built, service, "")
 			default:
-				behindGateway(p, built, service, rig.ReleasedProgram(t, rig.FifthRelease))
+				behindGateway(p, built, service, rig.ReleasedProgram(t, rig.LastRelease))
 			}
 			const here, away = "11111111-0000-0000-0000-000000000001", "11111111-0000-0000-0000-000000000002"
 			service.SetUnavailable(away)

@@ -19,23 +19,23 @@ import (
 	"scomconnector/test/rig"
 )
 
-// fieldChanges are all that each destination's request for one alert differs in from the fifth release's: + is a new field, ~ another value.
+// fieldChanges are all that each destination's request for one alert differs in from the last release's: + is a new field, ~ another value.
 // A chat's layout is left to the golden files of publisher.
 var fieldChanges = []struct {
 	entry map[string]any
 	want  string
 }{
-	{map[string]any{"Name": "moogsoft"}, "+events.custom_info.scom.link +events.custom_info.scom.object"},
-	{map[string]any{"Name": "webhook", "Type": "webhook"}, "+custom_info.scom.link +custom_info.scom.object"},
+	{map[string]any{"Name": "moogsoft"}, ""},
+	{map[string]any{"Name": "webhook", "Type": "webhook"}, ""},
 	{map[string]any{"Name": "mapped", "Type": "webhook", "Mapping": map[string]string{"key": "event.signature", "text": "event.description"}}, ""},
-	{map[string]any{"Name": "apex", "Type": "apex-aiops", "ApiKey": "plain:simulated"}, "+tags.scomLink +tags.scomObject"},
+	{map[string]any{"Name": "apex", "Type": "apex-aiops", "ApiKey": "plain:simulated"}, ""},
 	{map[string]any{"Name": "servicenow", "Type": "servicenow", "ApiKey": "plain:simulated"}, ""},
-	{map[string]any{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "plain:simulatedRoutingKey0123456789abc"}, "~payload.summary"},
-	{map[string]any{"Name": "alertmanager", "Type": "alertmanager"}, "+annotations.object ~annotations.summary"},
-	{map[string]any{"Name": "slack", "Type": "slack"}, "+blocks ~text"},
+	{map[string]any{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "plain:simulatedRoutingKey0123456789abc"}, ""},
+	{map[string]any{"Name": "alertmanager", "Type": "alertmanager"}, ""},
+	{map[string]any{"Name": "slack", "Type": "slack"}, ""},
 }
 
-// The fifth release sends an alert. After the upgrade, this one sends a second alert that differs only in its id and times.
+// The last release sends an alert. After the upgrade, this one sends a second alert that differs only in its id and times.
 func TestAnUpgradeOnlyAddsFieldsAndSendsNoOpenAlertAgain(t *testing.T) {
 	rig.ParallelLong(t)
 	r := &requestLog{bodies: map[string][]string{}}
@@ -80,7 +80,7 @@ func TestAnUpgradeOnlyAddsFieldsAndSendsNoOpenAlertAgain(t *testing.T) {
 		}
 		return id
 	}
-	older := sendWith(rig.ReleasedProgram(t, rig.FifthRelease))
+	older := sendWith(rig.ReleasedProgram(t, rig.LastRelease))
 	sent := map[any][]string{}
 	for _, e := range entries {
 		sent[e["Name"]] = r.about(e["Name"], older)

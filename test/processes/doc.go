@@ -2,7 +2,7 @@
 // Package rig starts the processes.
 //
 // It holds the tests of signals, crashes, full disks and cut links, of clusters on Raft and on
-// etcd, and of upgrades from each release. SCOM and the destinations are simulated. A test that
+// etcd, and of upgrades from the last release. SCOM and the destinations are simulated. A test that
 // needs no process belongs in test/simulated, which is faster and more exact.
 //
 // # Faults that a cluster survives

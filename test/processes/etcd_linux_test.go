@@ -15,7 +15,6 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
-	"scomconnector/test/testmain"
 )
 
 // onAnEtcd runs a test of real time with a real etcd.
@@ -145,41 +144,6 @@ func etcdPairReportsARestore(t *testing.T, v etcdrig.Version) {
 		return err == nil && s.Verdict.Level == v1.Degraded && strings.Contains(s.Verdict.Text, words)
 	})
 	p.StopFlowAndVerify(math.MaxInt) // all that was sent since the snapshot comes twice
-}
-
-// Nodes of a released program and of this one work on the same keys: each follows the other one's leader, and takes over from it. Closes
-// that wait for SCOM during a change are carried out after it.
-func TestAnEtcdPairIsUpgradedNodeByNode(t *testing.T) {
-	etcdrig.Require(t)
-	// TestTheCuresOpenTheWayBackToEachRelease upgrades the second release.
-	full := []string{rig.FirstRelease, rig.ThirdRelease, rig.FourthRelease, rig.FifthRelease, rig.LastRelease}
-	forReleases(t, testmain.Size([]string{rig.FirstRelease, rig.LastRelease}, full), upgradeEtcdPair)
-}
-
-func upgradeEtcdPair(t *testing.T, old string) {
-	o := rig.EtcdPair(etcdrig.Installed.Start(t, 1), 3)
-	o.ClusterSettings += `"SendOwnChanges": true,`
-	p := rig.NewTestbed(t, o)
-	for _, pr := range p.Procs {
-		pr.Executable = old
-	}
-	first := p.StartWithFlow()
-	second := p.Procs[0]
-	if second == first {
-		second = p.Procs[1]
-	}
-	for _, step := range []struct {
-		pr      *rig.Process // restarted, and what it runs then
-		program string
-		leads   *rig.Process
-	}{{second, "", first}, {first, old, second}, {second, "", first}, {first, "", second}} {
-		closes := closesWait(p, 10)
-		replaceProgram(p, step.pr.ID, step.program)
-		p.AwaitFollower(step.pr, step.leads)
-		p.AwaitDeliveriesBy(step.leads)
-		closesDone(p, closes)
-	}
-	p.StopFlowAndVerify(0)
 }
 
 // The leader's process is suspended, as when a virtual machine is moved: just over a lease of 3 seconds, and long beyond it. Another

@@ -260,8 +260,8 @@ func TestAnEditIsKeptUntilItIsApplied(t *testing.T) {
 	}
 }
 
-// The second release writes no copy of the settings, and leaves one stale.
-func TestTheSettingsInUseAreKnownAfterGoingBack(t *testing.T) {
+// A full disk leaves the copy of the settings stale.
+func TestTheSettingsInUseAreKnownDespiteAStaleCopy(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"raft", "etcd"} {
 		t.Run(backend, func(t *testing.T) {
@@ -284,22 +284,18 @@ func TestTheSettingsInUseAreKnownAfterGoingBack(t *testing.T) {
 			if _, err := settings.ReadInUse(node); !errors.Is(err, settings.ErrNoneInUse) {
 				t.Errorf("before the first start: %v", err)
 			}
-			p.StartWithFlow() // so that the password has its mark in every run
+			p.StartWithFlow()
 			d.awaitVersion(1)
 			inUse(1, "class-one")
-			older := rig.ReleasedProgram(t, rig.SecondRelease)
-			compactFor(p, older)
-			d.Kill()
-			d.Executable = older
-			d.Start()
-			d.awaitVersion(1)
+			copyPath := filepath.Join(node.DataDir, "settings.json")
+			stale := string(p.ReadFile(copyPath))
 			p.WriteFile(p.Path("new.json"), strings.Replace(string(p.ReadFile(d.file)), "class-one", "class-two", 1))
 			d.types("config apply --yes --url "+d.URL+" "+p.Path("new.json"), 0)
 			d.types("check", 0, "the settings in use (version 2)")
 			d.Kill()
+			p.WriteFile(copyPath, stale)
 			inUse(2, "class-two")
 			d.types("check", 0, "which is an older version")
-			d.Executable = ""
 			d.Start()
 			d.awaitVersion(2)
 			inUse(2, "class-two")

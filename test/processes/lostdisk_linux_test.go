@@ -35,17 +35,14 @@ type securedSite struct {
 	trusted *x509.CertPool
 }
 
-// installThree uses that program, or else the one that is tested.
-func installThree(site *emptySite, program string, flags ...string) *securedSite {
+func installThree(site *emptySite, flags ...string) *securedSite {
 	s := &securedSite{emptySite: site, scheme: "http", trusted: x509.NewCertPool()}
 	if slices.Contains(flags, "--https") {
 		s.scheme = "https"
 	}
 	run := func(input string, args ...string) ([]byte, error) {
 		cmd := s.command(args...)
-		if cmd.Stdin = strings.NewReader(input); program != "" {
-			cmd.Path = program
-		}
+		cmd.Stdin = strings.NewReader(input)
 		return cmd.Output()
 	}
 	args := s.initArgs("primary", slices.Concat(s.servers(), flags, []string{"--secondary", s.host(1), "--witness", s.host(2)})...)
@@ -62,7 +59,7 @@ func installThree(site *emptySite, program string, flags ...string) *securedSite
 			_, err := run(files[id].Passphrase, "join", files[id].Path, "--dir", id)
 			s.must(err)
 		}
-		s.Procs = append(s.Procs, &rig.Process{Testbed: s.Testbed, ID: id, Dir: s.Path(id), Executable: program, URL: s.scheme + "://" + s.host(i) + ":" + s.port})
+		s.Procs = append(s.Procs, &rig.Process{Testbed: s.Testbed, ID: id, Dir: s.Path(id), URL: s.scheme + "://" + s.host(i) + ":" + s.port})
 	}
 	for _, pr := range s.Procs {
 		pr.Start()
@@ -215,41 +212,7 @@ func (s *securedSite) warns(of string) bool {
 
 func TestALostDiskIsLockedOut(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	installThree(newEmptySite(t), "", "--https", "--read-token").lockOutTheSecondary("operator-token", "callback-token", "read-token")
-}
-
-// Up to the third release, the witness was given the operator token of the other nodes.
-func TestALostDiskIsLockedOutAfterAnUpgrade(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	s := installThree(newEmptySite(t), rig.ReleasedProgram(t, rig.ThirdRelease))
-	for _, i := range []int{1, 0, 2} {
-		if i == 2 {
-			s.refuseTheOldWitness()
-		}
-		s.must(s.Procs[i].Stop())
-		s.Procs[i].Executable = ""
-		s.Procs[i].Start()
-		s.awaitWhole()
-	}
-	rig.Await(t, "the status warns of the shared token", time.Minute, func() bool { return s.warns("of witness holds a token") })
-	s.lockOutTheSecondary("operator-token", "callback-token")
-}
-
-// refuseTheOldWitness shows that the leader refuses, since the released program on the witness does not. That program reads a shortened text, too.
-func (s *securedSite) refuseTheOldWitness() {
-	old := func(args ...string) string {
-		out, _ := exec.Command(s.Procs[2].Executable, args...).CombinedOutput()
-		return string(out)
-	}
-	file := s.Path("short.json")
-	old("config", "show", "--out", file, "--url", s.Procs[0].URL)
-	if out := old("config", "diff", file, "--url", s.Procs[0].URL); !strings.Contains(out, "is the same as version 1") {
-		s.T.Errorf("the released program on a shortened text: %s", out)
-	}
-	s.WriteFile(file, strings.Replace(s.on("witness", 0, "", "config show"), "a private note", "another note", 1))
-	if out := old("config", "apply", file, "--yes", "--node", s.Path("witness", "node.json")); !strings.Contains(out, "use the Primary or the Secondary") {
-		s.T.Errorf("a change through the released witness: %s", out)
-	}
+	installThree(newEmptySite(t), "--https", "--read-token").lockOutTheSecondary("operator-token", "callback-token", "read-token")
 }
 
 func (s *securedSite) lockOutTheSecondary(tokens ...string) {

@@ -2,6 +2,7 @@ package processes
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -22,6 +23,8 @@ import (
 
 // meaningGolden is what the program of rig.LastRelease has sent for testdata/meaning.json, one line for each destination and alert.
 const meaningGolden = "testdata/meaning.txt"
+
+var keepMeaning = flag.Bool("keep-meaning", false, "write "+meaningGolden+" with the program of the last release")
 
 // meaningCases is testdata/meaning.json.
 type meaningCases struct {
@@ -76,7 +79,7 @@ func TestSettingsMeanWhatTheyMeantInTheLastRelease(t *testing.T) {
 func TestTheGoldenMeaningIsThatOfTheLastRelease(t *testing.T) {
 	rig.ParallelLong(t)
 	got := meaningOf(t, rig.ReleasedProgram(t, rig.LastRelease))
-	if *keepRelease == rig.LastRelease {
+	if *keepMeaning {
 		if err := os.WriteFile(meaningGolden, []byte(strings.Join(got, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -18,9 +18,9 @@ const (
 	shortOverlap      = time.Second // so that polls soon stop showing a change, as they do at a site after a minute or two
 )
 
-// Three nodes of the fourth release get a pager while older alerts are open. They are upgraded and go back, and each time the leader is killed
-// while the others run the other program. The two programs tell older alerts from news in different ways, and neither may page for one.
-func TestNoOlderAlertPagesThroughAnUpgradeAndBack(t *testing.T) {
+// Three nodes of the last release get a pager while older alerts are open. During their upgrade, the
+// leader is killed while the others run this program. No older alert may page.
+func TestNoOlderAlertPagesThroughAnUpgrade(t *testing.T) {
 	t.Parallel()
 	// A new leader reconciles at once if the Filter asks for maintenance mode, and otherwise only after up to 90 s.
 	filters := map[string]string{"the manual's filter": recipeFilter}
@@ -30,13 +30,13 @@ func TestNoOlderAlertPagesThroughAnUpgradeAndBack(t *testing.T) {
 	for name, filter := range filters {
 		t.Run(name, func(t *testing.T) {
 			rig.ParallelLong(t)
-			older := rig.ReleasedProgram(t, rig.FourthRelease)
+			older := rig.ReleasedProgram(t, rig.LastRelease)
 			newer, err := rig.Program()
 			if err != nil {
 				t.Fatal(err)
 			}
 			s := newLatePagerSite(t, older, filter)
-			s.rollWithACrash("the upgrade", newer, newer)
+			s.upgradeWithACrash(newer)
 
 			seen := rig.NewAlert("raised as Acknowledged")
 			seen.ResolutionState = stateAcknowledged
@@ -46,13 +46,6 @@ func TestNoOlderAlertPagesThroughAnUpgradeAndBack(t *testing.T) {
 			if got := s.pager.Statuses()[withheld]; len(got) > 0 {
 				t.Errorf("the present program has sent an alert that was raised as Acknowledged: %v", got)
 			}
-
-			s.rollWithACrash("the way back", older, newer, "--to", rig.FourthRelease)
-			rig.Await(t, "the fourth release sends the Acknowledged alert", 2*time.Minute, func() bool {
-				return slices.Equal(s.pager.Statuses()[withheld], []string{"acknowledged"})
-			})
-			s.news = append(s.news, withheld)
-			s.drain()
 			s.checkPages()
 		})
 	}
@@ -60,7 +53,7 @@ func TestNoOlderAlertPagesThroughAnUpgradeAndBack(t *testing.T) {
 
 const recipeFilter = "severity == 'Error' and !inMaintenance"
 
-// olderKinds are errors from before the pager was added, each with an edit that is no news to either program.
+// olderKinds are errors from before the pager was added, each with an edit that is no news.
 var olderKinds = []struct {
 	name, owner string
 	state       int
@@ -85,7 +78,7 @@ type latePagerSite struct {
 func newLatePagerSite(t *testing.T, program, filter string) *latePagerSite {
 	more := rig.FastSettings + fmt.Sprintf(`"Failback": "manual", "SettleSeconds": 1, "OverlapSeconds": %d,`, shortOverlap/time.Second)
 	s := &latePagerSite{Testbed: rig.NewTestbed(t, rig.TestbedOptions{Nodes: 3, ClusterSettings: more}), pager: rig.NewPager(t), older: map[string]string{}}
-	for range 12 { // more than are edited
+	for range 6 { // more than are edited
 		var set []string
 		for _, kind := range olderKinds {
 			a := rig.NewAlert("older")
@@ -101,40 +94,39 @@ func newLatePagerSite(t *testing.T, program, filter string) *latePagerSite {
 	if !strings.Contains(s.pager.Entry, recipeFilter) {
 		t.Fatalf("the manual's entry has another Filter: %s", s.pager.Entry)
 	}
-	applyWith(s.Testbed, s.StartWithFlow(), `"Destinations": [`+strings.Replace(s.pager.EntryWithoutReminders(), recipeFilter, filter, 1)+"],")
+	applyWith(s.Testbed, s.StartWithFlow(), `"Destinations": [`+strings.Replace(s.pager.Entry, recipeFilter, filter, 1)+"],")
 	s.awaitPipeline("the pager has had its first read", func(p v1.Pipeline) bool { return !unfinished(p) })
 	s.added = time.Now()
 	return s
 }
 
-// rollWithACrash replaces the program as rollBy does, but kills the leader before its turn.
-func (s *latePagerSite) rollWithACrash(way, program, checker string, flags ...string) {
+// upgradeWithACrash replaces the program as roll does, but kills the leader before its turn.
+func (s *latePagerSite) upgradeWithACrash(program string) {
 	s.T.Helper()
-	s.edit("before " + way)
-	compactFor(s.Testbed, program)
+	s.edit("before the upgrade")
 	for range len(s.Procs) - 1 {
-		replaceProgram(s.Testbed, upgradeCheck(s.Testbed, checker, flags...), program)
+		replaceProgram(s.Testbed, upgradeCheck(s.Testbed, program), program)
 	}
 	s.newErrorPages()
 	s.awaitCursor() // so no request is in flight, which the next leader would rightly repeat
 	leader := s.AwaitAssembled()
-	s.edit("just before the crash in " + way)
+	s.edit("just before the crash")
 	leader.Kill()
-	s.edit("while no node led in " + way)
+	s.edit("while no node led")
 	behind := rig.NewAlert("only a reconcile finds it")
 	behind.LastModified = s.added
 	s.awaitPage(s.Group.Raise(behind))
-	s.edit("after the next leader's reconcile in " + way)
+	s.edit("after the next leader's reconcile")
 	s.newErrorPages()
 
 	moved := leader.Executable == program // a pause of the machine had moved the leadership, so another node is left
 	leader.Executable = program
 	leader.Start()
 	if moved {
-		replaceProgram(s.Testbed, upgradeCheck(s.Testbed, checker, flags...), program)
+		replaceProgram(s.Testbed, upgradeCheck(s.Testbed, program), program)
 	}
-	if next := upgradeCheck(s.Testbed, checker, flags...); next != "" {
-		s.T.Fatalf("after %s, %s is still to be replaced", way, next)
+	if next := upgradeCheck(s.Testbed, program); next != "" {
+		s.T.Fatalf("%s is still to be upgraded", next)
 	}
 }
 

@@ -2,7 +2,6 @@ package processes
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
@@ -13,9 +12,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/settings/compat"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/test/etcdrig"
 	"scomconnector/test/freeport"
 	"scomconnector/test/rig"
 )
@@ -25,10 +22,9 @@ import (
 func TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover(t *testing.T) {
 	rig.ParallelLong(t)
 	pager, am := rig.NewPager(t), newAlertmanager(t)
-	entry := pager.EntryWithoutReminders()
 	p := rig.NewTestbed(t, rig.TestbedOptions{
 		Nodes:           3,
-		ClusterSettings: rig.FastSettings + `"Failback": "manual", "Destinations": [` + entry + "," + am.entry + "],",
+		ClusterSettings: rig.FastSettings + `"Failback": "manual", "Destinations": [` + pager.Entry + "," + am.entry + "],",
 	})
 	am.start(p)
 	older := rig.ReleasedProgram(t, rig.LastRelease)
@@ -76,53 +72,6 @@ func TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover(t *testing.T) {
 	s.pagedOnce(1) // the request whose response the killed leader did not record
 	p.StopFlowAndVerify(rig.BatchSize)
 	am.awaitOpen(p)
-}
-
-// A cluster with open incidents goes back to the last release of the second format, with compact as its only cure. The release pages for
-// none of them again, and resolves them all.
-func TestCompactOpensTheWayBackToTheThirdRelease(t *testing.T) {
-	t.Parallel()
-	for shape, want := range map[string][]compat.Cause{ // the obstacles before compact, sorted
-		"pair": {compat.CauseLog, compat.CauseState},
-		"etcd": {compat.CauseState},
-	} {
-		t.Run(shape, func(t *testing.T) {
-			rig.ParallelLong(t)
-			older := rig.ReleasedProgram(t, rig.ThirdRelease)
-			newer, err := rig.Program()
-			if err != nil {
-				t.Fatal(err)
-			}
-			o, pager := rig.TestbedOptions{Nodes: 2, ClusterSettings: rig.FastSettings}, rig.NewPager(t)
-			if shape == "etcd" {
-				o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
-			}
-			o.ClusterSettings += `"Destinations": [` + pager.EntryWithoutReminders() + "],"
-			p := rig.NewTestbed(t, o)
-			s := &pagedSite{Testbed: p, pager: pager}
-			s.begin()
-			closes := s.closesWait() // they are sent after the first errors were committed
-			leader := p.AwaitAssembled()
-			if _, found := obstacles(p, leader, rig.ThirdRelease); !slices.Equal(slices.Sorted(maps.Keys(found)), want) {
-				t.Errorf("the obstacles are %v, want %v", found, want)
-			}
-
-			mustRun(p, "compact", "--url", p.Procs[1].URL)
-			s.change() // pages after compact must not close the way again
-			s.agree()
-			if _, found := obstacles(p, leader, rig.ThirdRelease); len(found) > 0 {
-				t.Fatalf("after compact the obstacles are %v", found)
-			}
-			rollBy(p, older, newer, "--to", rig.ThirdRelease)
-			s.change()
-			p.AwaitDeliveriesBy(p.AwaitAssembled())
-			closesDone(p, closes)
-			s.agree()
-			s.closeAll()
-			s.pagedOnce(0)
-			p.StopFlowAndVerify(0)
-		})
-	}
 }
 
 // pagedSite is a plant whose errors page somebody. Its steady flow is of warnings, which do not.

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/cmd/settings/compat"
 	"scomconnector/cmd/setup/members"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
@@ -158,59 +157,6 @@ func TestANodeIsRemovedAfterAnEditOfMembers(t *testing.T) {
 		g.RunCommand(onNode(stays, "members", "remove", gone.ID, "--yes")...)
 		g.staysOut(gone)
 		g.settledWithoutAlarm()
-	})
-}
-
-// The release is the last one that knows no retired machines.
-func TestARemovalOutlastsGoingBack(t *testing.T) {
-	const release = rig.FourthRelease
-	onBothBackends(t, 2, func(t *testing.T, o rig.TestbedOptions) {
-		older := rig.ReleasedProgram(t, release)
-		o.ClusterSettings += `"Failback": "manual",`
-		g := &growing{Testbed: rig.NewTestbed(t, o), t: t}
-		gone, stays := g.Procs[0], g.Procs[1]
-		gone.Executable, stays.Executable = older, older
-		g.StartWithFlow()
-		finishCloses := g.keepClosing(gone.URL, stays.URL)
-		replace := func(pr *rig.Process, program string) {
-			pr.Executable = program
-			g.restart(pr)
-			agreed(g.Testbed)
-			g.awaitOK()
-		}
-		replace(stays, "")
-		g.says(1, onNode(stays, "members", "remove", gone.ID, "--yes"), "runs an older version")
-		replace(gone, "")
-		copied := g.snapshot(gone)
-		g.awaitOK()
-		g.remove(gone)
-		g.staysOut(gone)
-
-		g.says(1, onNode(stays, "upgrade-check", "--to", release), "no member has the Role Primary")
-		g.EditFile(filepath.Join(stays.Dir, "node.json"), `"Secondary"`, `"Primary"`)
-		g.restartAll()
-		g.says(0, onNode(stays, "compact"), "compacted")
-		if code, found := obstacles(g.Testbed, stays, release); code != 0 || found[compat.CauseNodeFile] {
-			t.Fatalf("after the cure: exit code %d, obstacles %v", code, found)
-		}
-		replace(stays, older)
-		replace(stays, "")
-		g.staysOut(copied)
-		finishCloses()
-		g.settledWithoutAlarm()
-	})
-}
-
-func TestALeaderThatKnowsNoRetiredMachinesRemovesNoMember(t *testing.T) {
-	onBothBackends(t, 3, func(t *testing.T, o rig.TestbedOptions) {
-		g := &growing{Testbed: rig.NewTestbed(t, o), t: t}
-		for _, pr := range g.Procs {
-			g.EditFile(filepath.Join(pr.Dir, "node.json"), `"Witness"`, `"Secondary"`) // etcd has no witness
-		}
-		g.Procs[0].Executable = rig.ReleasedProgram(t, rig.FourthRelease)
-		g.StartWithFlow()
-		g.says(1, onNode(g.Procs[1], "members", "remove", "n3", "--yes"), "n3 was not removed", "upgrade it first")
-		g.awaitOK()
 	})
 }
 

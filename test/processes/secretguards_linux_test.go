@@ -20,7 +20,7 @@ func TestSecretsStayWhereTheyBelong(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	site := newEmptySite(t)
 	site.KeepLeader = true
-	s := installThree(site, "")
+	s := installThree(site)
 	s.readWithoutAToken()
 	s.copyThePasswordToAWebhook()
 	s.loseTheKeys()

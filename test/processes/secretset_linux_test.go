@@ -26,41 +26,6 @@ func setPassword(t *testing.T, through *rig.Process, password string) (string, e
 	return string(out), err
 }
 
-// A standby of an early release tells no public key. The leader is repaired all the same, and the standby can take over once it has the leader's key.
-func TestASecretIsSetBesideAnOlderNode(t *testing.T) {
-	forReleases(t, earlyReleases, func(t *testing.T, older string) {
-		p := rig.NewTestbed(t, rig.TestbedOptions{Nodes: 2, ClusterSettings: rig.FastSettings + `"Failback": "manual",`})
-		old := p.Procs[1]
-		old.Executable = older
-		newer := p.StartWithFlow()
-		p.RunCommand("secret", "keygen", "--node", filepath.Join(newer.Dir, "node.json"))
-		const password = "the new password"
-		p.Group.SetPassword(scomtest.DefaultAccount.User, password)
-		if out, err := setPassword(t, old, password); err == nil || !strings.Contains(out, "earlier release") {
-			t.Fatalf("got %v, want a refusal that names the release", err)
-		}
-		if out, err := setPassword(t, newer, password); err != nil || !strings.Contains(out, "the key of "+old.ID+" is unknown") {
-			t.Fatalf("got %v, want success and a warning", err)
-		}
-		p.AwaitDeliveriesBy(newer)
-		rig.Await(t, "the leader is amber and names the key", time.Minute, func() bool {
-			s, err := newer.Status()
-			return err == nil && s.Verdict.Level == v1.Degraded && strings.Contains(s.Verdict.Text, "cannot decrypt ScomServers[0].Password")
-		})
-		if code, out := runCommand(newer, "maintenance", "enter", newer.ID, "--yes"); code != 1 {
-			t.Fatalf("maintenance: exit code %d, want a refusal\n%s", code, out)
-		}
-
-		p.WriteFile(filepath.Join(old.Dir, "secret.key"), string(p.ReadFile(filepath.Join(newer.Dir, "secret.key"))))
-		rig.Await(t, "a transfer works", time.Minute, func() bool { code, _ := runCommand(newer, "transfer", "--to", old.ID, "--yes"); return code == 0 })
-		p.AwaitDeliveriesBy(old)
-		if out, err := setPassword(t, newer, password); err != nil {
-			t.Fatalf("with an older leader that has the key: %v\n%s", err, out)
-		}
-		p.StopFlowAndVerify(rig.BatchSize)
-	})
-}
-
 // Without a password history, the outdated password locks the account. SCOM then rejects the right one too.
 func TestTheAdviceForALockedAccountSaysToUnlockIt(t *testing.T) {
 	rig.Parallel(t)

@@ -110,24 +110,3 @@ func changePasswordNodeByNode(t *testing.T, o rig.TestbedOptions) {
 		t.Errorf("%d bad log-ons, want none", n)
 	}
 }
-
-// An early release cannot compare passwords. Whichever side runs it, nothing is known and nothing is refused.
-func TestThePasswordOfAnOlderNodeIsUnknown(t *testing.T) {
-	forReleases(t, earlyReleases, func(t *testing.T, older string) {
-		p := rig.NewTestbed(t, rig.TestbedOptions{Nodes: 2, ClusterSettings: rig.FastSettings + `"Failback": "manual",`})
-		ownPasswords(p)
-		old := p.Procs[1]
-		old.Executable = older
-		newer := p.StartWithFlow()
-		for _, step := range []struct{ from, to *rig.Process }{{newer, old}, {old, newer}} {
-			rig.WriteSecret(t, step.to.Dir, "scom-password", "changed for "+step.to.ID)
-			p.Group.SetPassword(scomtest.DefaultAccount.User, "changed for "+step.to.ID) // the leader's session goes on
-			if code, out := runCommand(newer, "transfer", "--yes"); code != 0 {
-				t.Fatalf("transfer to %s: exit code %d\n%s", step.to.ID, code, out)
-			}
-			p.AwaitDeliveriesBy(step.to)
-			p.AwaitFollower(step.from, step.to)
-		}
-		p.StopFlowAndVerify(rig.BatchSize)
-	})
-}

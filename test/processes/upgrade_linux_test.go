@@ -12,10 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/api/client"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
-	"scomconnector/test/testmain"
 )
 
 // built is the program as a release of that version.
@@ -28,99 +29,103 @@ func built(t testing.TB, version string) string {
 	return path
 }
 
-// commitOf is the release of a rig.ReleasedProgram.
-func commitOf(program string) string {
-	return strings.TrimPrefix(filepath.Base(program), "scomconnector-")
-}
-
-var (
-	allReleases = []string{rig.FirstRelease, rig.SecondRelease, rig.ThirdRelease, rig.FourthRelease, rig.FifthRelease, rig.LastRelease}
-	// earlyReleases know no rewind, tell no public key and cannot compare passwords.
-	earlyReleases = []string{rig.FirstRelease, rig.SecondRelease}
-)
-
-// forReleases runs a long test with the program of each of these releases.
-func forReleases(t *testing.T, commits []string, test func(t *testing.T, older string)) {
+// inEachShape runs a long test on a pair, on a pair with a witness, and on a pair on etcd. All nodes
+// run the program of the given release.
+func inEachShape(t *testing.T, release string, test func(t *testing.T, p *rig.Testbed)) {
 	t.Parallel()
-	for _, commit := range commits {
-		t.Run(commit, func(t *testing.T) {
-			rig.ParallelLong(t)
-			test(t, rig.ReleasedProgram(t, commit))
-		})
-	}
-}
-
-// A running cluster of a release is upgraded under flow, node by node in the order that upgrade-check says: nothing is lost, nothing
-// comes twice, Moogsoft does not notice, and closes that waited for SCOM all the while are carried out. Then it goes back in the same way:
-// the old program reads what the new one has written.
-func TestARollingUpgradeOfEachReleaseIsNotNoticed(t *testing.T) {
-	forReleases(t, allReleases, rollingUpgrade)
-}
-
-// rolledShapes are the numbers of nodes by the name of their shape. Each case takes long, so a release has one of the two.
-// TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover upgrades the last release with a witness.
-var rolledShapes = map[string]map[string]int{
-	rig.FirstRelease:  testmain.Size(map[string]int{"pair": 2}, map[string]int{"pair": 2, "pair with a witness": 3}),
-	rig.SecondRelease: {"pair with a witness": 3},
-	rig.ThirdRelease:  {"pair": 2},
-	rig.FourthRelease: {"pair": 2},
-	rig.FifthRelease:  {"pair": 2},
-	rig.LastRelease:   {"pair": 2},
-}
-
-func rollingUpgrade(t *testing.T, older string) {
-	newer := built(t, "v2.0.0")
-	for shape, nodes := range rolledShapes[commitOf(older)] {
+	for _, shape := range []string{"pair", "witness", "etcd"} {
 		t.Run(shape, func(t *testing.T) {
-			p := rig.NewTestbed(t, rig.TestbedOptions{Nodes: nodes, NodeSettings: `"Timing": "relaxed",`, ClusterSettings: rig.FastSettings + `"SendOwnChanges": true,`})
+			rig.ParallelLong(t)
+			older := rig.ReleasedProgram(t, release)
+			o := rig.PairWithTiming("relaxed", "availability")
+			switch shape {
+			case "witness":
+				o = rig.ThreeNodesRelaxed
+			case "etcd":
+				o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
+			}
+			o.ClusterSettings += `"SendOwnChanges": true,`
+
+			p := rig.NewTestbed(t, o)
 			for _, pr := range p.Procs {
 				pr.Executable = older
 			}
-			kept := keepsakes(p, p.StartWithFlow())
-			for _, program := range []string{newer, older} {
-				closes := closesWait(p, 20)
-				since := time.Now()
-				roll(p, program)
-				p.AwaitDeliveriesBy(p.AwaitAssembled())
-				checkGap(p, since, rig.MaxDeliveryGap)
-				closesDone(p, closes)
-				kept()
-			}
-			p.StopFlowAndVerify(0)
+			test(t, p)
 		})
 	}
 }
 
-// A single node has nobody to hand over to: alerts wait in SCOM while it is replaced. Its folder is taken over whole, after a kill too, and
-// read by the old program again.
-func TestTheFolderOfEachReleaseIsTakenOver(t *testing.T) { forReleases(t, allReleases, takeOverFolder) }
+// A cluster is upgraded while alerts flow, in the order that upgrade-check names. Nothing is lost or
+// repeated, and close requests that wait for SCOM all the while are carried out.
+func TestARollingUpgradeIsNotNoticed(t *testing.T) {
+	inEachShape(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
+		newer := built(t, "v2.0.0")
+		kept := keepsakes(p, p.StartWithFlow())
+		closes := closesWait(p, 20)
+		since := time.Now()
+		roll(p, newer)
+		p.AwaitDeliveriesBy(p.AwaitAssembled())
+		checkGap(p, since, rig.MaxDeliveryGap)
+		closesDone(p, closes)
+		kept()
+		p.StopFlowAndVerify(0)
+	})
+}
 
-func takeOverFolder(t *testing.T, older string) {
+// Each release follows the other's leader, and takes over from it. A mute of an object, which the
+// releases forward with different calls, is set through the standby each time.
+func TestTheLastReleaseAndThisOneLeadInTurn(t *testing.T) {
+	inEachShape(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
+		for _, pr := range p.Procs {
+			p.EditFile(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"), `"SendOwnChanges"`, `"Failback": "manual", "SendOwnChanges"`)
+		}
+		older, newer := p.Procs[0], p.Procs[1]
+		newer.Executable = ""
+		p.StartWithFlow()
+
+		for _, standby := range []*rig.Process{newer, older} {
+			p.RunCommand("mute", "--host", "sql07", "--object", "for "+standby.ID, "--for", "1h", "--yes", "--url", standby.URL)
+			closes := closesWait(p, 10)
+			rig.Await(t, "a transfer works", time.Minute, func() bool {
+				code, _ := runCommand(newer, "transfer", "--to", standby.ID, "--yes")
+				return code == 0
+			})
+			p.AwaitDeliveriesBy(standby)
+			closesDone(p, closes)
+			p.AwaitAssembled()
+		}
+
+		mutes, err := client.New(older.URL, "").Mutes(t.Context())
+		if err != nil || len(mutes) != 2 || mutes[0].Object == "" || mutes[1].Object == "" {
+			t.Errorf("got the mutes %+v and the error %v, want two with an object", mutes, err)
+		}
+		p.StopFlowAndVerify(0)
+	})
+}
+
+// A single node has nobody to hand over to: alerts wait in SCOM while it is replaced. Its folder is
+// taken over whole, even after a kill.
+func TestTheFolderOfTheLastReleaseIsTakenOver(t *testing.T) {
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: rig.FastSettings + `"SendOwnChanges": true,`})
 	node := p.Procs[0]
-	node.Executable = older
+	node.Executable = rig.ReleasedProgram(t, rig.LastRelease)
 	p.StartWithFlow()
-	for _, program := range []string{"", older} { // the one that is tested, and back
-		closes := closesWait(p, 20)
-		before, err := node.Status()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if program == "" {
-			node.Kill()
-		} else {
-			compactFor(p, program)
-			if err := node.Stop(); err != nil {
-				t.Error(err)
-			}
-		}
-		node.Executable = program
-		node.Start()
-		p.AwaitDeliveriesBy(p.AwaitNewLeader(nil))
-		closesDone(p, closes)
-		if after, err := node.Status(); err != nil || after.Totals.Processed < before.Totals.Processed || after.Config.Version != before.Config.Version {
-			t.Errorf("before: %+v, settings %d; after: %+v, settings %d, %v", before.Totals, before.Config.Version, after.Totals, after.Config.Version, err)
-		}
+	closes := closesWait(p, 20)
+	before, err := node.Status()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	node.Kill()
+	node.Executable = ""
+	node.Start()
+	p.AwaitDeliveriesBy(p.AwaitNewLeader(nil))
+	closesDone(p, closes)
+	after, err := node.Status()
+	if err != nil || after.Totals.Processed < before.Totals.Processed || after.Config.Version != before.Config.Version {
+		t.Errorf("before: %+v, settings %d; after: %+v, settings %d, %v",
+			before.Totals, before.Config.Version, after.Totals, after.Config.Version, err)
 	}
 	p.StopFlowAndVerify(rig.BatchSize)
 }
@@ -196,18 +201,11 @@ func closesDone(p *rig.Testbed, ids []string) {
 // roll brings all nodes to a program, in the order that its upgrade-check says, the leader last.
 func roll(p *rig.Testbed, program string) {
 	p.T.Helper()
-	rollBy(p, program, program)
-}
-
-// rollBy is roll with the upgrade-check of another program, and its flags.
-func rollBy(p *rig.Testbed, program, checker string, flags ...string) {
-	p.T.Helper()
 	first := p.AwaitAssembled()
-	compactFor(p, program)
 	var order []string
 	for {
 		leader := p.AwaitNewLeader(nil) // a pause of the machine may have changed it
-		next := upgradeCheck(p, checker, flags...)
+		next := upgradeCheck(p, program)
 		if next == "" {
 			break
 		}
@@ -226,18 +224,6 @@ func rollBy(p *rig.Testbed, program, checker string, flags ...string) {
 	}
 }
 
-// compactFor is the step before going back to a release, none of which reads the mark of a password.
-func compactFor(p *rig.Testbed, program string) {
-	p.T.Helper()
-	if !slices.Contains(allReleases, commitOf(program)) {
-		return
-	}
-	rig.Await(p.T, "all members have compacted", time.Minute, func() bool {
-		code, _ := rig.RunProgram(p.T, nil, "compact", "--url", p.Procs[0].URL)
-		return code == 0
-	})
-}
-
 // replaceProgram stops a node in good order and starts another program in its place.
 func replaceProgram(p *rig.Testbed, id, program string) {
 	p.T.Helper()
@@ -253,7 +239,7 @@ func replaceProgram(p *rig.Testbed, id, program string) {
 }
 
 // upgradeCheck asks, as an operator does, until it is time: which node is to be stopped next? Empty: none is left.
-func upgradeCheck(p *rig.Testbed, program string, flags ...string) (next string) {
+func upgradeCheck(p *rig.Testbed, program string) (next string) {
 	p.T.Helper()
 	var said string
 	defer func() {
@@ -263,7 +249,7 @@ func upgradeCheck(p *rig.Testbed, program string, flags ...string) (next string)
 	}()
 	rig.Await(p.T, "upgrade-check names a node", 60*time.Second, func() bool {
 		for _, pr := range p.Procs { // any node will do, if it answers
-			out, err := exec.Command(program, append([]string{"upgrade-check", "--json", "--url", pr.URL}, flags...)...).Output()
+			out, err := exec.Command(program, "upgrade-check", "--json", "--url", pr.URL).Output()
 			said = fmt.Sprintf("%s %v", out, err)
 			var u struct{ Next string }
 			if err == nil && json.Unmarshal(out, &u) == nil {

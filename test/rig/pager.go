@@ -28,11 +28,6 @@ func NewPager(t testing.TB) *Pager {
 	return &Pager{PagerDuty: pager, Entry: strings.Replace(entry, "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)}
 }
 
-// EntryWithoutReminders returns Entry without RemindMinutes, which releases up to 0.5.0 reject.
-func (p *Pager) EntryWithoutReminders() string {
-	return strings.Replace(p.Entry, `, "RemindMinutes": 60`, "", 1)
-}
-
 // Triggers returns the arrival times of the triggers, by SCOM's alert ID in lower case. It leaves
 // out the connector's own alarms.
 func (p *Pager) Triggers() map[string][]time.Time {

@@ -72,24 +72,19 @@ func RunProgram(t testing.TB, env []string, args ...string) (code int, out strin
 // SampleSettings is a settings file of Moogsoft's connector.
 const SampleSettings = "../../cmd/setup/testdata/original.json"
 
-// The commits of the releases. Upgrades are tested from each, and speed is compared with the last.
 const (
-	FirstRelease  = "7742a0b"
-	SecondRelease = "8674215"
-	ThirdRelease  = "854f264"
-	FourthRelease = "4abbe0e5"
-	FifthRelease  = "ede64c4e"
-	LastRelease   = "c19557cb"
+	// LastRelease is the commit of the previous release. Upgrades are tested from it, and speed is
+	// compared with it.
+	LastRelease = "021ace87"
+	// RefusedRelease is the commit of the release before LastRelease, which a node refuses as a
+	// member. Only the soak builds it.
+	RefusedRelease = "c19557cb"
 )
 
 // releaseVersions maps the commit of each release to the version that its Makefile gives it.
 var releaseVersions = map[string]string{
-	FirstRelease:  FirstRelease,
-	SecondRelease: "0.0.0~git20261225064113.86742157d03a",
-	ThirdRelease:  "0.0.0~git20261226184808.854f2645d6e0",
-	FourthRelease: "0.0.0~git20261231012558.4abbe0e57e6e",
-	FifthRelease:  "0.0.0~git20270102204304.ede64c4e0176",
-	LastRelease:   "0.0.0~git20270104054111.c19557cb7ae2",
+	LastRelease:    "0.0.0~git20270105034720.021ace871838",
+	RefusedRelease: "0.0.0~git20270104054111.c19557cb7ae2",
 }
 
 // UnoptimizedFlag makes "go build" compile this module's packages without optimizations, which

@@ -16,6 +16,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/peer"
 	"scomconnector/cluster/pki"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
@@ -38,6 +39,8 @@ type advised struct {
 	share  string        // ClaimDir
 	spared *memdisk.Disk // a data folder that was replaced by an older copy
 	ca     *pki.Authority
+
+	oldMember *peer.Port // stands in for the primary
 }
 
 func kinds(all ...cluster.Impasse) []cluster.Impasse { return all }
@@ -80,6 +83,14 @@ var (
 				o.t.Error("the Overview offers a takeover")
 			}
 			o.issue(time.Now())
+		}}
+	upgradeOldMember = remedy{"upgrade", kinds(cluster.ImpasseOldRelease),
+		func(named wording.Facts) bool {
+			return strings.Contains(named.Detail, peer.PreviousRelease+" on primary")
+		},
+		func(o *advised, _ wording.Facts) {
+			o.oldMember.Close()
+			o.start("primary")
 		}}
 	listAgain = remedy{"list the node again", kinds(cluster.ImpasseVoteNeeded), nil, func(o *advised, named wording.Facts) {
 		o.members = append(o.members, strings.Fields(named.Away)[0])

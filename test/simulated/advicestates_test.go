@@ -12,6 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/pki"
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/state"
@@ -119,6 +120,18 @@ var leaderlessStates = []leaderless{
 	}, either(dropParked)},
 	{"the certificates of three have expired", cluster.ImpasseCertificate, 3, "", "primary", (*advised).expire, either(renewCertificates)},
 	{"the certificates of a pair have expired", cluster.ImpasseCertificate, 2, "availability", "secondary", (*advised).expire, either(renewCertificates)},
+	{"the partner runs a release that is too old", cluster.ImpasseOldRelease, 2, "availability", "secondary", func(o *advised) {
+		o.form()
+		primary := cluster.Member{NodeID: "primary", ClusterAddress: host("primary") + ":8086"}
+		greeting := clustertest.GreetingOf(o.t, o.net, primary)
+		greeting.Leader = ""
+		o.crash("primary")
+		o.oldMember = clustertest.RunOldMember(o.t, o.net, primary, greeting)
+		o.pass(5 * time.Minute)
+		if o.leads("secondary") {
+			o.t.Error("the secondary has taken over beside the old member")
+		}
+	}, either(upgradeOldMember)},
 	{"a node was removed while it had a vote", cluster.ImpasseVoteNeeded, 2, "operator", "primary", func(o *advised) {
 		o.form()
 		o.crash("primary")

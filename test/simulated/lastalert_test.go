@@ -21,8 +21,8 @@ func TestAnAlarmIsNotADestinationsLastAlert(t *testing.T) {
 		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
 		w.awaitOwn("scom-outage", 5)
 		w.pass(time.Second)
-		if p := w.status("primary").Pipelines[0]; !p.LastDelivery().Equal(delivered) || !p.LastSent.After(delivered) {
-			t.Errorf("got the last alert at %v and the last event at %v, want %v and later", p.LastDelivery(), p.LastSent, delivered)
+		if p := w.status("primary").Pipelines[0]; !p.LastAlert.Equal(delivered) || !p.LastSent.After(delivered) {
+			t.Errorf("got the last alert at %v and the last event at %v, want %v and later", p.LastAlert, p.LastSent, delivered)
 		}
 	})
 }

@@ -18,19 +18,17 @@ import (
 const passwordMarkCommitTimeout = 2 * time.Second
 
 // knownGoodStore remembers which password of each account worked last, and when. Such an entry is
-// called a password mark. A mark is kept in memory first, and is committed to the replicated state
-// once all cluster members run a release that can read it. The store implements auth.KnownGoodStore,
-// and is safe for concurrent use.
+// called a password mark. A mark is kept in memory first, because a commit can fail. The store
+// implements auth.KnownGoodStore, and is safe for concurrent use.
 type knownGoodStore struct {
-	logons         *logonStore
-	keepsOldFormat func() bool // reports whether marks must not be committed yet; see Runner.KeepOldFormat
+	logons *logonStore
 
 	mu    sync.Mutex                    // guards local
 	local map[string]state.PasswordMark // this node's latest password marks, by account in lower case
 }
 
-func newKnownGoodStore(logons *logonStore, keepsOldFormat func() bool) *knownGoodStore {
-	return &knownGoodStore{logons: logons, keepsOldFormat: keepsOldFormat, local: map[string]state.PasswordMark{}}
+func newKnownGoodStore(logons *logonStore) *knownGoodStore {
+	return &knownGoodStore{logons: logons, local: map[string]state.PasswordMark{}}
 }
 
 // newest returns this node's password mark for the account, or the replicated mark if that is newer.
@@ -75,9 +73,6 @@ func (s *knownGoodStore) SetKnownGood(ctx context.Context, account string, passw
 // commitPending proposes the password marks that the replicated state does not have yet. It ignores
 // errors, because the leader calls it again every few seconds.
 func (s *knownGoodStore) commitPending(ctx context.Context) {
-	if s.keepsOldFormat() {
-		return
-	}
 	s.mu.Lock()
 	local := slices.Collect(maps.Values(s.local))
 	s.mu.Unlock()

@@ -23,14 +23,13 @@ type ledger struct {
 	term              cluster.Term
 	state             *state.State
 	pipeline          string
-	rewinds           uint64      // how often the cursor had been moved back when the ledger was created
-	lastUnplannedTerm time.Time   // when a leader's term last began without a planned handover
-	keepsOldFormat    func() bool // reports whether Amend must not commit yet; see Runner.KeepOldFormat
+	rewinds           uint64    // how often the cursor had been moved back when the ledger was created
+	lastUnplannedTerm time.Time // when a leader's term last began without a planned handover
 }
 
-func newLedger(term cluster.Term, st *state.State, pipeline string, keepsOldFormat func() bool) *ledger {
+func newLedger(term cluster.Term, st *state.State, pipeline string) *ledger {
 	p, _ := st.Pipeline(pipeline)
-	l := &ledger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds, keepsOldFormat: keepsOldFormat}
+	l := &ledger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds}
 	for _, c := range st.LeaderChanges() { // newest first
 		l.lastUnplannedTerm = c.At
 		if !cluster.Cause(c.Cause).IsHandover() {
@@ -44,7 +43,7 @@ func newLedger(term cluster.Term, st *state.State, pipeline string, keepsOldForm
 //
 // Every term that began without a planned handover counts as a possible loss, because nodes that
 // were all restored from backups look like nodes that were only restarted. A merge (see LastMerge)
-// counts too, because a node of an earlier release does not report the alerts that it sent alone.
+// counts too, because a stored merge may lack the alerts that the rejoining node had sent alone.
 func (l *ledger) LastDataLoss() time.Time {
 	if merged := l.LastMerge(); merged.After(l.lastUnplannedTerm) {
 		return merged
@@ -87,9 +86,6 @@ func (l *ledger) Severity(id alert.ID) alert.Severity { return l.state.Severity(
 // Amend commits the corrections that Commit cannot make, such as a lower cursor. It uses as many
 // commands as it needs.
 func (l *ledger) Amend(ctx context.Context, a poller.Amendment) error {
-	if l.keepsOldFormat() {
-		return poller.ErrOldFormat
-	}
 	for {
 		replaced := min(len(a.Replaced), state.MaxAmendEntries)
 		severities := min(len(a.Severities), state.MaxAmendEntries)
@@ -103,8 +99,6 @@ func (l *ledger) Amend(ctx context.Context, a poller.Amendment) error {
 		a.Replaced = a.Replaced[replaced:]
 		a.Severities = a.Severities[severities:]
 		switch {
-		case errors.Is(err, cluster.ErrOldMember):
-			return poller.ErrOldFormat
 		case errors.Is(err, state.ErrNotFound): // the pipeline has never committed, so there is nothing to correct
 			return nil
 		case err != nil || len(a.Replaced)+len(a.Severities) == 0:
@@ -220,7 +214,7 @@ func (l *ledger) commitOpenedAlerts(ctx context.Context, sent []alert.Version) e
 	if len(marks) == 0 {
 		return nil
 	}
-	return newLedger(l.term, l.state, l.pipeline, l.keepsOldFormat).Commit(ctx, poller.Commit{Handled: marks})
+	return newLedger(l.term, l.state, l.pipeline).Commit(ctx, poller.Commit{Handled: marks})
 }
 
 // propose commits op in the ledger's term, and translates the cluster's errors into the poller's.

@@ -14,7 +14,7 @@ import (
 // testLedger is a ledger whose proposals are applied at once.
 func testLedger(t *testing.T) *ledger {
 	c := newSolo(t)
-	return newLedger(cluster.Term{Token: c.state.Token(), Propose: c.Propose}, c.state, "alerts/default", func() bool { return false })
+	return newLedger(cluster.Term{Token: c.state.Token(), Propose: c.Propose}, c.state, "alerts/default")
 }
 
 func TestTheLedgerRemembersWhatWasHandledAndCountsWhatWasSent(t *testing.T) {

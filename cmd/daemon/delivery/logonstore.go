@@ -29,9 +29,8 @@ type logonStore struct {
 	node    string
 	log     hclog.Logger
 
-	mu                sync.Mutex             // guards the fields below
-	fingerprints      map[scom.Secret]uint16 // cached results of the method fingerprint
-	warnedOfOldMember bool                   // a warning was logged that an older member prevents sharing the logons
+	mu           sync.Mutex             // guards the fields below
+	fingerprints map[scom.Secret]uint16 // cached results of the method fingerprint
 	// unconfirmed is the last announcement of a logon (see Begin) whose proposal returned an error.
 	// That logon was never made, but the cluster may still have committed the announcement later.
 	unconfirmed state.NoteLogon
@@ -116,15 +115,6 @@ func (s *logonStore) Begin(
 		// The cluster has a newer entry for this secret. If that entry has not reached this node
 		// yet, the returned error makes the caller retry.
 		return s.Rejection(account, secret), err
-	case errors.Is(err, cluster.ErrOldMember):
-		s.mu.Lock()
-		warned := s.warnedOfOldMember
-		s.warnedOfOldMember = true
-		s.mu.Unlock()
-		if !warned {
-			s.log.Warn("failed SCOM logons are not shared with the other nodes until all have been upgraded", "reason", err)
-		}
-		return before, nil
 	case err != nil:
 		s.mu.Lock()
 		s.unconfirmed = begun

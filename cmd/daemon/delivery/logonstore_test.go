@@ -1,10 +1,8 @@
 package delivery
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,33 +17,15 @@ func bookOf(c *solo) *logonStore {
 	return &logonStore{cluster: c, state: c.state, node: "primary", log: hclog.NewNullLogger(), fingerprints: map[scom.Secret]uint16{}}
 }
 
-// mixed is a cluster with a member of an older version, which does not know some commands.
-type mixed struct{ *solo }
+// leaderless is a cluster that commits nothing.
+type leaderless struct{ *solo }
 
-func (mixed) Propose(context.Context, state.Op) (state.Result, error) {
-	return state.Result{}, cluster.ErrOldMember
-}
-
-// During an upgrade the new leader must log on to SCOM, although it cannot share the logon with the
-// other nodes.
-func TestAMemberOfAnOlderVersionKeepsNobodyFromLoggingOn(t *testing.T) {
-	c := newSolo(t)
-	book := bookOf(c)
-	var log bytes.Buffer
-	book.cluster, book.log = mixed{c}, hclog.New(&hclog.LoggerOptions{Output: &log})
-	for range 2 {
-		if before, err := book.Begin(t.Context(), "D\\u", scom.Secret{}, time.Now(), time.Minute); err != nil || before != (scom.Rejection{}) {
-			t.Errorf("got %+v, %v, want that it may be tried", before, err)
-		}
-	}
-	if got := strings.Count(log.String(), "[WARN]"); got != 1 {
-		t.Errorf("got %d warnings, want one:\n%s", got, log.String())
-	}
+func (leaderless) Propose(context.Context, state.Op) (state.Result, error) {
+	return state.Result{}, cluster.ErrNoLeader
 }
 
 // An operator's request overrides the pause after a rejected logon. The attempt is committed with
-// the time at which the pause ends, so that all other nodes, including older ones, still avoid the
-// account.
+// the time at which the pause ends, so that all other nodes still avoid the account.
 func TestAnOrderedLogOnIsATryAtTheEndOfThePause(t *testing.T) {
 	book := bookOf(newSolo(t))
 	now := time.Now()
@@ -98,35 +78,31 @@ func TestLogOnsThatTheEndOfATermPreventedStartNoPause(t *testing.T) {
 	}
 }
 
-func TestAMarkStaysInMemoryUntilItMayBeStored(t *testing.T) {
+func TestAMarkStaysInMemoryUntilItIsCommitted(t *testing.T) {
 	const account = `C\svc`
-	for _, obstacle := range []string{"an older member", "compact"} {
-		c, held := newSolo(t), true
-		logons := bookOf(c)
-		if obstacle == "an older member" {
-			logons.cluster = mixed{c}
-		}
-		own := newKnownGoodStore(logons, func() bool { return held && obstacle == "compact" })
-		other := newKnownGoodStore(bookOf(c), func() bool { return false })
-		marked := func(b *knownGoodStore) bool {
-			_, is := b.KnownGood(account, scom.Secret{1})
-			return is
-		}
-		own.SetKnownGood(t.Context(), account, scom.Secret{1}, scom.KnownGood{WorkedAt: time.Now()})
-		own.commitPending(t.Context())
-		if !marked(own) || c.state.NeedsDowngrade() {
-			t.Errorf("with %s: known here: %t, stored: %t; want it in memory alone", obstacle, marked(own), c.state.NeedsDowngrade())
-		}
-		held = false
-		logons.cluster = c
-		own.commitPending(t.Context())
-		if !marked(other) {
-			t.Errorf("after %s, another node does not know the mark", obstacle)
-		}
-		other.SetKnownGood(t.Context(), account, scom.Secret{2}, scom.KnownGood{WorkedAt: time.Now()})
-		own.commitPending(t.Context())
-		if marked(own) || marked(other) {
-			t.Errorf("after %s, the mark stays with a password that was not accepted last", obstacle)
-		}
+	c := newSolo(t)
+	logons := bookOf(c)
+	logons.cluster = leaderless{c}
+	own, other := newKnownGoodStore(logons), newKnownGoodStore(bookOf(c))
+	marked := func(b *knownGoodStore) bool {
+		_, is := b.KnownGood(account, scom.Secret{1})
+		return is
+	}
+
+	own.SetKnownGood(t.Context(), account, scom.Secret{1}, scom.KnownGood{WorkedAt: time.Now()})
+	if !marked(own) || marked(other) {
+		t.Errorf("known here: %t, elsewhere: %t; want it in memory alone", marked(own), marked(other))
+	}
+
+	logons.cluster = c
+	own.commitPending(t.Context())
+	if !marked(other) {
+		t.Error("after the commit, another node does not know the mark")
+	}
+
+	other.SetKnownGood(t.Context(), account, scom.Secret{2}, scom.KnownGood{WorkedAt: time.Now()})
+	own.commitPending(t.Context())
+	if marked(own) || marked(other) {
+		t.Error("the mark stays with a password that was not accepted last")
 	}
 }

@@ -90,7 +90,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 		Sink: pipelineRecorder.WrapSink(spec.destClient.Tracked()),
 		log:  r.Log.Named("send").With("pipeline", spec.name),
 	}
-	ledger := newLedger(s.term, r.state, spec.name, r.keepsOldFormat)
+	ledger := newLedger(s.term, r.state, spec.name)
 
 	deps := poller.Deps{
 		Source:  source,

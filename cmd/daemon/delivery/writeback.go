@@ -126,8 +126,7 @@ var storedOutcomes = map[writeback.Outcome]state.RequestOutcome{
 	writeback.RequestDone:        state.RequestDone,
 	writeback.RequestAlreadyDone: state.RequestAlreadyDone,
 	writeback.RequestRejected:    state.RequestRejected,
-	// A skipped request is stored as already done, with a Reason. It has no outcome of its own, so
-	// that earlier releases can store it too.
+	// A skipped request is stored as already done, with a Reason.
 	writeback.RequestSkipped: state.RequestAlreadyDone,
 }
 

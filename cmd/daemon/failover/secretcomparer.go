@@ -109,7 +109,7 @@ func (c *SecretComparer) Mismatches(view cluster.View) map[string]SecretMismatch
 }
 
 // queryMismatch makes the leader compare its secrets with the standby's at once. If the call
-// fails, as it does with a leader of an older release, the result blocks nothing.
+// fails, the result blocks nothing.
 func (c *SecretComparer) queryMismatch(ctx context.Context, standby string) SecretMismatch {
 	mismatch, err := mismatchCall.RequestFromLeader(ctx, c.cfg.Peers, mismatchRequest{Standby: standby})
 	if err != nil {
@@ -125,7 +125,7 @@ func (c *SecretComparer) serveMismatch(ctx context.Context, req mismatchRequest)
 
 // compare compares this node's secrets with the standby's, and stores the result. It returns
 // the zero value unless this node leads and the standby is reachable. If the standby fails the
-// call, as an older release does, or has other settings, the previous result stays in effect.
+// call, or has other settings, the previous result stays in effect.
 func (c *SecretComparer) compare(ctx context.Context, standby string) SecretMismatch {
 	view := c.cfg.Cluster.View()
 	member, ok := view.Member(standby)

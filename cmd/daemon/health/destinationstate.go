@@ -13,7 +13,7 @@ import (
 )
 
 // EvaluateDestinations derives each destination's state from the rest of the status, including the
-// verdict. It needs no other input, so it also works on a status from an older release.
+// verdict.
 func EvaluateDestinations(s *v1.Status) []v1.Destination {
 	names := slices.Concat(mapSlice(s.LAMs, func(l v1.LAM) string { return l.Destination }),
 		mapSlice(s.Pipelines, v1.Pipeline.Destination))
@@ -167,7 +167,7 @@ func sumProgress(s *v1.Status, pipelines []v1.Pipeline) destinationProgress {
 		sum.waiting += p.Flow.Waiting
 		sum.onHold += p.OnHold
 		sum.parked += p.Parked
-		sum.lastSent = later(sum.lastSent, p.LastDelivery())
+		sum.lastSent = later(sum.lastSent, p.LastAlert)
 
 		// Events are polled less often. If there is a pipeline of alerts too, their lag counts only
 		// outside the routine phases.
@@ -178,11 +178,7 @@ func sumProgress(s *v1.Status, pipelines []v1.Pipeline) destinationProgress {
 			sum.moreWaiting = sum.moreWaiting || p.Flow.MoreWaiting
 			sum.lag = max(sum.lag, time.Duration(min(p.LagSeconds, 1e9)*float64(time.Second)))
 		}
-
-		// A leader of an older release does not count retries by pipeline, so search its list of
-		// retried alerts too. That list is truncated, and may miss a destination.
-		listed := slices.ContainsFunc(s.SetAside.Oldest, func(a v1.RefusedAlert) bool { return a.Pipeline == p.Name })
-		sum.retrying = sum.retrying || p.Retrying > 0 || listed
+		sum.retrying = sum.retrying || p.Retrying > 0
 	}
 	return sum
 }

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -25,8 +24,7 @@ func healthyFinding(in verdictInput) finding {
 	if !in.View.Leading {
 		suffix := "; " + wording.SeeLeader.Fill(wording.Facts{})
 		if in.leaderReport.from != "" {
-			suffix = " " +
-				wording.LeaderReports.Fill(wording.Facts{Detail: cmp.Or(in.leaderReport.Explanation, in.leaderReport.Text)})
+			suffix = " " + wording.LeaderReports.Fill(wording.Facts{Detail: in.leaderReport.Explanation})
 		}
 		f := followerFinding(in.View, suffix)
 		f.Key = relayedKey(f.Cause, in.View.Leader, decodeKey(in.leaderReport.Cause))

@@ -80,8 +80,8 @@ func noLeaderReasonOf(v cluster.View) noLeaderReason {
 	}
 
 	switch {
-	case census.certRemedy != "" && slices.Contains(noContactImpasses, reason.impasse):
-		reason = newNoLeaderReason(v.Alarm, cluster.Advice{Impasse: cluster.ImpasseCertificate, Detail: census.certRemedy})
+	case census.linkAdvice.Impasse != "" && slices.Contains(noContactImpasses, reason.impasse):
+		reason = newNoLeaderReason(v.Alarm, census.linkAdvice)
 	case v.Leader == "" && v.WaitingIsAlarm:
 		reason.explanation = v.Alarm
 	case v.Alarm != "":
@@ -92,8 +92,14 @@ func noLeaderReasonOf(v cluster.View) noLeaderReason {
 	return reason
 }
 
-// noContactImpasses lists the impasses whose remedy is wrong if a certificate keeps the nodes
-// apart.
+// linkImpasses maps the faults that keep running nodes apart to their impasses.
+var linkImpasses = map[cluster.LinkCause]cluster.Impasse{
+	cluster.LinkCertificate: cluster.ImpasseCertificate,
+	cluster.LinkRelease:     cluster.ImpasseOldRelease,
+}
+
+// noContactImpasses lists the impasses whose remedy is wrong if a fault in linkImpasses keeps the
+// nodes apart.
 var noContactImpasses = []cluster.Impasse{
 	cluster.ImpasseNodesDown, cluster.ImpasseLeaderLost, cluster.ImpasseTakeoverDue, cluster.ImpasseNoElection,
 	cluster.ImpasseDataLost, cluster.ImpasseClaimLost, cluster.ImpasseClaimOutdated,
@@ -106,8 +112,8 @@ type memberCensus struct {
 	inMaintenance           []string // reachable, but in maintenance
 	hasEligible             bool     // a node that may lead is reachable
 	voters, reachableVoters int
-	unlisted                []string // voters that are not in Members
-	certRemedy              string   // set if a certificate's dates prevent a connection to a member
+	unlisted                []string       // voters that are not in Members
+	linkAdvice              cluster.Advice // set if a fault in linkImpasses prevents a connection to a member
 }
 
 // needsUnlisted reports whether the listed members lack a majority. That does not happen during an
@@ -128,8 +134,8 @@ func takeCensus(v cluster.View) memberCensus {
 				census.unlisted = append(census.unlisted, m.Label())
 			}
 		}
-		if m.Unreachable.Cause == cluster.LinkCertificate {
-			census.certRemedy = m.Unreachable.Remedy
+		if impasse, ok := linkImpasses[m.Unreachable.Cause]; ok {
+			census.linkAdvice = cluster.Advice{Impasse: impasse, Detail: m.Unreachable.Remedy}
 		}
 
 		if m.Retired != "" {

@@ -73,7 +73,7 @@ func notFollowingReason(v cluster.View, leader string) noLeaderReason {
 	}
 
 	advice := cluster.Advice{Impasse: cluster.ImpasseCutOff, ActOn: member.Member}
-	if cause := member.Unreachable.Cause; cause == cluster.LinkCertificate || cause == cluster.LinkName {
+	if cause := member.Unreachable.Cause; linkImpasses[cause] != "" || cause == cluster.LinkName {
 		advice.Detail = member.Unreachable.Remedy
 	}
 	reason := newNoLeaderReason(cmp.Or(member.Unreachable.Text, member.Fault, v.Alarm), advice)

@@ -166,11 +166,6 @@ func TestAStandbyShowsTheLeadersHeadlineAndCause(t *testing.T) {
 		!strings.Contains(got.Explanation, down.DestinationErrorSummary) {
 		t.Errorf("got %+v, want the parts of %+v", got, s.Verdict)
 	}
-	r.Headline, r.Explanation, r.Topic = "", "", ""
-	if got := onStandby(r); got.Headline == "" || got.Cause != wording.Anchor(alert.CauseLeaderReports) ||
-		!strings.Contains(got.Explanation, down.DestinationErrorSummary) {
-		t.Errorf("with an older leader: got %+v", got)
-	}
 }
 
 func TestAParagraphBeginsWithACapitalUnlessItBeginsWithAName(t *testing.T) {

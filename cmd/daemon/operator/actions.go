@@ -53,10 +53,10 @@ func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() 
 	}
 
 	muteCall.Serve(c.Peers, a.serveMute)
-	extendedCalls[muteCall].Serve(c.Peers, a.serveMute)
+	extendedMuteCall.Serve(c.Peers, a.serveMute)
 	endMuteCall.Serve(c.Peers, a.serveEndMute)
 	previewMuteCall.Serve(c.Peers, a.servePreviewMute)
-	extendedCalls[previewMuteCall].Serve(c.Peers, a.servePreviewMute)
+	previewExtendedMuteCall.Serve(c.Peers, a.servePreviewMute)
 	resendCall.Serve(c.Peers, a.serveResend)
 	tryCall.Serve(c.Peers, a.serveTry)
 	simulateCall.Serve(c.Peers, a.serveSimulate)
@@ -68,8 +68,6 @@ func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() 
 	checkSettingsCall.Serve(c.Peers, c.serveCheckSettings)
 	publicKeyCall.Serve(c.Peers, c.servePublicKey)
 	hasSecretCall.Serve(c.Peers, c.serveHasSecret)
-	storeCall.Serve(c.Peers, c.serveStore)
-	appliedIndexCall.Serve(c.Peers, c.serveAppliedIndex)
 	return a
 }
 

@@ -36,14 +36,14 @@ func (c Cluster) serveMoves(_ context.Context, req settingsRequest) (all []v1.Mo
 }
 
 // notes describes which destinations the settings text adds, continues and removes. It uses the
-// leader's result, because a leader of an older release matches destinations by name alone.
+// leader's result, because the leader matches the destinations with their pipelines.
 func (c Cluster) notes(ctx context.Context, text []byte) []string {
 	if local, _ := c.serveNotes(ctx, settingsRequest{text}); len(local) == 0 { // never fails
 		return nil
 	}
 	notes, err := notesCall.RequestFromLeader(ctx, c.Peers, settingsRequest{text})
 	if err != nil {
-		return []string{"the leader does not say which destinations are new. If it runs an earlier release, finish the upgrade before this change"}
+		return []string{"the leader does not say which destinations are new"}
 	}
 	return notes
 }

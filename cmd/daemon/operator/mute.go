@@ -12,7 +12,6 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/mute"
-	"scomconnector/cmd/settings/compat"
 	"scomconnector/poller/kit/human"
 )
 
@@ -96,25 +95,7 @@ func (a *Actions) plannedMute(o v1.MuteOrder, now time.Time) (state.Mute, error)
 	if m.Destination != "" {
 		m.SettingsVersion = version
 	}
-	return m, a.checkMembersSupport(m)
-}
-
-// checkMembersSupport rejects an extended mute that a member's release cannot store, so that the
-// preview already fails. It relies on the members' versions; the cluster checks the proposal again.
-func (a *Actions) checkMembersSupport(m state.Mute) error {
-	if !m.IsExtended() {
-		return nil
-	}
-	for _, member := range a.View().Members {
-		release, isEarlier := compat.Find(member.Version)
-		if isEarlier && member.Retired == "" && !release.CanStoreMute(m) {
-			return &api.HintedError{
-				Err:  fmt.Errorf("%w: %s runs %s, %s", api.ErrStalled, member.NodeID, member.Version, missingExtensionText),
-				Hint: upgradeFirstHint,
-			}
-		}
-	}
-	return nil
+	return m, nil
 }
 
 func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mute, error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,9 +25,8 @@ type mutePair struct {
 	leader  *rpc.Peers
 	standby *Actions
 
-	version     string // of the leader
-	lostAnswers int    // so many answers of the leader do not arrive
-	refusal     error  // of each proposal
+	lostAnswers int   // so many answers of the leader do not arrive
+	refusal     error // of each proposal
 }
 
 var pairMembers = []cluster.Member{{NodeID: "primary", Role: cluster.Primary}, {NodeID: "secondary", Role: cluster.Secondary}}
@@ -40,7 +38,7 @@ func (noPipelines) MutedCounts() map[string]int { return map[string]int{} }
 
 func inMutePair(t *testing.T, test func(t *testing.T, p *mutePair)) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &mutePair{t: t, state: state.New(), version: "0.5.0"}
+		p := &mutePair{t: t, state: state.New()}
 		p.commit(state.TermStart{Node: "primary", ClusterID: "c", At: time.Now()})
 		p.commit(state.SetConfig{Text: []byte(twoDestinations), Author: "ann", At: time.Now()})
 		p.leader = p.node("primary").Peers
@@ -77,7 +75,7 @@ func (p *mutePair) Propose(_ context.Context, op state.Op) (state.Result, error)
 }
 
 func (p *mutePair) View() cluster.View {
-	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0], Version: p.version}}}
+	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0]}}}
 }
 
 func (p *mutePair) Request(ctx context.Context, _ string, request []byte) ([]byte, error) {
@@ -176,23 +174,6 @@ func TestTheMutesThatHaveNotEndedAreLimited(t *testing.T) {
 	})
 }
 
-func TestAMemberWithAnEarlierReleaseIsNamed(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
-		refusedFor := func(want string) {
-			t.Helper()
-			_, err := p.mute(muteOfHost("web01", time.Hour))
-			unfit, is := errors.AsType[*api.HintedError](err)
-			if !is || !errors.Is(err, api.ErrStalled) || !strings.Contains(err.Error(), want) || unfit.Hint != upgradeFirstHint {
-				t.Errorf("got %v, want %q and the advice to upgrade", err, want)
-			}
-		}
-		p.refusal = fmt.Errorf("%w: witness runs 0.5.0", cluster.ErrOldMember)
-		refusedFor("witness runs 0.5.0")
-		p.leader = rpc.New(p, "primary", "0.5.0")
-		refusedFor("the leader, primary, runs 0.5.0")
-	})
-}
-
 func extendedOrders() []v1.MuteOrder {
 	object, monitors := muteOfHost("sql07", time.Hour), muteOfHost("sql07", time.Hour)
 	object.Object = "Sales"
@@ -202,7 +183,6 @@ func extendedOrders() []v1.MuteOrder {
 
 func TestAnOrderWithAnotherObjectOrEndIsNoRepeat(t *testing.T) {
 	inMutePair(t, func(t *testing.T, p *mutePair) {
-		p.version = "test"
 		p.mustMute(muteOfHost("sql07", time.Hour))
 		for _, order := range extendedOrders() {
 			m := p.mustMute(order)
@@ -216,48 +196,5 @@ func TestAnOrderWithAnotherObjectOrEndIsNoRepeat(t *testing.T) {
 		if got := p.state.Mutes(); len(got) != 3 {
 			t.Errorf("got %+v, want three mutes", got)
 		}
-	})
-}
-
-func (p *mutePair) refusesExtendedOrders(want string) {
-	p.t.Helper()
-	for _, order := range extendedOrders() {
-		_, muteErr := p.mute(order)
-		_, previewErr := p.standby.PreviewMute(p.t.Context(), order)
-		for _, err := range []error{muteErr, previewErr} {
-			unfit, is := errors.AsType[*api.HintedError](err)
-			if !is || !strings.Contains(err.Error(), want) || unfit.Hint != upgradeFirstHint {
-				p.t.Errorf("%+v: got %v, want %q and the advice to upgrade", order, err, want)
-			}
-		}
-	}
-	if got := p.state.Mutes(); len(got) > 0 {
-		p.t.Errorf("got %+v, want no mute", got)
-	}
-}
-
-func TestAnExtendedMuteIsRefusedWhileAMemberRunsTheSixthRelease(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
-		p.version = "0.6.0"
-		p.refusesExtendedOrders("primary runs 0.6.0, " + missingExtensionText)
-
-		plain := muteOfHost("sql07", time.Hour)
-		plain.AtEnd = v1.AtEndAll
-		p.mustMute(plain)
-	})
-}
-
-func TestALeaderOfTheSixthReleaseNeverGetsAnExtendedOrder(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
-		p.version = "0.6.0"
-		p.leader = rpc.New(p, "primary", p.version)
-		dropFields := func(_ context.Context, q muteRequest) (muteResponse, error) {
-			t.Errorf("the leader has got %+v, and would drop its new fields", q.Request)
-			return muteRejectionResponse(api.ErrInvalidMute), nil
-		}
-		muteCall.Serve(p.leader, dropFields)
-		previewMuteCall.Serve(p.leader, dropFields)
-
-		p.refusesExtendedOrders("the leader, primary, runs 0.6.0, " + missingExtensionText)
 	})
 }

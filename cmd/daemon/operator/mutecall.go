@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"scomconnector/api"
@@ -20,14 +19,11 @@ const (
 	muteCall        rpc.Call[muteRequest, muteResponse] = "mute"
 	endMuteCall     rpc.Call[muteRequest, muteResponse] = "end mute"
 	previewMuteCall rpc.Call[muteRequest, muteResponse] = "preview mute"
-)
 
-// extendedCalls replace the calls for a mute with an object or with AtEndMonitors. A leader of
-// 0.6.0 would ignore those fields and mute too much, but it rejects an unknown call.
-var extendedCalls = map[rpc.Call[muteRequest, muteResponse]]rpc.Call[muteRequest, muteResponse]{
-	muteCall:        "extended mute",
-	previewMuteCall: "preview extended mute",
-}
+	// A node of the previous release sends these calls for a mute with an object or AtEndMonitors.
+	extendedMuteCall        rpc.Call[muteRequest, muteResponse] = "extended mute"
+	previewExtendedMuteCall rpc.Call[muteRequest, muteResponse] = "preview extended mute"
+)
 
 // muteRequest is idempotent, so it may be repeated, even to the next leader.
 type muteRequest struct {
@@ -64,12 +60,6 @@ var muteErrorsByCode = map[string]error{
 func (r *muteRejection) Error() string { return r.Text }
 func (r *muteRejection) Unwrap() error { return muteErrorsByCode[r.Code] }
 
-const (
-	upgradeFirstHint = "finish the upgrade of all members first; scomconnector members shows their versions"
-	// missingExtensionText follows the version of a member.
-	missingExtensionText = "which knows neither --object nor --at-end monitors"
-)
-
 func muteRejectionResponse(err error) muteResponse {
 	r := muteRejection{Text: err.Error()}
 	for code, fault := range muteErrorsByCode {
@@ -79,9 +69,6 @@ func muteRejectionResponse(err error) muteResponse {
 	}
 	if hinted, ok := errors.AsType[*api.HintedError](err); ok {
 		r.Hint = hinted.Hint
-	}
-	if errors.Is(err, cluster.ErrOldMember) {
-		r.Hint = upgradeFirstHint
 	}
 	return muteResponse{Rejection: &r}
 }
@@ -108,7 +95,7 @@ func (a *Actions) changeMute(
 // their own. That is impossible with etcd, and for a voter, because the change reached a quorum
 // without it.
 func (a *Actions) partitionWarning(call rpc.Call[muteRequest, muteResponse]) string {
-	if _, isRaft := a.Coordinator.(cluster.Log); !isRaft {
+	if a.Node.Coordination == "etcd" {
 		return ""
 	}
 	var unreachable []string
@@ -138,10 +125,6 @@ func (a *Actions) callLeaderForMute(
 	if a.Node.Role == cluster.Witness {
 		return muteResponse{}, api.ErrWitnessMute
 	}
-	isPreview := call == previewMuteCall
-	if req.Request.IsExtended() {
-		call = extendedCalls[call]
-	}
 
 	mayBeDone := false
 	for {
@@ -149,11 +132,6 @@ func (a *Actions) callLeaderForMute(
 		resp, err := call.RequestFromLeader(ctx, a.Peers, req)
 		rejection := cmp.Or(resp.Rejection, &muteRejection{})
 		switch {
-		case err != nil && strings.Contains(err.Error(), "does not know the request"): // the text in every older release
-			return resp, &api.HintedError{
-				Err:  fmt.Errorf("%w: %s", api.ErrStalled, a.oldLeaderText(leader, req.Request)),
-				Hint: upgradeFirstHint,
-			}
 		case err != nil:
 			mayBeDone = mayBeDone || leader != ""
 		case rejection.Code == faultUnknown:
@@ -168,7 +146,7 @@ func (a *Actions) callLeaderForMute(
 		if retry.Sleep(ctx, jobPollInterval) {
 			continue
 		}
-		if mayBeDone && !isPreview {
+		if mayBeDone && call != previewMuteCall {
 			return resp, &api.HintedError{
 				Err:  fmt.Errorf("%w: the leader has not confirmed it", api.ErrUnknownOutcome),
 				Hint: "see scomconnector mute list, or send the same request again at once: it is not done twice",
@@ -176,19 +154,6 @@ func (a *Actions) callLeaderForMute(
 		}
 		return resp, api.ErrNoLeader
 	}
-}
-
-func (a *Actions) oldLeaderText(leader string, o v1.MuteOrder) string {
-	version := "an earlier release"
-	for _, m := range a.View().Members {
-		if m.NodeID == leader {
-			version = cmp.Or(m.Version, version)
-		}
-	}
-	if o.IsExtended() {
-		return fmt.Sprintf("the leader, %s, runs %s, %s", leader, version, missingExtensionText)
-	}
-	return fmt.Sprintf("the leader, %s, runs %s, which has no mutes", leader, version)
 }
 
 // withMuteLock runs change on the leader, one at a time and within rpc.Timeout.

@@ -75,12 +75,8 @@ func (c Cluster) servePublicKey(context.Context, rpc.None) (publicKeyResponse, e
 //   - secrets in use that `secret set` wrote, since the member may have been down then, and so left
 //     out of the encryption;
 //   - all secrets in use, if cfg has a new sealed secret, since after the loss of a key the secrets
-//     are replaced one by one;
-//   - new secrets from `secret set`, if the member is not the leader and does not report its public
-//     key, as in an older release.
-func (s Settings) withoutMissedSecrets(
-	ctx context.Context, member string, cfg *settings.Cluster, faults []reportedFault,
-) []reportedFault {
+//     are replaced one by one.
+func (s Settings) withoutMissedSecrets(cfg *settings.Cluster, faults []reportedFault) []reportedFault {
 	if len(faults) == 0 {
 		return nil
 	}
@@ -91,20 +87,17 @@ func (s Settings) withoutMissedSecrets(
 		})
 	}
 
-	missed := cfg.SecretsFromSecretSet()
-	if _, err := publicKeyCall.Request(ctx, s.Peers, member, rpc.None{}); err == nil || member == s.View().Leader {
-		missed = slices.DeleteFunc(missed, isNew)
-	}
+	missed := slices.DeleteFunc(cfg.SecretsFromSecretSet(), isNew)
 	if sealed := cfg.SealedSecrets(); slices.ContainsFunc(sealed, isNew) {
 		missed = append(missed, slices.DeleteFunc(sealed, isNew)...)
 	}
 	return slices.DeleteFunc(faults, func(f reportedFault) bool {
-		return slices.ContainsFunc(missed, func(r settings.SecretRef) bool { return r.IsDecryptionFault(f.text, f.code) })
+		return slices.ContainsFunc(missed, func(r settings.SecretRef) bool { return r.IsDecryptionFault(f.code) })
 	})
 }
 
 // UndecryptableSecrets returns the keys of the sealed secrets in use that this node can decrypt and
-// the member cannot. It uses the check of the settings, which every release supports.
+// the member cannot.
 func (c Cluster) UndecryptableSecrets(ctx context.Context, member string) ([]string, error) {
 	cfg, err := c.CurrentSettings.Get()
 	if err != nil || len(cfg.SealedSecrets()) == 0 {
@@ -113,7 +106,7 @@ func (c Cluster) UndecryptableSecrets(ctx context.Context, member string) ([]str
 	check, err := checkSettingsCall.Request(ctx, c.Peers, member, settingsRequest{cfg.Text})
 	var keys []string
 	for _, r := range cfg.SealedSecrets() {
-		if !slices.ContainsFunc(check.faults(), func(f reportedFault) bool { return r.IsDecryptionFault(f.text, f.code) }) {
+		if !slices.ContainsFunc(check.Codes, r.IsDecryptionFault) {
 			continue
 		}
 		if _, err := r.Secret.Resolve(); err == nil {

@@ -35,8 +35,7 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 	case errors.Is(err, cluster.ErrUnknownOutcome), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w: %w", api.ErrUnknownOutcome, err)
 	case err != nil:
-		return rejectRemoval(id, "correct that, and run this again; if the leader runs an older version, upgrade it first",
-			err.Error())
+		return rejectRemoval(id, "correct that, and run this again", err.Error())
 	}
 
 	if !l.State.InMaintenance(id) {
@@ -62,8 +61,7 @@ func (l Leadership) moveLeadershipFrom(ctx context.Context, id, by string) error
 		return err
 	}
 	if _, seen := l.Machines.LastSeen(id); !seen { // the removal would be refused after the handover
-		return rejectRemoval(id, "upgrade or stop it, and run this again",
-			"it runs an older version, or has only just joined")
+		return rejectRemoval(id, "run this again in a minute, or stop it first", "it has only just joined")
 	}
 	if _, err := l.Failover.CheckSuccessor(ctx, l.Node.NodeID, false); err != nil {
 		return rejectRemoval(id, "correct that, or first run scomconnector transfer --force",

@@ -18,8 +18,7 @@ import (
 
 const (
 	sendOpenCall rpc.Call[v1.OpenOrder, sendOpenResponse] = "send open"
-	// sendEndedCall has its own name, because a leader of an older release would ignore Ended, and
-	// page for every open alert.
+	// A node of the previous release sends sendEndedCall for an order with Ended.
 	sendEndedCall rpc.Call[v1.OpenOrder, sendOpenResponse] = "send ended"
 )
 
@@ -46,17 +45,13 @@ func (a *Actions) SendOpen(ctx context.Context, order v1.OpenOrder) (v1.OpenSent
 	}
 	order.Destination = dest.Name
 
-	call := sendOpenCall
-	if order.Ended {
-		call = sendEndedCall
-		if !dest.SyncsClosesBack() {
-			return v1.OpenSent{}, fmt.Errorf("%w: %s has no SyncBack with close", api.ErrNoSyncBack, dest.Name)
-		}
+	if order.Ended && !dest.SyncsClosesBack() {
+		return v1.OpenSent{}, fmt.Errorf("%w: %s has no SyncBack with close", api.ErrNoSyncBack, dest.Name)
 	}
 
 	for {
 		if leader := a.View().Leader; leader != "" {
-			resp, err := call.Request(ctx, a.Peers, leader, order)
+			resp, err := sendOpenCall.Request(ctx, a.Peers, leader, order)
 			if err != nil {
 				return v1.OpenSent{}, fmt.Errorf("%w: %w", api.ErrSendUnconfirmed, err)
 			}

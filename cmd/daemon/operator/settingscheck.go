@@ -30,7 +30,7 @@ func (c Cluster) serveCheckSettings(_ context.Context, req settingsRequest) (Set
 // exchange it as JSON.
 type SettingsCheck struct {
 	Faults []string `json:"faults"`
-	Codes  []string `json:"codes,omitempty"` // the settings.Fault.Code of each; none from releases up to commit 854f264
+	Codes  []string `json:"codes,omitempty"` // the settings.Fault.Code of each
 }
 
 // reportedFault is one line of a SettingsCheck.
@@ -65,20 +65,22 @@ func CheckSettings(node *settings.Node, text []byte, stored func() []state.Confi
 	return check
 }
 
-// blockingFaults returns the member's faults that keep cfg from being used. It drops the faults of
-// unchanged values here, because members of older releases do not.
+// blockingFaults returns the member's faults that keep cfg from being used. The faults of unchanged
+// values do not.
 func (s Settings) blockingFaults(
-	ctx context.Context, member string, check SettingsCheck, cfg *settings.Cluster, unchanged settings.Faults,
+	member string, check SettingsCheck, cfg *settings.Cluster, unchanged settings.Faults,
 ) []string {
 	faults := slices.DeleteFunc(check.faults(), func(r reportedFault) bool {
 		// Match this node's faults by text alone, which is exact even if one key has two faults.
 		return slices.ContainsFunc(unchanged, func(f settings.Fault) bool {
-			matchesByCode := member != s.Node.NodeID && f.Code() == r.code
-			return f.String() == r.text || matchesByCode
+			if member == s.Node.NodeID {
+				return f.String() == r.text
+			}
+			return f.Code() == r.code
 		})
 	})
 	var lines []string
-	for _, f := range s.withoutMissedSecrets(ctx, member, cfg, faults) {
+	for _, f := range s.withoutMissedSecrets(cfg, faults) {
 		lines = append(lines, f.text)
 	}
 	return lines
@@ -91,13 +93,13 @@ const checkTimeout = 3 * time.Second
 // error. It also returns the members that did not respond. They block nothing, because a machine
 // that is down must not prevent a repair of the others.
 func (s Settings) checkOnAllMembers(ctx context.Context, text []byte) (unchecked []string, err error) {
-	if s.Node.Role == cluster.Witness { // the leader rejects it too, unless it runs an older release
+	if s.Node.Role == cluster.Witness {
 		return nil, api.ErrWitnessSettings
 	}
 
 	cfg := s.parse(text)
 	unchanged := cfg.UnchangedInvalidValues(s.State.ConfigHistory)
-	localFaults := s.blockingFaults(ctx, s.Node.NodeID, CheckSettings(s.Node, text, s.State.ConfigHistory), cfg, unchanged)
+	localFaults := s.blockingFaults(s.Node.NodeID, CheckSettings(s.Node, text, s.State.ConfigHistory), cfg, unchanged)
 	if len(localFaults) > 0 { // the other nodes would mostly repeat these
 		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(localFaults, "\n"))
 	}
@@ -130,7 +132,7 @@ func (s Settings) checkOnAllMembers(ctx context.Context, text []byte) (unchecked
 			unchecked = append(unchecked, m.NodeID)
 			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", callErrs[i])
 		}
-		for _, f := range s.blockingFaults(ctx, m.NodeID, checks[i], cfg, unchanged) {
+		for _, f := range s.blockingFaults(m.NodeID, checks[i], cfg, unchanged) {
 			lines = append(lines, "on "+m.NodeID+": "+f)
 		}
 	}

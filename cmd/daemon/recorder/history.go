@@ -23,7 +23,7 @@ const (
 	slotsPerDay = 96
 )
 
-// storedNoLeaderCause is stored in the history, and earlier releases match its text. It is
+// storedNoLeaderCause is stored in the history, so its text must not change. It is
 // displayed as "No leader".
 const storedNoLeaderCause = "No node led"
 

@@ -66,7 +66,7 @@ func (r *Recorder) copyRecords(ctx context.Context) {
 				continue
 			}
 			more, err := r.copyRecord(ctx, m.NodeID)
-			if err != nil { // unreachable, or an older release; a search reports the gap
+			if err != nil { // unreachable; a search reports the gap
 				r.Log.Debug("no copy of a record", "member", m.NodeID, "error", err)
 			}
 			if more {
@@ -136,7 +136,7 @@ func (r *Recorder) copyHistories(ctx context.Context) {
 					err = r.history.Import(m.NodeID, chunk, time.Now())
 				}
 				more = chunk.More
-				if err != nil { // unreachable, or an older release
+				if err != nil { // unreachable
 					r.Log.Debug("no copy of a history", "member", m.NodeID, "error", err)
 					break
 				}

@@ -23,8 +23,8 @@ func (files Files) Fingerprints(fingerprint func(token string) uint16) Fingerpri
 	return prints
 }
 
-// Member is a node whose fingerprints are known. A node that is unreachable, or runs release 0.3.0
-// or earlier, is not compared, so a warning may be missing.
+// Member is a node whose fingerprints are known. A node that is unreachable is not compared, so a
+// warning may be missing.
 type Member struct {
 	Node         string
 	IsWitness    bool

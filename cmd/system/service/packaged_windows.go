@@ -121,12 +121,10 @@ func replaceProgram(ctx context.Context, service *mgr.Service, s Spec, report fu
 	return startAgain(ctx, service, s, report)
 }
 
-// resumeAfterUpgrade starts a service that an upgrade has stopped. A service that is still running
-// is restarted, because it has the old program in memory: the packages of earlier versions stop
-// only the node.
+// resumeAfterUpgrade starts a service that an upgrade has stopped.
 func resumeAfterUpgrade(ctx context.Context, other *mgr.Service, s Spec, report func(string)) error {
-	if err := pauseForUpgrade(ctx, other, s); err != nil || !wasRunning(s, other.Name) {
-		return err
+	if !wasRunning(s, other.Name) {
+		return nil
 	}
 	return startAgain(ctx, other, s, report)
 }

@@ -14,7 +14,7 @@ import (
 // still have time.
 const optionalReadTimeout = 30 * time.Second
 
-const reportResponsesRemedy = "if the account's role is limited to groups, or this is an older SDK gateway, change that; " +
+const reportResponsesRemedy = "if the account's role is limited to groups, change that; " +
 	"otherwise report it with the result of doctor --bundle"
 
 // checkComputers counts all of SCOM's computers, and the computers in each group. A node can

@@ -43,9 +43,7 @@ func (r *runningNode) logOnPauseReason() string {
 		}
 	}
 	for _, c := range r.status.SCOM {
-		// A node of an older version gives no cause.
-		mayLockAccount := c.Cause == "" || alert.Cause(c.Cause).MayLockAccount()
-		if c.State == "failing" && c.LastError != "" && mayLockAccount {
+		if c.State == "failing" && c.LastError != "" && alert.Cause(c.Cause).MayLockAccount() {
 			return c.LastError
 		}
 	}

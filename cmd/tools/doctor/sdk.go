@@ -55,12 +55,7 @@ func (p *reportPart) checkGatewaySDK(ctx context.Context, client *scom.Client, c
 	if status.Features.SDKVersion == "" || strings.HasPrefix(status.URL, "sdk://") {
 		return
 	}
-	check, err := client.CheckSDKAt(ctx, consoleIndex)
-	if errors.Is(err, alert.ErrUnsupported) {
-		p.add("members", notTried("the SDK gateway runs an earlier release"))
-		return
-	}
-	p.add("members", evaluateSDKMembers(check, err))
+	p.add("members", evaluateSDKMembers(client.CheckSDKAt(ctx, consoleIndex)))
 }
 
 // evaluateSDKMembers reports the .NET members that this version of the SDK lacks, and what they are

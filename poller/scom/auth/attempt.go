@@ -100,8 +100,7 @@ func (t *Attempt) checkPermitted(ctx context.Context) *rest.Failure {
 // usePermission uses up an operator's permission to log on during a pause, if there is one. It
 // returns the timestamp with which to record the logon, which is normally the attempt's start. With
 // a permission, it is the end of the pause, so that the LogonStore treats the logon as the regular
-// retry after the pause. This works even on nodes that run an older release without such
-// permissions.
+// retry after the pause.
 func (t *Attempt) usePermission() time.Time {
 	a := t.account
 	now := t.startedAt

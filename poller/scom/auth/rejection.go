@@ -43,9 +43,7 @@ const (
 )
 
 // lockoutPauseSuffix ends each error message that says that logons are paused after a rejection, as
-// opposed to an error from a console. The text must not change. The diagnostic command "doctor" of
-// release 7742a0b searches a node's status for it, and if the text is missing, that command logs on
-// despite the pause.
+// opposed to an error from a console.
 const lockoutPauseSuffix = "so that the account is not locked"
 
 // NextLogOnNumber returns the ordinal number of the next logon with this password, counted from the

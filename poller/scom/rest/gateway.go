@@ -11,7 +11,7 @@ const (
 	// HeaderLanguage in a logon request selects the language of display names, such as DEU.
 	HeaderLanguage = "Scomconnector-Language"
 	// HeaderComputers in a logon request opens a session that is only for listing computers at
-	// PathObjectState. Gateways up to 0.5.0 ignore it.
+	// PathObjectState.
 	HeaderComputers = "Scomconnector-Computers"
 
 	PathResetResult = "/data/monitorResetResult" // followed by the alert's id; returns a ResetResult

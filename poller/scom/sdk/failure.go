@@ -80,8 +80,7 @@ const (
 )
 
 // errorResponses maps each kind of exception to the gateway's HTTP response. A database fault is
-// reported as alert.CauseDataAccessService, because clients that run any release of this program
-// know that value.
+// reported as alert.CauseDataAccessService.
 var errorResponses = map[rest.ErrorKind]errorResponse{
 	rest.NoCommonTLS: {
 		status:  http.StatusServiceUnavailable,

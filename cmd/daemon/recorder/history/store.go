@@ -154,7 +154,7 @@ func (s *Store) Observe(now time.Time, sample Sample) {
 }
 
 // CauseSeparator separates the causes of one minute. They are joined because a row has room for
-// only one text, which earlier releases display unchanged.
+// only one text.
 const CauseSeparator = "; then "
 
 // appendCause adds a cause to a minute's causes, if it is new and fits.

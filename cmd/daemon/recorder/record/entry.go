@@ -54,8 +54,8 @@ const (
 )
 
 // texts returns pointers to the entry's string fields, in the order on disk. A block stores the
-// indexes before objectColumn row by row, followed by all objects. That is for releases up to
-// 0.5.0, which stop reading after the rows and write no objects.
+// indexes before objectColumn row by row, followed by all objects. The blocks of releases up
+// to 0.5.0 end after the rows.
 func (e *Entry) texts() [len(textRow{})]*string {
 	return [...]*string{&e.Host, &e.Name, &e.ChangedBy, &e.Endpoint, &e.Detail, &e.Pipeline, &e.FilterReason, &e.Object}
 }

@@ -114,8 +114,7 @@ type LookupResult struct {
 	Responded     bool   `json:"Known"` // SCOM responded to all queries of the lookup
 	Found         bool   `json:"Found"`
 	FailureReason string `json:"Why"` // why the query was not made, or failed
-	// Version and Facts are zero if the lookup returned no readable row, or the leader runs an
-	// older release.
+	// Version and Facts are zero if the lookup returned no readable row.
 	Version  alert.Version   `json:"Version"`
 	Facts    alert.Facts     `json:"Facts"`
 	Workflow *alert.Workflow `json:"Workflow,omitempty"`

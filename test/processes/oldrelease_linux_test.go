@@ -1,0 +1,88 @@
+//go:build soak
+
+package processes
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/test/rig"
+)
+
+const installFirst = "install release 0.7.0 (commit " + rig.LastRelease + ") on n1 first"
+
+// A standby skips a release. It refuses the old leader, and does not lead beside it. Then the
+// operator follows the advice, and upgrades the others in two steps.
+func TestAMemberThatIsTooOldIsRefused(t *testing.T) {
+	inEachShape(t, rig.RefusedRelease, func(t *testing.T, p *rig.Testbed) {
+		leader := p.StartWithFlow()
+		standby := p.Procs[1]
+		if code, out := runCommand(leader, "upgrade-check"); code != 1 || !strings.Contains(out, "0.7.0") {
+			t.Errorf("upgrade-check: exit code %d, want the release to install first\n%s", code, out)
+		}
+
+		replaceProgram(p, standby.ID, "")
+		upgradedAt := time.Now()
+		awaitRefusal(p, standby)
+		rig.Await(t, "a takeover is overdue", time.Minute, func() bool { return time.Since(upgradedAt) > 5*rig.TakeoverAfter })
+		p.AwaitDeliveriesBy(leader)
+		if sent := p.Deliveries(upgradedAt, standby); len(sent) > 0 || standby.IsLeader() {
+			t.Errorf("the standby leads beside the old leader, and has sent %v", sent)
+		}
+
+		others := slices.Delete(slices.Clone(p.Procs), 1, 2)
+		for _, program := range []string{rig.ReleasedProgram(t, rig.LastRelease), ""} {
+			for _, pr := range slices.Backward(others) {
+				replaceProgram(p, pr.ID, program)
+				flows(p)
+			}
+			p.AwaitDeliveriesBy(agreed(p))
+		}
+		p.StopFlowAndVerify(0)
+	})
+}
+
+// The refusal also holds for an old member that returns to a cluster that was upgraded meanwhile.
+func TestAllNodesOfAnOldReleaseAreUpgradedTogether(t *testing.T) {
+	inEachShape(t, rig.RefusedRelease, func(t *testing.T, p *rig.Testbed) {
+		primary := p.StartWithFlow()
+		closes := closesWait(p, 10)
+		for _, pr := range slices.Backward(p.Procs) {
+			if err := pr.Stop(); err != nil {
+				t.Error(err)
+			}
+		}
+		for _, pr := range p.Procs {
+			pr.Executable = ""
+			pr.Start()
+		}
+		p.AwaitDeliveriesBy(agreed(p))
+		closesDone(p, closes)
+
+		replaceProgram(p, primary.ID, rig.ReleasedProgram(t, rig.RefusedRelease))
+		returnedAt := time.Now()
+		leader := p.AwaitNewLeader(primary)
+		awaitRefusal(p, leader)
+		rig.Await(t, "a takeover is overdue", time.Minute, func() bool { return time.Since(returnedAt) > 5*rig.TakeoverAfter })
+		p.AwaitDeliveriesBy(leader)
+		if sent := p.Deliveries(returnedAt, primary); len(sent) > 0 || primary.IsLeader() {
+			t.Errorf("the old member leads beside the new leader, and has sent %v", sent)
+		}
+		p.StopFlowAndVerify(0)
+	})
+}
+
+// awaitRefusal waits until the node's status is not OK, and names the release to install on n1.
+func awaitRefusal(p *rig.Testbed, pr *rig.Process) {
+	p.T.Helper()
+	var verdict v1.Verdict
+	defer func() { p.T.Logf("%s: %+v", pr.ID, verdict) }()
+	rig.Await(p.T, pr.ID+" names the release to install", time.Minute, func() bool {
+		status, err := pr.Status()
+		verdict = status.Verdict
+		return err == nil && verdict.Level != v1.OK && strings.Contains(verdict.Text+verdict.Do, installFirst)
+	})
+}
