@@ -94,7 +94,7 @@ func newLatePagerSite(t *testing.T, program, filter string) *latePagerSite {
 	if !strings.Contains(s.pager.Entry, recipeFilter) {
 		t.Fatalf("the manual's entry has another Filter: %s", s.pager.Entry)
 	}
-	applyWith(s.Testbed, s.StartWithFlow(), `"Destinations": [`+strings.Replace(s.pager.Entry, recipeFilter, filter, 1)+"],")
+	applyWith(s.Testbed, s.StartWithFlow(), `"Destinations": [`+strings.Replace(s.pager.EntryWithoutReminders(), recipeFilter, filter, 1)+"],")
 	s.awaitPipeline("the pager has had its first read", func(p v1.Pipeline) bool { return !unfinished(p) })
 	s.added = time.Now()
 	return s

@@ -24,7 +24,7 @@ func TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover(t *testing.T) {
 	pager, am := rig.NewPager(t), newAlertmanager(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{
 		Nodes:           3,
-		ClusterSettings: rig.FastSettings + `"Failback": "manual", "Destinations": [` + pager.Entry + "," + am.entry + "],",
+		ClusterSettings: rig.FastSettings + `"Failback": "manual", "Destinations": [` + pager.EntryWithoutReminders() + "," + am.entry + "],",
 	})
 	am.start(p)
 	older := rig.ReleasedProgram(t, rig.LastRelease)

@@ -28,6 +28,11 @@ func NewPager(t testing.TB) *Pager {
 	return &Pager{PagerDuty: pager, Entry: strings.Replace(entry, "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)}
 }
 
+// EntryWithoutReminders returns Entry without RemindMinutes, so that a rule's repeat does not page.
+func (p *Pager) EntryWithoutReminders() string {
+	return strings.Replace(p.Entry, `, "RemindMinutes": 60`, "", 1)
+}
+
 // Triggers returns the arrival times of the triggers, by SCOM's alert ID in lower case. It leaves
 // out the connector's own alarms.
 func (p *Pager) Triggers() map[string][]time.Time {
