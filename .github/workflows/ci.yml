@@ -23,7 +23,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the tests build the earlier releases
+          fetch-depth: 0 # the tests build the previous release
           persist-credentials: false
       # The runner's account owns the checkout, and the container runs as root.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"

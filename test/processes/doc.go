@@ -9,7 +9,8 @@
 //
 // These tests run over real TCP, under a steady flow of alerts. They check that nothing is lost,
 // and that at most one batch arrives twice after a crash or a failover. Lost machines and cut links
-// are simulated with network namespaces, which need root.
+// are simulated with network namespaces, which need root. CI runs one test for each kind of fault,
+// because cluster/raftnode simulates the variants. Those need the build tag soak here.
 //
 //   - Leader's process crashes: TestKillNineLosesNothing, TestThreeNodesLeaderKilled, TestKillingLeadersOfThreeLosesNothing,
 //     TestPairLeaderRestarted.
@@ -36,5 +37,5 @@
 // machine, use -timed to enforce the limits. It also gives the nodes the Timing "lan" instead of
 // "relaxed", even nodes that are 100 ms apart:
 //
-//	SCOMCONNECTOR_REAL=1 go test ./test/processes -run 'TestThreeNodes|TestPair|TestEtcdPair' -timed
+//	SCOMCONNECTOR_REAL=1 go test -tags soak ./test/processes -run 'TestThreeNodes|TestPair|TestEtcdPair' -timed
 package processes
