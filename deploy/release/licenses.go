@@ -129,7 +129,8 @@ func (m *module) readLicenses(files fs.FS) error {
 }
 
 func licenseID(text string) (id string, known bool) {
-	words := strings.Fields(strings.ToLower(strings.ReplaceAll(text, ",", "")))
+	text = strings.NewReplacer(",", "", "\n>", "\n").Replace(text) // a licence may be a quotation in Markdown
+	words := strings.Fields(strings.ToLower(text))
 	text = strings.Join(words, " ")
 	for _, l := range knownLicenses {
 		if strings.Contains(text, l.phrase) {

@@ -29,6 +29,13 @@ func TestAModuleWithoutAKnownLicenseIsRefused(t *testing.T) {
 	}
 }
 
+func TestALicenseInAMarkdownQuotationIsRecognised(t *testing.T) {
+	const text = "> 2.  Redistributions in binary form must reproduce the above\n>     copyright notice"
+	if id, _ := licenseID(text); id != "BSD-2-Clause" {
+		t.Errorf("got %q, want BSD-2-Clause", id)
+	}
+}
+
 func TestNoticesAndTheLicensesOfCopiedCodeAreKept(t *testing.T) {
 	files := fstest.MapFS{"LICENSE.txt": apache, "NOTICE": unfree, "a/LICENSE.md": mozilla, "b/LICENSE": apache}
 	var m module
