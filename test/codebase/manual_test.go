@@ -266,6 +266,7 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue // it needs SyncBack: test/processes runs it with a stand-in
 			case slices.Contains(args, "alerts/pagerduty"):
 				continue // it needs that destination: likewise
+			case args[0] == "help": // it takes no --node
 			case what == "destination test":
 				args = []string{"destination", "test", "default", "--node", node}
 			case what == "doctor --bundle":
