@@ -142,29 +142,11 @@ func (e *Event) Key(limit int) string {
 
 // OneLine trims s, and replaces each run of white space with one space.
 func OneLine(s string) string {
-	if isPlainLine(s) {
-		return s
-	}
 	if s == strings.TrimSpace(s) && !strings.Contains(s, "  ") &&
 		!strings.ContainsFunc(s, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
 		return s // a Filter calls this for each comparison, which must not allocate
 	}
 	return strings.Join(strings.Fields(s), " ")
-}
-
-// isPlainLine is the fast path of OneLine. It reports whether s is printable ASCII, with single
-// blanks between its words.
-func isPlainLine(s string) bool {
-	previous := byte(' ')
-	for i := range len(s) {
-		c := s[i]
-		surplusBlank := c == ' ' && previous == ' '
-		if c < ' ' || c > '~' || surplusBlank {
-			return false
-		}
-		previous = c
-	}
-	return previous != ' '
 }
 
 // ClipChars shortens s to at most limit characters, including an ellipsis at the cut. It counts

@@ -2,9 +2,9 @@ package receiving
 
 import (
 	"net/http"
-	"net/netip"
 	"net/url"
-	"strings"
+
+	"scomconnector/poller/kit/resolve"
 )
 
 // maxFormBytes limits a request's body. A form holds only one alert ID.
@@ -24,20 +24,11 @@ func protectFromOtherSites(h http.Handler) http.Handler {
 		w.Header().Set("Referrer-Policy", "same-origin")
 		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 		w.Header().Set("Cache-Control", "no-store")
-		if !isLoopbackHost(r.Host) {
+		// Any port is accepted, because a tunnel may use a different one.
+		if !resolve.IsLoopback((&url.URL{Host: r.Host}).Hostname()) {
 			http.Error(w, "Open this page at the address that the demo has printed.", http.StatusForbidden)
 			return
 		}
 		h.ServeHTTP(w, r)
 	})
-}
-
-// isLoopbackHost reports whether a Host header names localhost or a loopback address. It accepts
-// any port, because a tunnel may use a different one.
-func isLoopbackHost(host string) bool {
-	name := (&url.URL{Host: host}).Hostname()
-	if ip, err := netip.ParseAddr(name); err == nil {
-		return ip.IsLoopback()
-	}
-	return strings.EqualFold(name, "localhost")
 }

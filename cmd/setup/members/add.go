@@ -15,6 +15,7 @@ import (
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/system/service"
+	"scomconnector/poller/kit/resolve"
 )
 
 // Options say which node to add.
@@ -112,7 +113,7 @@ func (a *addition) editLocalFile() error {
 	if self := a.self(); a.addressChanged() {
 		file.setText("ClusterAddress", self.ClusterAddress)
 		file.replaceIfSet("/AdvertiseUrl", quote(self.Url))
-		if isLoopback(hostOf(n.ListenAddress)) {
+		if resolve.IsLoopback(hostOf(n.ListenAddress)) {
 			file.setText("ListenAddress", listenAddress(n, self))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/resolve"
 )
 
 // planMembers returns the new Members, and those of them that are on the hosts in o.
@@ -53,14 +54,15 @@ func placeMember(
 			hostOf(n.ClusterAddress))
 	default:
 		members[0].ClusterAddress, members[0].Url = addressesOn(n, o.LocalHost, 0)
-		if u, err := url.Parse(n.AdvertiseUrl); err == nil && !isLoopback(u.Hostname()) &&
+		if u, err := url.Parse(n.AdvertiseUrl); err == nil && !resolve.IsLoopback(u.Hostname()) &&
 			!strings.EqualFold(u.Hostname(), hostOf(n.ClusterAddress)) {
 			members[0].Url = n.AdvertiseUrl // for example a proxy's URL
 		}
 	}
 
-	if self, _ := cluster.FindMember(members, n.NodeID); isLoopback(hostOf(self.ClusterAddress)) != isLoopback(o.Host) {
-		if len(members) == 1 && !isLoopback(o.Host) {
+	self, _ := cluster.FindMember(members, n.NodeID)
+	if resolve.IsLoopback(hostOf(self.ClusterAddress)) != resolve.IsLoopback(o.Host) {
+		if len(members) == 1 && !resolve.IsLoopback(o.Host) {
 			return nil, added, fmt.Errorf("%s cannot reach this node at %s: add --own-host with this machine's name",
 				o.Host, self.ClusterAddress)
 		}
@@ -147,14 +149,10 @@ func addressesOn(n *settings.Node, host string, shift int) (clusterAddress, apiU
 // loopback, and the same offset from the cluster port as this node.
 func listenAddress(n *settings.Node, m cluster.Member) string {
 	host := hostOf(m.ClusterAddress)
-	if !isLoopback(host) {
+	if !resolve.IsLoopback(host) {
 		host = "0.0.0.0"
 	}
 	return hostPort(host, portOf(m.ClusterAddress)+portOf(n.ListenAddress)-portOf(n.ClusterAddress))
-}
-
-func isLoopback(host string) bool {
-	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

@@ -11,6 +11,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/importer"
+	"scomconnector/poller/kit/resolve"
 )
 
 // plan holds everything that is needed to write the files. The templates use its exported fields
@@ -87,7 +88,7 @@ func (o *Options) machines() []machine {
 		}
 
 		m.Listen = fmt.Sprintf("0.0.0.0:%d", port)
-		if m.isLoopback() {
+		if resolve.IsLoopback(m.Host) {
 			m.Listen = fmt.Sprintf("%s:%d", host, port)
 		}
 		m.ClusterAddr = fmt.Sprintf("%s:%d", host, port+1)
@@ -95,10 +96,6 @@ func (o *Options) machines() []machine {
 		all = append(all, m)
 	}
 	return all
-}
-
-func (m *machine) isLoopback() bool {
-	return strings.EqualFold(m.Host, "localhost") || m.Host == "::1" || strings.HasPrefix(m.Host, "127.")
 }
 
 // Tls reports whether the nodes get certificates. Nodes on one machine do not need them, but with

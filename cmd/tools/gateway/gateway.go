@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 
 	"scomconnector/api"
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/resolve"
 	"scomconnector/poller/scom/sdk"
 )
 
@@ -47,18 +47,12 @@ func (o *Options) Check() error {
 		return fmt.Errorf("--listen %q: expected HOST:PORT, such as 0.0.0.0:8087", o.Listen)
 	case (o.Cert == "") != (o.Key == ""):
 		return errors.New("--cert and --key must be used together: one of them is missing")
-	case o.Cert == "" && !isLoopbackHost(host):
+	case o.Cert == "" && !resolve.IsLoopback(host):
 		return errors.New("passwords would be sent unencrypted: give --cert and --key, or serve this machine alone with --listen 127.0.0.1:8087")
 	case o.SDK.Server == "" || strings.ContainsAny(o.SDK.Server, "/ \t") || len(o.SDK.Server) > 255:
 		return fmt.Errorf("--scom %.60q: expected the host name of a management server", o.SDK.Server)
 	}
 	return nil
-}
-
-func isLoopbackHost(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	isLoopbackIP := err == nil && ip.IsLoopback()
-	return strings.EqualFold(host, "localhost") || isLoopbackIP
 }
 
 const (

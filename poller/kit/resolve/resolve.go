@@ -1,5 +1,5 @@
 // Package resolve opens TCP connections by host name, even while a name server does not respond.
-// Packages cmd/daemon and cluster/etcdnode use it. Read resolve.go first.
+// Packages in cmd and cluster use it. Read resolve.go first.
 //
 // At every lookup, a resolver waits five seconds for an unresponsive name server before it queries
 // the next. That is longer than a node waits for any connection, and it happens whenever a domain
