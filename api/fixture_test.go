@@ -33,14 +33,17 @@ func healthy() v1.Status {
 			{Name: "scom2.contoso.com", URL: "https://scom2.contoso.com/OperationsManager", Priority: 2, State: "unknown"},
 		},
 		LAMs: []v1.LAM{
-			{Name: "moog1", URL: "https://moog1.contoso.com/events/scom_lam_contoso", Destination: "default",
+			{Name: "moog1", URL: "https://moog1.contoso.com/events/scom_lam_contoso", Destination: "default", Type: "lam",
 				InUse: true, State: "ok", LastOK: before(9 * time.Second), LatencyMS: 12},
 		},
 		Destinations: only(v1.ConditionOK, "Up to date", "last alert 9 s ago"),
 		Members: []v1.Member{
-			{Node: "primary", Role: "Primary", URL: "http://scomc1.contoso.com:8085", Host: "scomc1.contoso.com", Voter: true, Leader: true, LastContact: now, Version: "v0.1.0"},
-			{Node: "secondary", Role: "Secondary", URL: "http://scomc2.contoso.com:8085", Host: "scomc2.contoso.com", Voter: true, LastContact: before(300 * time.Millisecond), Version: "v0.1.0"},
-			{Node: "witness", Role: "Witness", URL: "http://scomw.contoso.com:8085", Host: "scomw.contoso.com", Voter: true, LastContact: before(400 * time.Millisecond), Version: "v0.1.0"},
+			{Node: "primary", Role: "Primary", URL: "http://scomc1.contoso.com:8085", Host: "scomc1.contoso.com",
+				Voter: true, Leader: true, LastContact: now, Version: "v0.1.0"},
+			{Node: "secondary", Role: "Secondary", URL: "http://scomc2.contoso.com:8085", Host: "scomc2.contoso.com",
+				Voter: true, LastContact: before(300 * time.Millisecond), Version: "v0.1.0"},
+			{Node: "witness", Role: "Witness", URL: "http://scomw.contoso.com:8085", Host: "scomw.contoso.com",
+				Voter: true, LastContact: before(400 * time.Millisecond), Version: "v0.1.0"},
 		},
 		Config: v1.ConfigState{Version: 3, Author: "alice", At: before(50 * time.Hour), Versions: []v1.SettingsVersion{
 			{Version: 3, Author: "alice", At: before(50 * time.Hour)}, {Version: 2, Author: "bob", At: before(90 * time.Hour)}, {Version: 1, Author: "file of primary", At: before(900 * time.Hour)},
@@ -70,7 +73,8 @@ func broken() v1.Status {
 	s.SCOM[1].State, s.SCOM[1].LastError, s.SCOM[1].LastOK = "failing", "connect: no route to host", before(3*24*time.Hour)
 	s.SCOM[1].LastTry, s.SCOM[1].NextTry = before(12*time.Second), before(-18*time.Second)
 	s.LAMs[0].State, s.LAMs[0].LastError, s.LAMs[0].LastOK = "failing", "HTTP 502 Bad Gateway", before(11*time.Minute)
-	s.LAMs = append(s.LAMs, v1.LAM{Name: "moog2", URL: "https://moog2.contoso.com:48003/", Destination: "default", State: "failing", LastError: "connection refused"})
+	s.LAMs = append(s.LAMs, v1.LAM{Name: "moog2", URL: "https://moog2.contoso.com:48003/", Destination: "default", Type: "lam",
+		State: "failing", LastError: "connection refused"})
 	s.Members[1].Voter, s.Members[1].LastContact = false, before(5*time.Hour)
 	s.Outbox, s.Refused = waiting()
 	p.Flow.Accepted.PerMinute, p.Flow.Waiting, p.Flow.MoreWaiting = 0, 412, true
@@ -131,7 +135,7 @@ func standby() v1.Status {
 	for i := range s.SCOM {
 		s.SCOM[i] = v1.Console{Name: s.SCOM[i].Name, URL: s.SCOM[i].URL, Priority: i + 1, State: "unknown"}
 	}
-	s.LAMs[0] = v1.LAM{Name: "moog1", URL: s.LAMs[0].URL, Destination: "default", State: "unknown"}
+	s.LAMs[0] = v1.LAM{Name: "moog1", URL: s.LAMs[0].URL, Destination: "default", Type: "lam", State: "unknown"}
 	s.Destinations = only(v1.ConditionUnknown, "Unknown", "known to the leader, primary")
 	return s
 }

@@ -39,7 +39,7 @@ func errorOf(_ string, err error) error { return err }
 // renderFixedPages renders the pages whose content hardly depends on the status.
 func renderFixedPages(p *Pages) error {
 	f := Frame{Zone: time.UTC}
-	f.LAMs = []v1.LAM{{Name: "lam"}}
+	f.LAMs = []v1.LAM{{Name: "lam", Type: "lam"}}
 	return errors.Join(
 		errorOf(p.Help(f)),
 		errorOf(p.NotFound(f)),
@@ -86,6 +86,9 @@ func generateFrame(g *templatetest.Generator) Frame {
 	f.Verdict.Level = templatetest.Pick(g, v1.OK, v1.Degraded, v1.Stopped)
 	for i := range f.SCOM {
 		f.SCOM[i].State = pickServerState(g)
+	}
+	for i := range f.LAMs {
+		f.LAMs[i].Type = templatetest.Pick(g, "lam", "webhook")
 	}
 	for i := range f.NextTries {
 		f.NextTries[i].What = templatetest.Pick(g, v1.TryLAM, "scom")

@@ -54,4 +54,4 @@ type LAM struct {
 }
 
 // IsLAM reports whether the server is a Moogsoft LAM.
-func (l LAM) IsLAM() bool { return l.Type == "" || l.Type == "lam" }
+func (l LAM) IsLAM() bool { return l.Type == "lam" }

@@ -3,7 +3,6 @@ package v1
 import (
 	"fmt"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -55,12 +54,7 @@ type Member struct {
 }
 
 // Machine returns the member's host name, or "" if it is unknown.
-func (m Member) Machine() string {
-	if u, err := url.Parse(m.URL); m.Host == "" && err == nil {
-		return u.Hostname()
-	}
-	return m.Host
-}
+func (m Member) Machine() string { return m.Host }
 
 // Label returns the member's display name, such as "secondary (scomc2.contoso.com)".
 func (m Member) Label() string { return human.NodeWithHost(m.Node, m.Machine()) }

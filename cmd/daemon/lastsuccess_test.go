@@ -45,7 +45,8 @@ func TestAGoodAnswerOutlivesItsLeader(t *testing.T) {
 	f.seeded(`"AuthTokenRequired": false,`)
 	told("other settings", read, sent)
 	f.lead("primary", cluster.CauseReelected)
-	said = health.Report{Level: v1.OK, Leader: "primary", Epoch: f.view.Token.Epoch.Number, Term: f.view.Token.Term, SCOM: []v1.Console{{Name: "scom", URL: "http://scom:80/OperationsManager", State: "unknown"}}, Endpoints: said.Endpoints}
+	said = health.Report{Level: v1.OK, Leader: "primary", Epoch: f.view.Token.Epoch.Number, Term: f.view.Token.Term,
+		SCOM: []v1.Console{{Name: "scom", URL: "http://scom:80/OperationsManager", State: "unknown"}}, Endpoints: said.Endpoints}
 	n.health.SetLeaderReport("primary", said)
 	told("a leader that has asked nothing yet", read, sent)
 	if got := said.SCOM[0].LastOK; !got.IsZero() {

@@ -199,11 +199,11 @@ func TestEveryMemberInContactChecksTheSettings(t *testing.T) {
 		unchecked []string
 		want      []string // in the error; none: it is taken
 	}{
-		"all agree":          {settingsText(""), operator.SettingsCheck{}, false, nil, nil},
-		"one is away":        {settingsText(""), bad, true, []string{"secondary"}, nil},
-		"one fails the call": {settingsText(""), errors.New("connection reset"), false, []string{"secondary"}, nil},
-		"one finds faults":   {settingsText(""), bad, false, nil, []string{"\non secondary: SCOMConnectorConfig.json:3: Password: no such file", "\non secondary: SCOMConnectorConfig.json:4"}},
-		"wrong for all":      {settingsText(`"Filtr": 1,`), operator.SettingsCheck{}, false, nil, []string{"\nSCOMConnectorConfig.json:2: Filtr"}},
+		"all agree":        {settingsText(""), operator.SettingsCheck{}, false, nil, nil},
+		"one is away":      {settingsText(""), bad, true, []string{"secondary"}, nil},
+		"one fails":        {settingsText(""), errors.New("connection reset"), false, []string{"secondary"}, nil},
+		"one finds faults": {settingsText(""), bad, false, nil, []string{"\non secondary: SCOMConnectorConfig.json:3: Password: no such file", "\non secondary: SCOMConnectorConfig.json:4"}},
+		"wrong for all":    {settingsText(`"Filtr": 1,`), operator.SettingsCheck{}, false, nil, []string{"\nSCOMConnectorConfig.json:2: Filtr"}},
 	} {
 		f := newFakeCluster(t, 3, "primary", "primary")
 		f.answer("secondary", c.secondary)

@@ -171,10 +171,13 @@ func pairStatus(url, gone string) v1.Status {
 		Node: "primary", Role: "Primary", Version: "v1.1.0", Time: sceneTime, Leader: "primary", Term: 7, Epoch: 1, Token: "1.primary.7",
 		Verdict: v1.Verdict{Level: v1.OK, Text: "Delivering: all that SCOM shows has reached Moogsoft."},
 		Members: []v1.Member{
-			{Node: "primary", Role: "Primary", URL: url + "/pair", Voter: true, Leader: true, LastContact: sceneTime, Version: "v1.1.0"},
-			{Node: "secondary", Role: "Secondary", URL: url + "/standby", Voter: true, LastContact: sceneTime, Version: "v1.1.0",
+			{Node: "primary", Role: "Primary", URL: url + "/pair", Host: "127.0.0.1",
+				Voter: true, Leader: true, LastContact: sceneTime, Version: "v1.1.0"},
+			{Node: "secondary", Role: "Secondary", URL: url + "/standby", Host: "127.0.0.1",
+				Voter: true, LastContact: sceneTime, Version: "v1.1.0",
 				Behind: 12, Slow: "is too slow for Timing lan: it stood still"},
-			{Node: "witness", Role: "Witness", URL: gone, LastContact: sceneTime.Add(-time.Hour), Fault: "witness does not answer: i/o timeout"},
+			{Node: "witness", Role: "Witness", URL: gone, Host: "127.0.0.1",
+				LastContact: sceneTime.Add(-time.Hour), Fault: "witness does not answer: i/o timeout"},
 		},
 	}
 }
@@ -189,7 +192,8 @@ func standbyStatus(url, gone string) v1.Status {
 func wholeStatus(url string) v1.Status {
 	s := pairStatus(url, "")
 	s.Members[1].URL, s.Members[1].LastContact = url+"/whole", sceneTime.Add(time.Second)
-	s.Members[2] = v1.Member{Node: "witness", Role: "Witness", URL: url + "/whole", Voter: true, LastContact: sceneTime.Add(time.Second), Version: "v1.2.0"}
+	s.Members[2] = v1.Member{Node: "witness", Role: "Witness", URL: url + "/whole", Host: "127.0.0.1",
+		Voter: true, LastContact: sceneTime.Add(time.Second), Version: "v1.2.0"}
 	return s
 }
 
@@ -207,7 +211,8 @@ func loneStatus(primary string) v1.Status {
 	s := standbyStatus(primary, primary)
 	s.Leader = ""
 	s.Members = s.Members[:2]
-	s.Members[0] = v1.Member{Node: "primary", Role: "Primary", URL: primary, Voter: true, LastContact: sceneTime.Add(-40 * time.Second), Version: "v1.1.0",
+	s.Members[0] = v1.Member{Node: "primary", Role: "Primary", URL: primary, Host: "127.0.0.1",
+		Voter: true, LastContact: sceneTime.Add(-40 * time.Second), Version: "v1.1.0",
 		Fault: "primary does not answer: i/o timeout"}
 	s.Members[1].Behind = 0
 	s.Verdict = v1.Verdict{Level: v1.Stopped, Text: "NOT DELIVERING since 03:03:25: primary is lost.", Do: "start primary, or take over"}

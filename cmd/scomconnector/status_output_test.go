@@ -15,7 +15,7 @@ func TestStatusNamesWhatWaitsForAPerson(t *testing.T) {
 	s := v1.Status{
 		Outbox: v1.OutboxList{Pending: 3, Oldest: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)},
 		Parked: v1.Parked{Count: 4}, Refused: v1.ParkedRequestList{Count: 2},
-		LAMs: []v1.LAM{{Name: "moog1", State: "unknown", InUse: true}},
+		LAMs: []v1.LAM{{Name: "moog1", Type: "lam", State: "unknown", InUse: true}},
 	}
 	var out bytes.Buffer
 	if err := printStatus(terminal{out: &out}, &s); err != nil {

@@ -24,7 +24,8 @@ func awayStatus(url, gone string) v1.Status {
 	s.NextTries = []v1.NextTry{{What: v1.TryLAM, Name: "lam1", Pipeline: "alerts/default", At: sceneTime.Add(153 * time.Second), Try: 9, Watched: true}}
 	s.SCOM = []v1.Console{{Name: "scom1", InUse: true, State: "ok", LastOK: sceneTime, LastError: "connection lost", LastFailed: sceneTime.Add(-26 * time.Hour)}}
 	s.Destinations = []v1.Destination{{Name: "default", Product: "Moogsoft", State: "Down", Condition: v1.ConditionFailing, Detail: "nothing waiting"}}
-	s.LAMs = []v1.LAM{{Name: "lam1", Destination: "default", InUse: true, State: "failing", LastOK: sceneTime.Add(-12 * time.Minute),
+	s.LAMs = []v1.LAM{{Name: "lam1", Destination: "default", Type: "lam",
+		InUse: true, State: "failing", LastOK: sceneTime.Add(-12 * time.Minute),
 		LastError: "HTTP 502 Bad Gateway", LastFailed: sceneTime}}
 	s.SetAside = v1.SetAside{Count: 1, Oldest: []v1.RefusedAlert{{Pipeline: "alerts/default", Alert: "0b9aa6d5-7a5e-4b39-8a4f-0d7f2a1c9e11", Name: "Logical disk\n\x1b[31mis low", Host: "sql08.contoso.com",
 		Since: sceneTime.Add(-3 * time.Minute), Reason: "a web firewall or proxy in front of LAM lam2 refuses it (HTTP 403 Forbidden)", LAM: "lam2", Status: 403, Answer: "blocked by\trule 942100"}}}
