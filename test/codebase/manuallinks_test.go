@@ -25,7 +25,7 @@ var linkSubjects = map[string][]string{
 	"noise.md":             {"CLAUSE"},
 	"scom.md":              {"# Events", "# Several management groups", "SDK gateway", "SystemDefaultTlsVersions", "SchUseStrongCrypto"},
 	"settings.md":          {"# node.json", "# SCOMConnectorConfig.json", "# Completion in an editor", "# Events"},
-	"upgrade-notes.md":     {"older `.msi`", "`upgrade-check` warns of a `Filter` or `Mapping`"},
+	"upgrade-notes.md":     {"older `.msi`", "# Expressions with a new meaning"},
 }
 
 // Installed programs, their settings files and loaded rules keep their links when the manual changes.
