@@ -87,9 +87,6 @@ func generateFrame(g *templatetest.Generator) Frame {
 	for i := range f.SCOM {
 		f.SCOM[i].State = pickServerState(g)
 	}
-	for i := range f.LAMs {
-		f.LAMs[i].Type = templatetest.Pick(g, "lam", "webhook")
-	}
 	for i := range f.NextTries {
 		f.NextTries[i].What = templatetest.Pick(g, v1.TryLAM, "scom")
 		f.NextTries[i].Pipeline = "alerts/default"
@@ -129,6 +126,7 @@ func addDestination(g *templatetest.Generator, s *v1.Status, name string) {
 	for range g.IntN(3) {
 		server := templatetest.Generate[v1.LAM](g)
 		server.Destination = name
+		server.Type = templatetest.Pick(g, "lam", "webhook")
 		server.State = pickServerState(g)
 		s.LAMs = append(s.LAMs, server)
 	}

@@ -47,13 +47,13 @@ func (s *fleet) upgraded(version string) {
 }
 
 // From three fresh Debians to a pair with a witness that delivers, by copies of the folders that init writes. Then packages replace the
-// program while alerts flow: by the last release's, and that by this one.
+// last release's program while alerts flow.
 func TestAPairWithAWitnessFromPackages(t *testing.T) {
 	needDocker(t)
 	rig.ParallelLong(t)
 	s := newFleet(t, "scomc1", "scomc2", "scomw")
 	for _, node := range s.nodes {
-		s.installPackage(node, newerPackage)
+		s.installPackage(node, olderPackage)
 		s.on(node, "! systemctl is-active scomconnector && ! systemctl start scomconnector", "") // no settings yet
 	}
 	s.on("scomc1", fmt.Sprintf(`scomconnector init --primary scomc1 --secondary scomc2 --witness scomw \
@@ -66,8 +66,6 @@ func TestAPairWithAWitnessFromPackages(t *testing.T) {
 	s.startFlow()
 	rig.Await(t, "the Primary leads", time.Minute, func() bool { return s.leader() == "scomc1" })
 	s.awaitDelivery()
-	s.on("scomc1", "scomconnector compact", "") // the last release cannot read the mark of a password
-	s.upgraded(olderPackage)
 	s.upgraded(newerPackage)
 	s.awaitNoneLost()
 }

@@ -50,7 +50,7 @@ func patchWithoutTheWitness(p *rig.Testbed) {
 	const missing = "n3 (127.0.0.1)"
 	wantAnswer(primary, 1, missing, "maintenance", "enter", "N1")
 	wantAnswer(primary, 1, missing, "maintenance", "enter", "n2")
-	wantAnswer(primary, 1, missing, "upgrade-check", "--to", "v9.0.0")
+	wantAnswer(primary, 1, missing, "upgrade-check")
 	wantAnswer(primary, 0, "not safe to stop n1", "members")
 	if code, page := enterMaintenanceByPage(primary, false); code != http.StatusConflict || !strings.Contains(page, missing) {
 		p.T.Fatalf("the form: got %d, want 409 and the witness:\n%s", code, page)

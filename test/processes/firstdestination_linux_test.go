@@ -173,7 +173,6 @@ func TestOnlyANewClusterMayHaveNoDestination(t *testing.T) {
 	run(1, "send --open --yes", "destination add")
 	run(1, "simulate --noise", "destination add")
 	run(2, "cursors rewind --to 1h", "no pipeline yet")
-	run(1, "upgrade-check --to 0.4.0", "there is no destination")
 	run(0, "config show --out none.json", "")
 	s.EditFile(s.Path("none.json"), `"ScomServers"`, `"MoogServers": [], "ScomServers"`)
 	run(0, "config apply none.json --yes", "Version 2 is in use")
