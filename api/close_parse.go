@@ -210,7 +210,7 @@ func (p *parsedClose) setFields(values map[string]jsonMember) error {
 			return malformed("%q must be a string", name)
 		}
 		if name == "comment" {
-			p.request.Comment = truncateUTF16(withoutControls(m.text), maxCommentLength)
+			p.request.Comment = normalise.ClipChars(withoutControls(m.text), maxCommentLength)
 			continue
 		}
 		if err := p.setField(name, field, strings.TrimSpace(m.text)); err != nil {
@@ -248,15 +248,6 @@ func withoutControls(s string) string {
 		}
 		return c
 	}, s))
-}
-
-// truncateUTF16 shortens s to at most maxUnits UTF-16 code units, and marks a cut with an ellipsis.
-func truncateUTF16(s string, maxUnits int) string {
-	units := utf16.Encode([]rune(s))
-	if len(units) <= maxUnits {
-		return s
-	}
-	return strings.TrimRight(string(utf16.Decode(units[:maxUnits-1])), "\uFFFD") + "…"
 }
 
 // responseStatus returns the status for the response. It replaces "closed" with "done" if the

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"scomconnector/cluster"
+	"scomconnector/poller/kit/resolve"
 )
 
 // check applies the rules between keys, and derives the values that the file leaves out. A key
@@ -278,11 +279,7 @@ func isLoopback(address string) bool {
 	if err != nil {
 		host = address
 	}
-	if strings.EqualFold(host, "localhost") {
-		return true
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback()
+	return resolve.IsLoopback(host)
 }
 
 func isLoopbackLink(link string) bool {
