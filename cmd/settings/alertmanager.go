@@ -22,7 +22,7 @@ func alertmanagerType() destinationType {
 			return e.addressKeys(e.usernameKey(), e.passwordKey(), e.clientCertKey(), e.headersKey())
 		},
 		check: func(e *DestinationEntry, r *reader, path string) {
-			e.checkBasicAuth(r, path)
+			checkBasicAuth(r, path, e.Username, e.Password)
 			e.checkHeaders(r, path)
 			if slices.Contains(e.Streams, StreamEvents) && !r.hasFault(path+".Streams") {
 				r.addFault(path+".Streams", `["alerts"]`,

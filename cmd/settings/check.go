@@ -86,21 +86,15 @@ type checker struct {
 }
 
 func (c *checker) addFault(key, format string, args ...any) {
-	c.report.Faults = append(c.report.Faults, Fault{
-		File:    c.file,
-		Line:    c.lineOfKey(key),
-		Key:     key,
-		Message: fmt.Sprintf(format, args...),
-	})
+	c.report.Faults = append(c.report.Faults, c.newFault(key, format, args...))
 }
 
 func (c *checker) warn(key, format string, args ...any) {
-	c.report.Warnings = append(c.report.Warnings, Fault{
-		File:    c.file,
-		Line:    c.lineOfKey(key),
-		Key:     key,
-		Message: fmt.Sprintf(format, args...),
-	})
+	c.report.Warnings = append(c.report.Warnings, c.newFault(key, format, args...))
+}
+
+func (c *checker) newFault(key, format string, args ...any) Fault {
+	return Fault{File: c.file, Line: c.lineOfKey(key), Key: key, Message: fmt.Sprintf(format, args...)}
 }
 
 func (c *checker) addNote(format string, args ...any) {

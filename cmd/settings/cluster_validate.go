@@ -156,9 +156,7 @@ func (m *MoogServer) check(r *reader, path string) {
 	if (m.ClientCertFile == "") != (m.ClientKeyFile == "") {
 		r.addFault(path, "", "ClientCertFile and ClientKeyFile must be set together: one of them is missing")
 	}
-	if m.Username != "" && m.Password.IsZero() && !r.hasFault(path+".Password") {
-		r.addFault(path+".Password", AcceptedSecretForms, "is empty although there is a Username")
-	}
+	checkBasicAuth(r, path, m.Username, m.Password)
 	if m.IsProxyRequired {
 		m.checkProxy(r, path)
 	}
@@ -359,7 +357,7 @@ func checkExpressions(r *reader, prefix string, cfg normalise.Config) {
 
 // oneLine shortens an expression's error, which may quote much of the expression, to a single line.
 func oneLine(err error) string {
-	return human.Clip(strings.Join(strings.Fields(err.Error()), " "), 400)
+	return human.Clip(normalise.OneLine(err.Error()), 400)
 }
 
 // FallbackManagementGroup returns the name to use if SCOM does not report its management group: the

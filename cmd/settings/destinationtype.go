@@ -140,8 +140,8 @@ func (e *DestinationEntry) usernameKey() key { return textKey("Username", &e.Use
 func (e *DestinationEntry) passwordKey() key { return secretKey("Password", &e.Password) }
 
 // checkBasicAuth checks the keys for HTTP Basic authentication.
-func (e *DestinationEntry) checkBasicAuth(r *reader, path string) {
-	if e.Username != "" && e.Password.IsZero() && !r.hasFault(path+".Password") {
+func checkBasicAuth(r *reader, path, username string, password Secret) {
+	if username != "" && password.IsZero() && !r.hasFault(path+".Password") {
 		r.addFault(path+".Password", AcceptedSecretForms, "is empty although there is a Username")
 	}
 }

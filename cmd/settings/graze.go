@@ -20,10 +20,8 @@ func (c *Cluster) NewGrazeClient(cfg graze.Config, name string) (Destination, *g
 		return Destination{}, nil, errors.New("--moogsoft needs a LAM, and MoogServers has none")
 	}
 
-	var names []string
 	var found []Destination
 	for _, d := range all {
-		names = append(names, d.Name)
 		sameHost := slices.ContainsFunc(d.Endpoints, func(m MoogServer) bool {
 			u, err := url.Parse(m.Address)
 			return err == nil && strings.EqualFold(u.Hostname(), cfg.URL.Hostname())
@@ -36,7 +34,8 @@ func (c *Cluster) NewGrazeClient(cfg graze.Config, name string) (Destination, *g
 	}
 	if len(found) != 1 {
 		return Destination{}, nil, fmt.Errorf(
-			"--moogsoft-destination must name the destination that feeds this Moogsoft: %s", human.List(names, "or"))
+			"--moogsoft-destination must name the destination that feeds this Moogsoft: %s",
+			human.List(destinationNames(all), "or"))
 	}
 
 	lams, err := c.PublisherConfig(found[0])

@@ -97,23 +97,13 @@ func (n *Node) checkUnique(r *reader, seen map[string]int, value string, i int, 
 }
 
 // LocalMember returns this node's entry in Members.
-func (n *Node) LocalMember() (cluster.Member, bool) {
-	i := n.selfIndex()
-	if i < 0 {
-		return cluster.Member{}, false
-	}
-	return n.Members[i], true
-}
-
-func (n *Node) selfIndex() int {
-	return slices.IndexFunc(n.Members, func(m cluster.Member) bool { return m.NodeID == n.NodeID })
-}
+func (n *Node) LocalMember() (cluster.Member, bool) { return cluster.FindMember(n.Members, n.NodeID) }
 
 func (n *Node) checkLocalMember(r *reader) {
 	if n.NodeID == "" || len(n.Members) == 0 {
 		return
 	}
-	i := n.selfIndex()
+	i := slices.IndexFunc(n.Members, func(m cluster.Member) bool { return m.NodeID == n.NodeID })
 	if i < 0 {
 		hint := ""
 		if i := slices.IndexFunc(n.Members, func(m cluster.Member) bool {

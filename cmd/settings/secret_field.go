@@ -3,7 +3,6 @@ package settings
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,7 +49,7 @@ func secretFieldsIn(root *hujson.Value) []SecretField {
 				all = append(all, p.withPath(given, k.name))
 				continue
 			}
-			for _, name := range slices.Sorted(maps.Keys(objectMembers(given))) {
+			for _, name := range memberNames(given) {
 				all = append(all, p.withPath(objectMembers(given)[name], k.name, name))
 			}
 			all = append(all, p.withPath(nil, k.name, ""))

@@ -1,11 +1,11 @@
 package settings
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/system/service"
 )
 
 // CheckLeaksNodeSecrets returns a fault for each file: reference that would send this node's own
@@ -23,7 +23,7 @@ func (n *Node) CheckLeaksNodeSecrets(c *Cluster, name string, stored func() []st
 
 	for _, r := range c.secrets {
 		path, _ := r.Secret.file()
-		i := slices.IndexFunc(nodeFiles, func(o Dependency) bool { return sameFile(o.Path, path) })
+		i := slices.IndexFunc(nodeFiles, func(o Dependency) bool { return service.SameFile(o.Path, path) })
 		if i >= 0 && !slices.ContainsFunc(stored(), func(v state.ConfigVersion) bool { return r.isIn(v.Text, n.Dir) }) {
 			faults = append(faults, Fault{
 				File: name,
@@ -35,13 +35,6 @@ func (n *Node) CheckLeaksNodeSecrets(c *Cluster, name string, stored func() []st
 		}
 	}
 	return faults
-}
-
-// sameFile reports whether two paths name the same file, following links.
-func sameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 // isIn reports whether a settings text has this reference under the same key, in any entry of the

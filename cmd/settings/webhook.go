@@ -48,7 +48,7 @@ func (e *DestinationEntry) webhookKeys() []key {
 var secretPathHosts = []string{"hooks.slack.com", "discord.com"}
 
 func (e *DestinationEntry) checkWebhook(r *reader, path string) {
-	e.checkBasicAuth(r, path)
+	checkBasicAuth(r, path, e.Username, e.Password)
 	e.checkOAuth(r, path, true)
 	if u, err := url.Parse(e.Url); err == nil && slices.Contains(secretPathHosts, u.Hostname()) &&
 		len(pathSegments(u.Path)) > 2 {

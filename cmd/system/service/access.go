@@ -43,7 +43,8 @@ func isAccessDenied(path string) bool {
 	return errors.Is(err, fs.ErrPermission)
 }
 
-func sameFile(a, b string) bool {
+// SameFile reports whether two paths name the same file, following links.
+func SameFile(a, b string) bool {
 	infoA, errA := os.Stat(a)
 	infoB, errB := os.Stat(b)
 	return errA == nil && errB == nil && os.SameFile(infoA, infoB)

@@ -39,7 +39,7 @@ func accessCheckerIn(dirs []string, nodeFile string) AccessChecker {
 			dropIns, _ := filepath.Glob(filepath.Join(dirs[0], name+".d", "*.conf"))
 			unit := readUnit(append([]string{file}, dropIns...))
 			if words := unitWords(unit.lastValue("ExecStart")); len(words) >= 4 && words[1] == "run" &&
-				words[2] == "--node" && sameFile(words[3], nodeFile) {
+				words[2] == "--node" && SameFile(words[3], nodeFile) {
 				return unit.checkAccess
 			}
 		}

@@ -26,7 +26,7 @@ func AccessCheckerOf(nodeFile string) AccessChecker {
 	for _, name := range names {
 		command, account := commandAndAccountOf(m, name)
 		if words, _ := windows.DecomposeCommandLine(command); len(words) >= 4 && words[1] == "run" &&
-			words[2] == "--node" && sameFile(words[3], nodeFile) {
+			words[2] == "--node" && SameFile(words[3], nodeFile) {
 			return accountAccessChecker(name, cmp.Or(account, "LocalSystem"))
 		}
 	}

@@ -134,11 +134,8 @@ func startOrStop(ctx context.Context, verb, name string) error {
 	if err := checkServiceName(name); err != nil {
 		return err
 	}
-	if err := checkSystemdRunning(); err != nil {
+	if err := CheckCanInstall(); err != nil {
 		return err
-	}
-	if os.Geteuid() != 0 {
-		return ErrNotAdministrator
 	}
 
 	since := time.Now()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"syscall"
 	"time"
 )
@@ -108,20 +109,13 @@ func checkServiceName(name string) error {
 	if name == "" || len(name) > 80 {
 		return fmt.Errorf("%q is %w: use 1 to 80 letters, digits, hyphens and underscores", name, ErrInvalidName)
 	}
-	for _, r := range name {
-		if !isASCIIAlphanumeric(r) && r != '-' && r != '_' {
-			return fmt.Errorf("%q is %w: use only letters, digits, hyphens and underscores", name, ErrInvalidName)
-		}
+	if !serviceNamePattern.MatchString(name) {
+		return fmt.Errorf("%q is %w: use only letters, digits, hyphens and underscores", name, ErrInvalidName)
 	}
 	return nil
 }
 
-func isASCIIAlphanumeric(r rune) bool {
-	isLower := 'a' <= r && r <= 'z'
-	isUpper := 'A' <= r && r <= 'Z'
-	isDigit := '0' <= r && r <= '9'
-	return isLower || isUpper || isDigit
-}
+var serviceNamePattern = regexp.MustCompile(`^[\w-]+$`)
 
 // Starter describes who started this process: a service manager or a person.
 type Starter struct {

@@ -6,6 +6,7 @@ import (
 )
 
 var (
+	plainInShell      = regexp.MustCompile(`^[\w./:=@%+,-]+$`)
 	plainInPowerShell = regexp.MustCompile(`^[\pL\pN_./:\\][\pL\pN_./:\\~-]*$`)
 	powerShellQuote   = regexp.MustCompile(`['‘’‚‛]`)
 )

@@ -56,10 +56,7 @@ func (p *linuxPlan) String() string {
 }
 
 func shellQuoted(w string) string {
-	plain := strings.IndexFunc(w, func(r rune) bool {
-		return !isASCIIAlphanumeric(r) && !strings.ContainsRune("-_./:=@%+,", r)
-	}) < 0
-	if plain && w != "" {
+	if plainInShell.MatchString(w) {
 		return w
 	}
 	return "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
