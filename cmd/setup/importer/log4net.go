@@ -60,11 +60,9 @@ type appender struct{ name, typeName, levelMin, levelMax, file, maxFileSize, max
 
 // applyFileSettings copies a file appender's level and rotation to log.
 func (a *appender) applyFileSettings(log *settings.Log, addFinding func(string, string, ...any)) {
-	switch level := strings.ToUpper(a.levelMin); level {
-	case "":
-	case "OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "ALL":
+	if level, known := logging.ParseLevel(a.levelMin); known {
 		log.Level = level
-	default:
+	} else if level != "" {
 		addFinding(a.name, "levelMin %s is not a level: INFO is used", settings.ClipRedacted(a.levelMin))
 	}
 	if level := strings.ToUpper(a.levelMax); level != "" && level != "FATAL" && level != "OFF" && level != "ALL" {

@@ -3,8 +3,10 @@ package scaffold
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -82,17 +84,14 @@ func (o *Options) machines() []machine {
 
 		port := cmp.Or(o.Port, defaultPort) + 2*nodesOnHost[strings.ToLower(m.Host)]
 		nodesOnHost[strings.ToLower(m.Host)]++
-		host := m.Host
-		if strings.Contains(host, ":") {
-			host = "[" + host + "]"
-		}
+		address := net.JoinHostPort(m.Host, strconv.Itoa(port))
 
 		m.Listen = fmt.Sprintf("0.0.0.0:%d", port)
 		if resolve.IsLoopback(m.Host) {
-			m.Listen = fmt.Sprintf("%s:%d", host, port)
+			m.Listen = address
 		}
-		m.ClusterAddr = fmt.Sprintf("%s:%d", host, port+1)
-		m.Url = fmt.Sprintf("%s://%s:%d", scheme, host, port)
+		m.ClusterAddr = net.JoinHostPort(m.Host, strconv.Itoa(port+1))
+		m.Url = scheme + "://" + address
 		all = append(all, m)
 	}
 	return all
