@@ -166,16 +166,14 @@ func ReadNames(file string) (map[string]bool, error) {
 		return nil, err
 	}
 	names := map[string]bool{}
-	lineNumber := 0
-	for line := range strings.Lines(string(text)) {
-		lineNumber++
+	for i, line := range strings.Split(string(text), "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		if strings.TrimSpace(line) == "" {
 			continue
 		}
 		name, err := CheckName(line)
 		if err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w", file, lineNumber, err)
+			return nil, fmt.Errorf("%s, line %d: %w", file, i+1, err)
 		}
 		names[name] = true
 	}

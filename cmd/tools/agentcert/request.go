@@ -5,7 +5,6 @@ import (
 	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/x509"
-	"encoding/hex"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -67,7 +66,7 @@ func parseRequest(data []byte) (*Request, error) {
 		return nil, fmt.Errorf("the request was changed after it was signed: %w", err)
 	}
 
-	r := &Request{KeyHash: hashPublicKey(csr.RawSubjectPublicKeyInfo), publicKey: public}
+	r := &Request{KeyHash: fmt.Sprintf("%x", sha256.Sum256(csr.RawSubjectPublicKeyInfo)), publicKey: public}
 	r.Name, err = commonNameOf(csr)
 	if err != nil {
 		return nil, err
@@ -77,12 +76,6 @@ func parseRequest(data []byte) (*Request, error) {
 
 // newRequestAdvice ends the errors about a request that SCOM could not use.
 const newRequestAdvice = "Make a new request, with the file for certreq that `scomconnector agentcert request NAME` writes"
-
-// hashPublicKey returns the SHA-256 of a DER-encoded public key, in hex.
-func hashPublicKey(spki []byte) string {
-	sum := sha256.Sum256(spki)
-	return hex.EncodeToString(sum[:])
-}
 
 // extractPKCS10 removes any PEM and CMC wrapping, and returns the PKCS #10 request in DER.
 func extractPKCS10(data []byte) ([]byte, error) {

@@ -9,9 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-	"github.com/prometheus/client_golang/prometheus"
-
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
@@ -102,14 +99,7 @@ func (run *checkRun) traceableEvent(marker string, severity int) alert.Event {
 }
 
 // checkArrival posts one event to a LAM, reads it back, compares its fields, and clears it.
-func (p *reportPart) checkArrival(ctx context.Context, cfg publisher.Config, checker *arrivalChecker) {
-	lam, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry(), cfg.Name))
-	if err != nil {
-		p.add("event", finding{result: ResultFail, observed: err.Error(), remedy: "correct the LAM in the settings"})
-		return
-	}
-	defer lam.Close()
-
+func (p *reportPart) checkArrival(ctx context.Context, lam *publisher.Destination, checker *arrivalChecker) {
 	marker := strings.ToLower(rand.Text())
 	start := time.Now()
 	event := p.run.traceableEvent(marker, 1)

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -120,14 +119,11 @@ func (b *Bundle) addStatuses(
 			errs[i] = errors.New("it has no Url in Members")
 		default:
 			c := client.New(m.Url, token)
+			conf := pageTLS(node)
 			// This machine may not trust the CA of the member's pages. That matters only if a token
 			// is sent.
-			c.Trust(&tls.Config{
-				MinVersion:         tls.VersionTLS12,
-				RootCAs:            pageCAs(node),
-				InsecureSkipVerify: token == "",
-				Certificates:       node.MemberCertificates(),
-			})
+			conf.InsecureSkipVerify = token == ""
+			c.Trust(conf)
 			wg.Go(func() { statuses[i], errs[i] = c.Status(ctx) })
 		}
 	}
@@ -150,8 +146,7 @@ func (b *Bundle) addSettings(node *settings.Node, local *client.Client, clusterF
 	b.add("settings/in-use.json", fmt.Sprintf("the settings in use, version %d", inUse.Version),
 		withoutSecrets(inUse.Text), err)
 
-	text, err = settings.ReadBounded(cmp.Or(clusterFile, inUse.ConfigFlag,
-		filepath.Join(node.Dir, settings.ClusterFileName)), settings.MaxFileBytes)
+	text, err = settings.ReadBounded(cmp.Or(clusterFile, inUse.FilePath(node)), settings.MaxFileBytes)
 	if _, faults := settings.ParseCluster("", text, settings.Options{Dir: node.Dir}); err == nil && len(faults) > 0 {
 		err = errors.New("it has errors, and a password under a mistyped key could not be hidden")
 	}

@@ -113,7 +113,7 @@ func (p *reportPart) checkName(ctx context.Context, step, host string) bool {
 		return false
 	}
 	shown := addresses[:min(len(addresses), 4)]
-	p.addTimed(step, passed("%s resolves to %s", host, joinWithCommas(shown)), start)
+	p.addTimed(step, passed("%s resolves to %s", host, strings.Join(shown, ", ")), start)
 	return true
 }
 

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -19,10 +20,7 @@ func (p *reportPart) probeLegacyTLS(ctx context.Context, r route) finding {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 
-	firstHop := r.target
-	if r.proxy != nil {
-		firstHop = r.proxy
-	}
+	firstHop := cmp.Or(r.proxy, r.target)
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", netfault.HostPort(firstHop))
 	if err != nil {
 		return finding{}

@@ -40,9 +40,7 @@ func queryStats(
 		switch {
 		case r.Err != nil:
 			stats.undecodable++
-			if stats.firstError == "" {
-				stats.firstError = r.Err.Error()
-			}
+			stats.firstError = cmp.Or(stats.firstError, r.Err.Error())
 		case !seen[r.ID]:
 			seen[r.ID] = true
 			stats.add(r.Alert)

@@ -274,5 +274,3 @@ func (run *checkRun) certificatePart(expiries []settings.CertExpiry) *reportPart
 	}
 	return p
 }
-
-func joinWithCommas(list []string) string { return strings.Join(list, ", ") }

@@ -127,13 +127,21 @@ func (p *reportPart) checkLAM(ctx context.Context, cfg publisher.Config, checker
 	}
 
 	p.reportProgress("test events")
-	switch {
-	case checker != nil && checker.graze == nil:
+	if checker != nil && checker.graze == nil {
 		p.skip("nothing was posted, since it could not be read back", "event", "arrival")
-	case checker != nil && checker.destination == cfg.Name:
-		p.checkArrival(ctx, cfg, checker)
-	default:
-		p.postTestEvents(ctx, cfg)
+		return
+	}
+	lam, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry(), cfg.Name))
+	if err != nil {
+		p.add("event", finding{result: ResultFail, observed: err.Error(), remedy: "correct the LAM in the settings"})
+		return
+	}
+	defer lam.Close()
+
+	if checker != nil && checker.destination == cfg.Name {
+		p.checkArrival(ctx, lam, checker)
+	} else {
+		p.postTestEvents(ctx, lam, cfg.MaxPayloadBytes)
 	}
 }
 
@@ -235,14 +243,7 @@ func (p *reportPart) checkGet(ctx context.Context, r route, secrets redact.Set, 
 
 // postTestEvents posts two test events to a LAM: a small one, and one that fills a request to the
 // configured limit.
-func (p *reportPart) postTestEvents(ctx context.Context, cfg publisher.Config) {
-	lam, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry(), cfg.Name))
-	if err != nil {
-		p.add("event", finding{result: ResultFail, observed: err.Error(), remedy: "correct the LAM in the settings"})
-		return
-	}
-	defer lam.Close()
-
+func (p *reportPart) postTestEvents(ctx context.Context, lam *publisher.Destination, maxPayloadBytes int) {
 	start := time.Now()
 	small := lam.Publish(ctx, []alert.Event{p.run.testEvent(0)}, alert.PublishOptions{})
 	f := evaluateDelivery(small)
@@ -257,7 +258,7 @@ func (p *reportPart) postTestEvents(ctx context.Context, cfg publisher.Config) {
 	start = time.Now()
 	maxEventBytes := lam.Capacity() - 1
 	large := lam.Publish(ctx, []alert.Event{p.run.testEvent(maxEventBytes)}, alert.PublishOptions{})
-	p.addTimed("size", evaluateSize(large, uint64(cfg.MaxPayloadBytes)), start)
+	p.addTimed("size", evaluateSize(large, uint64(maxPayloadBytes)), start)
 }
 
 func evaluateDelivery(delivery alert.Delivery) finding {

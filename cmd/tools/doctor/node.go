@@ -239,12 +239,7 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	conf := &tls.Config{
-		MinVersion:   tls.VersionTLS12,
-		RootCAs:      pageCAs(p.run.node),
-		Certificates: p.run.node.MemberCertificates(),
-	}
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: conf}
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: pageTLS(p.run.node)}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(member.Url, "/")+"/healthz", nil)
 	if err != nil {
 		p.add("page", finding{result: ResultFail, observed: err.Error(), remedy: "correct its Url in Members"})
@@ -280,9 +275,9 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 	p.addTimed("page", passed("%s is reachable", member.Url), start)
 }
 
-// pageCAs returns the CAs that may have signed the certificate of a member's pages: the system's
-// and the cluster's.
-func pageCAs(n *settings.Node) *x509.CertPool {
+// pageTLS returns the TLS configuration for a member's pages. It trusts the CAs that may have
+// signed their certificate: the system's and the cluster's.
+func pageTLS(n *settings.Node) *tls.Config {
 	pool, err := x509.SystemCertPool()
 	if err != nil {
 		pool = x509.NewCertPool()
@@ -291,7 +286,7 @@ func pageCAs(n *settings.Node) *x509.CertPool {
 	for _, ca := range clusterCAs {
 		pool.AddCert(ca)
 	}
-	return pool
+	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool, Certificates: n.MemberCertificates()}
 }
 
 // warnOfUnencryptedToken adds a warning if the token would be sent to the URL without encryption.
