@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"archive/zip"
 	"compress/gzip"
-	"crypto/sha256"
 	"errors"
 	"io"
 	"io/fs"
@@ -109,15 +108,4 @@ func packZip(w io.Writer, dir string, entries []entry, stamp time.Time) error {
 		}
 	}
 	return zw.Close()
-}
-
-func fileSHA256(file string) ([]byte, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	h := sha256.New()
-	_, err = io.Copy(h, f)
-	return h.Sum(nil), err
 }

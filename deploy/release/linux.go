@@ -25,24 +25,23 @@ const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0"
 // nfpmConfig is the needed part of nfpm's configuration. It is written as JSON, which nfpm's YAML
 // parser accepts.
 type nfpmConfig struct {
-	Name         string            `json:"name"`
-	Arch         string            `json:"arch"`
-	Platform     string            `json:"platform"`
-	Version      string            `json:"version"`
-	Schema       string            `json:"version_schema"`
-	Release      string            `json:"release"`
-	Section      string            `json:"section"`
-	Priority     string            `json:"priority"`
-	Maintainer   string            `json:"maintainer"`
-	Description  string            `json:"description"`
-	License      string            `json:"license"`
-	MTime        time.Time         `json:"mtime"`
-	NoGlobbing   bool              `json:"disable_globbing"`
-	Depends      []string          `json:"depends"`
-	Scripts      map[string]string `json:"scripts"`
-	Contents     []packageFile     `json:"contents"`
-	RPM          map[string]string `json:"rpm"`
-	fileInfoTime time.Time         // modification time of each file that add adds
+	Name        string            `json:"name"`
+	Arch        string            `json:"arch"`
+	Platform    string            `json:"platform"`
+	Version     string            `json:"version"`
+	Schema      string            `json:"version_schema"`
+	Release     string            `json:"release"`
+	Section     string            `json:"section"`
+	Priority    string            `json:"priority"`
+	Maintainer  string            `json:"maintainer"`
+	Description string            `json:"description"`
+	License     string            `json:"license"`
+	MTime       time.Time         `json:"mtime"`
+	NoGlobbing  bool              `json:"disable_globbing"`
+	Depends     []string          `json:"depends"`
+	Scripts     map[string]string `json:"scripts"`
+	Contents    []packageFile     `json:"contents"`
+	RPM         map[string]string `json:"rpm"`
 }
 
 type packageFile struct {
@@ -60,7 +59,7 @@ const docDir = "/usr/share/doc/scomconnector"
 
 // add puts a file into the package.
 func (r *nfpmConfig) add(source, to string, mode fs.FileMode) {
-	r.Contents = append(r.Contents, packageFile{Source: source, To: to, Info: fileInfo{Mode: mode, MTime: r.fileInfoTime}})
+	r.Contents = append(r.Contents, packageFile{Source: source, To: to, Info: fileInfo{Mode: mode, MTime: r.MTime}})
 }
 
 // linuxPackage builds a deb or an rpm, and returns its name.
@@ -81,9 +80,8 @@ func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) 
 		NoGlobbing: true,
 		Description: summary + "\nSupports PagerDuty, ServiceNow, Alertmanager, Slack, Teams, Azure Monitor\n" +
 			"Logs and webhooks, and closes alerts in SCOM on request.\nRuns as one node, or as a cluster with automatic failover.",
-		Scripts:      map[string]string{},
-		RPM:          map[string]string{"buildhost": "localhost", "summary": summary},
-		fileInfoTime: b.modTime,
+		Scripts: map[string]string{},
+		RPM:     map[string]string{"buildhost": "localhost", "summary": summary},
 	}
 	useraddProvider := map[string]string{"deb": "passwd", "rpm": "/usr/sbin/useradd"}
 	config.Depends = []string{useraddProvider[kind]}

@@ -10,6 +10,7 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -137,14 +138,14 @@ func release(ctx context.Context, opts options) error {
 
 // writeChecksums writes SHA256SUMS for the files in out, and prints their paths.
 func writeChecksums(out string, files []string) error {
-	slices.SortFunc(files, strings.Compare)
+	slices.Sort(files)
 	var sums strings.Builder
 	for _, file := range files {
-		sum, err := fileSHA256(filepath.Join(out, file))
+		content, err := os.ReadFile(filepath.Join(out, file))
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(&sums, "%x  %s\n", sum, file)
+		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(content), file)
 		fmt.Println(filepath.Join(out, file))
 	}
 	return os.WriteFile(filepath.Join(out, "SHA256SUMS"), []byte(sums.String()), 0o644)

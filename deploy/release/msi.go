@@ -5,9 +5,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/xml"
 	"errors"
 	"fmt"
+	"html"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -168,7 +168,7 @@ func (b *build) stageFiles(data *msiData, dir string, entries []entry) error {
 		wix.WriteString(strings.Repeat("</Directory>\n", len(openFolders)-common))
 		for j := common; j < len(folder); j++ {
 			fmt.Fprintf(&wix, "<Directory Id=\"D%s\" Name=\"%s\">\n",
-				rowID(strings.Join(folder[:j+1], "/")), escapeXML(folder[j]))
+				rowID(strings.Join(folder[:j+1], "/")), html.EscapeString(folder[j]))
 		}
 		openFolders = folder
 
@@ -180,7 +180,8 @@ func (b *build) stageFiles(data *msiData, dir string, entries []entry) error {
 		}
 		fmt.Fprintf(&wix,
 			"<Component Id=\"%s\" Guid=\"%s\" Win64=\"yes\"><File Id=\"%s\" Name=\"%s\" Source=\"%s\" KeyPath=\"yes\"/></Component>\n",
-			component, derivedGUID("component", item.name), file, escapeXML(path.Base(item.name)), filepath.Base(copied))
+			component, derivedGUID("component", item.name), file, html.EscapeString(path.Base(item.name)),
+			filepath.Base(copied))
 		data.Components = append(data.Components, component)
 
 		version, err := parseFileVersion(text)
@@ -197,12 +198,6 @@ func (b *build) stageFiles(data *msiData, dir string, entries []entry) error {
 	wix.WriteString(strings.Repeat("</Directory>\n", len(openFolders)))
 	data.Files = wix.String()
 	return nil
-}
-
-func escapeXML(text string) string {
-	var b bytes.Buffer
-	_ = xml.EscapeText(&b, []byte(text)) // writing to a buffer cannot fail
-	return b.String()
 }
 
 // derivedGUID returns a GUID that depends only on parts.
