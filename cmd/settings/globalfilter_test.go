@@ -33,7 +33,7 @@ func TestTheGlobalFilterIsPartOfTheSelectionOfAlertsOnly(t *testing.T) {
 		if got := cluster.AlertPipelines()[0].SelectionText(); got != c.want {
 			t.Errorf("got the selection %q, want %q", got, c.want)
 		}
-		if uses, _ := normalise.AnalyseExpression(cluster.AlertPipelines()[0].CombinedFilter()); len(uses) == 0 {
+		if uses := normalise.UsedNames(cluster.AlertPipelines()[0].CombinedFilter()); len(uses) == 0 {
 			t.Errorf("the fields of %q cannot be read", c.want)
 		}
 		cluster.IsActiveEventPolling = true

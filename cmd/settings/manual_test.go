@@ -130,27 +130,10 @@ func withKey(text, key, value string) string {
 	return `{"` + object + `":{"` + name + `":` + value + `},` + text[1:]
 }
 
-func TestTheManualsExpressionsWorkAndItNamesEveryField(t *testing.T) {
+func TestTheManualsExpressionsWork(t *testing.T) {
 	text, _ := manual(t)
 	_, filters, _ := strings.Cut(text, "\n## Filter\n")
 	filters, mappings, _ := strings.Cut(filters, "\n## Mapping\n")
-	inRange := regexp.MustCompile(`^customField[2-9]$`) // the manual names the first and the last
-	for _, name := range normalise.FieldNames() {
-		if field, ofEvent := strings.CutPrefix(name, "event."); ofEvent {
-			if !strings.Contains(mappings, "`"+name+"`") && !slices.Contains(normalise.MappableFields(), field) {
-				t.Errorf("the section on Mapping does not name the field %s", name)
-			}
-			continue
-		}
-		if !strings.Contains(filters, "`"+name+"`") && !inRange.MatchString(name) {
-			t.Errorf("the section on Filter does not name the field %s", name)
-		}
-	}
-	for _, name := range normalise.MappableFields() {
-		if !strings.Contains(mappings, "`"+name+"`") {
-			t.Errorf("the section on Mapping does not name the field %s", name)
-		}
-	}
 	_, examples, _ := strings.Cut(filters, "| to send |")
 	shown := regexp.MustCompile("(?m)^\\| [^|]+ \\| `(.+)` \\|$").FindAllStringSubmatch(examples, -1)
 	if len(shown) != 5 {

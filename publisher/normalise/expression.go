@@ -198,33 +198,17 @@ func (v *inspector) Visit(node *ast.Node) {
 	}
 }
 
-// HasShortHost reports whether a Filter compares host with a name without a dot, which matches in
-// any domain. If the Filter uses host, such a comparison of principalName counts too.
-func HasShortHost(filter string) bool {
-	x, _, err := alertLanguage.inspect(filter, alertLanguage.fieldNames())
-	return err == nil && len(x.shortHostWarnings) > 0 && slices.Contains(x.uses, "host")
-}
-
-// AnalyseExpression reports how an expression about alerts is interpreted. uses lists its names,
-// with the fields of the event as event.NAME. literal is the expression after its comparisons have
-// been rewritten (comparisons.go), or "" if that changes nothing. Both are empty if the text does
-// not parse.
-func AnalyseExpression(text string) (uses []string, literal string) {
+// UsedNames lists the names in an expression, with the fields of the event as event.NAME. It is
+// empty if the text does not parse.
+func UsedNames(text string) []string {
 	tree, err := parser.Parse(text)
 	if err != nil {
-		return nil, ""
+		return nil
 	}
-
 	walk(&tree.Node, renameVariable)
 	var usage inspector
 	ast.Walk(&tree.Node, &usage)
-
-	written := tree.Node.String()
-	ast.Walk(&tree.Node, &comparisonRewriter{fieldKinds: alertLanguage.fieldKinds()})
-	if rewritten := tree.Node.String(); rewritten != written {
-		literal = rewritten
-	}
-	return usage.uses(), literal
+	return usage.uses()
 }
 
 // usesWholeEvent reports whether the expression uses event other than as event.NAME, as in

@@ -102,17 +102,6 @@ var (
 	}
 )
 
-// FieldNames returns the sorted names of the fields that an expression about alerts may use. It
-// includes the fields that only a Mapping sees, as event.NAME.
-func FieldNames() []string {
-	names := alertLanguage.fieldNames()
-	for field := range reflect.TypeFor[eventFields]().Fields() {
-		names = append(names, "event."+field.Tag.Get("expr"))
-	}
-	slices.Sort(names)
-	return names
-}
-
 func (l *language) fieldNames() []string { return slices.Sorted(maps.Keys(l.fieldKinds())) }
 
 // fieldKinds maps the name of each field to its reflect.Kind, as text.

@@ -2,6 +2,9 @@ package normalise
 
 import (
 	"errors"
+	"os"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -209,8 +212,45 @@ func TestFieldNamesAreAPromise(t *testing.T) {
 		event.manager event.severity event.signature event.source event.source_id event.title event.type host id inMaintenance
 		isMonitorAlert knowledge lastModified lastModifiedBy managementGroup managementPack monitorName name netbiosComputer netbiosDomain objectId
 		objectName owner path principalName priority repeatCount resolutionState resolvedBy rule ruleName severity siteName targetClass ticketId timeAdded`)
-	if got := FieldNames(); !slices.Equal(got, want) {
+	if got := allFieldNames(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// allFieldNames returns the sorted names of the fields that an expression about alerts may use. It
+// includes the fields that only a Mapping sees, as event.NAME.
+func allFieldNames() []string {
+	names := alertLanguage.fieldNames()
+	for field := range reflect.TypeFor[eventFields]().Fields() {
+		names = append(names, "event."+field.Tag.Get("expr"))
+	}
+	slices.Sort(names)
+	return names
+}
+
+func TestTheManualNamesEveryField(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/settings.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, filters, _ := strings.Cut(strings.ReplaceAll(string(manual), "\r\n", "\n"), "\n## Filter\n")
+	filters, mappings, _ := strings.Cut(filters, "\n## Mapping\n")
+	inRange := regexp.MustCompile(`^customField[2-9]$`) // the manual names the first and the last
+	for _, name := range allFieldNames() {
+		if field, ofEvent := strings.CutPrefix(name, "event."); ofEvent {
+			if !strings.Contains(mappings, "`"+name+"`") && !slices.Contains(MappableFields(), field) {
+				t.Errorf("the section on Mapping does not name the field %s", name)
+			}
+			continue
+		}
+		if !strings.Contains(filters, "`"+name+"`") && !inRange.MatchString(name) {
+			t.Errorf("the section on Filter does not name the field %s", name)
+		}
+	}
+	for _, name := range MappableFields() {
+		if !strings.Contains(mappings, "`"+name+"`") {
+			t.Errorf("the section on Mapping does not name the field %s", name)
+		}
 	}
 }
 

@@ -54,8 +54,7 @@ func (s *Shape) ReadTitle(event io.Reader, mapping map[string]string) (name, hos
 func mappedTitle(fields map[string]any, mapping map[string]string) string {
 	title := ""
 	for _, field := range slices.Sorted(maps.Keys(mapping)) {
-		uses, _ := AnalyseExpression(mapping[field])
-		onlyTitle := slices.Equal(uses, []string{"event", titleField})
+		onlyTitle := slices.Equal(UsedNames(mapping[field]), []string{"event", titleField})
 		if text := fieldText(fields, field); onlyTitle && len(text) > len(title) {
 			title = text
 		}

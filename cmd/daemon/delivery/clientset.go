@@ -257,7 +257,7 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	}
 
 	applySendPolicy(&c, cfg.SendPolicy(d), d.Stream)
-	uses, _ := normalise.AnalyseExpression(d.CombinedFilter())
+	uses := normalise.UsedNames(d.CombinedFilter())
 	c.Selective = d.SelectionText() != ""
 	c.HasGroups = len(d.Groups) > 0
 	c.UsesMaintenance = slices.Contains(uses, "inMaintenance")
