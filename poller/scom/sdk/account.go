@@ -107,7 +107,6 @@ type logOnResponse struct {
 	Version string   `json:"version"` // the SDK's version
 	User    string   `json:"user"`    // the Windows account that the helper process runs under
 	Alert   []string `json:"alert"`   // the names of an alert's properties in the installed SDK
-	Event   []string `json:"event"`   // the names of an event's properties in the installed SDK
 }
 
 // failedConnection returns a connection that has failed with err without starting a process.

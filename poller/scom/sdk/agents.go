@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"slices"
 	"strings"
 )
 
@@ -64,27 +63,6 @@ func readFailover(ctx context.Context, c *connection, ids []string) (map[string]
 		lists[a.ID] = a.Failover
 	}
 	return lists, err
-}
-
-// serveAgents lists all agents with their failover servers, which takes minutes in a large SCOM
-// installation.
-func (g *Gateway) serveAgents(w http.ResponseWriter, r *request) {
-	list, err := readAgents(r.Context(), r.pollConn)
-	for chunk := range slices.Chunk(list.Agents, maxAgentsPerRequest) {
-		if err != nil {
-			break
-		}
-		ids := make([]string, len(chunk))
-		for i, a := range chunk {
-			ids[i] = a.ID
-		}
-		var lists map[string][]string
-		lists, err = readFailover(r.Context(), r.pollConn, ids)
-		for i, a := range chunk {
-			chunk[i].Failover = lists[a.ID]
-		}
-	}
-	g.writeReadResult(w, r, list, err)
 }
 
 // appendRowsTo returns a row callback that decodes each row and appends it to list.

@@ -70,7 +70,7 @@ func TestAgentsAreListedAndGetOtherServers(t *testing.T) {
 	w.service.SetAgents([]sdktest.Server{{Name: "ms1.contoso.com"}, {Name: "ms2.contoso.com"}, {Name: "gw1.contoso.com", Gateway: true}}, agents)
 
 	c := w.logOn("admin")
-	code, text := c.done(c.Get(c.url + "data/agents"))
+	code, text := c.done(c.Get(c.url + "data/agentStates"))
 	var list struct {
 		Servers []struct {
 			Name      string
@@ -78,7 +78,6 @@ func TestAgentsAreListedAndGetOtherServers(t *testing.T) {
 		}
 		Agents []struct {
 			ID, Name, Primary, Health       string
-			Failover                        []string
 			Silent, Manual, ActiveDirectory bool
 		}
 	}
@@ -86,8 +85,13 @@ func TestAgentsAreListedAndGetOtherServers(t *testing.T) {
 		t.Fatalf("%d %v: %s", code, err, text)
 	}
 	a := list.Agents
-	if !list.Servers[2].IsGateway || !a[0].Silent || a[1].Silent || !a[1].ActiveDirectory || !a[2].Manual || a[3].Primary != "ms1.contoso.com" || !slices.Equal(a[3].Failover, []string{"ms2.contoso.com"}) {
+	if !list.Servers[2].IsGateway || !a[0].Silent || a[1].Silent || !a[1].ActiveDirectory || !a[2].Manual || a[3].Primary != "ms1.contoso.com" {
 		t.Errorf("got %s", text)
+	}
+	code, text = c.post("data/agentFailover", map[string]any{"ids": []string{a[3].ID}})
+	var failover map[string][]string
+	if err := json.Unmarshal([]byte(text), &failover); err != nil || !slices.Equal(failover[a[3].ID], []string{"ms2.contoso.com"}) {
+		t.Errorf("failover servers: %d %v: %s", code, err, text)
 	}
 
 	change := map[string]any{"ids": []string{agents[3].ID, agents[4].ID}, "primary": "MS2.contoso.com", "failover": []string{"ms1.contoso.com"}}
@@ -102,7 +106,7 @@ func TestAgentsAreListedAndGetOtherServers(t *testing.T) {
 		t.Errorf("an agent that is gone: %d %s", code, text)
 	}
 	operator := w.logOn("svc")
-	if code, text := operator.done(operator.Get(operator.url + "data/agents")); code != http.StatusForbidden {
+	if code, text := operator.done(operator.Get(operator.url + "data/agentStates")); code != http.StatusForbidden {
 		t.Errorf("an operator: %d %s", code, text)
 	}
 }

@@ -29,7 +29,7 @@ func TestAListOfComputersOutlastsTheTimeoutOfOtherCalls(t *testing.T) {
 // A program in the place of scomsdk.exe that ends, hangs or talks nonsense never hangs a caller, and its
 // half answers do not look whole.
 func TestBridgesThatMakeNoSense(t *testing.T) {
-	const hello = `read a; echo '+{"group":"MG","groupId":"1","version":"7.1.1","alert":["Id"],"event":[]}'; read b; `
+	const hello = `read a; echo '+{"group":"MG","groupId":"1","version":"7.1.1","alert":["Id"]}'; read b; `
 	for name, c := range map[string]struct {
 		script string
 		status int

@@ -54,24 +54,15 @@ func selectColumns(requested, columns []string) []string {
 	return list
 }
 
+// serveAlertColumns responds with the alert columns that the installed SDK supports.
 func (g *Gateway) serveAlertColumns(w http.ResponseWriter, r *request) {
-	g.serveColumns(w, r, func(m logOnResponse) []string { return supportedColumns(alertProperties, m.Alert) })
-}
-
-func (g *Gateway) serveEventColumns(w http.ResponseWriter, r *request) {
-	g.serveColumns(w, r, func(m logOnResponse) []string { return supportedColumns(eventProperties, m.Event) })
-}
-
-// serveColumns responds with the columns that list selects from the helper process's log-on
-// response.
-func (g *Gateway) serveColumns(w http.ResponseWriter, r *request, list func(logOnResponse) []string) {
 	c, err := r.pollConn.waitForLogOn(r.Context())
 	if err != nil {
 		g.writeCallError(w, r, err, false)
 		return
 	}
 	columns := []map[string]string{}
-	for _, id := range list(c.logOnInfo) {
+	for _, id := range supportedColumns(alertProperties, c.logOnInfo.Alert) {
 		columns = append(columns, map[string]string{"id": id, "name": id, "typename": "text"})
 	}
 	writeJSON(w, columns)

@@ -96,7 +96,6 @@ partial class Sdk
         Field(last, ",\"version\":", Members.GroupVersion.Call(group));
         Field(last, ",\"user\":", Environment.UserDomainName + "\\" + Environment.UserName);
         Field(last, ",\"alert\":", Columns(Members.Alert));
-        Field(last, ",\"event\":", Columns(Members.Event));
         last.Append('}');
     }
 
