@@ -100,8 +100,8 @@ func (a *attempt) rejectOversized() {
 	capacity := a.dest.format.capacity()
 	limit := "than MaxPayloadSizeInMB allows"
 	remedy := "raise MaxPayloadSizeInMB"
-	if a.dest.format.maxBytes < a.dest.cfg.MaxPayloadBytes {
-		limit = fmt.Sprintf("than the %d bytes that this destination accepts in one request", a.dest.format.maxBytes)
+	if a.dest.format.MaxBytes < a.dest.cfg.MaxPayloadBytes {
+		limit = fmt.Sprintf("than the %d bytes that this destination accepts in one request", a.dest.format.MaxBytes)
 		remedy = "shorten it with Mapping of this destination"
 	}
 
@@ -132,7 +132,7 @@ func (a *attempt) pendingEvents() []int {
 func (a *attempt) offer(ctx context.Context, step routeStep) {
 	// If repeated 401s have paused the account, send a test event first. Only one request is
 	// allowed after each pause, and the same bad event could use it up each time.
-	if !a.dest.format.strict && step.endpoint.lastResult.pausedByServer() {
+	if !a.dest.format.Strict && step.endpoint.lastResult.pausedByServer() {
 		(&search{attempt: a, endpoint: step.endpoint, timeout: a.dest.cfg.ResponseTimeout}).tryTestEvent(ctx)
 	}
 
@@ -198,7 +198,7 @@ func (a *attempt) mayRetryOnce(ep *endpoint, out result, hasRetried bool) bool {
 // isStrictWithoutTestEvent reports whether the destination is strict (see strict.go), and the
 // caller has supplied no test event.
 func (a *attempt) isStrictWithoutTestEvent() bool {
-	return a.dest.format.strict && a.options.TestEvent == nil
+	return a.dest.format.Strict && a.options.TestEvent == nil
 }
 
 // accept records that ep has accepted a piece.
@@ -267,7 +267,7 @@ func (a *attempt) outage(ctx context.Context) *alert.Outage {
 	outage := &alert.Outage{Endpoint: a.dest.endpoints[0].name, Label: a.dest.endpoints[0].displayName(), Err: ctx.Err()}
 	if n := len(a.failures); n > 0 && ctx.Err() == nil {
 		last := a.failures[n-1]
-		eventMayHavePaused := a.dest.format.strict && last.result.pausedByServer()
+		eventMayHavePaused := a.dest.format.Strict && last.result.pausedByServer()
 		outage.Ambiguous = a.ambiguous || eventMayHavePaused
 		outage.Suspects = a.suspectedEvents
 		outage.Endpoint = last.endpoint.name

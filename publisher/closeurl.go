@@ -138,8 +138,8 @@ func isCloseOrTest(e *alert.Event) bool {
 
 // goesToCloseURL reports whether the request with the picked events is posted to CloseUrl. A
 // destination with a CloseUrl gets one event in each request.
-func (f *requestFormat) goesToCloseURL(batch []alert.Event, pick []int) bool {
-	return f.closeURL != nil && len(pick) == 1 && isCloseOrTest(&batch[pick[0]])
+func (f *RequestFormat) goesToCloseURL(batch []alert.Event, pick []int) bool {
+	return f.CloseURL != nil && len(pick) == 1 && isCloseOrTest(&batch[pick[0]])
 }
 
 // trackURLFailure updates failedURLStatus after a request.
@@ -166,7 +166,7 @@ func (a *attempt) provesEndpoint(ep *endpoint, batch []alert.Event, pick []int) 
 // takes no closes or because the close lacks a field that CloseUrl needs.
 func (a *attempt) decideUnpostableCloses() {
 	format := &a.dest.format
-	if !format.noCloses && format.closeURL == nil {
+	if !format.NoCloses && format.CloseURL == nil {
 		return
 	}
 	for i := range a.batch {
@@ -174,11 +174,11 @@ func (a *attempt) decideUnpostableCloses() {
 		if !isCloseOrTest(event) {
 			continue
 		}
-		if format.noCloses {
+		if format.NoCloses {
 			a.results[i] = alert.EventUnneeded
 			continue
 		}
-		if _, err := format.closeURL.Expand(event.Body); err != nil {
+		if _, err := format.CloseURL.Expand(event.Body); err != nil {
 			a.reject(a.dest.endpoints[0], i, alert.Rejection{
 				ResponseText: alert.NotSent + err.Error(),
 				Summary:      err.Error(),

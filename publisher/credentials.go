@@ -23,10 +23,7 @@ type TestResult struct {
 // alert. The leader and the doctor command use it. An error means that the settings are invalid.
 func Test(ctx context.Context, cfg Config) (TestResult, error) {
 	cfg.setDefaults()
-	format, err := newRequestFormat(cfg)
-	if err != nil {
-		return TestResult{}, err
-	}
+	format := newRequestFormat(cfg)
 	conns := newConnSet(cfg.Dial, cfg.ConnectTimeout)
 	defer conns.close()
 	ep, err := newEndpoint(cfg.Endpoints[0], cfg, conns)
@@ -51,12 +48,12 @@ func Test(ctx context.Context, cfg Config) (TestResult, error) {
 
 // test sends the test request that suits the destination's Kind. conclusive reports whether real
 // events would have the same result.
-func (ep *endpoint) test(ctx context.Context, cfg Config, format *requestFormat) (out result, conclusive bool) {
-	if cfg.Kind == nil || format.acceptsEmpty {
+func (ep *endpoint) test(ctx context.Context, cfg Config, format *RequestFormat) (out result, conclusive bool) {
+	if cfg.Kind == nil || format.AcceptsEmpty {
 		out = ep.post(ctx, format, nil, nil, cfg.ResponseTimeout)
 		// A LAM may reject the empty list itself.
 		mayRejectEmptyList := out.label == labelRejected || out.label == labelNotAccepted
-		return out, format.acceptsEmpty || !mayRejectEmptyList
+		return out, format.AcceptsEmpty || !mayRejectEmptyList
 	}
 	if probe := cfg.Kind.RequestFormat().Probe; probe.Body != "" {
 		out = ep.sendProbe(ctx, probe, cfg.ResponseTimeout)
@@ -124,7 +121,7 @@ func (d *Destination) SecretRejected() bool {
 
 // sendProbe posts a Kind's ProbeRequest. The expected rejection counts as accepted.
 func (ep *endpoint) sendProbe(ctx context.Context, probe ProbeRequest, timeout time.Duration) result {
-	out := ep.post(ctx, &requestFormat{head: []byte(probe.Body)}, nil, nil, timeout)
+	out := ep.post(ctx, &RequestFormat{Head: probe.Body}, nil, nil, timeout)
 	if out.class == classUnclear && !out.isHTML && out.status == probe.RejectionStatus {
 		out.class = classAccepted
 	}

@@ -17,7 +17,7 @@ import (
 // post sends the events of batch whose indexes are in pick, in one request. It repeats the request
 // once if postOnce advises that.
 func (ep *endpoint) post(
-	ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration,
+	ctx context.Context, format *RequestFormat, batch []alert.Event, pick []int, timeout time.Duration,
 ) result {
 	start := time.Now()
 	changed, err := ep.certs.refresh()
@@ -53,7 +53,7 @@ func (ep *endpoint) post(
 // just have closed the idle connection. The retry can duplicate the batch, as after any lost
 // response.
 func (ep *endpoint) postOnce(
-	ctx context.Context, format *requestFormat, batch []alert.Event, pick []int, timeout time.Duration,
+	ctx context.Context, format *RequestFormat, batch []alert.Event, pick []int, timeout time.Duration,
 ) (out result, shouldRetry bool) {
 	header, out, ok := ep.sign(ctx, timeout)
 	if !ok {
@@ -66,7 +66,7 @@ func (ep *endpoint) postOnce(
 	size := body.unreadBytes
 	req, err := ep.newRequest(watch, http.MethodPost, header)
 	if err == nil && format.goesToCloseURL(batch, pick) {
-		req.URL, err = format.closeURL.Expand(batch[pick[0]].Body)
+		req.URL, err = format.CloseURL.Expand(batch[pick[0]].Body)
 	}
 	if err != nil {
 		return result{

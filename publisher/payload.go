@@ -1,13 +1,12 @@
 package publisher
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"io"
 	"math"
 	"net/http"
+	"strings"
 	"sync"
 
 	"scomconnector/poller/alert"
@@ -20,7 +19,7 @@ import (
 type payload struct {
 	mu             sync.Mutex // guards all below, against the HTTP client's writing goroutine
 	tail           []byte
-	skipBytes      int // see requestFormat.skipBytes
+	skipBytes      int // see RequestFormat.skipBytes
 	batch          []alert.Event
 	pick           []int  // indices into batch
 	nextChunkIndex int    // position in the sequence event, comma, event, ..., tail
@@ -31,79 +30,58 @@ type payload struct {
 	onProgress func()
 }
 
-// requestFormat is a Kind's RequestFormat, combined with the limits of the Config.
-type requestFormat struct {
-	head, tail           []byte
-	maxEvents            int // per request
-	maxBytes             int // per request body
-	acceptsEmpty, strict bool
-	skipBytes            int // leading bytes of each event that the head already contains
-	closeURL             *CloseURL
-	noCloses             bool
-	noFalls              bool
+// newRequestFormat returns the format of cfg's Kind, or of a LAM if the Kind is nil. Its MaxEvents
+// and MaxBytes are always set, and MaxBytes includes the limit of cfg.
+func newRequestFormat(cfg Config) RequestFormat {
+	format := RequestFormat{Head: `{"events":[`, Tail: "]}"}
+	if cfg.Kind != nil {
+		format = cfg.Kind.RequestFormat()
+	} else if cfg.AuthToken != "" {
+		token, _ := json.Marshal(cfg.AuthToken) // encoding a string cannot fail
+		format.Head = `{"auth_token":` + string(token) + `,"events":[`
+	}
+
+	format.MaxEvents = cmp.Or(format.MaxEvents, math.MaxInt)
+	format.MaxBytes = min(cmp.Or(format.MaxBytes, math.MaxInt), cfg.MaxPayloadBytes)
+	return format
 }
 
-// newRequestFormat returns the format of cfg's Kind, or of a LAM if the Kind is nil.
-func newRequestFormat(cfg Config) (requestFormat, error) {
-	spec := RequestFormat{Head: `{"events":[`, Tail: "]}"}
-	if cfg.Kind != nil {
-		spec = cfg.Kind.RequestFormat()
-	} else if cfg.AuthToken != "" {
-		token, err := json.Marshal(cfg.AuthToken)
-		if err != nil {
-			return requestFormat{}, fmt.Errorf("auth token: %w", err)
-		}
-		spec.Head = `{"auth_token":` + string(token) + `,"events":[`
+// skipBytes returns how many leading bytes of each event the head already contains.
+func (f *RequestFormat) skipBytes() int {
+	if f.HeadOpensEvent {
+		return len("{")
 	}
-
-	format := requestFormat{
-		head:         []byte(spec.Head),
-		tail:         []byte(spec.Tail),
-		maxEvents:    cmp.Or(spec.MaxEvents, math.MaxInt),
-		maxBytes:     cfg.MaxPayloadBytes,
-		acceptsEmpty: spec.AcceptsEmpty,
-	}
-	format.strict = spec.Strict
-	format.closeURL = spec.CloseURL
-	format.noCloses = spec.NoCloses
-	format.noFalls = spec.NoFalls
-	if spec.HeadOpensEvent {
-		format.skipBytes = len("{")
-	}
-	if spec.MaxBytes > 0 {
-		format.maxBytes = min(format.maxBytes, spec.MaxBytes)
-	}
-	return format, nil
+	return 0
 }
 
 // headFor returns the text before the picked events. If the head opens an event that has no fields,
 // the head's final comma is dropped.
-func (f *requestFormat) headFor(batch []alert.Event, pick []int) []byte {
-	if f.skipBytes > 0 && len(pick) > 0 && string(batch[pick[0]].Body) == "{}" {
-		return bytes.TrimSuffix(f.head, comma)
+func (f *RequestFormat) headFor(batch []alert.Event, pick []int) string {
+	if f.HeadOpensEvent && len(pick) > 0 && string(batch[pick[0]].Body) == "{}" {
+		return strings.TrimSuffix(f.Head, ",")
 	}
-	return f.head
+	return f.Head
 }
 
 // capacity returns how many bytes of a body are available for events.
-func (f *requestFormat) capacity() int { return f.maxBytes - len(f.head) - len(f.tail) }
+func (f *RequestFormat) capacity() int { return f.MaxBytes - len(f.Head) - len(f.Tail) }
 
 // size returns the length of the body that holds the picked events.
-func (f *requestFormat) size(batch []alert.Event, pick []int) int {
-	n := len(f.headFor(batch, pick)) + len(f.tail) + max(len(pick)-1, 0)
+func (f *RequestFormat) size(batch []alert.Event, pick []int) int {
+	n := len(f.headFor(batch, pick)) + len(f.Tail) + max(len(pick)-1, 0)
 	for _, i := range pick {
-		n += len(batch[i].Body) - f.skipBytes
+		n += len(batch[i].Body) - f.skipBytes()
 	}
 	return n
 }
 
-func newPayload(f *requestFormat, batch []alert.Event, pick []int, progress func()) *payload {
+func newPayload(f *RequestFormat, batch []alert.Event, pick []int, progress func()) *payload {
 	return &payload{
-		tail:        f.tail,
-		skipBytes:   f.skipBytes,
+		tail:        []byte(f.Tail),
+		skipBytes:   f.skipBytes(),
 		batch:       batch,
 		pick:        pick,
-		chunk:       f.headFor(batch, pick),
+		chunk:       []byte(f.headFor(batch, pick)),
 		unreadBytes: f.size(batch, pick),
 		onProgress:  progress,
 	}

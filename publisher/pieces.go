@@ -6,7 +6,7 @@ import "time"
 // were learned for ep.
 func (a *attempt) splitIntoPieces(ep *endpoint, events []int) [][]int {
 	now := time.Now()
-	limit := ep.sizeLimit(a.dest.format.maxBytes, now)
+	limit := ep.sizeLimit(a.dest.format.MaxBytes, now)
 	emptySize := a.dest.format.size(nil, nil)
 
 	var pieces [][]int
@@ -15,7 +15,7 @@ func (a *attempt) splitIntoPieces(ep *endpoint, events []int) [][]int {
 	for k, i := range events {
 		sizeWithComma := len(a.batch[i].Body) + 1
 		exceedsSize := used+sizeWithComma-1 > limit
-		hasMaxEvents := k-start == a.dest.format.maxEvents || ep.slowStart.isFull(k-start, now)
+		hasMaxEvents := k-start == a.dest.format.MaxEvents || ep.slowStart.isFull(k-start, now)
 		if k > start && (exceedsSize || hasMaxEvents) {
 			pieces = append(pieces, events[start:k:k])
 			start = k

@@ -84,7 +84,7 @@ type Destination struct {
 	cfg               Config
 	log               hclog.Logger
 	metrics           *Metrics
-	format            requestFormat
+	format            RequestFormat
 	endpoints         []*endpoint
 	conns             *connSet // every open connection
 	pace              *retry.RateLimiter
@@ -102,16 +102,13 @@ type Destination struct {
 // certificate file needs to exist yet. Such faults are reported by deliveries.
 func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 	cfg.setDefaults()
-	format, err := newRequestFormat(cfg)
-	if err != nil {
-		return nil, fmt.Errorf("destination %s: %w", cfg.Name, err)
-	}
+	format := newRequestFormat(cfg)
 	if len(cfg.Endpoints) == 0 {
 		return nil, errors.New("destination " + cfg.Name + ": no address is configured")
 	}
 	if format.capacity() < 2 {
 		return nil, fmt.Errorf("destination %s: a request body of %d bytes has no room for an event; the least is %d",
-			cfg.Name, format.maxBytes, format.maxBytes-format.capacity()+2)
+			cfg.Name, format.MaxBytes, format.MaxBytes-format.capacity()+2)
 	}
 
 	d := &Destination{
@@ -168,13 +165,13 @@ func (d *Destination) Close() {
 func (d *Destination) Capacity() int { return d.format.capacity() }
 
 // OneEventPerRequest reports whether each event needs a request of its own.
-func (d *Destination) OneEventPerRequest() bool { return d.format.maxEvents == 1 }
+func (d *Destination) OneEventPerRequest() bool { return d.format.MaxEvents == 1 }
 
 // Pace returns the rate limiter of the requests, or nil if there is none.
 func (d *Destination) Pace() *retry.RateLimiter { return d.pace }
 
 // MaxEvents returns the maximum number of events in a request, or math.MaxInt if there is no limit.
-func (d *Destination) MaxEvents() int { return d.format.maxEvents }
+func (d *Destination) MaxEvents() int { return d.format.MaxEvents }
 
 // Publish tries once to deliver the batch: to the most preferred endpoint that works and, if that
 // fails, to the others in turn. An event that an endpoint rejects while it accepts others gets the

@@ -104,7 +104,7 @@ func (a *attempt) examine(ctx context.Context, suspect suspect) bool {
 func (s *search) giveUp(ctx context.Context) {
 	s.fail(ctx, s.endpoint, s.failure)
 	mayConcernEvent := s.failure.class != classDown || s.failure.pausedByServer()
-	s.ambiguous = s.dest.format.strict && mayConcernEvent
+	s.ambiguous = s.dest.format.Strict && mayConcernEvent
 	if !s.ambiguous {
 		return
 	}
@@ -210,7 +210,7 @@ func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAl
 	switch {
 	case testAccepted && s.decideSingles(ctx):
 		return true, true
-	case !testAccepted && (s.options.TestEvent != nil || s.dest.format.acceptsEmpty || s.failure.class == classLost):
+	case !testAccepted && (s.options.TestEvent != nil || s.dest.format.AcceptsEmpty || s.failure.class == classLost):
 		return false, false
 	case !testAccepted:
 		samples = sampleSizeWithoutTestEvent
@@ -276,7 +276,7 @@ func (s *search) triedAlone(i int) bool {
 func (s *search) tryTestEvent(ctx context.Context) bool {
 	batch := []alert.Event{{Kind: KindTest}}
 	switch {
-	case s.dest.format.acceptsEmpty: // an empty body serves as the test event
+	case s.dest.format.AcceptsEmpty: // an empty body serves as the test event
 	case s.isStrictWithoutTestEvent():
 		return false
 	case s.options.TestEvent == nil:

@@ -27,7 +27,7 @@ func (a *attempt) postPiece(ctx context.Context, ep *endpoint, piece []int, time
 func (a *attempt) sendOnce(
 	ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, timeout time.Duration,
 ) result {
-	if a.dest.format.acceptsEmpty && batch[pick[0]].Kind == KindTest {
+	if a.dest.format.AcceptsEmpty && batch[pick[0]].Kind == KindTest {
 		pick = nil
 	}
 

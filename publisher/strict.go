@@ -26,7 +26,7 @@ func isClose(e *alert.Event) bool {
 // skipFalls marks as unneeded the updates that neither change an alert's state nor page, such as a
 // fall in severity. It applies only with RequestFormat.NoFalls.
 func (a *attempt) skipFalls() {
-	if !a.dest.format.noFalls {
+	if !a.dest.format.NoFalls {
 		return
 	}
 	for i := range a.batch {
@@ -40,11 +40,11 @@ func (a *attempt) skipFalls() {
 // decideStrict sets the result of event i, which was posted alone and not accepted, if the receiver
 // is strict and its response concerns that event. It reports whether it has set the result.
 func (a *attempt) decideStrict(ep *endpoint, i int, out result) bool {
-	if a.dest.format.strict && out.pausedByServer() && !out.unsent {
+	if a.dest.format.Strict && out.pausedByServer() && !out.unsent {
 		a.suspectEvent(ep, singleRejection{event: i, result: out, acceptedBefore: ep.acceptedRequests.Load()})
 	}
 	mayConcernEvent := out.class == classUnclear || out.class == classTooLarge
-	if !a.dest.format.strict || !mayConcernEvent {
+	if !a.dest.format.Strict || !mayConcernEvent {
 		return false
 	}
 
@@ -91,7 +91,7 @@ func (ep *endpoint) countInvalidAlert(id alert.ID) bool {
 // mayBeUnknownClose reports whether a strict receiver's 404 for several events may concern only a
 // close among them.
 func (a *attempt) mayBeUnknownClose(piece []int, out result) bool {
-	return a.dest.format.strict && out.class == classUnclear && out.status == http.StatusNotFound && len(piece) > 1 &&
+	return a.dest.format.Strict && out.class == classUnclear && out.status == http.StatusNotFound && len(piece) > 1 &&
 		slices.ContainsFunc(piece, func(i int) bool { return isClose(&a.batch[i]) })
 }
 
