@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -206,11 +207,7 @@ func (d *Destination) IsRejectionProven(r alert.Rejection) bool {
 func (d *Destination) markInUse(ep *endpoint) {
 	d.mu.Lock()
 	before := d.endpoints[d.inUse]
-	for i := range d.endpoints {
-		if d.endpoints[i] == ep {
-			d.inUse = i
-		}
-	}
+	d.inUse = slices.Index(d.endpoints, ep)
 	d.mu.Unlock()
 	if before != ep {
 		d.log.Debug("delivering to another server", "lam", ep.name, "before", before.name)

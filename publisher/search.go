@@ -81,11 +81,7 @@ func (a *attempt) examine(ctx context.Context, suspect suspect) bool {
 		s.timeout = min(s.timeout, halfOpenTimeout)
 	}
 	if len(suspect.piece) == 1 && a.results[suspect.piece[0]] == alert.EventPending {
-		s.rejectedAlone = append(s.rejectedAlone, singleRejection{
-			event:          suspect.piece[0],
-			result:         suspect.result,
-			acceptedBefore: suspect.endpoint.acceptedRequests.Load(),
-		})
+		s.recordRejectedAlone(suspect.piece[0], suspect.result)
 	}
 
 	isKnownFailure := suspect.endpoint.blanketRejection.matches(suspect.result, time.Now()) &&
@@ -197,11 +193,7 @@ func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAl
 			s.failure = out
 			return false, false
 		}
-		s.rejectedAlone = append(s.rejectedAlone, singleRejection{
-			event:          i,
-			result:         out,
-			acceptedBefore: s.endpoint.acceptedRequests.Load(),
-		})
+		s.recordRejectedAlone(i, out)
 		candidates = candidates[:n-1]
 	}
 
@@ -225,11 +217,7 @@ func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAl
 			s.failure = out
 			return false, false
 		case out.class != classDown && s.isStrictWithoutTestEvent():
-			s.rejectedAlone = append(s.rejectedAlone, singleRejection{
-				event:          i,
-				result:         out,
-				acceptedBefore: s.endpoint.acceptedRequests.Load(),
-			})
+			s.recordRejectedAlone(i, out)
 		}
 	}
 	return testAccepted, false
@@ -264,6 +252,11 @@ func (s *search) independentEvents() []int {
 		hasOtherVersions := subjectOf(i) != subject{} && versions[subjectOf(i)] > 1
 		return hasOtherVersions || s.triedAlone(i)
 	})
+}
+
+func (s *search) recordRejectedAlone(i int, out result) {
+	single := singleRejection{event: i, result: out, acceptedBefore: s.endpoint.acceptedRequests.Load()}
+	s.rejectedAlone = append(s.rejectedAlone, single)
 }
 
 func (s *search) triedAlone(i int) bool {
@@ -363,11 +356,7 @@ func (s *search) bisect(ctx context.Context) result {
 			}
 			pieces = s.splitFirst(pieces)
 		default:
-			s.rejectedAlone = append(s.rejectedAlone, singleRejection{
-				event:          piece[0],
-				result:         out,
-				acceptedBefore: s.endpoint.acceptedRequests.Load(),
-			})
+			s.recordRejectedAlone(piece[0], out)
 			pieces = pieces[1:]
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/netfault"
 )
 
@@ -112,41 +112,34 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 	status.HTTPStatus = failure.status
 	status.ResponseText = failure.responseOrError()
 
-	var fromSettings, observed warnings
+	var clearTextWarning, sizeWarning string
 	if ep.target.Scheme == "http" {
-		fromSettings.add("events and credentials are sent in clear text: use https")
+		clearTextWarning = "events and credentials are sent in clear text: use https"
 	}
 	if tooLargeStatus != 0 {
 		cause := alert.CauseEndpointSizeLimit
 		if tooLargeStatus != http.StatusRequestEntityTooLarge {
 			cause = alert.CauseEndpointHiddenLimit
 		}
-		observed.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s",
-			statusText(tooLargeStatus), learnedLimit>>10, ep.cause(cause).Remedy()))
+		sizeWarning = fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s",
+			statusText(tooLargeStatus), learnedLimit>>10, ep.cause(cause).Remedy())
 	}
-	observed.addExpiry(ep.certs.caSetting, ep.certs.expiry(), now)
-	status.ObservedWarning = observed.String()
-	status.Warning = append(fromSettings, observed...).String()
+	status.ObservedWarning = human.Join("; ", sizeWarning, expiryWarning(ep.certs.caSetting, ep.certs.expiry(), now))
+	status.Warning = human.Join("; ", clearTextWarning, status.ObservedWarning)
 	return status
 }
-
-// warnings collects warnings, and formats them as one line.
-type warnings []string
-
-func (w *warnings) add(s string) { *w = append(*w, s) }
 
 // expiryWarningPeriod is how long before a certificate expires the warning begins.
 const expiryWarningPeriod = 30 * 24 * time.Hour
 
-// addExpiry adds a warning if the certificate in the named setting has expired or expires soon.
-func (w *warnings) addExpiry(setting string, expiresAt, now time.Time) {
+// expiryWarning returns a warning if the certificate in the named setting has expired or expires
+// soon, and otherwise "".
+func expiryWarning(setting string, expiresAt, now time.Time) string {
 	switch {
 	case expiresAt.IsZero() || expiresAt.Sub(now) > expiryWarningPeriod:
+		return ""
 	case expiresAt.Before(now):
-		w.add("the certificate in " + setting + " expired on " + expiresAt.Format(time.DateOnly))
-	default:
-		w.add("the certificate in " + setting + " expires on " + expiresAt.Format(time.DateOnly))
+		return "the certificate in " + setting + " expired on " + expiresAt.Format(time.DateOnly)
 	}
+	return "the certificate in " + setting + " expires on " + expiresAt.Format(time.DateOnly)
 }
-
-func (w warnings) String() string { return strings.Join(w, "; ") }

@@ -87,14 +87,13 @@ func New(cfg Config, destination publisher.Config) (*Client, error) {
 	secrets.Logins = append(secrets.Logins, redact.Login{User: cfg.User, Password: cfg.Password})
 
 	proxySource := destination.Endpoints[0]
-	foundSameHost := false
 	for _, lam := range destination.Endpoints {
-		if u, err := lam.Target(); err == nil && strings.EqualFold(u.Host, cfg.URL.Host) && !foundSameHost {
+		if u, err := lam.Target(); err == nil && strings.EqualFold(u.Host, cfg.URL.Host) {
 			proxySource = lam
-			foundSameHost = true
 			endpoint.PublicKeyFile = cmp.Or(cfg.CAFile, lam.PublicKeyFile)
 			endpoint.ClientCertFile = lam.ClientCertFile
 			endpoint.ClientKeyFile = lam.ClientKeyFile
+			break
 		}
 	}
 
