@@ -34,10 +34,7 @@ const (
 // Errors are as for PollAt.
 func (c *Client) CompareAt(ctx context.Context, i, j int) (Comparison, error) {
 	comparison, err := compareAlerts(ctx, c.consoles[i], c.consoles[j])
-	if f, ok := errors.AsType[*rest.Failure](err); ok {
-		return comparison, c.consoles[j].toFault(f)
-	}
-	return comparison, err
+	return comparison, c.consoles[j].asFault(err)
 }
 
 // compareAlerts queries each console for an alert of the other. It tries both directions, since one

@@ -22,7 +22,7 @@ func (c *Client) Computers(ctx context.Context, group string) (names []string, e
 	read := newComputersRead(group, &names)
 	con, err := c.readOptional(ctx, read)
 	if f, failed := errors.AsType[*rest.Failure](err); !failed || !f.Cause.IsAboutGroups() {
-		return names, con.optionalFault(err)
+		return names, con.asFault(err)
 	}
 	for _, other := range c.consoles { // try the other consoles, as a poll for the group's alerts does
 		if other == con || !other.usable(time.Now()) {
@@ -32,7 +32,7 @@ func (c *Client) Computers(ctx context.Context, group string) (names []string, e
 			return names, nil
 		}
 	}
-	return nil, con.optionalFault(err)
+	return nil, con.asFault(err)
 }
 
 // newComputersRead returns a read that stores the group's computers in names, or all computers if

@@ -32,7 +32,7 @@ func (c *Client) PollAt(ctx context.Context, i int, q alert.Query, row func(aler
 	if q.Watchers {
 		var result alert.Response
 		err := con.readOptional(ctx, newWatchersRead(q, row, &result))
-		return result, con.optionalFault(err)
+		return result, con.asFault(err)
 	}
 	result, err := con.poll(ctx, q, row)
 	return result, con.recordAsFault(err)
@@ -42,7 +42,7 @@ func (c *Client) PollAt(ctx context.Context, i int, q alert.Query, row func(aler
 func (c *Client) ComputersAt(ctx context.Context, i int, group string) (names []string, err error) {
 	con := c.consoles[i]
 	err = con.readOptional(ctx, newComputersRead(group, &names))
-	return names, con.optionalFault(err)
+	return names, con.asFault(err)
 }
 
 // GroupIDAt returns the ID of a SCOM group of computers at console i. It returns "" if the console

@@ -43,10 +43,7 @@ func (c *Client) PollEvents(ctx context.Context, q alert.Query, row func(alert.R
 func (c *Client) PollEventsAt(ctx context.Context, i int, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
 	con := c.consoles[i]
 	result, err := con.pollEvents(ctx, q, row)
-	if f, ok := errors.AsType[*rest.Failure](err); ok {
-		return result, con.toFault(f)
-	}
-	return result, err
+	return result, con.asFault(err)
 }
 
 // selectForEvents returns the console to query for events, and logs on there if necessary.

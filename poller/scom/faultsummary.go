@@ -89,6 +89,15 @@ func (c *console) toFault(f *rest.Failure) *alert.Fault {
 	}
 }
 
+// asFault converts a *rest.Failure to an *alert.Fault, without recording it in the console's
+// status. It returns other errors unchanged.
+func (c *console) asFault(err error) error {
+	if f, ok := errors.AsType[*rest.Failure](err); ok {
+		return c.toFault(f)
+	}
+	return err
+}
+
 // refineCause returns the failure's cause, unless the console's authentication mode explains the
 // failure better: a console that rejects a password may not accept passwords at all.
 func (c *console) refineCause(f *rest.Failure) alert.Cause {

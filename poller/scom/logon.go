@@ -1,6 +1,7 @@
 package scom
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,12 +153,10 @@ func (c *console) authenticate(ctx context.Context, owner *sessionManager, purpo
 			rest.CookieSession)
 	}
 	owner.remember(s)
-	s.role = c.client.redact(rest.ParseRole(resp.body))
-	s.sdkVersion = c.client.redact(rest.ParseSDKVersion(resp.body))
-	s.user = c.client.redact(rest.ParseUser(resp.body))
-	if s.user == "" {
-		s.user = c.account.Name
-	}
+	user, role, sdkVersion := rest.ParseLogOn(resp.body)
+	s.role = c.client.redact(role)
+	s.sdkVersion = c.client.redact(sdkVersion)
+	s.user = cmp.Or(c.client.redact(user), c.account.Name)
 	return s, nil
 }
 

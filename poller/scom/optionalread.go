@@ -71,15 +71,6 @@ func (c *console) isSessionExpired(ctx context.Context, s *session) bool {
 	return errors.Is(err, errSessionExpired)
 }
 
-// optionalFault converts a *rest.Failure to an *alert.Fault, without recording it in the console's
-// status.
-func (c *console) optionalFault(err error) error {
-	if f, ok := errors.AsType[*rest.Failure](err); ok {
-		return c.toFault(f)
-	}
-	return err
-}
-
 // pollWatchers queries the alerts of the agents' watchers, which report dead servers, on behalf of
 // Poll.
 func (c *Client) pollWatchers(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
@@ -94,7 +85,7 @@ func (c *Client) pollWatchers(ctx context.Context, q alert.Query, row func(alert
 		con, err = c.readWatchersHedged(ctx, read)
 	}
 	if err != nil {
-		return alert.Response{}, con.optionalFault(err)
+		return alert.Response{}, con.asFault(err)
 	}
 	result := responses[con.index]
 	result.Preparation = time.Since(began) - result.Duration

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
 	"net/url"
 	"time"
 
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/rest"
 )
@@ -47,7 +47,5 @@ func (c *console) watchReachability(ctx context.Context, dog *watchdog) (stop fu
 func (c *Console) firstHop() string {
 	server, _ := url.Parse(c.URL) // complete has validated both URLs
 	proxy, _ := c.proxy()
-	u := cmp.Or(proxy, server)
-	defaultPorts := map[string]string{"http": "80", "https": "443", "socks5": "1080"}
-	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
+	return netfault.HostPort(cmp.Or(proxy, server))
 }

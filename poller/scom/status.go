@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
@@ -107,10 +108,7 @@ func (c *console) status() ConsoleStatus {
 		s.Features = session.knownFeatures(c.group)
 	}
 	s.ObservedWarning = strings.Join(c.observedWarnings(), "; ")
-	if s.ObservedWarning != "" && s.Warning != "" {
-		s.Warning += "; "
-	}
-	s.Warning += s.ObservedWarning
+	s.Warning = human.Join("; ", s.Warning, s.ObservedWarning)
 	return s
 }
 

@@ -77,10 +77,7 @@ func (c *console) lookUpWorkflows(ctx context.Context, cache *workflowCache, ale
 	if !slices.ContainsFunc(alerts, func(a alert.WorkflowRef) bool { return cache.get(a.ID, withKnowledge) == nil }) {
 		return nil
 	}
-	if f, ok := errors.AsType[*rest.Failure](err); ok {
-		return c.toFault(f)
-	}
-	return err
+	return c.asFault(err)
 }
 
 // workflowLookUp is the state of one call of LookUpWorkflows.

@@ -1,6 +1,9 @@
 package rest
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // The SDK gateway is this program's emulation of SCOM's web console on top of SCOM's SDK. It
 // supports these headers and paths in addition to those of a real web console.
@@ -32,12 +35,7 @@ const DefaultLanguage = "ENU"
 
 // IsLanguage reports whether text has the form of a Windows language code: three capital letters.
 func IsLanguage(text string) bool {
-	for _, c := range []byte(text) {
-		if c < 'A' || c > 'Z' {
-			return false
-		}
-	}
-	return len(text) == 3
+	return len(text) == 3 && !strings.ContainsFunc(text, func(r rune) bool { return r < 'A' || r > 'Z' })
 }
 
 // ResetResult is the result of the last request to reset the SCOM monitor that raised an alert to

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"net/http"
@@ -177,38 +176,17 @@ func ParseAuthMode(status int, header http.Header, body []byte) string {
 	return ""
 }
 
-// ParseUser returns the user's name from a logon response, or "" if SCOM gives none.
-func ParseUser(body []byte) string {
-	var response struct {
-		Name string `json:"name"`
-	}
+// ParseLogOn returns the user's name and role from a logon response, and the version of SCOM's SDK,
+// which only this program's SDK gateway sends. Each is "" if the response does not give it as text.
+func ParseLogOn(body []byte) (user, role, sdkVersion string) {
+	var response struct{ Name, Role, SDKVersion any } // a member of another type must not hide the others
 	if json.Unmarshal(body, &response, lenientJSON) != nil {
-		return ""
+		return "", "", ""
 	}
-	return response.Name
-}
-
-// ParseRole returns the account's role from a logon response, or "" if SCOM gives none.
-func ParseRole(body []byte) string {
-	var response struct {
-		Role string `json:"role"`
-	}
-	if json.Unmarshal(body, &response, lenientJSON) != nil {
-		return ""
-	}
-	return Clip(response.Role)
-}
-
-// ParseSDKVersion returns the version of SCOM's SDK from the logon response of this program's SDK
-// gateway. It returns "" for a web console.
-func ParseSDKVersion(body []byte) string {
-	var response struct {
-		Version string `json:"sdkVersion"`
-	}
-	if json.Unmarshal(body, &response, lenientJSON) != nil {
-		return ""
-	}
-	return Clip(response.Version)
+	user, _ = response.Name.(string)
+	role, _ = response.Role.(string)
+	sdkVersion, _ = response.SDKVersion.(string)
+	return user, Clip(role), Clip(sdkVersion)
 }
 
 // ParseManagementGroup returns the name of the management group (the SCOM installation) from a
@@ -217,11 +195,7 @@ func ParseManagementGroup(body []byte) string {
 	var group struct {
 		Name string `json:"name"`
 	}
-	body = bytes.TrimSpace(body)
-	if len(body) > 1 && body[0] == '[' && body[len(body)-1] == ']' { // the documentation wraps it in an array
-		body = body[1 : len(body)-1]
-	}
-	if json.Unmarshal(body, &group, json.MatchCaseInsensitiveNames(true)) != nil {
+	if json.Unmarshal(unwrapArray(body), &group, json.MatchCaseInsensitiveNames(true)) != nil {
 		return ""
 	}
 	return Clip(group.Name)

@@ -88,8 +88,8 @@ func ParseSetStates(body []byte, requested []alert.ID) (alert.WriteResult, error
 		return alert.WriteResult{Unattributed: &alert.WriteRejection{Text: NoReasonText}}, nil
 	}
 	var response struct {
-		Failures  *[]writeFailure `json:"failures"`
-		IsFailure jsontext.Value  `json:"isFailure"`
+		Failures  []writeFailure `json:"failures"`
+		IsFailure jsontext.Value `json:"isFailure"`
 	}
 	body = unwrapArray(body)
 	if len(body) == 0 || body[0] != '{' || json.Unmarshal(body, &response, lenientJSON) != nil {
@@ -101,10 +101,8 @@ func ParseSetStates(body []byte, requested []alert.ID) (alert.WriteResult, error
 
 	failed, _ := ParseBoolResponse(response.IsFailure)
 	var result alert.WriteResult
-	if response.Failures != nil {
-		for _, f := range *response.Failures {
-			f.addTo(&result, requested, failed)
-		}
+	for _, f := range response.Failures {
+		f.addTo(&result, requested, failed)
 	}
 	if failed && len(result.Rejections) == 0 && result.Unattributed == nil {
 		result.Unattributed = &alert.WriteRejection{Text: NoReasonText}
@@ -114,18 +112,18 @@ func ParseSetStates(body []byte, requested []alert.ID) (alert.WriteResult, error
 
 // writeFailure is SCOM's report that it could not change one alert.
 type writeFailure struct {
-	AlertID       *string `json:"alertId"`
-	Message       *string `json:"failureMessage"`
-	ExceptionType *string `json:"exceptionType"`
+	AlertID       string `json:"alertId"`
+	Message       string `json:"failureMessage"`
+	ExceptionType string `json:"exceptionType"`
 }
 
 // addTo adds the failure to result as a rejection. The parameter failed is the response's overall
 // isFailure flag. If it is false, an entry that names an alert but gives no reason is not a
 // rejection.
 func (f writeFailure) addTo(result *alert.WriteResult, requested []alert.ID, failed bool) {
-	message := trimmedOrEmpty(f.Message)
-	exception := trimmedOrEmpty(f.ExceptionType)
-	id, err := alert.ParseID(trimmedOrEmpty(f.AlertID))
+	message := strings.TrimSpace(f.Message)
+	exception := strings.TrimSpace(f.ExceptionType)
+	id, err := alert.ParseID(f.AlertID)
 	named := err == nil && slices.Contains(requested, id)
 	noReason := message == "" && exception == ""
 	switch {
@@ -142,13 +140,6 @@ func (f writeFailure) addTo(result *alert.WriteResult, requested []alert.ID, fai
 		result.Rejections = map[alert.ID]alert.WriteRejection{}
 	}
 	result.Rejections[id] = classifyRejection(message, exception)
-}
-
-func trimmedOrEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return strings.TrimSpace(*s)
 }
 
 // MaxReasonBytes limits how much of SCOM's reason for a rejection is kept.
@@ -351,8 +342,8 @@ func ParseUpdateFailure(body []byte) (rejection alert.WriteRejection, rejected, 
 	if json.Unmarshal(m.value, &f, lenientJSON) != nil {
 		return rejection, false, false
 	}
-	message := trimmedOrEmpty(f.Message)
-	exception := trimmedOrEmpty(f.ExceptionType)
+	message := strings.TrimSpace(f.Message)
+	exception := strings.TrimSpace(f.ExceptionType)
 	if message == "" && exception == "" {
 		return rejection, false, true
 	}

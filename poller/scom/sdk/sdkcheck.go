@@ -37,12 +37,7 @@ func checkMembers(ctx context.Context, b *bridge) (rest.SDKCheck, error) {
 		return slices.Contains(derivedColumns, column)
 	})
 	last, err := b.call(ctx, []string{"check", strings.Join(properties, ","), strings.Join(eventProperties, ",")},
-		func(row []byte) error {
-			var m rest.MissingMember
-			err := json.Unmarshal(row, &m)
-			result.Missing = append(result.Missing, m)
-			return err
-		})
+		appendRowsTo(&result.Missing))
 	if err == nil {
 		err = json.Unmarshal(last, &result)
 	}
