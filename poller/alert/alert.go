@@ -103,6 +103,18 @@ const (
 	StateClosed       uint8 = 255
 )
 
+// StandardStates are the resolution states of a new SCOM installation, by their names in lower
+// case. A site may add others. The map must not be modified.
+var StandardStates = map[string]int{
+	"new":                     int(StateNew),
+	"awaiting evidence":       247,
+	"assigned to engineering": 248,
+	"acknowledged":            int(StateAcknowledged),
+	"scheduled":               250,
+	"resolved":                int(StateResolved),
+	"closed":                  int(StateClosed),
+}
+
 // Severity is an alert's severity. SCOM sends it as text, and calls the highest "Error"; only its
 // user interface displays "Critical".
 type Severity uint8

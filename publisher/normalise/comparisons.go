@@ -39,18 +39,6 @@ var enumValues = map[string][]enumValue{
 	},
 }
 
-// standardStates are the resolution states of a new SCOM installation. A site may add others, whose
-// names are unknown here.
-var standardStates = map[string]int{
-	"new":                     int(alert.StateNew),
-	"awaiting evidence":       247,
-	"assigned to engineering": 248,
-	"acknowledged":            int(alert.StateAcknowledged),
-	"scheduled":               250,
-	"resolved":                int(alert.StateResolved),
-	"closed":                  int(alert.StateClosed),
-}
-
 // comparisonRewriter is an ast.Visitor that rewrites comparisons between fields and constants to
 // their canonical form, and collects the mistakes that it finds in them.
 type comparisonRewriter struct {
@@ -276,7 +264,7 @@ func (c *comparisonRewriter) rewriteState(operator string, n *ast.Node) {
 	switch x := (*n).(type) {
 	case *ast.StringNode:
 		name := strings.ToLower(strings.TrimSpace(x.Value))
-		number, known := standardStates[name]
+		number, known := alert.StandardStates[name]
 		if !known {
 			var err error
 			if number, err = strconv.Atoi(name); err != nil {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json"
+
+	"scomconnector/poller/alert"
 )
 
 // PathStateList lists the resolution states.
@@ -19,10 +21,7 @@ type StateNames map[string]int
 const ambiguousState = -1
 
 // builtInStates are SCOM's predefined resolution states, for a server that does not list them.
-var builtInStates = StateNames{
-	"new": 0, "awaiting evidence": 247, "assigned to engineering": 248,
-	"acknowledged": 249, "scheduled": 250, "resolved": 254, "closed": 255,
-}
+var builtInStates = StateNames(alert.StandardStates)
 
 // With returns a copy of the map in which the given name stands for the given state. It adds
 // nothing and returns false if the name is empty or already known.
