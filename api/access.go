@@ -196,11 +196,7 @@ func isForwarded(r *http.Request) bool {
 // isLocalName reports whether a Host header is a loopback name, an IP address of this machine, or
 // one of the cluster's host names in the settings.
 func (a *access) isLocalName(hostPort string) bool {
-	host := hostPort
-	if h, _, err := net.SplitHostPort(hostPort); err == nil {
-		host = h
-	}
-	host = strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
+	host := strings.ToLower(strings.TrimSuffix(strings.Trim(hostOf(hostPort), "[]"), "."))
 	if host == "localhost" {
 		return true
 	}

@@ -104,7 +104,7 @@ var pageActions = map[string]pageAction{
 				choice.Selected = cmp.Or(choice.Selected, cursor.Cursor.Add(-time.Hour).In(zone).Format(time.RFC3339))
 				choice.Hint = fmt.Sprintf(
 					"The cursor is at %s; the earliest is %s. A duration, such as 6h or 7d, counts back from now.",
-					page.SentenceTime(cursor.Cursor), page.SentenceTime(cursor.Earliest))
+					human.UTC(cursor.Cursor), human.UTC(cursor.Earliest))
 			}
 			return choice
 		},
@@ -116,7 +116,7 @@ var pageActions = map[string]pageAction{
 			rewound, err := s.deps.Cursors.Rewind(ctx, v1.RewindOrder{Pipeline: f["pipeline"], To: to}, by)
 			return page.Outcome{
 				Text: fmt.Sprintf("The cursor of %s is at %s again; it was at %s.",
-					rewound.Pipeline, page.SentenceTime(rewound.To), page.SentenceTime(rewound.From)),
+					rewound.Pipeline, human.UTC(rewound.To), human.UTC(rewound.From)),
 				Next: "Follow the progress on the Destinations page.",
 			}, err
 		},
@@ -188,15 +188,15 @@ func previewRewind(s *server, _ v1.Status, f formValues) ([]string, error) {
 		return nil, err
 	case to.Before(cursor.Earliest):
 		return nil, fmt.Errorf("%w: the earliest is %s, since SCOM has groomed what was resolved before",
-			ErrInvalidRewind, page.SentenceTime(cursor.Earliest))
+			ErrInvalidRewind, human.UTC(cursor.Earliest))
 	case !to.Before(cursor.Cursor):
 		return nil, fmt.Errorf("%w: the cursor is at %s; it can only move back, so that no alert is skipped",
-			ErrInvalidRewind, page.SentenceTime(cursor.Cursor))
+			ErrInvalidRewind, human.UTC(cursor.Cursor))
 	}
 
 	summary := fmt.Sprintf("The cursor of %s goes back from %s to %s, %s.",
-		cursor.Pipeline, page.SentenceTime(cursor.Cursor),
-		page.SentenceTime(to), human.Duration(cursor.Cursor.Sub(to)))
+		cursor.Pipeline, human.UTC(cursor.Cursor),
+		human.UTC(to), human.Duration(cursor.Cursor.Sub(to)))
 	if cursor.OfEvents() {
 		return []string{summary,
 			"All events that SCOM has received since then are sent again, and the destination counts them twice.",

@@ -61,10 +61,10 @@ func previewEndMute(_ *server, status v1.Status, f formValues) ([]string, error)
 	}
 	if !mute.Active {
 		return []string{fmt.Sprintf("Mute `%s` would begin at %s. It is cancelled, and no alert is sent because of that.",
-			mute.ID, page.SentenceTime(mute.From))}, nil
+			mute.ID, human.UTC(mute.From))}, nil
 	}
 
-	text := []string{fmt.Sprintf("Mute `%s` ends now, instead of at %s.", mute.ID, page.SentenceTime(mute.Until))}
+	text := []string{fmt.Sprintf("Mute `%s` ends now, instead of at %s.", mute.ID, human.UTC(mute.Until))}
 	if mute.MutesAlerts() {
 		text = append(text, describeReleasedAlerts(mute, status.Mutes), v1.RemindersNote)
 		if mute.AtEnd == v1.AtEndMonitors {
@@ -87,12 +87,7 @@ func previewEndMute(_ *server, status v1.Status, f formValues) ([]string, error)
 // either for the first time or as a postponed reminder. The count may include alerts that a shorter
 // mute covers too.
 func describeReleasedAlerts(m v1.Mute, mutes []v1.Mute) string {
-	unless := ""
-	if slices.ContainsFunc(mutes, func(other v1.Mute) bool {
-		return other.ID != m.ID && other.Active && other.MutesAlerts()
-	}) {
-		unless = ", except any that another mute covers"
-	}
+	unless := page.ExceptStillMuted(m, mutes)
 	switch {
 	case m.HeldBack == nil:
 		return "The open alerts that it holds back are then sent" + unless + ". The leader has not told how many they are."

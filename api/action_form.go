@@ -25,7 +25,7 @@ func (s *server) actionPage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	f := formValues{}
-	for _, name := range action.fieldNames(s.deps.Status(), nil) {
+	for _, name := range action.fieldNames(s.deps.Status()) {
 		f[name] = r.URL.Query().Get(name)
 	}
 	s.renderAction(w, r, http.StatusOK, action, f, nil)
@@ -39,7 +39,7 @@ func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
 		writeError(w, errNoRoute)
 		return
 	}
-	form, formErr := readForm(r, append(action.fieldNames(s.deps.Status(), nil), "code", "token"))
+	form, formErr := readForm(r, append(action.fieldNames(s.deps.Status()), "code", "token"))
 	if formErr == nil && form[previewField] != "" {
 		s.redirectToPreview(w, r, action, form)
 		return
@@ -85,7 +85,7 @@ const previewField = "preview"
 // cannot submit the form with GET, because the token would then be in the URL.
 func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a pageAction, f formValues) {
 	query := url.Values{}
-	for _, name := range a.fieldNames(s.deps.Status(), nil) {
+	for _, name := range a.fieldNames(s.deps.Status()) {
 		if name != previewField && f[name] != "" {
 			query.Set(name, f[name])
 		}
@@ -96,10 +96,10 @@ func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a pag
 
 // fieldNames returns the fields that the form may have, besides its one-time code and the operator
 // token.
-func (a pageAction) fieldNames(status v1.Status, f formValues) []string {
+func (a pageAction) fieldNames(status v1.Status) []string {
 	names := slices.Concat(a.targetFields, a.detailFields)
 	if a.choices != nil {
-		for _, c := range a.choices(status, f) {
+		for _, c := range a.choices(status, nil) {
 			names = append(names, c.Name)
 		}
 	}

@@ -30,7 +30,7 @@ var muteAction = pageAction{
 		if err != nil {
 			return writeResult{}, page.Outcome{}, err
 		}
-		return s.addMuteFromForm(r.Context(), by, scope.selection, f)
+		return s.addMuteFromForm(r, by, scope.selection, f)
 	},
 }
 
@@ -178,7 +178,7 @@ func muteChoices(_ v1.Status, f formValues) []page.Choice {
 // addMuteFromForm mutes the selection with the values entered for muteChoices. The result's body is
 // the new v1.Mute.
 func (s *server) addMuteFromForm(
-	ctx context.Context, by string, selection v1.MuteSelection, f formValues,
+	r *http.Request, by string, selection v1.MuteSelection, f formValues,
 ) (writeResult, page.Outcome, error) {
 	order, err := newMuteOrder(selection, f)
 	if err != nil {
@@ -193,7 +193,7 @@ func (s *server) addMuteFromForm(
 		return writeResult{}, page.Outcome{}, &HintedError{Err: err, Hint: "enter your name"}
 	}
 
-	added, err := s.addMuteAs(ctx, author, order)
+	added, err := s.addMute(r, author, order)
 	if author != by {
 		added.auditText += "; author: " + v1.OneLine(author)
 	}
@@ -202,7 +202,7 @@ func (s *server) addMuteFromForm(
 	}
 
 	mute := added.body.(v1.Mute)
-	period := fmt.Sprintf("Mute `%s` is active until %s.", mute.ID, page.SentenceTime(mute.Until))
+	period := fmt.Sprintf("Mute `%s` is active until %s.", mute.ID, human.UTC(mute.Until))
 	return added, page.Outcome{
 		Text:    human.Join(" ", period, page.MuteEnding(mute), v1.RepeatsNote),
 		Warning: mute.Warning,

@@ -72,7 +72,7 @@ func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeRe
 		return writeResult{}, page.Outcome{}, &HintedError{Err: err, Hint: hint}
 	}
 
-	added, outcome, err := s.addMuteFromForm(r.Context(), by, selection, f)
+	added, outcome, err := s.addMuteFromForm(r, by, selection, f)
 	if err != nil {
 		return added, outcome, err
 	}

@@ -44,12 +44,9 @@ func isClosePath(path string) bool { return strings.Trim(path, "/") == "event_po
 func normalizeClosePath(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isClosePath(r.URL.Path) {
-			clean := *r
-			url := *r.URL
-			url.Path = closePath
-			url.RawPath = ""
-			clean.URL = &url
-			r = &clean
+			r = r.Clone(r.Context())
+			r.URL.Path = closePath
+			r.URL.RawPath = ""
 		}
 		h.ServeHTTP(w, r)
 	})

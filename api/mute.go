@@ -35,11 +35,7 @@ func (s *server) mutes(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (writeResult, error) {
-	return s.addMuteAs(r.Context(), by, o)
-}
-
-func (s *server) addMuteAs(ctx context.Context, author string, o v1.MuteOrder) (writeResult, error) {
-	mute, err := s.deps.Actions.Mute(ctx, o, author)
+	mute, err := s.deps.Actions.Mute(r.Context(), o, by)
 	if err != nil {
 		return writeResult{auditText: "mute " + requestedSelection(o)}, err
 	}

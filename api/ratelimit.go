@@ -69,11 +69,7 @@ func clientNetwork(remoteAddr string) string {
 	if peer.Is4() {
 		return peer.String()
 	}
-	prefix, err := peer.Prefix(64)
-	if err != nil {
-		return "unknown"
-	}
-	return prefix.String()
+	return netip.PrefixFrom(peer, 64).Masked().String()
 }
 
 // hostOf returns an address without its port.

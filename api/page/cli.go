@@ -37,3 +37,13 @@ func EndpointState(s *v1.Status, l v1.LAM) string {
 	return serverState(l.State, l.InUse,
 		slices.ContainsFunc(s.LAMs, func(o v1.LAM) bool { return o.InUse && o.Destination == l.Destination })).Word
 }
+
+// ExceptStillMuted returns a clause to append to the count of m's alerts if another active mute may
+// cover some of them. The count includes such alerts.
+func ExceptStillMuted(m v1.Mute, all []v1.Mute) string {
+	mayOverlap := func(other v1.Mute) bool { return other.ID != m.ID && other.Active && other.MutesAlerts() }
+	if slices.ContainsFunc(all, mayOverlap) {
+		return ", except any that another mute covers"
+	}
+	return ""
+}

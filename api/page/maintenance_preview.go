@@ -14,7 +14,7 @@ func TakeoverLoss(s v1.Status) []string {
 	age := "This node has not heard from a leader since it started, so the age of its copy of the state is not known."
 	if lastContact := s.Takeover.LastHeard; !lastContact.IsZero() {
 		age = fmt.Sprintf("This node's copy of the state is as old as its last contact with a leader: %s, from %s.",
-			human.Duration(s.Time.Sub(lastContact)), SentenceTime(lastContact))
+			human.Duration(s.Time.Sub(lastContact)), human.UTC(lastContact))
 	}
 	return []string{
 		age,

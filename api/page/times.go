@@ -114,10 +114,6 @@ func NextTryText(n v1.NextTry, now time.Time) string {
 	return before + n.At.UTC().Format("15:04:05 UTC") + after
 }
 
-// SentenceTime formats a time for use in a sentence, so that the pages can convert it to the user's
-// zone.
-func SentenceTime(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
-
 // timestamp formats a time for commands and URLs.
 func timestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 

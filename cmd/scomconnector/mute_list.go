@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -120,7 +121,7 @@ func removeMute(t terminal, n *nodeClient, id string) error {
 
 	text := "Mute " + ended.ID + " has ended."
 	if ended.HeldBack != nil && *ended.HeldBack > 0 {
-		text += " The leader now sends " + formatOpenAlerts(*ended.HeldBack) + exceptStillMuted(mute, all) + "."
+		text += " The leader now sends " + formatOpenAlerts(*ended.HeldBack) + page.ExceptStillMuted(mute, all) + "."
 	}
 	return n.printResult(t, ended, text)
 }
@@ -154,15 +155,5 @@ func describeReleasedAlerts(m v1.Mute, all []v1.Mute) string {
 	case *m.HeldBack == 0:
 		return "It holds back no open alert that would be sent."
 	}
-	return "Ending it sends " + formatOpenAlerts(*m.HeldBack) + exceptStillMuted(m, all) + "."
-}
-
-// exceptStillMuted returns a clause to append to the count of m's alerts if another active mute may
-// cover some of them. The count includes such alerts.
-func exceptStillMuted(m v1.Mute, all []v1.Mute) string {
-	mayOverlap := func(other v1.Mute) bool { return other.ID != m.ID && mutesAlertsNow(other) }
-	if slices.ContainsFunc(all, mayOverlap) {
-		return ", except any that another mute covers"
-	}
-	return ""
+	return "Ending it sends " + formatOpenAlerts(*m.HeldBack) + page.ExceptStillMuted(m, all) + "."
 }
