@@ -135,7 +135,7 @@ func printSimulation(t terminal, s v1.Simulation, settingsName string, detailed 
 			fmt.Fprintln(t.out, "SCOM has more than these.")
 		}
 		printDestinations(t, s.Destinations, s.Moves, s.Tried, "alerts", settingsName, detailed)
-		if detailed && s.Moves != nil && len(s.Moves) == 0 {
+		if detailed && len(s.Moves) == 0 {
 			fmt.Fprintln(t.out, "The destination keeps what it has: alerts that were sent before are still updated and closed.")
 		}
 	}
@@ -164,7 +164,7 @@ func printDestinations(
 		if len(all) > 1 {
 			fmt.Fprintf(t.out, "\nDestination %s\n", v1.OneLine(d.Name))
 		}
-		mayMove := moves == nil || slices.ContainsFunc(moves, func(m v1.Move) bool { return m.Destination == d.Name })
+		mayMove := slices.ContainsFunc(moves, func(m v1.Move) bool { return m.Destination == d.Name })
 		mayDiffer := d.HoldSeconds > 0 || mayMove || len(d.Warnings) > 0 || affectsOpenAlerts(d.Effect)
 		switch same := d.Held+d.Freed+len(d.Fields) == 0; {
 		case settingsName == "":
