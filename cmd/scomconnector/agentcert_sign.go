@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -150,8 +151,7 @@ func (s *agentSigner) approve(t terminal, request *agentcert.FoundRequest) bool 
 	}
 	fmt.Fprint(t.out, question)
 	line, _ := s.answers.ReadString('\n') // the end of the input counts as no
-	line = strings.ToLower(strings.TrimSpace(line))
-	return line == accepted[0] || line == accepted[len(accepted)-1]
+	return slices.Contains(accepted, strings.ToLower(strings.TrimSpace(line)))
 }
 
 func (s *agentSigner) printRequests(t terminal, found []agentcert.FoundRequest) {

@@ -237,11 +237,8 @@ func certRenew(t terminal, ca caSource, file string) error {
 		return err
 	}
 	node, faults := settings.LoadNode(file)
-	if err := faults.Err(); err != nil {
-		return hintedError{
-			err:  fmt.Errorf("the settings are not usable:\n%w", err),
-			hint: "scomconnector check --node " + file,
-		}
+	if len(faults) > 0 {
+		return invalidSettingsError(faults, "scomconnector check --node "+file)
 	}
 	if node.ClusterTls.CertFile == "" {
 		return hintedError{

@@ -36,7 +36,7 @@ The JSON is {"tested", "ok", "errors", "warnings", "notes"}.`,
 
 // checkReportJSON returns the report in the form that --json prints.
 func checkReportJSON(r *settings.Report) any {
-	out := struct {
+	return struct {
 		Tested   string   `json:"tested"`
 		OK       bool     `json:"ok"`
 		Errors   []string `json:"errors"`
@@ -45,15 +45,8 @@ func checkReportJSON(r *settings.Report) any {
 	}{
 		Tested:   r.Subject,
 		OK:       r.OK(),
-		Errors:   []string{},
-		Warnings: []string{},
+		Errors:   settings.Warnings(r.Faults).Strings(),
+		Warnings: r.Warnings.Strings(),
 		Notes:    append([]string{}, r.Notes...),
 	}
-	for _, f := range r.Faults {
-		out.Errors = append(out.Errors, f.String())
-	}
-	for _, w := range r.Warnings {
-		out.Warnings = append(out.Warnings, w.String())
-	}
-	return out
 }

@@ -69,16 +69,11 @@ func runSimulators(ctx context.Context, out io.Writer, host string) error {
 		var lc net.ListenConfig
 		ln, err := lc.Listen(ctx, "tcp", net.JoinHostPort(host, port))
 		if err != nil {
+			hint := "--simulators takes an address of this machine, such as 127.0.0.1"
 			if settings.IsPortInUse(err) {
-				return hintedError{
-					err:  fmt.Errorf("the simulators listen: %w", err),
-					hint: "another program uses that port: stop it, or give --simulators another address of this machine; the ports are 8080, 8081 and 8082",
-				}
+				hint = "another program uses that port: stop it, or give --simulators another address of this machine; the ports are 8080, 8081 and 8082"
 			}
-			return hintedError{
-				err:  fmt.Errorf("the simulators listen: %w", err),
-				hint: "--simulators takes an address of this machine, such as 127.0.0.1",
-			}
+			return hintedError{err: fmt.Errorf("the simulators listen: %w", err), hint: hint}
 		}
 		serve(ln)
 	}

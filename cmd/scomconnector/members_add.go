@@ -77,11 +77,8 @@ func parseRole(text string, withWitness bool) (cluster.Role, error) {
 
 func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) error {
 	local, faults := settings.LoadNode(nodeFile)
-	if err := faults.Err(); err != nil {
-		return hintedError{
-			err:  fmt.Errorf("the settings are not usable:\n%w", err),
-			hint: "run members add as root or administrator, on the Primary or the Secondary",
-		}
+	if len(faults) > 0 {
+		return invalidSettingsError(faults, "run members add as root or administrator, on the Primary or the Secondary")
 	}
 	if notice, retired := local.Retired(); retired {
 		return hintedError{err: errors.New(notice.Text), hint: notice.Remedy}

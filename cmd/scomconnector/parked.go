@@ -144,7 +144,7 @@ func printParkedEvents(t terminal, entries []v1.ParkedEntry) {
 	fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", "KEY", pipelineWidth, "PIPELINE", "PARKED", "HTTP", "ALERT")
 	for _, e := range entries {
 		fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n",
-			cell(e.Key, 40), pipelineWidth, cell(e.Pipeline, 40), formatTime(e.At), httpStatus(e), e.Title())
+			cell(e.Key, 40), pipelineWidth, cell(e.Pipeline, 40), formatTime(e.At), numberOrDash(e.Status), e.Title())
 		reason := cell(e.Reason, 200)
 		if e.LAM != "" {
 			reason = cell(e.LAM, 80) + " rejected it: " + cell(cmp.Or(e.Answer, e.Reason), 200)
@@ -169,13 +169,6 @@ func printRetrying(t terminal, s v1.SetAside) {
 	}
 	fmt.Fprintln(t.out,
 		"Each is parked once that destination has accepted another alert; then parked retry sends it again, and parked remove drops it.")
-}
-
-func httpStatus(e v1.ParkedEntry) string {
-	if e.Status == 0 {
-		return "-"
-	}
-	return fmt.Sprint(e.Status)
 }
 
 // parkedItem is a parked event or a parked close request. Exactly one of its fields is set.
@@ -258,7 +251,7 @@ func (p parkedItem) printDetails(t terminal) {
 			{"parked", formatTime(e.At)},
 			{"reason", e.Reason},
 			{"rejected by", e.LAM},
-			{"HTTP status", strings.Trim(httpStatus(*e), "-")},
+			{"HTTP status", strings.Trim(numberOrDash(e.Status), "-")},
 			{"response", e.Answer},
 		}
 	}

@@ -227,11 +227,8 @@ func startCommand(program, name string) string {
 // fillNodeSpec fills in spec from node.json and this program's path.
 func fillNodeSpec(spec *service.Spec, paths settingsPaths) error {
 	node, faults := settings.LoadNode(paths.node)
-	if err := faults.Err(); err != nil {
-		return hintedError{
-			err:  fmt.Errorf("the settings are not usable:\n%w", err),
-			hint: "scomconnector check lists these errors and all warnings; --node names another file",
-		}
+	if len(faults) > 0 {
+		return invalidSettingsError(faults, "scomconnector check lists these errors and all warnings; --node names another file")
 	}
 
 	var err error

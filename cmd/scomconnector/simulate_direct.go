@@ -163,7 +163,7 @@ func (s *simulation) loadSettings(local *settings.Node) (inUse, proposed *settin
 		})...)
 	}
 	if len(faults) > 0 {
-		return nil, nil, "", invalidSettingsError(faults)
+		return nil, nil, "", invalidSettingsError(faults, correctLinesHint)
 	}
 	return inUse, proposed, name, nil
 }
