@@ -115,7 +115,7 @@ func (l *leaderFinder) search(ctx context.Context, view cluster.View) (leader st
 
 // showsActiveLeader reports whether a member's report shows that its leader is active. The level
 // Stopped does not rule that out, because a member repeats its leader's level. In that case the
-// report lists the leader's running pipelines, in every release.
+// report lists the leader's running pipelines.
 func showsActiveLeader(report health.Report) bool {
 	isRunning := func(p v1.Pipeline) bool { return p.Phase != "" }
 	return report.Level != v1.Stopped || slices.ContainsFunc(report.Pipelines, isRunning)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"scomconnector/cluster"
@@ -145,8 +144,7 @@ func (l *ledger) Unpark(ctx context.Context, delivered []alert.Version) error {
 
 // IsRaised reports whether the alarm or stored flag of this kind is raised and not yet cleared.
 func (l *ledger) IsRaised(kind string) bool {
-	p, _ := l.state.Pipeline(l.pipeline)
-	return slices.Contains(p.Raised, kind)
+	return l.state.IsRaised(l.pipeline, kind)
 }
 
 // Commit stores the pipeline's progress, in as many commands as it needs. The cursor is in the last
@@ -220,9 +218,7 @@ func (l *ledger) commitOpenedAlerts(ctx context.Context, sent []alert.Version) e
 // propose commits op in the ledger's term, and translates the cluster's errors into the poller's.
 func (l *ledger) propose(ctx context.Context, op state.Op) error {
 	res, err := l.term.Propose(ctx, op)
-	if err == nil {
-		err = res.Err
-	}
+	err = cmp.Or(err, res.Err)
 	switch {
 	case err == nil:
 		return nil

@@ -51,8 +51,7 @@ type serverTest struct {
 }
 
 // failedLogon is a failed logon that a test has caused. The Runner keeps its own list of them,
-// because the replicated logonStore covers only SCOM and not the destinations. It also stores
-// nothing while a cluster member's release is too old.
+// because the replicated logonStore covers only SCOM and not the destinations.
 type failedLogon struct {
 	user string
 	at   time.Time

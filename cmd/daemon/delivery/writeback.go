@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -163,9 +164,7 @@ func (o outbox) Complete(ctx context.Context, results []writeback.RequestResult)
 // writeback's. Any other error is prefixed with the text in action.
 func (o outbox) propose(ctx context.Context, op state.Op, action string) error {
 	res, err := o.term.Propose(ctx, op)
-	if err == nil {
-		err = res.Err
-	}
+	err = cmp.Or(err, res.Err)
 	switch {
 	case err == nil:
 		return nil

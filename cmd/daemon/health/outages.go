@@ -184,9 +184,7 @@ const maxFirstPollTime = 5 * time.Minute
 
 func lastResponseAt(consoles []scom.ConsoleStatus) (last time.Time) {
 	for _, c := range consoles {
-		if c.LastOK.After(last) {
-			last = c.LastOK
-		}
+		last = later(last, c.LastOK)
 	}
 	return last
 }

@@ -11,7 +11,6 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/poller/alert"
 )
@@ -36,7 +35,6 @@ type Actions struct {
 	manualRetries jobs[tryResponse]
 	settingsTests jobs[testResponse]
 
-	mutes       *mute.Store
 	muteLock    chan struct{} // held while a mute is checked and stored
 	previews    jobs[muteResponse]
 	previewLock chan struct{} // held while a preview reads SCOM
@@ -49,7 +47,7 @@ type Actions struct {
 func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() v1.Status) *Actions {
 	a := &Actions{
 		Cluster: c, delivery: delivery, alerts: alerts, status: status,
-		mutes: c.Mutes, muteLock: make(chan struct{}, 1), previewLock: make(chan struct{}, 1),
+		muteLock: make(chan struct{}, 1), previewLock: make(chan struct{}, 1),
 	}
 
 	muteCall.Serve(c.Peers, a.serveMute)

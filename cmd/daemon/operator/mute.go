@@ -117,7 +117,7 @@ func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mut
 // unknownMuteError explains that id is a weekly window, which no command can end, or does not
 // exist.
 func (a *Actions) unknownMuteError(id string, now time.Time) error {
-	for _, w := range a.mutes.List().Summaries(now, nil) {
+	for _, w := range a.Mutes.List().Summaries(now, nil) {
 		position, err := strconv.Atoi(strings.TrimPrefix(w.ID, mute.WindowPrefix))
 		if w.ID == id && err == nil {
 			return fmt.Errorf("%w: %s is entry %d of MuteWindows (%s)", api.ErrMuteWindow, id, position, w.Schedule)
@@ -133,7 +133,7 @@ func (a *Actions) storeMute(ctx context.Context, m state.Mute, now time.Time) er
 // listedMute returns the mute with its count and its destination's current name. If the mute is not
 // in the list, it has neither.
 func (a *Actions) listedMute(m state.Mute, now time.Time) v1.Mute {
-	for _, listed := range a.mutes.List().Summaries(now, a.delivery.MutedCounts()) {
+	for _, listed := range a.Mutes.List().Summaries(now, a.delivery.MutedCounts()) {
 		if listed.ID == m.ID {
 			return listed
 		}

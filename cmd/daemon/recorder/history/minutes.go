@@ -19,9 +19,7 @@ type Minute struct {
 }
 
 // Since returns the time of the oldest minute, or zero if the history is empty.
-func (s *Store) Since() time.Time { return s.oldestMinute() }
-
-func (s *Store) oldestMinute() time.Time {
+func (s *Store) Since() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	first := uint32(0)

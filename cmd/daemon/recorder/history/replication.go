@@ -18,9 +18,8 @@ type Chunk struct {
 func (s *Store) ExportFrom(minute uint32) (chunk Chunk) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if oldest := s.local.newest - min(s.local.newest, ringSlots-1); minute < oldest {
-		minute = oldest
-	}
+	oldest := s.local.newest - min(s.local.newest, ringSlots-1)
+	minute = max(minute, oldest)
 
 	exported := map[uint32]bool{}
 	for ; minute <= s.local.newest; minute++ {

@@ -74,7 +74,7 @@ func Open(dir, node string, log hclog.Logger) *Store {
 	}
 
 	now := time.Now()
-	s.startedAt = s.oldestMinute()
+	s.startedAt = s.Since()
 	if s.startedAt.IsZero() || s.startedAt.After(now) {
 		s.startedAt = now
 	}

@@ -112,9 +112,6 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 	return "recorded in a way that this release does not know"
 }
 
-// stateAcknowledged is SCOM's built-in resolution state of that name.
-const stateAcknowledged = 249
-
 // describeCloseRequest describes a close request: its sender, its action and its result.
 func (s *alertTrace) describeCloseRequest(e *record.Entry) string {
 	action := fmt.Sprintf("set its resolution state to %d", e.State)
@@ -123,7 +120,7 @@ func (s *alertTrace) describeCloseRequest(e *record.Entry) string {
 		action = "change its fields"
 	case e.State == alert.StateClosed:
 		action = "close it"
-	case e.State == stateAcknowledged:
+	case e.State == alert.StateAcknowledged:
 		action = "acknowledge it"
 	case e.State == alert.StateNew && !e.Written && !e.WriteUnneeded: // older releases record a change of fields like this
 		action = "change it"
