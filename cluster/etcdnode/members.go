@@ -112,15 +112,10 @@ func (m *memberSet) watch(ctx context.Context, p *peer.Contact) {
 	})
 }
 
-// olderMemberMayLead reports whether a member that is refused as too old runs and reaches etcd.
-// Refusing its connections does not keep it from leading, so this node stays out of its cluster.
-func (m *memberSet) olderMemberMayLead() bool {
-	for _, p := range m.others {
-		if status := p.Status(); status.Unreachable.Cause == cluster.LinkRelease && status.Ready {
-			return true
-		}
-	}
-	return false
+// isRefusedButMayLead reports whether the member is refused as too old, runs, and reaches etcd.
+func (m *memberSet) isRefusedButMayLead(nodeID string) bool {
+	status := m.others[nodeID].Status()
+	return status.Unreachable.Cause == cluster.LinkRelease && status.Ready
 }
 
 // call sends one request to a member.

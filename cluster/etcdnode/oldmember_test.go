@@ -13,19 +13,27 @@ import (
 	"scomconnector/cluster/state"
 )
 
-func TestANodeDoesNotCampaignBesideAMemberThatIsTooOld(t *testing.T) {
-	for name, reachesEtcd := range map[string]bool{"it reaches etcd": true, "it cannot lead": false} {
+func TestANodeDoesNotCampaignAgainstALeaderThatIsTooOld(t *testing.T) {
+	for name, test := range map[string]struct{ reachesEtcd, inMaintenance, secondaryLeads bool }{
+		"it may lead":          {reachesEtcd: true},
+		"it cannot reach etcd": {secondaryLeads: true},
+		"it is in maintenance": {reachesEtcd: true, inMaintenance: true, secondaryLeads: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
-				n := c.Node("secondary").(*Node)
+				if test.inMaintenance {
+					must(t, c.Node("primary"), state.SetMaintenance{Node: "primary", On: true, At: time.Now()})
+				}
 				g := clustertest.GreetingOf(t, r.net, clustertest.Pair[0])
-				g.Ready = reachesEtcd
+				g.Ready = test.reachesEtcd
+				c.Crash("secondary")
 				c.Crash("primary")
 				old := clustertest.RunOldMember(t, r.net, clustertest.Pair[0], g)
+				c.Start("secondary")
 				time.Sleep(time.Minute)
 
 				const advice = "install release " + peer.PreviousRelease + " on primary first"
-				if v := n.View(); v.Leading == reachesEtcd || !strings.Contains(v.Alarm, advice) {
+				if v := c.Node("secondary").View(); v.Leading != test.secondaryLeads || !strings.Contains(v.Alarm, advice) {
 					t.Errorf("leading: %t, with the alarm %q", v.Leading, v.Alarm)
 				}
 				_, _, err := old.Call(t.Context(), peer.KindCall, clustertest.Pair[1])

@@ -93,8 +93,10 @@ func (n *Node) campaignDelay() (wait time.Duration, changed <-chan struct{}) {
 
 	vacantFor := time.Since(control.vacancy.since)
 	handover := decodeValue[handoverValue](control.handover)
+	lastLeader := n.replica.state.Leader()
 	switch {
-	case n.members.olderMemberMayLead():
+	case n.members.isRefusedButMayLead(lastLeader) && !n.replica.state.InMaintenance(lastLeader):
+		// Refusing its connections does not keep that member from leading, so stay out of its cluster.
 		return pollInterval, control.changed
 	case control.vacancy.resigned && handover.To == n.cfg.NodeID:
 		return 0, control.changed

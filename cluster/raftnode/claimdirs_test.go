@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -41,4 +42,30 @@ func TestTwoNodesWithDifferentClaimDirsSaySo(t *testing.T) {
 			})
 		})
 	}
+}
+
+// After a restore of all nodes the cluster is a new one, and the share still has the old one's claims.
+func TestAClaimOfAnotherClusterIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		if _, err := claims.NewShare(dir).Claim(t.Context(), 2, claims.Claim{ClusterID: "former", NodeID: "secondary"}); err != nil {
+			t.Fatal(err)
+		}
+		net := pipenet.New()
+		var nodes []*Node
+		for _, m := range two {
+			cfg := Config{NodeID: m.NodeID, Role: m.Role, Members: two, PairTakeover: takeoverClaim, ClaimDir: dir}
+			nodes = append(nodes, inMemoryWith(t, net, cfg))
+		}
+		for _, n := range nodes {
+			until(t, 3*claims.WatchInterval, "the alarm of "+n.cfg.NodeID, func() bool {
+				return strings.Contains(n.View().Alarm, "used by another cluster, former")
+			})
+		}
+
+		if err := os.Remove(filepath.Join(dir, "claim-2")); err != nil {
+			t.Fatal(err)
+		}
+		until(t, 3*claims.WatchInterval, "the end of the alarm", func() bool { return nodes[0].View().Alarm == "" })
+	})
 }

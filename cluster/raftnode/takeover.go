@@ -220,6 +220,13 @@ func (tk *takeover) inMaintenance(s storedState) bool {
 // the network may recover later than the process.
 func (tk *takeover) takeoverAt(observed observation) time.Time {
 	from := later(observed.lastContact, observed.pausedAt)
+	// A refused partner leads without contact. Wait for it as usual while it is upgraded, because this
+	// node would repeat all that the partner has sent since the refusal.
+	for _, p := range tk.peers {
+		if partner := p.Status(); partner.IsTooOld() {
+			from = later(from, partner.LastSeen)
+		}
+	}
 	if tk.cfg.PairTakeover == takeoverClaim {
 		return from.Add(tk.timing.lease + claimDelay)
 	}

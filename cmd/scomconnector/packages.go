@@ -3,12 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/system/service"
 	"scomconnector/poller/kit/retry"
@@ -31,7 +33,7 @@ const otherNodesTimeout = 30 * time.Second
 
 // waitForOtherNodes waits until the cluster can spare this node, so that the nodes restart one at a
 // time if all machines are upgraded together. It gives up after otherNodesTimeout, so that an
-// unhealthy cluster does not block the upgrade.
+// unhealthy cluster does not block the upgrade. It fails only if the node must not be restarted.
 func waitForOtherNodes(t terminal, serviceName string) error {
 	unit, isNode := service.InstalledUnit(serviceName)
 	if !isNode && serviceName != service.DefaultName {
@@ -49,11 +51,18 @@ func waitForOtherNodes(t terminal, serviceName string) error {
 		return nil
 	}
 
+	return awaitRestartTurn(t, n.Client)
+}
+
+func awaitRestartTurn(t terminal, c *client.Client) error {
 	ctx, cancel := context.WithTimeout(context.Background(), otherNodesTimeout)
 	defer cancel()
 	lastReason := ""
 	for {
-		status, err := fetchFreshStatus(ctx, n.Client)
+		status, err := fetchFreshStatus(ctx, c)
+		if obstacle := releaseObstacle(status.Members); obstacle != "" {
+			return errors.New("this node was not restarted: " + obstacle)
+		}
 		reason := ""
 		if err != nil {
 			reason = err.Error()

@@ -68,7 +68,7 @@ func hostileNode(t *testing.T) string {
 		"/api/v1/simulate": v1.Simulation{}, "/api/v1/config": v1.Settings{}, "/api/v1/config/versions": v1.SettingsVersions{}, "/api/v1/loglevel": v1.LogLevel{},
 		"/api/v1/maintenance": v1.Leadership{}, "/api/v1/transfer": v1.Leadership{}, "/api/v1/takeover": v1.Leadership{}, "/api/v1/try": v1.Tried{},
 		"/api/v1/reconcile/confirm": v1.Vanished{}, "/api/v1/alerts/5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01/send": v1.Sent{},
-		"/OperationsManager/data/agents": struct {
+		"/OperationsManager/data/agentStates": struct {
 			Servers []struct{ Name string }
 			Agents  []agents.Agent
 		}{},

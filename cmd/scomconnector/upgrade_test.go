@@ -2,12 +2,17 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"scomconnector/api"
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 )
 
@@ -96,6 +101,22 @@ func TestOnlyThePreviousReleaseIsUpgradedNodeByNode(t *testing.T) {
 	}
 	if got := releaseObstacle(trio("primary=0.6.0").Members); got != "" {
 		t.Errorf("a single node is refused: %s", got)
+	}
+}
+
+func TestAPackageRestartsNoNodeThatWouldRefuseItsMembers(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		status := trio("primary=0.6.0", "secondary=0.6.0")
+		for i := range status.Members {
+			status.Members[i].LastContact = status.Time.Add(time.Second)
+		}
+		json.NewEncoder(w).Encode(status)
+	}))
+	defer node.Close()
+
+	err := awaitRestartTurn(terminal{out: io.Discard, err: io.Discard}, client.New(node.URL, ""))
+	if err == nil || !strings.Contains(err.Error(), "not restarted") || !strings.Contains(err.Error(), "0.7.0") {
+		t.Errorf("got %v, want a refusal that names the release to install", err)
 	}
 }
 

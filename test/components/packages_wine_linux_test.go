@@ -62,7 +62,9 @@ func TestTheMSIUnderWine(t *testing.T) {
 	windows(server2012R2) // where a package is installed already, it can be removed and upgraded
 	w.do("msiexec", "/x", this, "/qn")
 
+	windows(server2016)
 	w.do("msiexec", "/i", last, "/qn")
+	windows(server2012R2)
 	settings := filepath.Join(home, "node.json")
 	if out, err := exec.Command("cp", "-r", p.Procs[0].Dir+"/.", home).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -44,6 +44,7 @@ func (c Claim) CheckCluster(clusterID string) error {
 		return nil
 	}
 	return fmt.Errorf(
-		"this folder is used by another cluster, %s, whose node %s has made a claim here: give each cluster a ClaimDir of its own",
+		"this folder is used by another cluster, %s, whose node %s has made a claim here: "+
+			"give each cluster a ClaimDir of its own, or delete the claim files of a cluster that no longer exists",
 		c.ClusterID, c.NodeID)
 }

@@ -29,7 +29,7 @@ import (
 type Share struct {
 	dir        string
 	accessLock chan struct{} // has one slot; held during an access, even if its caller has given up
-	checkLock  chan struct{} // has one slot; held while dirID checks the share
+	checkLock  chan struct{} // has one slot; held during check
 }
 
 // NewShare returns the arbiter in dir, which an operator must create. If the node created it while

@@ -215,18 +215,18 @@ func TestCheckOfAClaimDirSaysWhatIsWrongAndLeavesNothing(t *testing.T) {
 func TestALookAtTheShareThatHangsDelaysNothing(t *testing.T) {
 	f := NewShare(t.TempDir())
 	f.checkLock <- struct{}{} // as one that hangs
-	if _, err := f.dirID(t.Context()); err == nil || !strings.Contains(err.Error(), "hangs") {
+	if _, err := f.check(t.Context(), "", 0); err == nil || !strings.Contains(err.Error(), "hangs") {
 		t.Errorf("look: got %v", err)
 	}
 	if owner, err := f.Claim(t.Context(), 2, claimBy("primary")); err != nil || owner.NodeID != "primary" {
 		t.Errorf("claim: got %+v, %v", owner, err)
 	}
 	<-f.checkLock
-	first, err := f.dirID(t.Context())
+	first, err := f.check(t.Context(), "", 0)
 	if err != nil || first == "" {
 		t.Fatalf("look: %q, %v", first, err)
 	}
-	if again, err := NewShare(f.dir).dirID(t.Context()); err != nil || again != first {
+	if again, err := NewShare(f.dir).check(t.Context(), "", 0); err != nil || again != first {
 		t.Errorf("the other node's look: %q, %v, want %q", again, err, first)
 	}
 }

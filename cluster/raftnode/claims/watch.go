@@ -3,6 +3,7 @@ package claims
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -39,13 +40,14 @@ type Watch struct {
 	fault, dirID string
 }
 
-// Check reads the folder's ID, and updates DirID and Fault.
-func (w *Watch) Check(ctx context.Context) {
+// Check reads the folder's ID, and updates DirID and Fault. It is also a fault if a cluster other
+// than clusterID has claimed nextEpoch, which the next failover needs.
+func (w *Watch) Check(ctx context.Context, clusterID string, nextEpoch uint64) {
 	if w.Share == nil {
 		return
 	}
 	checkCtx, cancel := context.WithTimeout(ctx, checkTimeout)
-	dirID, err := w.Share.dirID(checkCtx)
+	dirID, err := w.Share.check(checkCtx, clusterID, nextEpoch)
 	cancel()
 	if ctx.Err() != nil {
 		return
@@ -79,9 +81,9 @@ func (w *Watch) Fault() string {
 	return w.fault
 }
 
-// dirID returns the folder's random ID, and creates it if needed. It does not take accessLock,
+// check returns the folder's random ID, and creates it if needed. It does not take accessLock,
 // because claims must not wait for a check. While one check hangs, further checks fail at once.
-func (s *Share) dirID(ctx context.Context) (id string, err error) {
+func (s *Share) check(ctx context.Context, clusterID string, nextEpoch uint64) (id string, err error) {
 	select {
 	case s.checkLock <- struct{}{}:
 	default:
@@ -93,12 +95,26 @@ func (s *Share) dirID(ctx context.Context) (id string, err error) {
 		defer func() { <-s.checkLock }()
 		id, err := s.ensureDirID(ctx)
 		found <- id
-		return err
+		if err != nil {
+			return err
+		}
+		return s.checkNotForeign(clusterID, nextEpoch)
 	})
 	if err != nil {
 		return "", err
 	}
 	return <-found, nil
+}
+
+// checkNotForeign returns an error if another cluster has claimed the epoch. clusterID is empty on a
+// node that has not joined yet.
+func (s *Share) checkNotForeign(clusterID string, epoch uint64) error {
+	var owner Claim
+	text, _ := readClaim(s.path(epoch)) // the file is normally missing, and may be incomplete
+	if isClaimed := json.Unmarshal(text, &owner) == nil; isClaimed && clusterID != "" {
+		return owner.CheckCluster(clusterID)
+	}
+	return nil
 }
 
 func (s *Share) ensureDirID(ctx context.Context) (string, error) {

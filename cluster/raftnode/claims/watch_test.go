@@ -25,7 +25,7 @@ func TestALookWaitsWhileTheOtherNodeNamesTheFolder(t *testing.T) {
 		writePlace(t, dir, "")
 		time.AfterFunc(dirIDWriteTimeout/2, func() { writePlace(t, dir, name) })
 		w := Watch{Share: NewShare(dir), Log: hclog.NewNullLogger()}
-		w.Check(t.Context())
+		w.Check(t.Context(), "ours", 2)
 		if w.Fault() != "" || w.DirID() != name {
 			t.Errorf("got the name %q and the fault %q, want %q and none", w.DirID(), w.Fault(), name)
 		}
@@ -37,7 +37,7 @@ func TestAFolderNameThatStaysIncompleteIsAFault(t *testing.T) {
 		dir := t.TempDir()
 		writePlace(t, dir, "ABC")
 		w := Watch{Share: NewShare(dir), Log: hclog.NewNullLogger()}
-		w.Check(t.Context())
+		w.Check(t.Context(), "ours", 2)
 		if !strings.Contains(w.Fault(), "it may be deleted") || w.DirID() != "" {
 			t.Errorf("got the name %q and the fault %q, want no name, and what to do", w.DirID(), w.Fault())
 		}

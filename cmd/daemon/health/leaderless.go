@@ -62,10 +62,13 @@ func newNoLeaderReason(explanation string, a cluster.Advice) noLeaderReason {
 // as a nearly full disk, is appended to the explanation.
 func noLeaderReasonOf(v cluster.View) noLeaderReason {
 	census := takeCensus(v)
+	leader, _ := v.Member(v.Leader)
 	var reason noLeaderReason
 	switch {
 	case v.Stall.Text != "":
 		return noLeaderReason{dedupKey: dedupKey{impasse: v.Stall.Impasse}, explanation: v.Stall.Text, remedy: v.Stall.Remedy}
+	case leader.Unreachable.Cause == cluster.LinkRelease: // on etcd, it cannot hand over to this node
+		return newNoLeaderReason(v.Alarm, cluster.Advice{Impasse: cluster.ImpasseOldRelease, Detail: leader.Unreachable.Remedy})
 	case v.Leader != "":
 		reason = census.reasonWithLeader(v.Leader)
 	case v.Remedy != "":

@@ -41,7 +41,8 @@ fi
 upgrade() {
   booted && systemctl --quiet is-active "$1" || return 1
   # The other nodes: one of them may have been upgraded a moment ago.
-  if [ "$1" = scomconnector ]; then /usr/bin/scomconnector package-await; else /usr/bin/scomconnector package-await --service "$1"; fi || true
+  # With exit code 1 the command has said why the old process must go on running.
+  /usr/bin/scomconnector package-await --service "$1" || [ $? -ne 1 ] || return 0
   echo "Restarting $1; if this node is the leader, it fails over first."
   systemctl restart "$1" || echo "It has not started yet, and systemd keeps retrying. To see why: sudo systemctl status $1" >&2
 }

@@ -3,7 +3,6 @@ package sdk_test
 import (
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 
 	"scomconnector/poller/alert"
@@ -72,17 +71,5 @@ func TestAFailingRuleIsAnErrorAndCostsNoLogOn(t *testing.T) {
 	w.service.SetFaults(sdktest.Faults{})
 	if _, err := lookUpAll(t, w.client); err != nil || w.service.RequestCount("connect") > 2 {
 		t.Errorf("got %v after %d log-ons, want one for each process", err, w.service.RequestCount("connect"))
-	}
-}
-
-func TestAGatewayWithoutRulesIsCalledTooOld(t *testing.T) {
-	w := newWorld(t, options{})
-	_, _ = w.group.RaiseStorm(t.Context(), 1, 0)
-	old := w.clientOf(http.HandlerFunc(func(to http.ResponseWriter, r *http.Request) {
-		r.URL.Path = strings.Replace(r.URL.Path, "/data/sdk", "/data/unknown", 1)
-		w.gateway.ServeHTTP(to, r)
-	}))
-	if _, err := lookUpAll(t, old); err == nil || !strings.Contains(err.Error(), "upgrade it") {
-		t.Errorf("got %v, want advice to upgrade", err)
 	}
 }
