@@ -189,11 +189,9 @@ type rejectionRecorder struct {
 
 func (k rejectionRecorder) Txn(ctx context.Context, when []txnCondition, then, orElse []txnOp) (txnResult, error) {
 	out, err := k.kv.Txn(ctx, when, then, orElse)
-	for _, o := range then {
-		if o.kind == opPut { // only a put counts, because a full etcd still accepts deletions
-			k.contact.recordWrite(err)
-			break
-		}
+	// Only a put counts, because a full etcd still accepts deletions.
+	if slices.ContainsFunc(then, func(o txnOp) bool { return o.kind == opPut }) {
+		k.contact.recordWrite(err)
 	}
 	return out, err
 }

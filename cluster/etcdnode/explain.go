@@ -116,10 +116,7 @@ func (c *client) explainDial(ctx context.Context, endpoint string) Fault {
 	cfg = cfg.Clone()
 	cfg.NextProtos = []string{"h2"}
 	if cfg.ServerName == "" {
-		cfg.ServerName, _, _ = strings.Cut(host, ":")
-		if h, _, err := net.SplitHostPort(host); err == nil {
-			cfg.ServerName = h
-		}
+		cfg.ServerName, _, _ = net.SplitHostPort(host) // it has a port, or the dial would have failed
 	}
 
 	tlsConn := tls.Client(conn, cfg)

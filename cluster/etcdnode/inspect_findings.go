@@ -1,6 +1,7 @@
 package etcdnode
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -86,12 +87,7 @@ func (s EndpointReport) QuotaText() string {
 // defaultQuota is etcd's default limit for its database.
 const defaultQuota = 2 << 30
 
-func (s EndpointReport) quota() int64 {
-	if s.QuotaBytes == 0 {
-		return defaultQuota
-	}
-	return s.QuotaBytes
-}
+func (s EndpointReport) quota() int64 { return cmp.Or(s.QuotaBytes, defaultQuota) }
 
 // notCompactedText is the warning for an etcd that seems to lack auto-compaction. Clients cannot
 // read that setting. They only see that no revision was ever dropped.

@@ -143,10 +143,8 @@ func (n *Node) campaignAndLead(ctx context.Context, work func(context.Context, c
 		id.Revision = max(id.Revision, t.createRevision)
 	})
 	n.term.Store(t)
-	select {
-	case <-n.Closed: // Close may have checked for a term just before the Store
+	if retry.IsClosed(n.Closed) { // Close may have checked for a term just before the Store
 		t.stop("the node was closed")
-	default:
 	}
 
 	var watchers sync.WaitGroup

@@ -3,6 +3,8 @@ package lead
 import (
 	"context"
 	"sync"
+
+	"scomconnector/poller/kit/retry"
 )
 
 // Lifetime signals that a node has failed or has been closed.
@@ -32,12 +34,10 @@ func (l *Lifetime) Fail(err error) {
 
 // Failure returns the error with which the node has failed, or nil.
 func (l *Lifetime) Failure() error {
-	select {
-	case <-l.Failed:
+	if retry.IsClosed(l.Failed) {
 		return l.failure
-	default:
-		return nil
 	}
+	return nil
 }
 
 // Await returns the result from done. It returns early, with the reason, if ctx ends or the node

@@ -69,30 +69,25 @@ func Write(dir string, files []File) (err error) {
 		return fmt.Errorf("make the folder: %w", err)
 	}
 
-	for _, f := range files {
+	for i, f := range files {
 		path := filepath.Join(dir, f.Name)
 		out, err := datadir.Create(path, 0o600)
 		if err != nil {
-			removeWritten(dir, files, f.Name)
+			removeFiles(dir, files[:i])
 			return fmt.Errorf("write a file: %w", err)
 		}
 		datadir.ChownToNode(out)
 		_, err = out.Write(f.Text)
 		if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
-			os.Remove(path)
-			removeWritten(dir, files, f.Name)
+			removeFiles(dir, files[:i+1])
 			return fmt.Errorf("write a file: %w", err)
 		}
 	}
 	return nil
 }
 
-// removeWritten removes the files that precede the one named until.
-func removeWritten(dir string, files []File, until string) {
+func removeFiles(dir string, files []File) {
 	for _, f := range files {
-		if f.Name == until {
-			return
-		}
 		os.Remove(filepath.Join(dir, f.Name))
 	}
 }

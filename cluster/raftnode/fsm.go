@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -65,13 +64,7 @@ func (f *fsm) Apply(entry *raft.Log) any {
 
 // reset empties the state. Raft must not be running.
 func (f *fsm) reset() {
-	var empty bytes.Buffer
-	if _, err := state.New().Snapshot().WriteTo(&empty); err != nil {
-		panic(err) // writing to a buffer cannot fail
-	}
-	if err := f.state.Restore(&empty); err != nil {
-		panic(err)
-	}
+	f.state.Replace(state.New())
 	f.lastToken = state.Token{}
 	f.index.Store(0)
 	f.lastAppliedAt.Store(0)

@@ -7,6 +7,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
+	"scomconnector/poller/kit/human"
 )
 
 // candidacy describes the data of a node in contact, for choosing the node to continue with.
@@ -178,12 +179,8 @@ func missingDataText(all []candidacy, away []string) string {
 		{empty, "came back without its data", "came back without their data"},
 		{away, "is unreachable", "are unreachable"},
 	} {
-		switch len(part.ids) {
-		case 0:
-		case 1:
-			clauses = append(clauses, part.ids[0]+" "+part.singular)
-		default:
-			clauses = append(clauses, strings.Join(part.ids, " and ")+" "+part.plural)
+		if len(part.ids) > 0 {
+			clauses = append(clauses, strings.Join(part.ids, " and ")+" "+human.Plural(len(part.ids), part.singular, part.plural))
 		}
 	}
 	return strings.Join(clauses, ", and ")

@@ -54,9 +54,7 @@ func (p *remote) recordGreeting(g greeting) {
 func (p *remote) recordAck(sent time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if sent.After(p.ackedSentAt) {
-		p.ackedSentAt = sent
-	}
+	p.ackedSentAt = later(p.ackedSentAt, sent)
 }
 
 // lastAck returns when the last acknowledged Raft message was sent, or zero.

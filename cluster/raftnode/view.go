@@ -148,9 +148,7 @@ func (n *Node) takeoverPreview() cluster.TakeoverPreview {
 
 	observed := n.takeover.lastObservation()
 	preview := cluster.TakeoverPreview{LastLeaderContact: observed.lastContact.UTC()}
-	if observed.lastContact.IsZero() {
-		preview.LastLeaderContact = time.Time{}
-	}
+
 	if m, ok := n.raft.leader(); ok {
 		preview.Rejection = m.NodeID + " is the leader: use transfer"
 		return preview

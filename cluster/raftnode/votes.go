@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -100,10 +101,7 @@ func (e *engine) avoidsLeading(inst *instance) bool {
 		// The others deny their votes until they miss the leader too.
 		return time.Since(inst.raft.LastContact()) < timings[e.cfg.Timing].heartbeat+timerSlack
 	}
-	lastContact := inst.raft.LastContact()
-	if lastContact.IsZero() {
-		lastContact = inst.started
-	}
+	lastContact := cmp.Or(inst.raft.LastContact(), inst.started)
 	return time.Since(lastContact) < 6*e.timing.election
 }
 

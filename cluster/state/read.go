@@ -104,15 +104,9 @@ func (s *State) Pipeline(name string) (info PipelineInfo, ok bool) {
 // to. A Rewind to that time sends them again. It scans the whole delivered map. Closed entries are
 // left out, because pipelines also store baselines and other marks in that form.
 func (s *State) CountDeliveredSince(pipeline string, to alert.Millis) int {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	n := 0
-	s.pipelines.get(pipeline).delivered.each(func(v alert.Version) {
-		if v.LastModified >= to && v.State != alert.StateClosed {
-			n++
-		}
+	return s.CountDelivered(pipeline, func(v alert.Version) bool {
+		return v.LastModified >= to && v.State != alert.StateClosed
 	})
-	return n
 }
 
 // SettingsChangedOrRewound returns a channel that is closed when the settings change, a pipeline is

@@ -43,8 +43,7 @@ func asDamage(path string, err error) error {
 // explainDamage adds the remedy to a damageError. The remedy depends on whether other members have
 // the data too.
 func explainDamage(err error, dir string, members int) error {
-	var d *damageError
-	if !errors.As(err, &d) {
+	if _, ok := errors.AsType[*damageError](err); !ok {
 		return err
 	}
 	if members > 1 {
