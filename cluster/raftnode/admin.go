@@ -93,12 +93,9 @@ func (n *Node) hasLeader() bool {
 // checkNoLeader queries the other members, and returns cluster.ErrLeaderAlive if any of them
 // reports a leader.
 func (n *Node) checkNoLeader(ctx context.Context) error {
-	for _, m := range n.cfg.Members {
-		if n.peers[m.NodeID] == nil {
-			continue
-		}
-		if g, err := n.requestStatus(ctx, m); err == nil && g.Leader != "" {
-			return fmt.Errorf("%w: %s reports that %s is the leader", cluster.ErrLeaderAlive, m.NodeID, g.Leader)
+	for _, p := range n.peerList {
+		if g, err := n.requestStatus(ctx, p.Member); err == nil && g.Leader != "" {
+			return fmt.Errorf("%w: %s reports that %s is the leader", cluster.ErrLeaderAlive, p.NodeID, g.Leader)
 		}
 	}
 	return nil

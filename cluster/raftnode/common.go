@@ -25,6 +25,7 @@ type common struct {
 	state      *state.State
 	status     *status
 	peers      map[string]*remote // the other members, by NodeID
+	peerList   []*remote          // the same members, in the order of cfg.Members
 	// membersHash is the hash of cfg.Members.
 	membersHash string
 	// cleanStart is true if this node's previous process stopped as planned.

@@ -198,11 +198,9 @@ func (c *contacts) alarms() []string {
 
 // unreachableMembers lists the members to which the last request or connection failed.
 func (c *contacts) unreachableMembers() (ids []string) {
-	for _, m := range c.cfg.Members {
-		if p := c.peers[m.NodeID]; p != nil {
-			if peerStatus := p.Status(); peerStatus.Fault != "" || peerStatus.Unreachable.Cause != "" {
-				ids = append(ids, m.NodeID)
-			}
+	for _, p := range c.peerList {
+		if peerStatus := p.Status(); peerStatus.Fault != "" || peerStatus.Unreachable.Cause != "" {
+			ids = append(ids, p.NodeID)
 		}
 	}
 	return ids

@@ -23,11 +23,7 @@ const changeTimeout = 2 * time.Second
 func (t *term) reconcileMembers(ctx context.Context) {
 	logged := map[string]string{}
 	for len(t.peers) > 0 && t.tick(ctx, checkInterval) {
-		for _, m := range t.cfg.Members {
-			p := t.peers[m.NodeID]
-			if p == nil {
-				continue
-			}
+		for _, p := range t.peerList {
 			err := t.reconcileMember(ctx, p)
 			if ctx.Err() != nil {
 				return
@@ -37,10 +33,10 @@ func (t *term) reconcileMembers(ctx context.Context) {
 			if err != nil {
 				reason = strings.ReplaceAll(err.Error(), "\n", "; ") // errors.Join puts each error on its own line
 			}
-			if reason != logged[m.NodeID] && reason != "" {
-				t.log.Warn("a member cannot join yet", "member", m.NodeID, "reason", reason)
+			if reason != logged[p.NodeID] && reason != "" {
+				t.log.Warn("a member cannot join yet", "member", p.NodeID, "reason", reason)
 			}
-			logged[m.NodeID] = reason
+			logged[p.NodeID] = reason
 		}
 	}
 }

@@ -71,9 +71,9 @@ func (n *Node) noLeaderReason(local greeting) peer.NoLeaderReason {
 // twoClustersReason explains that a member runs on the data of another cluster, so that starting it
 // would not help. It returns the zero value if no member does.
 func (n *Node) twoClustersReason() peer.NoLeaderReason {
-	for _, m := range n.cfg.Members {
-		if p := n.peers[m.NodeID]; p != nil && p.Status().IsFresh() && n.others.isForeign(p.Status().Greeting) {
-			return peer.NewNoLeaderReason(m.NodeID+": it belongs to another cluster",
+	for _, p := range n.peerList {
+		if p.Status().IsFresh() && n.others.isForeign(p.Status().Greeting) {
+			return peer.NewNoLeaderReason(p.NodeID+": it belongs to another cluster",
 				cluster.Advice{Impasse: cluster.ImpasseTwoClusters})
 		}
 	}
@@ -82,11 +82,9 @@ func (n *Node) twoClustersReason() peer.NoLeaderReason {
 
 // othersNoLeaderReason returns the first reason that a member in contact reports.
 func (n *Node) othersNoLeaderReason() peer.NoLeaderReason {
-	for _, m := range n.cfg.Members {
-		if p := n.peers[m.NodeID]; p != nil {
-			if peerStatus := p.Status(); peerStatus.IsFresh() && peerStatus.NoLeader.Text != "" {
-				return peerStatus.NoLeader
-			}
+	for _, p := range n.peerList {
+		if peerStatus := p.Status(); peerStatus.IsFresh() && peerStatus.NoLeader.Text != "" {
+			return peerStatus.NoLeader
 		}
 	}
 	return peer.NoLeaderReason{}

@@ -117,11 +117,9 @@ func (c *contacts) isDuplicate(g greeting) bool {
 // olderCopies lists the members that have recently responded from an older copy of their data
 // folder.
 func (c *contacts) olderCopies() (ids []string) {
-	for _, m := range c.cfg.Members {
-		if p := c.peers[m.NodeID]; p != nil {
-			if _, older := p.olderCopy(); older {
-				ids = append(ids, m.NodeID)
-			}
+	for _, p := range c.peerList {
+		if _, older := p.olderCopy(); older {
+			ids = append(ids, p.NodeID)
 		}
 	}
 	return ids

@@ -137,9 +137,7 @@ func (t *term) guardPair(ctx context.Context) {
 	if t.pair == nil {
 		return
 	}
-	var p *remote
-	for _, p = range t.peers { // a pair has exactly one peer
-	}
+	p := t.peerList[0] // a pair has exactly one peer
 	progress := commitProgress{at: time.Now(), allCommitted: true}
 	for t.awaitPairCheck(ctx, p, progress) {
 		if !t.raft.isVoter(p.NodeID) || t.raft.unlistedVoter() != "" {

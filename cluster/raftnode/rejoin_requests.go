@@ -32,7 +32,7 @@ func (s *supervisor) offerCloseRequests(local *state.State) error {
 	for _, op := range recentRequestOps(s.cfg.NodeID, local, time.Now().UTC()) {
 		err := s.proposeToOtherLeader(op)
 		if retry.IsClosed(s.Closed) {
-			return errClosed // the data stays, so the next start repeats the offer
+			return lead.ErrClosed // the data stays, so the next start repeats the offer
 		}
 		if err != nil {
 			s.log.Error("the close requests of this node were not passed to the leader, and may be lost",

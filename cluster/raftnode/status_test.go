@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/lead"
 	"scomconnector/test/memdisk"
 	"scomconnector/test/pipenet"
 )
@@ -33,7 +34,7 @@ func TestANodeNamesItsState(t *testing.T) {
 		s = secondary()
 		is(p, phaseLeading)
 		time.Sleep(time.Second) // the secondary notes that it has a leader, and a vote
-		p.fail(errClosed)
+		p.fail(lead.ErrClosed)
 		is(p, phaseFailed)
 		p.Close() //nolint:errcheck // as its process does then
 		is(s, phaseAlone)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"scomconnector/cluster/lead"
 )
 
 // joinCheckInterval is the interval of the supervisor's checks while Raft does not run.
@@ -122,7 +124,7 @@ func (s *supervisor) submit(ctx context.Context, do func() error) error {
 	case <-s.Failed:
 		return s.Failure()
 	case <-s.Closed:
-		return errClosed
+		return lead.ErrClosed
 	}
 	return s.Await(ctx, c.done)
 }
@@ -157,7 +159,7 @@ func (s *supervisor) withRaftStopped(f func() error) error {
 			err = s.raft.start()
 		}
 	}
-	if err != nil && !errors.Is(err, errClosed) {
+	if err != nil && !errors.Is(err, lead.ErrClosed) {
 		s.fail(err)
 	}
 	return err
@@ -170,7 +172,7 @@ func (s *supervisor) stopRaft() error {
 	case s.serving <- struct{}{}: // the term and its work have ended
 		<-s.serving
 	case <-s.Closed:
-		return errClosed
+		return lead.ErrClosed
 	}
 
 	if i := s.raft.inst.Load(); i != nil {

@@ -312,10 +312,8 @@ func (tk *takeover) checkLeadTime() time.Duration {
 // other members.
 func (tk *takeover) partnerName() string {
 	var ids []string
-	for _, m := range tk.cfg.Members {
-		if m.NodeID != tk.cfg.NodeID {
-			ids = append(ids, m.NodeID)
-		}
+	for _, p := range tk.peerList {
+		ids = append(ids, p.NodeID)
 	}
 	return human.List(ids, "and")
 }

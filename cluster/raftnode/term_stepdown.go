@@ -44,12 +44,10 @@ func (n *Node) stepDown(t *term) {
 func (n *Node) awaitThirdVoter(ctx context.Context, leader string) (mayStop bool) {
 	for n.raft.voterCount() == 2 {
 		peerStatus := n.peers[leader].Status()
-		same := peerStatus.MembersHash == n.membersHash
-		isSamePair := same && n.pair != nil
 		switch {
-		case isSamePair || peerStatus.MemberCount == 2:
+		case peerStatus.MemberCount == 2:
 			return true
-		case same || !retry.Sleep(ctx, termRetryInterval):
+		case peerStatus.MembersHash == n.membersHash || !retry.Sleep(ctx, termRetryInterval):
 			return false
 		}
 	}
