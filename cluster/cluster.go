@@ -244,6 +244,14 @@ type Archive struct {
 	Epoch state.Epoch
 }
 
+// ExportedState is the state of a stopped cluster, read for a move to the other backend.
+type ExportedState struct {
+	State *state.State
+	Epoch state.Epoch // the highest epoch that the backend has recorded
+	// Warnings tell an operator why State may be incomplete, or another node may have newer data.
+	Warnings []string
+}
+
 // MemberView is one member as this node sees it.
 type MemberView struct {
 	Member

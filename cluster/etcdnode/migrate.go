@@ -8,20 +8,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/kit/retry"
 )
 
 // This file moves the state of a stopped cluster from another backend to etcd, and back.
-
-// ExportedState is the state that Export has read from etcd.
-type ExportedState struct {
-	State *state.State
-	Epoch state.Epoch // the highest epoch recorded in etcd
-	// Warnings explain to an operator why State may be incomplete.
-	Warnings []string
-}
 
 // Peek reads the state, whether nodes run or not. It changes nothing in etcd.
 func Peek(ctx context.Context, cfg Config, log hclog.Logger) (*state.State, error) {
@@ -54,38 +47,38 @@ func readReplica(ctx context.Context, cfg Config, log hclog.Logger) (Config, *re
 }
 
 // Export reads the state of a cluster whose nodes are all stopped. It changes nothing in etcd.
-func Export(ctx context.Context, cfg Config, log hclog.Logger) (ExportedState, error) {
+func Export(ctx context.Context, cfg Config, log hclog.Logger) (cluster.ExportedState, error) {
 	cfg, r, err := readReplica(ctx, cfg, log)
 	if err != nil {
-		return ExportedState{}, err
+		return cluster.ExportedState{}, err
 	}
 	control := r.controlKeys()
 	c := decodeValue[clusterValue](control.cluster)
 	switch {
 	case control.cluster == nil:
-		return ExportedState{}, fmt.Errorf(
+		return cluster.ExportedState{}, fmt.Errorf(
 			"the keys that begin with %s hold no cluster: correct Etcd.Prefix or Etcd.Endpoints", cfg.Prefix)
 	case c.Format > layoutVersion:
-		return ExportedState{}, errors.New("the keys in etcd were written by a newer scomconnector: use that version")
+		return cluster.ExportedState{}, errors.New("the keys in etcd were written by a newer scomconnector: use that version")
 	case r.unknownKey != "":
-		return ExportedState{},
+		return cluster.ExportedState{},
 			fmt.Errorf("the key %s%s belongs to a newer scomconnector: use that version, or delete the key if another program wrote it",
 				cfg.Prefix,
 				r.unknownKey)
 	case cfg.sharesNoMember(c.Members):
-		return ExportedState{}, fmt.Errorf("the keys that begin with %s belong to another cluster, whose members are %v",
+		return cluster.ExportedState{}, fmt.Errorf("the keys that begin with %s belong to another cluster, whose members are %v",
 			cfg.Prefix, c.Members)
 	case control.leader != nil:
-		return ExportedState{}, cfg.leaderActiveError(control.leader)
+		return cluster.ExportedState{}, cfg.leaderActiveError(control.leader)
 	}
 
 	epoch := decodeValue[epochValue](control.epoch)
-	out := ExportedState{State: r.state, Epoch: state.Epoch{Number: epoch.Number, Node: epoch.Node}}
+	out := cluster.ExportedState{State: r.state, Epoch: state.Epoch{Number: epoch.Number, Node: epoch.Node}}
 	if t := out.State.Token(); t.Compare(state.Token{Epoch: out.Epoch}) > 0 {
 		out.Epoch = t.Epoch
 	}
 	if out.State.ClusterID() == "" {
-		return ExportedState{}, fmt.Errorf(
+		return cluster.ExportedState{}, fmt.Errorf(
 			"the keys that begin with %s hold a cluster that has never had a leader: there is nothing to migrate", cfg.Prefix)
 	}
 	if r.damageText != "" {

@@ -18,7 +18,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/cluster/state/statetest"
 	"scomconnector/poller/alert"
@@ -84,7 +83,7 @@ func handedOver(t *testing.T, s *state.State) {
 func sumOfState(t *testing.T, dir string) string {
 	t.Helper()
 	sum := sha256.New()
-	err := Export(soloConfig(dir), hclog.NewNullLogger(), func(c folder.ExportedState) error {
+	err := Export(soloConfig(dir), hclog.NewNullLogger(), func(c cluster.ExportedState) error {
 		_, err := c.State.Snapshot().WriteTo(sum)
 		return err
 	})

@@ -13,7 +13,7 @@ import (
 
 // Export passes the state of a stopped node to use, and leaves that state unchanged. The folder
 // stays locked meanwhile, so that the node cannot start.
-func Export(cfg Config, log hclog.Logger, use func(folder.ExportedState) error) error {
+func Export(cfg Config, log hclog.Logger, use func(cluster.ExportedState) error) error {
 	return withLockedFolder(cfg, log, func(f *folder.Folder) error {
 		exported, err := f.Export()
 		if err != nil {

@@ -16,7 +16,6 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/raftnode"
-	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/test/testmain"
 )
@@ -64,7 +63,7 @@ func ledOnce(t *testing.T, cfg raftnode.Config) (token state.Token) {
 func TestImportedStateIsLedInAHigherEpochAndReadBack(t *testing.T) {
 	t.Parallel()
 	cfg, st := imported(t)
-	if err := raftnode.Export(cfg, hclog.NewNullLogger(), func(folder.ExportedState) error { return nil }); err == nil ||
+	if err := raftnode.Export(cfg, hclog.NewNullLogger(), func(cluster.ExportedState) error { return nil }); err == nil ||
 		!strings.Contains(err.Error(), "wait until it is the leader") {
 		t.Errorf("before the first term: got %v", err)
 	}
@@ -72,7 +71,7 @@ func TestImportedStateIsLedInAHigherEpochAndReadBack(t *testing.T) {
 	if token.Epoch != second {
 		t.Errorf("the first term is %v, want epoch %v", token, second)
 	}
-	err := raftnode.Export(cfg, hclog.NewNullLogger(), func(c folder.ExportedState) error {
+	err := raftnode.Export(cfg, hclog.NewNullLogger(), func(c cluster.ExportedState) error {
 		if len(c.Warnings) > 0 || c.Epoch != second {
 			t.Errorf("got epoch %v, doubts %v", c.Epoch, c.Warnings)
 		}
@@ -119,7 +118,7 @@ func TestImportCutShortMayBeRepeated(t *testing.T) {
 		t.Fatal("a failed write was not told")
 	}
 	unfinished.BeforeWrite = nil
-	err = raftnode.Export(unfinished, hclog.NewNullLogger(), func(folder.ExportedState) error { return nil })
+	err = raftnode.Export(unfinished, hclog.NewNullLogger(), func(cluster.ExportedState) error { return nil })
 	if err == nil || !strings.Contains(err.Error(), "holds no state") {
 		t.Errorf("what was begun: got %v", err)
 	}
@@ -136,8 +135,8 @@ func TestExportIsRefused(t *testing.T) {
 	t.Parallel()
 	cfg, _ := imported(t)
 	ledOnce(t, cfg)
-	nothing := func(folder.ExportedState) error { return nil }
-	err := raftnode.Export(cfg, hclog.NewNullLogger(), func(folder.ExportedState) error {
+	nothing := func(cluster.ExportedState) error { return nil }
+	err := raftnode.Export(cfg, hclog.NewNullLogger(), func(cluster.ExportedState) error {
 		return raftnode.Export(cfg, hclog.NewNullLogger(), nothing)
 	})
 	if err == nil || !strings.Contains(err.Error(), "in use") {
@@ -172,7 +171,7 @@ func TestExportDoubtsACopyThatMayBeBehind(t *testing.T) {
 	pair.Members[0].ClusterAddress = "127.0.0.1:1"
 	doubts := func() (list []string) {
 		t.Helper()
-		if err := raftnode.Export(pair, hclog.NewNullLogger(), func(c folder.ExportedState) error { list = c.Warnings; return nil }); err != nil {
+		if err := raftnode.Export(pair, hclog.NewNullLogger(), func(c cluster.ExportedState) error { list = c.Warnings; return nil }); err != nil {
 			t.Fatal(err)
 		}
 		return list

@@ -46,41 +46,28 @@ type Part struct {
 
 // String returns the part's path, such as "parked/default/<key>".
 func (p Part) String() string {
+	row := codecForKind(p.Kind)
 	switch p.Kind {
-	case PartMeta:
-		return "meta"
-	case PartLeaders:
-		return "leaders"
-	case PartMaintenance:
-		return "maintenance"
-	case PartNotes:
-		return "notes"
-	case PartLogons:
-		return "logons"
-	case PartPasswordMarks:
-		return "password-marks"
-	case PartMute:
-		return "mute/" + p.Mute
-	case PartConfig:
-		return fmt.Sprintf("config/%d", p.Version)
-	case PartPipeline:
-		return "pipe/" + p.Pipeline
 	case PartDelta:
 		return "delta/" + p.Pipeline
 	case PartBase:
 		return "base/" + p.Pipeline
-	case PartParked:
-		return "parked/" + p.Pipeline + "/" + p.Key.String()
-	case PartSendRequest:
-		return "order/" + p.Pipeline + "/" + p.Key.String()
-	case PartOutbox:
-		return "outbox/" + p.Request
-	case PartParkedRequest:
-		return "parked-request/" + p.Request
-	case PartCompleted:
-		return "settled/" + p.Request
+	case PartMute:
+		return row.prefix + p.Mute
+	case PartConfig:
+		return fmt.Sprintf("%s%d", row.prefix, p.Version)
+	case PartPipeline:
+		return row.prefix + p.Pipeline
+	case PartParked, PartSendRequest:
+		return row.prefix + p.Pipeline + "/" + p.Key.String()
+	case PartOutbox, PartParkedRequest, PartCompleted:
+		return row.prefix + p.Request
 	}
-	return fmt.Sprintf("part-%d", p.Kind)
+
+	if row == nil {
+		return fmt.Sprintf("part-%d", p.Kind)
+	}
+	return row.prefix // the kind has only one part
 }
 
 func (p Part) compare(q Part) int {

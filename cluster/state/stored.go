@@ -40,7 +40,7 @@ type partCodec struct {
 }
 
 // partCodecs has a row for each kind of part, except those of the delivered map. A new kind needs a
-// row here, and a path in Part.String.
+// row here and, if it has several parts, a case in Part.String.
 var partCodecs = []partCodec{
 	singlePartCodec(PartMeta, "meta", func(f *codec, s *State) { f.meta(&s.contents) }),
 	singlePartCodec(PartLeaders, "leaders", func(f *codec, s *State) {

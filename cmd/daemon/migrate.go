@@ -120,7 +120,7 @@ func (m Migration) toEtcd(ctx context.Context) (summary MigrationSummary, err er
 	}
 
 	etcd := m.etcdConfig()
-	err = raftnode.Export(raftConfig(m.Node, m.Version), m.Log, func(exported folder.ExportedState) error {
+	err = raftnode.Export(raftConfig(m.Node, m.Version), m.Log, func(exported cluster.ExportedState) error {
 		summary = m.summarize(exported.State, exported.Epoch, exported.Warnings)
 		summary.From = m.Node.DataDir
 		summary.To = "etcd, under " + etcd.Prefix

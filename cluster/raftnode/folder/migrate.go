@@ -11,36 +11,28 @@ import (
 
 // This file moves the state of a stopped cluster to or from another backend.
 
-// ExportedState is the state in the folder of a stopped node.
-type ExportedState struct {
-	State *state.State
-	Epoch state.Epoch // the highest epoch in the folder
-	// Warnings tell an operator why another node may have newer data.
-	Warnings []string
-}
-
 // Export reads the state. It changes nothing.
-func (f *Folder) Export() (ExportedState, error) {
+func (f *Folder) Export() (cluster.ExportedState, error) {
 	content, err := f.Read()
 	id := f.Identity()
 	switch {
 	case err != nil:
-		return ExportedState{}, fmt.Errorf("read the data folder %s: %w", f.opts.Dir, err)
+		return cluster.ExportedState{}, fmt.Errorf("read the data folder %s: %w", f.opts.Dir, err)
 	case content.Index == 0:
-		return ExportedState{}, fmt.Errorf("the data folder %s holds no state: this node never belonged to a cluster",
+		return cluster.ExportedState{}, fmt.Errorf("the data folder %s holds no state: this node never belonged to a cluster",
 			f.opts.Dir)
 	case id.CatchUpIndex > 0:
-		return ExportedState{}, fmt.Errorf(
+		return cluster.ExportedState{}, fmt.Errorf(
 			"the data folder %s holds only the beginning of what the cluster has: use another node's", f.opts.Dir)
 	case id.Forced.Pending():
-		return ExportedState{}, errors.New(
+		return cluster.ExportedState{}, errors.New(
 			"this node was stopped during a takeover: start it, wait until it is the leader, and stop it again")
 	case content.State.ClusterID() == "":
-		return ExportedState{}, fmt.Errorf("the data folder %s holds no state: the cluster has never had a leader",
+		return cluster.ExportedState{}, fmt.Errorf("the data folder %s holds no state: the cluster has never had a leader",
 			f.opts.Dir)
 	}
 
-	out := ExportedState{State: content.State, Epoch: f.Epoch(content)}
+	out := cluster.ExportedState{State: content.State, Epoch: f.Epoch(content)}
 	if f.opts.MemberCount == 1 {
 		return out, nil
 	}
