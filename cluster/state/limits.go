@@ -8,8 +8,7 @@ import (
 
 // Limits for proposals. Encode enforces them but decoding does not, so data that was written under
 // a higher limit stays readable. A limit may be lowered if Merge can still hand over the stored
-// data. Raising one needs a new kind of command, because the first releases also enforce these
-// limits when they decode, and would stop.
+// data.
 const (
 	// MaxCommandBytes limits an encoded command. The raft library advises against long entries,
 	// because heartbeats wait behind them.

@@ -126,7 +126,7 @@ func newIdentity(nodeID string) Identity {
 
 // folderFormat is the version of the data folder as a whole. A release that finds a higher one
 // reports that and changes nothing. Raise it only for a change that an older release would get
-// wrong. An older release drops unknown fields when it rewrites identity.json.
+// wrong.
 const folderFormat = 1
 
 // identityFile is the envelope of identity.json.

@@ -140,7 +140,7 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 	alarm.DestinationOnly = events.SCOMCause.IsAboutGroups() ||
 		!slices.ContainsFunc(cfg.EventPipelines(), settings.Destination.GetsAlarms)
 	alarm.Text = row.Alarm.Fill(wording.Facts{
-		Time:   since.Add(-events.EarlierOutages.SCOM).UTC().Format(alarmTimeLayout),
+		Time:   human.UTC(since.Add(-events.EarlierOutages.SCOM)),
 		Detail: human.Sentence(cmp.Or(events.SCOMErrorSummary, events.SCOMError)), Advice: ConsoleRemedy(events.SCOMCause),
 	})
 	return []alarms.Alarm{alarm}

@@ -187,6 +187,3 @@ func clockTime(t time.Time) string {
 	}
 	return t.UTC().Format("15:04 UTC")
 }
-
-// alarmTimeLayout includes the date, because an alarm may be read days later.
-const alarmTimeLayout = "2006-01-02 15:04:05 UTC"

@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -38,7 +39,7 @@ func NoLeaderAlarmText(v cluster.View, node *settings.Node, since time.Time) str
 		remedy = f.remedy
 	}
 	return alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
-		Time: since.UTC().Format(alarmTimeLayout), Node: v.NodeID, Detail: explanation, Advice: remedy,
+		Time: human.UTC(since), Node: v.NodeID, Detail: explanation, Advice: remedy,
 	})
 }
 

@@ -6,9 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"syscall"
 	"time"
 
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
@@ -110,7 +110,7 @@ func evaluateWriteError(err error) finding {
 		remedy:   alert.CauseStoreFailed.Remedy(),
 	}
 	switch {
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, errorDiskFull):
+	case datadir.IsDiskFull(err):
 		f.observed = "nothing can be written: the disk is full"
 		f.remedy = "free space on the file system of DataDir"
 	case errors.Is(err, fs.ErrPermission):
@@ -118,9 +118,6 @@ func evaluateWriteError(err error) finding {
 	}
 	return f
 }
-
-// errorDiskFull is Windows' equivalent of ENOSPC.
-const errorDiskFull = syscall.Errno(112)
 
 func evaluateSync(median, worst time.Duration) finding {
 	observed := fmt.Sprintf("fdatasync takes %v, at worst %v", roundForDisplay(median), roundForDisplay(worst))
