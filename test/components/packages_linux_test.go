@@ -63,9 +63,10 @@ func (d *debian) put(from, to string) {
 }
 
 // versions of the packages that the tests make; the first has the program of the last release.
+// A package refuses to restart a node beside a version from before that release.
 const (
-	olderPackage = "0.0.0~git20260101000000." + rig.LastRelease + "0000"
-	newerPackage = "0.0.0~git20260601000000.abcdef123456"
+	olderPackage = "0.0.0~git20270105034720." + rig.LastRelease + "0000"
+	newerPackage = "0.0.0~git20990601000000.abcdef123456"
 )
 
 // packed are packages of one version, built once for all tests of a run.
