@@ -195,7 +195,7 @@ func (c *console) requestComputers(ctx context.Context, s *session, scope rest.C
 		if err != nil {
 			return nil, err
 		}
-		return nil, computersQueryError(resp, s)
+		return nil, computersQueryError(resp)
 	}
 	reader := c.client.readers.Get().(*rest.RowsReader)
 	defer c.client.readers.Put(reader)
@@ -210,7 +210,7 @@ func (c *console) requestComputers(ctx context.Context, s *session, scope rest.C
 }
 
 // computersQueryError is like queryError, but reports a 404 as a server that cannot list computers.
-func computersQueryError(resp response, s *session) error {
+func computersQueryError(resp response) error {
 	err := queryError(resp, "query for computers")
 	f, failed := errors.AsType[*rest.Failure](err)
 	if !failed || resp.status != http.StatusNotFound {

@@ -28,7 +28,7 @@ func EvaluateDestinations(s *v1.Status) []v1.Destination {
 			d.Product = settings.ProductName(servers[0].Type)
 			d.Pager = servers[0].Type == settings.TypePagerDuty
 		}
-		d.Condition, d.State, d.Detail = destinationState(s, servers, sumProgress(s, pipelines))
+		d.Condition, d.State, d.Detail = destinationState(s, servers, sumProgress(pipelines))
 		if back := s.SyncBackOf(name); back != nil && back.Uncompared > 0 {
 			// First, because the Overview page clips the text.
 			d.Detail = human.Join(" · ", "SyncBack: "+human.Number(back.Uncompared)+" left to compare", d.Detail)
@@ -147,7 +147,7 @@ type destinationProgress struct {
 	parked      int
 }
 
-func sumProgress(s *v1.Status, pipelines []v1.Pipeline) destinationProgress {
+func sumProgress(pipelines []v1.Pipeline) destinationProgress {
 	hasAlerts := slices.ContainsFunc(pipelines, func(p v1.Pipeline) bool { return p.Phase != "" && !p.OfEvents() })
 	sum := destinationProgress{lagKnown: true, phases: map[string]bool{}}
 	for _, p := range pipelines {
