@@ -60,7 +60,8 @@ func awaitRestartTurn(t terminal, c *client.Client) error {
 	lastReason := ""
 	for {
 		status, err := fetchFreshStatus(ctx, c)
-		if obstacle := releaseObstacle(status.Members); obstacle != "" {
+		effects, _ := findUpgradeEffects(ctx, c, status) // none if the node does not respond
+		if obstacle := cmp.Or(releaseObstacle(status.Members), firstBlockingEffect(effects)); obstacle != "" {
 			return errors.New("this node was not restarted: " + obstacle)
 		}
 		reason := ""

@@ -15,7 +15,6 @@ import (
 	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
 )
@@ -28,11 +27,11 @@ func newUpgradeCommand() *cobra.Command {
 then the witness, and last the leader, which fails over when it is stopped. It changes nothing. Run it before each
 node, against a node that is running: it waits until the previous node has rejoined, caught up and got its vote.
 
-Run it with the new program. It also checks that this program can use the settings, and can work beside the nodes'
-release. A node works only beside its own release and the one before.
+Run it with the new program. It also says what will page or be refused at this site after the upgrade, and checks
+that this program can work beside the nodes' release. A node works only beside its own release and the one before.
 
-Exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, or the version is not
-compatible.`,
+Exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, the site needs a change
+first, or the version is not compatible.`,
 		Example: `  scomconnector upgrade-check --url http://scomc1.contoso.com:8085`,
 	}, checkUpgrade)
 }
@@ -43,13 +42,14 @@ func checkUpgrade(t terminal, n *nodeClient, _ string) error {
 	if err != nil {
 		return err
 	}
-	inUse, err := n.Settings(ctx, 0)
-	if err != nil && !isNotFound(err) { // a new cluster has no settings yet
+	effects, err := findUpgradeEffects(ctx, n.Client, status)
+	if err != nil {
 		return err
 	}
 
 	progress := nextUpgrade(status, queryUnreadyMembers(ctx, status.Members), version)
-	if obstacle := cmp.Or(releaseObstacle(status.Members), checkSettingsInUse(t, inUse.Text)); obstacle != "" {
+	progress.Effects = effects
+	if obstacle := cmp.Or(releaseObstacle(status.Members), firstBlockingEffect(effects)); obstacle != "" {
 		progress.Wait = obstacle
 		progress.Next = ""
 		progress.Leads = false
@@ -86,25 +86,8 @@ func predatesPreviousRelease(version string) bool {
 	return refusedVersions.MatchString(version)
 }
 
-// checkSettingsInUse returns why this program rejects the cluster's settings, or "" if it accepts
-// them. It warns about invalid values that the program tolerates.
-func checkSettingsInUse(t terminal, text string) (obstacle string) {
-	if text == "" {
-		return ""
-	}
-	// The nodes may run on another platform, and Windows accepts everything that the others do.
-	anyPlatform := settings.Options{GOOS: "windows"}
-	parsed, faults := settings.ParseCluster(settings.InUseName, settings.WithDummySecrets([]byte(text)), anyPlatform)
-	for _, invalid := range parsed.InvalidValues() {
-		if !invalid.IsAboutMask() {
-			fmt.Fprintln(t.err, "warning:", v1.OneLine(invalid.String()))
-		}
-	}
-	if len(faults) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s rejects the settings, so correct them with config edit of the installed program: %v",
-		version, faults)
+func runsVersion(m v1.Member, version string) bool {
+	return strings.TrimPrefix(m.Version, "v") == strings.TrimPrefix(version, "v")
 }
 
 // memberContactTimeout is how long to wait for the nodes to contact each other, which they do three
@@ -159,6 +142,8 @@ type upgradeProgress struct {
 	Leads bool `json:"leads"`
 	// Wait is the reason why no node may be stopped yet.
 	Wait string `json:"wait,omitempty"`
+	// Effects lists what will page or be refused after the upgrade.
+	Effects []upgradeEffect `json:"effects"`
 }
 
 // maxEntriesBehind is how many log entries a node may lag and still count as caught up. During an
@@ -171,7 +156,7 @@ func nextUpgrade(s v1.Status, unready map[string]string, to string) upgradeProgr
 	progress := upgradeProgress{To: to, Done: []string{}, Left: []string{}}
 	var left []v1.Member
 	for _, m := range s.Members {
-		if strings.TrimPrefix(m.Version, "v") == strings.TrimPrefix(to, "v") {
+		if runsVersion(m, to) {
 			progress.Done = append(progress.Done, m.Node)
 			continue
 		}
@@ -255,6 +240,11 @@ func (u *upgradeProgress) print(t terminal, s v1.Status) {
 		}
 		fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node),
 			v1.OneLine(human.Join(", on ", cmp.Or(m.Version, "version unknown")+suffix, m.Machine())))
+	}
+	for _, effect := range u.Effects {
+		if effect.Text != u.Wait {
+			fmt.Fprintln(t.err, "warning:", v1.OneLine(effect.Text))
+		}
 	}
 
 	switch {
