@@ -54,8 +54,8 @@ func TestACloseMayHoldTheTextOfAnyEvent(t *testing.T) {
 func TestACloseThatIsTooLargeIsRefused(t *testing.T) {
 	n := &node{}
 	for name, body := range map[string]string{
-		"one text":   `{"id":"` + guid + `","description":"` + strings.Repeat("x", maxCloseBytes) + `"}`,
-		"many texts": `{"id":"` + guid + `","description":[` + strings.Repeat(`"x",`, maxBodyBytes/4) + `"x"]}`,
+		"one text":   `{"detail":"Closed","id":"` + guid + `","description":"` + strings.Repeat("x", maxCloseBytes) + `"}`,
+		"many texts": `{"detail":"Closed","id":"` + guid + `","description":[` + strings.Repeat(`"x",`, maxBodyBytes/4) + `"x"]}`,
 	} {
 		w := post(n.handler(""), "/event_post/", body)
 		if a := answered(t, w); w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(a.Hint, "/event_post/ 512 KiB") || len(n.closes.took) != 0 {

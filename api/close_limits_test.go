@@ -37,7 +37,7 @@ func TestCallbackToken(t *testing.T) {
 		{"basic, also as the name", func(r *http.Request) { r.SetBasicAuth("s3cret", "s3cret") }, 200, "192.0.2.20"},
 		{"basic, wrong", func(r *http.Request) { r.SetBasicAuth("s3cret", "moog") }, 401, ""},
 	} {
-		w := post(h, "/event_post/", `{"id":"`+guid+`"}`, c.change)
+		w := post(h, "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`, c.change)
 		answered(t, w)
 		if w.Code != c.code || c.code == 401 != strings.HasPrefix(w.Header().Get("WWW-Authenticate"), "Basic") {
 			t.Errorf("%s: got %d, %q", c.name, w.Code, w.Header())
@@ -56,11 +56,11 @@ func TestHostsAreNotAskedAndForeignPagesAreRefused(t *testing.T) {
 	for name, change := range map[string]func(*http.Request){
 		"any name": host("anything.example"), "a proxy": header("X-Forwarded-For", "192.0.2.1"), "no name": host(""),
 	} {
-		if w := post(h, "/event_post/", `{"id":"`+guid+`"}`, change); w.Code != 200 {
+		if w := post(h, "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`, change); w.Code != 200 {
 			t.Errorf("%s: got %d %s", name, w.Code, w.Body)
 		}
 	}
-	if w := post(h, "/event_post/", `{"id":"`+guid+`"}`, header("Origin", "https://evil.example")); w.Code != 403 || answered(t, w).Success {
+	if w := post(h, "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`, header("Origin", "https://evil.example")); w.Code != 403 || answered(t, w).Success {
 		t.Errorf("another site's page: got %d", w.Code)
 	}
 }
@@ -80,7 +80,7 @@ func TestOnlyMalformedRequestsAreLimited(t *testing.T) {
 			t.Error("429 does not say when to come again")
 		}
 		for range 100 {
-			if w := post(h, "/event_post/", `{"id":"`+guid+`"}`); w.Code != 200 {
+			if w := post(h, "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`); w.Code != 200 {
 				t.Fatalf("a good request from the same machine: got %d", w.Code)
 			}
 		}
@@ -133,7 +133,7 @@ func TestStrangersTakeBoundedMemory(t *testing.T) {
 
 func TestIdempotencyKeyIsPassedOn(t *testing.T) {
 	n := &node{}
-	post(n.handler(""), "/event_post/", `{"id":"`+guid+`"}`, header("Idempotency-Key", " 4711-3 "))
+	post(n.handler(""), "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`, header("Idempotency-Key", " 4711-3 "))
 	if got := n.closes.took[0].IdempotencyKey; got != "4711-3" {
 		t.Errorf("got %q", got)
 	}
@@ -141,7 +141,7 @@ func TestIdempotencyKeyIsPassedOn(t *testing.T) {
 
 func TestLongCommentsAreCut(t *testing.T) {
 	n := &node{}
-	post(n.handler(""), "/event_post/", `{"id":"`+guid+`","comment":"`+strings.Repeat("😀", 600)+`"}`)
+	post(n.handler(""), "/event_post/", `{"detail":"Closed","id":"`+guid+`","comment":"`+strings.Repeat("😀", 600)+`"}`)
 	if got := n.closes.took[0].Comment; got != strings.Repeat("😀", 499)+"…" {
 		t.Errorf("got %d bytes ending in %q", len(got), got[len(got)-8:])
 	}
@@ -156,12 +156,12 @@ func TestRequestsInFlightAreBounded(t *testing.T) {
 	var wg sync.WaitGroup
 	codes := make(chan int, maxSubmitting)
 	for range maxSubmitting {
-		wg.Go(func() { codes <- post(h, "/event_post/", `{"id":"`+guid+`"}`).Code })
+		wg.Go(func() { codes <- post(h, "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`).Code })
 	}
 	for range maxSubmitting {
 		<-begun
 	}
-	if w := post(h, "/event_post/", `{"id":"`+guid+`"}`); w.Code != 503 || w.Header().Get("Retry-After") == "" {
+	if w := post(h, "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`); w.Code != 503 || w.Header().Get("Retry-After") == "" {
 		t.Errorf("one too many: got %d", w.Code)
 	}
 	close(hold)
@@ -190,7 +190,7 @@ func TestAWaitOfHalfAMinuteIsNotCutOff(t *testing.T) {
 	srv.Config.ReadTimeout, srv.Config.WriteTimeout = 200*time.Millisecond, 200*time.Millisecond
 	srv.Start()
 	defer srv.Close()
-	resp, err := http.Post(srv.URL+"/event_post/?wait=30", "", strings.NewReader(`{"id":"`+guid+`"}`))
+	resp, err := http.Post(srv.URL+"/event_post/?wait=30", "", strings.NewReader(`{"detail":"Closed","id":"`+guid+`"}`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +213,7 @@ func TestWhoWaitsIsToldWhenTheNodeStops(t *testing.T) {
 	begun := make(chan struct{})
 	n.closes.submitted = func(context.Context) { close(begun) }
 	go func() {
-		resp, err := http.Post("http://"+ln.Addr().String()+"/event_post/?wait=30", "", strings.NewReader(`{"id":"`+guid+`"}`))
+		resp, err := http.Post("http://"+ln.Addr().String()+"/event_post/?wait=30", "", strings.NewReader(`{"detail":"Closed","id":"`+guid+`"}`))
 		if err != nil {
 			status <- err.Error()
 			return
@@ -292,10 +292,10 @@ func TestTenThousandGarbageBodies(t *testing.T) {
 		n.log.Reset()
 		codes[len(n.closes.took) > before]++
 	}
-	if codes[true] < 500 || codes[false] < 500 {
+	if codes[true] < 400 || codes[false] < 500 {
 		t.Errorf("%v: too few of one kind to show anything", codes)
 	}
-	w := post(h, "/event_post/", `{"id":"`+guid+`"}`)
+	w := post(h, "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`)
 	if w.Code != 200 {
 		t.Errorf("after all that a good one is answered %d %s", w.Code, w.Body)
 	}

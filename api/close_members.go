@@ -54,18 +54,6 @@ func firstValues(members map[string][]jsonMember) map[string]jsonMember {
 	return first
 }
 
-// unknownMembers returns every value of the unknown keys, sorted by key.
-func unknownMembers(members map[string][]jsonMember) []jsonMember {
-	var unknown []jsonMember
-	for name, values := range members {
-		if !isKnownKey(name) {
-			unknown = append(unknown, values...)
-		}
-	}
-	slices.SortStableFunc(unknown, func(a, b jsonMember) int { return strings.Compare(a.name, b.name) })
-	return unknown
-}
-
 // isKnownKey reports whether a lower-case key is expected in a close request: either this connector
 // uses it, or scripts that were written for Moogsoft's own connector send it.
 func isKnownKey(name string) bool {
@@ -76,8 +64,7 @@ func isKnownKey(name string) bool {
 const maxIgnoredKeys = 10
 
 // unknownKeys returns the first maxIgnoredKeys unknown keys, in their original case. A request with
-// a mistyped key is still carried out unless checkMeansClose rejects it, so the response lists
-// these keys.
+// a mistyped key is still carried out, so the response lists these keys.
 func unknownKeys(values map[string]jsonMember) []string {
 	var keys []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {

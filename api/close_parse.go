@@ -26,10 +26,9 @@ type parsedClose struct {
 	// connector's own events or to an event of SCOM, and neither has a state.
 	isSelfOrSCOMEvent bool
 	eventID           string // the id, if isSelfOrSCOMEvent
-	detail            string // the requested action; empty means "Closed"
+	detail            string // the requested action
 	request           CloseRequest
 	ignoredKeys       []string      // unknown keys, for the response and the audit log
-	unknownMembers    []jsonMember  // every value of the unknown keys, for checkMeansClose
 	wait              time.Duration // how long to wait for SCOM's result
 	leaderTimeout     time.Duration // how long to wait for a leader to commit the request
 }
@@ -68,7 +67,6 @@ func parseClose(r *http.Request) (parsedClose, error) {
 
 	values := firstValues(members)
 	parsed.ignoredKeys = unknownKeys(values)
-	parsed.unknownMembers = unknownMembers(members)
 	if err := parsed.setID(values["id"]); err != nil {
 		return parsed, err
 	}

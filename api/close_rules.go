@@ -1,7 +1,7 @@
 package api
 
 import (
-	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -17,21 +17,17 @@ const keepStateDetail = "Update"
 // that its "detail" stands for, and how long to wait for a leader.
 func applyCloseRules(parsed *parsedClose, rules CloseRules) error {
 	parsed.leaderTimeout = max(rules.LeaderTimeout, minSubmitTimeout)
-	if parsed.detail == "" {
-		if err := checkMeansClose(parsed.unknownMembers, rules.Actions); err != nil {
-			return err
-		}
-	}
-	parsed.unknownMembers = nil // free the memory before the request waits
-
-	detail := cmp.Or(parsed.detail, "Closed")
-	state, ok := lookupState(rules.Actions, detail)
+	state, ok := lookupState(rules.Actions, parsed.detail)
 	switch {
 	case ok:
 		parsed.request.State = state
-	case !strings.EqualFold(detail, keepStateDetail):
-		return malformed(`"detail" %q is not one of the CallbackActions in the settings: %s; or %s, to change fields only`,
-			human.Clip(detail, 40), strings.Join(slices.Sorted(maps.Keys(rules.Actions)), ", "), keepStateDetail)
+	case !strings.EqualFold(parsed.detail, keepStateDetail):
+		problem := fmt.Sprintf("%q is not", human.Clip(parsed.detail, 40))
+		if parsed.detail == "" {
+			problem = "is missing, and must be"
+		}
+		return malformed(`"detail" %s one of the CallbackActions in the settings: %s; or %s, to change fields only`,
+			problem, strings.Join(slices.Sorted(maps.Keys(rules.Actions)), ", "), keepStateDetail)
 	case len(parsed.request.Fields) == 0:
 		return malformed(`"detail" %s needs something to change: ticketId, owner, customField1 to customField10`,
 			keepStateDetail)

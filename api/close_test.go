@@ -132,22 +132,21 @@ func TestUnderstoodRequests(t *testing.T) {
 		name, body string
 		want       CloseRequest
 	}{
-		{"the id alone", `{"id":"` + guid + `"}`, CloseRequest{State: 255}},
-		{"braces and upper case", `{"id":" {` + upper + `} "}`, CloseRequest{State: 255}},
-		{"no dashes", `{"id":"` + strings.ReplaceAll(guid, "-", "") + `"}`, CloseRequest{State: 255}},
-		{"no detail", `{"id":"` + guid + `","detail":null}`, CloseRequest{State: 255}},
-		{"an empty detail", `{"id":"` + guid + `","detail":" "}`, CloseRequest{State: 255}},
+		{"id and detail alone", `{"detail":"Closed","id":"` + guid + `"}`, CloseRequest{State: 255}},
+		{"braces and upper case", `{"detail":"Closed","id":" {` + upper + `} "}`, CloseRequest{State: 255}},
+		{"no dashes", `{"detail":"Closed","id":"` + strings.ReplaceAll(guid, "-", "") + `"}`, CloseRequest{State: 255}},
 		{"another case", `{"id":"` + guid + `","detail":" closed"}`, CloseRequest{State: 255}},
 		{"another action", `{"id":"` + guid + `","detail":"Resolved"}`, CloseRequest{State: 254}},
-		{"a byte order mark", "\ufeff" + `{"id":"` + guid + `"}`, CloseRequest{State: 255}},
-		{"Latin-1 in the description", `{"id":"` + guid + `","description":"` + "Pl\xe4tte" + `"}`, CloseRequest{State: 255}},
-		{"unknown keys of any kind", `{"sig":[1,{"id":"x"}],"id":"` + guid + `","description":null,"externalId":7}`, CloseRequest{State: 255}},
-		{"the same id twice", `{"id":"` + guid + `","id":"` + guid + `"}`, CloseRequest{State: 255}},
-		{"fields and closing", `{"id":"` + guid + `","ticketId":"INC1"}`, CloseRequest{State: 255, Fields: ticket}},
-		{"a ticket that is a number", `{"id":"` + guid + `","TicketID":4711}`, CloseRequest{State: 255, Fields: map[string]string{"TicketId": "4711"}}},
-		{"all fields", `{"id":"` + guid + `","owner":" bob ","customField1":"a","customField10":"","comment":"by\nMoogsoft","customField11":"x"}`,
+		{"a byte order mark", "\ufeff" + `{"detail":"Closed","id":"` + guid + `"}`, CloseRequest{State: 255}},
+		{"Latin-1 in the description", `{"detail":"Closed","id":"` + guid + `","description":"` + "Pl\xe4tte" + `"}`, CloseRequest{State: 255}},
+		{"unknown keys of any kind", `{"detail":"Closed","sig":[1,{"id":"x"}],"id":"` + guid + `","description":null,"externalId":7}`, CloseRequest{State: 255}},
+		{"the same id twice", `{"detail":"Closed","id":"` + guid + `","id":"` + guid + `"}`, CloseRequest{State: 255}},
+		{"fields and closing", `{"detail":"Closed","id":"` + guid + `","ticketId":"INC1"}`, CloseRequest{State: 255, Fields: ticket}},
+		{"a ticket that is a number", `{"detail":"Closed","id":"` + guid + `","TicketID":4711}`,
+			CloseRequest{State: 255, Fields: map[string]string{"TicketId": "4711"}}},
+		{"all fields", `{"detail":"Closed","id":"` + guid + `","owner":" bob ","customField1":"a","customField10":"","comment":"by\nMoogsoft","customField11":"x"}`,
 			CloseRequest{State: 255, Comment: "by Moogsoft", Fields: map[string]string{"Owner": "bob", "CustomField1": "a", "CustomField10": ""}}},
-		{"fields that are not there", `{"id":"` + guid + `","owner":null,"ticketId":null,"comment":null}`, CloseRequest{State: 255}},
+		{"fields that are not there", `{"detail":"Closed","id":"` + guid + `","owner":null,"ticketId":null,"comment":null}`, CloseRequest{State: 255}},
 		{"fields only", `{"id":"` + guid + `","detail":"update","ticketId":"INC1"}`, CloseRequest{KeepState: true, Fields: ticket}},
 	} {
 		n := &node{}
@@ -163,7 +162,7 @@ func TestUnderstoodRequests(t *testing.T) {
 func TestKeysThatMeanNothingAreNamed(t *testing.T) {
 	for body, want := range map[string][]string{
 		`{"id":"` + guid + `","externalId":"MG","description":"d","detail":"Closed","ticketId":"INC1","comment":"c"}`: nil,
-		`{"id":"` + guid + `","ticketID2":"INC1","Note\u0007":1}`:                                                     {"Note", "ticketID2"},
+		`{"detail":"Closed","id":"` + guid + `","ticketID2":"INC1","Note\u0007":1}`:                                   {"Note", "ticketID2"},
 	} {
 		n := &node{}
 		w := post(n.handler(""), "/event_post/", body)
@@ -174,7 +173,7 @@ func TestKeysThatMeanNothingAreNamed(t *testing.T) {
 			t.Errorf("%s: the audit says %s", body, n.log.String())
 		}
 	}
-	many := `{"id":"` + guid + `"`
+	many := `{"detail":"Closed","id":"` + guid + `"`
 	for i := range 1000 {
 		many += fmt.Sprintf(`,"key%d":1`, i)
 	}
@@ -206,6 +205,16 @@ func TestMalformedRequestsAreRefusedWithWhatIsWrong(t *testing.T) {
 		{"id of zeros", "", `{"id":"00000000-0000-0000-0000-000000000000"}`, 400, "GUID"},
 		{"two ids", "", `{"id":"` + guid + `","ID":"5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a02"}`, 400, `"id" is given twice`},
 		{"two tickets", "", `{"id":"` + guid + `","ticketId":"1","ticketId":"2"}`, 400, "twice"},
+		{"no detail", "", `{"id":"` + guid + `"}`, 400, `"detail" is missing`},
+		{"detail null", "", `{"id":"` + guid + `","detail":null}`, 400, `"detail" is missing`},
+		{"detail empty", "", `{"id":"` + guid + `","detail":" "}`, 400, `"detail" is missing`},
+		{"detail mistyped", "", `{"id":"` + guid + `","details":"Closed"}`, 400, `"detail" is missing`},
+		{"detail nested", "", `{"id":"` + guid + `","data":{"detail":"Acknowledged"}}`, 400, `"detail" is missing`},
+		{"only a ticket", "", `{"id":"` + guid + `","ticketId":"INC1"}`, 400, "Acknowledged, Closed, Resolved; or Update"},
+		{"only an owner", "", `{"id":"` + guid + `","owner":"bob"}`, 400, `"detail" is missing`},
+		{"only a comment", "", `{"id":"` + guid + `","comment":"on it"}`, 400, `"detail" is missing`},
+		{"a state under another key", "", `{"id":"` + guid + `","type":"Acknowledged"}`, 400, `"detail" is missing`},
+		{"a state as a key", "", `{"id":"` + guid + `","acknowledged":true}`, 400, `"detail" is missing`},
 		{"an unknown detail", "", `{"id":"` + guid + `","detail":"Shut"}`, 400,
 			`"Shut" is not one of the CallbackActions in the settings: Acknowledged, Closed, Resolved; or Update`},
 		{"a detail that is a number", "", `{"id":"` + guid + `","detail":255}`, 400, `"detail" must be a string`},
@@ -229,7 +238,7 @@ func TestMalformedRequestsAreRefusedWithWhatIsWrong(t *testing.T) {
 	}
 	w := post(n.handler(""), "/event_post/", "", func(r *http.Request) {
 		r.Header.Set("Idempotency-Key", strings.Repeat("k", 129))
-		r.Body = io.NopCloser(strings.NewReader(`{"id":"` + guid + `"}`))
+		r.Body = io.NopCloser(strings.NewReader(`{"detail":"Closed","id":"` + guid + `"}`))
 	})
 	if a := answered(t, w); w.Code != 400 || !strings.Contains(a.Error, "Idempotency-Key") || a.ID != guid {
 		t.Errorf("a long key: got %d %s", w.Code, w.Body)
@@ -268,7 +277,7 @@ func TestAFaultOfTheClusterTellsWhenToComeAgain(t *testing.T) {
 	} {
 		n := &node{}
 		n.closes.err = c.err
-		w := post(n.handler(""), "/event_post/", `{"id":"`+guid+`"}`)
+		w := post(n.handler(""), "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`)
 		a := answered(t, w)
 		if w.Code != c.code || w.Header().Get("Retry-After") != c.retry || !strings.Contains(a.Error, c.says) || a.ID != guid || a.Status != "" {
 			t.Errorf("%s: got %d, Retry-After %q, %s; want %d, %q, %q", c.name, w.Code, w.Header().Get("Retry-After"), w.Body, c.code, c.retry, c.says)
@@ -284,7 +293,7 @@ func TestItWaitsForALeaderAsLongAsTheSettingsSay(t *testing.T) {
 		n := &node{closes: fakeCloses{err: ErrNoLeader}}
 		n.closes.submitted = func(ctx context.Context) { <-ctx.Done() }
 		begun := time.Now()
-		w := post(n.handler(""), "/event_post/?wait=30s", `{"id":"`+guid+`"}`)
+		w := post(n.handler(""), "/event_post/?wait=30s", `{"detail":"Closed","id":"`+guid+`"}`)
 		if took := time.Since(begun); w.Code != 503 || took != 5*time.Second {
 			t.Errorf("got %d after %v, want 503 after 5s", w.Code, took)
 		}
@@ -298,7 +307,7 @@ func TestItWaitsForTheSettings(t *testing.T) {
 			n := &node{}
 			n.closes.rulesAt = time.Now().Add(after)
 			begun := time.Now()
-			w := post(n.handler(""), "/event_post/", `{"id":"`+guid+`"}`)
+			w := post(n.handler(""), "/event_post/", `{"detail":"Closed","id":"`+guid+`"}`)
 			took := time.Since(begun)
 			if after > settingsTimeout {
 				if a := answered(t, w); w.Code != 503 || took != settingsTimeout || w.Header().Get("Retry-After") != "5" ||
@@ -323,10 +332,10 @@ func TestVerdictsOfSCOM(t *testing.T) {
 		code                int
 		status              string
 	}{
-		{"closed", `{"id":"` + guid + `"}`, "closed", 200, "closed"},
-		{"closed before", `{"id":"` + guid + `"}`, "already_closed", 200, "already_closed"},
-		{"unknown", `{"id":"` + guid + `"}`, "already_closed", 200, "already_closed"},
-		{"refused", `{"id":"` + guid + `"}`, "refused", 409, "refused"},
+		{"closed", `{"detail":"Closed","id":"` + guid + `"}`, "closed", 200, "closed"},
+		{"closed before", `{"detail":"Closed","id":"` + guid + `"}`, "already_closed", 200, "already_closed"},
+		{"unknown", `{"detail":"Closed","id":"` + guid + `"}`, "already_closed", 200, "already_closed"},
+		{"refused", `{"detail":"Closed","id":"` + guid + `"}`, "refused", 409, "refused"},
 		{"another state", `{"id":"` + guid + `","detail":"Acknowledged"}`, "closed", 200, "done"},
 		{"fields, so before", `{"id":"` + guid + `","detail":"Update","owner":"bob"}`, "already_closed", 200, "already_done"},
 	} {
@@ -373,7 +382,7 @@ func TestSlashesAndTypesDoNotMatter(t *testing.T) {
 	defer srv.Close()
 	for _, path := range []string{"/event_post/", "/event_post", "//event_post//", "//event_post", "/event_post//", "/event_post/?wait=0s"} {
 		for _, media := range []string{"", "text/plain", "application/x-www-form-urlencoded", "nonsense"} {
-			req, err := http.NewRequest(http.MethodPost, srv.URL+path, strings.NewReader(`{"id":"`+guid+`"}`))
+			req, err := http.NewRequest(http.MethodPost, srv.URL+path, strings.NewReader(`{"detail":"Closed","id":"`+guid+`"}`))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -95,7 +95,7 @@ var (
 	errNoCallbackToken = newStatusError(http.StatusUnauthorized, "a token is needed to close alerts",
 		"send the content of the file that Auth.CallbackTokenFile names: as Authorization: Bearer, or as the password of Basic with any name")
 	errMalformed = newStatusError(http.StatusBadRequest, "the request cannot be understood",
-		`fix the problem named above; only "id" is needed, as in {"id":"5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"}`)
+		`fix the problem named above; a close is {"id":"5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01","detail":"Closed"}`)
 	errTooManyInvalid = newStatusError(http.StatusTooManyRequests,
 		"too many requests from this address cannot be understood",
 		"the earlier responses say what is wrong; valid requests are still accepted")

@@ -102,7 +102,7 @@ func TestHAProxyFollowsTheLeader(t *testing.T) {
 	}
 	closes := func(when string) {
 		t.Helper()
-		resp, err := client.Post(url+"//event_post", "", strings.NewReader(`{"id": "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"}`))
+		resp, err := client.Post(url+"//event_post", "", strings.NewReader(`{"detail": "Closed", "id": "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"}`))
 		if err != nil {
 			t.Errorf("close request %s: %v", when, err)
 			return

@@ -56,7 +56,8 @@ func TestANodeAsksSCOMThroughItsSDK(t *testing.T) {
 	ids := p.Group.RaiseAll(make([]scomtest.Alert, 3000))
 	rig.Await(t, "the program is killed in the middle of an answer", time.Minute, func() bool { return service.RequestCount("stop") > 0 })
 	p.AwaitAllDelivered(time.Minute)
-	if code, body := postTo(node, "/event_post/?wait=30s", `{"id": "`+ids[0]+`"}`); code != http.StatusOK || !strings.Contains(body, `"closed"`) {
+	if code, body := postTo(node, "/event_post/?wait=30s", `{"detail": "Closed", "id": "`+ids[0]+`"}`); code != http.StatusOK ||
+		!strings.Contains(body, `"closed"`) {
 		t.Errorf("the close request: %d %s", code, body)
 	}
 	if a, _ := p.Group.Get(ids[0]); a.ResolutionState != 255 {
@@ -99,9 +100,9 @@ func TestASlowSCOMBehindAGateway(t *testing.T) {
 	closed := func(id string) func() bool {
 		return func() bool { a, _ := p.Group.Get(id); return a.ResolutionState == 255 }
 	}
-	postTo(node, "/event_post/", `{"id": "`+monitor+`"}`)
+	postTo(node, "/event_post/", `{"detail": "Closed", "id": "`+monitor+`"}`)
 	rig.Await(t, "the agent has the reset", time.Minute, func() bool { return service.RequestCount("task") == 1 })
-	postTo(node, "/event_post/", `{"id": "`+rule+`"}`)
+	postTo(node, "/event_post/", `{"detail": "Closed", "id": "`+rule+`"}`)
 	rig.Await(t, "another alert is closed meanwhile", time.Minute, closed(rule))
 	service.SetFaults(sdktest.Faults{})
 	rig.Await(t, "the monitor's alert is closed", 2*time.Minute, closed(monitor))

@@ -54,7 +54,7 @@ func TestAMonitorOfSCOM2016IsResetBeforeItsAlertIsClosed(t *testing.T) {
 			p.AwaitAllDelivered(2 * time.Minute)
 
 			for id, fails := range map[string]bool{reset: false, unreset: true} {
-				code, body := postTo(node, "/event_post/?wait=30s", `{"id": "`+id+`"}`)
+				code, body := postTo(node, "/event_post/?wait=30s", `{"detail": "Closed", "id": "`+id+`"}`)
 				if code != http.StatusOK || !strings.Contains(body, `"closed"`) || strings.Contains(body, "the agent does not answer") != fails {
 					t.Errorf("the reset fails: %v; the close request: %d %s", fails, code, body)
 				}

@@ -241,7 +241,7 @@ func (s *oddSite) awaitStatus(node *rig.Process, what string, cond func(v1.Statu
 }
 
 func (s *oddSite) requestClose(node *rig.Process, id string) {
-	req, err := http.NewRequest(http.MethodPost, node.URL+"/event_post/", strings.NewReader(`{"id": "`+id+`"}`))
+	req, err := http.NewRequest(http.MethodPost, node.URL+"/event_post/", strings.NewReader(`{"detail": "Closed", "id": "`+id+`"}`))
 	if err != nil {
 		s.T.Fatal(err)
 	}

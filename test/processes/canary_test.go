@@ -316,7 +316,8 @@ func (a *aviary) doWrong(t *testing.T) {
 			a.ask("POST", to, `{}`, "Authorization", wrong)
 		}
 	}
-	a.ask("POST", "/event_post/", `{"id": "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"}`, "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("moobot:"+canaries["CallbackTokenFile"])))
+	a.ask("POST", "/event_post/", `{"detail": "Closed", "id": "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"}`,
+		"Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("moobot:"+canaries["CallbackTokenFile"])))
 	a.ask("POST", "/maintenance?token="+canaries["OperatorTokenFile"], "token=canaryMisplaced&action=enter", "Content-Type", "application/x-www-form-urlencoded")
 	a.ask("PUT", "/api/v1/nothing?token="+canaries["OperatorTokenFile"], "", operator...)
 

@@ -26,7 +26,7 @@ func aCloseWhileTheEtcdIsAwayIsAnswered(t *testing.T, v etcdrig.Version) {
 	check := func(what string, node *rig.Process, says string) {
 		t.Helper()
 		begun := time.Now()
-		resp, err := http.Post(node.URL+"/event_post/", "application/json", strings.NewReader(`{"id":"d3144ac9-4316-45ce-94b9-f50936219e24"}`))
+		resp, err := http.Post(node.URL+"/event_post/", "application/json", strings.NewReader(`{"detail":"Closed","id":"d3144ac9-4316-45ce-94b9-f50936219e24"}`))
 		took := time.Since(begun)
 		if err != nil {
 			t.Errorf("%s: %v", what, err)

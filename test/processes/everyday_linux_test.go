@@ -88,7 +88,7 @@ func closeWithAnOldToken(p *rig.Testbed) {
 	p.AwaitDeliveriesBy(p.Procs[0])
 	post := func(to *rig.Process, token string, want int) {
 		url := strings.Replace(to.URL, "//", "//moobot:"+token+"@", 1) + "/event_post/"
-		res, err := http.Post(url, "application/json", strings.NewReader(`{"id": "`+id+`"}`))
+		res, err := http.Post(url, "application/json", strings.NewReader(`{"detail": "Closed", "id": "`+id+`"}`))
 		if err != nil || res.StatusCode != want {
 			p.T.Fatalf("got %v, %v, want %d", res, err, want)
 		}

@@ -232,7 +232,7 @@ func (s *emptySite) closeAsTheMoobot(path string, through *rig.Process, id strin
 	}
 	token := regexp.MustCompile(`var TOKEN = "(.*)";`).FindStringSubmatch(moobot)[1]
 	for token, accepted := range map[string]bool{"": false, token: true} {
-		req, _ := http.NewRequest(http.MethodPost, through.URL+"/event_post/", strings.NewReader(`{"id": "`+id+`"}`))
+		req, _ := http.NewRequest(http.MethodPost, through.URL+"/event_post/", strings.NewReader(`{"detail": "Closed", "id": "`+id+`"}`))
 		req.Header.Set("Content-Type", "application/json")
 		req.Header.Set("Authorization", "Bearer "+token)
 		resp, err := http.DefaultClient.Do(req)

@@ -48,7 +48,7 @@ func closesBy(p *rig.Testbed, pr *rig.Process) {
 	rig.Await(p.T, "it is delivered", 30*time.Second, func() bool { _, known := p.Receiver.Latest(strings.ToLower(id)); return known })
 	asked := time.Now()
 	rig.Await(p.T, pr.ID+" accepts a close", 30*time.Second, func() bool {
-		code, _ := pr.Post("/event_post/", map[string]string{"id": id})
+		code, _ := pr.Post("/event_post/", map[string]string{"id": id, "detail": "Closed"})
 		return code == http.StatusOK
 	})
 	rig.CheckDuration(p.T, "until "+pr.ID+" has accepted a close", time.Since(asked), 3*time.Second)
@@ -168,7 +168,7 @@ func isCutOff(pr *rig.Process, detail string) {
 	if _, metrics, _ := pr.Get("/metrics"); !strings.Contains(metrics, `scomconnector_verdict{level="degraded"} 1`) {
 		t.Error("the metric of ScomconnectorDegraded is not set")
 	}
-	code, answer := pr.Post("/event_post/", map[string]string{"id": "d3144ac9-4316-45ce-94b9-f50936219e24"})
+	code, answer := pr.Post("/event_post/", map[string]string{"id": "d3144ac9-4316-45ce-94b9-f50936219e24", "detail": "Closed"})
 	t.Logf("a close: %d %s", code, answer)
 	if code != http.StatusServiceUnavailable || !strings.Contains(answer, detail) {
 		t.Errorf("a close: got %d %s, want 503 and %q", code, answer, detail)

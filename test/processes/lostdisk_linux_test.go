@@ -123,7 +123,7 @@ func (s *securedSite) useToken() {
 
 // postClose returns the HTTP status; 0: there was no response.
 func (s *securedSite) postClose(node *rig.Process, token, id string) int {
-	req, _ := http.NewRequest(http.MethodPost, node.URL+"/event_post/", strings.NewReader(`{"id": "`+id+`"}`))
+	req, _ := http.NewRequest(http.MethodPost, node.URL+"/event_post/", strings.NewReader(`{"detail": "Closed", "id": "`+id+`"}`))
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+token)
 	resp, err := (&http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.trusted}, DisableKeepAlives: true}).RoundTrip(req)

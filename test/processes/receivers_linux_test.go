@@ -124,7 +124,7 @@ func (s *pagedSite) closeAll() {
 	s.T.Helper()
 	for i, id := range s.open {
 		rig.Await(s.T, "the close request is accepted", time.Minute, func() bool { // the Primary may be failing back
-			code, _ := s.Procs[i%len(s.Procs)].Post("/event_post/", map[string]string{"id": id})
+			code, _ := s.Procs[i%len(s.Procs)].Post("/event_post/", map[string]string{"id": id, "detail": "Closed"})
 			return code == http.StatusOK
 		})
 	}

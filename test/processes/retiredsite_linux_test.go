@@ -57,7 +57,7 @@ func (g *growing) keepClosing(urls ...string) (finish func()) {
 		sender := http.Client{Timeout: 10 * time.Second}
 		id := g.Group.Raise(rig.NewAlert("closed at the destination"))
 		for i := 0; retry.Sleep(ctx, 100*time.Millisecond); i++ {
-			resp, err := sender.Post(urls[i%len(urls)]+"/event_post/", "application/json", strings.NewReader(`{"id": "`+id+`"}`))
+			resp, err := sender.Post(urls[i%len(urls)]+"/event_post/", "application/json", strings.NewReader(`{"detail": "Closed", "id": "`+id+`"}`))
 			if err != nil {
 				continue
 			}

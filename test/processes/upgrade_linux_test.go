@@ -177,7 +177,7 @@ func closesWait(p *rig.Testbed, n int) (ids []string) {
 	})
 	p.Console.SetFaults(scomtest.Faults{Path: "data/alertresolutionstates", Status: http.StatusServiceUnavailable})
 	for i, id := range ids {
-		if code, answer := p.Procs[i%len(p.Procs)].Post("/event_post/", map[string]string{"id": id}); code != http.StatusOK {
+		if code, answer := p.Procs[i%len(p.Procs)].Post("/event_post/", map[string]string{"id": id, "detail": "Closed"}); code != http.StatusOK {
 			p.T.Errorf("close %s: %d %s", id, code, answer)
 		}
 	}

@@ -90,7 +90,7 @@ func TestProcessesDeliverAndCloseWithALAMAndTwoWebhooks(t *testing.T) {
 	})
 	p.Procs[0].Kill()
 	rig.Await(t, "the Secondary accepts a close request", time.Minute, func() bool {
-		resp, err := http.Post(p.Procs[1].URL+"/event_post/", "application/json", strings.NewReader(`{"id": "`+requested+`"}`))
+		resp, err := http.Post(p.Procs[1].URL+"/event_post/", "application/json", strings.NewReader(`{"detail": "Closed", "id": "`+requested+`"}`))
 		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 	})
 	filtered.asleep.Store(false)

@@ -152,7 +152,7 @@ func TestCloseThroughAnyNode(t *testing.T) {
 			{"witness", "/event_post", strings.ToUpper(ids[2])},
 			{"primary", "/event_post/", "{" + ids[3] + "}"}, // in maintenance
 		} {
-			body := fmt.Sprintf(`{"id": %q}`, c.id)
+			body := fmt.Sprintf(`{"detail": "Closed", "id": %q}`, c.id)
 			p := w.post(c.node, c.path+"?wait=5s", body)
 			if p.code != http.StatusOK || p.Status != "closed" || p.ID != ids[i] {
 				t.Errorf("POST %s of %s at %s: %v for %q; want 200 closed for %s", c.path, c.id, c.node, p, p.ID, ids[i])
@@ -165,7 +165,7 @@ func TestCloseThroughAnyNode(t *testing.T) {
 		}
 		// SCOM never had it, which cannot be told from one that it has groomed, nor at once from one that it does not show for a while.
 		const stranger = "7f8a0000-0000-4000-8000-00000000beef"
-		if p := w.post("witness", "/event_post/?wait=5s", `{"id": "`+stranger+`"}`); p.code != http.StatusOK || p.Status != "queued" {
+		if p := w.post("witness", "/event_post/?wait=5s", `{"detail": "Closed", "id": "`+stranger+`"}`); p.code != http.StatusOK || p.Status != "queued" {
 			t.Errorf("an alert that SCOM never had: %v; want 200 queued", p)
 		}
 		own := w.post("witness", "/event_post/", `{"id": "scomconnector::test::heartbeat"}`)
@@ -235,7 +235,7 @@ func TestChangeByAPersonAfterOurCloseIsSent(t *testing.T) {
 		w.await("a poll has just been", 5*time.Second, func() bool { return time.Since(w.status("primary").Pipelines[0].LastPoll) < 200*time.Millisecond })
 		w.group.Update(ids[4], person, func(a *scomtest.Alert) { a.Owner = person }) // no poll shows this by itself
 		for _, id := range []string{ids[4], ids[0], ids[1], ids[2], ids[3]} {
-			if p := w.post("witness", "/event_post/?wait=5s", fmt.Sprintf(`{"id": %q}`, id)); p.Status != "closed" {
+			if p := w.post("witness", "/event_post/?wait=5s", fmt.Sprintf(`{"detail": "Closed", "id": %q}`, id)); p.Status != "closed" {
 				t.Fatalf("%s: %v", id, p)
 			}
 		}
@@ -319,7 +319,7 @@ func TestUnhealthyMonitorIsReported(t *testing.T) {
 		w.formed()
 		id := w.group.Raise(scomtest.Alert{Name: "Disk", Severity: scomtest.Error, PrincipalName: "srv.contoso.com", IsMonitorAlert: true, Unhealthy: true})
 		w.awaitDelivered(15 * time.Second)
-		p := w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"id": %q}`, id))
+		p := w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"detail": "Closed", "id": %q}`, id))
 		if p.code != http.StatusConflict || p.Success || p.Status != "refused" || !strings.Contains(p.Reason, "still unhealthy") || p.Hint == "" {
 			t.Errorf("got %v, want 409 refused with SCOM's words and what to do", p)
 		}
@@ -361,7 +361,7 @@ func TestUnhealthyMonitorIsReset(t *testing.T) {
 		w.formed()
 		id := w.group.Raise(scomtest.Alert{Name: "Disk", Severity: scomtest.Error, PrincipalName: "srv.contoso.com", IsMonitorAlert: true, Unhealthy: true})
 		w.awaitDelivered(15 * time.Second)
-		p := w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"id": %q}`, id))
+		p := w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"detail": "Closed", "id": %q}`, id))
 		if a, _ := w.group.Get(id); p.Status != "closed" || a.ResolutionState != scomtest.Closed || a.Unhealthy {
 			t.Errorf("%v, and the alert is in state %d, unhealthy %v; want closed and healthy", p, a.ResolutionState, a.Unhealthy)
 		}
@@ -380,7 +380,7 @@ func TestClosesThatAreNotAccepted(t *testing.T) {
 		w.formed()
 		ids := w.raise(12)
 		w.awaitDelivered(15 * time.Second)
-		body := func(id string) string { return fmt.Sprintf(`{"id": %q}`, id) }
+		body := func(id string) string { return fmt.Sprintf(`{"detail": "Closed", "id": %q}`, id) }
 		with := []string{"Authorization", "Bearer let-me-close"}
 		for _, header := range [][]string{nil, {"Authorization", "Bearer let-me-in"}} {
 			if p := w.post("witness", "/event_post/", body(ids[0]), header...); p.code != http.StatusUnauthorized || p.Success {

@@ -88,7 +88,7 @@ func TestAConsoleOfAnotherGroupIsRecognisedByItsAlerts(t *testing.T) {
 					w.confirm() // which is no reason to use a console that is known to be foreign
 				}
 				cursor := w.status("primary").Pipelines[0].Cursor
-				if p := w.post("primary", "/event_post/", `{"id": "`+ours[0]+`"}`); !p.accepted() {
+				if p := w.post("primary", "/event_post/", `{"detail": "Closed", "id": "`+ours[0]+`"}`); !p.accepted() {
 					t.Fatal(p)
 				}
 				w.pass(25 * time.Minute)

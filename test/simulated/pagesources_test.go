@@ -105,7 +105,7 @@ var sources = map[string]source{
 	"a close that SCOM refuses for good": {func(w *world) {
 		id := w.group.Raise(scomtest.Alert{Name: "Disk", Severity: scomtest.Error, PrincipalName: "srv.contoso.com", IsMonitorAlert: true, Unhealthy: true})
 		w.awaitDelivered(time.Minute)
-		w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"id": %q}`, id))
+		w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"detail": "Closed", "id": %q}`, id))
 	}, "Degraded", []string{
 		explanation(alert.CauseClosesRejected, wording.Facts{Count: 1}),
 		"Parked: rejected by SCOM", "still unhealthy", "Retry…", "Parked 1",
@@ -116,7 +116,7 @@ var sources = map[string]source{
 		for _, c := range w.consoles {
 			c.SetFaults(scomtest.Faults{Status: 500, Path: "data/alertResolutionStates"})
 		}
-		w.post("secondary", "/event_post/", fmt.Sprintf(`{"id": %q}`, ids[0]))
+		w.post("secondary", "/event_post/", fmt.Sprintf(`{"detail": "Closed", "id": %q}`, ids[0]))
 	}, "Degraded", []string{
 		explanation(alert.CauseClosesWait, wording.Facts{Count: 1, Detail: anyText}), "Blocked:", "Pending closes 1", "by secondary",
 	}, func(w *world) {

@@ -16,7 +16,7 @@ func TestAParkedCloseEndsWhenSCOMClosesTheAlert(t *testing.T) {
 		w.formed()
 		id := w.group.Raise(scomtest.Alert{Name: "Disk", Severity: scomtest.Error, PrincipalName: "srv.contoso.com", IsMonitorAlert: true, Unhealthy: true})
 		w.awaitDelivered(time.Minute)
-		w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"id": %q}`, id))
+		w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"detail": "Closed", "id": %q}`, id))
 		if w.pass(3 * time.Minute); w.status("primary").Refused.Count != 1 {
 			t.Fatal("the request is not parked while the alert is open")
 		}

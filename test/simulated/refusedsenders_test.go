@@ -36,7 +36,7 @@ func TestAWrongTokenShowsOnEveryNodeUntilARequestIsAccepted(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, withCallbackToken(t, 3), func(w *world) {
 		w.formed()
-		body := fmt.Sprintf(`{"id": %q, "description": %q}`, w.raise(1)[0], strings.Repeat("long ", 2000))
+		body := fmt.Sprintf(`{"detail": "Closed", "id": %q, "description": %q}`, w.raise(1)[0], strings.Repeat("long ", 2000))
 		w.awaitDelivered(time.Minute)
 		w.pass(time.Second)
 		w.postWith("old", "witness", body, http.StatusUnauthorized)
@@ -62,7 +62,8 @@ func TestOnlyARefusalForAnOpenAlertDegradesTheStatus(t *testing.T) {
 		ids := w.raise(2)
 		w.awaitDelivered(time.Minute)
 		w.pass(time.Second)
-		closed, open, unknown := `{"id": "`+ids[0]+`"}`, `{"id": "`+ids[1]+`"}`, `{"id": "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01", "onlyIfSent": true}`
+		closed, open := `{"detail": "Closed", "id": "`+ids[0]+`"}`, `{"detail": "Closed", "id": "`+ids[1]+`"}`
+		unknown := `{"detail": "Closed", "id": "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01", "onlyIfSent": true}`
 
 		w.postWith("", "primary", closed, http.StatusUnauthorized)
 		if v := w.status("primary").Verdict; v.Level != v1.OK {
@@ -102,9 +103,9 @@ func TestARefusedCloseShowsUntilItsOwnAlertIsDealtWith(t *testing.T) {
 		ids := w.raise(3)
 		w.awaitDelivered(time.Minute)
 		w.pass(time.Second)
-		w.postWith("old", "primary", `{"id": "`+ids[0]+`"}`, http.StatusUnauthorized)
+		w.postWith("old", "primary", `{"detail": "Closed", "id": "`+ids[0]+`"}`, http.StatusUnauthorized)
 		w.postWith(rightToken, "witness", `{"id": "`+ids[1]+`", "detail": "Close"}`, http.StatusBadRequest)
-		w.postWith(rightToken, "primary", `{"id": "`+ids[2]+`"}`, http.StatusOK)
+		w.postWith(rightToken, "primary", `{"detail": "Closed", "id": "`+ids[2]+`"}`, http.StatusOK)
 		w.pass(15 * time.Second)
 		w.stop("witness")
 		w.start("witness")
@@ -146,7 +147,7 @@ func TestARefusedCloseOutlastsTheRestartOfAllNodes(t *testing.T) {
 			id := w.raise(1)[0]
 			w.awaitDelivered(time.Minute)
 			w.pass(time.Second)
-			w.postWith("old", w.members[nodes-1], `{"id": "`+id+`"}`, http.StatusUnauthorized)
+			w.postWith("old", w.members[nodes-1], `{"detail": "Closed", "id": "`+id+`"}`, http.StatusUnauthorized)
 			for range 2 {
 				restartAll(w.members)
 				w.wantFinding("after a restart", alert.CauseClosesLost)

@@ -131,7 +131,7 @@ func TestACloseAcceptedElsewhereDoesNotHideANodeWithAnotherToken(t *testing.T) {
 		ids := w.raise(2)
 		w.awaitDelivered(time.Minute)
 		w.pass(time.Second)
-		lost, other := fmt.Sprintf(`{"id": %q}`, ids[0]), fmt.Sprintf(`{"id": %q}`, ids[1])
+		lost, other := fmt.Sprintf(`{"detail": "Closed", "id": %q}`, ids[0]), fmt.Sprintf(`{"detail": "Closed", "id": %q}`, ids[1])
 		for _, repair := range []func(){
 			func() {
 				w.writeTokens("first", "witness")

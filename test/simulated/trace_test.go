@@ -315,7 +315,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				a.IsMonitorAlert, a.Unhealthy = true, true
 				id := w.group.Raise(a)
 				w.awaitDelivered(time.Minute)
-				if p := w.post("primary", "/event_post/?wait=10s", `{"id": "`+id+`"}`); p.code != 409 {
+				if p := w.post("primary", "/event_post/?wait=10s", `{"detail": "Closed", "id": "`+id+`"}`); p.code != 409 {
 					w.t.Fatalf("the close request: %+v", p)
 				}
 				return "sql07", id

@@ -22,7 +22,8 @@ func TestTheManualsRequestClosesAnAlertByItsSignature(t *testing.T) {
 		earlier := w.raise(1)[0]
 		w.awaitDelivered(time.Minute)
 
-		if p := w.post("primary", "/event_post/", `{"id": "FABRIKAM::11111111-2222-3333-4444-555555555555"}`); p.code != http.StatusNotFound || p.Success {
+		if p := w.post("primary", "/event_post/", `{"detail": "Closed", "id": "FABRIKAM::11111111-2222-3333-4444-555555555555"}`); p.code != http.StatusNotFound ||
+			p.Success {
 			t.Errorf("a signature of another management group: %v, want 404", p)
 		}
 		if p := w.post("primary", "/event_post/", `{"id": "CONTOSO-MG::event::System::Disk::7::db1"}`); !p.accepted() || p.Request != "" {
@@ -36,7 +37,7 @@ func TestTheManualsRequestClosesAnAlertByItsSignature(t *testing.T) {
 
 		w.change("primary", `"ConnectorName"`, `"ManagementGroup": "Renamed", "ConnectorName"`)
 		w.pass(10 * time.Second)
-		p = w.post("primary", "/event_post/", `{"id": "CONTOSO-MG::`+earlier+`"}`)
+		p = w.post("primary", "/event_post/", `{"detail": "Closed", "id": "CONTOSO-MG::`+earlier+`"}`)
 		w.awaitSettled(time.Minute)
 		w.checkOnce(earlier, p)
 	})
