@@ -11,7 +11,7 @@ import (
 // newEventRig is a pipeline of events with a day's backlog.
 func newEventRig(t *testing.T, backlog int, change func(*Config)) *rig {
 	r := newRig(t, func(c *Config) {
-		c.Stream, c.ReconcileInterval = StreamEvents, 0
+		c.Stream = StreamEvents
 		if change != nil {
 			change(c)
 		}

@@ -40,8 +40,7 @@ func (r *reader) baselineEntry(key alert.ID) (alert.Version, bool) {
 }
 
 // updateBaseline stores the alert's baseline if that has changed, or is due for renewal. A baseline
-// expires if SCOM does not return its alert for 30 days (parkedRowTTL). That can happen if the
-// periodic reconcile is disabled.
+// expires if SCOM does not return its alert for 30 days (parkedRowTTL).
 func (r *reader) updateBaseline(ctx context.Context, a *alert.Alert, known decide.Known) {
 	next := r.pipeline.policy.NextBaseline(a, known, &r.query.times)
 	if next.Kind == decide.NoBaseline {

@@ -16,9 +16,6 @@ import (
 )
 
 const (
-	// A pipeline's first pass (see reconciler) begins at a random time between these delays,
-	// because SCOM's web consoles are busy right after a failover.
-	minFirstPassDelay, maxFirstPassDelay = 30 * time.Second, 90 * time.Second
 	// maxAbsentPerPass is how many alerts SCOM may fail to return by ID before a pass stops
 	// querying. That many are absent only if something is wrong. The next pass queries the rest.
 	maxAbsentPerPass = 1000
@@ -41,21 +38,20 @@ type reconciler struct {
 	log      hclog.Logger
 	vanished *vanishedTracker // sent alerts that passes do not find in SCOM
 
-	pass           *reconcilePass  // the running pass, or nil
-	nextQueryAt    time.Time       // earliest time of the next query
-	polled         bool            // a poll has succeeded since the pass's last query
-	lastCompleteAt time.Time       // when a pass last compared everything, or the pipeline started
-	overdue        bool            // passes keep failing, so the destination may be missing changes
-	overdueLogged  bool            // this pipeline has logged why passes are overdue
-	failedQueries  int             // consecutive failed queries
-	skippedQueries int             // queries skipped since the last successful one
-	parts          []window.Part   // time ranges of the open alerts; several if one response cannot hold all
-	idsPerQuery    retry.QuerySize // how many alerts a query by ID requests
-	handledMerge   time.Time       // time of the last merge of two nodes' states that was handled
-	handledMutes   muteStamp       // state of the mutes when they last triggered a pass
-	lastPassAt     time.Time       // when the last pass began
-	// passWanted is set if a pass must complete even if the settings disable reconciles.
-	passWanted bool
+	pass             *reconcilePass  // the running pass, or nil
+	nextQueryAt      time.Time       // earliest time of the next query
+	polled           bool            // a poll has succeeded since the pass's last query
+	lastCompleteAt   time.Time       // when a pass last compared everything, or the pipeline started
+	overdue          bool            // passes keep failing, so the destination may be missing changes
+	overdueLogged    bool            // this pipeline has logged why passes are overdue
+	failedQueries    int             // consecutive failed queries
+	skippedQueries   int             // queries skipped since the last successful one
+	parts            []window.Part   // time ranges of the open alerts; several if one response cannot hold all
+	idsPerQuery      retry.QuerySize // how many alerts a query by ID requests
+	handledMerge     time.Time       // time of the last merge of two nodes' states that was handled
+	handledMutes     muteStamp       // state of the mutes when they last triggered a pass
+	lastPassAt       time.Time       // when the last pass began
+	hasCompletedPass bool            // a pass of this pipeline has compared everything
 	// passRequired is set if the destination may be missing changes that only a pass finds. Until a
 	// pass completes, polls do not prove that the destination is current.
 	passRequired bool
@@ -96,7 +92,7 @@ func newReconciler(
 		vanished:       newVanishedTracker(p, log, versions),
 		parts:          []window.Part{{}},
 		idsPerQuery:    retry.NewQuerySize(alert.MaxQueryIDs),
-		nextQueryAt:    now.Add(minFirstPassDelay + time.Duration(p.rand()*float64(maxFirstPassDelay-minFirstPassDelay))),
+		nextQueryAt:    now.Add(cfg.ReconcileDelay + time.Duration(2*p.rand()*float64(cfg.ReconcileDelay))),
 		lastCompleteAt: now,
 		lastPassAt:     now,
 	}
@@ -109,14 +105,12 @@ func newReconciler(
 		c.handledMerge = merged
 	}
 
-	// Decide whether a first pass is needed, and how soon. It counts the skipped alerts, and finds
+	// Decide whether the first pass is urgent. It counts the skipped alerts, and finds
 	// alerts that are in maintenance mode or need reminders. It also stores missing baselines (the
 	// last known states of unsent alerts), which must happen before those alerts change.
 	// If hosts matter, the previous pipeline may have excluded alerts by a guessed host, because it
 	// lacked SCOM's list of computers.
 	skipsOpenAlerts := !pos.Started && cfg.FirstStart == FirstStartNow
-	c.passWanted = skipsOpenAlerts || pos.Floor != 0 || cfg.UsesMaintenance || cfg.UsesHost ||
-		cfg.LifeCycle.InterruptsPeople || cfg.RemindInterval > 0 || !merged.IsZero()
 	needsEarlyPass := cfg.UsesMaintenance || cfg.UsesHost || cfg.HasGroups ||
 		cfg.LifeCycle.InterruptsPeople || cfg.RemindInterval > 0
 	sendsSkipped := pos.Floor != 0 && cfg.SendSkipped
@@ -155,14 +149,14 @@ func newReconciler(
 func (c *reconciler) requirePass() {
 	c.pass = nil
 	c.nextQueryAt = time.Now()
-	c.passWanted = true
 	c.passRequired = true
 }
 
 // afterOutage brings the next pass forward after an outage of SCOM. SCOM's clock may have been
 // behind meanwhile, and no poll returns changes that are dated before the cursor.
 func (c *reconciler) afterOutage(now time.Time) {
-	if at := now.Add(max(minFirstPassDelay, minReconcileInterval-now.Sub(c.lastPassAt))); at.Before(c.nextQueryAt) {
+	delay := max(c.pipeline.cfg.ReconcileDelay, minReconcileInterval-now.Sub(c.lastPassAt))
+	if at := now.Add(delay); at.Before(c.nextQueryAt) {
 		c.nextQueryAt = at
 	}
 }
@@ -200,8 +194,7 @@ func (c *reconciler) proposal(upToDate bool) share.Proposal {
 // mayQuery reports whether a pass may send a query now. A pass never competes with catching up, and
 // there is always a poll between two of its steps.
 func (c *reconciler) mayQuery(upToDate bool) bool {
-	enabled := c.pipeline.cfg.ReconcileInterval > 0 || c.pipeline.cfg.HasGroups || c.passWanted
-	return enabled && c.polled && upToDate
+	return c.pipeline.cfg.Stream == StreamAlerts && c.polled && upToDate
 }
 
 // runsNext reports whether the next query belongs to a pass. A pipeline begins its pass early if
@@ -267,7 +260,7 @@ func (c *reconciler) scheduleNext(pause time.Duration) (complete bool) {
 	c.nextQueryAt = time.Now().Add(pause)
 	switch {
 	case c.pass == nil: // the pass was abandoned
-		c.nextQueryAt = time.Now().Add(c.interval())
+		c.nextQueryAt = time.Now().Add(min(c.interval(), minReconcileInterval))
 	case c.pass.nextPart == len(c.parts) && len(c.pass.missing) == 0:
 		c.pass = nil
 		complete = true
@@ -284,7 +277,7 @@ func (c *reconciler) finishPass(p *reconcilePass) {
 		c.overdue = false
 		c.overdueLogged = false
 		c.passRequired = false
-		c.passWanted = false
+		c.hasCompletedPass = true
 		c.pipeline.live.set(func(s *Status) { s.ReconcileFails = false })
 		c.pipeline.firing.onPassFinished()
 		c.pipeline.record.AddChange(alert.Change{Outcome: alert.OutcomeReconciled, At: alert.MillisOf(c.lastCompleteAt)})
@@ -292,7 +285,11 @@ func (c *reconciler) finishPass(p *reconcilePass) {
 		c.pipeline.live.setWarning(warnSCOMUnreadable, "")
 	}
 	c.parts = window.MergeParts(c.parts)
-	if next := p.startedAt.Add(c.interval()); next.After(c.nextQueryAt) {
+	interval := c.interval()
+	if p.incomplete { // its warnings stay until a pass is complete
+		interval = min(interval, minReconcileInterval)
+	}
+	if next := p.startedAt.Add(interval); next.After(c.nextQueryAt) {
 		c.nextQueryAt = next
 	}
 }
@@ -300,14 +297,14 @@ func (c *reconciler) finishPass(p *reconcilePass) {
 // needsFrequentPasses reports whether the pipeline depends on changes that no poll returns: objects
 // that join or leave a SCOM group, or maintenance mode.
 func (c *reconciler) needsFrequentPasses() bool {
-	return c.pipeline.cfg.HasGroups || c.pipeline.cfg.UsesMaintenance && c.passWanted
+	return c.pipeline.cfg.HasGroups || c.pipeline.cfg.UsesMaintenance && !c.hasCompletedPass
 }
 
 // interval returns the time until the next pass. It is shorter while absent alerts wait for a
 // second pass.
 func (c *reconciler) interval() time.Duration {
 	d := c.pipeline.cfg.ReconcileInterval
-	if c.needsFrequentPasses() || c.passRequired || len(c.vanished.confirmed) > 0 || d == 0 {
+	if c.needsFrequentPasses() || c.passRequired || len(c.vanished.confirmed) > 0 {
 		return watchInterval
 	}
 	if len(c.vanished.absent) > 0 {

@@ -148,9 +148,6 @@ func newVanishedTracker(p *Pipeline, log hclog.Logger, versions *inFlight) *vani
 // selectForClosing processes the result of a pass, and returns the alerts that may be closed: they
 // have been absent for long enough, and need no further confirmation.
 func (c *vanishedTracker) selectForClosing(p *reconcilePass) []alert.Version {
-	if c.pipeline.cfg.ReconcileInterval == 0 { // no later pass would clear the warning
-		return nil
-	}
 	if p.groupMissing { // the alerts may be absent only because a configured SCOM group is missing
 		p.absent = nil
 		p.unqueried = nil

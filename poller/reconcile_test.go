@@ -425,7 +425,7 @@ func TestAfterAnUnfinishedFirstReadNothingIsVouchedForBeforeAPass(t *testing.T) 
 		r.begin()
 		defer r.end()
 		for waited := time.Duration(0); r.p.Status().Starting; waited += 10 * time.Millisecond {
-			if waited >= minFirstPassDelay {
+			if waited >= r.cfg.ReconcileDelay {
 				t.Fatal("the pass did not begin at once")
 			}
 			r.pass(10 * time.Millisecond)

@@ -56,7 +56,7 @@ func BenchmarkRecorded(b *testing.B) {
 			} else {
 				close(written)
 			}
-			p := New(cfg, deps)
+			p := New(withRareReconciles(cfg), deps)
 			began := cpu()
 			ended := make(chan error, 1)
 			go func() { ended <- p.Run(ctx) }()

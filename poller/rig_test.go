@@ -73,7 +73,7 @@ func (r *rig) begin() {
 		deps.WorkflowNeeds, deps.Workflows, deps.StrictFilter = alert.WorkflowNeeds{Filter: alert.NeedRule},
 			r.lookups, func(a *alert.Alert) bool { return a.Workflow != nil }
 	}
-	r.p = New(r.cfg, deps)
+	r.p = New(withRareReconciles(r.cfg), deps)
 	done := make(chan error, 1)
 	p := r.p
 	go func() { done <- p.Run(ctx) }()
@@ -162,4 +162,13 @@ func (r *rig) wantOwn(want ...string) {
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, f)
+}
+
+// withRareReconciles reads a ReconcileInterval of 0 as "not during this test, unless one is urgent".
+// A reconcile would hide what the polls miss.
+func withRareReconciles(cfg Config) Config {
+	if cfg.ReconcileInterval == 0 {
+		cfg.ReconcileInterval, cfg.ReconcileDelay = 365*24*time.Hour, 365*24*time.Hour
+	}
+	return cfg
 }

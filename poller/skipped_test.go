@@ -9,7 +9,7 @@ import (
 )
 
 func TestOpenAlertsThatFirstNowSkipsAreCountedUntilTheyAreSent(t *testing.T) {
-	for _, reconcile := range []time.Duration{0, 30 * time.Minute} {
+	for _, reconcile := range []time.Duration{24 * time.Hour, 30 * time.Minute} {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, func(c *Config) { c.FirstStart, c.ReconcileInterval = FirstStartNow, reconcile })
 			r.enc.wants = func(a *alert.Alert) bool { return a.ID != id(0) }
@@ -79,25 +79,5 @@ func TestAPagerGetsAnOldResolveThatWasEditedAfterItsClose(t *testing.T) {
 		r.pass(time.Minute)
 		r.end()
 		r.wantStates(0, 255)
-	})
-}
-
-// Without further reconciles, a finding of that pass would never end.
-func TestCountingSkippedAlertsLooksForNoVanishedOnesIfTheReconcileIsOff(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.FirstStart, c.ReconcileInterval = FirstStartNow, 0 })
-		r.begin()
-		r.pass(5 * time.Second)
-		r.setRange(0, 2*maxVanishedCount, 0)
-		r.pass(5 * time.Second)
-		for n := range 2 * maxVanishedCount {
-			r.scom.groom(n)
-		}
-		r.restart()
-		r.pass(2 * time.Minute)
-		if s := r.p.Status(); s.Vanished > 0 || len(s.Warnings) > 0 {
-			t.Errorf("got %d vanished alerts and the warnings %q, want none", s.Vanished, s.Warnings)
-		}
-		r.end()
 	})
 }

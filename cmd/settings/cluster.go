@@ -64,7 +64,7 @@ type Cluster struct {
 	FirstStart            string        // "open", "now"
 	InitialLookback       time.Duration
 	MaxBatchEvents        int
-	ReconcileMinutes      time.Duration // 0: off
+	ReconcileMinutes      time.Duration
 	Filter                string
 	GlobalFilter          string // applies to every destination's alerts, in addition to its Filter
 	Mapping               map[string]string

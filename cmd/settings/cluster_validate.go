@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom"
@@ -49,6 +50,7 @@ func (c *Cluster) check(r *reader, opts Options) {
 		r.warn("PollCriteriaDateFormat",
 			"is not used: requests to SCOM have UTC times in ISO format; if a console rejects that, set CriteriaDateForm to \"space\"")
 	}
+	c.ReconcileMinutes = cmp.Or(c.ReconcileMinutes, 24*time.Hour) // without reconciles, alerts could be lost
 	c.sortServers()
 }
 

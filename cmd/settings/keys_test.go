@@ -230,6 +230,7 @@ func TestSpellingsOfValues(t *testing.T) {
 		{`"InitialLookback": "48h",`, func(c *Cluster) any { return c.InitialLookback }, 48 * time.Hour},
 		{`"InitialLookback": 3600`, func(c *Cluster) any { return c.InitialLookback }, time.Hour},
 		{`"ReconcileMinutes": 5`, func(c *Cluster) any { return c.ReconcileMinutes }, 5 * time.Minute},
+		{`"ReconcileMinutes": 0`, func(c *Cluster) any { return c.ReconcileMinutes }, 24 * time.Hour},
 		{`"ReconcileMinutes": "90s"`, func(c *Cluster) any { return c.ReconcileMinutes }, 90 * time.Second},
 		{`"AmountOfTimeouts": "-1"`, func(c *Cluster) any { return c.AmountOfTimeouts }, -1},
 		{`"MaxPayloadSizeInMB": "10.0"`, func(c *Cluster) any { return c.MaxPayloadBytes() }, 10 << 20},

@@ -13,7 +13,7 @@
 //
 //   - The site has one node, a pair, or a pair with a witness. It has 1 to 5 destinations with
 //     filters, mapped keys, and the same or different Groups. It reconciles every minute, every
-//     half hour or never. Some Filters use the management pack, whose look-ups can fail
+//     half hour or daily. Some Filters use the management pack, whose look-ups can fail
 //     (packs_test.go).
 //   - The receivers include a LAM, APEX AIOps, a pager, a ticket system that responds with 404 to
 //     an unknown close, an append-only table, and Jira Service Management with its separate address

@@ -155,7 +155,7 @@ func TestAnAlertWithAGuessedHostIsEvaluatedAgainAfterARestart(t *testing.T) {
 			if kind.vendor != nil {
 				to.sending = *kind.vendor
 			}
-			s.install(1, config{reconcile: never, destinations: []destination{to}})
+			s.install(1, config{reconcile: daily, destinations: []destination{to}})
 			defer s.close()
 			s.setConsole(scomtest.Faults{Status: 500, Path: scomtest.ComputersPath})
 			s.start(s.nodes[0])

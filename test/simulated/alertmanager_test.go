@@ -144,7 +144,7 @@ func TestANewLeaderResumesAndResolvesWhatHasChanged(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, postOnly := range []bool{false, true} {
 		t.Run(fmt.Sprintf("POST only=%t", postOnly), func(t *testing.T) {
-			withAlertmanager(t, site{settings: quick + `"ReconcileMinutes": 0,`}, func(w *world, am *alertmanager) {
+			withAlertmanager(t, site{settings: quick + `"ReconcileMinutes": 1440,`}, func(w *world, am *alertmanager) {
 				am.postOnly.Store(postOnly)
 				_, worse, closed := w.warning("a"), w.warning("b"), w.warning("c")
 				am.shows(5*time.Second, "a warning", "b warning", "c warning")

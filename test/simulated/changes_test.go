@@ -231,8 +231,8 @@ func TestADestinationsMemoryBelongsToItsReceiver(t *testing.T) {
 	})
 }
 
-func TestAWiderFilterReachesOpenAlertsWithoutReconciles(t *testing.T) {
-	withChanges(t, site{settings: `"ReconcileMinutes": 0,`}, func(c *changeSite) {
+func TestAWiderFilterReachesOpenAlertsBeforeTheNextReconcile(t *testing.T) {
+	withChanges(t, site{settings: `"ReconcileMinutes": 1440,`}, func(c *changeSite) {
 		e := changedEntry{name: "tickets", receiver: "webhook0", filter: "severity == 'Error'"}
 		c.opens(4, e)
 		e.filter = ""

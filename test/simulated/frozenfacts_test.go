@@ -227,7 +227,7 @@ var frozenReplay = frozenFact{
 var frozenSelection = frozenFact{
 	name:       "selection",
 	stored:     "flag:selection-",
-	site:       site{settings: `"ReconcileMinutes": 0,`},
+	site:       site{settings: `"ReconcileMinutes": 1440,`},
 	serviceNow: true,
 	keys:       `"Filter": "owner != 'lab'", "Computers": ["sql07.contoso.com", "sql08.contoso.com"],`,
 	past: func(v *vendorSite) {
@@ -250,7 +250,7 @@ var frozenSelection = frozenFact{
 var frozenNewFilter = frozenFact{
 	name:       "new-filter",
 	stored:     "flag:new-filter",
-	site:       site{settings: `"ReconcileMinutes": 0,`},
+	site:       site{settings: `"ReconcileMinutes": 1440,`},
 	serviceNow: true, // a pager reconciles at each start anyway
 	keys:       `"Filter": "owner != 'lab'",`,
 	past: func(v *vendorSite) {

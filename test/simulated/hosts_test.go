@@ -203,7 +203,7 @@ func TestAPassingErrorOfTheWatchersQueryLosesNoShortAlert(t *testing.T) {
 
 func TestTheListOfComputersIsReadOnlyForAnAlertInDoubtAndThenSixTimesAnHour(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	inWorld(t, site{scom: withComputers(0), settings: ofOurDomain + `"MinPollCycleTime": 5, "ReconcileMinutes": 0,`}, func(w *world) {
+	inWorld(t, site{scom: withComputers(0), settings: ofOurDomain + `"MinPollCycleTime": 5, "ReconcileMinutes": 1440,`}, func(w *world) {
 		w.printerFails()
 		w.serverDies(sqlServer)
 		w.pass(15 * time.Minute)
@@ -246,7 +246,7 @@ func TestWithoutAListThereIsAWarningAndThenTheAlertsAreJudgedAgain(t *testing.T)
 	testmain.SkipUnlessReal(t)
 	for _, form := range []scomtest.ComputersForm{scomtest.ComputersEmpty, scomtest.ComputersMissing, scomtest.ComputersError} {
 		t.Run(fmt.Sprint("form ", form), func(t *testing.T) {
-			inWorld(t, site{scom: withComputers(form), settings: ofOurDomain + `"ReconcileMinutes": 0,`}, func(w *world) {
+			inWorld(t, site{scom: withComputers(form), settings: ofOurDomain + `"ReconcileMinutes": 1440,`}, func(w *world) {
 				id := w.databaseFails(sqlServer + ".SALES")
 				w.awaitWarning(alert.CauseNoComputers, time.Minute)
 				for range 4 { // the cursor passes the alert

@@ -93,7 +93,7 @@ func TestANewAlertWaitsAMinuteForItsLookUpAndDelaysNobodyElse(t *testing.T) {
 
 func TestOlderAlertsWaitForTheirLookUpsAcrossAFailover(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	inWorld(t, site{nodes: 3, settings: byPack + `"ReconcileMinutes": 0,`}, func(w *world) {
+	inWorld(t, site{nodes: 3, settings: byPack + `"ReconcileMinutes": 1440,`}, func(w *world) {
 		w.failLookUps()
 		ours, other := w.raiseBoth()
 		for _, id := range []string{ours, other} {

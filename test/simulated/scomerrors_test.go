@@ -131,11 +131,11 @@ func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
 	})
 }
 
-// With ReconcileMinutes 0, no regular pass follows the one at the start. So that one must be
-// repeated until it has read all open alerts, or its warnings would stay for ever.
-func TestAnIncompleteFirstPassIsRepeatedAlthoughReconcilesAreOff(t *testing.T) {
+// The next regular pass is a day away. So the one at the start must be repeated until it has read
+// all open alerts, or its warnings would stay that long.
+func TestAnIncompleteFirstPassIsRepeatedAlthoughReconcilesAreRare(t *testing.T) {
 	byHost := strings.Replace(hook, `"Type"`, `"Computers": ["*.corp"], "FirstStart": "open", "Type"`, 1)
-	inWorld(t, site{settings: `"ReconcileMinutes": 0,` + byHost}, func(w *world) {
+	inWorld(t, site{settings: `"ReconcileMinutes": 1440,` + byHost}, func(w *world) {
 		defer w.openHook().Close()
 		w.printerFails()
 		w.wantFinding("at first", "")

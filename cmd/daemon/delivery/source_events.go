@@ -33,7 +33,6 @@ func adaptToEvents(c *poller.Config, cfg *settings.Cluster, d settings.Destinati
 	c.Stream = poller.StreamEvents
 	c.Cycle = cfg.EventPollCycleTime
 	c.MinCycle = min(cfg.MinPollCycleTime, cfg.EventPollCycleTime)
-	c.ReconcileInterval = 0
 	c.SendRepeatCounts = true
 	c.Selective = false
 	c.HasGroups = false
