@@ -3,6 +3,7 @@ package api
 import (
 	"crypto/sha256"
 	"crypto/subtle"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
@@ -18,18 +19,47 @@ type access struct {
 	readToken      token
 	operatorToken  token
 	callbackToken  token
+	noTokenFrom    []netip.Prefix
 	localAddresses func() ([]net.Addr, error) // the IP addresses of this machine
 	hostNames      func() []string            // the host names of this cluster's nodes, and of ConnectorUrl
 }
 
-// mayRead reports whether a request has read access. It accepts the operator token too, so that the
-// command line needs only one token.
-func (s *server) mayRead(r *http.Request) bool {
-	if !s.readToken.isConfigured() {
-		return true
-	}
+// authorizeReader checks that a request has read access. It accepts the operator token too, so that
+// the command line needs only one token.
+func (s *server) authorizeReader(r *http.Request) error {
 	given := bearerOrBasicToken(r)
-	return s.checkToken(r, "read", s.readToken, given) || s.checkToken(r, "operator", s.operatorToken, given)
+	if s.isListed(r) || s.checkToken(r, "read", s.readToken, given) || s.checkToken(r, "operator", s.operatorToken, given) {
+		return nil
+	}
+	switch {
+	case s.readToken.isUnusable():
+		return fmt.Errorf("Auth.ReadTokenFile: %w", errTokenFile)
+	case s.readToken.isConfigured():
+		return errReadToken
+	case s.checkLocal(r) != nil:
+		return errReadNotLocal
+	}
+	return nil
+}
+
+func (s *server) mayRead(r *http.Request) bool { return s.authorizeReader(r) == nil }
+
+// isListed reports whether a request comes from an address that needs no read or callback token. A
+// listed proxy does not lend that right to its clients: the addresses that it reports must be
+// listed too.
+func (a *access) isListed(r *http.Request) bool {
+	hosts := []string{hostOf(r.RemoteAddr)}
+	if isForwarded(r) { // without X-Forwarded-For this adds an empty host, which is never listed
+		hosts = append(hosts, strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")...)
+	}
+	for _, host := range hosts {
+		ip, err := netip.ParseAddr(strings.TrimSpace(host))
+		ip = ip.Unmap().WithZone("")
+		if err != nil || !slices.ContainsFunc(a.noTokenFrom, func(p netip.Prefix) bool { return p.Contains(ip) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // isOperator reports whether a read request comes from a client that may also write.
@@ -63,12 +93,14 @@ type token struct{ load TokenFunc }
 
 func (t token) isConfigured() bool { return t.load != nil }
 
+func (t token) isUnusable() bool { return t.load != nil && t.load() == "" }
+
 func (t token) matches(given string) bool { return t.matchingLine(given) >= 0 }
 
 // matchingLine returns which line of t.load's result equals given: 0 for the current token, 1 for
 // the old token that is still accepted after a rotation, or -1 for neither.
 func (t token) matchingLine(given string) int {
-	if t.load == nil {
+	if t.load == nil || given == "" {
 		return -1
 	}
 	givenHash := sha256.Sum256([]byte(given))
@@ -106,6 +138,9 @@ func (s *server) maySeeFormPage(r *http.Request, token string) bool {
 func (s *server) authorizeOperator(r *http.Request, given string, hasToken bool) (string, error) {
 	if isCrossOrigin(r) {
 		return "", errForeignPage
+	}
+	if s.operatorToken.isUnusable() {
+		return "", fmt.Errorf("Auth.OperatorTokenFile: %w", errTokenFile)
 	}
 	if s.operatorToken.isConfigured() {
 		if !hasToken {
@@ -225,21 +260,11 @@ func (s *server) authorizeCloseSender(r *http.Request) (string, error) {
 	if isCrossOrigin(r) {
 		return "", errForeignPage
 	}
-
-	name, password, _ := r.BasicAuth()
-	if s.callbackToken.isConfigured() {
-		given, ok := bearerToken(r)
-		if !ok {
-			given = password
-		}
-		if given == "" {
-			return "", errNoCallbackToken
-		}
-		if !s.checkToken(r, "callback", s.callbackToken, given) {
-			return "", errWrongCallbackToken
-		}
+	if err := s.checkCallbackAccess(r); err != nil {
+		return "", err
 	}
 
+	name, _, _ := r.BasicAuth()
 	if s.callbackToken.matches(name) { // the name appears in the status and the log, so it must not be the token
 		name = ""
 	}
@@ -249,6 +274,24 @@ func (s *server) authorizeCloseSender(r *http.Request) (string, error) {
 		return name + " from " + host, nil
 	}
 	return host, nil
+}
+
+// checkCallbackAccess returns an error unless the request has the callback token, or needs none.
+func (s *server) checkCallbackAccess(r *http.Request) error {
+	given := bearerOrBasicToken(r)
+	switch {
+	case s.isListed(r), s.checkToken(r, "callback", s.callbackToken, given):
+		return nil
+	case s.callbackToken.isUnusable():
+		return fmt.Errorf("Auth.CallbackTokenFile: %w", errTokenFile)
+	case s.callbackToken.isConfigured() && given == "":
+		return errNoCallbackToken
+	case s.callbackToken.isConfigured():
+		return errWrongCallbackToken
+	case s.checkLocal(r) != nil:
+		return errCloseNotLocal
+	}
+	return nil
 }
 
 // formDeniedReason returns why this client could not submit any form: no operator token is
@@ -272,8 +315,8 @@ const LocalOperator = "somebody on this machine"
 // requireReader wraps h so that it serves only clients with read access.
 func (s *server) requireReader(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !s.mayRead(r) {
-			writeError(w, errReadToken)
+		if err := s.authorizeReader(r); err != nil {
+			writeError(w, err)
 			return
 		}
 		h.ServeHTTP(w, r)

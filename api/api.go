@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -18,18 +19,19 @@ import (
 
 // Config holds the node's settings for the HTTP API.
 type Config struct {
-	ReadToken     TokenFunc      // if nil, reading needs no token
-	OperatorToken TokenFunc      // if nil, only requests from this machine may write
-	CallbackToken TokenFunc      // if nil, any client may send close requests, as with Moogsoft's connector
-	Location      *time.Location // the default time zone of the pages; if nil, the machine's
+	// If a token is nil, only requests from this machine have its rights.
+	ReadToken, OperatorToken, CallbackToken TokenFunc
+	// NoTokenFrom lists the clients that need no read or callback token.
+	NoTokenFrom []netip.Prefix
+	Location    *time.Location // the default time zone of the pages; if nil, the machine's
 	// OperatorTokenFile is the path from which OperatorToken is read. Forms display it.
 	OperatorTokenFile string
 	// Addresses returns the IP addresses of this machine. The default is net.InterfaceAddrs.
 	Addresses func() ([]net.Addr, error)
 }
 
-// TokenFunc returns the current token, which must not be empty. A second line holds the old token
-// while that is still accepted. It is called for each request, possibly concurrently.
+// TokenFunc returns the current token, or "" while its file is unusable. A second line holds the
+// old token while that is still accepted. It is called for each request, possibly concurrently.
 type TokenFunc func() string
 
 // Deps connects the handler to the rest of the node. Its func fields may be called concurrently and
@@ -134,6 +136,7 @@ func New(cfg Config, deps Deps) http.Handler {
 			readToken:      token{cfg.ReadToken},
 			operatorToken:  token{cfg.OperatorToken},
 			callbackToken:  token{cfg.CallbackToken},
+			noTokenFrom:    cfg.NoTokenFrom,
 			localAddresses: cfg.Addresses,
 			hostNames:      deps.HostNames,
 		},

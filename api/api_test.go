@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -41,6 +42,7 @@ type node struct {
 	cursors   fakeCursors
 	try       fakeTry
 	past      v1.History
+	listed    []netip.Prefix // Config.NoTokenFrom; if nil, see handler
 	log       logbuf.Buffer
 }
 
@@ -57,7 +59,12 @@ func (n *node) handler(token string) http.Handler {
 	c := prometheus.NewCounter(prometheus.CounterOpts{Name: "scomconnector_test_total", Help: "a series"})
 	reg.MustRegister(c)
 	c.Add(3)
-	return New(Config{ReadToken: secret(token), OperatorToken: secret(n.operators), CallbackToken: secret(n.callers),
+	// Most tests are not about access, so a node without these tokens admits every client.
+	listed := n.listed
+	if listed == nil && token == "" && n.callers == "" {
+		listed = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+	}
+	return New(Config{NoTokenFrom: listed, ReadToken: secret(token), OperatorToken: secret(n.operators), CallbackToken: secret(n.callers),
 		OperatorTokenFile: "/etc/scomconnector/operator-token", Location: time.FixedZone("CET", 3600), Addresses: n.addresses}, Deps{
 		Status: n.current, ReadinessProblems: func() []string { return n.ready }, LivenessProblems: func() []string { return n.unfit },
 		IsLeader: func() bool { return n.leads }, Gatherer: reg,

@@ -40,7 +40,7 @@ func (s *server) recordRejection(w http.ResponseWriter, r *http.Request, id aler
 	case errors.Is(err, errWrongCallbackToken):
 		cause = v1.RefusedWrongToken
 		named = scanAlertIDs(w, r)
-	case errors.Is(err, errNoCallbackToken):
+	case errors.Is(err, errNoCallbackToken), errors.Is(err, errCloseNotLocal):
 		cause = v1.RefusedMissingToken
 		named = scanAlertIDs(w, r)
 	case errors.Is(err, errForeignPage):

@@ -56,9 +56,9 @@ func TestCursorsAreShownAndPutBack(t *testing.T) {
 		code                           int
 		want                           string
 	}{
-		{"shown to anybody", "GET", "/api/v1/cursors", "", "192.0.2.1", nil, 200, `"again":0`},
-		{"counted", "GET", "/api/v1/cursors?to=2026-01-01T21:04:05Z", "", "192.0.2.1", nil, 200, `"again":6`},
-		{"counted from nonsense", "GET", "/api/v1/cursors?to=yesterday", "", "192.0.2.1", nil, 400, "to must be a time"},
+		{"shown", "GET", "/api/v1/cursors", "", "127.0.0.1", nil, 200, `"again":0`},
+		{"counted", "GET", "/api/v1/cursors?to=2026-01-01T21:04:05Z", "", "127.0.0.1", nil, 200, `"again":6`},
+		{"counted from nonsense", "GET", "/api/v1/cursors?to=yesterday", "", "127.0.0.1", nil, 400, "to must be a time"},
 		{"put back", post, path, `{"to":"2026-01-01T21:04:05Z"}`, "127.0.0.1", nil, 200, `"again":6`},
 		{"by a stranger", post, path, `{"to":"2026-01-01T21:04:05Z"}`, "192.0.2.1", nil, 403, "this machine only"},
 		{"without a time", post, path, `{}`, "127.0.0.1", nil, 400, "to is missing"},

@@ -36,21 +36,21 @@
 // other nodes when this node stops responding. Without scripts, most live pages reload. Each
 // action has a page of its own, so that a reload cannot erase a half-typed token.
 //
-// Reading is open unless a read token is configured, as with Moogsoft's connector. The three probes
-// stay open even then, since a load balancer cannot log on, but give no reasons without the token.
+// Reading, close requests and changes each need a token. If a token is not configured, only the
+// node's own machine has its rights, since anyone logged on there could change the files anyway.
+// Any page in a browser on that machine can send requests to localhost, so a foreign Origin or Host
+// header is rejected. Listed addresses need no token to read or close, because Moogsoft's original
+// script cannot send one. The three probes are open, since a load balancer cannot log on, but give
+// their reasons only to readers.
 //
-// Changes need the operator token. If none is configured, they must come from the node's own
-// machine, where anyone logged on could change the files anyway. Any page in a browser on that
-// machine can send requests to localhost, so a foreign Origin or Host header is rejected. A write
-// never takes its token from Basic authentication, which browsers send automatically. Every change
-// is logged, and every rejected change is logged or counted.
+// A write never takes its token from Basic authentication, which browsers send automatically. Every
+// change is logged, and every rejected change is logged or counted.
 //
 // Close requests usually come from moobots, which are scripts that run inside Moogsoft. These
-// requests have more lenient rules, since moobots send no credentials by default and seldom
-// retry: any number of slashes and any Content-Type are accepted. Any client that reaches the node
-// may send them, unless a callback token is configured. Only invalid requests are rate-limited.
-// Every response is JSON with a "success" field, and status 200 means that the request is in the
-// replicated outbox or needs no action.
+// requests have more lenient rules, since moobots seldom retry: any number of slashes and any
+// Content-Type are accepted, and only invalid requests are rate-limited. Every response is JSON
+// with a "success" field, and status 200 means that the request is in the replicated outbox or
+// needs no action.
 //
 // Forms follow the rules for changes, and carry the token in a field. Since old browsers send no
 // Origin with a form, they also carry a one-time code, which is valid only for that form and for

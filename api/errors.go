@@ -71,6 +71,14 @@ var (
 		"the Allow header lists the allowed methods")
 	errReadToken = newStatusError(http.StatusUnauthorized, "a token is needed to read",
 		"send Authorization: Bearer with the content of ReadTokenFile; in a browser give it as the password, with any name")
+	errReadNotLocal = newStatusError(http.StatusForbidden,
+		"without a read token only this machine may read: at localhost, and not through a proxy",
+		"set Auth.ReadTokenFile in the node's node.json, or list this client in Auth.NoTokenFrom, and restart the node")
+	errCloseNotLocal = newStatusError(http.StatusForbidden,
+		"without a callback token only this machine may close alerts: at localhost, and not through a proxy",
+		"set Auth.CallbackTokenFile in the node's node.json, or list this sender in Auth.NoTokenFrom, and restart the node")
+	errTokenFile = newStatusError(http.StatusServiceUnavailable, "the file is unusable, so its token is not accepted",
+		"use another node, or repair the file; scomconnector check on this node says what is wrong with it")
 	errNoToken = newStatusError(http.StatusUnauthorized, "a token is needed to change anything",
 		"send Authorization: Bearer with the content of OperatorTokenFile; on the command line, use --token-file")
 	errWrongToken = newStatusError(http.StatusUnauthorized, "this is not the operator token",

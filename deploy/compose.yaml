@@ -6,6 +6,7 @@
 # (docker network disconnect), and look again. `down --volumes` takes everything away.
 #
 # Only for trying out: all nodes share one volume, with each other's keys in it, and the passwords are the simulators'.
+# The ports are published only on 127.0.0.1, so the pages need neither HTTPS nor a token.
 x-node: &node
   image: ${IMAGE:-scomconnector:trial}
   restart: always # also until init has written the node's files
@@ -31,7 +32,8 @@ services:
   # Writes the nodes' folders, once: it never overwrites, and says so when it is run again.
   init:
     image: ${IMAGE:-scomconnector:trial}
-    command: [init, --primary, primary, --secondary, secondary, --witness, witness, --scom, simulators, --lam, "https://simulators/", --out, /var/lib/scomconnector/nodes]
+    command: [init, --primary, primary, --secondary, secondary, --witness, witness, --scom, simulators, --lam, "https://simulators/",
+      --no-https, --no-token-from, 0.0.0.0/0, --out, /var/lib/scomconnector/nodes]
     restart: "no"
     healthcheck:
       disable: true

@@ -53,7 +53,7 @@ func TestOnlyMembersThatAnswerTheSurveyAreJudged(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	os.Remove(file)
-	if got := warnings(); len(got) != 2 || !strings.Contains(got[1], "after a restart: Etcd.Password") {
+	if got := warnings(); len(got) != 1 || len(n.snapshot().UnusableTokens) != 1 || !strings.Contains(got[0], "after a restart: Etcd.Password") {
 		t.Errorf("without the file: got %q", got)
 	}
 }

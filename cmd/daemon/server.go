@@ -18,7 +18,8 @@ import (
 // newAPIServer returns the HTTP server of the API. It reloads its certificate and tokens when their
 // files change.
 func (n *node) newAPIServer() (*http.Server, error) {
-	cfg := api.Config{OperatorTokenFile: n.opts.Node.Auth.OperatorTokenFile}
+	auth := n.opts.Node.Auth
+	cfg := api.Config{OperatorTokenFile: auth.OperatorTokenFile, NoTokenFrom: auth.NoTokenNetworks()}
 	for key, to := range map[string]*api.TokenFunc{
 		tokens.ReadKey:     &cfg.ReadToken,
 		tokens.OperatorKey: &cfg.OperatorToken,

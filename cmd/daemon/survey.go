@@ -24,8 +24,9 @@ const (
 )
 
 type surveyResponse struct {
-	Warnings   []string              `json:"warnings,omitempty"`
-	Handshakes []v1.FailedHandshakes `json:"handshakes,omitempty"`
+	Warnings      []string              `json:"warnings,omitempty"`
+	Handshakes    []v1.FailedHandshakes `json:"handshakes,omitempty"`
+	TokenProblems map[string]string     `json:"tokenProblems,omitempty"` // see tokens.Files.Problems
 	// The fingerprints are nil in a response to a witness, which receives only the resulting
 	// warnings from the leader.
 	Fingerprints         tokens.Fingerprints `json:"prints,omitzero"`
@@ -107,7 +108,11 @@ func (s *survey) queryMember(ctx context.Context, m cluster.MemberView) {
 func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyResponse, error) {
 	n := s.node
 	node := s.node.opts.Node
-	resp := surveyResponse{Warnings: n.tokens.Warnings(node.NodeID), Handshakes: n.handshakes.Failures()}
+	resp := surveyResponse{
+		Warnings:      n.tokens.Warnings(node.NodeID),
+		Handshakes:    n.handshakes.Failures(),
+		TokenProblems: n.tokens.Problems(),
+	}
 	if _, err := node.Etcd.Password.Resolve(); err != nil && node.Coordination == "etcd" {
 		resp.Warnings = append(resp.Warnings,
 			fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", node.NodeID, err))
@@ -163,6 +168,10 @@ func (s *survey) fillSnapshot(snapshot *health.Snapshot) (callbacksDiffer bool) 
 		}
 		snapshot.CredentialWarnings = append(snapshot.CredentialWarnings, resp.Warnings...)
 		snapshot.FailedHandshakes = append(snapshot.FailedHandshakes, resp.Handshakes...)
+		for _, key := range slices.Sorted(maps.Keys(resp.TokenProblems)) {
+			snapshot.UnusableTokens = append(snapshot.UnusableTokens,
+				health.UnusableToken{Node: m.NodeID, Key: key, Reason: resp.TokenProblems[key]})
+		}
 		if resp.Fingerprints != nil {
 			members = append(members, tokens.Member{
 				Node:         m.NodeID,

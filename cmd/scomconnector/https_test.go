@@ -48,8 +48,8 @@ func TestWithoutSudoANodeWithHTTPSIsExplained(t *testing.T) {
 	}
 }
 
-func TestAnUnfinishedInstallationHeedsAnAddedProtection(t *testing.T) {
-	for _, o := range []scaffold.Options{{HTTPS: true}, {ReadToken: true}} {
+func TestAnUnfinishedInstallationHeedsAChangeOfAccess(t *testing.T) {
+	for _, o := range []scaffold.Options{{NoHTTPS: true}, {NoTokenFrom: []string{"192.0.2.20"}}} {
 		if flagsFingerprint(o) == flagsFingerprint(scaffold.Options{}) {
 			t.Errorf("%+v would continue with the earlier files", o)
 		}

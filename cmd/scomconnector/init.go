@@ -1,9 +1,12 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"net"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,16 +21,13 @@ func newInitCommand() *cobra.Command {
 		Long: `With --install it installs the Primary on this machine: it asks for what is missing, writes the node's
 folder, runs doctor, starts the service, and prints the address of the status page. It also writes a join file for
 each other node, the CA's encrypted key, and for a LAM a moobot with the callback token. After a failure, run it
-again. With --import there is no callback token, and the service stays stopped until the cut-over. A script gives
---scom and --scom-user, and the password on standard input.
+again. With --import the service stays stopped until the cut-over. A script gives --scom and --scom-user, and the
+password on standard input.
 
-Without --install it writes a folder for each node, ready to copy to its machine: both settings files, an
-operator token, for several nodes their certificates, and for the Primary the bootstrap file that lets it start first.
+Without --install it writes a folder for each node, ready to copy to its machine: both settings files, the
+three tokens, the certificates, and for the Primary the bootstrap file that lets it start first.
 An existing folder is not overwritten. On a terminal it asks for what is missing; else it needs --primary, --scom and
 --out.
-
-Without --https the pages and tokens are unencrypted, and without --read-token anybody who reaches the port can read
-alerts and settings. If init asks anything on a terminal, it also asks about these two.
 
 Without --lam, the node starts without a destination. On a terminal, --install asks where alerts should go, and
 continues with destination add. With --dir or from a script, it prints that command.
@@ -43,7 +43,7 @@ is "node", "ca", "ca-certificate" or "moobot".`,
 	}
 	flags := cmd.Flags()
 	var opts scaffold.Options
-	var scom, lam, etcd listFlag
+	var scom, lam, etcd, noTokenFrom listFlag
 	flags.StringVar(&opts.Primary, "primary", "", "`HOST` the Primary's machine (default with --install: this one)")
 	flags.StringVar(&opts.Secondary, "secondary", "", "`HOST` the Secondary's machine")
 	flags.StringVar(&opts.Witness, "witness", "", "`HOST` the witness's machine; never patch it together with another node")
@@ -64,10 +64,10 @@ is "node", "ca", "ca-certificate" or "moobot".`,
 		"`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
 	flags.IntVar(&opts.Port, "port", 0,
 		"`N` the port of the status page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
-	flags.BoolVar(&opts.HTTPS, "https", false,
-		"serve the pages and the API over HTTPS, with certificates from the cluster's CA; a single node gets a CA too")
-	flags.BoolVar(&opts.ReadToken, "read-token", false,
-		"create a token that is needed to read the pages, the metrics and the API")
+	flags.BoolVar(&opts.NoHTTPS, "no-https", false,
+		"serve the pages and the API over plain HTTP, so that tokens cross the network unencrypted")
+	flags.Var(&noTokenFrom, "no-token-from",
+		"`ADDRESS` an IP address or network that may read and close without a token (default with --import: the LAMs')")
 	var azure scaffold.Azure
 	toAzure := flags.Bool("azure", false,
 		"instead write the scripts that set up Azure Monitor Logs; needs --workspace, --location and --out")
@@ -96,6 +96,8 @@ is "node", "ca", "ca-certificate" or "moobot".`,
 		opts.Scom = scom
 		opts.Lam = lam
 		opts.Etcd = etcd
+		opts.NoTokenFrom = noTokenFrom
+		opts.LookUp = lookUpHost
 		opts.Packaged = isPackaged()
 		opts.Api = importOpts.api
 		opts.Auth = strings.ToLower(opts.Auth)
@@ -112,6 +114,14 @@ is "node", "ca", "ca-certificate" or "moobot".`,
 		return withScaffoldHint(scaffold.Init(opts, in, t.out))
 	}
 	return cmd
+}
+
+// lookUpHost returns the IP addresses of a host, or none if no name server knows them in time.
+func lookUpHost(host string) []string {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	addresses, _ := net.DefaultResolver.LookupHost(ctx, host) // the import reports an empty list
+	return addresses
 }
 
 // withScaffoldHint turns an error of package scaffold into a usage error, or adds a remedy.

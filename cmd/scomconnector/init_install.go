@@ -141,12 +141,9 @@ func flagsFingerprint(o scaffold.Options) string {
 	})
 	// These flags stay outside the list, so that the fingerprint of an earlier release's unfinished
 	// installation still matches.
-	suffix := o.Auth
-	if o.HTTPS {
-		suffix += " https"
-	}
-	if o.ReadToken {
-		suffix += " read-token"
+	suffix := o.Auth + strings.Join(o.NoTokenFrom, ",")
+	if o.NoHTTPS {
+		suffix += " no-https"
 	}
 	return string(text) + suffix
 }

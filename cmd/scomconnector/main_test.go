@@ -221,7 +221,7 @@ func (s *machine) env() []string {
 // What differs from one run or machine to the next.
 var (
 	goOf  = regexp.MustCompile(`\(go[^,]+, \w+/\w+\)`)
-	until = regexp.MustCompile(`until 20\d\d-\d\d-\d\d`) // the ends of certificates
+	until = regexp.MustCompile(`(until|expire on|certificate on) 20\d\d-\d\d-\d\d`) // the ends of certificates
 	// Keys and what they seal are new each time.
 	seal   = regexp.MustCompile(`sealed:[A-Za-z0-9_-]{100,}`)
 	ageKey = regexp.MustCompile(`age1[a-z0-9]{58}`)
@@ -236,7 +236,7 @@ func (s *machine) plain(text string) string {
 	if len(s.more) > 0 {
 		text = measured.ReplaceAllString(text, "{measured}")
 	}
-	text = until.ReplaceAllString(text, "until {date}")
+	text = until.ReplaceAllString(text, "$1 {date}")
 	text = ageKey.ReplaceAllString(seal.ReplaceAllString(text, "sealed:{sealed}"), "age1{public}")
 	return goOf.ReplaceAllString(text, "({go}, {platform})")
 }

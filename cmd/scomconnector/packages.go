@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/system/service"
 	"scomconnector/poller/kit/retry"
@@ -51,16 +50,16 @@ func waitForOtherNodes(t terminal, serviceName string) error {
 		return nil
 	}
 
-	return awaitRestartTurn(t, n.Client)
+	return awaitRestartTurn(t, &n)
 }
 
-func awaitRestartTurn(t terminal, c *client.Client) error {
+func awaitRestartTurn(t terminal, n *nodeClient) error {
 	ctx, cancel := context.WithTimeout(context.Background(), otherNodesTimeout)
 	defer cancel()
 	lastReason := ""
 	for {
-		status, err := fetchFreshStatus(ctx, c)
-		effects, _ := findUpgradeEffects(ctx, c, status) // none if the node does not respond
+		status, err := fetchFreshStatus(ctx, n.Client)
+		effects, _ := findUpgradeEffects(ctx, n, status) // none if the node does not respond
 		if obstacle := cmp.Or(releaseObstacle(status.Members), firstBlockingEffect(effects)); obstacle != "" {
 			return errors.New("this node was not restarted: " + obstacle)
 		}

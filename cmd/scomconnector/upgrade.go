@@ -32,7 +32,7 @@ that this program can work beside the nodes' release. A node works only beside i
 
 Exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, the site needs a change
 first, or the version is not compatible.`,
-		Example: `  scomconnector upgrade-check --url http://scomc1.contoso.com:8085`,
+		Example: `  scomconnector upgrade-check`,
 	}, checkUpgrade)
 }
 
@@ -42,7 +42,7 @@ func checkUpgrade(t terminal, n *nodeClient, _ string) error {
 	if err != nil {
 		return err
 	}
-	effects, err := findUpgradeEffects(ctx, n.Client, status)
+	effects, err := findUpgradeEffects(ctx, n, status)
 	if err != nil {
 		return err
 	}

@@ -21,17 +21,20 @@ type upgradeEffect struct {
 // upgradeSite is a running cluster whose nodes are about to be upgraded.
 type upgradeSite struct {
 	client   *client.Client
+	local    *settings.Node // this machine's node.json; nil with --url
 	status   v1.Status
 	settings *settings.Cluster // in use, as this program reads them; the secrets are dummies
 }
 
 // upgradeChecks find the effects of an upgrade from previousRelease.
-var upgradeChecks = []func(context.Context, *upgradeSite) []upgradeEffect{}
+var upgradeChecks = []func(context.Context, *upgradeSite) []upgradeEffect{
+	checkTokensAreSet,
+}
 
-// findUpgradeEffects returns what this program would change at the cluster of the node c.
-func findUpgradeEffects(ctx context.Context, c *client.Client, status v1.Status) ([]upgradeEffect, error) {
+// findUpgradeEffects returns what this program would change at the cluster of the node n.
+func findUpgradeEffects(ctx context.Context, n *nodeClient, status v1.Status) ([]upgradeEffect, error) {
 	effects := []upgradeEffect{}
-	inUse, err := c.Settings(ctx, 0)
+	inUse, err := n.Settings(ctx, 0)
 	if isNotFound(err) { // a new cluster has no settings yet
 		return effects, nil
 	}
@@ -56,7 +59,7 @@ func findUpgradeEffects(ctx context.Context, c *client.Client, status v1.Status)
 	if !slices.ContainsFunc(status.Members, func(m v1.Member) bool { return !runsVersion(m, version) }) {
 		return effects, nil
 	}
-	site := &upgradeSite{client: c, status: status, settings: parsed}
+	site := &upgradeSite{client: n.Client, local: n.localNode, status: status, settings: parsed}
 	for _, check := range upgradeChecks {
 		effects = append(effects, check(ctx, site)...)
 	}

@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,26 +36,6 @@ func TestFilesAreTestedAsTheService(t *testing.T) {
 	for _, name := range []string{"node.json", "data", "pw", ClusterFileName} {
 		if !strings.Contains(r.Faults.Error(), "cure "+name) {
 			t.Errorf("%s was not tested:\n%v", name, r.Faults)
-		}
-	}
-}
-
-func TestCheckWarnsIfAnybodyCanCloseAlerts(t *testing.T) {
-	for _, c := range []struct {
-		host, keys string
-		want       bool
-	}{
-		{"127.0.0.1", "", false},
-		{"0.0.0.0", "", true},
-		{"0.0.0.0", `"Auth": {"OperatorTokenFile": "token"},`, true},
-		{"0.0.0.0", `"Auth": {"CallbackTokenFile": "token"},`, false},
-	} {
-		b := newBench(t)
-		b.node = strings.Replace(b.node, `"ListenAddress": "127.0.0.1`, fmt.Sprintf(`"ListenAddress": "%s`, c.host), 1)
-		b.nodeKeys(c.keys)
-		b.file("token", strings.Repeat("t", minTokenLength), 0o600)
-		if r, out := b.check(); !r.OK() || strings.Contains(out, "can close alerts") != c.want {
-			t.Errorf("%+v: got\n%s", c, out)
 		}
 	}
 }

@@ -30,7 +30,6 @@ func (c *checker) checkNode(n *Node) {
 	c.checkTokenFile("Auth.CallbackTokenFile", n.Auth.CallbackTokenFile)
 	c.checkTokenFile("Auth.ReadTokenFile", n.Auth.ReadTokenFile)
 
-	c.warnOfExposure(n)
 	c.checkPorts(n, c.checkDataOwner(n))
 	c.checkDataDir(n)
 

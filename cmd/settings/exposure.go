@@ -2,45 +2,46 @@ package settings
 
 import (
 	"fmt"
+	"net/netip"
 	"net/url"
 )
 
-// ExposureWarnings warns of the data that others on the network can read because node.json lacks
-// Tls or a read token.
-func (n *Node) ExposureWarnings() Warnings {
-	if isLoopback(n.ListenAddress) {
-		return nil
-	}
-	var all Warnings
-	if n.Tls.CertFile == "" {
-		all = append(all, Fault{
-			Key: "Tls",
-			Message: fmt.Sprintf("is not set, so tokens and pages on %s cross the network unencrypted: "+
-				"see docs/https.md, or use init --https", n.ListenAddress),
-		})
-	}
-	if n.Auth.ReadTokenFile == "" && !n.Tls.RequireClientCert {
-		all = append(all, Fault{
-			Key: "Auth.ReadTokenFile",
-			Message: fmt.Sprintf("is not set, so anybody who reaches %s can read alerts and settings: "+
-				"see docs/https.md, or use init --read-token", n.ListenAddress),
-		})
-	}
-	return all
-}
-
-func (c *checker) warnOfExposure(n *Node) {
-	for _, w := range n.ExposureWarnings() {
-		c.warn(w.Key, "%s", w.Message)
-	}
-	if n.Auth.CallbackTokenFile == "" && !n.Tls.RequireClientCert && !isLoopback(n.ListenAddress) {
-		c.warn("Auth.CallbackTokenFile", "is not set, so anybody who reaches %s can close alerts in SCOM: "+
-			"name a file with a token, and give that token to all who send close requests", n.ListenAddress)
-	}
-}
+// ListensOnLoopback reports whether only this machine can reach the node's API.
+func (n *Node) ListensOnLoopback() bool { return isLoopback(n.ListenAddress) }
 
 // IsUnencrypted reports whether a request to the URL may cross a network unencrypted.
 func IsUnencrypted(link string) bool {
 	u, err := url.Parse(link)
 	return err == nil && u.Scheme == "http" && !isLoopback(u.Hostname())
+}
+
+// networkListKey specifies a list of IP addresses and networks. It takes no host names, so that a
+// name server can neither grant access nor delay a request.
+func networkListKey(name string, target *[]string) key {
+	return listKey(name, "a list of at most 100 IP addresses or networks", target, 100, func(element *string) key {
+		return parsedKey(name, "such as 192.0.2.20 or 192.0.2.0/24", element, func(s string) (string, string) {
+			if !parseNetwork(s).IsValid() {
+				return "", fmt.Sprintf("%q is not an IP address or a network", ClipRedacted(s))
+			}
+			return s, ""
+		}).matching(`[0-9A-Fa-f]*[.:][0-9A-Fa-f.:]+(/\d+)?`)
+	})
+}
+
+// NoTokenNetworks returns NoTokenFrom, parsed.
+func (a Auth) NoTokenNetworks() []netip.Prefix {
+	var networks []netip.Prefix
+	for _, text := range a.NoTokenFrom {
+		networks = append(networks, parseNetwork(text))
+	}
+	return networks
+}
+
+// parseNetwork parses a network or a single address. The result is invalid for any other text.
+func parseNetwork(text string) netip.Prefix {
+	if ip, err := netip.ParseAddr(text); err == nil {
+		return netip.PrefixFrom(ip.Unmap(), ip.Unmap().BitLen())
+	}
+	network, _ := netip.ParsePrefix(text) // invalid after an error
+	return network
 }

@@ -12,27 +12,20 @@ import (
 	"scomconnector/cluster/pki"
 )
 
-func TestCheckWarnsOfWhatTheNetworkCanRead(t *testing.T) {
-	https, tokens := Tls{CertFile: "page.crt"}, Auth{CallbackTokenFile: "a", ReadTokenFile: "b"}
-	for _, c := range []struct {
-		node Node
-		want string
-	}{
-		{Node{ListenAddress: "0.0.0.0:8085"}, "Tls Auth.ReadTokenFile Auth.CallbackTokenFile"},
-		{Node{ListenAddress: "localhost:8085"}, ""},
-		{Node{ListenAddress: ":8085", Auth: tokens}, "Tls"},
-		{Node{ListenAddress: ":8085", Tls: https, Auth: Auth{CallbackTokenFile: "a"}}, "Auth.ReadTokenFile"},
-		{Node{ListenAddress: ":8085", Tls: https, Auth: tokens}, ""},
-		{Node{ListenAddress: ":8085", Tls: Tls{CertFile: "page.crt", RequireClientCert: true}}, ""},
+func TestNoTokenFromTakesOnlyAddressesAndNetworks(t *testing.T) {
+	const node = `{"NodeID": "n", "Role": "Primary", "ListenAddress": "127.0.0.1:1", "ClusterAddress": "127.0.0.1:2", "DataDir": "data",
+		"Members": [{"NodeID": "n", "Role": "Primary", "ClusterAddress": "127.0.0.1:2"}], "Auth": {"NoTokenFrom": [%q]}}`
+	for entry, want := range map[string]string{
+		"192.0.2.20": "[192.0.2.20/32]", "::ffff:192.0.2.20": "[192.0.2.20/32]", "192.0.2.0/24": "[192.0.2.0/24]", "2001:db8::1": "[2001:db8::1/128]",
+		"moog.contoso.com": "", "192.0.2.20:80": "", "192.0.2.0/33": "", "": "",
 	} {
-		var report Report
-		(&checker{report: &report, lineOfKey: func(string) int { return 0 }}).warnOfExposure(&c.node)
-		var keys []string
-		for _, w := range report.Warnings {
-			keys = append(keys, w.Key)
+		n, faults := ParseNode("node.json", fmt.Appendf(nil, node, entry), "")
+		got := fmt.Sprint(n.Auth.NoTokenNetworks())
+		if len(faults) > 0 {
+			got = ""
 		}
-		if got := strings.Join(keys, " "); got != c.want || !report.OK() {
-			t.Errorf("%s with %v and %v: got %q and %v, want %q", c.node.ListenAddress, c.node.Tls, c.node.Auth, got, report.Faults, c.want)
+		if got != want {
+			t.Errorf("%q: got %q and %v, want %q", entry, got, faults, want)
 		}
 	}
 }

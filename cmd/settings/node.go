@@ -69,17 +69,18 @@ type ClusterTls struct {
 	CaFile   string
 }
 
-// ServesClusterCert reports whether HTTPS uses the certificate of ClusterTls, as after init --https.
+// ServesClusterCert reports whether HTTPS uses the certificate of ClusterTls, as after init.
 func (n *Node) ServesClusterCert() bool {
 	return n.Tls.CertFile != "" && n.Tls.CertFile == n.ClusterTls.CertFile && n.Tls.KeyFile == n.ClusterTls.KeyFile
 }
 
-// Auth names the files that hold the API's tokens. Without a read or callback token, everybody has
-// that token's rights. Without an operator token, only callers on this machine have its rights.
+// Auth names the files that hold the API's tokens. If a token is not set, only callers on this
+// machine have its rights.
 type Auth struct {
 	OperatorTokenFile string
 	CallbackTokenFile string
 	ReadTokenFile     string
+	NoTokenFrom       []string // IP addresses and networks that need no read or callback token
 }
 
 // Log says where the log goes and how much of it is kept.
@@ -151,6 +152,7 @@ func (n *Node) table() []key {
 			pathKey("OperatorTokenFile", &n.Auth.OperatorTokenFile),
 			pathKey("CallbackTokenFile", &n.Auth.CallbackTokenFile),
 			pathKey("ReadTokenFile", &n.Auth.ReadTokenFile),
+			networkListKey("NoTokenFrom", &n.Auth.NoTokenFrom),
 		}),
 		intKey("RecordDays", &n.RecordDays, 0, 365),
 		intKey("RecordMB", &n.RecordMB, 16, 100_000),

@@ -2,12 +2,15 @@
 #
 #   scrape_configs:
 #     - job_name: scomconnector
+#       scheme: https
+#       tls_config: {ca_file: cluster-ca.crt}
+#       authorization: {credentials_file: read-token}
 #       static_configs: [{targets: ["scomc1:8085", "scomc2:8085", "scomw:8085"]}]
 #
 # The job may have another name: nodes are recognised by their metrics of the last week, and otherwise by a job name that begins with
 # scomconnector.
 #
-# With ReadTokenFile set, give it to Prometheus as authorization.credentials_file. Each alert has its steps in docs/alerts.md.
+# Each alert has its steps in docs/alerts.md.
 # critical: SCOM's alerts wake nobody, so page somebody by another route. warning: fix it in working hours.
 # Only ScomconnectorNotDelivering is critical, so that one outage pages once.
 groups:

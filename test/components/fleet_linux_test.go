@@ -171,6 +171,9 @@ func (s *fleet) carry(from, path, to string) {
 	s.on(to, "tar --no-same-owner -x", s.on(from, fmt.Sprintf(`tar -C "$(dirname %s)" -c "$(basename %[1]s)"`, path), ""))
 }
 
+// accessFlags are the flags of init that let the test ask the machines by their IP addresses.
+func (s *fleet) accessFlags() string { return " --no-https --no-token-from " + s.gateway }
+
 // get asks a machine for a port and path, such as ":8085/leader". The code is 0 if it does not answer.
 func (s *fleet) get(machine, path string) (int, []byte) {
 	resp, err := s.client.Get("http://" + s.address[machine] + path)

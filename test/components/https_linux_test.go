@@ -151,13 +151,13 @@ func (s *httpsSite) printed(text string) string {
 func TestHTTPSIsTurnedOnAsTheManualSaysAndNoCloseIsLost(t *testing.T) {
 	t.Parallel()
 	three := func(t *testing.T) *httpsSite {
-		s := newHTTPSSite(t, "--primary", "127.0.0.1", "--secondary", "127.0.0.1", "--witness", "127.0.0.1")
+		s := newHTTPSSite(t, "--no-https", "--primary", "127.0.0.1", "--secondary", "127.0.0.1", "--witness", "127.0.0.1")
 		s.joinOthers()
 		return s
 	}
 	t.Run("three nodes", func(t *testing.T) { three(t).turnOnHTTPS(&moogfarmd{t: t, source: moobot(t)}) })
 	t.Run("a single node", func(t *testing.T) {
-		s, said := newHTTPSSite(t, "--primary", "127.0.0.1"), ""
+		s, said := newHTTPSSite(t, "--no-https", "--primary", "127.0.0.1"), ""
 		s.awaitWhole()
 		for line := range strings.Lines(s.printed("cert issue")) {
 			said = s.RunCommand(strings.Fields(line)[2:]...)
@@ -209,7 +209,7 @@ func (s *httpsSite) turnOnHTTPS(m *moogfarmd) {
 }
 
 func TestHTTPSAndTheReadTokenOutlastGrowthARestoreAndANewCA(t *testing.T) {
-	s := newHTTPSSite(t, "--primary", "localhost", "--https", "--read-token")
+	s := newHTTPSSite(t, "--primary", "localhost")
 	caFile := s.files[install.KindCACert].Path
 	m := load(t, string(s.ReadFile(s.files[install.KindMoobot].Path)))
 	m.client = s.clientTrusting(caFile)

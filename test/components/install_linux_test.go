@@ -32,7 +32,8 @@ func newInstallation(t *testing.T, flags string, machines ...string) (*fleet, ma
 	s.Group.Populate(20, time.Hour)
 	s.startFlow()
 	var result struct{ Files []install.ExportedFile }
-	s.decode(machines[0], fmt.Sprintf(`scomconnector init --install %s --scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s`, flags, s.scomURL, s.lamURL),
+	s.decode(machines[0], fmt.Sprintf(`scomconnector init --install %s --scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s`,
+		flags+s.accessFlags(), s.scomURL, s.lamURL),
 		firstPassword, &result)
 	files := map[string]install.ExportedFile{}
 	for _, f := range result.Files {

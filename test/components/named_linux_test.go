@@ -19,7 +19,7 @@ func TestThePackageServesTwoConnectorsOnOneMachine(t *testing.T) {
 	s := newFleet(t, machine)
 	emea, emeaURL := s.newSCOM(scomtest.Options{Name: "EMEA-MG", Seed: 2})
 	s.installPackage(machine, newerPackage)
-	install := `scomconnector init --install --primary scomc1 --scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s`
+	install := `scomconnector init --install --primary scomc1 --scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s` + s.accessFlags()
 	s.on(machine, fmt.Sprintf(install, s.scomURL, s.lamURL), "simulated\n")
 	s.on(machine, fmt.Sprintf(install+" --name emea --port 8095", emeaURL, s.lamURL), "simulated\n")
 	bothDeliver := func() {

@@ -57,8 +57,8 @@ func TestAPairWithAWitnessFromPackages(t *testing.T) {
 		s.on(node, "! systemctl is-active scomconnector && ! systemctl start scomconnector", "") // no settings yet
 	}
 	s.on("scomc1", fmt.Sprintf(`scomconnector init --primary scomc1 --secondary scomc2 --witness scomw \
-		--scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s --out nodes
-		(umask 077; tee nodes/primary/scom-password > nodes/secondary/scom-password)`, s.scomURL, s.lamURL), "simulated\n")
+		--scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s --out nodes %s
+		(umask 077; tee nodes/primary/scom-password > nodes/secondary/scom-password)`, s.scomURL, s.lamURL, s.accessFlags()), "simulated\n")
 	for i, folder := range []string{"primary", "secondary", "witness"} {
 		s.carry("scomc1", "nodes/"+folder, s.nodes[i])
 		s.on(s.nodes[i], "mv -T "+folder+" /etc/scomconnector && systemctl start scomconnector", "")

@@ -17,8 +17,8 @@ func TestARetiredServiceIdlesBesideAnotherConnector(t *testing.T) {
 	const old, next = "scomc1", "scomc2"
 	s, _ := newInstallation(t, "", old, next)
 	emea, emeaURL := s.newSCOM(scomtest.Options{Name: "EMEA-MG", Seed: 2})
-	s.on(old, fmt.Sprintf(`scomconnector init --install --name emea --port 8095 --scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s`, emeaURL, s.lamURL),
-		"simulated\n")
+	s.on(old, fmt.Sprintf(`scomconnector init --install --name emea --port 8095 --scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s`+s.accessFlags(),
+		emeaURL, s.lamURL), "simulated\n")
 	passphrases := s.follow(old, s.on(old, "sudo scomconnector members add scomc2 --role secondary", ""))
 	s.awaitHealthy()
 	show := func(property, units string) string { return s.on(old, "systemctl show -P "+property+" "+units, "") }

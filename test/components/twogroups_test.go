@@ -43,20 +43,18 @@ func namedConnector(t *testing.T, name string, port int, lam *publishertest.Rece
 	p.Console.Serve(scom)
 	t.Cleanup(p.Console.Close)
 	t.Cleanup(p.Close)
-	p.RunCommand("init", "--name", name, "--port", strconv.Itoa(port), "--primary", "127.0.0.1", "--secondary", "127.0.0.1", "--witness", "127.0.0.1",
+	p.RunCommand("init", "--no-https", "--name", name, "--port", strconv.Itoa(port), "--primary", "127.0.0.1", "--secondary", "127.0.0.1", "--witness", "127.0.0.1",
 		"--scom", scom.Addr().String(), "--scom-user", `CONTOSO\svc-moogsoft`, "--lam", lamURL, "--out", p.Path("nodes"))
 	for i, id := range []string{"primary", "secondary", "witness"} {
 		pr := &rig.Process{Testbed: p, ID: id, Dir: p.Path("nodes", id), URL: fmt.Sprintf("http://127.0.0.1:%d", port+2*i)}
 		p.Procs = append(p.Procs, pr)
-		p.WriteFile(filepath.Join(pr.Dir, "callback-token"), "callback-token-of-"+name)
-		p.EditFile(filepath.Join(pr.Dir, "node.json"), `"Auth": {`, `"Auth": {"CallbackTokenFile": "callback-token",`)
 		if id != "witness" {
 			url := `"Url": "http://` + scom.Addr().String() + `/OperationsManager", "Priority"`
 			p.EditFile(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"), `"Priority"`, url)
 			p.WriteFile(filepath.Join(pr.Dir, "scom-password"), "simulated\n")
 		}
 		pr.Start()
-		entries = append(entries, fmt.Sprintf(`{address: %q, token: "callback-token-of-%s"}`, pr.URL, name))
+		entries = append(entries, fmt.Sprintf(`{address: %q, token: %q}`, pr.URL, pr.Token("callback-token")))
 	}
 	return p, entries
 }

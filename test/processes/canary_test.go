@@ -187,7 +187,7 @@ func TestNoSecretIsEverShown(t *testing.T) {
 	p.WriteFile(a.file("original.json"), `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "canaryOriginal"}], `+
 		`"MoogServers": [{"MoogUrl": "https://m/e", "ProxyPassword": "canaryOriginal"}]}`)
 	a.run("config", "import", a.file("original.json"))
-	a.run("init", "--primary", "h", "--import", a.file("original.json"), "--out", p.Path("made"))
+	a.run("init", "--primary", "h", "--no-token-from", "192.0.2.20", "--import", a.file("original.json"), "--out", p.Path("made"))
 
 	bin, err := rig.Program()
 	if err != nil {

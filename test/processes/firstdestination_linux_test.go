@@ -28,8 +28,6 @@ func (m *emptyMachine) install(typ string, partners ...string) {
 	m.answer("web console", "scom1")
 	m.answer("Account", scomtest.DefaultAccount.User)
 	m.answer("decide later", typ)
-	m.answer("Use HTTPS?", "")
-	m.answer("token for reading", "")
 	m.answerHidden("the password", "simulated")
 }
 

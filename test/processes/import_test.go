@@ -100,7 +100,7 @@ func useFreePorts(p *rig.Testbed, dir string) *rig.Process {
 	text = bytes.ReplaceAll(text, []byte("127.0.0.1:8085"), []byte(api))
 	text = bytes.ReplaceAll(text, []byte("127.0.0.1:8086"), []byte(port))
 	p.WriteFile(path, string(text))
-	node := &rig.Process{Testbed: p, ID: filepath.Base(dir), Dir: dir, URL: "http://" + api}
+	node := &rig.Process{Testbed: p, ID: filepath.Base(dir), Dir: dir, URL: "https://" + api}
 	p.Procs = append(p.Procs, node)
 	return node
 }

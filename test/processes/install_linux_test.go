@@ -122,7 +122,7 @@ func (s *emptySite) open(h install.ExportedFile) *joinfile.File {
 }
 
 func (s *emptySite) start(dir string, n int) *rig.Process {
-	pr := &rig.Process{Testbed: s.Testbed, ID: dir, Dir: s.Path(dir), URL: "http://" + s.host(n) + ":" + s.port}
+	pr := &rig.Process{Testbed: s.Testbed, ID: dir, Dir: s.Path(dir), URL: "https://" + s.host(n) + ":" + s.port}
 	s.Procs = append(s.Procs, pr)
 	pr.Start()
 	return pr
@@ -162,7 +162,7 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 	if !strings.Contains(caKey, "PRIVATE KEY") {
 		t.Fatal("the CA's file has no key")
 	}
-	s.run(0, secondary.Passphrase, []string{"join", secondary.Path, "--dir", "b"}, "http://"+s.host(1))
+	s.run(0, secondary.Passphrase, []string{"join", secondary.Path, "--dir", "b"}, "https://"+s.host(1))
 	s.WriteFile(s.Path("passphrase"), strings.ToUpper(witness.Passphrase)+"\r\n")
 	s.run(0, "", []string{"join", witness.Path, "--dir", "w", "--passphrase-file", "passphrase"})
 	for path, text := range s.tree(".") {
@@ -177,7 +177,7 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 	if n, _, err := held.Parse(s.Path("w")); err != nil || n.RecordDays != 3 {
 		t.Errorf("the witness lacks the edit of the Primary's node.json (%v):\n%s", err, held.Files["node.json"])
 	}
-	want := []string{"callback-token", "cluster-ca.crt", "cluster.crt", "cluster.key", "node.json", "operator-token"}
+	want := []string{"callback-token", "cluster-ca.crt", "cluster.crt", "cluster.key", "node.json", "operator-token", "read-token"}
 	if got := slices.Sorted(maps.Keys(held.Files)); !slices.Equal(got, want) || len(held.OutsideFiles) > 0 {
 		t.Errorf("the witness's file has %q and %d more, want %q", got, len(held.OutsideFiles), want)
 	}
@@ -227,7 +227,7 @@ func TestAPairIsInstalledOnAnEtcdAndGetsANewPassword(t *testing.T) {
 // closeAsTheMoobot uses only what the moobot's file says.
 func (s *emptySite) closeAsTheMoobot(path string, through *rig.Process, id string) {
 	moobot := string(s.ReadFile(path))
-	if want := fmt.Sprintf(`var CONNECTORS = ["http://%s:%s", %q];`, s.host(0), s.port, through.URL); !strings.Contains(moobot, want) {
+	if want := fmt.Sprintf(`var CONNECTORS = ["https://%s:%s", %q];`, s.host(0), s.port, through.URL); !strings.Contains(moobot, want) {
 		s.T.Fatalf("the moobot lacks %s", want)
 	}
 	token := regexp.MustCompile(`var TOKEN = "(.*)";`).FindStringSubmatch(moobot)[1]
@@ -235,7 +235,7 @@ func (s *emptySite) closeAsTheMoobot(path string, through *rig.Process, id strin
 		req, _ := http.NewRequest(http.MethodPost, through.URL+"/event_post/", strings.NewReader(`{"detail": "Closed", "id": "`+id+`"}`))
 		req.Header.Set("Content-Type", "application/json")
 		req.Header.Set("Authorization", "Bearer "+token)
-		resp, err := http.DefaultClient.Do(req)
+		resp, err := through.Client(time.Minute).Do(req)
 		if err != nil {
 			s.T.Fatal(err)
 		}
@@ -345,7 +345,7 @@ func TestASingleNodeIsRebuiltWithTheSettingsInUse(t *testing.T) {
 	s.AwaitAllDelivered(time.Minute)
 }
 
-func TestAnImportHasNoCallbackTokenAndWaitsForTheCutOver(t *testing.T) {
+func TestAnImportListsMoogsoftAndWaitsForTheCutOver(t *testing.T) {
 	s := newEmptySite(t)
 	s.WriteFile(s.Path("old.json"), string(s.ReadFile(rig.SampleSettings)))
 	s.EditFile(s.Path("old.json"), "CONTOSO-SCOM01", s.scom, `"Domain": ""`, `"Domain": "CONTOSO"`, "svc-alerts", "svc-moogsoft",
@@ -357,11 +357,11 @@ func TestAnImportHasNoCallbackTokenAndWaitsForTheCutOver(t *testing.T) {
 	s.run(1, "simulated", args, "Continuing")
 	s.EditFile(s.Path("old.json"), noConsole, s.scom)
 	files := s.handouts(s.run(0, "simulated", args)) // the example LAM's proxy password is not asked for
-	if moobot := s.ReadFile(files[install.KindMoobot].Path); !bytes.Contains(moobot, []byte(`var TOKEN = "";`)) {
-		t.Error("the moobot has a token")
+	if moobot := s.ReadFile(files[install.KindMoobot].Path); bytes.Contains(moobot, []byte(`var TOKEN = "";`)) {
+		t.Error("the new moobot has no token")
 	}
-	if f := s.open(files["secondary"]); f.Name != "emea" || f.Files["callback-token"] != nil {
-		t.Errorf("the join file is for the connector %q, with the callback token %q", f.Name, f.Files["callback-token"])
+	if f := s.open(files["secondary"]); f.Name != "emea" || !bytes.Contains(f.Files["node.json"], []byte(`"NoTokenFrom": ["127.0.0.1"]`)) {
+		t.Errorf("the join file is for the connector %q, with\n%s", f.Name, f.Files["node.json"])
 	}
 	s.run(0, files["secondary"].Passphrase, []string{"join", files["secondary"].Path, "--dir", "b"}, "stays stopped")
 }
@@ -389,7 +389,7 @@ func TestTheInstallationAsksOnATerminalAndHidesThePassword(t *testing.T) {
 	}()
 	for _, turn := range [][2]string{
 		{"of this machine", s.host(0)}, {"Secondary", ""}, {"web console", s.scom}, {"Account", scomtest.DefaultAccount.User},
-		{"Where should alerts go?", "Moogsoft"}, {"LAM", s.lam}, {"Use HTTPS?", ""}, {"token for reading", "y"},
+		{"Where should alerts go?", "Moogsoft"}, {"LAM", s.lam},
 	} {
 		rig.Await(t, "it asks for: "+turn[0], time.Minute, func() bool { return strings.Contains(screen.String(), turn[0]) })
 		fmt.Fprintln(keyboard, turn[1])

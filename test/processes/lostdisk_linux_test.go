@@ -27,25 +27,21 @@ var threeNodes = []string{"primary", "secondary", "witness"}
 // securedSite is three installed nodes, each in the folder of its name, and a sender of close requests.
 type securedSite struct {
 	*emptySite
-	scheme string
-	ca     []string // the flags that open the first CA
+	ca []string // the flags that open the first CA
 
 	mu      sync.Mutex // guards what follows, and is held during a close request
 	token   string
 	trusted *x509.CertPool
 }
 
-func installThree(site *emptySite, flags ...string) *securedSite {
-	s := &securedSite{emptySite: site, scheme: "http", trusted: x509.NewCertPool()}
-	if slices.Contains(flags, "--https") {
-		s.scheme = "https"
-	}
+func installThree(site *emptySite) *securedSite {
+	s := &securedSite{emptySite: site, trusted: x509.NewCertPool()}
 	run := func(input string, args ...string) ([]byte, error) {
 		cmd := s.command(args...)
 		cmd.Stdin = strings.NewReader(input)
 		return cmd.Output()
 	}
-	args := s.initArgs("primary", slices.Concat(s.servers(), flags, []string{"--secondary", s.host(1), "--witness", s.host(2)})...)
+	args := s.initArgs("primary", slices.Concat(s.servers(), []string{"--secondary", s.host(1), "--witness", s.host(2)})...)
 	_, _ = run(scomtest.DefaultAccount.Password, args...) // it stops at the console's certificate
 	s.trustConsole("primary")
 	s.EditFile(s.Path("primary", settings.ClusterFileName), "\n{", "\n{ // a private note\n")
@@ -59,7 +55,7 @@ func installThree(site *emptySite, flags ...string) *securedSite {
 			_, err := run(files[id].Passphrase, "join", files[id].Path, "--dir", id)
 			s.must(err)
 		}
-		s.Procs = append(s.Procs, &rig.Process{Testbed: s.Testbed, ID: id, Dir: s.Path(id), URL: s.scheme + "://" + s.host(i) + ":" + s.port})
+		s.Procs = append(s.Procs, &rig.Process{Testbed: s.Testbed, ID: id, Dir: s.Path(id), URL: "https://" + s.host(i) + ":" + s.port})
 	}
 	for _, pr := range s.Procs {
 		pr.Start()
@@ -212,7 +208,7 @@ func (s *securedSite) warns(of string) bool {
 
 func TestALostDiskIsLockedOut(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	installThree(newEmptySite(t), "--https", "--read-token").lockOutTheSecondary("operator-token", "callback-token", "read-token")
+	installThree(newEmptySite(t)).lockOutTheSecondary("operator-token", "callback-token", "read-token")
 }
 
 func (s *securedSite) lockOutTheSecondary(tokens ...string) {

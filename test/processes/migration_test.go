@@ -39,7 +39,8 @@ func readMigrationSteps(t *testing.T) (m migrationSteps) {
 	return m
 }
 
-// install imports the old connector's file. A test may install no service, so it adds --dir, and later starts the process itself.
+// install imports the old connector's file, for a site that keeps the original moobot.
+// A test may install no service, so it adds --dir, and later starts the process itself.
 func (s *oldSite) install(line string) (settingsFile string) {
 	var plants struct {
 		ScomServers []struct{ Url string }
@@ -56,7 +57,7 @@ func (s *oldSite) install(line string) (settingsFile string) {
 	s.WriteFile(s.Path("scom-password"), "simulated\n")
 	s.Procs[0].Dir, s.Procs[0].URL = s.Path("installed"), s.oldURL
 	out := s.RunCommand(append(strings.Fields(strings.Replace(line, "Configs/SCOMConnectorConfig.json", old, 1)),
-		"--primary", "127.0.0.1", "--dir", s.Procs[0].Dir, "--out", s.Path("setup"), "--password-file", s.Path("scom-password"))...)
+		"--no-https", "--primary", "127.0.0.1", "--dir", s.Procs[0].Dir, "--out", s.Path("setup"), "--password-file", s.Path("scom-password"))...)
 	if !strings.Contains(out, "stays stopped") || s.Receiver.Counts().Events > 0 {
 		s.t.Errorf("the LAM has %d events, and init says:\n%s", s.Receiver.Counts().Events, out)
 	}

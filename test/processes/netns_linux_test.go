@@ -87,6 +87,7 @@ func newPlantOn(l *lan, o rig.TestbedOptions) *rig.Testbed {
 	t.Helper()
 	p := &rig.Testbed{T: t, Dir: t.TempDir(), Group: scomtest.New(o.SCOM), Receiver: publishertest.New(o.Receiver), ClusterSettings: o.ClusterSettings}
 	p.NodeSettings = o.NodeSettings + `"ClusterTls": {"CertFile": "cluster.crt", "KeyFile": "cluster.key", "CaFile": "cluster-ca.crt"},`
+	p.NodeSettings += `"Auth": {"NoTokenFrom": ["` + hubAddr + `"]},` // the test reads and closes from the hub
 	p.Console = p.Group.Console(scomtest.ConsoleOptions{})
 	p.Console.Serve(l.hub.Listen(t, hubAddr+":8080"))
 	p.Receiver.Serve(l.hub.Listen(t, hubAddr+":8888"))

@@ -21,12 +21,12 @@ func TestSecretsStayWhereTheyBelong(t *testing.T) {
 	site := newEmptySite(t)
 	site.KeepLeader = true
 	s := installThree(site)
-	s.readWithoutAToken()
+	s.readWithTheReadToken()
 	s.copyThePasswordToAWebhook()
 	s.loseTheKeys()
 }
 
-func (s *securedSite) readWithoutAToken() {
+func (s *securedSite) readWithTheReadToken() {
 	for _, pr := range s.Procs {
 		for _, path := range []string{"/", "/settings", "/settings?version=1", "/api/v1/config", "/api/v1/config?version=1", "/api/v1/status"} {
 			if code, body, _ := pr.Get(path); code != http.StatusOK || regexp.MustCompile(`sealed:[\w…]|private note`).MatchString(body) {
@@ -35,11 +35,14 @@ func (s *securedSite) readWithoutAToken() {
 		}
 	}
 	url := s.Procs[0].URL
-	s.run(0, "", []string{"config", "diff", "primary/" + settings.ClusterFileName, "--url", url}, "is the same as version 1", "not compared")
-	s.run(0, "", []string{"config", "show", "--out", "short.json", "--url", url})
+	asReader := []string{"--url", url, "--ca", "primary/cluster-ca.crt", "--token-file", "primary/read-token"}
+	s.run(0, "", append([]string{"config", "diff", "primary/" + settings.ClusterFileName}, asReader...), "is the same as version 1", "not compared")
+	s.run(0, "", append([]string{"config", "show", "--out", "short.json"}, asReader...))
 	s.EditFile(s.Path("short.json"), `"ScomServers"`, `"HeartbeatSeconds": 77, "ScomServers"`)
 	s.on("primary", 1, "", "config apply short.json", "is shortened", "not confirmed")
-	applied, err := client.New(url, s.tokenIn("primary", "operator-token")).ApplySettings(s.T.Context(), s.ReadFile(s.Path("short.json")), 1, 0)
+	operator := client.New(url, s.tokenIn("primary", "operator-token"))
+	operator.HTTP = s.Procs[0].Client(time.Minute)
+	applied, err := operator.ApplySettings(s.T.Context(), s.ReadFile(s.Path("short.json")), 1, 0)
 	if err != nil || len(applied.Warnings) != 1 || s.opened("primary") != 1 {
 		s.T.Fatalf("got %+v, %v, want a warning and the sealed password", applied, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,11 +13,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/certfile"
 )
 
 // Process is a node, or a gateway, that runs as a process of the operating system.
@@ -128,11 +132,14 @@ func (pr *Process) Get(path string) (int, string, error) { return pr.GetWithin(p
 
 // GetWithin is Get with another time limit.
 func (pr *Process) GetWithin(path string, limit time.Duration) (int, string, error) {
-	client := http.Client{Timeout: limit}
-	if pr.Dial != nil {
-		client.Transport = &http.Transport{DialContext: pr.Dial, DisableKeepAlives: true}
+	req, err := http.NewRequest(http.MethodGet, pr.URL+path, nil)
+	if err != nil {
+		return 0, "", err
 	}
-	resp, err := client.Get(pr.URL + path)
+	if token := pr.Token("read-token"); token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	resp, err := pr.Client(limit).Do(req)
 	if err != nil {
 		return 0, "", err
 	}
@@ -142,6 +149,22 @@ func (pr *Process) GetWithin(path string, limit time.Duration) (int, string, err
 		return 0, "", err
 	}
 	return resp.StatusCode, b.String(), nil
+}
+
+// Client returns a client that reaches the node, and trusts the CA that init wrote into its folder.
+func (pr *Process) Client(limit time.Duration) *http.Client {
+	if pr.Dial == nil && !strings.HasPrefix(pr.URL, "https:") {
+		return &http.Client{Timeout: limit}
+	}
+	roots, _ := certfile.Pool(filepath.Join(pr.Dir, "cluster-ca.crt")) // without the file, HTTPS fails
+	transport := &http.Transport{DialContext: pr.Dial, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
+	return &http.Client{Timeout: limit, Transport: transport}
+}
+
+// Token returns the token in a file of the node's folder, or "" if there is no such file.
+func (pr *Process) Token(file string) string {
+	token, _ := settings.ReadToken(filepath.Join(pr.Dir, file))
+	return token
 }
 
 // Status fetches /api/v1/status.

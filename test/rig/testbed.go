@@ -106,7 +106,7 @@ func NewTestbedFromInit(t testing.TB) *Testbed {
 	}
 
 	for i, id := range []string{"primary", "secondary", "witness"} {
-		pr := &Process{Testbed: testbed, ID: id, Dir: testbed.Path("nodes", id), URL: "http://" + replacements[4*i+1]}
+		pr := &Process{Testbed: testbed, ID: id, Dir: testbed.Path("nodes", id), URL: "https://" + replacements[4*i+1]}
 		testbed.Procs = append(testbed.Procs, pr)
 		testbed.EditFile(filepath.Join(pr.Dir, "node.json"), replacements...)
 		if id != "witness" {

@@ -46,7 +46,7 @@ func (w *world) post(node, path, body string, header ...string) posted {
 	for i := 0; i+1 < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}
-	tr := &http.Transport{DialContext: w.net.Dialer("moogsoft"), DisableKeepAlives: true}
+	tr := &http.Transport{DialContext: w.net.Dialer(moobotHost), DisableKeepAlives: true}
 	resp, err := (&http.Client{Transport: tr, Timeout: time.Minute}).Do(req)
 	if err != nil {
 		return posted{err: err}

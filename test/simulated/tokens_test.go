@@ -67,8 +67,13 @@ func TestAnOldTokenIsAcceptedAndAuditedUntilItIsRemoved(t *testing.T) {
 			inWorld(t, s, func(w *world) {
 				send := func(token string, want bool, audited int) {
 					w.t.Helper()
-					_, err := w.statusWith(token, "witness")
-					got := err == nil && (path == "" || w.post("witness", path, "{}", "Authorization", "Bearer "+token).code != http.StatusUnauthorized)
+					var got bool
+					if path == "" {
+						_, err := w.statusWith(token, "witness")
+						got = err == nil
+					} else {
+						got = w.post("witness", path, "{}", "Authorization", "Bearer "+token).code != http.StatusUnauthorized
+					}
 					if lines := strings.Count(w.log.String(), "old token used"); got != want || lines != audited {
 						w.t.Fatalf("%q: got accepted %v and %d audit lines, want %v and %d", token, got, lines, want, audited)
 					}
@@ -83,15 +88,54 @@ func TestAnOldTokenIsAcceptedAndAuditedUntilItIsRemoved(t *testing.T) {
 				w.pass(10 * time.Minute)
 				send("earlier", true, 2)
 
-				w.writeTokens("third\nfirst\nearlier", "witness")
-				w.wantWarnings("of witness is unusable", "Both tokens")
-				send("third", false, 2)
 				w.writeTokens("first", "witness")
 				w.wantWarnings("Auth.")
 				send("earlier", false, 2)
+			})
+		})
+	}
+}
+
+func TestATokenEndsWithItsFile(t *testing.T) {
+	for key, request := range map[string][2]string{
+		"CallbackTokenFile": {http.MethodPost, "/event_post/"},
+		"OperatorTokenFile": {http.MethodPost, "/api/v1/loglevel"},
+		"ReadTokenFile":     {http.MethodGet, "/api/v1/status"},
+	} {
+		t.Run(key, func(t *testing.T) {
+			inWorld(t, withTokenFiles(t, key), func(w *world) {
+				isUnavailable := func(token, method, path string) bool {
+					req, _ := http.NewRequest(method, "http://"+host("witness")+":8085"+path, strings.NewReader("{}"))
+					req.Header.Set("Authorization", "Bearer "+token)
+					resp, err := w.operator("witness").HTTP.Do(req)
+					if err != nil {
+						w.t.Fatal(err)
+					}
+					resp.Body.Close()
+					return resp.StatusCode == http.StatusServiceUnavailable
+				}
+				want := func(state string, unusable bool) {
+					w.pass(12 * time.Second)
+					for _, token := range []string{"first", ""} {
+						if got := isUnavailable(token, request[0], request[1]); got != unusable {
+							w.t.Errorf("%s, with the token %q: got 503: %t", state, token, got)
+						}
+					}
+					if got := isUnavailable("", http.MethodGet, "/readyz"); got != (unusable && key == "CallbackTokenFile") {
+						w.t.Errorf("%s: got not ready: %t", state, got)
+					}
+					s, err := w.statusWith("first", "primary")
+					if err != nil || (s.Verdict.Level != v1.OK) != unusable || strings.Contains(s.Verdict.Text, key) != unusable {
+						w.t.Errorf("%s: the leader has %+v, %v", state, s.Verdict, err)
+					}
+				}
+				w.pass(10 * time.Second)
+				w.writeTokens("", "witness")
+				want("emptied", true)
+				w.writeTokens("first", "witness")
+				want("repaired", false)
 				os.Remove(filepath.Join(w.folder("witness"), "token"))
-				w.wantWarnings("of witness is unusable", "The token that it last held still applies")
-				send("first", true, 2)
+				want("deleted", true)
 			})
 		})
 	}

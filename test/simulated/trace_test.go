@@ -176,7 +176,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				return "sql07", id
 			}, "Nothing new",
 			"Moogsoft accepted it at TT, N s after it was raised. Its change of TT was the connector's own write to SCOM, and was not sent " +
-				"to this destination. Last request: moogsoft asked at TT to close it; SCOM confirmed it at TT.",
+				"to this destination. Last request: 127.0.0.20 asked at TT to close it; SCOM confirmed it at TT.",
 		},
 		"8 only the repeat count": {
 			`"SendRepeatCounts": false,`, func(w *world) (string, string) {
@@ -320,7 +320,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				}
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. Last request: moogsoft " +
+			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. Last request: 127.0.0.20 " +
 				"asked at TT to close it; the request was parked: The current alert cannot be closed as the monitor that has generated this alert is " +
 				"still unhealthy. Do: if nobody was notified, search Moogsoft for the signature `CONTOSO-MG::ID`",
 		},

@@ -196,6 +196,9 @@ func host(id string) string {
 	return map[string]string{"primary": "127.0.0.1", "secondary": "127.0.0.2", "witness": "127.0.0.3"}[id]
 }
 
+// The hosts of the nodes' clients. They are on loopback too, so they need no token that is not set.
+const browserHost, moobotHost = "127.0.0.19", "127.0.0.20"
+
 // cut and heal unplug and join two nodes.
 func (w *world) cut(a, b string)  { w.net.Cut(host(a), host(b)) }
 func (w *world) heal(a, b string) { w.net.Heal(host(a), host(b)) }
@@ -313,7 +316,7 @@ func (w *world) console(id string, i int) v1.Console {
 
 func (w *world) get(id, path string) string {
 	w.t.Helper()
-	tr := &http.Transport{DialContext: w.net.Dialer("operator"), DisableKeepAlives: true}
+	tr := &http.Transport{DialContext: w.net.Dialer(browserHost), DisableKeepAlives: true}
 	resp, err := (&http.Client{Transport: tr, Timeout: 10 * time.Second}).Get("http://" + host(id) + ":8085" + path)
 	if err != nil {
 		w.t.Fatalf("GET %s of %s: %v", path, id, err)

@@ -41,6 +41,7 @@ func (m *Monitor) collectFindings(s *v1.Status, in verdictInput) []finding {
 	out = append(out, clusterFindings(s, in)...)
 	out = append(out, m.backlogFindings(in)...)
 	out = append(out, in.httpsFindings()...)
+	out = append(out, in.tokenFindings()...)
 	out = append(out, in.senderFindings(slices.ContainsFunc(s.LAMs, v1.LAM.IsLAM))...)
 	out = append(out, in.lostCloseFindings()...)
 	out = append(out, maintenanceFindings(in.View)...)

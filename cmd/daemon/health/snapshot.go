@@ -39,6 +39,7 @@ type Snapshot struct {
 	LostCloses         []alert.ID // see senders.Tracker.LostCloses
 	FailedHandshakes   []v1.FailedHandshakes
 	CredentialWarnings []string               // warnings about the tokens and secrets of all members
+	UnusableTokens     []UnusableToken        // of all members
 	SettingsErr        error                  // on a standby, why it could not use the settings as leader
 	RejectedAccounts   []scom.RejectedAccount // on the leader, the accounts whose logons fail or get no result
 	Mutes              []v1.Mute              // with counts only on the leader

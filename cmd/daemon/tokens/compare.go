@@ -15,7 +15,7 @@ type Fingerprints map[string][]uint16
 func (files Files) Fingerprints(fingerprint func(token string) uint16) Fingerprints {
 	prints := Fingerprints{}
 	for key, f := range files {
-		valid, _, _ := f.read() // Warnings reports the error
+		valid, _, _ := f.read() // an unusable file keeps its fingerprints, so that it does not count as unset
 		for _, token := range valid {
 			prints[key] = append(prints[key], fingerprint(token))
 		}

@@ -55,13 +55,27 @@ func (files Files) Open(key string) (api.TokenFunc, error) {
 		return nil, fmt.Errorf("%s: read the token: %w", key, err)
 	}
 	return func() string {
-		valid, _, _ := f.read() // Warnings reports the error
+		valid, _, err := f.read()
+		if err != nil {
+			return "" // Problems reports the error
+		}
 		return strings.Join(valid, "\n")
 	}, nil
 }
 
-// Warnings reports the files that are unusable, contain more than the token, or give the operator
-// token to senders of close requests.
+// Problems returns the reason for each unusable file, by key.
+func (files Files) Problems() map[string]string {
+	problems := map[string]string{}
+	for key, f := range files {
+		if _, _, err := f.read(); err != nil {
+			problems[key] = err.Error()
+		}
+	}
+	return problems
+}
+
+// Warnings reports the files that contain more than the token, or give the operator token to
+// senders of close requests.
 func (files Files) Warnings(node string) (out []string) {
 	validByKey := map[string][]string{}
 	for _, key := range keys {
@@ -70,21 +84,16 @@ func (files Files) Warnings(node string) (out []string) {
 			continue
 		}
 		valid, strayReason, err := f.read()
+		if err != nil {
+			continue // Problems reports the error
+		}
 		validByKey[key] = valid
-		if len(valid) > 0 && settings.StrayTextWarning(valid[0]) != "" {
+		if settings.StrayTextWarning(valid[0]) != "" {
 			out = append(out,
 				fmt.Sprintf("%s of %s uses its whole first line as the token, although %s: leave only the token in that line of %s",
 					key, node, settings.StrayTextWarning(valid[0]), f.path))
 		}
 		switch {
-		case err != nil:
-			applies := "The token that it last held still applies"
-			if len(valid) > 1 {
-				applies = "Both tokens that it last held still apply"
-			}
-			out = append(out,
-				fmt.Sprintf("%s of %s is unusable: %v. %s; repair the file, or the node will not start again",
-					key, node, err, applies))
 		case strayReason != "":
 			out = append(out, fmt.Sprintf("%s of %s has a second line that is ignored, because %s: remove that line of %s, "+
 				"and send only the first as the token", key, node, strayReason, f.path))
@@ -112,23 +121,18 @@ type file struct {
 	path string
 	log  hclog.Logger
 
-	mu        sync.Mutex // guards the fields below
+	mu        sync.Mutex // guards lastValid
 	lastValid []string
-	lastError string // the error that was last logged; empty after a success
 }
 
-// read returns the valid tokens, even with an error: while the file is unusable, its last valid
-// content applies. strayReason is set if the second line is ignored.
+// read returns the valid tokens. With an error it returns the last valid ones, which must not be
+// accepted. strayReason is set if the second line is ignored.
 func (f *file) read() (valid []string, strayReason string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
 	tokens, err := settings.ReadTokens(f.path)
 	if err != nil {
-		if f.lastValid != nil && f.lastError != err.Error() {
-			f.lastError = err.Error()
-			f.log.Warn("the token file cannot be used; the previous token stays in use", "error", err)
-		}
 		return f.lastValid, "", err
 	}
 
@@ -142,6 +146,5 @@ func (f *file) read() (valid []string, strayReason string, err error) {
 		f.log.Info("the token file has changed and was reloaded")
 	}
 	f.lastValid = tokens
-	f.lastError = ""
 	return tokens, strayReason, nil
 }

@@ -129,7 +129,7 @@ func names(f *joinfile.File) string {
 
 func TestOneNodeGrowsToThree(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, scaffold.Options{Primary: "c1.invalid", Port: 18285})
+	s := newSite(t, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Port: 18285})
 	before := s.read("primary/node.json")
 	_, files := s.add(members.Options{Host: "c2.invalid", Role: cluster.Secondary, Name: "emea"})
 	line := "\t\t" + `{"NodeID": "secondary", "Role": "Secondary", "ClusterAddress": "c2.invalid:18286", "Url": "http://c2.invalid:18285"},` + "\n"
@@ -138,7 +138,7 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 		t.Errorf("node.json is\n%s\nwant\n%s", s.read("primary/node.json"), want)
 	}
 	second := files["secondary.join"]
-	const want = "SCOMConnectorConfig.json cluster-ca.crt cluster.crt cluster.key node.json operator-token scom-password secret.key"
+	const want = "SCOMConnectorConfig.json callback-token cluster-ca.crt cluster.crt cluster.key node.json operator-token read-token scom-password secret.key"
 	if got := names(second); got != want {
 		t.Errorf("the Secondary gets %s, want %s", got, want)
 	}
@@ -162,7 +162,7 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 	// The Secondary has not joined yet, so its new file has to be complete.
 	ca := func() (*pki.Authority, error) { return pki.ParseAuthority(files[joinfile.CAFileName].Files, "") }
 	_, more := s.add(members.Options{Host: "w.invalid", Role: cluster.Witness, OpenCA: ca})
-	if got, want := names(more["witness.join"]), "cluster-ca.crt cluster.crt cluster.key node.json operator-token"; got != want {
+	if got, want := names(more["witness.join"]), "callback-token cluster-ca.crt cluster.crt cluster.key node.json operator-token read-token"; got != want {
 		t.Errorf("the witness gets %s, want %s", got, want)
 	}
 	if got := names(more["secondary.join"]); got != names(second) || len(more) != 2 {
@@ -180,9 +180,9 @@ func TestGoldenSteps(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the commands are those of Linux")
 	}
-	one, pair := scaffold.Options{Primary: "c1.invalid", Port: 18285}, scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
+	one, pair := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Port: 18285}, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
 	three, secure := pair, pair
-	three.Witness, secure.HTTPS = "w.invalid", true
+	three.Witness, secure.NoHTTPS = "w.invalid", false
 	running := map[string]string{"primary": "http://c1.invalid:18285", "secondary": "http://c2.invalid:18285", "witness": "http://w.invalid:18285"}
 	byHand := members.CommandStyle{Program: "./scomconnector", NodeFlag: " --node a/node.json", NoService: true}
 	var all strings.Builder
@@ -194,7 +194,7 @@ func TestGoldenSteps(t *testing.T) {
 		{"a second node", one, members.Options{Host: "c2.invalid", Role: cluster.Secondary}},
 		{"from one to three", one, members.Options{Host: "c2.invalid", Role: cluster.Secondary, Witness: "w.invalid"}},
 		{"without a service", pair, members.Options{Host: "w.invalid", Role: cluster.Witness, Commands: byHand}},
-		{"from localhost", scaffold.Options{Primary: "localhost", Port: 18285},
+		{"from localhost", scaffold.Options{NoHTTPS: true, Primary: "localhost", Port: 18285},
 			members.Options{Host: "c2.invalid", Role: cluster.Secondary, LocalHost: "c1.invalid"}},
 		{"with HTTPS", secure, members.Options{Host: "w.invalid", Role: cluster.Witness}},
 		{"a witness, in a named connector", pair, members.Options{Host: "w.invalid", Role: cluster.Witness, Name: "emea"}},
@@ -226,8 +226,8 @@ func TestGoldenSteps(t *testing.T) {
 
 func TestARefusalOrAFailureChangesNothing(t *testing.T) {
 	t.Parallel()
-	one, pair := scaffold.Options{Primary: "c1.invalid", Port: 18285}, scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
-	etcd, local := pair, scaffold.Options{Primary: "localhost", Port: 18285}
+	one, pair := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Port: 18285}, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
+	etcd, local := pair, scaffold.Options{NoHTTPS: true, Primary: "localhost", Port: 18285}
 	etcd.Etcd = []string{"https://etcd.invalid:2379"}
 	second, witness := members.Options{Host: "c2.invalid", Role: cluster.Secondary}, members.Options{Host: "w.invalid", Role: cluster.Witness}
 	foreign := witness
@@ -273,7 +273,7 @@ func TestARefusalOrAFailureChangesNothing(t *testing.T) {
 
 func TestTheNewNodeGetsWhatIsSharedAndNothingOfThisMachine(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Etcd: []string{"https://etcd.invalid:2379"}, Port: 18285})
+	s := newSite(t, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Etcd: []string{"https://etcd.invalid:2379"}, Port: 18285})
 	s.edit("primary/node.json", `"Endpoints"`, `"Prefix": "/emea/", "User": "u", "Password": "file:etcd-password", "Endpoints"`)
 	s.edit("primary/node.json", `"DataDir": "data",`,
 		`"DataDir": "big-disk", "Log": {"Level": "DEBUG", "File": "own.log"}, "Tls": {"CertFile": "page.crt", "KeyFile": "page.key"},`)
@@ -295,7 +295,7 @@ func TestTheNewNodeGetsWhatIsSharedAndNothingOfThisMachine(t *testing.T) {
 
 func TestANodeOnTheSameMachineTakesFreePorts(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, scaffold.Options{Primary: "c1.invalid", Secondary: "c1.invalid", Port: 18285})
+	s := newSite(t, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c1.invalid", Port: 18285})
 	_, files := s.add(members.Options{Host: "c1.invalid", Role: cluster.Witness, OpenCA: s.ca})
 	if n := s.nodeIn(files["witness.join"]); n.ListenAddress != "0.0.0.0:18289" || n.ClusterAddress != "c1.invalid:18290" {
 		t.Errorf("it listens on %s and %s", n.ListenAddress, n.ClusterAddress)
@@ -317,7 +317,7 @@ func TestNodeFilesAsPeopleSaveThem(t *testing.T) {
 		"one line": start + `"Members": [` + member + "/* in Zürich\n */]}",
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t, scaffold.Options{Primary: "c1.invalid"})
+			s := newSite(t, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid"})
 			s.write("primary/node.json", text)
 			s.add(members.Options{Host: "c2.invalid", Role: cluster.Secondary})
 			now := s.read("primary/node.json")
@@ -333,7 +333,7 @@ func TestNodeFilesAsPeopleSaveThem(t *testing.T) {
 
 func TestAnInstalledNodeTakesOnlyTheMembers(t *testing.T) {
 	t.Parallel()
-	pair := scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
+	pair := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
 	s, stranger := newSite(t, pair), newSite(t, pair)
 	s.edit("secondary/node.json", `"DataDir": "data",`, `"DataDir": "elsewhere", // by hand`)
 	_, older := s.add(members.Options{Host: "c2.invalid", Role: cluster.Secondary, OpenCA: s.ca})
@@ -367,12 +367,14 @@ func TestAWitnessGetsAnOperatorTokenOfItsOwn(t *testing.T) {
 		"also the other tokens": `"operator-token", "ReadTokenFile": "operator-token", "CallbackTokenFile": "../token",`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t, scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Witness: "w.invalid"})
+			s := newSite(t, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Witness: "w.invalid"})
 			token := s.read("primary/operator-token")
 			if s.read("secondary/operator-token") != token || s.read("witness/operator-token") == token {
 				t.Error("init must give the Primary's token to the Secondary, and not to the witness")
 			}
 			s.write("token", token)
+			s.edit("primary/node.json", `"CallbackTokenFile"`, "//")
+			s.edit("primary/node.json", `"ReadTokenFile"`, "//")
 			s.edit("primary/node.json", `"operator-token",`, auth)
 			_, files := s.add(members.Options{Host: "w.invalid", Role: cluster.Witness, OpenCA: s.ca, RunningURLs: members.URLs(s.node("primary").Members)})
 			f := files["witness.join"]

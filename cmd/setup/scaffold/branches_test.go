@@ -23,8 +23,11 @@ func TestEveryTemplateBranchIsRendered(t *testing.T) {
 
 	g := templatetest.NewGenerator(1)
 	for i := 0; i < maxFixtures && !coverage.Complete(); i++ {
-		// The explanation also renders node.json, to warn of open ports.
-		if err := generatePlan(t, g).printNextSteps(io.Discard); err != nil {
+		p := generatePlan(t, g)
+		if _, err := p.nodeText(&p.Machines[0]); err != nil {
+			t.Fatal(err)
+		}
+		if err := p.printNextSteps(io.Discard); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -73,17 +76,16 @@ func generatePlan(t *testing.T, g *templatetest.Generator) *plan {
 	o.Api = templatetest.Pick(g, "rest", "sdk")
 	o.Import = templatetest.Pick(g, "", "", original)
 	o.Name = templatetest.Pick(g, "", "emea")
-	o.HTTPS = templatetest.Generate[bool](g)
-	o.ReadToken = templatetest.Generate[bool](g)
+	o.NoHTTPS = templatetest.Generate[bool](g)
+	o.NoTokenFrom = templatetest.Pick(g, nil, []string{"192.0.2.20", "192.0.2.21"})
 	o.Packaged = templatetest.Generate[bool](g)
 	p, err := newPlan(o)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	// These fields come from other files to import, or from init --install.
+	// These fields come from other files to import.
 	p.Past.Log = templatetest.Pick(g, nil, &settings.Log{Level: "info", MaxSizeMB: 1, MaxBackups: 1})
 	p.Faults = templatetest.Generate[settings.Faults](g)
-	p.CallbackToken = templatetest.Generate[bool](g)
 	return p
 }

@@ -52,15 +52,12 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 	if o.ScomUser == "" && bytes.Contains(plan.Config, []byte(quote(settings.Placeholder))) {
 		return nil, usageError(`init --install needs --scom-user DOMAIN\USER`)
 	}
-	// After an import, Moogsoft may still close alerts with the script (moobot) of its own
-	// connector, which sends no token.
-	plan.CallbackToken = o.Import == ""
 
 	draft := &Draft{
 		Settings:    plan.Config,
 		Secrets:     plan.Secrets,
 		Imported:    o.Import != "",
-		HTTPS:       o.HTTPS,
+		HTTPS:       !o.NoHTTPS,
 		Destination: o.Destination,
 	}
 	for i := range plan.Machines {
@@ -90,10 +87,6 @@ func (p *plan) installNotes() []string {
 		notes = append(notes,
 			name+` requires Windows authentication (Mixed mode), so its settings have "Auth": "windows". --auth chooses another.`)
 	}
-	if p.Import != "" && p.HTTPS {
-		notes = append(notes,
-			"to do: install the new moobot at the cut-over. The original one cannot close alerts that name an address with http://.")
-	}
 	if p.LostDomain() {
 		notes = append(notes,
 			"The SCOM account "+p.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
@@ -118,7 +111,6 @@ func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) 
 		q.askPartners(o)
 	}
 	if o.Import != "" {
-		q.askProtection(o)
 		return q.err
 	}
 
@@ -132,6 +124,5 @@ func promptForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) 
 	if isInteractive && !o.HasLAM() {
 		q.askDestination(o)
 	}
-	q.askProtection(o)
 	return q.err
 }

@@ -29,28 +29,20 @@ func (p *plan) printNextSteps(out io.Writer) error {
 	return nil
 }
 
-// Access returns advice on how clients connect, and warnings about anything that the Primary's
-// settings leave unprotected.
-func (p *plan) Access() (string, error) {
-	primary := &p.Machines[0]
-	text, err := p.nodeText(primary)
-	if err != nil {
-		return "", err
-	}
-
+// Access returns advice on how clients connect.
+func (p *plan) Access() string {
 	var lines []string
-	if p.HTTPS {
+	if !p.NoHTTPS {
 		lines = append(lines,
 			TrustAdvice(p.shellPath(filepath.Join(p.Out, authorityDir, pki.AuthorityCertFile)), p.Service(), p.HasLAM()))
 	}
-	if p.ReadToken {
-		lines = append(lines, ReadTokenAdvice(p.shellPath(filepath.Join(p.Out, primary.ID, readTokenFile))))
+	folder := filepath.Join(p.Out, p.Machines[0].ID)
+	lines = append(lines, ReadTokenAdvice(p.shellPath(filepath.Join(folder, readTokenFile))),
+		"Close requests need the token in "+p.shellPath(filepath.Join(folder, callbackTokenFile))+".")
+	if p.HasLAM() {
+		lines = append(lines, "    Write it into TOKEN of the moobot (docs/moogsoft.md).")
 	}
-	node, _ := settings.ParseNode(nodeFile, text, "") // nodeText has checked it
-	for _, w := range node.ExposureWarnings() {
-		lines = append(lines, "warning: "+w.Key+" "+w.Message)
-	}
-	return strings.Join(lines, "\n"), nil
+	return strings.Join(lines, "\n")
 }
 
 // TrustAdvice returns instructions for making clients trust the CA certificate in file. alias

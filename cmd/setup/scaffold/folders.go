@@ -16,11 +16,12 @@ import (
 
 // The names of the files and folders that belong to a node, and of the CA's folder.
 const (
-	nodeFile      = "node.json"
-	readTokenFile = "read-token"
-	passwordFile  = "scom-password"
-	dataDir       = "data"
-	authorityDir  = "ca" // next to the nodes' folders, and in none of them
+	nodeFile          = "node.json"
+	readTokenFile     = "read-token"
+	callbackTokenFile = "callback-token"
+	passwordFile      = "scom-password"
+	dataDir           = "data"
+	authorityDir      = "ca" // next to the nodes' folders, and in none of them
 )
 
 // OperatorTokenFile is the default name of the file with the operator token. The Primary and the
@@ -59,6 +60,10 @@ func (p *plan) buildFolders() ([]folder, error) {
 	if err != nil {
 		return nil, err
 	}
+	callbackToken, err := NewToken(p.Random)
+	if err != nil {
+		return nil, err
+	}
 	certs, authority, err := p.issueCertificates()
 	if err != nil {
 		return nil, err
@@ -78,9 +83,11 @@ func (p *plan) buildFolders() ([]folder, error) {
 			}
 		}
 
-		files := []outputFile{{nodeFile, text, 0o644}, {OperatorTokenFile, nodeToken, 0o600}}
-		if p.ReadToken {
-			files = append(files, outputFile{name: readTokenFile, text: readToken, mode: 0o600})
+		files := []outputFile{
+			{name: nodeFile, text: text, mode: 0o644},
+			{name: OperatorTokenFile, text: nodeToken, mode: 0o600},
+			{name: callbackTokenFile, text: callbackToken, mode: 0o600},
+			{name: readTokenFile, text: readToken, mode: 0o600},
 		}
 		if m.Role != cluster.Witness {
 			files = append(files, outputFile{name: settings.ClusterFileName, text: p.Config, mode: 0o644})

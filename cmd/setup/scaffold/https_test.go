@@ -4,24 +4,34 @@ import (
 	"bytes"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"scomconnector/cmd/settings"
 )
 
-func TestWithBothFlagsNoNodeIsExposed(t *testing.T) {
+func TestEveryNodeGetsHTTPSAndThreeTokens(t *testing.T) {
 	one := three()
 	one.Secondary, one.Witness = "", ""
 	for last, o := range map[string]Options{"primary": one, "witness": three()} {
-		o.HTTPS, o.ReadToken, o.Random, o.Out = true, true, nil, t.TempDir()
+		o.Random, o.Out = nil, t.TempDir()
 		var out bytes.Buffer
 		if err := Init(o, nil, &out); err != nil {
 			t.Fatal(err)
 		}
 		n, faults := settings.LoadNode(filepath.Join(o.Out, last, "node.json"))
-		if len(faults)+len(n.Warnings)+len(n.ExposureWarnings()) > 0 || !n.ServesClusterCert() {
-			t.Errorf("%s: %v %v %v, Tls %v", last, faults, n.Warnings, n.ExposureWarnings(), n.Tls)
+		if len(faults)+len(n.Warnings) > 0 || !n.ServesClusterCert() || n.Auth.NoTokenFrom != nil {
+			t.Errorf("%s: %v %v, Auth %v, Tls %v", last, faults, n.Warnings, n.Auth, n.Tls)
+		}
+		tokens := map[string]bool{}
+		for _, file := range []string{n.Auth.OperatorTokenFile, n.Auth.CallbackTokenFile, n.Auth.ReadTokenFile} {
+			if token, err := settings.ReadToken(file); err == nil {
+				tokens[token] = true
+			}
+		}
+		if len(tokens) != 3 || read(t, o.Out, last, "callback-token") != read(t, o.Out, "primary", "callback-token") {
+			t.Errorf("%s has %d different tokens, or another callback token than the Primary", last, len(tokens))
 		}
 		if read(t, o.Out, last, "read-token") != read(t, o.Out, "primary", "read-token") ||
 			read(t, o.Out, last, "cluster-ca.crt") != read(t, o.Out, "ca", "cluster-ca.crt") {
@@ -35,22 +45,34 @@ func TestWithBothFlagsNoNodeIsExposed(t *testing.T) {
 	}
 }
 
-func TestOnlyAPersonIsAskedAboutProtection(t *testing.T) {
-	for _, c := range []struct {
-		typesPassword     bool
-		imported, answers string
-		https, readToken  bool
+func TestAnImportAdmitsTheOriginalMoobot(t *testing.T) {
+	known := map[string][]string{"moog.example.com": {"192.0.2.21", "192.0.2.20"}}
+	for name, c := range map[string]struct {
+		hosts      map[string][]string
+		flag, want []string
+		isLeftToDo bool
 	}{
-		{false, "", "", false, false},
-		{true, "", "\n\n", true, true},
-		{true, "", "what\nNo\ny\n", false, true},
-		{true, "", "yes\nn\n", true, false},
-		{true, "old.json", "\n\n", false, true},
+		"the LAM's addresses": {hosts: known, want: []string{"192.0.2.20", "192.0.2.21"}},
+		"the flag":            {hosts: known, flag: []string{"198.51.100.0/24"}, want: []string{"198.51.100.0/24"}},
+		"an unknown name":     {isLeftToDo: true},
 	} {
-		o := three()
-		o.UserTypesPassword, o.Import = c.typesPassword, c.imported
-		if err := promptForInstall(&o, "", strings.NewReader(c.answers), io.Discard); err != nil || o.HTTPS != c.https || o.ReadToken != c.readToken {
-			t.Errorf("%+v: got %v and %v, %v", c, o.HTTPS, o.ReadToken, err)
+		o := Options{Primary: "c1", Secondary: "c2", Import: "../testdata/original.json", Out: "out", NoTokenFrom: c.flag}
+		o.LookUp = func(host string) []string { return c.hosts[host] }
+		draft, err := NewDraft(o, "", nil, io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, node := range draft.Nodes {
+			n, _ := settings.ParseNode("", node.Text, "")
+			if !slices.Equal(n.Auth.NoTokenFrom, c.want) || n.Auth.CallbackTokenFile == "" || n.Auth.ReadTokenFile == "" || !n.ServesClusterCert() {
+				t.Errorf("%s: %s has %+v and %+v, want tokens, HTTPS and the list %q", name, node.ID, n.Auth, n.Tls, c.want)
+			}
+		}
+		isToDo := func(note string) bool {
+			return strings.HasPrefix(note, "to do:") && strings.Contains(note, "NoTokenFrom")
+		}
+		if slices.ContainsFunc(draft.Notes, isToDo) != c.isLeftToDo {
+			t.Errorf("%s: got the notes %q", name, draft.Notes)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/url"
+	"slices"
 	"strings"
 
 	"scomconnector/cmd/settings"
@@ -56,11 +58,39 @@ func (p *plan) importConfig() error {
 	p.Findings = findings
 	p.Config = config
 	p.keepOldPort()
+	p.admitOriginalMoobot()
 
 	if len(p.Scom)+len(p.Lam) == 0 {
 		return nil
 	}
 	return p.addServers(config)
+}
+
+// admitOriginalMoobot lists Moogsoft's servers in NoTokenFrom, because the script with which
+// Moogsoft closes the imported connector's alerts sends no token.
+func (p *plan) admitOriginalMoobot() {
+	if len(p.NoTokenFrom) > 0 {
+		return
+	}
+	imported, _ := settings.ParseCluster("", p.Config, settings.Options{})
+	for _, lam := range imported.MoogServers {
+		if u, err := url.Parse(lam.Address); err == nil && u.Hostname() != "" && p.LookUp != nil {
+			p.NoTokenFrom = append(p.NoTokenFrom, p.LookUp(u.Hostname())...)
+		}
+	}
+	slices.Sort(p.NoTokenFrom)
+	p.NoTokenFrom = slices.Compact(p.NoTokenFrom)
+
+	const reason = "Moogsoft's original moobot sends no token"
+	finding := importer.Finding{Key: "MoogServers"}
+	if len(p.NoTokenFrom) == 0 {
+		finding.Text = "no LAM's IP address was found. " + reason + ": list moogfarmd's addresses in Auth.NoTokenFrom in node.json"
+		finding.Open = true
+	} else {
+		finding.Text = fmt.Sprintf("%s, so %s may read and close without one. If moogfarmd has other addresses, "+
+			"correct Auth.NoTokenFrom in node.json", reason, strings.Join(p.NoTokenFrom, ", "))
+	}
+	p.Findings = append(p.Findings, finding)
 }
 
 // addServers sets p.Config to the imported config, with the servers of --scom and --lam that it

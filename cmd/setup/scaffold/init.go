@@ -24,8 +24,12 @@ type Options struct {
 	Out       string            // parent of the nodes' folders
 	Name      string            // distinguishes connectors on one machine; if empty, the default folder and service
 	Port      int               // HTTP port; the cluster uses the next. If 0, the imported port or the default
-	HTTPS     bool              // the pages and the API use the cluster's certificates
-	ReadToken bool              // reading the pages and metrics requires a token
+	NoHTTPS   bool              // the pages and the API use plain HTTP
+	// NoTokenFrom lists the addresses that need no read or callback token. If it is empty, an import
+	// lists Moogsoft's servers.
+	NoTokenFrom []string
+	// LookUp returns a host's IP addresses. If it is nil, no name is looked up.
+	LookUp func(host string) []string
 	// Destination is the type of destination that the user chose instead of a LAM, if any. It is
 	// meant for a later "destination add".
 	Destination string

@@ -113,7 +113,8 @@ func TestTheCommandsAreThoseOfTheSystem(t *testing.T) {
 		if bare := regexp.MustCompile(`(?m)^ +(sudo )?scomconnector(\.exe)? .*`).FindString(out.String()); bare != "" {
 			t.Errorf("%s: %q is on no PATH", system, bare)
 		}
-		if system == "windows" && strings.Contains(strings.ReplaceAll(out.String(), "on Linux: sudo", ""), "sudo") {
+		onThisSystem := strings.NewReplacer("on Linux: sudo", "", "sudo keytool", "").Replace(out.String()) // Moogsoft runs on Linux
+		if system == "windows" && strings.Contains(onThisSystem, "sudo") {
 			t.Errorf("Windows has no sudo:\n%s", out.String())
 		}
 	}

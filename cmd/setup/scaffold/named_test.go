@@ -31,7 +31,7 @@ func TestANamedConnectorSharesNothingWithTheFirst(t *testing.T) {
 	o.Witness, o.Etcd, o.Name, o.Port, o.GOOS, o.Packaged = "", []string{"https://etcd1:2379"}, "emea", 8095, "linux", true
 	node, c, out := initialised(t, o)
 	got := strings.Join([]string{node.ListenAddress, node.AdvertiseUrl, node.Members[1].ClusterAddress, node.Etcd.Prefix, c.ConnectorName}, " ")
-	if want := "0.0.0.0:8095 http://scomc1.contoso.com:8095 scomc2.contoso.com:8096 /scomconnector-emea/ emea"; got != want {
+	if want := "0.0.0.0:8095 https://scomc1.contoso.com:8095 scomc2.contoso.com:8096 /scomconnector-emea/ emea"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	o.GOOS = "windows"
@@ -56,7 +56,8 @@ func TestTheImportKeepsTheOldPort(t *testing.T) {
 		{"http://old:17695", 0, "0.0.0.0:17695", "the nodes listen on its port, 17695"},
 		{"HTTP://old:17695/", 17695, "0.0.0.0:17695", "the nodes listen on its port, 17695"},
 		{"http://old:17695", 8095, "0.0.0.0:8095", "go to port 17695, but the nodes listen on 8095"},
-		{"https://old", 0, "0.0.0.0:443", "set Tls in each node.json"},
+		{"https://old", 0, "0.0.0.0:443", "the nodes listen on its port, 443"},
+		{"http://old", 0, "0.0.0.0:80", "keep the original one and add --no-https"},
 		{"old", 0, "0.0.0.0:8085", "it names no usable port, so the nodes listen on 8085"},
 		{"http://old:99999", 0, "0.0.0.0:8085", "it names no usable port"},
 	} {

@@ -12,7 +12,7 @@ import (
 
 func TestWithoutALAMTheFilesAreValidAndHoldOnlyKeysInUse(t *testing.T) {
 	o := three()
-	o.Lam, o.HTTPS, o.Out = nil, true, filepath.Join(t.TempDir(), "made")
+	o.Lam, o.Out = nil, filepath.Join(t.TempDir(), "made")
 	var out bytes.Buffer
 	if err := Init(o, strings.NewReader(""), &out); err != nil { // on a terminal, too, nothing is left to ask
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestWithoutALAMTheFilesAreValidAndHoldOnlyKeysInUse(t *testing.T) {
 func TestAPersonIsAskedWhereAlertsGo(t *testing.T) {
 	for answers, want := range map[string]string{"": "", "pager\n PagerDuty": "pagerduty", "Moogsoft\nhttps://moog/": "https://moog/"} {
 		o := three()
-		o.Lam, o.UserTypesPassword, o.HTTPS, o.ReadToken = nil, true, true, true
+		o.Lam, o.UserTypesPassword = nil, true
 		err := promptForInstall(&o, "", strings.NewReader(answers+"\n"), new(bytes.Buffer))
 		if got := o.Destination + strings.Join(o.Lam, ","); err != nil || got != want {
 			t.Errorf("%q: got %q (%v), want %q", answers, got, err, want)

@@ -27,8 +27,6 @@ type plan struct {
 	Faults   settings.Faults      // faults in Config; tolerated only after an import
 	Past     importer.LegacyState // state of the imported connector, such as its last poll time
 	Mixed    []string             // names of the consoles found to require Windows authentication (Mixed mode)
-	// CallbackToken is set if close requests must carry the token in the file callback-token.
-	CallbackToken bool
 	// NodeCertEnds and AuthorityEnds are the expiry times of the nodes' certificates and of their
 	// CA. They are zero without TLS.
 	NodeCertEnds, AuthorityEnds time.Time
@@ -68,9 +66,9 @@ func newPlan(o Options) (*plan, error) {
 func (o *Options) machines() []machine {
 	var all []machine
 	nodesOnHost := map[string]int{}
-	scheme := "http"
-	if o.HTTPS {
-		scheme = "https"
+	scheme := "https"
+	if o.NoHTTPS {
+		scheme = "http"
 	}
 
 	for _, m := range []machine{
@@ -100,7 +98,7 @@ func (o *Options) machines() []machine {
 // Tls reports whether the nodes get certificates. Nodes on one machine do not need them, but with
 // certificates a trial installation works like a real cluster, and a node can be moved to another
 // machine.
-func (p *plan) Tls() bool { return len(p.Machines) > 1 || p.HTTPS }
+func (p *plan) Tls() bool { return len(p.Machines) > 1 || !p.NoHTTPS }
 
 // buildConfig sets p.Config to the text of SCOMConnectorConfig.json, from the flags or from an
 // imported file.

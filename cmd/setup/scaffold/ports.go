@@ -43,8 +43,12 @@ func (p *plan) keepOldPort() {
 		p.Port = oldPort
 		addFinding(false, "the nodes listen on its port, %d", oldPort)
 	}
-	if secure {
-		addFinding(true, "closes of the alerts that are open now come by HTTPS: set Tls in each node.json")
+	switch {
+	case secure && p.NoHTTPS:
+		addFinding(true, "closes of the alerts that are open now come by HTTPS: leave out --no-https")
+	case !secure && !p.NoHTTPS:
+		addFinding(true, "closes of the alerts that are open now come by HTTP, but the nodes use HTTPS: "+
+			"install the new moobot at the cut-over, or keep the original one and add --no-https")
 	}
 }
 

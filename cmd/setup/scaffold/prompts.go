@@ -33,27 +33,7 @@ func promptForInit(o *Options, in io.Reader, out io.Writer) error {
 	if o.Out == "" {
 		o.Out = q.askRequired("Folder for the nodes' folders", checkFolder)
 	}
-	q.askProtection(o)
-
 	return q.err
-}
-
-// askProtection asks whether to use HTTPS and a read token. It asks only if the user has to type
-// something else too, because a script that gives all flags may also run on a terminal.
-func (q *prompter) askProtection(o *Options) {
-	if !q.hasAsked && !o.UserTypesPassword {
-		return
-	}
-
-	clients := "Browsers"
-	if o.HasLAM() {
-		clients = "Moogsoft"
-	}
-	// After an import the default is HTTP: Moogsoft may keep the script (moobot) of its own
-	// connector, and the open alerts hold a close URL with http://.
-	o.HTTPS = o.HTTPS ||
-		q.askYesNo("Use HTTPS? "+clients+" and Prometheus must then trust this connector's CA", o.Import == "")
-	o.ReadToken = o.ReadToken || q.askYesNo("Require a token for reading the pages and metrics?", true)
 }
 
 // askPartners asks for the hosts of the Secondary and the witness.
@@ -153,25 +133,6 @@ func (q *prompter) askUntilValid(question string, check answerCheck, optional bo
 	}
 	q.err = usageError("no answer to: " + question)
 	return ""
-}
-
-func (q *prompter) askYesNo(question string, defaultAnswer bool) bool {
-	choices := " [y/N]"
-	if defaultAnswer {
-		choices = " [Y/n]"
-	}
-	for range maxTries {
-		switch strings.ToLower(q.readAnswer(question + choices)) {
-		case "":
-			return defaultAnswer
-		case "y", "yes":
-			return true
-		case "n", "no":
-			return false
-		}
-	}
-	q.err = usageError("no answer to: " + question)
-	return false
 }
 
 // splitList splits an answer at commas, trims the items, and drops empty ones.
