@@ -20,7 +20,7 @@ var MOOBOT_NAME = "AlertMgr::";
 var CONNECTORS = [];
 
 // The content of the nodes' CallbackTokenFile, if they have one. It is used for the entries of CONNECTORS
-// that have no token of their own. While CONNECTORS is empty, it is sent to any address that an alert names.
+// that have no token of their own, so list the nodes there.
 var TOKEN = "";
 
 // The action in SCOM for an alert that is closed in Moogsoft. It must be one of the connector's
@@ -342,12 +342,12 @@ function send(address, payload) {
     return { status: Number(rc.status_code) || (rc.success ? 200 : 0), text: text };
 }
 
-// tokenOf returns the token for an address. Unless CONNECTORS is empty, an address that it does not list gets
-// none, because anyone who can post an event can choose the address in it.
+// tokenOf returns the token for an address. An address that CONNECTORS does not list gets none,
+// because anyone who can post an event can choose the address in it.
 function tokenOf(address) {
     var i = CONNECTORS.map(addressOf).indexOf(address);
     if (i < 0) {
-        return CONNECTORS.length === 0 ? TOKEN : "";
+        return "";
     }
     return CONNECTORS[i].token === undefined ? TOKEN : CONNECTORS[i].token;
 }

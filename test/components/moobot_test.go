@@ -115,9 +115,13 @@ func TestMoobotClosesAnAlertInSCOM(t *testing.T) {
 		{"resolved", "", []string{"CLOSE_DETAIL", `"Resolved"`}, 254},
 	} {
 		node := &counter{}
+		address := node.serve(t, c.token)
+		if c.token != "" {
+			c.set = append(c.set, "CONNECTORS", `["`+address+`"]`)
+		}
 		m := &moogfarmd{t: t, source: moobot(t, c.set...)}
 		m.start("alert_manager.conf")
-		a := m.close(m.raise(alertID, sentBy(node.serve(t, c.token)+"/")))
+		a := m.close(m.raise(alertID, sentBy(address+"/")))
 		if len(node.took) != 1 || node.took[0].Alert != alertID || node.took[0].State != c.want || len(node.took[0].Fields) > 0 {
 			t.Fatalf("%s: the connector got %+v; log:\n%s", c.name, node.took, m.log.String())
 		}

@@ -119,6 +119,17 @@ func TestMoobotSendsATokenOnlyToItsAddress(t *testing.T) {
 	}
 }
 
+func TestMoobotWithoutListedNodesSendsItsTokenNowhere(t *testing.T) {
+	m := load(t, moobot(t, "TOKEN", `"common"`))
+	m.close(m.raise(alertID, sentBy((&counter{}).serve(t, ""))))
+	if len(m.posts) != 1 {
+		t.Fatalf("got %d posts, want 1", len(m.posts))
+	}
+	if got := m.posts[0].Header.Get("Authorization"); got != "" {
+		t.Errorf("the address in the alert got %q", got)
+	}
+}
+
 func TestMoobotDoesNotLetAStoppedConnectorHoldUpAnother(t *testing.T) {
 	a, b := &counter{err: api.ErrNoLeader}, &counter{err: api.ErrNoLeader}
 	m := load(t, moobot(t))
