@@ -71,15 +71,9 @@ func (r *repeatDetector) onlyRepeatCountChanged(a *alert.Alert, old alert.Versio
 // checksum covers all fields that SCOM returns, except the repeat count, the times, and the author
 // of the last change.
 func (r *repeatDetector) checksum(a *alert.Alert) uint64 {
-	c := *a
+	c := a.WithoutDerivedFields()
 	c.RepeatCount = 0
 	c.LastModifiedBy = ""
-	// The connector derives these fields, and may have filled them in since.
-	c.Host = ""
-	c.HostRule = ""
-	c.Workflow = nil
-	c.Computer = ""
-	c.NoComputerList = false
 	c.LastModified = time.Time{}
 	c.TimeAdded = time.Time{}
 	c.TimeResolved = time.Time{}

@@ -61,6 +61,19 @@ type Alert struct {
 	NoComputerList bool `json:"-"`
 }
 
+// WithoutDerivedFields returns a copy without the fields that the connector adds to SCOM's row, so
+// that two reads of the same row are equal.
+func (a *Alert) WithoutDerivedFields() Alert {
+	row := *a
+	row.Workflow = nil
+	row.RemindedAt = time.Time{}
+	row.Host = ""
+	row.HostRule = ""
+	row.Computer = ""
+	row.NoComputerList = false
+	return row
+}
+
 // Version returns the key that identifies this state of the alert.
 func (a *Alert) Version() Version {
 	return Version{ID: a.ID, LastModified: MillisOf(a.LastModified), State: a.ResolutionState}

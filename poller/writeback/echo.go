@@ -127,13 +127,10 @@ func (e *echoStore) isEcho(a *alert.Alert, old alert.Version) bool {
 
 // hashOf hashes all fields of an alert except those that SCOM changes with every write.
 func (e *echoStore) hashOf(a alert.Alert) uint64 {
+	a = a.WithoutDerivedFields()
 	a.ResolutionState = 0
 	a.LastModifiedBy = ""
 	a.ResolvedBy = ""
-	// Host, HostRule and Workflow are added by the connector, and are not part of SCOM's row.
-	a.Host = ""
-	a.HostRule = ""
-	a.Workflow = nil
 	a.LastModified = time.Time{}
 	a.TimeResolved = time.Time{}
 	return maphash.Comparable(e.seed, a)

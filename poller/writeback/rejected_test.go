@@ -312,6 +312,9 @@ func TestTheSameStateByTheSameAccountLaterIsNoEcho(t *testing.T) {
 		time.Sleep(time.Second)
 		e.finish(id(1), now)
 		check("within the write", true, func(*alert.Alert, *alert.Version) {})
+		check("with the fields that a pipeline adds", true, func(a *alert.Alert, _ *alert.Version) {
+			a.Host, a.Computer, a.NoComputerList = "sql07", "sql07.contoso.com", true
+		})
 		check("a minute later", false, func(a *alert.Alert, _ *alert.Version) { a.LastModified = began.Add(time.Minute) })
 		check("before the write", false, func(a *alert.Alert, _ *alert.Version) { a.LastModified = began.Add(-time.Minute) })
 		check("by a person", false, func(a *alert.Alert, _ *alert.Version) { a.LastModifiedBy = "jensen" })
