@@ -293,13 +293,6 @@ func TestCloseRequestsAreTakenByAnyNodeWithoutALeader(t *testing.T) {
 				t.Errorf("request %d is done as %s", i, id)
 			}
 		}
-		if again := must(t, c.Node("secondary"), state.Accept{
-			MaxEntries: 100,
-			MaxBytes:   1 << 20,
-			Request:    state.CloseRequest{ID: "another", Alert: alert.ID{3}, State: 255, Node: "secondary", At: time.Now().UTC()},
-		}); again.ID != fmt.Sprintf("%016x", 2) {
-			t.Errorf("the same request again is done as %s", again.ID)
-		}
 		c.Start("primary")
 		c.AwaitLeader(time.Minute)
 		if n, _, _ := c.Node("primary").View().State.OutboxInfo(); n != 5 {

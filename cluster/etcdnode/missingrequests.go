@@ -21,8 +21,6 @@ type missingRequests struct {
 }
 
 // isMissing reports whether the replica lacks the request, whether pending, parked or completed.
-// Another request with the same effect does not count: after a restore it may be an old one, which
-// was carried out before the alert was reopened.
 func (m *missingRequests) isMissing(q state.CloseRequest) bool {
 	_, known := m.state.FindRequest(q)
 	return !known

@@ -1,7 +1,6 @@
 package etcdnode
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -153,30 +152,28 @@ func TestALostCloseIsWrittenBackBesideAnEarlierOne(t *testing.T) {
 	})
 }
 
-func TestANodeThatIsBehindTakesNoCloseForTheDuplicateOfACompletedOne(t *testing.T) {
-	faults := map[string]func(f *fake){
-		"its watch is behind": func(f *fake) { f.change(func() { f.blind["secondary"] = true }) },
-		"it is cut off":       func(f *fake) { f.setCut("secondary", true) },
-	}
-	for name, fault := range faults {
-		t.Run(name, func(t *testing.T) {
-			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
-				standby := c.Node("secondary")
-				first := must(t, standby, closeOfOneAlert("0000000000000001")).ID
-				if got := must(t, standby, closeOfOneAlert("0000000000000002")).ID; got != first {
-					t.Errorf("the duplicate of a pending request got the ID %s, want %s", got, first)
-				}
-				c.AwaitSameState(time.Minute)
-				fault(r.etcd)
-				settleDone(t, c.Node("primary"), first)
+// The standby has not seen the reopening, so the first close seems to be the alert's newest request.
+func TestACloseAtANodeThatIsBehindFollowsAReopening(t *testing.T) {
+	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+		first := must(t, c.Node("primary"), closeOfOneAlert("0000000000000001")).ID
+		c.AwaitSameState(time.Minute)
+		r.etcd.change(func() { r.etcd.blind["secondary"] = true })
+		reopening := closeOfOneAlert("0000000000000002")
+		reopening.Request.State = 0
+		must(t, c.Node("primary"), reopening)
+		must(t, c.Node("secondary"), closeOfOneAlert("0000000000000003"))
+		r.etcd.change(func() { clear(r.etcd.blind) })
+		wantWaiting(t, c, first, "0000000000000002", "0000000000000003")
+	})
+}
 
-				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-				defer cancel()
-				res, err := standby.Propose(ctx, closeOfOneAlert("0000000000000003"))
-				if err == nil && res.ID == first {
-					t.Error("the request was confirmed, but not stored")
-				}
-			})
-		})
-	}
+func TestAnEqualCloseIsKeptAtEveryNode(t *testing.T) {
+	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
+		ids := []string{"0000000000000001", "0000000000000002", "0000000000000003"}
+		for i, node := range []string{"primary", "secondary", "primary"} {
+			must(t, c.Node(node), closeOfOneAlert(ids[i]))
+			c.AwaitSameState(time.Minute)
+		}
+		wantWaiting(t, c, ids...)
+	})
 }

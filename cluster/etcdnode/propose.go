@@ -17,12 +17,12 @@ const txnRetryDelay = 20 * time.Millisecond
 
 // Propose commits op, from any node; see cluster.Coordinator.
 func (n *Node) Propose(ctx context.Context, op state.Op) (state.Result, error) {
+	if a, ok := op.(state.Accept); ok {
+		return n.accept(ctx, a)
+	}
 	// Checked here too, because a leader of the previous release could not even decode op.
 	if err := n.members.checkAllSupport(state.KindOf(op)); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
-	}
-	if a, ok := op.(state.Accept); ok {
-		return n.accept(ctx, a)
 	}
 	return n.terms.Propose(ctx, op)
 }
@@ -36,27 +36,11 @@ func (n *Node) Transfer(ctx context.Context, nodeID string, why cluster.Reason) 
 // same request at once. It is then carried out twice, but the second time changes nothing, because
 // the alert's state in SCOM is read first.
 func (n *Node) accept(ctx context.Context, q state.Accept) (state.Result, error) {
-	if id, found := n.findPendingDuplicate(ctx, q); found {
-		return state.Result{ID: id}, nil
-	}
 	res, err := n.putRequest(ctx, q)
 	if err == nil && res.ID == q.Request.ID {
 		n.follower.missingRequests.addAccepted(q.Request)
 	}
 	return res, err
-}
-
-// findPendingDuplicate returns the ID of a pending request that the new one duplicates. It asks
-// etcd whether that request is still pending, because the replica may be behind. If the request has
-// been carried out, the alert may have been reopened since.
-func (n *Node) findPendingDuplicate(ctx context.Context, accept state.Accept) (id string, found bool) {
-	id, isDuplicate, _ := n.replica.state.CheckAccept(accept)
-	if !isDuplicate || !n.contact.isCurrent() {
-		return "", false
-	}
-	key := state.Part{Kind: state.PartOutbox, Request: id}.String()
-	out, err := n.kv.Txn(ctx, nil, []txnOp{get(key)}, nil)
-	return id, err == nil && out.Found[0] != nil
 }
 
 // putRequest writes the request's key, unless its ID or Idempotency-Key is known, or the outbox is
@@ -69,7 +53,7 @@ func (n *Node) putRequest(ctx context.Context, accept state.Accept) (state.Resul
 		if knownID, known := n.replica.state.FindRequest(accept.Request); known {
 			return state.Result{ID: knownID}, nil
 		}
-		if _, _, full := n.replica.state.CheckAccept(accept); full && !inDoubt {
+		if !n.replica.state.HasSpaceFor(accept) && !inDoubt {
 			return state.Result{Err: state.ErrOutboxFull}, nil
 		}
 
@@ -118,7 +102,9 @@ func (r *replica) awaitRevision(ctx context.Context, rev int64) {
 // propose commits op under this term's token. A split op ends at the first piece that is rejected.
 // The earlier pieces stay committed, and change nothing if the caller repeats them.
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
-	if err := t.follower.members.checkAllSupport(state.KindOf(op)); err != nil {
+	// An Accept only adds a request's key, which every release can read.
+	_, isAccept := op.(state.Accept)
+	if err := t.follower.members.checkAllSupport(state.KindOf(op)); err != nil && !isAccept {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
 	// Some pieces may name only entries that are already gone. ErrNotFound is reported only if no

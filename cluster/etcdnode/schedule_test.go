@@ -369,7 +369,7 @@ func (s *schedule) propose() {
 				Request:    state.CloseRequest{ID: fmt.Sprintf("%016x", i), Alert: key, State: 255, Node: id, At: time.Now().UTC()},
 			}
 			op = a
-			has = func(st *state.State) bool { _, known, _ := st.CheckAccept(a); return known } // it waits or was settled
+			has = func(st *state.State) bool { _, known := st.FindRequest(a.Request); return known } // it waits or was settled
 		case 1:
 			op = state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: key, At: time.Now().UTC(), Reason: "refused", Payload: []byte("x")}}}
 			has = func(st *state.State) bool { return st.HasParked("p", key) }

@@ -59,6 +59,14 @@ func TestOnlyANewKindOfCommandWaitsForAMemberThatIsAway(t *testing.T) {
 		if res, err := n.Propose(t.Context(), mute); err != nil || res.Err != nil {
 			t.Errorf("a kind of the previous release: got %v and %v", err, res.Err)
 		}
+
+		// The member would merge the two requests, so this node must too.
+		for _, id := range []string{"first", "second"} {
+			q := state.CloseRequest{ID: id, Alert: [16]byte{1}, State: 255, Node: "primary", At: time.Now().UTC()}
+			if res, err := n.Propose(t.Context(), state.Accept{Request: q, MaxEntries: 9, MaxBytes: 1 << 20}); err != nil || res.ID != "first" {
+				t.Errorf("the %s close request: got %+v and %v, want the ID of the first", id, res, err)
+			}
+		}
 	})
 }
 

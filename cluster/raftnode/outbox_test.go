@@ -35,7 +35,7 @@ func TestTheIDOfARequestAndItsRefusalCrossTheWire(t *testing.T) {
 			}
 		}
 		for i, id := range nodes { // the same, asked of another node
-			res, err := accept(t, c.Node(nodes[(i+1)%3]), with(request(id, i), "again"), 3)
+			res, err := accept(t, c.Node(nodes[(i+1)%3]), request(id, i), 3)
 			if want := request(id, i).ID; err != nil || res.Err != nil || res.ID != want {
 				t.Errorf("asked again: %q, %v, %v, want %q", res.ID, res.Err, err, want)
 			}
@@ -48,9 +48,15 @@ func TestTheIDOfARequestAndItsRefusalCrossTheWire(t *testing.T) {
 	})
 }
 
-func with(q state.CloseRequest, id string) state.CloseRequest {
-	q.ID = id
-	return q
+func TestAnEqualRequestIsKeptThroughEveryNode(t *testing.T) {
+	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
+		for _, node := range []string{"primary", "secondary", "witness"} {
+			q := request(node, 1)
+			if res, err := accept(t, c.Node(node), q, 3); err != nil || res.ID != q.ID {
+				t.Errorf("through %s: got %+v, %v, want the ID %s", node, res, err, q.ID)
+			}
+		}
+	})
 }
 
 func TestABurstThroughAllNodesAtOnceIsAcceptedOnce(t *testing.T) {

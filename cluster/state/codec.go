@@ -150,9 +150,10 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 		})
 	}),
 	kindAdoptNote: opCodec(func(f *codec, x *AdoptNote) { f.note((*Note)(x)) }),
-	kindAccept: opCodec(func(f *codec, x *Accept) {
-		f.size(&x.MaxEntries, &x.MaxBytes)
-		f.request(&x.Request)
+	kindAccept:    opCodec((*codec).accept),
+	kindAcceptMerging: opCodec(func(f *codec, x *Accept) {
+		x.MergesEqual = true
+		f.accept(x)
 	}),
 	kindSettle: opCodec(func(f *codec, x *Settle) {
 		f.time(&x.At)
@@ -346,6 +347,11 @@ func (f *codec) position(x *position, version byte) {
 	if version > withSendRequests {
 		f.bool(&x.amended)
 	}
+}
+
+func (f *codec) accept(x *Accept) {
+	f.size(&x.MaxEntries, &x.MaxBytes)
+	f.request(&x.Request)
 }
 
 func (f *codec) rewind(x *Rewind) {

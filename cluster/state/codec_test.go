@@ -43,8 +43,8 @@ func everyOp() []Op {
 		AdoptSettings{Node: "n", At: t0},
 		AdoptNote{Node: "primary", Epoch: epoch2, Text: "it led", At: t0},
 		AdoptNote{Node: "n", Text: "x", At: t0},
-		Accept{Request: fullRequest(1), MaxEntries: 100_000, MaxBytes: 64 << 20},
-		Accept{Request: CloseRequest{ID: "r", Alert: testID(1), Node: "n", At: t0}, MaxEntries: 1, MaxBytes: 1},
+		Accept{Request: fullRequest(1), MaxEntries: 100_000, MaxBytes: 64 << 20, MergesEqual: true},
+		Accept{Request: CloseRequest{ID: "r", Alert: testID(1), Node: "n", At: t0}, MaxEntries: 1, MaxBytes: 1, MergesEqual: true},
 		Begin{Requests: []BegunRequest{{ID: requestID(1), SeenModified: ms0}, {ID: "r"}}},
 		Begin{},
 		Settle{Results: []RequestResult{{ID: requestID(1), Outcome: RequestDone}, {ID: requestID(2), Outcome: RequestRejected, Reason: "not allowed"}}, At: t0},
@@ -85,6 +85,7 @@ func everyOp() []Op {
 		SetMute{ForgetBefore: t0},
 		SetMute{ForgetBefore: t0, Mute: Mute{ID: "a", Host: "sql07", Object: "Sales"}},
 		SetMute{Mute: Mute{ID: "a", All: true, AtEndMonitors: true}},
+		Accept{Request: fullRequest(1), MaxEntries: 100_000, MaxBytes: 64 << 20},
 	}
 }
 

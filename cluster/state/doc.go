@@ -33,8 +33,7 @@
 //
 // Close requests wait in the outbox in the order of their commits. Two nodes may accept the same
 // request at once, so the state machine detects duplicates. It compares the ID, so that a proposal
-// with an unknown outcome may be repeated, and the Idempotency-Key. It also compares the requested
-// change with the alert's newest pending request.
+// with an unknown outcome may be repeated, and the Idempotency-Key.
 //
 // The stored format has grown in steps. The third format (snapshot version 4) adds Amend, which
 // records severities, and moves times back after SCOM's clock was set back. The fourth (version 5)

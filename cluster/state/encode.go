@@ -25,7 +25,7 @@ const (
 	kindAdoptPipeline      opKind = 9
 	kindAdoptSettings      opKind = 10
 	kindAdoptNote          opKind = 11
-	kindAccept             opKind = 12
+	kindAcceptMerging      opKind = 12 // an Accept with MergesEqual
 	kindSettle             opKind = 13
 	kindRetry              opKind = 14
 	kindDiscard            opKind = 15
@@ -42,11 +42,12 @@ const (
 	kindPasswordMark       opKind = 26
 	kindSetMute            opKind = 27
 	kindSetExtendedMute    opKind = 28 // a SetMute whose mute IsExtended
+	kindAccept             opKind = 29
 )
 
 const (
 	// MaxKind is the highest kind of op that this release supports.
-	MaxKind = byte(kindSetExtendedMute)
+	MaxKind = byte(kindAccept)
 	// PreviousMaxKind is the MaxKind of the previous release. A node with a lower one is too old to
 	// be a member.
 	PreviousMaxKind = byte(kindSetExtendedMute)
@@ -69,7 +70,6 @@ func (SetMaintenance) kind() opKind     { return kindSetMaintenance }
 func (AdoptPipeline) kind() opKind      { return kindAdoptPipeline }
 func (AdoptSettings) kind() opKind      { return kindAdoptSettings }
 func (AdoptNote) kind() opKind          { return kindAdoptNote }
-func (Accept) kind() opKind             { return kindAccept }
 func (Settle) kind() opKind             { return kindSettle }
 func (Retry) kind() opKind              { return kindRetry }
 func (Discard) kind() opKind            { return kindDiscard }
@@ -88,6 +88,13 @@ func (c Commit) kind() opKind {
 		return kindCommitRewound
 	}
 	return kindCommit
+}
+
+func (op Accept) kind() opKind {
+	if op.MergesEqual {
+		return kindAcceptMerging
+	}
+	return kindAccept
 }
 
 func (l NoteLogon) kind() opKind {

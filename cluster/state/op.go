@@ -206,15 +206,21 @@ type Field struct{ Name, Value string }
 //
 // For a duplicate it adds nothing, and Result.ID names the existing request. A request is a
 // duplicate if:
-//   - its ID is known, so that an Accept may be proposed again;
+//   - its ID is known, so that an Accept may be proposed again; or
 //   - its IdempotencyKey belongs to a request that is pending, is parked, or completed within
-//     CompletedRetention and is still kept; or
-//   - it has the same effect as the alert's newest pending request. Older requests do not count,
-//     because a request to reopen the alert may lie between two closes.
+//     CompletedRetention and is still kept.
+//
+// An equal request is no duplicate: SCOM may have carried out the pending one already, and the alert
+// may have been reopened since.
 type Accept struct {
 	Request    CloseRequest
 	MaxEntries int // 1 to MaxOutbox
 	MaxBytes   int // total size of the encoded requests; 1 to MaxOutboxBytes
+	// MergesEqual selects the earlier kind of this command, for which a request that equals the
+	// alert's newest pending request is a duplicate too. Stored logs contain that kind, and the
+	// previous release knows no other. Applying it in any other way would revive requests that other
+	// nodes never had.
+	MergesEqual bool
 }
 
 // RequestOutcome is how a request ended.

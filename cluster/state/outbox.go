@@ -12,10 +12,9 @@ import (
 // outbox holds the pending, parked and completed close requests. Data that a snapshot may share is
 // never modified: a chunk is either replaced, or appended to beyond the snapshot's length.
 type outbox struct {
-	chunks        [][]*pendingRequest          // pending requests, ordered by seq; no chunk is empty
-	byID          map[string]*pendingRequest   // pending requests
-	newestByAlert map[alert.ID]*pendingRequest // each alert's newest pending request
-	pendingBytes  int                          // the sum of size over the pending requests
+	chunks       [][]*pendingRequest        // pending requests, ordered by seq; no chunk is empty
+	byID         map[string]*pendingRequest // pending requests
+	pendingBytes int                        // the sum of size over the pending requests
 
 	parked      map[string]*ParkedRequest // values are never changed once stored
 	parkedBytes int                       // the sum of size() over parked
@@ -25,14 +24,12 @@ type outbox struct {
 	completedByID map[string]*CompletedRequest
 }
 
-// pendingRequest is a request that waits to be written to SCOM. Only older and newer may change in
-// place, because a snapshot may be reading the other fields.
+// pendingRequest is a request that waits to be written to SCOM. It never changes in place, because
+// a snapshot may be reading it.
 type pendingRequest struct {
 	CloseRequest
 	seq  uint64 // position in the outbox; the ID breaks ties, since a backend may commit several at once
 	size int    // encoded size, in bytes
-
-	older, newer *pendingRequest // neighbours among the pending requests for the same alert
 }
 
 // CompletedRequest is the outcome of a close request. Request lacks its comment and fields.
@@ -51,22 +48,13 @@ const chunkLen = 64
 
 func newOutbox() outbox {
 	return outbox{
-		byID: map[string]*pendingRequest{}, newestByAlert: map[alert.ID]*pendingRequest{},
+		byID:   map[string]*pendingRequest{},
 		parked: map[string]*ParkedRequest{}, idByKey: map[string]string{}, completedByID: map[string]*CompletedRequest{},
 	}
 }
 
 // size returns the bytes that the request counts against the outbox's limit.
 func (q *CloseRequest) size() int { return len(appendEncoded(nil, q, (*codec).request)) }
-
-// hasSameEffect reports whether p and q request the same change to the same alert.
-func (q *CloseRequest) hasSameEffect(p *CloseRequest) bool {
-	if q.KeepState != p.KeepState {
-		return false
-	}
-	sameState := q.KeepState || q.State == p.State
-	return sameState && q.Alert == p.Alert && q.Comment == p.Comment && slices.Equal(q.Fields, p.Fields)
-}
 
 // findByIDOrKey returns the ID of the known request that has q's ID or Idempotency-Key.
 func (o *outbox) findByIDOrKey(q *CloseRequest) (string, bool) {
@@ -114,12 +102,6 @@ func (o *outbox) push(p *pendingRequest) {
 		o.chunks = append(o.chunks, []*pendingRequest{p})
 	}
 
-	p.older = o.newestByAlert[p.Alert]
-	if p.older != nil {
-		p.older.newer = p
-	}
-
-	o.newestByAlert[p.Alert] = p
 	o.byID[p.ID] = p
 	o.pendingBytes += p.size
 	if p.IdempotencyKey != "" {
@@ -149,15 +131,6 @@ func (o *outbox) markInDoubt(p *pendingRequest, seen alert.Millis) {
 	i := o.chunkOf(p)
 	o.chunks[i] = slices.Clone(o.chunks[i])
 	o.chunks[i][slices.Index(o.chunks[i], p)] = &marked
-
-	if marked.older != nil {
-		marked.older.newer = &marked
-	}
-	if marked.newer != nil {
-		marked.newer.older = &marked
-	} else {
-		o.newestByAlert[marked.Alert] = &marked
-	}
 	o.byID[marked.ID] = &marked
 }
 
@@ -168,18 +141,6 @@ func (o *outbox) remove(p *pendingRequest) {
 		o.chunks = slices.Delete(o.chunks, i, i+1)
 	} else {
 		o.chunks[i] = slices.DeleteFunc(slices.Clone(c), func(q *pendingRequest) bool { return q == p })
-	}
-
-	switch {
-	case p.newer != nil:
-		p.newer.older = p.older
-	case p.older != nil:
-		o.newestByAlert[p.Alert] = p.older
-	default:
-		delete(o.newestByAlert, p.Alert)
-	}
-	if p.older != nil {
-		p.older.newer = p.newer
 	}
 
 	delete(o.byID, p.ID)

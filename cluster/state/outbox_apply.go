@@ -2,7 +2,9 @@ package state
 
 import (
 	"fmt"
+	"slices"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
 
@@ -27,8 +29,13 @@ func (o *outbox) apply(op Op) (Result, []Part) {
 
 func (o *outbox) accept(op *Accept) (Result, []Part) {
 	q := &op.Request
-	if id, known := o.findDuplicate(q); known {
+	if id, known := o.findByIDOrKey(q); known {
 		return Result{ID: id}, nil
+	}
+	if op.MergesEqual {
+		if last := o.newestFor(q.Alert); last != nil && last.hasSameEffect(q) {
+			return Result{ID: last.ID}, nil
+		}
 	}
 	if !o.fits(1, q.size(), op.MaxEntries, op.MaxBytes) {
 		return reject(ErrOutboxFull)
@@ -37,15 +44,22 @@ func (o *outbox) accept(op *Accept) (Result, []Part) {
 	return Result{ID: q.ID}, []Part{{Kind: PartOutbox, Request: q.ID}}
 }
 
-// findDuplicate returns the ID of the known request that q duplicates; see Accept.
-func (o *outbox) findDuplicate(q *CloseRequest) (string, bool) {
-	if id, same := o.findByIDOrKey(q); same {
-		return id, true
+// newestFor returns the alert's newest pending request, or nil.
+func (o *outbox) newestFor(id alert.ID) *pendingRequest {
+	for _, chunk := range slices.Backward(o.chunks) {
+		for _, p := range slices.Backward(chunk) {
+			if p.Alert == id {
+				return p
+			}
+		}
 	}
-	if last := o.newestByAlert[q.Alert]; last != nil && last.hasSameEffect(q) {
-		return last.ID, true
-	}
-	return "", false
+	return nil
+}
+
+// hasSameEffect reports whether p and q request the same change.
+func (q *CloseRequest) hasSameEffect(p *CloseRequest) bool {
+	sameState := q.KeepState || q.State == p.State
+	return q.KeepState == p.KeepState && sameState && q.Comment == p.Comment && slices.Equal(q.Fields, p.Fields)
 }
 
 func (o *outbox) begin(op Begin) []Part {
@@ -177,8 +191,7 @@ func (o *outbox) findParked(ids []string) []*ParkedRequest {
 }
 
 // adopt applies an AdoptOutbox, which an interrupted merge repeats. A request with a known
-// Idempotency-Key was posted to both sides, and is skipped. A request that merely has the same
-// effect as another is added, because its sender may be polling its ID for the outcome.
+// Idempotency-Key was posted to both sides, and is skipped.
 func (o *outbox) adopt(op *AdoptOutbox) (Result, []Part) {
 	requests, parked := o.newRequests(op)
 

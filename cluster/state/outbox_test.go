@@ -76,8 +76,14 @@ func (d *contents) fillParked(n int) {
 // mustName applies an Accept and checks under which ID it is done.
 func mustName(t *testing.T, s *State, q CloseRequest, want string) {
 	t.Helper()
+	mustNameOp(t, s, accept(q), want)
+}
+
+func mustNameOp(t *testing.T, s *State, op Accept, want string) {
+	t.Helper()
+	q := op.Request
 	signal := s.OutboxChanged()
-	res, parts := apply(t, s, 1, accept(q))
+	res, parts := apply(t, s, 1, op)
 	if res.Err != nil || res.ID != want {
 		t.Errorf("accept %s: got %q, %v, want %q", q.ID, res.ID, res.Err, want)
 	}
@@ -163,46 +169,6 @@ func TestAProposalMayBeRepeated(t *testing.T) {
 	}
 }
 
-func TestWhatIsAskedTwiceIsDoneOnce(t *testing.T) {
-	s := started(t)
-	full := with(fullRequest(1), func(q *CloseRequest) { q.IdempotencyKey, q.KeepState = "", false })
-	mustName(t, s, full, full.ID)
-	mustName(t, s, with(full, func(q *CloseRequest) {
-		q.ID, q.From, q.Node, q.At, q.InDoubt = "b", "elsewhere", "secondary", t0.Add(time.Hour), false
-	}), full.ID)
-	for name, change := range map[string]func(*CloseRequest){
-		"alert":   func(q *CloseRequest) { q.Alert = testID(99) },
-		"state":   func(q *CloseRequest) { q.State = 254 },
-		"keep":    func(q *CloseRequest) { q.KeepState = true },
-		"comment": func(q *CloseRequest) { q.Comment = "" },
-		"fields":  func(q *CloseRequest) { q.Fields = q.Fields[:1] },
-		"field":   func(q *CloseRequest) { q.Fields = []Field{{"CustomField1", ""}, {"TicketId", "INC2"}} },
-	} {
-		s := started(t)
-		mustName(t, s, full, full.ID)
-		mustName(t, s, with(full, func(q *CloseRequest) { q.ID = name; change(q) }), name)
-	}
-	keep := with(request(2), func(q *CloseRequest) { q.KeepState, q.State = true, 0 })
-	mustName(t, s, keep, keep.ID)
-	mustName(t, s, with(keep, func(q *CloseRequest) { q.ID, q.State = "k", 7 }), keep.ID) // a state that is not asked for does not count
-}
-
-func TestOnlyTheNewestRequestOfAnAlertIsTheSame(t *testing.T) {
-	s := started(t)
-	open := func(id string) CloseRequest { return with(named(id, 1), func(q *CloseRequest) { q.State = 0 }) }
-	mustName(t, s, named("close", 1), "close")
-	mustName(t, s, open("open"), "open")
-	mustName(t, s, named("close again", 1), "close again")
-	mustName(t, s, named("close once more", 1), "close again")
-	mustWait(t, s, "close", "open", "close again")
-	mustApply(t, s, 1, settle(t0, RequestDone, "open"))
-	mustName(t, s, named("x", 1), "close again")
-	mustApply(t, s, 1, settle(t0, RequestDone, "close again"))
-	mustName(t, s, named("y", 1), "close") // now the newest that waits
-	mustApply(t, s, 1, settle(t0, RequestDone, "close"))
-	mustName(t, s, named("z", 1), "z") // settled, and posted again: a new one
-}
-
 func TestAKeyIsKnownWhereverItsRequestStands(t *testing.T) {
 	s := started(t)
 	mustName(t, s, keyed("a", 1, "k"), "a")
@@ -239,7 +205,7 @@ func TestAFullOutboxAcceptsNothing(t *testing.T) {
 	mustRefuse(t, s, 1, Accept{Request: next, MaxEntries: 3, MaxBytes: MaxOutboxBytes}, ErrOutboxFull)
 	mustRefuse(t, s, 1, Accept{Request: next, MaxEntries: 4, MaxBytes: size + next.size() - 1}, ErrOutboxFull)
 	// What is there already needs no room.
-	if res, _ := apply(t, s, 1, Accept{Request: named("x", 1), MaxEntries: 1, MaxBytes: 1}); res.Err != nil || res.ID != requestID(1) {
+	if res, _ := apply(t, s, 1, Accept{Request: request(1), MaxEntries: 1, MaxBytes: 1}); res.Err != nil || res.ID != requestID(1) {
 		t.Errorf("got %+v, want the request that is there", res)
 	}
 	mustApply(t, s, 1, Accept{Request: next, MaxEntries: 4, MaxBytes: size + next.size()})

@@ -70,7 +70,7 @@ func (m *modelBox) accept(op Accept) error {
 		return nil
 	}
 	for _, w := range slices.Backward(m.waits) {
-		if w.Alert != q.Alert {
+		if w.Alert != q.Alert || !op.MergesEqual {
 			continue
 		}
 		if w.State == q.State && w.KeepState == q.KeepState && w.Comment == q.Comment && reflect.DeepEqual(w.Fields, q.Fields) {
@@ -180,7 +180,7 @@ func (h *history) outbox(at time.Time) Op {
 	}
 	switch n := h.IntN(10); {
 	case n < 6:
-		return Accept{Request: h.request(at), MaxEntries: entries, MaxBytes: bytes}
+		return Accept{Request: h.request(at), MaxEntries: entries, MaxBytes: bytes, MergesEqual: n < 2}
 	case n < 7:
 		op := Begin{}
 		for range h.IntN(8) {
@@ -256,16 +256,12 @@ func compareOutbox(t *testing.T, s *State, m *modelBox) {
 // checkLinks compares what else the outbox keeps with its lists.
 func checkLinks(t *testing.T, o *outbox) {
 	t.Helper()
-	newest, keys, bytes := map[alert.ID]*pendingRequest{}, map[string]string{}, 0
+	keys, bytes := map[string]string{}, 0
 	for _, c := range o.chunks {
 		if len(c) == 0 {
 			t.Error("a chunk is empty")
 		}
 		for _, p := range c {
-			if before := newest[p.Alert]; p.older != before || (before != nil && before.newer != p) {
-				t.Errorf("%s is not linked to the request before it", p.ID)
-			}
-			newest[p.Alert] = p
 			bytes += p.size
 			if p.IdempotencyKey != "" {
 				keys[p.IdempotencyKey] = p.ID
@@ -279,8 +275,8 @@ func checkLinks(t *testing.T, o *outbox) {
 			keys[p.Request.IdempotencyKey] = id
 		}
 	}
-	if !maps.Equal(newest, o.newestByAlert) || !maps.Equal(keys, o.idByKey) || bytes != o.pendingBytes ||
+	if !maps.Equal(keys, o.idByKey) || bytes != o.pendingBytes ||
 		parkedBytes != o.parkedBytes || len(o.completedByID) != len(o.completed) {
-		t.Errorf("the indexes are not those of the lists: newest %v, keys %v, bytes %d, parked %d", o.newestByAlert, o.idByKey, o.pendingBytes, o.parkedBytes)
+		t.Errorf("the indexes are not those of the lists: keys %v, bytes %d, parked %d", o.idByKey, o.pendingBytes, o.parkedBytes)
 	}
 }

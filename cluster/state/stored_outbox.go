@@ -56,8 +56,6 @@ func (o *outbox) insert(p *pendingRequest) {
 			break
 		}
 		o.remove(last)
-		last.older = nil
-		last.newer = nil
 		later = append(later, last)
 	}
 
@@ -109,21 +107,15 @@ func putCompleted(s *State, part Part, _ uint64, e CompletedRequest) error {
 	return nil
 }
 
-// CheckAccept predicts the result of op without applying it. If the request is a duplicate, known
-// is true and id names the existing request. Otherwise full reports whether op would be rejected.
-func (s *State) CheckAccept(op Accept) (id string, known, full bool) {
+// HasSpaceFor reports whether op's request would fit into the outbox.
+func (s *State) HasSpaceFor(op Accept) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	o := &s.outbox
-	q := &op.Request
-	if id, known := o.findDuplicate(q); known {
-		return id, true, false
-	}
-	return "", false, !o.fits(1, q.size(), op.MaxEntries, op.MaxBytes)
+	return s.outbox.fits(1, op.Request.size(), op.MaxEntries, op.MaxBytes)
 }
 
 // FindRequest returns the ID of the pending, parked or completed request that has q's ID or
-// Idempotency-Key. Unlike CheckAccept, it ignores another request with the same effect.
+// Idempotency-Key.
 func (s *State) FindRequest(q CloseRequest) (id string, known bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

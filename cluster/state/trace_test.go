@@ -129,7 +129,7 @@ func TestTrace(t *testing.T) {
 		}},
 		{"and what it did", 5, AdoptNote{Node: "primary", Epoch: epoch2, Text: "primary led alone", At: t0}},
 		{"a moobot has an alert closed", 5, accept(named("a", 1))},
-		{"and once more, at the other node", 5, accept(named("b", 1))},
+		{"and once more, at the other node", 5, merging(named("b", 1))},
 		{"somebody has it opened again", 5, accept(with(named("c", 1), func(q *CloseRequest) { q.State, q.Comment = 0, "not yet" }))},
 		{"and closed", 5, accept(keyed("d", 1, "key"))},
 		{"another alert, with no room left", 5, Accept{Request: named("e", 2), MaxEntries: 3, MaxBytes: 1000}},
