@@ -26,6 +26,11 @@ type Request struct {
 	// SeenModified is the alert's LastModified just before a leader last began to write the
 	// request, as committed by Outbox.Begin. It is meaningful only with InDoubt.
 	SeenModified alert.Millis
+
+	// duplicates has the IDs of the alert's next requests, as long as they only set the same state.
+	// They were accepted before the alert is read, so a read that satisfies this request satisfies
+	// them too. Otherwise each would need a query, and a storm of them would delay other alerts.
+	duplicates []string
 }
 
 // needsSeparateCalls reports whether the request cannot share a write with others.

@@ -42,12 +42,18 @@ func (w *Writer) hasSlowRequests() bool {
 func (w *Writer) selectReady(waiting []Request, now time.Time, slow bool) (ready []Request, next time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	seen := make(map[alert.ID]struct{}, len(waiting))
+	seen := make(map[alert.ID]bool, len(waiting))
+	collecting := map[alert.ID]int{} // index in ready, while only duplicates have followed that request
 	for _, req := range waiting {
-		if _, behind := seen[req.Alert]; behind {
+		if i, ok := collecting[req.Alert]; ok && req.State == ready[i].State && !req.needsSeparateCalls() {
+			ready[i].duplicates = append(ready[i].duplicates, req.ID)
 			continue
 		}
-		seen[req.Alert] = struct{}{}
+		delete(collecting, req.Alert)
+		if seen[req.Alert] {
+			continue
+		}
+		seen[req.Alert] = true
 		if w.slowRequests[req.ID] != slow || w.completedBySlow[req.ID] {
 			continue
 		}
@@ -58,6 +64,7 @@ func (w *Writer) selectReady(waiting []Request, now time.Time, slow bool) (ready
 			w.progress[req.ID] = p
 		}
 		if p == nil || !p.notBefore.After(now) {
+			collecting[req.Alert] = len(ready)
 			ready = append(ready, req)
 		} else if next.IsZero() || p.notBefore.Before(next) {
 			next = p.notBefore
