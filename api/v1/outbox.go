@@ -15,8 +15,7 @@ type CloseAnswer struct {
 	//   - "refused": SCOM rejected the request, which is kept as a ParkedRequest
 	Status string `json:"status,omitempty"`
 	// Reason says why the request was rejected if Status is "refused". With "already_closed", it is
-	// set if SCOM has no such alert. With "closed" or "done", it may hold a warning, for example
-	// that the alert's monitor was not reset.
+	// set if SCOM has no such alert.
 	Reason string `json:"reason,omitempty"`
 	// Request is the request's ID, as the outbox command lists it.
 	Request string `json:"request,omitempty"`

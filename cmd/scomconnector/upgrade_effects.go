@@ -29,6 +29,7 @@ type upgradeSite struct {
 // upgradeChecks find the effects of an upgrade from previousRelease.
 var upgradeChecks = []func(context.Context, *upgradeSite) []upgradeEffect{
 	checkTokensAreSet,
+	findParkedMonitorCloses,
 }
 
 // findUpgradeEffects returns what this program would change at the cluster of the node n.

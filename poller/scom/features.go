@@ -21,7 +21,7 @@ const (
 )
 
 // Features lists the optional parts of SCOM's API that a console has been seen to support since its
-// last log-on. Nothing depends on SCOM's version number, which the REST API does not report.
+// last log-on. The REST API does not report SCOM's version number.
 type Features struct {
 	LoggedOnAt time.Time // zero before the first log-on, when all other fields are unknown
 	Role       string    // the account's role, as SCOM names it; empty if SCOM does not report it

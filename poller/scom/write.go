@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -124,11 +125,10 @@ func (c *Client) ResetResult(ctx context.Context, id alert.ID) (finished bool, f
 	return result.Finished, c.redact(rest.ClipTo(result.Failure, rest.MaxReasonBytes)), err
 }
 
-// NeedsResetFirst reports whether the console in use is the SDK of a SCOM before 2019, whose
-// versions begin with 7. Such a SCOM lets an alert be closed while its monitor is unhealthy, so the
-// monitor must be reset first. The web consoles of 1801 and 1807 allow that close too, but the
-// result is false for them, because they cannot reset a monitor. Errors are as for SetState.
-func (c *Client) NeedsResetFirst(ctx context.Context) (bool, error) {
+// GuardsMonitors reports whether SCOM is known to reject the close of an unhealthy monitor's alert,
+// as it does since 2019. The SDK's versions begin with 10 since then. A web console reports no
+// version, and the CSRF token of 2019 UR1 is the first sign. Errors are as for SetState.
+func (c *Client) GuardsMonitors(ctx context.Context) (bool, error) {
 	con := c.inUse()
 	s, err := con.sessions.getOrLogOn(ctx, nil)
 	if f, ok := errors.AsType[*rest.Failure](err); ok {
@@ -137,7 +137,9 @@ func (c *Client) NeedsResetFirst(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return strings.HasPrefix(s.sdkVersion, "7."), nil
+	majorText, _, _ := strings.Cut(s.sdkVersion, ".")
+	major, _ := strconv.Atoi(majorText) // 0 for a web console, or an unreadable version
+	return major >= 10 || s.hasCookie(rest.CookieCSRF), nil
 }
 
 func rejectedWriteResult(id alert.ID, rejection alert.WriteRejection) alert.WriteResult {

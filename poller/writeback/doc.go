@@ -29,7 +29,6 @@
 // (conditional.go).
 //
 // SCOM rejects a close while the monitor that raised the alert is unhealthy. Such a close is
-// repeated without the outbox (repeat.go). A monitor is reset after SCOM has rejected the close
-// (reset.go), or before the close if this version of SCOM does not reject such closes
-// (resetfirst.go).
+// repeated without the outbox (repeat.go). If the settings allow it, the monitor is reset
+// (reset.go). Older versions of SCOM accept such a close, so the Writer rejects it (unguarded.go).
 package writeback

@@ -306,7 +306,7 @@ func (f *fakeTarget) ResetResult(context.Context, alert.ID) (ended bool, failure
 	return true, "", nil
 }
 
-func (f *fakeTarget) NeedsResetFirst(context.Context) (bool, error) { return f.before2019, nil }
+func (f *fakeTarget) GuardsMonitors(context.Context) (bool, error) { return !f.before2019, nil }
 
 // StateSetBetween rounds its bounds down to seconds, as criteria do.
 func (f *fakeTarget) StateSetBetween(_ context.Context, ids []alert.ID, state uint8, from, to alert.Millis) ([]alert.ID, error) {

@@ -50,8 +50,7 @@ type RequestResult struct {
 	Outcome Outcome
 	// Reason explains the outcome in plain words, in at most 1 KiB. It is always set for a rejected
 	// or skipped request. With RequestAlreadyDone, it is set only if SCOM does not know the alert.
-	// With RequestDone, it is a warning: the monitor was not reset, or the write has undone
-	// someone's change of state.
+	// With RequestDone, it is a warning that the write has undone someone's change of state.
 	Reason string
 }
 

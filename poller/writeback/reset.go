@@ -17,8 +17,6 @@ const (
 	// maxResetPause is the longest pause between two attempts to close an alert while its reset
 	// runs.
 	maxResetPause = 30 * time.Second
-
-	resetFailedPrefix = "the reset of its monitor has failed: "
 )
 
 // monitorReset tracks the reset of the SCOM monitor that raised a request's alert. A reset makes
@@ -29,15 +27,11 @@ type monitorReset struct {
 	needed         bool      // a reset is needed, so the worker for slow requests takes this request
 	sentAt         time.Time // zero until the reset is sent
 	sendErr        error     // set if the reset may not have arrived; only the next close shows if it worked
+	succeeded      bool      // SCOM has reported that the monitor was reset
 	rejectedCloses int       // closes that SCOM has rejected since the reset succeeded
-
-	// The following fields apply only to a reset that precedes the close (resetfirst.go).
-	firstAttempt time.Time // the first attempt to send the reset
-	finished     bool      // the close may follow
-	warning      string    // set if the reset is finished and has failed
 }
 
-// resetMonitor takes the next step for a close that SCOM rejects because the monitor is unhealthy.
+// resetMonitor takes the next step for a close that is rejected because the monitor is unhealthy.
 // retryAfter schedules the next attempt to close the alert.
 func (w *Writer) resetMonitor(ctx context.Context, req Request, rejection alert.WriteRejection,
 	retryAfter func(time.Duration) ([]RequestResult, error)) ([]RequestResult, error) {
@@ -63,7 +57,7 @@ func (w *Writer) resetMonitor(ctx context.Context, req Request, rejection alert.
 		return retryAfter(time.Second)
 	}
 
-	finished := reset.rejectedCloses > 0
+	finished := reset.succeeded
 	failure := ""
 	if !finished && reset.sendErr == nil {
 		var err error
@@ -78,8 +72,9 @@ func (w *Writer) resetMonitor(ctx context.Context, req Request, rejection alert.
 	waited := time.Since(reset.sentAt)
 	switch {
 	case failure != "":
-		return reject(resetFailedPrefix + failure)
+		return reject("the reset of its monitor has failed: " + failure)
 	case finished:
+		reset.succeeded = true
 		reset.rejectedCloses++
 		if reset.rejectedCloses >= maxClosesAfterReset {
 			return reject("its monitor was reset, and is unhealthy again")
@@ -92,19 +87,9 @@ func (w *Writer) resetMonitor(ctx context.Context, req Request, rejection alert.
 			"a reset of its monitor was sent, and has had no effect within %g minutes: look at the agent",
 			resetTimeout.Minutes()))
 	}
-	w.waitForReset(req, p)
+	p.notBefore = time.Now().Add(min(max(waited/4, retryDelay), maxResetPause))
+	w.status.setNote(req.ID, "its monitor is being reset, since "+reset.sentAt.UTC().Format("15:04:05 UTC"))
 	return nil, nil
-}
-
-// waitForReset delays a request while its reset runs.
-func (w *Writer) waitForReset(q Request, p *requestProgress) {
-	p.notBefore = time.Now().Add(resetPauseAfter(time.Since(p.reset.sentAt)))
-	w.status.setNote(q.ID, "its monitor is being reset, since "+p.reset.sentAt.UTC().Format("15:04:05 UTC"))
-}
-
-// resetPauseAfter returns the pause before the next attempt, which grows with the time waited.
-func resetPauseAfter(waited time.Duration) time.Duration {
-	return min(max(waited/4, retryDelay), maxResetPause)
 }
 
 // sendReset requests the reset from SCOM. If the monitor cannot be reset, it returns the reason.

@@ -20,8 +20,6 @@ type Status struct {
 	// Blocked says why rejected requests cannot be parked (set aside for an operator), and gives
 	// the remedy. It is empty if they can. Other requests are still carried out.
 	Blocked string
-	// Warning reports alerts that were closed recently without a reset of their monitors, if any.
-	Warning string
 }
 
 // Status returns the Writer's health. It is safe to call at any time.
@@ -29,7 +27,7 @@ func (w *Writer) Status() Status {
 	st := &w.status
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	s := Status{Error: st.error, Cause: st.cause, Blocked: st.blocked, Warning: w.unreset.warning()}
+	s := Status{Error: st.error, Cause: st.cause, Blocked: st.blocked}
 	if st.commitError != "" {
 		s.Error = st.commitError
 		s.Cause = ""

@@ -30,10 +30,9 @@ type Target interface {
 	// ResetResult reports whether a reset that ResetMonitor has started is finished, and the reason
 	// if it has failed.
 	ResetResult(ctx context.Context, id alert.ID) (ended bool, failure string, err error)
-	// NeedsResetFirst reports whether a monitor has to be reset before its alert is closed. That is
-	// so if this version of SCOM supports resets, but does not reject the close of an unhealthy
-	// monitor's alert.
-	NeedsResetFirst(ctx context.Context) (bool, error)
+	// GuardsMonitors reports whether SCOM is known to reject the close of an unhealthy monitor's
+	// alert.
+	GuardsMonitors(ctx context.Context) (bool, error)
 	// FindMarks returns those of the given marks (request IDs, which each write puts into its
 	// comment) that occur in the alert's history. It returns alert.ErrUnsupported if the server
 	// offers no history.
@@ -49,8 +48,7 @@ type Target interface {
 type Config struct {
 	LowerBackoff, UpperBackoff time.Duration // bounds of the pause after a failed call
 	// ResetMonitors lets the Writer reset an unhealthy monitor in order to close its alert. Without
-	// it, SCOM's rejection is reported. If this version of SCOM does not reject such closes, the
-	// reset precedes the close (resetfirst.go).
+	// it, such a close is rejected.
 	ResetMonitors bool
 }
 
@@ -70,7 +68,7 @@ type Deps struct {
 	// requests do not need it.
 	Origins Origins
 	// Previous is the Writer that this one replaces within a term, or nil. The two Writers share
-	// their records of recent writes, of state dates, and of closes without a reset.
+	// their records of recent writes and of state dates.
 	Previous *Writer
 }
 
@@ -123,8 +121,7 @@ type Writer struct {
 	lastSuccess     time.Time             // when SCOM last accepted the write of a state or comment
 	staleRows       map[alert.ID]staleRow // outdated versions that SCOM keeps returning
 
-	stateDates *stateDates    // when alerts' states were set before the connector acknowledged them
-	unreset    *unresetAlerts // alerts that were closed without a reset of their monitors
+	stateDates *stateDates // when alerts' states were set before the connector acknowledged them
 
 	newWork  [2]chan struct{} // signals new work: [0] to the main worker, [1] to the slow one
 	wake     chan struct{}    // signalled by Wake
@@ -150,12 +147,10 @@ func New(cfg Config, deps Deps) *Writer {
 	if deps.Previous != nil {
 		w.echoes = deps.Previous.echoes
 		w.stateDates = deps.Previous.stateDates
-		w.unreset = deps.Previous.unreset
 	} else {
 		w.echoes = &echoStore{}
 		w.stateDates = &stateDates{byAlert: map[alert.ID]time.Time{}}
 		w.echoes.init()
-		w.unreset = &unresetAlerts{}
 	}
 
 	w.isOutdated = deps.IsOutdated

@@ -2,7 +2,6 @@ package components
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -55,19 +54,13 @@ func TestAMonitorOfSCOM2016IsResetBeforeItsAlertIsClosed(t *testing.T) {
 
 			for id, fails := range map[string]bool{reset: false, unreset: true} {
 				code, body := postTo(node, "/event_post/?wait=30s", `{"detail": "Closed", "id": "`+id+`"}`)
-				if code != http.StatusOK || !strings.Contains(body, `"closed"`) || strings.Contains(body, "the agent does not answer") != fails {
+				if (code == http.StatusConflict) != fails || strings.Contains(body, `"closed"`) == fails ||
+					strings.Contains(body, "the agent does not answer") != fails {
 					t.Errorf("the reset fails: %v; the close request: %d %s", fails, code, body)
 				}
-				if a, _ := p.Group.Get(id); a.ResolutionState != scomtest.Closed || a.Unhealthy != fails {
+				if a, _ := p.Group.Get(id); (a.ResolutionState == scomtest.Closed) == fails || a.Unhealthy != fails {
 					t.Errorf("the reset fails: %v; got the state %d, unhealthy %v", fails, a.ResolutionState, a.Unhealthy)
 				}
-			}
-			status, err := node.Status()
-			warns := func(w string) bool {
-				return strings.HasPrefix(w, "1 alert was closed without a reset") && strings.Contains(w, unreset)
-			}
-			if err != nil || !slices.ContainsFunc(status.Warnings, warns) {
-				t.Errorf("got the warnings %q, %v", status.Warnings, err)
 			}
 		})
 	}

@@ -48,9 +48,6 @@ func (in *Snapshot) warnings() []string {
 	for _, s := range in.SyncBacks {
 		out = append(out, s.Warnings...)
 	}
-	if in.Writeback.Warning != "" {
-		out = append(out, in.Writeback.Warning)
-	}
 	out = append(out, in.secretWarnings()...)
 	out = append(out, in.CredentialWarnings...)
 	out = append(out, in.clusterWarnings()...)

@@ -102,11 +102,11 @@ func TestAResetThatFailsSaysWhy(t *testing.T) {
 	}
 }
 
-func TestAResetComesFirstBeforeSCOM2019(t *testing.T) {
-	for version, want := range map[string]bool{"7.0.8560.0": true, "7.2.11719.0": true, "7.3.13261.0": true, "10.19.10050.0": false} {
+func TestMonitorsAreGuardedSinceSCOM2019(t *testing.T) {
+	for version, want := range map[string]bool{"7.0.8560.0": false, "7.3.13261.0": false, "unknown": false, "10.19.10050.0": true} {
 		w := newWorld(t, options{})
 		w.service.SetVersion(version)
-		if got, err := w.client.NeedsResetFirst(t.Context()); got != want || err != nil {
+		if got, err := w.client.GuardsMonitors(t.Context()); got != want || err != nil {
 			t.Errorf("%s: got %v, %v; want %v", version, got, err, want)
 		}
 	}

@@ -47,14 +47,12 @@ func TestBefore2019ACloseWaitsForItsResetAndHoldsUpNoOther(t *testing.T) {
 		r.wantStates(1, 255)
 		r.wantResets(1, 1)
 		r.wantResets(2, 0)
-		if got, warning := r.out.outcome(monitor), r.w.Status().Warning; got.Outcome != RequestDone || got.Reason != "" || warning != "" {
-			t.Errorf("got %+v and the warning %q", got, warning)
-		}
+		r.want(monitor, RequestDone)
 		r.end()
 	})
 }
 
-func TestBefore2019AFailedResetStillClosesWithAWarning(t *testing.T) {
+func TestBefore2019AFailedResetParksTheClose(t *testing.T) {
 	fails := func(f alert.Fault) func(context.Context) error {
 		f.Err = errors.New("switched off")
 		return func(context.Context) error { return &f }
@@ -68,9 +66,9 @@ func TestBefore2019AFailedResetStillClosesWithAWarning(t *testing.T) {
 	}{
 		"fails":       {result: func() (bool, string) { return true, "the task ended as Failed" }, within: 2 * time.Second, says: "ended as Failed"},
 		"refused":     {fate: fails(alert.Fault{Class: alert.FaultCriteria}), within: time.Second, says: "cannot be reset: switched off"},
-		"never ends":  {result: runs, within: 7 * time.Minute, says: "no result within 6 minutes"},
-		"no answer":   {fate: fails(alert.Fault{Class: alert.FaultTimeout, InDoubt: true}), result: runs, within: 7 * time.Minute, says: "no result"},
-		"never taken": {fate: fails(alert.Fault{Class: alert.FaultTransport, Rejected: true}), within: 7 * time.Minute, says: "switched off"},
+		"never ends":  {result: runs, within: 7 * time.Minute, says: "no effect within 6 minutes"},
+		"no answer":   {fate: fails(alert.Fault{Class: alert.FaultTimeout, InDoubt: true}), result: runs, within: 7 * time.Minute, says: "no effect"},
+		"never taken": {fate: fails(alert.Fault{Class: alert.FaultTransport, Rejected: true}), within: 2 * time.Hour, says: "switched off"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -80,17 +78,8 @@ func TestBefore2019AFailedResetStillClosesWithAWarning(t *testing.T) {
 				r.begin()
 				q := r.out.close(1)
 				r.pass(c.within)
-				r.want(q, RequestDone, "raises no new alert", c.says)
-				r.wantStates(1, 255)
-				for where, text := range map[string]string{"status": r.w.Status().Warning, "log": r.log.String()} {
-					if !strings.Contains(text, id(1).String()) || !strings.Contains(text, c.says) {
-						t.Errorf("the %s lacks the alert or the reason: %q", where, text)
-					}
-				}
-				r.pass(unresetWarningPeriod)
-				if warning := r.w.Status().Warning; warning != "" {
-					t.Errorf("a day later: %q", warning)
-				}
+				r.want(q, RequestRejected, alert.SkippedUnhealthy, c.says)
+				r.wantStates(1)
 				r.end()
 			})
 		})
@@ -135,24 +124,34 @@ func TestBefore2019AnAlertThatItsResetClosesIsNotWritten(t *testing.T) {
 	})
 }
 
-func TestNoResetComesFirstWithReportOrSince2019(t *testing.T) {
-	for name, change := range map[string]func(*rig){
-		"report":     func(r *rig) { r.cfg.ResetMonitors = false },
-		"since 2019": func(r *rig) { r.scom.before2019 = false },
-	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newOldRig(t)
-				change(r)
-				r.begin()
-				q := r.out.close(1)
-				r.pass(100 * time.Millisecond)
-				r.want(q, RequestDone)
-				r.wantResets(1, 0)
-				r.end()
-			})
-		})
-	}
+func TestBefore2019OnlyTheCloseOfAMonitorsAlertIsParked(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newOldRig(t)
+		r.cfg.ResetMonitors = false
+		monitor, rule := r.out.close(1), r.out.close(2)
+		resolve := r.out.ask(Request{Alert: id(1), State: alert.StateResolved})
+		r.begin()
+		r.pass(time.Second)
+		r.want(monitor, RequestRejected, alert.SkippedUnhealthy, "CloseUnhealthyMonitor")
+		r.want(rule, RequestDone)
+		r.want(resolve, RequestDone)
+		r.wantStates(1, 254)
+		r.wantResets(1, 0)
+		r.end()
+	})
+}
+
+func TestSince2019AHealthyMonitorIsNotReset(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newOldRig(t)
+		r.scom.before2019 = false
+		r.begin()
+		q := r.out.close(1)
+		r.pass(100 * time.Millisecond)
+		r.want(q, RequestDone)
+		r.wantResets(1, 0)
+		r.end()
+	})
 }
 
 func TestBefore2019OnlyARecentResolveResetsAMonitor(t *testing.T) {
@@ -167,11 +166,8 @@ func TestBefore2019OnlyARecentResolveResetsAMonitor(t *testing.T) {
 			request := r.out.ask(q)
 			r.pass(time.Minute)
 			r.end()
-			r.want(request, RequestDone)
+			r.want(request, map[int]Outcome{0: RequestSkipped, 1: RequestDone}[resets])
 			r.wantResets(1, resets)
-			if warning := r.w.Status().Warning; strings.Contains(warning, "older than 24 hours") != (resets == 0) {
-				t.Errorf("%s: got the warning %q", story, warning)
-			}
 		})
 	}
 }
