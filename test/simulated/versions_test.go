@@ -37,6 +37,7 @@ func TestTheWholeJobWithEveryVersion(t *testing.T) {
 		t.Run(fmt.Sprintf("%s %s", c.scom.Version, c.shows), func(t *testing.T) {
 			inWorld(t, site{scom: c.scom, console: c.console, settings: quick + `"SendOwnChanges": true,`}, func(w *world) {
 				ids := w.raise(20)
+				ids[0] = w.group.Raise(scomtest.Alert{Name: "A rule's alert, which every version closes", Severity: scomtest.Error})
 				w.awaitDelivered(30 * time.Second)
 				if p := w.ask("primary", ids[0], ""); !p.accepted() {
 					t.Errorf("the close: %v", p)
