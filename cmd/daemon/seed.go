@@ -29,11 +29,15 @@ func (n *node) seedSettings(ctx context.Context) {
 	var leaderSince time.Time
 	for {
 		view := n.coord.View()
+		// A restarted single node is named as the leader before it has replayed its log, and that
+		// must not look like a loss of data.
+		mayBeReplaying := n.dataLoss.hadRun && !view.Leading
 		switch {
 		case view.State.ConfigVersionNumber() > 0:
+			n.dataLoss.markHasRun()
 			n.logSettingsInUse(view.State.Config())
 			return
-		case view.Leader == "", len(n.opts.ClusterText) == 0:
+		case view.Leader == "", len(n.opts.ClusterText) == 0, mayBeReplaying:
 			leaderSince = time.Time{}
 		case leaderSince.IsZero():
 			leaderSince = time.Now()
@@ -41,8 +45,11 @@ func (n *node) seedSettings(ctx context.Context) {
 
 		isOurTurn := n.opts.Node.IsBootstrapNode() || time.Since(leaderSince) >= secondarySeedDelay
 		if !leaderSince.IsZero() && isOurTurn {
+			if err := n.dataLoss.recordIfLost(); err != nil {
+				n.log.Warn("cannot record the loss of data, so the status reports it only until a restart", "error", err)
+			}
 			last := n.settingsFile.lastKnown()
-			text, author := last.Seed(n.opts.Node, n.opts.ClusterText)
+			text, author := last.Seed(n.opts.Node, n.opts.ClusterText, n.dataLoss.hadRun)
 			n.propose(ctx, state.SetConfig{Text: text, Author: author, At: time.Now().UTC()})
 		}
 		if !retry.Sleep(ctx, seedCheckInterval) {
@@ -60,16 +67,12 @@ func (n *node) propose(ctx context.Context, op state.Op) {
 	}
 }
 
-// logSettingsInUse logs the version and the warnings of the settings, and an unapplied edit of the
-// local file.
+// logSettingsInUse logs the version and the warnings of the settings.
 func (n *node) logSettingsInUse(config state.ConfigVersion) {
 	if cfg, err := n.settings.AtVersion(config.Version); err == nil { // the status reports unreadable settings
 		n.logSettingsWarnings(cfg.Warnings)
 	}
 	n.milestoneLog().Info("cluster-wide settings in use", "version", config.Version, "author", config.Author)
-	if file, advice := n.settingsFile.compare(n.coord.View()); file.HasUnappliedEdit() {
-		n.milestoneLog().Warn("the settings file was edited and is not in use", "file", n.opts.ClusterFile, "hint", advice)
-	}
 }
 
 // logSettingsWarnings logs the warnings that `scomconnector check` prints.

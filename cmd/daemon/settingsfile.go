@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,11 +20,14 @@ type settingsFile struct {
 	node         *settings.Node
 	path         string        // the file need not exist; empty if no path was given
 	copyOutdated chan struct{} // signals that the copy must be saved
+	// versionAtStart is the version of the settings that the previous process last saw in use.
+	versionAtStart uint64
 
 	mu        sync.Mutex // guards the fields below
 	active    settings.Active
 	lastStamp fileStamp
 	state     settings.FileState
+	refusal   string // why the start did not apply the file; empty once the file has changed
 }
 
 // fileStamp changes when the file is written or gets other permissions. It is zero without a file.
@@ -43,6 +47,7 @@ func newSettingsFile(opts Options) *settingsFile {
 		// Without the copy, the file is compared with the stored versions.
 		if saved, err := opts.Node.ReadActiveCopy(); err == nil {
 			f.active = saved
+			f.versionAtStart = saved.Version
 			f.active.ConfigFlag = ""
 			f.active.NodeDigest = ""
 			retry.Wake(f.copyOutdated) // to save this process's values of these two fields
@@ -82,7 +87,53 @@ func (f *settingsFile) compare(view cluster.View) (settings.FileState, string) {
 		before.ManagementGroup != f.active.ManagementGroup {
 		retry.Wake(f.copyOutdated)
 	}
+	if f.state == settings.FileEdited && f.refusal != "" {
+		return f.state, "correct the file, and run `scomconnector config reload`. It was refused at the start: " + f.refusal
+	}
 	return f.state, f.state.Advice(f.path)
+}
+
+// catchUpTimeout is how long a restarted node waits to reach the version of the settings that it
+// had before. It never does if the cluster was restored to an older state.
+const catchUpTimeout = 10 * time.Second
+
+// applyEditedFile applies an edit that the file has when the node has joined its cluster after the
+// start. If the reload is refused, the status reports the edit.
+func (n *node) applyEditedFile(ctx context.Context) {
+	if n.opts.Reload == nil {
+		return
+	}
+
+	readySince := time.Now()
+	for retry.Sleep(ctx, seedCheckInterval) {
+		if len(n.readinessProblems()) > 0 {
+			readySince = time.Now()
+			continue
+		}
+		view := n.coord.View()
+		if view.State.ConfigVersionNumber() < n.settingsFile.versionAtStart && time.Since(readySince) < catchUpTimeout {
+			continue
+		}
+		if state, _ := n.settingsFile.compare(view); state != settings.FileEdited {
+			return
+		}
+
+		err := n.opts.Reload()
+		if err == nil {
+			return
+		}
+		// A failover can be the reason for the error, and then the reload is repeated.
+		if len(n.readinessProblems()) == 0 && n.coord.View().Token == view.Token {
+			n.settingsFile.recordRefusal(err)
+			return
+		}
+	}
+}
+
+func (f *settingsFile) recordRefusal(err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.refusal = strings.TrimPrefix(err.Error(), "nothing was changed: ")
 }
 
 // lastKnown returns the settings that this process or an earlier one last saw in use.
@@ -92,13 +143,16 @@ func (f *settingsFile) lastKnown() settings.Active {
 	return f.active
 }
 
-// refreshStamp updates f.lastStamp, and reports whether the file may have changed since the last
-// call.
+// refreshStamp updates f.lastStamp, forgets the refusal of an earlier text, and reports whether the
+// file may have changed since the last call.
 func (f *settingsFile) refreshStamp() bool {
 	before := f.lastStamp
 	f.lastStamp = fileStamp{}
 	if info, err := os.Stat(f.path); err == nil {
 		f.lastStamp = fileStamp{modTime: info.ModTime(), size: info.Size(), mode: info.Mode()}
+	}
+	if f.lastStamp != before {
+		f.refusal = ""
 	}
 	return f.lastStamp != before || time.Since(f.lastStamp.modTime).Abs() < modTimeResolution
 }

@@ -17,7 +17,7 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// surveyCall queries a member about its tokens, secrets and failed handshakes.
+// surveyCall queries a member about its tokens, secrets, settings file and failed handshakes.
 const (
 	surveyCall     rpc.Call[rpc.None, surveyResponse] = "survey"
 	surveyInterval                                    = 5 * time.Second
@@ -27,6 +27,7 @@ type surveyResponse struct {
 	Warnings      []string              `json:"warnings,omitempty"`
 	Handshakes    []v1.FailedHandshakes `json:"handshakes,omitempty"`
 	TokenProblems map[string]string     `json:"tokenProblems,omitempty"` // see tokens.Files.Problems
+	FileAdvice    string                `json:"fileAdvice,omitempty"`    // set if the settings file has an edit that is not in use
 	// The fingerprints are nil in a response to a witness, which receives only the resulting
 	// warnings from the leader.
 	Fingerprints         tokens.Fingerprints `json:"prints,omitzero"`
@@ -113,6 +114,10 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyResponse, error) 
 		Handshakes:    n.handshakes.Failures(),
 		TokenProblems: n.tokens.Problems(),
 	}
+	_, resp.FileAdvice = n.settingsFile.compare(n.coord.View())
+	if warning := n.dataLoss.warning(); warning != "" {
+		resp.Warnings = append(resp.Warnings, warning)
+	}
 	if _, err := node.Etcd.Password.Resolve(); err != nil && node.Coordination == "etcd" {
 		resp.Warnings = append(resp.Warnings,
 			fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", node.NodeID, err))
@@ -161,6 +166,7 @@ func (s *survey) fillSnapshot(snapshot *health.Snapshot) (callbacksDiffer bool) 
 	}
 
 	var members []tokens.Member
+	snapshot.EditedFiles = map[string]string{}
 	for _, m := range snapshot.View.Members {
 		resp := s.responses[m.NodeID]
 		if resp.startCount != m.StartCount || m.Fault != "" {
@@ -172,6 +178,7 @@ func (s *survey) fillSnapshot(snapshot *health.Snapshot) (callbacksDiffer bool) 
 			snapshot.UnusableTokens = append(snapshot.UnusableTokens,
 				health.UnusableToken{Node: m.NodeID, Key: key, Reason: resp.TokenProblems[key]})
 		}
+		snapshot.EditedFiles[m.NodeID] = resp.FileAdvice
 		if resp.Fingerprints != nil {
 			members = append(members, tokens.Member{
 				Node:         m.NodeID,

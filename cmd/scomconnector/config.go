@@ -59,10 +59,10 @@ func newConfigReloadCommand() *cobra.Command {
 	return readCommand(&cobra.Command{
 		Use:   "reload",
 		Short: "apply the edited file of this machine's node",
-		Long: `Applies the edited ` + settings.ClusterFileName + ` of this machine's node, as systemctl reload and
+		Long: `Applies the edited ` + settings.ClusterFileName + ` of this machine's node, as a restart, systemctl reload and
 SIGHUP do. It refuses if the settings in use have changed since the node last loaded that file, or if a destination
 would no longer receive anything.`,
-	}, reloadConfig)
+	}, func(t terminal, n *nodeClient, _ string) error { return reloadConfig(t, n, false) })
 }
 
 func newConfigShowCommand() *cobra.Command {
@@ -94,7 +94,7 @@ func newConfigApplyCommand() *cobra.Command {
 		Short: "apply FILE on all nodes",
 		Long: `Shows the diff, asks for confirmation, has the leader test new addresses and secrets, and applies FILE
 on all nodes. Every reachable node checks the text, and the secrets and certificates that it names; if anything is
-wrong, it is listed and nothing is changed.
+wrong, it is listed and nothing is changed. Where FILE has a secret that secret set has replaced, the newer one stays.
 
 The test takes up to 30 seconds and pages nobody; reload and rollback make none. A rejected secret needs --force,
 unless the one in use is rejected too. An unreachable server needs another confirmation. "not tested" is normal where
@@ -231,6 +231,9 @@ func diffConfig(t terminal, n *nodeClient, file string) error {
 	if err != nil {
 		return err
 	}
+	if err := p.keepReplacedSecrets(); err != nil {
+		return err
+	}
 	if err := p.validate(t, "config apply would refuse it"); err != nil {
 		return err
 	}
@@ -254,6 +257,9 @@ func diffConfig(t terminal, n *nodeClient, file string) error {
 func applyConfig(t terminal, n *nodeClient, file string, force bool) error {
 	p, err := newChangeFromFile(n, file)
 	if err != nil {
+		return err
+	}
+	if err := p.keepReplacedSecrets(); err != nil {
 		return err
 	}
 	p.force = force

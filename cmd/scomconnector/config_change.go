@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"runtime"
 	"slices"
@@ -38,6 +39,7 @@ type settingsChange struct {
 	keptSecrets    bool // a rollback has kept current secrets that differ from the old version's
 	shortened      bool // the text was exported without the operator token, so it lacks comments and sealed values
 	outputIsLogged bool // the output goes to a log, so it must not include alerts' descriptions
+	atStart        bool // the node has just started, so the leader may not be able to simulate yet
 	movesPrinted   bool // the preview has already listed the destinations whose address or key changes
 }
 
@@ -70,6 +72,42 @@ func newChangeFromText(n *nodeClient, file string, text []byte) (p *settingsChan
 	p.shortened = settings.IsShortened(p.text)
 	p.text = settings.Unmasked(p.text, []byte(p.current.Text)) // a masked secret is not a change
 	return p, p.computeDiff()
+}
+
+// keepReplacedSecrets keeps a file from undoing "secret set". It queries the node, because only a
+// node can compare plain: secrets.
+func (p *settingsChange) keepReplacedSecrets() error {
+	if p.current.Shortened || !strings.Contains(p.current.Text, "sealed:") { // Shortened means no operator token
+		return nil
+	}
+	preview, err := p.node.PreviewSettings(context.Background(), p.text, 0)
+	if err != nil {
+		return err
+	}
+	if keys := preview.UnclearSecrets; len(keys) > 0 {
+		return hintedError{
+			err: fmt.Errorf("nothing was changed: %s may bring back a secret that secret set has replaced, in %s",
+				p.name, v1.OneLine(human.List(keys, "and"))),
+			hint: "copy the sealed value from scomconnector config show into the file; or make the change with config edit",
+		}
+	}
+
+	var notes []string
+	for _, key := range slices.Sorted(maps.Keys(preview.KeptSecrets)) {
+		fields, err := settings.FindSecretFields(p.text, key)
+		if err != nil {
+			return err
+		}
+		fields[0].Reference = preview.KeptSecrets[key]
+		p.text = settings.WithSecrets(p.text, fields[:1])
+		notes = append(notes, key+" keeps the secret from secret set, which is newer; config edit can undo that")
+	}
+	if len(notes) == 0 {
+		return nil
+	}
+	err = p.computeDiff()
+	p.diff.Notes = append(p.diff.Notes, notes...)
+	return err
 }
 
 // computeDiff sets p.diff to the difference between the settings in use and the new text.

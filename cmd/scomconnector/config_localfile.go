@@ -31,7 +31,7 @@ func (n *nodeClient) applySettings(
 	switch state, _ := active.CompareFile(n.localNode); {
 	case state.HasUnappliedEdit():
 		fmt.Fprintf(t.err, "warning: %s was edited and is not in use: %s\n", file, state.Advice(file))
-	case state == settings.FileOlder:
+	case state == settings.FileOlder, state == settings.FileEquivalent:
 		if err := n.updateDefaultFile(&active); errors.Is(err, errFileDamaged) {
 			fmt.Fprintf(t.err, "warning: %v; scomconnector config show --out %s writes it again\n", err, v1.OneLine(file))
 		} else if err != nil {

@@ -2,10 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
+	"time"
 
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 )
@@ -43,7 +47,7 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
 		return false
 	}
 
-	result, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
+	result, err := p.simulate()
 	if err != nil {
 		if !p.node.json {
 			printNewWindows(t.out, inUse.MuteWindows, next.MuteWindows, nil)
@@ -67,4 +71,22 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
 		p.movesPrinted = true
 	}
 	return sendsNothing(result)
+}
+
+// simulateAtStartTimeout is how long a node that has just started waits for the leader to become
+// able to simulate. After that the change is applied without a simulation, as in any reload.
+const simulateAtStartTimeout = 20 * time.Second
+
+// simulate has the leader simulate the change.
+func (p *settingsChange) simulate() (v1.Simulation, error) {
+	deadline := time.Now().Add(simulateAtStartTimeout)
+	for {
+		result, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
+		apiErr, responded := errors.AsType[*client.Error](err)
+		isUnavailable := responded && apiErr.Code == http.StatusServiceUnavailable
+		if !p.atStart || !isUnavailable || time.Now().After(deadline) {
+			return result, err
+		}
+		time.Sleep(time.Second)
+	}
 }

@@ -19,7 +19,8 @@ import (
 
 // reloadConfig applies the edited file of this machine's node without confirmation. Unlike config
 // apply, it tests no servers, and rejects a file that is not based on the settings in use.
-func reloadConfig(t terminal, n *nodeClient, _ string) error {
+// atStart is set if the node has just started.
+func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 	if n.localNode == nil {
 		return usageError{errors.New(
 			"config reload is for this machine's node: name its node.json with --node, and leave out --url")}
@@ -47,9 +48,12 @@ func reloadConfig(t terminal, n *nodeClient, _ string) error {
 		return hintedError{err: err, hint: settings.AccessRemedy(file, editHint)}
 	case err != nil:
 		return err
+	case state == settings.FileEquivalent:
+		return n.printResult(t, unchanged, fmt.Sprintf(
+			"%s equals version %d, except for secrets, which stay as they are; config edit can undo secret set.", file, active.Version))
 	case state == settings.FileInUse:
 		return n.printResult(t, unchanged, fmt.Sprintf("%s equals version %d, which is in use.", file, active.Version))
-	case state != settings.FileEdited || change.current.Version != active.Version:
+	case !state.IsReloadable() || change.current.Version != active.Version:
 		return hintedError{
 			err: fmt.Errorf("nothing was changed: %s is not based on version %d, by %s, and would undo it",
 				file, change.current.Version, v1.OneLine(change.current.Author)),
@@ -57,7 +61,11 @@ func reloadConfig(t terminal, n *nodeClient, _ string) error {
 		}
 	}
 
+	if err := change.keepReplacedSecrets(); err != nil {
+		return err
+	}
 	n.yes = true
+	change.atStart = atStart
 	change.outputIsLogged = !isTerminal(t.out) // as with systemctl reload and SIGHUP
 	if err = change.apply(t); errors.Is(err, errSendsNothing) {
 		return hintedError{
@@ -96,33 +104,42 @@ func warnIfRestartNeeded(t terminal, local *settings.Node) {
 	}
 }
 
-// reloadOnSignal reloads the settings at each signal, until ctx is done. It uses the node's API
-// like an operator, so that a reload passes the same checks and appears in the audit log.
+// reloadOnSignal reloads the settings at each signal, until ctx is done.
 func reloadOnSignal(ctx context.Context, signals <-chan os.Signal, local *settings.Node, log hclog.Logger) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-signals:
+			_ = reloadOwnFile(local, log, false) // the error is logged
 		}
-
-		var out, warnings strings.Builder
-		n := &nodeClient{}
-		var err error
-		n.Client, err = n.localClient(local, "")
-		if err == nil {
-			n.Name = "SIGHUP"
-			err = withHint(reloadConfig(terminal{in: strings.NewReader(""), out: &out, err: &warnings}, n, ""))
-		}
-
-		for line := range strings.Lines(warnings.String()) {
-			log.Warn("warning about the settings", "warning", strings.TrimPrefix(strings.TrimSpace(line), "warning: "))
-		}
-		if err != nil {
-			hinted, _ := errors.AsType[hintedError](err)
-			log.Error("reload failed", "error", err, "hint", hinted.hint)
-			continue
-		}
-		log.Info("reload done", "result", strings.Join(strings.Fields(out.String()), " "))
 	}
+}
+
+// reloadOwnFile reloads the settings from within the node, at its start or for SIGHUP, and logs the
+// result. It uses the node's API like an operator, so that a reload passes the same checks and
+// appears in the audit log.
+func reloadOwnFile(local *settings.Node, log hclog.Logger, atStart bool) error {
+	var out, warnings strings.Builder
+	n := &nodeClient{}
+	var err error
+	n.Client, err = n.localClient(local, "")
+	if err == nil {
+		n.Name = "SIGHUP"
+		if atStart {
+			n.Name = "start of " + local.NodeID
+		}
+		err = withHint(reloadConfig(terminal{in: strings.NewReader(""), out: &out, err: &warnings}, n, atStart))
+	}
+
+	for line := range strings.Lines(warnings.String()) {
+		log.Warn("warning about the settings", "warning", strings.TrimPrefix(strings.TrimSpace(line), "warning: "))
+	}
+	if err != nil {
+		hinted, _ := errors.AsType[hintedError](err)
+		log.Error("reload failed", "error", err, "hint", hinted.hint)
+		return err
+	}
+	log.Info("reload done", "result", strings.Join(strings.Fields(out.String()), " "))
+	return nil
 }

@@ -25,7 +25,7 @@ again. With --import the service stays stopped until the cut-over. A script give
 password on standard input.
 
 Without --install it writes a folder for each node, ready to copy to its machine: both settings files, the
-three tokens, the certificates, and for the Primary the bootstrap file that lets it start first.
+three tokens, and the certificates.
 An existing folder is not overwritten. On a terminal it asks for what is missing; else it needs --primary, --scom and
 --out.
 

@@ -11,7 +11,7 @@ import (
 const manualFiles = `
 # FILES
     /etc/scomconnector/node.json                 this node's settings
-    /etc/scomconnector/SCOMConnectorConfig.json  the cluster's settings at its first start
+    /etc/scomconnector/SCOMConnectorConfig.json  the cluster's settings
     /etc/scomconnector/data                      its state and its log, unless node.json names another DataDir`
 
 // writeManPages writes a man page for each command into dir. cobra reads the commands' texts as

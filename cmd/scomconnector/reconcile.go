@@ -20,7 +20,7 @@ SCOM, confirm it. That covers the alerts that the last reconcile found missing. 
 the status asks again.
 
 After a cluster was rebuilt from a backup, its status is degraded while a pager or chat has skipped open alerts. The
-same command accepts that they are not sent.`,
+same command accepts that they are not sent. It also ends a single node's report that its data was lost.`,
 	}
 	cmd.AddCommand(newReconcileConfirmCommand())
 	return cmd
@@ -44,7 +44,11 @@ func newReconcileConfirmCommand() *cobra.Command {
 		}
 
 		var sentences []string
-		if confirmed.Vanished > 0 || confirmed.Skipped == 0 {
+		if confirmed.DataLoss {
+			sentences = append(sentences, "The loss of data is confirmed.")
+		}
+		acceptedOther := confirmed.Skipped > 0 || confirmed.DataLoss
+		if confirmed.Vanished > 0 || !acceptedOther {
 			sentences = append(sentences,
 				fmt.Sprintf("Confirmed for %d alerts, summed over the destinations.", confirmed.Vanished),
 				"A reconcile begins now, and closes those that are still missing from SCOM.")

@@ -34,9 +34,9 @@ func newRunCommand() *cobra.Command {
 		Long: `Runs this node until SIGINT or SIGTERM. Then it finishes the requests in progress, fails over if it is
 the leader, and stops within 10 seconds. A second signal stops it at once.
 
-The Primary's file with the cluster's settings is only used at the cluster's first start. After that the nodes share a
-copy, which scomconnector config shows and changes. SIGHUP does the same as scomconnector config reload, and logs the
-result.
+The Primary's file gives a new cluster its settings. After that the nodes share a copy, which scomconnector config shows
+and changes. A start and SIGHUP apply an edit of this node's file as scomconnector config reload does, and log the
+result. A start never applies a file that equals an earlier version.
 
 Under systemd it reports readiness, status and a watchdog signal. As a Windows service it treats stop and shutdown like
 SIGTERM. As a service it logs to DataDir/logs unless node.json has a Log.File.`,
@@ -79,6 +79,7 @@ func (f settingsPaths) runNode(ctx context.Context, t terminal, starter service.
 	opts.Audit = log.Audit()
 	opts.LogLevels = log
 	opts.Supervisor = starter.Supervisor
+	opts.Reload = func() error { return reloadOwnFile(opts.Node, opts.Audit, true) }
 	if file := opts.Node.Log.File; file != "" {
 		if err := logging.SetCrashOutput(filepath.Dir(file)); err != nil {
 			opts.Log.Warn("cannot save the stack of a crash next to the log", "error", err)
@@ -179,7 +180,8 @@ func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
 	}
 
 	if len(problems) > 0 && len(nodeFaults) == 0 {
-		// If the cluster already has settings, the file is not used and must not prevent the start.
+		// If the cluster already has settings, the file must not prevent the start. The status
+		// reports it.
 		if _, err := node.ReadInUseVia(nil); err == nil {
 			opts.ClusterText = nil
 			problems = nil

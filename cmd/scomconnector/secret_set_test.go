@@ -69,6 +69,10 @@ func TestSettingASecretInARunningCluster(t *testing.T) {
 	expect("\r\n", set+" --yes", 1, ``, `^error: no secret was given`)
 
 	first, _, _ := typed("", "config", "show", "--url", standby)
+	original, err := os.ReadFile(filepath.Join(s.nodes[0].dir, "SCOMConnectorConfig.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	file := filepath.Join(t.TempDir(), "new.json")
 	write(t, file, strings.Replace(first, `"demo"`, `"demo2"`, 1))
 	expect("", "config apply --yes "+file, 0, `Version 2 is in use`, `^$`)
@@ -82,6 +86,9 @@ func TestSettingASecretInARunningCluster(t *testing.T) {
 	expect("", "config rollback --yes", 1, `^note: ScomServers\[0\].Password .* keeps the secret`, `^error: nothing was changed.*\nhint: .*--old-secrets`)
 	expect("", "config rollback --yes --old-secrets", 0, `~ ScomServers\[0\].Password: .*\nVersion 5 is in use`, `^$`)
 	expect("", "config rollback 1 --yes", 0, `keeps the secret .*\n.*\n  ~ ConnectorName: "demo2" -> "demo"\nVersion 6 is in use`, `^$`)
+	write(t, file, strings.Replace(string(original), `"demo"`, `"demo3"`, 1))
+	expect("", "config apply --yes "+file, 0, `:\n  ~ ConnectorName: "demo" -> "demo3"\n(?s:.*)Password keeps the secret(?s:.*)Version 7 is in use`, `^$`)
+	expect("", "config rollback --yes", 0, `Version 8 is in use`, `^$`)
 	id := s.group.RaiseAll([]scomtest.Alert{{Name: "After the change", Severity: scomtest.Error, PrincipalName: "sql01.contoso.com"}})[0]
 	eventually(t, "an alert arrives", func() bool { _, has := s.lam.Latest(strings.ToLower(id)); return has })
 

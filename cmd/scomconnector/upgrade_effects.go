@@ -30,6 +30,7 @@ type upgradeSite struct {
 var upgradeChecks = []func(context.Context, *upgradeSite) []upgradeEffect{
 	checkTokensAreSet,
 	findParkedMonitorCloses,
+	findEditedFiles,
 }
 
 // findUpgradeEffects returns what this program would change at the cluster of the node n.

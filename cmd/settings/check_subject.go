@@ -47,7 +47,7 @@ func (r *Report) chooseSubject(n *Node, namedPath string, active *Active, inUseE
 			Message: "it was edited and is not in use: " + fileState.Advice(nodeFilePath),
 		})
 	}
-	if namedPath == "" && fileState == FileEdited && !r.lenient {
+	if namedPath == "" && fileState.IsReloadable() && !r.lenient {
 		namedPath = nodeFilePath
 	}
 

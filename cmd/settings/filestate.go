@@ -20,15 +20,20 @@ type FileState int
 
 // The states of a file.
 const (
-	FileAbsent   FileState = iota // missing or unreadable, or the node is a witness
-	FileInUse                     // it equals the settings in use
-	FileOlder                     // it equals an earlier version, and has not been edited since
-	FileEdited                    // it was edited, starting from the settings in use: a reload applies it
-	FileDiverged                  // it was edited, starting from other settings: applying it would undo later changes
+	FileAbsent     FileState = iota // missing or unreadable, or the node is a witness
+	FileInUse                       // it equals the settings in use
+	FileEquivalent                  // it differs from them only in masks, or in secrets that "secret set" has replaced
+	FileOlder                       // it equals an earlier version, and has not been edited since
+	FileEdited                      // it was edited, starting from the settings in use: a reload or a start applies it
+	FileReverted                    // like FileEdited, but it equals an earlier version, so only a reload applies it
+	FileDiverged                    // it was edited, starting from other settings: applying it would undo later changes
 )
 
 // HasUnappliedEdit reports whether the file holds an edit that is not in use.
-func (s FileState) HasUnappliedEdit() bool { return s == FileEdited || s == FileDiverged }
+func (s FileState) HasUnappliedEdit() bool { return s.IsReloadable() || s == FileDiverged }
+
+// IsReloadable reports whether the file holds an edit that a reload applies.
+func (s FileState) IsReloadable() bool { return s == FileEdited || s == FileReverted }
 
 // FileDigests holds the digest of a node's file when it was last seen unedited, and the digest of
 // the version that the file equalled then. The two differ if the file has masks in place of plain:
@@ -72,21 +77,32 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 	equals := func(v state.ConfigVersion) bool {
 		return file == Digest(v.Text) || file == Digest(Masked(v.Text)) || Digest(Unmasked(text, v.Text)) == Digest(v.Text)
 	}
-	switch {
-	case a.FileDigests == FileDigests{File: file, Settings: file} && file != inUse:
-		// The file equalled an earlier version exactly, so any "(hidden)" in it is literal text,
-		// and must not be matched against the secrets in use.
-		return FileOlder, a.FileDigests
-	case a.FileDigests == FileDigests{File: file, Settings: inUse} || equals(a.version()):
-		// The digests are compared too, because an earlier release may have masked the file differently.
-		return FileInUse, FileDigests{File: file, Settings: inUse}
-	case a.FileDigests.Settings == inUse:
-		return FileEdited, a.FileDigests
-	case a.FileDigests.File == file:
-		return FileOlder, a.FileDigests
+	// If the file equalled an earlier version exactly, any "(hidden)" in it is literal text, and
+	// must not be matched against the secrets in use.
+	isEarlierText := a.FileDigests == FileDigests{File: file, Settings: file} && file != inUse
+	current := FileDigests{File: file, Settings: inUse}
+	if !isEarlierText && equals(a.version()) {
+		return FileInUse, current
 	}
 
 	history := a.History()
+	kept := FindReplacedSecrets(text, history).Kept
+	equalsWithNewSecrets := func(v state.ConfigVersion) bool {
+		return len(kept) > 0 && Digest(Unmasked(WithSecrets(AsUTF8(text), kept), v.Text)) == Digest(v.Text)
+	}
+	// The digests are compared too, because an earlier release may have masked the file differently.
+	switch {
+	case a.FileDigests == current, equalsWithNewSecrets(a.version()):
+		return FileEquivalent, current
+	case a.FileDigests.File == file:
+		return FileOlder, a.FileDigests
+	case a.FileDigests.Settings != inUse:
+	case slices.ContainsFunc(history, equals), slices.ContainsFunc(history, equalsWithNewSecrets):
+		return FileReverted, a.FileDigests
+	default:
+		return FileEdited, a.FileDigests
+	}
+
 	if i := slices.IndexFunc(history, equals); i >= 0 {
 		return FileOlder, FileDigests{File: file, Settings: Digest(history[i].Text)}
 	}
@@ -95,7 +111,7 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 	}
 
 	// No digests are stored, because the node last ran a release that did not record them.
-	if a.Author == SeedAuthor(n) {
+	if a.Author == fileAuthorPrefix+n.NodeID {
 		return FileEdited, FileDigests{File: inUse, Settings: inUse}
 	}
 	if oldest := history[len(history)-1]; oldest.Version > 1 && info.ModTime().Before(oldest.At) {
@@ -108,7 +124,8 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 // not record that yet. Reloading the next edit depends on that record.
 func (a *Active) digestsAreCurrent(n *Node) bool {
 	fileState, digests := a.CompareFile(n)
-	return fileState != FileInUse || digests == a.FileDigests
+	isCurrent := fileState == FileInUse || fileState == FileEquivalent
+	return !isCurrent || digests == a.FileDigests
 }
 
 // RestartAdvice is the text that follows the name of node.json when NeedsRestart is true.
@@ -125,7 +142,9 @@ func (s FileState) Advice(file string) string {
 	discard := fmt.Sprintf("`scomconnector config show --out %s` discards the edit", file)
 	switch s {
 	case FileEdited:
-		return "`scomconnector config reload` applies it while the node runs; " + discard
+		return "`scomconnector config reload` applies it; " + discard
+	case FileReverted:
+		return "it equals an earlier version of the settings, so only `scomconnector config reload` applies it; " + discard
 	case FileDiverged:
 		return fmt.Sprintf("it does not start from the settings in use, so make the change with `scomconnector config edit`; "+
 			"`scomconnector config diff %s` shows the difference, and %s", file, discard)

@@ -15,20 +15,24 @@ const RestoredFileName = "restored"
 // The loss is part of the author so that one log entry records both the settings and the loss.
 const backupAuthorPrefix = "backup of "
 
+// fileAuthorPrefix begins the author of a new installation's first settings.
+const fileAuthorPrefix = "file of "
+
 // SeedAuthor returns the author to record for first settings that come from this node's file.
 func SeedAuthor(n *Node) string {
 	if _, err := os.Stat(filepath.Join(n.Dir, RestoredFileName)); err == nil {
 		return backupAuthorPrefix + n.NodeID
 	}
-	return "file of " + n.NodeID
+	return fileAuthorPrefix + n.NodeID
 }
 
 // Seed returns the text and the author of a cluster's first settings. If the node has had settings
 // in use, their cluster's state has been lost, which counts as a restore. Those settings are then
-// preferred to an unedited file, because they are newer.
-func (a *Active) Seed(n *Node, file []byte) (text []byte, author string) {
+// preferred to an unedited file, because they are newer. hasRun is set if the node has run before,
+// even if it has lost those settings too.
+func (a *Active) Seed(n *Node, file []byte, hasRun bool) (text []byte, author string) {
 	switch {
-	case a.Version == 0:
+	case a.Version == 0 && !hasRun:
 		return file, SeedAuthor(n)
 	case a.FileDigests.File == Digest(file):
 		return a.Text, backupAuthorPrefix + n.NodeID

@@ -64,6 +64,7 @@ func TestARepairOutdatesTheNodesFile(t *testing.T) {
 		if err := os.WriteFile(a.FilePath(n), damaged, 0o600); err != nil {
 			t.Fatal(err)
 		}
+		a.History = a.singleVersionHistory
 		if got, _ := a.CompareFile(n); got != FileOlder {
 			t.Errorf("%s: state %d", account, got)
 		}

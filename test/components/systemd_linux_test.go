@@ -179,6 +179,8 @@ func TestAServiceOnABootedSystemd(t *testing.T) {
 		t.Errorf("it may write to %v, want %v", writable, want)
 	}
 
+	m.do("test -f /etc/scomconnector/has-run") // which the unit has to write for it
+
 	for _, signal := range []string{"KILL", "ABRT"} { // ABRT is what systemd's watchdog sends
 		m.do("systemctl kill --kill-who=main -s " + signal + " scomconnector")
 		pid = m.awaitServing(pid)

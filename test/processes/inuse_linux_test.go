@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/service"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/freeport"
 	"scomconnector/test/rig"
@@ -84,9 +86,29 @@ func (d *desk) awaitVersion(version uint64) {
 	})
 }
 
+func (d *desk) restart() {
+	d.t.Helper()
+	if err := d.Stop(); err != nil {
+		d.t.Fatal(err)
+	}
+	d.Start()
+}
+
+// awaitReport waits until the status is degraded with this text. With "", it waits for OK.
+func (d *desk) awaitReport(text string) {
+	d.t.Helper()
+	rig.Await(d.t, "the status of "+d.ID+" reports "+text, time.Minute, func() bool {
+		s, err := d.Status()
+		if text == "" {
+			return err == nil && s.Verdict.Level == v1.OK
+		}
+		return err == nil && s.Verdict.Level == v1.Degraded && strings.Contains(s.Verdict.Text+s.Verdict.Do, text)
+	})
+}
+
 const classOne = `"Mapping": {"class": "'class-one'"},`
 
-func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
+func TestAnEditedFileIsAppliedByARestartOrAReload(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: classOne})
 	d := deskAt(t, p.Procs[0])
@@ -108,11 +130,7 @@ func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
 	d.types("doctor --config "+d.file, 0, "which is NOT in use")
 	d.types("config reload", 1)
 	d.Start()
-	d.awaitVersion(1)
-	if _, page, err := d.Get("/"); err != nil || !strings.Contains(page, "was edited and is not in use") {
-		t.Errorf("the page does not name the edited file: %v", err)
-	}
-	d.hangUp("reload done")
+	d.awaitVersion(2)
 	d.delivers("class-one")
 	d.types("check", 0, "the settings in use (version 2), which equal", "!warning: "+d.file+": it was edited")
 	if !bytes.Contains(p.ReadFile(filepath.Join(d.Dir, "log")), []byte(`what="settings: version 2 in place of 1`)) {
@@ -126,10 +144,13 @@ func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
 	d.types("config reload", 1, settings.ClusterFileName+":")
 	d.types("check", 1, "error: "+d.file)
 	d.Kill()
-	d.Start() // the file is not used, so its errors do not matter
+	d.Start() // the file's errors do not prevent the start
 	p.Group.Raise(rig.NewAlert("after the restart"))
 	p.AwaitAllDelivered(time.Minute)
+	d.awaitReport("refused at the start: " + d.file + ":")
 	p.WriteFile(d.file, strings.Replace(good, classOne, `"Filter": "category == 'no such category'",`, 1))
+	d.restart()
+	d.awaitReport("refused at the start: with these settings a destination would no longer receive anything")
 	d.hangUp("would no longer receive anything")
 	d.types("config reload", 1, "would no longer receive anything", "config apply --force")
 
@@ -138,6 +159,12 @@ func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
 	d.types("config diff "+d.file, 0, `| class: "class-two"`)
 	d.types("config reload", 0, "Version 3 is in use", "node.json was edited", "restart", "!| description:") // its output may go to a log
 	d.delivers("class-two")
+
+	p.WriteFile(d.file, good) // as when an old folder is deployed again
+	d.restart()
+	d.awaitReport("it equals an earlier version")
+	d.types("config reload", 0, "against version 3", "Version 4 is in use")
+	d.awaitReport("")
 }
 
 func TestAnOlderFileIsHarmless(t *testing.T) {
@@ -177,6 +204,8 @@ func TestAnOlderFileIsHarmless(t *testing.T) {
 	}
 
 	p.EditFile(second.file, "class-one", "class-four")
+	second.restart()
+	first.awaitReport("The settings file of " + second.ID + " was edited")
 	second.types("check", 1, "a reload would refuse it", "config edit")
 	second.types("doctor", 0, "was edited and is not in use")
 	second.types("config reload", 1, "is not based on version 3", "config edit")
@@ -189,8 +218,92 @@ func TestAnOlderFileIsHarmless(t *testing.T) {
 	}
 	second.types("check", 0, "(version 3), which equal", "!other accounts")
 	p.EditFile(second.file, "class-three", "class-four")
-	second.types("config reload", 0, "Version 4 is in use")
+	second.restart()
 	second.delivers("class-four")
+	first.awaitReport("")
+}
+
+func TestBothFilesAreEditedWhileTheClusterIsStopped(t *testing.T) {
+	t.Parallel()
+	for backend, secondClass := range map[string]string{"raft": "class-two", "etcd": "class-three"} {
+		t.Run(backend, func(t *testing.T) {
+			rig.ParallelLong(t)
+			o := rig.TestbedOptions{Nodes: 2}
+			if backend == "etcd" {
+				o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
+			}
+			o.ClusterSettings = classOne
+			p := rig.NewTestbed(t, o)
+			p.StartWithFlow()
+			first, second := deskAt(t, p.Procs[0]), deskAt(t, p.Procs[1])
+			for _, d := range []*desk{first, second} {
+				d.types("check", 0, "(version 1), which equal")
+			}
+			first.Kill()
+			second.Kill()
+			p.EditFile(first.file, "class-one", "class-two")
+			p.EditFile(second.file, "class-one", secondClass)
+			second.Start()
+			first.Start()
+			first.awaitVersion(2)
+			if secondClass == "class-two" {
+				first.awaitReport("")
+			} else {
+				first.awaitReport("it does not start from the settings in use")
+			}
+			second.awaitVersion(2)
+		})
+	}
+}
+
+func TestASingleNodeReportsTheLossOfItsDataUntilThatIsConfirmed(t *testing.T) {
+	rig.ParallelLong(t)
+	p := rig.NewTestbed(t, rig.TestbedOptions{})
+	p.StartWithFlow()
+	d := deskAt(t, p.Procs[0])
+	data, marker := filepath.Join(d.Dir, "data"), filepath.Join(d.Dir, service.HasRunFileName)
+	d.awaitReport("")
+	if err := os.Remove(marker); err != nil { // as before an upgrade
+		t.Fatal(err)
+	}
+	d.restart()
+	d.awaitReport("")
+
+	d.Kill()
+	if err := os.RemoveAll(data); err != nil {
+		t.Fatal(err)
+	}
+	d.Start()
+	d.awaitReport("its data was missing")
+	d.restart()
+	d.awaitReport("its data was missing")
+	d.types("reconcile confirm --yes", 0, "The loss of data is confirmed")
+	d.awaitReport("")
+	d.restart()
+	d.awaitReport("")
+}
+
+func TestASingleNodeOnEtcdReportsOnlyTheLossOfItsKeys(t *testing.T) {
+	rig.ParallelLong(t)
+	etcd := etcdrig.Installed.Start(t, 1)
+	o := rig.EtcdPair(etcd, 5)
+	o.Nodes = 1
+	p := rig.NewTestbed(t, o)
+	p.StartWithFlow()
+	d := deskAt(t, p.Procs[0])
+	d.awaitReport("")
+	for _, report := range []string{"", "its data was missing"} {
+		if err := errors.Join(d.Stop(), os.RemoveAll(filepath.Join(d.Dir, "data"))); err != nil {
+			t.Fatal(err)
+		}
+		if report != "" {
+			etcd.Members[0].Kill()
+			etcd.Members[0].Wipe()
+			etcd.Members[0].Start()
+		}
+		d.Start()
+		d.awaitReport(report)
+	}
 }
 
 // The service's account can make links in its folder, and a change of the settings is made by root.

@@ -33,6 +33,7 @@ func (m *Monitor) collectFindings(s *v1.Status, in verdictInput) []finding {
 	out = append(out, logonFindings(in.RejectedAccounts)...)
 	if in.View.Leading {
 		out = append(out, skippedFindings(in)...)
+		out = append(out, in.dataLossFindings()...)
 		out = append(out, m.noAlertsFindings(in.Settings, in.Consoles)...)
 	}
 	out = append(out, standbyFindings(s, in)...)
@@ -45,6 +46,7 @@ func (m *Monitor) collectFindings(s *v1.Status, in verdictInput) []finding {
 	out = append(out, in.senderFindings(slices.ContainsFunc(s.LAMs, v1.LAM.IsLAM))...)
 	out = append(out, in.lostCloseFindings()...)
 	out = append(out, maintenanceFindings(in.View)...)
+	out = append(out, in.editedFileFindings()...)
 	if loss := in.View.Loss; loss.Text != "" { // last, so that it hides no current fault; it is also a warning
 		f := finding{Key: Key{Cause: alert.CauseStateLost}, level: v1.Degraded, loggedElsewhere: true} // the cluster logs it
 		out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(loss.Text), Advice: loss.Remedy}))

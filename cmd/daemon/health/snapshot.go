@@ -1,6 +1,8 @@
 package health
 
 import (
+	"time"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/failover"
@@ -28,9 +30,11 @@ type Snapshot struct {
 	// difference.
 	File              settings.FileState
 	FileAdvice        string
-	FreeBytes         int64         // on the disk that holds DataDir; -1 if unknown
-	Certificates      []Certificate // this node's, sorted by expiry
-	CertificateErrors []string      // one for each unusable certificate file
+	EditedFiles       map[string]string // the FileAdvice of each other member whose file has an unapplied edit
+	DataLostAt        time.Time         // when a single node found its data missing; zero once that is confirmed
+	FreeBytes         int64             // on the disk that holds DataDir; -1 if unknown
+	Certificates      []Certificate     // this node's, sorted by expiry
+	CertificateErrors []string          // one for each unusable certificate file
 
 	Titles             TitleFunc
 	Outbox             v1.OutboxList

@@ -51,9 +51,6 @@ func (in *Snapshot) warnings() []string {
 	out = append(out, in.secretWarnings()...)
 	out = append(out, in.CredentialWarnings...)
 	out = append(out, in.clusterWarnings()...)
-	if in.File.HasUnappliedEdit() {
-		out = append(out, "the settings file of this node was edited and is not in use: "+in.FileAdvice)
-	}
 	return out
 }
 

@@ -25,6 +25,10 @@ type AlertLookup interface {
 // concurrent use.
 type Actions struct {
 	Cluster
+	// ConfirmDataLoss ends the report that this node has lost its data, and reports whether there
+	// was one.
+	ConfirmDataLoss func() (bool, error)
+
 	delivery Delivery
 	alerts   AlertLookup
 	status   func() v1.Status
@@ -83,11 +87,15 @@ func (a *Actions) ConfirmVanished(ctx context.Context) (v1.Vanished, error) {
 	if err != nil {
 		return v1.Vanished{}, proposalError(state.Result{}, err)
 	}
+	dataLoss, err := a.ConfirmDataLoss()
+	if err != nil {
+		return v1.Vanished{}, err
+	}
 	a.delivery.ConfirmGroup()
 	vanished := 0
 	for _, p := range running {
 		vanished += p.Status().Vanished
 		p.ConfirmVanished()
 	}
-	return v1.Vanished{Vanished: vanished, Skipped: skipped}, nil
+	return v1.Vanished{Vanished: vanished, Skipped: skipped, DataLoss: dataLoss}, nil
 }

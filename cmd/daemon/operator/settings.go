@@ -80,6 +80,15 @@ func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.Se
 	for _, f := range slices.Concat(faults, forbidden) {
 		preview.Faults = append(preview.Faults, f.WithoutLocation())
 	}
+
+	replaced := settings.FindReplacedSecrets(text, s.State.ConfigHistory())
+	preview.KeptSecrets = map[string]string{}
+	for _, field := range replaced.Kept {
+		preview.KeptSecrets[field.Key] = field.Reference
+	}
+	for _, field := range replaced.Unclear {
+		preview.UnclearSecrets = append(preview.UnclearSecrets, field.Key)
+	}
 	return preview, nil
 }
 

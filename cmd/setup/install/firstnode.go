@@ -160,12 +160,18 @@ func (f *FirstNode) Write(passwords map[string]string) (*settings.Node, error) {
 	return node, f.issueCertificates()
 }
 
+// Name and content of the file in the Primary's DataDir that lets it start a new cluster.
+const (
+	bootstrapMarkFile = "bootstrap"
+	bootstrapMarkText = "Lets the Primary start a new cluster before the other nodes run. It is used once and then deleted.\n"
+)
+
 // markBootstrap writes the file that allows this node to form a new cluster.
 func markBootstrap(dataDir string) error {
 	if err := datadir.MkdirAll(dataDir, 0o700); err != nil {
 		return err
 	}
-	return Folder{Dir: dataDir}.write(scaffold.BootstrapMarkFile, []byte(scaffold.BootstrapMarkText))
+	return Folder{Dir: dataDir}.write(bootstrapMarkFile, []byte(bootstrapMarkText))
 }
 
 func (f *FirstNode) writeSettings(passwords map[string]string) error {

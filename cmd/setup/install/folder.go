@@ -14,7 +14,6 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
-	"scomconnector/cmd/setup/scaffold"
 	"scomconnector/cmd/system/logging"
 )
 
@@ -55,7 +54,7 @@ func HasRun(dataDir string) bool {
 		isEmptyFolder := err == nil && len(inside) == 0
 		isAuditFile, _ := filepath.Match(logging.AuditFilePattern, e.Name())
 		return !isEmptyFolder && !isAuditFile &&
-			!slices.Contains([]string{scaffold.BootstrapMarkFile, "logs", "lock", "lost+found"}, e.Name())
+			!slices.Contains([]string{bootstrapMarkFile, "logs", "lock", "lost+found"}, e.Name())
 	})
 }
 

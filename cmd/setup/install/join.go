@@ -16,7 +16,6 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
-	"scomconnector/cmd/setup/scaffold"
 )
 
 // ErrOtherNode means that the node in the folder does not match the join file or backup, for
@@ -46,7 +45,7 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 		}
 		// An earlier init may have left these files. Its bootstrap mark would let this node form a
 		// second cluster.
-		if err := errors.Join(removeIfExists(filepath.Join(incoming.DataDir, scaffold.BootstrapMarkFile)),
+		if err := errors.Join(removeIfExists(filepath.Join(incoming.DataDir, bootstrapMarkFile)),
 			removeIfExists(d.path(journalName))); err != nil {
 			return nil, err
 		}

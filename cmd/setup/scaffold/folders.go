@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"runtime"
 
 	"scomconnector/cluster"
@@ -27,12 +26,6 @@ const (
 // OperatorTokenFile is the default name of the file with the operator token. The Primary and the
 // Secondary share a token, and a witness has its own.
 const OperatorTokenFile = "operator-token"
-
-// Name and content of the file in the Primary's DataDir that lets it start a new cluster.
-const (
-	BootstrapMarkFile = "bootstrap"
-	BootstrapMarkText = "Lets the Primary start a new cluster before the other nodes run. It is used once and then deleted.\n"
-)
 
 // folder is a folder to create, such as a node's or the CA's.
 type folder struct {
@@ -91,13 +84,6 @@ func (p *plan) buildFolders() ([]folder, error) {
 		}
 		if m.Role != cluster.Witness {
 			files = append(files, outputFile{name: settings.ClusterFileName, text: p.Config, mode: 0o644})
-		}
-		if m.Role == cluster.Primary && len(p.Etcd) == 0 {
-			files = append(files, outputFile{
-				name: filepath.Join(dataDir, BootstrapMarkFile),
-				text: []byte(BootstrapMarkText),
-				mode: 0o600,
-			})
 		}
 		all = append(all, folder{name: m.ID, mode: 0o755, hasDataDir: true, files: append(files, certs[m.ID]...)})
 	}

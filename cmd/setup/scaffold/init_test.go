@@ -202,8 +202,8 @@ func private(t *testing.T, dir string) {
 		return // it has no such bits
 	}
 	secret := []string{"primary/operator-token", "primary/data"}
-	if !strings.Contains(read(t, dir, "primary", "node.json"), `"Coordination": "etcd"`) { // it needs no mark
-		secret = append(secret, "primary/data/bootstrap")
+	if left, err := os.ReadDir(filepath.Join(dir, "primary", "data")); err != nil || len(left) > 0 {
+		t.Errorf("the data folder has %v, %v; want nothing that could start a second cluster", left, err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "secondary")); err == nil {
 		secret = append(secret, "primary/cluster.key", "secondary/cluster.key", "ca", "ca/cluster-ca.key")

@@ -92,7 +92,7 @@ func (s *Spec) dropInText(custom customLines) string {
 // nodeSpecificLines returns the lines of a unit that depend on the node.
 func (s *Spec) nodeSpecificLines() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "ExecStart=%s\n%s%sUser=%s\n", s.execStart(), s.execReload(), s.ownershipLines(), s.Account)
+	fmt.Fprintf(&b, "ExecStart=%s\n%s%sUser=%s\n", s.execStart(), s.execReload(), s.ownershipLines()+s.execStartPost(), s.Account)
 	s.writeFolderLines(&b)
 	s.writeCapabilityLines(&b)
 	return b.String()

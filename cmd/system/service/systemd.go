@@ -247,7 +247,7 @@ WatchdogSec=60
 LimitNOFILE=65536
 UMask=0077
 
-`, comment, about, conditions, s.execStart(), s.execReload(), preStart, s.Account, int(StartTimeout.Seconds()),
+`, comment, about, conditions, s.execStart(), s.execReload(), preStart+s.execStartPost(), s.Account, int(StartTimeout.Seconds()),
 		int(StopTimeout.Seconds()))
 	s.writeFolderLines(&b)
 	s.writeCapabilityLines(&b)
@@ -271,6 +271,20 @@ func (s *Spec) execReload() string {
 		return ""
 	}
 	return "ExecReload=" + unitCommand(s.Program, "config", "reload", "--node", s.NodeFile) + "\n"
+}
+
+// HasRunFileName is the name of an empty file next to node.json. A single node that finds it, but no
+// data, has lost its data.
+const HasRunFileName = "has-run"
+
+// execStartPost returns the line that writes HasRunFileName, or "" for a gateway. The node cannot,
+// because its folder is read-only for it. Unlike touch, install does not follow a link that the
+// service's account has put there.
+func (s *Spec) execStartPost() string {
+	if s.NodeFile == "" {
+		return ""
+	}
+	return "ExecStartPost=-+/usr/bin/install -T -m 0644 /dev/null " + unitCommand(path.Join(s.Home, HasRunFileName)) + "\n"
 }
 
 // unitCommand quotes the words of a unit's command line. It also escapes dollar signs, which are

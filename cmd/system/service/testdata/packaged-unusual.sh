@@ -34,6 +34,7 @@ ExecReload=/usr/bin/scomconnector config reload --node "/srv/second $$node/node.
 # As root, since it is root who copies files here.
 ExecStartPre=+/usr/bin/install -d -m 0700 -o svc-moog "/srv/second $$node" /var/log/second
 ExecStartPre=+/bin/chown -R svc-moog: "/srv/second $$node"
+ExecStartPost=-+/usr/bin/install -T -m 0644 /dev/null "/srv/second $$node/has-run"
 User=svc-moog
 # Everything else is read-only for it.
 StateDirectory=second

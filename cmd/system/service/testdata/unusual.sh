@@ -27,6 +27,7 @@ StartLimitIntervalSec=0
 Type=notify
 ExecStart=/opt/scomconnector/scomconnector run --node "/srv/second $$node/node.json" --config "/srv/second $$node/100%%.json"
 ExecReload=/opt/scomconnector/scomconnector config reload --node "/srv/second $$node/node.json"
+ExecStartPost=-+/usr/bin/install -T -m 0644 /dev/null "/srv/second $$node/has-run"
 User=svc-moog
 # Restart on any exit code: a Go panic and a watchdog kill exit with 2, as wrong flags do.
 Restart=always

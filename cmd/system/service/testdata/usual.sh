@@ -27,6 +27,7 @@ StartLimitIntervalSec=0
 Type=notify
 ExecStart=/usr/local/bin/scomconnector run --node /etc/scomconnector/node.json
 ExecReload=/usr/local/bin/scomconnector config reload --node /etc/scomconnector/node.json
+ExecStartPost=-+/usr/bin/install -T -m 0644 /dev/null /etc/scomconnector/has-run
 User=scomconnector
 # Restart on any exit code: a Go panic and a watchdog kill exit with 2, as wrong flags do.
 Restart=always
