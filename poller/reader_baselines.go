@@ -39,6 +39,14 @@ func (r *reader) baselineEntry(key alert.ID) (alert.Version, bool) {
 	return r.pipeline.ledger.Sent(key)
 }
 
+// needsBaseline reports whether the row is compared with its alert's baseline, and may change it.
+// last is the alert's last handled version. A Resolved alert needs its baseline even while it is
+// unchanged, because the baseline may be missing or about to expire.
+func (r *reader) needsBaseline(a *alert.Alert, last alert.Version) bool {
+	policy := &r.pipeline.policy
+	return policy.KeepsBaselines() && (a.Version() != last || a.FailedSinceResolved || policy.WatchesResolved(a))
+}
+
 // updateBaseline stores the alert's baseline if that has changed, or is due for renewal. A baseline
 // expires if SCOM does not return its alert for 30 days (parkedRowTTL).
 func (r *reader) updateBaseline(ctx context.Context, a *alert.Alert, known decide.Known) {

@@ -95,6 +95,9 @@ func (r *reader) gatherKnown(a *alert.Alert, inputs *rowInputs) {
 	if r.pipeline.workflowNeeds != (alert.WorkflowNeeds{}) {
 		r.addLookupInputs(a, k)
 	}
+	if r.needsBaseline(a, k.Last) {
+		k.Baseline = r.baseline(a.ID)
+	}
 	if k.HasLast && v == k.Last {
 		return
 	}
@@ -141,7 +144,6 @@ func (r *reader) addLookupInputs(a *alert.Alert, k *decide.Known) {
 // addChangeInputs adds the inputs to k that are needed only if the row differs from k.Last.
 func (r *reader) addChangeInputs(a *alert.Alert, k *decide.Known) {
 	if r.pipeline.policy.InterruptsPeople {
-		k.Baseline = r.baseline(a.ID)
 		k.DroppedByMute = !r.pipeline.policy.IsOpen(*k) && r.isDroppedByMute(a)
 	}
 	if k.HasLast {

@@ -111,8 +111,7 @@ func newReconciler(
 	// If hosts matter, the previous pipeline may have excluded alerts by a guessed host, because it
 	// lacked SCOM's list of computers.
 	skipsOpenAlerts := !pos.Started && cfg.FirstStart == FirstStartNow
-	needsEarlyPass := cfg.UsesMaintenance || cfg.UsesHost || cfg.HasGroups ||
-		cfg.LifeCycle.InterruptsPeople || cfg.RemindInterval > 0
+	needsEarlyPass := cfg.UsesMaintenance || cfg.UsesHost || cfg.HasGroups || p.policy.KeepsBaselines()
 	sendsSkipped := pos.Floor != 0 && cfg.SendSkipped
 	resumesAtOnce := pos.Started && needsEarlyPass
 	if skipsOpenAlerts || sendsSkipped || resumesAtOnce || p.firing.isIncomplete() {

@@ -74,7 +74,7 @@ func (r *reader) repeatCauseOfSentAlert(a *alert.Alert, known decide.Known) aler
 	switch {
 	case failure == decide.NoFailure:
 		return policy.EarlyRepeatCause(a)
-	case a.ResolutionState != known.Last.State:
+	case policy.SendsAcknowledge(a, known):
 		return alert.RepeatWithNewState
 	case r.pipeline.mayCloseBack(a.ID):
 		return alert.RepeatAwaitsSyncBack

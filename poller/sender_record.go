@@ -30,7 +30,7 @@ func (s *sender) recordDelivered(e *alert.Event, endpoint string, scomNow, local
 func (s *sender) recordUnneeded(e *alert.Event, scomNow, localNow alert.Millis) {
 	c := alert.Change{Version: e.Version, Facts: e.Facts, At: localNow, Delay: delaySince(scomNow, e.LastModified)}
 	switch {
-	case e.State != alert.StateClosed: // the pager's API has no request for this change
+	case !s.pipeline.policy.IsEndState(e.State): // the pager's API has no request for this change
 		c.Outcome = alert.OutcomeUnchanged
 	case s.pipeline.policy.CreateOnly:
 		c.Outcome = alert.OutcomeCloseOmitted

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -111,11 +112,9 @@ func (p *Pipeline) buildResendEvent(ctx context.Context, r *resendRequest) error
 			return fmt.Errorf("%w: %w", ErrSCOMUnreadable, err)
 		}
 		if a != nil && !p.reopensExcluded(parked, a) {
-			r.event = alert.Event{
-				Version:    a.Version(),
-				Facts:      p.record.Facts(a),
-				Precaution: a.Closed() && parked.State != alert.StateClosed,
-			}
+			r.event = p.resendEventOf(a.Version())
+			r.event.Facts = p.record.Facts(a)
+			r.event.Precaution = p.policy.IsEndState(a.ResolutionState) && !p.policy.IsEndState(parked.State)
 			r.event.Body, unusable = p.encoder.Append(nil, a)
 			r.event.Facts.ReadAt = alert.MillisOf(time.Now())
 			r.event.Facts.EventSeverity = p.encoder.SeverityIn(r.event.Body)
@@ -130,9 +129,19 @@ func (p *Pipeline) buildResendEvent(ctx context.Context, r *resendRequest) error
 	case r.entry.Endpoint == "" || !json.Valid(r.entry.Payload):
 		return ErrNoEvent
 	}
-	r.event = alert.Event{Version: parked, Body: r.entry.Payload, IsLogEntry: p.cfg.Stream == StreamEvents}
+	r.event = p.resendEventOf(parked)
+	r.event.Body = r.entry.Payload
 	r.usesStoredEvent = true
 	return nil
+}
+
+// resendEventOf returns the event for a version, without its body.
+func (p *Pipeline) resendEventOf(v alert.Version) alert.Event {
+	return alert.Event{
+		Version:    v,
+		IsResolve:  v.State == alert.StateResolved && p.policy.IsEndState(v.State),
+		IsLogEntry: p.cfg.Stream == StreamEvents,
+	}
 }
 
 // readByID reads one alert from SCOM, and looks up its workflow (the rule or monitor that raised
@@ -142,7 +151,9 @@ func (p *Pipeline) readByID(ctx context.Context, id alert.ID) (a *alert.Alert, u
 	_, err = p.source.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
 		unusable = row.Err
 		if unusable == nil {
-			a = new(*row.Alert)
+			known := p.known(id)
+			known.Baseline = p.storedBaseline(id)
+			a = p.policy.ReopenIfFailed(new(*row.Alert), known, &decide.Times{})
 		}
 		return nil
 	})

@@ -20,7 +20,7 @@ const minRejectedAlerts = 3
 
 func isClose(e *alert.Event) bool {
 	isClosedAlert := e.State == alert.StateClosed && !e.IsLogEntry
-	return e.Precaution || isClosedAlert
+	return e.Precaution || e.IsResolve || isClosedAlert
 }
 
 // skipFalls marks as unneeded the updates that neither change an alert's state nor page, such as a

@@ -49,6 +49,9 @@ type Alert struct {
 	// RemindedAt is set only in a row that is sent as a reminder. It is when the row was read, by
 	// SCOM's clock.
 	RemindedAt time.Time `json:"-"`
+	// FailedSinceResolved is set only in a pipeline's copy of a Resolved alert whose rule has failed
+	// again. The copy's ResolutionState is New.
+	FailedSinceResolved bool `json:"-"`
 
 	// Host is the host that the alert is about, and HostRule says how it was determined. SCOM does
 	// not send them: the first caller that needs them computes them, and caches them here.
@@ -112,6 +115,7 @@ func (a *Alert) ClosedWithin(d time.Duration) bool {
 const (
 	StateNew          uint8 = 0
 	StateAcknowledged uint8 = 249
+	StateScheduled    uint8 = 250
 	StateResolved     uint8 = 254 // such an alert is still open in SCOM
 	StateClosed       uint8 = 255
 )
@@ -123,7 +127,7 @@ var StandardStates = map[string]int{
 	"awaiting evidence":       247,
 	"assigned to engineering": 248,
 	"acknowledged":            int(StateAcknowledged),
-	"scheduled":               250,
+	"scheduled":               int(StateScheduled),
 	"resolved":                int(StateResolved),
 	"closed":                  int(StateClosed),
 }

@@ -10,7 +10,7 @@ const (
 	NoRepeatCause           RepeatCause = iota
 	RepeatNoReminders                   // the destination has no RemindMinutes
 	RepeatWithinInterval                // the rule keeps failing, and its reminder interval has not ended
-	RepeatTooSoon                       // at a chat or while Acknowledged, a repeat is sent only after a long pause
+	RepeatTooSoon                       // at a chat or while people work on it, a repeat is sent only after a long pause
 	RepeatStoppedByState                // the alert's state stops reminders
 	RepeatInMaintenance                 // the monitored object is in maintenance mode
 	RepeatFiltered                      // the Filter excludes the alert
@@ -19,7 +19,7 @@ const (
 	RepeatDroppedByOperator             // dropped by an operator's mute
 	RepeatDroppedForPager               // dropped by a mute that discards rules' failures (AtEnd "monitors")
 	RepeatAwaitsSyncBack                // the alert may have ended at the destination, and be about to close in SCOM
-	RepeatWithNewState                  // the same row has changed the alert's state
+	RepeatWithNewState                  // the same row has acknowledged the alert
 	RepeatOverQuota                     // too many reminders were due at once
 )
 

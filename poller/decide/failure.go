@@ -103,10 +103,10 @@ func (p *Policy) tracksFailures(a *alert.Alert) bool {
 }
 
 // remindsOnlyOfNewFaults reports whether a repeat is sent only after a pause of QuietInterval. That
-// holds at a chat, where people read each message, and at a pager for an alert that a person has
-// acknowledged.
+// holds at a chat, where people read each message, and in a state which says that a person knows
+// of the fault.
 func (p *Policy) remindsOnlyOfNewFaults(a *alert.Alert) bool {
-	return p.IsChat() || p.IsAcknowledgedByPerson(a)
+	return p.IsChat() || !p.needsPerson(a)
 }
 
 // IsAcknowledgedByPerson reports whether, for a pager, the alert's state proves that somebody knows
@@ -115,8 +115,12 @@ func (p *Policy) IsAcknowledgedByPerson(a *alert.Alert) bool {
 	return a.ResolutionState == alert.StateAcknowledged && !p.needsPerson(a)
 }
 
-// stateAllowsNewFault reports whether the alert's state allows a new fault to be sent. The state
-// Acknowledged allows it, because an acknowledgement covers only the fault that a person has seen.
+// stateAllowsNewFault reports whether the alert's state allows a new fault to be sent. A state
+// describes the failure that somebody has seen, and not the next one. Only Scheduled says that
+// further failures are expected. For Resolved, see ReopenIfFailed.
 func (p *Policy) stateAllowsNewFault(a *alert.Alert) bool {
-	return a.ResolutionState == alert.StateAcknowledged || p.needsPerson(a)
+	if a.ResolutionState == alert.StateScheduled {
+		return p.needsPerson(a)
+	}
+	return a.ResolutionState < alert.StateResolved
 }

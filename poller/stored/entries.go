@@ -37,10 +37,15 @@ func DecodeBaseline(m alert.Millis) decide.Baseline {
 		Severity: alert.Severity(m >> severityShift & 3),
 		Repeats:  uint8(m >> repeatsShift),
 	}
-	// Two bits hold only four kinds. NoBaseline is never stored, so BaselineDropped reuses its
-	// number.
-	if b.Kind == decide.NoBaseline && b.Repeats != 0 {
+	// Two bits hold only four kinds. NoBaseline is never stored, and BaselineVoid has no other
+	// field, so the further kinds reuse these two numbers.
+	switch {
+	case b.Kind == decide.NoBaseline && b.Repeats != 0:
 		b.Kind = decide.BaselineDropped
+	case b.Kind == decide.BaselineVoid && b.Repeats != 0:
+		b.Kind = decide.BaselineResolved
+	case b.Kind == decide.BaselineVoid && b.Severity != 0:
+		b = decide.Baseline{Kind: decide.BaselineReopened}
 	}
 	return b
 }
@@ -48,8 +53,13 @@ func DecodeBaseline(m alert.Millis) decide.Baseline {
 // EncodeBaseline returns a time whose low bits hold the baseline. It is a few minutes later than
 // the given time.
 func EncodeBaseline(b decide.Baseline, after alert.Millis) alert.Millis {
-	if b.Kind == decide.BaselineDropped {
-		b.Kind = decide.NoBaseline // see DecodeBaseline
+	switch b.Kind { // see DecodeBaseline
+	case decide.BaselineDropped:
+		b.Kind = decide.NoBaseline
+	case decide.BaselineResolved:
+		b.Kind = decide.BaselineVoid
+	case decide.BaselineReopened:
+		b = decide.Baseline{Kind: decide.BaselineVoid, Severity: 1}
 	}
 	bits := alert.Millis(b.Kind)<<kindShift | alert.Millis(b.Severity)<<severityShift |
 		alert.Millis(b.Repeats)<<repeatsShift

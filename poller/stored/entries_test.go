@@ -10,22 +10,30 @@ import (
 
 func TestABaselineSurvivesItsEncodingAndRewinds(t *testing.T) {
 	after := alert.MillisOf(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	for kind := decide.BaselineOlder; kind <= decide.BaselineVoid; kind++ {
+	all := []decide.Baseline{
+		{Kind: decide.BaselineVoid},
+		{Kind: decide.BaselineResolved, Repeats: 1},
+		{Kind: decide.BaselineResolved, Repeats: 255},
+		{Kind: decide.BaselineReopened},
+	}
+	for kind := decide.BaselineOlder; kind <= decide.BaselineAcknowledged; kind++ {
 		for severity := alert.SeverityUnknown; severity <= alert.Error; severity++ {
 			for _, repeats := range []uint8{0, 1, 255} {
-				want := decide.Baseline{Kind: kind, Severity: severity, Repeats: repeats}
-				entry := alert.Version{LastModified: EncodeBaseline(want, after), State: alert.StateClosed}
-				if entry.LastModified <= after {
-					t.Errorf("the entry of %+v does not supersede the one before", want)
-				}
-				after = entry.LastModified
-				for range baselineSpareBits {
-					entry = entry.AsResend()
-				}
-				if got := DecodeBaseline(entry.LastModified); got != want {
-					t.Errorf("got %+v, want %+v", got, want)
-				}
+				all = append(all, decide.Baseline{Kind: kind, Severity: severity, Repeats: repeats})
 			}
+		}
+	}
+	for _, want := range all {
+		entry := alert.Version{LastModified: EncodeBaseline(want, after), State: alert.StateClosed}
+		if entry.LastModified <= after {
+			t.Errorf("the entry of %+v does not supersede the one before", want)
+		}
+		after = entry.LastModified
+		for range baselineSpareBits {
+			entry = entry.AsResend()
+		}
+		if got := DecodeBaseline(entry.LastModified); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
 }

@@ -26,8 +26,8 @@ const CausePath alert.Cause = "Alertmanager: path"
 const alertsPath = "/api/v2/alerts"
 
 // LifeCycle makes the pipeline resend open alerts periodically, because Alertmanager keeps them
-// only in memory.
-var LifeCycle = decide.LifeCycle{NeedsRefresh: true}
+// only in memory. A Resolved alert stops firing.
+var LifeCycle = decide.LifeCycle{MinEndState: alert.StateResolved, NeedsRefresh: true}
 
 // Kind is the publisher.Kind for one Alertmanager instance, which is used through its API v2.
 type Kind struct {

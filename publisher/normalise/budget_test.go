@@ -19,7 +19,7 @@ func nested(format, core string, depth int) string {
 
 // longAlertRunner sees an alert with a description of 60 KB.
 func longAlertRunner() *evaluator {
-	a, r := typical(), alertLanguage.newEvaluator()
+	a, r := typical(), alertLanguage.newEvaluator(&Config{})
 	a.Description = strings.Repeat("Some words. ", 5000)
 	r.loadAlert(a, "SQL09.contoso.com", "MG")
 	return r

@@ -83,7 +83,12 @@ func (e *Event) EndsAlert() bool {
 	if e.Alert == nil {
 		return e.Severity == 0
 	}
-	return e.Alert.Closed() && !e.normaliser.cfg.ForSCOMEvents
+	return e.normaliser.cfg.hasEnded(e.Alert) && !e.normaliser.cfg.ForSCOMEvents
+}
+
+func (c *Config) hasEnded(a *alert.Alert) bool {
+	endsAsResolved := c.EndsAtResolved && a.ResolutionState == alert.StateResolved
+	return a.Closed() || endsAsResolved
 }
 
 // Field is a member of a JSON object whose values are strings. It is an alias, so that other

@@ -13,6 +13,7 @@ import (
 // evaluator holds the VM and the environments for evaluating expressions. Evaluators are pooled,
 // and are not safe for concurrent use.
 type evaluator struct {
+	cfg      *Config
 	vm       vm.VM
 	budget   budget
 	alertEnv mappingFields
@@ -21,8 +22,8 @@ type evaluator struct {
 	filterEnv, mappingEnv any
 }
 
-func (l *language) newEvaluator() *evaluator {
-	ev := &evaluator{}
+func (l *language) newEvaluator(cfg *Config) *evaluator {
+	ev := &evaluator{cfg: cfg}
 	ev.vm.MemoryBudget = maxCreatedElements
 	ev.filterEnv = &ev.alertEnv.fields
 	ev.mappingEnv = &ev.alertEnv
@@ -83,7 +84,7 @@ func (ev *evaluator) loadAlert(a *alert.Alert, host, group string) {
 		Priority:        a.Priority.String(),
 		ResolutionState: int(a.ResolutionState),
 		RepeatCount:     int(a.RepeatCount),
-		Closed:          a.Closed(),
+		Closed:          ev.cfg.hasEnded(a),
 		IsMonitorAlert:  a.IsMonitorAlert,
 		InMaintenance:   a.InMaintenance,
 		LastModified:    a.LastModified.UTC(),

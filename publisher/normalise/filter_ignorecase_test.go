@@ -49,7 +49,7 @@ func TestMappingsKeepTheCaseOfHostNames(t *testing.T) {
 
 func TestIgnoringCaseAddsNoAllocation(t *testing.T) {
 	allocations := func(filter string) float64 {
-		x, r := compile(t, Config{Filter: filter}).selectors[0], alertLanguage.newEvaluator()
+		x, r := compile(t, Config{Filter: filter}).selectors[0], alertLanguage.newEvaluator(&Config{})
 		r.loadAlert(mixedCase(), "SQL09", "")
 		return testing.AllocsPerRun(10, func() {
 			if _, err := r.evalBool(x.expression); err != nil {

@@ -42,6 +42,8 @@ type Config struct {
 	Computers []string
 	Shape     *Shape // nil means MoogsoftShape
 	Closes    CloseConfig
+	// EndsAtResolved means that the event of a Resolved alert ends the alert, like a close.
+	EndsAtResolved bool
 	// ForSCOMEvents means that the input is SCOM's events instead of its alerts. Filter and Mapping
 	// then see the fields of events.
 	ForSCOMEvents bool
@@ -97,11 +99,15 @@ func Compile(cfg Config) (*Normaliser, error) {
 	if cfg.ForSCOMEvents {
 		n.language = &scomEventLanguage
 	}
-	n.evaluators.New = func() any { return n.language.newEvaluator() }
+	n.evaluators.New = func() any { return n.language.newEvaluator(&n.cfg) }
 	n.events.New = func() any { return new(Event) }
 
 	var faults, mappingFaults, computerFaults []error
 	n.severities, faults = compileSeverities(cfg.SeverityMap)
+	if cfg.EndsAtResolved {
+		n.severities.resolved = n.severities.closed
+		n.severities.hasResolved = true
+	}
 	for _, setting := range []struct{ key, text string }{
 		{key: FilterKey, text: cfg.Filter},
 		{key: GlobalFilterKey, text: cfg.GlobalFilter},

@@ -131,8 +131,7 @@ func appendRecord(dst []byte, e *normalise.Event) []byte {
 	// In ServiceNow, 1 is the worst severity.
 	severity := 6 - e.Severity
 	state := "New"
-	isResolved := e.Alert != nil && e.Alert.ResolutionState == alert.StateResolved
-	if e.EndsAlert() || e.Severity == 0 || isResolved {
+	if e.EndsAlert() || e.Severity == 0 {
 		severity = 0
 		state = "Closing"
 	}

@@ -14,7 +14,7 @@ import (
 
 // alertmanager knows an alert by all its labels, of which severity and owner change. What fires there is up to receiver.labelSets.
 var alertmanager = &dialect{
-	name: "alertmanager", item: "alert", status: http.StatusOK,
+	name: "alertmanager", item: "alert", status: http.StatusOK, endsAtResolved: true,
 	entry: map[string]string{"Type": "alertmanager"}, keyField: "annotations.key", textField: "annotations.description",
 	mapping: map[string]string{"labels.owner": "owner"},
 	decode: func(body []byte) (events []event, err error) {

@@ -39,6 +39,7 @@
 //   - Destinations, including chats, may have RemindMinutes (remind_test.go). Their histories have
 //     alerts of monitors, resolves that SCOM does not follow, and maintenance windows that drop
 //     triggers.
+//   - Scripts acknowledge and resolve new alerts, whose rules fail again later (scripts_test.go).
 //   - Mutes (mutes_test.go) cover a server, a name, an object, a destination or everything, and
 //     there is a weekly window. Some are removed early. Half of them have AtEnd "monitors".
 //   - Nodes stop, crash, are cut off, are far apart, or are behind a one-way firewall. They come

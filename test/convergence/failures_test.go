@@ -62,8 +62,8 @@ func (s *site) checkNewFaults(c config) {
 	rules := slices.DeleteFunc(slices.Clone(s.alerts), func(a *alert) bool {
 		s.observe(a)
 		now := a.now()
-		asksForPerson := now.ResolutionState == 0 || now.ResolutionState == acknowledged
-		return a.groomed || now.IsMonitorAlert || now.InMaintenance || !asksForPerson
+		staysQuiet := now.ResolutionState == scheduled || a.closed()
+		return a.groomed || now.IsMonitorAlert || now.InMaintenance || staysQuiet
 	})
 	s.rand.Shuffle(len(rules), func(i, j int) { rules[i], rules[j] = rules[j], rules[i] })
 	rules = rules[:min(len(rules), 12)]

@@ -136,14 +136,14 @@ func TestAChatHearsOfANewFaultAndGetsNoTimedReminder(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	failureStory(t, slack, func(s *site, to destination, maybeCrash func()) {
 		monitor := s.raiseMonitor()
-		rule, scheduled := s.delivered(), s.delivered()
-		s.do(setState(assigned), scheduled)
+		rule, planned := s.delivered(), s.delivered()
+		s.do(setState(scheduled), planned)
 		s.keepFailing(storyPause, rule)
 		s.pass(storyPause)
 		maybeCrash()
-		s.keepFailing(2*time.Minute, rule, scheduled, monitor)
+		s.keepFailing(2*time.Minute, rule, planned, monitor)
 		s.expect(to, rule, "open open")
-		s.expect(to, scheduled, "open")
+		s.expect(to, planned, "open")
 		s.expect(to, monitor, "open")
 		if _, events := to.state(to.key(rule)); !events[1].again {
 			s.fail(rule.name, `the second message does not begin with "Again"`)
@@ -253,16 +253,16 @@ func TestAnOperatorsMuteDropsANewFaultAndTheNextFailurePages(t *testing.T) {
 func TestAWindowCountsAndSendsOnlyTheRepeatsThatNobodyHasAcknowledged(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
-		fails, edited, dealtWith, scheduled := s.delivered(), s.delivered(), s.delivered(), s.delivered()
+		fails, edited, dealtWith, planned := s.delivered(), s.delivered(), s.delivered(), s.delivered()
 		s.raiseMonitor()
 		s.pass(moment)
 		end := s.beginWindow(15*time.Minute, false)
 		s.pass(storyPause - time.Minute)
-		s.failOnce(fails, dealtWith, scheduled)
+		s.failOnce(fails, dealtWith, planned)
 		s.do(assign, edited)
 		s.expectHeldBack(4)
 		s.do(setState(acknowledged), dealtWith)
-		s.do(setState(assigned), scheduled)
+		s.do(setState(scheduled), planned)
 		maybeCrash()
 		s.expectHeldBack(2)
 
@@ -270,7 +270,7 @@ func TestAWindowCountsAndSendsOnlyTheRepeatsThatNobodyHasAcknowledged(t *testing
 		s.expectRequests(to, fails, "trigger trigger")
 		s.expectRequests(to, edited, "trigger")
 		s.expectRequests(to, dealtWith, "trigger acknowledge")
-		s.expectRequests(to, scheduled, "trigger")
+		s.expectRequests(to, planned, "trigger")
 	})
 }
 

@@ -71,7 +71,7 @@ func (s *site) toggleMember(group, host string) {
 	s.note("", "%s %s the group %s", host, verb, group)
 	for _, a := range s.alerts {
 		if v := a.now(); v.ObjectID == object { // a lagging console still shows a groomed alert, in the groups of the present
-			a.versions = append(a.versions, version{v.Alert, time.Now(), s.groupsOf(object), true})
+			a.versions = append(a.versions, version{Alert: v.Alert, at: time.Now(), groups: s.groupsOf(object), silent: true, failedAgain: a.now().failedAgain})
 		}
 	}
 }

@@ -111,6 +111,7 @@ func (s *site) live() {
 	s.planPeople(peopleSize)
 	s.planForgetting()
 	s.planMutes()
+	s.planScripts()
 	if s.allForms {
 		s.after(pick(s, 0, s.between(0, historyTime)), s.breakLists)
 	}
@@ -125,7 +126,7 @@ func (s *site) changeKnownAlert() {
 	})
 	if len(known) > 0 {
 		a := pick(s, known...)
-		pick(s, toError, toError, (*site).repeat, setState(0), setState(assigned), assign)(s, a)
+		pick(s, toError, toError, (*site).repeat, setState(0), setState(scheduled), assign)(s, a)
 		s.observe(a)
 	}
 }

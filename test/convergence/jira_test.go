@@ -15,17 +15,18 @@ import (
 // jira is Jira Service Management. Only the address tells a close from a create, and the close of an
 // unknown alias gets 202.
 var jira = &dialect{
-	name:         "jira",
-	item:         "alert",
-	status:       http.StatusAccepted,
-	receipt:      `{"result":"Request will be processed"}`,
-	unknownClose: ignoreClose,
-	news:         true,
-	decodeAt:     decodeJiraRequest,
-	entry:        map[string]string{"Type": "webhook", "Body": "object"},
-	mapping:      map[string]string{"message": "'SCOM alert'", "details.modified": "string(lastModified.UnixMicro())"},
-	keyField:     "alias",
-	textField:    "description",
+	name:           "jira",
+	item:           "alert",
+	status:         http.StatusAccepted,
+	receipt:        `{"result":"Request will be processed"}`,
+	unknownClose:   ignoreClose,
+	news:           true,
+	endsAtResolved: true,
+	decodeAt:       decodeJiraRequest,
+	entry:          map[string]string{"Type": "webhook", "Body": "object"},
+	mapping:        map[string]string{"message": "'SCOM alert'", "details.modified": "string(lastModified.UnixMicro())"},
+	keyField:       "alias",
+	textField:      "description",
 }
 
 func decodeJiraRequest(target *url.URL, body []byte) ([]event, error) {

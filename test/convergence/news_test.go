@@ -82,7 +82,7 @@ func acknowledgedAt(all []version) (first int) {
 		switch {
 		case v.ResolutionState == acknowledged:
 			first = i
-		case v.ResolutionState == assigned:
+		case v.ResolutionState == scheduled:
 		case first >= 0 || i == len(all)-1:
 			return first
 		}

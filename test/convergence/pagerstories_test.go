@@ -123,6 +123,7 @@ var (
 )
 
 func inState(row scomtest.Alert, state int) scomtest.Alert {
+	row.LastModifiedBy = person
 	row.ResolutionState = state
 	return row
 }
@@ -184,7 +185,7 @@ func TestAnAcknowledgedAlertPagesOnlyForARiseOrAReturnToNew(t *testing.T) {
 		returns, ordered := s.raise(inState(selectedByAll, acknowledged)), s.raise(inState(selectedByAll, acknowledged))
 		s.pass(moment)
 		s.do(assign, rises, returns)
-		s.do(setState(assigned), returns)
+		s.do(setState(scheduled), returns)
 		s.crashLeader()
 		if _, status := s.leader(); status.Verdict.Level != v1.OK || !strings.Contains(status.Verdict.Text, "2 open alerts that PagerDuty was not sent") {
 			s.t.Errorf("the status is %+v, want it to count 2 alerts", status.Verdict)
@@ -247,11 +248,11 @@ func TestARiseIsNotSilencedOrLostByAnOutageAndAFailover(t *testing.T) {
 func TestAnAlertThatIsAcknowledgedAndThenForwardedByItsStatePages(t *testing.T) {
 	peopleStory{kind: pagerDuty}.run(t, func(s *site, to destination) {
 		s.edit(func(d *destination) {
-			d.filter = filter{"resolutionState == 250", func(a scomtest.Alert) bool { return a.ResolutionState == assigned }}
+			d.filter = filter{"resolutionState == 250", func(a scomtest.Alert) bool { return a.ResolutionState == scheduled }}
 		})
 		a := s.delivered()
 		s.do(setState(acknowledged), a)
-		s.do(setState(assigned), a)
+		s.do(setState(scheduled), a)
 		s.expectRequests(to, a, "trigger")
 	})
 }

@@ -63,7 +63,8 @@ func (s *site) behindUnseen(a *alert) bool {
 // hasVersion reports whether v is one of the events. The close of a groomed alert has no time of its own.
 func (a *alert) hasVersion(events []event, v v1.TracedVersion) bool {
 	return slices.ContainsFunc(events, func(e event) bool {
-		return (e.closes && !e.resolved) == (v.State == scomtest.Closed) && (e.modified.Equal(v.LastModified) || e.closes && a.groomed)
+		sameState := (e.closes && !e.resolved) == (v.State == scomtest.Closed) || e.closes && v.State == resolved
+		return sameState && (e.modified.Equal(v.LastModified) || e.closes && a.groomed)
 	})
 }
 

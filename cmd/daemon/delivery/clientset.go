@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/computers"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
@@ -296,6 +297,7 @@ func eventConfig(node *settings.Node, cfg *settings.Cluster, group string, d set
 		Shape:            d.Shape(),
 		GlobalFilter:     d.GlobalFilter,
 		Closes:           d.Closing(),
+		EndsAtResolved:   d.LifeCycle().IsEndState(alert.StateResolved),
 		MaxEventBytes:    maxBytes,
 	}
 }

@@ -231,7 +231,13 @@ func (s *alertTrace) findKeyEntries() {
 			s.lastDecision = e
 		}
 	}
-	if s.lastDecision != nil && s.lastDecision.Vanished && s.lastDecision.LastModified >= s.latest.LastModified {
+	if s.lastDecision == nil || s.lastDecision.LastModified < s.latest.LastModified {
+		return
+	}
+	// A Resolved alert whose rule has failed again counts as New at only some destinations.
+	mayDiffer := s.latest.State == alert.StateNew || s.latest.State == alert.StateResolved
+	isOwnView := mayDiffer && s.lastDecision.LastModified == s.latest.LastModified
+	if s.lastDecision.Vanished || isOwnView {
 		s.latest = s.lastDecision.Version
 	}
 }

@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -65,12 +66,12 @@ func (s *alertTrace) explainUnsentRepeat(line *v1.TracedAlert, e *record.Entry) 
 func (s *alertTrace) repeatCause(e *record.Entry) string {
 	switch e.RepeatCause {
 	case alert.RepeatNoReminders:
-		return "the destination had no `RemindMinutes`"
+		return "the destination had no reminders"
 	case alert.RepeatWithinInterval:
 		return "the rule kept failing, and its next reminder was not due"
 	case alert.RepeatTooSoon:
 		if s.dest.IsPager {
-			return "the alert was Acknowledged, and " + shortPauseText
+			return "the alert's state was " + stateName(e.State) + ", and " + shortPauseText
 		}
 		return shortPauseText
 	case alert.RepeatStoppedByState:
@@ -88,7 +89,7 @@ func (s *alertTrace) repeatCause(e *record.Entry) string {
 	case alert.RepeatAwaitsSyncBack:
 		return "`SyncBack` may have been about to close the alert, which a reminder would undo"
 	case alert.RepeatWithNewState:
-		return "it was read together with a change of the alert's state"
+		return "it was read together with the alert's acknowledgement"
 	case alert.RepeatOverQuota:
 		return "too many reminders were due at once"
 	}
@@ -101,7 +102,7 @@ func (s *alertTrace) predictRepeat(e *record.Entry) (prediction, remedy string) 
 	switch e.RepeatCause {
 	case alert.RepeatNoReminders:
 		if s.dest.RemindInterval > 0 {
-			return "It has that setting now.", ""
+			return "It has reminders now.", ""
 		}
 		return "", "to send a rule's later failures, set the destination's `RemindMinutes`"
 	case alert.RepeatWithinInterval:
@@ -155,16 +156,16 @@ func (s *alertTrace) describeNewFaultRule() string {
 
 // stateName names the states of SCOM that stop reminders, and gives the number of any other.
 func stateName(state uint8) string {
-	if name, stops := statesWithoutReminders[state]; stops {
-		return name
+	if state == alert.StateAcknowledged {
+		return "Acknowledged"
 	}
-	return fmt.Sprint(state)
+	return cmp.Or(statesWithoutReminders[state], fmt.Sprint(state))
 }
 
 var statesWithoutReminders = map[uint8]string{
-	247: "Awaiting Evidence",
-	248: "Assigned to Engineering",
-	250: "Scheduled",
+	247:                  "Awaiting Evidence",
+	248:                  "Assigned to Engineering",
+	alert.StateScheduled: "Scheduled",
 }
 
 // reminderSlack is how long a reminder may wait for its turn before it counts as missing.
@@ -178,7 +179,7 @@ func (s *alertTrace) explainMissingReminder() string {
 		return ""
 	}
 	if s.dest.RemindInterval == 0 {
-		return "It gets no reminders, because the destination has no `RemindMinutes`."
+		return "It gets no reminders, because the destination's `RemindMinutes` is 0."
 	}
 	if s.now.Sub(s.newestReceipt.At.Time()) <= s.dest.RemindInterval+reminderSlack {
 		return ""

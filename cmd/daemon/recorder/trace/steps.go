@@ -63,11 +63,13 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 			return "sent as a close: the destination did not have the alert (HTTP 404)"
 		}
 		acceptance := "accepted"
-		if e.State == alert.StateClosed && s.stream != streamEvents {
-			acceptance = "its close was accepted"
-		}
-		if e.Reminder {
+		switch {
+		case e.Reminder:
 			acceptance = "a reminder was accepted"
+		case e.State == alert.StateClosed && s.stream != streamEvents:
+			acceptance = "its close was accepted"
+		case s.failedSinceResolved(e):
+			acceptance = "its rule failed again after Resolved, so it was accepted as New"
 		}
 		if !s.dest.IsLAM {
 			return acceptance + " by " + destinationName(e.Pipeline)
@@ -110,6 +112,16 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 		return "postponed: the limit of open alerts was reached"
 	}
 	return "recorded in a way that this release does not know"
+}
+
+// failedSinceResolved reports whether the entry is the first repeat of a Resolved alert.
+func (s *alertTrace) failedSinceResolved(e *record.Entry) bool {
+	for _, earlier := range slices.Backward(s.entries) {
+		if earlier.LastModified < e.LastModified {
+			return earlier.State == alert.StateResolved && e.State == alert.StateNew && e.RepeatCount > earlier.RepeatCount
+		}
+	}
+	return false
 }
 
 // describeCloseRequest describes a close request: its sender, its action and its result.

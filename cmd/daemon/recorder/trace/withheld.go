@@ -15,8 +15,8 @@ func (s *alertTrace) describeOlderAlertRule() string {
 	if s.facts.IsMonitorAlert || s.latest.State == alert.StateNew {
 		return rule
 	}
-	if name, stops := statesWithoutReminders[s.latest.State]; stops {
-		return joinSentences(rule, "In the state "+name+", repeats are normally not sent.")
+	if s.latest.State == alert.StateScheduled {
+		return joinSentences(rule, "In the state Scheduled, repeats are normally not sent.")
 	}
 	return joinSentences(rule, s.describeNewFaultRule())
 }
@@ -61,7 +61,7 @@ func (s *alertTrace) explainWithheld(line *v1.TracedAlert) {
 		line.Why = "It was raised before this destination's first start. " + s.describeOlderAlertRule()
 		if e.State == alert.StateResolved {
 			s.reason = "it had already ended"
-			line.Why = "It was already Resolved, and pagers and chats are not told of such an alert."
+			line.Why = "It was already Resolved, and pagers and chats are told of such an alert only if its rule fails again."
 		} else if s.firstReceipt == nil {
 			s.explainSkipped(line)
 		}

@@ -1,0 +1,47 @@
+package decide
+
+import "scomconnector/poller/alert"
+
+// A Resolved alert is still open in SCOM. When its rule fails again, SCOM raises no new alert and
+// changes no state: it only counts a repeat. So Resolved describes just the failures up to then,
+// and an alert that has repeated since counts as New, until its state changes in SCOM.
+
+// scomAccount is the LastModifiedBy of a change that SCOM itself has made, such as a repeat.
+const scomAccount = "System"
+
+// KeepsBaselines reports whether the destination's alerts can have a Baseline.
+func (p *Policy) KeepsBaselines() bool {
+	return p.InterruptsPeople || p.IsEndState(alert.StateResolved) || p.RemindInterval > 0
+}
+
+// WatchesResolved reports whether a is a rule's Resolved alert that a repeat would reopen at the
+// destination.
+func (p *Policy) WatchesResolved(a *alert.Alert) bool {
+	return a.ResolutionState == alert.StateResolved && !a.IsMonitorAlert && p.KeepsBaselines()
+}
+
+// ReopenIfFailed returns a copy of the alert in the state New if its rule has failed since the alert
+// was Resolved. Otherwise it returns a. All other rules must be given its result.
+func (p *Policy) ReopenIfFailed(a *alert.Alert, known Known, times *Times) *alert.Alert {
+	if !p.WatchesResolved(a) || known.DroppedByMute || !p.hasFailedSinceResolved(a, known, times) {
+		return a
+	}
+	reopened := *a
+	reopened.ResolutionState = alert.StateNew
+	reopened.FailedSinceResolved = true
+	return &reopened
+}
+
+func (p *Policy) hasFailedSinceResolved(a *alert.Alert, known Known, times *Times) bool {
+	switch known.Baseline.Kind {
+	case BaselineReopened:
+		return true
+	case BaselineResolved:
+		return known.Baseline.isRepeatedBy(a)
+	}
+	// No earlier row has shown this state, so only the last writer tells whether a repeat followed
+	// it. A repeat from before the first start, or one that was already handled, is left alone.
+	repeatCameLast := a.RepeatCount > 0 && a.LastModifiedBy == scomAccount
+	isUnread := alert.MillisOf(a.LastModified) > max(times.Floor-1, times.EvaluatedUpTo)
+	return repeatCameLast && a.Version() != known.Last && (isUnread || p.IsOpen(known))
+}
