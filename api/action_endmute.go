@@ -12,9 +12,7 @@ import (
 
 // avoidPagingAdvice is for an operator who ends a mute while it holds back alerts whose faults are
 // already over.
-const avoidPagingAdvice = "To keep an alert from being sent, close it in SCOM first. " +
-	"Acknowledging it there normally keeps a pager quiet, but silences only the present fault: " +
-	"with `RemindMinutes`, a rule that fails again after a pause still pages."
+const avoidPagingAdvice = "To keep an alert from being sent, close it in SCOM first."
 
 // endMuteAction ends a mute early.
 var endMuteAction = pageAction{

@@ -217,7 +217,7 @@ func TestThePageThatEndsAMuteSaysWhatIsThenSent(t *testing.T) {
 	}{
 		{[]v1.Mute{of("a", web01, new(3))}, 200, "3 open alerts are then sent. That may page somebody."},
 		{[]v1.Mute{of("a", web01, new(3))}, 200, "Postponed reminders are counted."},
-		{[]v1.Mute{of("a", web01, new(3))}, 200, "silences only the present fault"},
+		{[]v1.Mute{of("a", web01, new(3))}, 200, "close it in SCOM first"},
 		{[]v1.Mute{monitors}, 200, "A rule that failed during the mute pages at its next failure."},
 		{[]v1.Mute{of("a", web01, new(1)), of("b", web01, new(0))}, 200, "1 open alert is then sent, except any that another mute covers."},
 		{[]v1.Mute{of("a", web01, new(0))}, 200, "none is then sent"},

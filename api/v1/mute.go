@@ -77,7 +77,7 @@ func (a AtEnd) Effect() string {
 // operator's mute, with either AtEnd. It does not apply to a weekly window, which with AtEndAll
 // sends such a repeat at its end.
 const RepeatsNote = "If a rule's alert was already sent, its repeats during the mute are dropped. " +
-	"It pages at the rule's next failure after the mute, if the destination has RemindMinutes."
+	"It pages at the rule's next failure after the mute."
 
 // Mute suppresses alerts for a period. It is set by an operator, or is a weekly window in the
 // settings.

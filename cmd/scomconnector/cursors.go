@@ -40,7 +40,7 @@ needed if there are several. Everything in SCOM that has changed since then is s
 alerts may wait until that is done. Events keep their signatures. A cursor cannot be moved forward, so nothing is
 skipped. At most 7 days back: by default SCOM deletes resolved alerts after that.
 
-A rewind begins OverlapSeconds before --to. An Acknowledged alert that PagerDuty never had stays unsent.`,
+A rewind begins OverlapSeconds before --to.`,
 		Example: `  scomconnector cursors rewind --to 6h`,
 	}
 	to := cmd.Flags().String("to", "", "`TIME` 2026-01-02T03:04:05Z, or how long ago: 90m, 6h, 7d, 1d12h")

@@ -38,7 +38,7 @@ func (s *demoEnvironment) startPagerDuty(_ string, ip netip.Addr) (string, error
 	s.pager.Serve(ln)
 	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "PagerDuty", demoSimulator: s.pager})
 	return fmt.Sprintf(`{"Name": "pagerduty", "Type": "pagerduty", "Url": %q, "RoutingKey": "plain:%s", "ApiKey": "plain:simulated",
-      "Filter": "severity == 'Error' and !inMaintenance", "SyncBack": ["close"], "RemindMinutes": 60,
+      "Filter": "severity == 'Error' and !inMaintenance", "SyncBack": ["close"],
       %s}`, s.pager.URL(), routingKey, siteSelectionKeys()), nil
 }
 
@@ -52,7 +52,7 @@ func (s *demoEnvironment) startSlack(_ string, ip netip.Addr) (string, error) {
 	s.chat.Serve(ln)
 	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "Slack", demoSimulator: s.chat})
 	return fmt.Sprintf(
-		`{"Name": "slack", "Type": "slack", "Url": "http://%s", "UrlSecret": "plain:%s", "RemindMinutes": 60,
+		`{"Name": "slack", "Type": "slack", "Url": "http://%s", "UrlSecret": "plain:%s",
       %s}`, ln.Addr(), s.chat.URL(), siteSelectionKeys()), nil
 }
 

@@ -27,9 +27,9 @@ func newDestinationAddCommand() *cobra.Command {
 without paging anybody, and adds it. Secrets are typed without echo, or one is read from standard input with --yes;
 they are stored encrypted. TYPE is ` + human.List(settings.TypeNames(), "or") + `.
 
-With --yes, it proposes no Filter and posts no test message. If a value in a list contains a comma, write the list as
-JSON. To keep a secret in a file, give --set RoutingKey=file:NAME, and put that file next to node.json on Primary and
-Secondary.`,
+Without --filter, a pager gets a Filter for Critical alerts outside maintenance mode. With --yes, no test message is
+posted. If a value in a list contains a comma, write the list as JSON. To keep a secret in a file, give
+--set RoutingKey=file:NAME, and put that file next to node.json on Primary and Secondary.`,
 		Example: `  scomconnector destination add pagerduty --filter "severity == 'Error'"
   scomconnector destination add servicenow --set SyncBack=close,ticket
   cat slack-address | scomconnector destination add slack --name ops --set HoldSeconds=300 --yes
@@ -97,9 +97,6 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 		return err
 	}
 	a.offerToDisableAlarms(t, n, name)
-	if minutes := a.entry.ProposedReminders(); minutes != "" {
-		a.entry.Set(settings.RemindKey, minutes)
-	}
 
 	change := &settingsChange{
 		node:         n,
@@ -202,14 +199,22 @@ func (a *destinationAdder) promptForMissingKeys(t terminal, n *nodeClient, typ s
 		}
 	}
 
+	a.proposePagerFilter(t, n)
+	return nil
+}
+
+// proposePagerFilter gives a pager without a Filter the recommended one, unless the user declines.
+func (a *destinationAdder) proposePagerFilter(t terminal, n *nodeClient) {
+	if !a.entry.IsPager() || a.entry.Has("Filter") {
+		return
+	}
 	c, _ := a.entry.Parse("") // errors are reported when the change is validated
 	filter := proposedFilter(c.Filter)
 	question := "Proposed Filter: " + v1.OneLine(filter) +
 		"\nPage only for errors (Critical in SCOM) outside maintenance mode?"
-	if typ == settings.TypePagerDuty && !a.entry.Has("Filter") && n.offerStep(t, question, true) {
+	if !n.asksOptionalSteps(t) || n.offerStep(t, question, true) {
 		a.entry.Set("Filter", filter)
 	}
-	return nil
 }
 
 // pagerFilter is the Filter that the manual recommends for a pager.

@@ -15,7 +15,6 @@ import (
 // mutedAlertsAdvice explains how to keep alerts of rules, such as those from a nightly reboot, from
 // paging when a mute ends.
 const mutedAlertsAdvice = "Alerts of rules do not close themselves. To keep an alert from being sent, close it in SCOM first. " +
-	"For a pager, acknowledging it is normally enough; with RemindMinutes, a rule that fails again after a pause still pages. " +
 	`Next time, --at-end monitors, or "AtEnd": "monitors" in a window, lets a rule page only at its next failure.`
 
 // fetchMutes returns the mutes. It warns if there is no leader, because a restarted node gets the

@@ -41,11 +41,10 @@ func (n *nodeClient) confirmWith(t terminal, question string, acceptedAnswers ..
 // offerStep asks the user whether to take an optional step. It asks only at a terminal and without
 // --yes or --json, so that a script never gets a new prompt. Otherwise it returns false.
 func (n *nodeClient) offerStep(t terminal, question string, byDefault bool) bool {
-	if n.yes || n.json || !isTerminal(t.in) {
-		return false
-	}
-	return promptYesNo(t.in, t.err, question, byDefault)
+	return n.asksOptionalSteps(t) && promptYesNo(t.in, t.err, question, byDefault)
 }
+
+func (n *nodeClient) asksOptionalSteps(t terminal) bool { return !n.yes && !n.json && isTerminal(t.in) }
 
 // promptYesNo repeats the question until the answer is yes, no or empty. The end of the input
 // counts as no.

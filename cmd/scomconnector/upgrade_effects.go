@@ -24,11 +24,12 @@ type upgradeSite struct {
 	local    *settings.Node // this machine's node.json; nil with --url
 	status   v1.Status
 	settings *settings.Cluster // in use, as this program reads them; the secrets are dummies
+	text     []byte            // of settings, with masked secrets
 }
 
 // upgradeChecks find the effects of an upgrade from previousRelease.
 var upgradeChecks = []func(context.Context, *upgradeSite) []upgradeEffect{
-	checkTokensAreSet,
+findNewPages, 	checkTokensAreSet,
 	findParkedMonitorCloses,
 	findEditedFiles,
 }

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"time"
 
 	"scomconnector/publisher"
 	"scomconnector/publisher/apex"
@@ -12,9 +13,10 @@ const TypeApex = "apex-aiops"
 
 func apexType() destinationType {
 	return destinationType{
-		name: TypeApex, product: "APEX AIOps", paging: PagesByRules, shape: apex.Shape, isMoogsoft: true, remindMinutes: 1440,
-		labels: map[string]string{"Url": "endpoint URL", "ApiKey": "API key"},
-		keys:   func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey(), e.remindKey()) },
+		name: TypeApex, product: "APEX AIOps", paging: PagesByRules, shape: apex.Shape, isMoogsoft: true,
+		sending: SendPolicy{Remind: 24 * time.Hour},
+		labels:  map[string]string{"Url": "endpoint URL", "ApiKey": "API key"},
+		keys:    func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey(), e.remindKey()) },
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.requireKey(r, path, "ApiKey", AcceptedSecretForms, !e.ApiKey.IsZero())
 		},

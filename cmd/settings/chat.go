@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
@@ -35,15 +36,14 @@ func teamsType() destinationType { return chatType(TypeTeams, "Teams", "workflow
 func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{
 		name: name, product: product, paging: NeverPages, shape: chat.Shape, usualSecret: "UrlSecret",
-		labels:        map[string]string{"UrlSecret": addressLabel},
-		sending:       SendPolicy{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
-		lifeCycle:     chat.LifeCycle,
-		remindMinutes: 60,
-		keys:          func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey(), e.remindKey()) },
-		check:         (*DestinationEntry).checkChat,
-		checkSecrets:  (*DestinationEntry).checkChatAddress,
-		kind:          func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },
-		message:       func(e alert.Event) Message { return Message{Chat: chat.PlainText(&e)} },
+		labels:       map[string]string{"UrlSecret": addressLabel},
+		sending:      SendPolicy{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute, Remind: time.Hour},
+		lifeCycle:    chat.LifeCycle,
+		keys:         func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey(), e.remindKey()) },
+		check:        (*DestinationEntry).checkChat,
+		checkSecrets: (*DestinationEntry).checkChatAddress,
+		kind:         func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },
+		message:      func(e alert.Event) Message { return Message{Chat: chat.PlainText(&e)} },
 	}
 }
 

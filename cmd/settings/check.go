@@ -310,7 +310,6 @@ func (c *checker) checkCluster(cfg *Cluster) {
 		path := fmt.Sprintf("Destinations[%d]", i)
 		c.checkTrustedCert(path+".CaFile", d.CaFile, "receiver's")
 		c.checkDestinationSecrets(&d, path)
-		c.suggestReminders(cfg, &d, path)
 	}
 }
 

@@ -61,7 +61,7 @@ func TestAKeyOfCloseURLWithoutTheIDGetsAWarning(t *testing.T) {
 func TestPagesAndCloseURLNoneHaveSafeDefaults(t *testing.T) {
 	for keys, want := range map[string]string{
 		`"Pages": false`:                       "all open",
-		`"Pages": true`:                        "all now",
+		`"Pages": true`:                        "open-close now",
 		`"CloseUrl": "none"`:                   "open-close open",
 		`"CloseUrl": "none", "Changes": "all"`: "all open",
 	} {

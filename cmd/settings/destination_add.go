@@ -213,6 +213,12 @@ func (n *EntryBuilder) Parse(dir string) (*Cluster, Faults) {
 	return ParseCluster("", []byte(text), Options{Dir: dir})
 }
 
+// IsPager reports whether the entry's destination follows the rules for pagers.
+func (n *EntryBuilder) IsPager() bool {
+	c, _ := n.Parse("")
+	return n.typ.name != TypeLAM && len(c.Destinations) > 0 && c.Destinations[len(c.Destinations)-1].isPager()
+}
+
 // Checkpoint returns a function that restores the entry to its current content.
 func (n *EntryBuilder) Checkpoint() (undo func()) {
 	before := n.entry.Clone()

@@ -41,8 +41,6 @@ type destinationType struct {
 	message func(e alert.Event) Message
 	// syncBack is nil if the type has no SyncBack.
 	syncBack *syncBackType
-	// remindMinutes is the RemindMinutes that "destination add" proposes, or 0 if it proposes none.
-	remindMinutes int
 
 	sending   SendPolicy       // the type's defaults
 	lifeCycle decide.LifeCycle // see Destination.LifeCycle

@@ -106,7 +106,7 @@ func TestTheManualsDefaultsAreTheProgramsOwn(t *testing.T) {
 		if r.value == "" || r.value == "required" {
 			continue
 		}
-		if r.key == "Destinations[].ManagedIdentity" || r.key == "Destinations[].RemindMinutes" { // not a webhook's
+		if r.key == "Destinations[].ManagedIdentity" { // not a webhook's
 			continue
 		}
 		with, faults := values(withKey(base, r.key, r.value), ofNode)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tailscale/hujson"
+
 	"scomconnector/poller/decide"
 )
 
@@ -61,7 +63,9 @@ func (e *DestinationEntry) sendingDefaults() SendPolicy {
 	if e.Pages {
 		defaults.FirstStart = "now"
 	}
-	if e.CloseUrl == closeURLNone { // each change would create another alert
+	// At a pager, an acknowledgement by a script must not keep an alert from paging. With CloseUrl
+	// none, each change would create another alert.
+	if e.Pages || e.CloseUrl == closeURLNone {
 		defaults.Changes = "open-close"
 	}
 	return defaults
@@ -86,7 +90,9 @@ func (c *Cluster) SendPolicy(d Destination) SendPolicy {
 	policy.SendRepeatCounts = c.SendRepeatCounts
 	policy.HoldSeconds = e.HoldSeconds
 	policy.SendSkipped = e.FirstStart == "open"
-	policy.Remind = e.RemindMinutes
+	if e.setsRemind {
+		policy.Remind = e.RemindMinutes
+	}
 	policy.SyncsAcknowledged = policy.Remind > 0 && c.syncsAcknowledged()
 	if e.setsRepeats {
 		policy.SendRepeatCounts = e.SendRepeatCounts
@@ -129,3 +135,30 @@ func (c *Cluster) describeFirstStart(d Destination) string {
 	}
 	return "all open alerts and what changed in the last " + formatHours(c.InitialLookback)
 }
+
+// WithPagingDefaults returns c's text with the defaults of RemindMinutes, and of a pager's Changes,
+// written out. It also returns the keys that it has added, by destination.
+func (c *Cluster) WithPagingDefaults(text []byte) (explicit []byte, added map[string][]string) {
+	root, fault := ParseJSON(InUseName, text)
+	entries := arrayElements(objectMembers(&root)["Destinations"])
+	if fault != nil || len(entries) != len(c.Destinations) {
+		return text, nil
+	}
+
+	added = map[string][]string{}
+	for i, e := range c.Destinations {
+		add := func(key string, value hujson.Literal) {
+			ensureMember(entries[i], key).Value = value
+			added[e.Name] = append(added[e.Name], key)
+		}
+		if e.Changes == "" && e.isPager() && e.CloseUrl != closeURLNone {
+			add("Changes", hujson.String(e.changes()))
+		}
+		if interval := e.sendingDefaults().Remind; interval > 0 && !e.setsRemind {
+			add(RemindKey, hujson.Int(int64(interval/time.Minute)))
+		}
+	}
+	return root.Pack(), added
+}
+
+func (e *DestinationEntry) isPager() bool { return e.Pages || typeNamed(e.Type).lifeCycle.IsPager }

@@ -44,17 +44,3 @@ func TestApiUrlIsANewReceiverOfTheSecret(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
-
-func TestAcknowledgeWithoutCloseWarnsThatRepeatsPageNobody(t *testing.T) {
-	for keys, want := range map[string]bool{
-		`["Acknowledge"], "Changes": "all"`:          true,
-		`["acknowledge", "close"], "Changes": "all"`: false,
-		`["ticket"], "Changes": "all"`:               false,
-		`["acknowledge"]`:                            false,
-	} {
-		cfg, _ := parseEntry(strings.Replace(followedPager, `["Close"]`, keys, 1) + `, "ApiKey": "plain:k"`)
-		if got := fmt.Sprint(cfg.Warnings.Strings()); strings.Contains(got, "page nobody") != want {
-			t.Errorf("%s: got %s, want the warning: %v", keys, got, want)
-		}
-	}
-}

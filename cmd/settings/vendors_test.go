@@ -36,7 +36,7 @@ func TestAVendorsEntryNeedsItsKey(t *testing.T) {
 
 func TestVendorsBringTheirDefaults(t *testing.T) {
 	for entry, want := range map[string]string{
-		`"Type": "pagerduty", "RoutingKey": "plain:` + aRoutingKey + `"`:                "https://events.pagerduty.com/v2/enqueue state now 120",
+		`"Type": "pagerduty", "RoutingKey": "plain:` + aRoutingKey + `"`:                "https://events.pagerduty.com/v2/enqueue open-close now 120",
 		`"Type": "servicenow", "Url": "https://now", "ApiKey": "plain:s3cret"`:          "https://now open-close open 0",
 		`"Type": "slack", "UrlSecret": "plain:https://hooks.slack.com/services/s3cret"`: "https://hooks.slack.com open-close now 60",
 		`"Type": "teams", "Url": "https://flow", "UrlSecret": "plain:/a?sig=s3cret"`:    "https://flow open-close now 5",

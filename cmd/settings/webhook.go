@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
@@ -95,7 +96,7 @@ func (e *DestinationEntry) webhookLifeCycle(cycle decide.LifeCycle, stream strin
 		return cycle
 	}
 
-	// The webhook gets a pager's rules. Unlike at PagerDuty, only the state Closed ends an alert.
+	cycle.MinEndState = alert.StateResolved
 	cycle.InterruptsPeople = true
 	cycle.IsPager = true
 	if e.closeURL() != nil { // nobody sees the close of an unknown alert

@@ -38,14 +38,8 @@ func TestNoOlderAlertPagesThroughAnUpgrade(t *testing.T) {
 			s := newLatePagerSite(t, older, filter)
 			s.upgradeWithACrash(newer)
 
-			seen := rig.NewAlert("raised as Acknowledged")
-			seen.ResolutionState = stateAcknowledged
-			withheld := s.Group.Raise(seen)
 			s.edit("while all nodes run the present program")
 			s.drain()
-			if got := s.pager.Statuses()[withheld]; len(got) > 0 {
-				t.Errorf("the present program has sent an alert that was raised as Acknowledged: %v", got)
-			}
 			s.checkPages()
 		})
 	}

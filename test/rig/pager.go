@@ -28,9 +28,9 @@ func NewPager(t testing.TB) *Pager {
 	return &Pager{PagerDuty: pager, Entry: strings.Replace(entry, "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)}
 }
 
-// EntryWithoutReminders returns Entry without RemindMinutes, so that a rule's repeat does not page.
+// EntryWithoutReminders returns Entry with RemindMinutes 0, so that a rule's repeat does not page.
 func (p *Pager) EntryWithoutReminders() string {
-	return strings.Replace(p.Entry, `, "RemindMinutes": 60`, "", 1)
+	return strings.Replace(p.Entry, "{", `{"RemindMinutes": 0, `, 1)
 }
 
 // Triggers returns the arrival times of the triggers, by SCOM's alert ID in lower case. It leaves
