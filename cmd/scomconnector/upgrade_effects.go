@@ -29,7 +29,7 @@ type upgradeSite struct {
 
 // upgradeChecks find the effects of an upgrade from previousRelease.
 var upgradeChecks = []func(context.Context, *upgradeSite) []upgradeEffect{
-findNewPages, 	checkTokensAreSet,
+	findNewPages, checkTokensAreSet,
 	findParkedMonitorCloses,
 	findEditedFiles,
 }
@@ -62,7 +62,7 @@ func findUpgradeEffects(ctx context.Context, n *nodeClient, status v1.Status) ([
 	if !slices.ContainsFunc(status.Members, func(m v1.Member) bool { return !runsVersion(m, version) }) {
 		return effects, nil
 	}
-	site := &upgradeSite{client: n.Client, local: n.localNode, status: status, settings: parsed}
+	site := &upgradeSite{client: n.Client, local: n.localNode, status: status, settings: parsed, text: []byte(inUse.Text)}
 	for _, check := range upgradeChecks {
 		effects = append(effects, check(ctx, site)...)
 	}
