@@ -17,7 +17,7 @@ func (c *Client) Send(ctx context.Context, o v1.SendOrder) (v1.Sent, error) {
 	return fetch[v1.Sent](ctx, c, request{method: http.MethodPost, path: path, timeout: remoteTimeout})
 }
 
-// SendOpen sends a destination its open alerts again, as a new receiver would need. A pager may
+// SendOpen sends a destination its open alerts again, for a receiver that has lost them. A pager may
 // page for each. The order can narrow the request, or make it a dry run.
 func (c *Client) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
 	return fetch[v1.OpenSent](ctx, c, request{

@@ -86,8 +86,9 @@ const (
 // Move is a destination whose address or key changes with new settings, so that later events go to
 // another receiver. The alerts that are open at the old receiver are not closed there.
 type Move struct {
-	Destination string `json:"destination"`    // name in the new settings
-	Open        *int   `json:"open,omitempty"` // number of open alerts; nil if no running node was queried
+	Destination string `json:"destination"`      // name in the new settings
+	Open        *int   `json:"open,omitempty"`   // number of open alerts; nil if no running node was queried
+	Resent      bool   `json:"resent,omitempty"` // the new receiver is sent these alerts
 }
 
 // ConfigState identifies the version of the settings that is in use.

@@ -115,7 +115,8 @@ func newRewindSiteOf(t *testing.T, scom scomtest.Options, more string) *rewindSi
 	}
 	c := newFakeCluster(t, 1, "primary", "primary")
 	c.mu.Lock()
-	text := strings.NewReplacer(`"D"`, `"CONTOSO"`, `"u"`, `"svc-moogsoft"`, "plain:p", "plain:"+scomtest.DefaultAccount.Password).Replace(settingsText(`"ReconcileMinutes": 1440,` + more))
+	text := strings.NewReplacer(`"D"`, `"CONTOSO"`, `"u"`, `"svc-moogsoft"`, "plain:p", "plain:"+scomtest.DefaultAccount.Password).
+		Replace(settingsText(`"ReconcileMinutes": 1440,` + more))
 	for _, key := range []string{`"ScomServers"`, `"MoogServers"`} {
 		if strings.Contains(more, key) { // in place of the usual ones, which come first
 			before, usual, _ := strings.Cut(text, key)

@@ -22,8 +22,8 @@ close are sent too. The Filter is not changed. ID is the alert's id in SCOM, whi
 command works through any node. If SCOM or the destination is down, the cluster keeps the request and sends the alert
 later, also after a failover.
 
-With --open, it sends every alert again that is open at the destination. Use it after the destination has got a new
-address or key, because the new receiver has none of them. A pager pages for each alert, and a chat posts each.
+With --open, it sends every alert again that is open at the destination. Use it if the receiver has lost or dropped
+them. A pager pages for each alert, and a chat posts each.
 
 With --ended, it sends only the alerts that have ended at a destination with SyncBack and are still open in SCOM. The
 Destinations page lists them. They include those that a timer has ended, and those whose monitor is unhealthy.
@@ -107,24 +107,19 @@ func formatOpenAlerts(n int) string {
 	return fmt.Sprintf("%d open %s", n, human.Plural(n, "alert", "alerts"))
 }
 
-// printMoves warns that open alerts stay at the old receiver of each destination that gets a new
-// one, and prints how to send them to the new receiver.
+// printMoves prints what becomes of the open alerts of each destination that gets a new receiver.
 func printMoves(w io.Writer, moves []v1.Move) {
 	for _, m := range moves {
-		fmt.Fprintln(w) // separates this from the preview of the last destination
-		name := v1.OneLine(m.Destination)
 		open := "its open alerts"
-		if m.Open != nil && *m.Open == 0 {
-			fmt.Fprintf(w, "Destination %s gets a new address or key. No alert is open at the old receiver.\n", name)
-			continue
-		}
 		if m.Open != nil {
 			open = formatOpenAlerts(*m.Open)
 		}
-		fmt.Fprintf(w,
-			"Warning: destination %s gets a new address or key. The old receiver keeps %s, which the connector will not close there.\n"+
-				"They do not move with the destination. Once the change is in use, this sends each of them to the new receiver:\n"+
-				"  scomconnector send --open --destination %[1]s\n", name, open)
+		result := "The new receiver gets only later changes."
+		if m.Resent {
+			result = "The new receiver is sent " + open + "."
+		}
+		fmt.Fprintf(w, "\nDestination %s gets a new address or key. %s The old receiver keeps %s, and gets no more closes.\n",
+			v1.OneLine(m.Destination), result, open)
 	}
 }
 

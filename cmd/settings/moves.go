@@ -1,7 +1,10 @@
 package settings
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -24,37 +27,68 @@ func (o Origins) Moves(next *Cluster) (all []Move) {
 	return all
 }
 
+// ResendsAfterMove reports whether a new receiver is sent the alerts that are open at the old one.
+// The two may really be one system, so the receiver must drop duplicates. A chat cannot, nor can a
+// receiver that gets no closes.
+func (d Destination) ResendsAfterMove() bool {
+	lifeCycle := d.LifeCycle()
+	return !lifeCycle.IsChat() && !lifeCycle.CreateOnly
+}
+
 // SameReceiver reports whether the alerts that were sent to one destination are open at the other,
 // because both have the same type and address, and the same keys that select a receiver there, such
 // as RoutingKey. User names are not compared. Two destinations with LAMs are the same if they share
 // a LAM.
 func (d Destination) SameReceiver(other Destination) bool {
-	if d.Type != other.Type || !overlap(d.receivers(), other.receivers()) {
-		return false
-	}
-	if d.Type == TypeLAM {
-		return true
-	}
+	return overlap(d.receivers(), other.receivers()) &&
+		slices.EqualFunc(d.accountKeys(), other.accountKeys(), Secret.sameAs)
+}
 
-	a := d.entry
-	b := other.entry
-	sameAccount := a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey) &&
-		strings.EqualFold(a.RuleId, b.RuleId)
-	if sameAccount && d.Type == TypeApex {
-		return a.ApiKey.sameAs(b.ApiKey)
+// ReceiverChecksums returns a checksum of all that SameReceiver compares, for each of the first
+// endpoints, with spaces between them. It covers the present values of the secrets, and is "" if one
+// is unreadable. A checksum is too short to reveal a secret. It is stored, so a change of its inputs
+// would resend the open alerts at an upgrade.
+func (d Destination) ReceiverChecksums() string {
+	const maxEndpoints = 5 // a stored flag has no room for more
+	var keys, sums []string
+	for _, secret := range d.accountKeys() {
+		key, err := secret.Resolve()
+		if err != nil {
+			return ""
+		}
+		keys = append(keys, trimmed(key))
 	}
-	return sameAccount
+	for _, receiver := range d.receivers() {
+		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", strings.ToLower(receiver), keys))
+		sums = append(sums, fmt.Sprintf("%x", sum[:4]))
+	}
+	return strings.Join(sums[:min(len(sums), maxEndpoints)], " ")
+}
+
+// accountKeys returns the secrets that select a receiver at the address. Other secrets only
+// authenticate.
+func (d Destination) accountKeys() []Secret {
+	if d.entry == nil {
+		return nil
+	}
+	keys := []Secret{d.entry.UrlSecret, d.entry.RoutingKey}
+	if d.Type == TypeApex {
+		keys = append(keys, d.entry.ApiKey)
+	}
+	return keys
 }
 
 // receivers returns a text for each endpoint that identifies its receiver. The text includes a port
 // other than 80 or 443, because one machine may run a test instance next to the real one. For a
-// webhook or LAM it includes the path, because one host usually serves many of them.
+// webhook or LAM it includes the path and the query, because one host usually serves many of them.
 func (d Destination) receivers() (all []string) {
 	for _, m := range d.Endpoints {
 		if u, err := url.Parse(m.Address); err == nil {
-			receiver := strings.TrimSuffix(strings.TrimSuffix(u.Host, ":80"), ":443")
+			receiver := d.Type + " " + strings.TrimSuffix(strings.TrimSuffix(u.Host, ":80"), ":443")
 			if d.Type == TypeWebhook || d.Type == TypeLAM {
-				receiver += strings.TrimSuffix(u.Path, "/")
+				receiver += strings.TrimSuffix(u.Path, "/") + "?" + u.RawQuery
+			} else {
+				receiver += " " + d.entry.RuleId
 			}
 			all = append(all, receiver)
 		}
@@ -63,8 +97,7 @@ func (d Destination) receivers() (all []string) {
 }
 
 // sameAs reports whether two secrets are equal. It compares their values if this process can read
-// both, and otherwise their references. Two references to one file are always equal, so a change of
-// that file's content is not detected.
+// both, and otherwise their references.
 func (s Secret) sameAs(other Secret) bool {
 	a, errA := s.Resolve()
 	b, errB := other.Resolve()

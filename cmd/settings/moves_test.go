@@ -19,9 +19,31 @@ func TestAnotherPathIsAnotherWebhook(t *testing.T) {
 		c, _ := ParseCluster("", fmt.Appendf(nil, `{"Destinations": [{"Name": "hook", "Type": "webhook", "Url": %q}]}`, url), Options{})
 		return c
 	}
-	for url, want := range map[string]int{"https://hook/new": 1, "https://HOOK:443/old/": 0} {
+	for url, want := range map[string]int{"https://hook/new": 1, "https://hook/old?team=b": 1, "https://HOOK:443/old/": 0} {
 		if got := len(at("https://hook/old").OriginsOf(at(url)).Moves(at(url))); got != want {
 			t.Errorf("%s: got %d moves, want %d", url, got, want)
+		}
+	}
+}
+
+// The checksums are stored. If they changed, an upgrade would send all open alerts again.
+func TestOnlyAnAddressOrAnAccountsKeyChangesTheReceiversChecksum(t *testing.T) {
+	const hook = `"Type": "webhook", "Url": "https://hook/in", `
+	for entry, want := range map[string]string{
+		hook + `"Username": "a", "Password": "plain:a"`:                        "15b5e33c",
+		hook + `"Username": "b", "Password": "plain:b"`:                        "15b5e33c",
+		hook + `"Headers": {"X-Key": "plain:b"}`:                               "15b5e33c",
+		hook + `"UrlSecret": "plain:?key=a"`:                                   "7d321efc",
+		`"Type": "pagerduty", "RoutingKey": "plain:a"`:                         "8f49bdb7",
+		`"Type": "pagerduty", "RoutingKey": "plain:b"`:                         "b26db4eb",
+		`"Type": "pagerduty", "RoutingKey": "file:no-such-file"`:               "",
+		`"Type": "apex-aiops", "Url": "https://apex", "ApiKey": "plain:a"`:     "f4a76747",
+		`"Type": "servicenow", "Url": "https://now", "ApiKey": "plain:a"`:      "8f00bc01",
+		`"Type": "servicenow", "Url": "https://NOW:443/", "ApiKey": "plain:b"`: "8f00bc01",
+	} {
+		c, _ := ParseCluster("", fmt.Appendf(nil, `{"Destinations": [{"Name": "d", %s}]}`, entry), Options{})
+		if got := c.AlertPipelines()[0].ReceiverChecksums(); got != want {
+			t.Errorf("%s: got %q, want %q", entry, got, want)
 		}
 	}
 }

@@ -225,8 +225,7 @@ func (o Origins) Notes(inUse, next *Cluster) (notes []string) {
 		case !known:
 			addNote("destination %s is new and starts with %s", d.Name, next.describeFirstStart(d))
 		case !from.RemovedAt.IsZero():
-			addNote("destination %s continues from the cursor of %s, which was removed at %s, and gets the changes and closes since then; "+
-				"if the receiver lacks the earlier open alerts, run scomconnector send --open --destination %[1]s",
+			addNote("destination %s continues from the cursor of %s, which was removed at %s, and gets the changes and closes since then",
 				d.Name, from.Destination.Name, from.RemovedAt.UTC().Format("2006-01-02 15:04 UTC"))
 		case from.Pipeline != d.Pipeline():
 			addNote("destination %s continues from the cursor of %s", d.Name, from.Destination.Name)

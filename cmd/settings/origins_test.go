@@ -137,8 +137,7 @@ func TestNotesOnDestinations(t *testing.T) {
 	h[1].At = time.Date(2026, 1, 2, 3, 4, 0, 0, time.UTC)
 	stored := []state.PipelineInfo{{Name: "alerts/back", RemovedAt: h[1].At}, {Name: "alerts/stays"}, {Name: "alerts/old"}, {Name: "alerts/gone"}}
 	want := []string{
-		"destination back continues from the cursor of back, which was removed at 2026-01-02 03:04 UTC, and gets the changes and closes since then; " +
-			"if the receiver lacks the earlier open alerts, run scomconnector send --open --destination back",
+		"destination back continues from the cursor of back, which was removed at 2026-01-02 03:04 UTC, and gets the changes and closes since then",
 		"destination renamed continues from the cursor of old",
 		"destination new is new and starts with changes from now on",
 		"destination gone no longer receives alerts, and its open alerts stay open there; its cursor is kept for 7 days. " +

@@ -50,6 +50,9 @@ type Flags struct {
 	// Consoles are the web consoles that are known to belong to the SCOM management group that is
 	// being read.
 	Consoles []string
+	// Receivers holds the checksums of the address and key to which the open alerts were sent. It has
+	// several elements only after a merge of two nodes' states.
+	Receivers []string
 }
 
 // flagPrefix distinguishes flags from the kinds of alarms, which are stored in the same set.
@@ -72,6 +75,7 @@ const (
 	flagClosesSince        = flagPrefix + "closes-since-"
 	flagKnownAlert         = flagPrefix + "shown-"
 	flagConsole            = flagPrefix + "console-"
+	flagReceiver           = flagPrefix + "receiver-"
 	flagSCOMDownFor        = flagPrefix + "unread-for-"
 	flagDestinationDownFor = flagPrefix + "away-for-"
 )
@@ -92,6 +96,7 @@ func DecodeFlags(set []string) Flags {
 		SelectionChecksum:      maxFlagValue(set, flagSelection),
 		ClosesSince:            maxFlagValue(set, flagClosesSince),
 		Consoles:               flagValues(set, flagConsole),
+		Receivers:              flagValues(set, flagReceiver),
 	}
 	if ids := flagValues(set, flagKnownAlert); len(ids) > 0 {
 		f.KnownAlert, _ = alert.ParseID(ids[0]) // valid, because Flags.encode wrote it
@@ -120,6 +125,7 @@ func (f Flags) encode() map[string][]string {
 		flagClosesSince:        when(f.ClosesSince > 0, strconv.Itoa(f.ClosesSince)),
 		flagKnownAlert:         when(!f.KnownAlert.IsZero(), f.KnownAlert.String()),
 		flagConsole:            f.Consoles,
+		flagReceiver:           f.Receivers,
 	}
 }
 

@@ -57,7 +57,7 @@ func awaitStatus(pr *rig.Process, what string, cond func(v1.Status) bool) {
 	})
 }
 
-func TestTheCommandsSayWhatStaysAtAnOldAddress(t *testing.T) {
+func TestTheCommandsCountWhatANewAddressIsSent(t *testing.T) {
 	rig.Parallel(t)
 	p, pr := withHook(t)
 	next, ln := publishertest.New(publishertest.Options{}), rig.Listen(t)
@@ -70,26 +70,24 @@ func TestTheCommandsSayWhatStaysAtAnOldAddress(t *testing.T) {
 	file := filepath.Join(pr.Dir, "new.json")
 	prints(pr, "", "config show --out new.json --node node.json")
 	p.EditFile(file, s.LAMs[0].URL, "http://"+ln.Addr().String()+"/events/scom")
-	const stay, command = "keeps 5 open alerts", "send --open --destination default"
-	prints(pr, "", "simulate new.json --node node.json", stay, command, "Destination default\nnew.json selects the same")
-	prints(pr, "", "config apply new.json --yes --node node.json", stay, command)
-	prints(pr, "", command+" --node node.json", "5 open alerts", "pages for each", "add --yes")
-	if n := next.Counts().Events; n > 1 { // a heartbeat
-		t.Errorf("the new LAM got %d events without an order", n)
-	}
-	prints(pr, "", command+" --yes --node node.json", "request is saved")
+	const stay, sent = "keeps 5 open alerts", "The new receiver is sent 5 open alerts."
+	prints(pr, "", "simulate new.json --node node.json", stay, sent, "Destination default\nnew.json selects the same")
+	prints(pr, "", "config apply new.json --yes --node node.json", stay, sent, "default: 5 open alerts are sent now.", "!send --open")
 	p.Receiver = next
 	p.AwaitAllDelivered(time.Minute)
+	const command = "send --open --destination default"
+	prints(pr, "", command+" --node node.json", "5 open alerts", "pages for each", "add --yes")
+	prints(pr, "", command+" --yes --node node.json", "request is saved")
 
 	prints(pr, "", "secret keygen --node node.json")
-	prints(pr, "/one", "secret set Destinations[hook].UrlSecret --yes --node node.json", "is in use", "!send --open")
+	prints(pr, "/one", "secret set Destinations[hook].UrlSecret --yes --node node.json", "is in use", "!new receiver")
 	prints(pr, "https://127.0.0.1:1/refused", "secret set Destinations[hook].UrlSecret --yes --node node.json", stay, "!with the new secret")
-	prints(pr, "/two", "secret set Destinations[hook].UrlSecret --yes --node node.json", stay, "send --open --destination hook")
+	prints(pr, "/two", "secret set Destinations[hook].UrlSecret --yes --node node.json", stay, sent)
 	prints(pr, "", "send --node node.json", "one of ID, --open and --ended")
 
 	if err := pr.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	p.EditFile(file, `"UrlSecret": "plain:(hidden)"`, `"UrlSecret": "plain:/three"`)
-	prints(pr, "", "simulate new.json --node node.json", "keeps its open alerts", "send --open --destination hook")
+	prints(pr, "", "simulate new.json --node node.json", "is sent its open alerts")
 }

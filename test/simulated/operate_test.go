@@ -72,11 +72,12 @@ func (w *world) raiseNamed(name string, n int) {
 func TestSettingsChangeUnderLoad(t *testing.T) {
 	inWorld(t, site{nodes: 3, settings: quick + `"MaxBatchEvents": 20,`}, func(w *world) {
 		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })
+		defer w.late(w.lams[0], "late:80", 700*time.Millisecond)() // a batch is in flight most of the time
+		w.change("primary", "http://lam1:80", "http://late:80")
+		w.pass(time.Second)
 		w.raise(20)
 		w.awaitDelivered(15 * time.Second)
 		logons := w.consoles[0].Counters().Logons
-		defer w.late(w.lams[0], "late:80", 700*time.Millisecond)() // a batch is in flight most of the time
-		w.change("primary", "http://lam1:80", "http://late:80")
 		for i := range 12 {
 			w.raise(60)
 			w.pass(1900 * time.Millisecond)
@@ -202,12 +203,11 @@ func (w *world) late(l *publishertest.Receiver, address string, d time.Duration)
 // A batch that a LAM has taken and not yet answered for is waited for: given up it would come twice.
 func TestSettingsChangeWaitsForTheBatchInFlight(t *testing.T) {
 	inWorld(t, site{settings: quick}, func(w *world) {
-		w.raise(5)
-		w.awaitDelivered(15 * time.Second)
+		w.pass(10 * time.Second)
 		defer w.late(w.lams[0], "late:80", 20*time.Second)()
 		w.change("primary", "http://lam1:80", "http://late:80")
 		w.raise(5)
-		w.await("the LAM has them", 10*time.Second, func() bool { return w.lams[0].IDCount() == 10 })
+		w.await("the LAM has them", 10*time.Second, func() bool { return w.lams[0].IDCount() == 5 })
 		w.change("primary", `"LowerTimeoutBound": 2`, `"LowerTimeoutBound": 3`)
 		w.raise(5)
 		w.awaitDelivered(time.Minute)

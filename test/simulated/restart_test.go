@@ -58,7 +58,7 @@ func TestAnUnaffectedPipelineKeepsItsCountsAndTracesTheNewVersion(t *testing.T) 
 		w.awaitDelivered(time.Minute)
 		w.pass(time.Minute)
 		before := w.status("primary").Pipelines
-		version := w.change("primary", "hook:80/events/scom", "hook:80/v2")
+		version := w.change("primary", `"Body"`, `"Headers": {"X-Key": "plain:key"}, "Body"`)
 		id := w.group.Raise(scomtest.Alert{Name: "held"})
 		w.pass(10 * time.Second)
 

@@ -39,6 +39,7 @@ type clientSet struct {
 type pipelineSpec struct {
 	name           string // the pipeline's name
 	destination    settings.Destination
+	receiver       string           // the destination's ReceiverChecksums when its secrets were read
 	readableConfig publisher.Config // from the settings, without endpoints whose secrets are unreadable
 	destClient     *publisher.Destination
 	openedConfig   publisher.Config // the configuration that destClient was created with: readableConfig, or a stand-in if isUnusable
@@ -163,7 +164,7 @@ const maxSingleEventBatch = 10
 // reason is stored in the spec's field fault. It is not returned as an error, because the other
 // destinations must keep running.
 func newPipelineSpec(r *Runner, cfg *settings.Cluster, d settings.Destination, previous *clientSet) (*pipelineSpec, error) {
-	spec := &pipelineSpec{name: d.Pipeline(), destination: d}
+	spec := &pipelineSpec{name: d.Pipeline(), destination: d, receiver: d.ReceiverChecksums()}
 	old := previous.specOf(d.Pipeline())
 	spec.readableConfig, spec.fault = cfg.ReadablePublisherConfig(d)
 	// If the settings are the same and a secret has merely become unreadable, keep the old spec.

@@ -24,7 +24,7 @@ type effectCounter struct {
 	forecastInUse      *poller.Forecast
 	trial              *trial.DryRun     // compares an alert's event under the two settings
 	inGroups           map[alert.ID]bool // the open alerts in the SCOM groups that the tried settings select; nil means all alerts
-	resendsAll         bool              // the destination is sent all its open alerts periodically
+	resendsAll         bool              // the destination is sent all its open alerts: periodically, or because it has a new receiver
 	lacksAllAlerts     bool              // the destination has lost its open alerts, or never had them
 	missedStateChanges bool              // the settings in use do not send changes of the resolution state, but the tried ones do
 
@@ -64,10 +64,11 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 	cfg := pipelineConfig(r.tried, d, 0)
 	ledger := &ledger{state: r.state, pipeline: from.Pipeline}
 	mutes := asPollerMutes(r.triedMutes.ForDestination(d.Name, r.triedVersion))
+	moves := d.ResendsAfterMove() && !d.SameReceiver(from.Destination)
 	e = &effectCounter{
 		forecast:   poller.NewForecast(cfg, t.Filter(), ledger.Position(), ledger.Sent, mutes),
 		trial:      t,
-		resendsAll: cfg.LifeCycle.NeedsRefresh,
+		resendsAll: cfg.LifeCycle.NeedsRefresh || moves,
 	}
 	e.Pager = d.Paging() == settings.PagesForEveryEvent
 	e.lacksAllAlerts = isReceiverUnserved(d, from)

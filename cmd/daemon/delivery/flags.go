@@ -69,7 +69,8 @@ func (s *supervisor) updateFlags(ctx context.Context) {
 			// that by returning known alerts, and those alerts may be gone after a restart.
 			f.Consoles = s.clientSet.scom.Admissions(f.Consoles)
 		})
-		if err := cmp.Or(err, s.storeSkippedCount(ctx, w)); err != nil { // the next call retries
+		// A merge of two nodes' states may have added alerts that went to another receiver.
+		if err := cmp.Or(err, s.storeSkippedCount(ctx, w), s.resendAfterMove(ctx, w)); err != nil { // the next call retries
 			s.Log.Debug("a flag was not recorded", "error", err)
 		}
 	}

@@ -166,6 +166,10 @@ func (s *supervisor) startWorker(ctx context.Context, clients *clientSet, p plan
 	if err != nil {
 		return err
 	}
+	if err := s.resendAfterMove(ctx, w); err != nil {
+		w.release()
+		return err
+	}
 
 	ctx, w.cancel = context.WithCancel(ctx)
 	s.workers[p.name] = w

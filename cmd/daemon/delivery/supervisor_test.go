@@ -70,7 +70,7 @@ func TestASlowWebhookDoesNotDelayTheLAMDuringAChange(t *testing.T) {
 		"of nothing that is sent": add(`"ConnectorDescription": "other"`),
 		"of both":                 add(`"MaxBatchEvents": 400`),
 		"of the SCOM client":      add(`"MaxPollRetryAttempt": 7`),
-		"of the webhook":          {"hook:80/", "hook:80/v2"},
+		"of the webhook":          {`"Name": "hook"`, `"Name": "hook", "Headers": {"X-Key": "plain:key"}`},
 		"of the webhook's name":   {`"Name": "hook"`, `"Name": "chat", "PreviousName": "hook"`},
 		"of only that name":       {`"Name": "hook"`, `"Name": "chat"`},
 		"of both names": {

@@ -30,7 +30,11 @@ func (c Cluster) moves(ctx context.Context, text []byte) []v1.Move {
 func (c Cluster) serveMoves(_ context.Context, req settingsRequest) (all []v1.Move, _ error) {
 	next := c.parse(req.Settings)
 	for _, m := range c.CurrentSettings.OriginsOf(next).Moves(next) {
-		all = append(all, v1.Move{Destination: m.To.Name, Open: new(c.countOpenAt(m.From.Destination))})
+		all = append(all, v1.Move{
+			Destination: m.To.Name,
+			Open:        new(c.countOpenAt(m.From.Destination)),
+			Resent:      m.To.ResendsAfterMove(),
+		})
 	}
 	return all, nil
 }

@@ -1,0 +1,51 @@
+package delivery
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/stored"
+)
+
+// resendAfterMove marks a pipeline's open alerts to be sent again if they may have gone to another
+// receiver than its present one. The earlier receiver is in the replicated state, and is replaced
+// only after the marks are committed. So the next leader finishes what a crash has interrupted.
+func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
+	if w.pipeline == nil || w.spec.isEventStream() || w.spec.receiver == "" {
+		return nil
+	}
+	earlier := s.flags(w.name).Receivers
+	if earlier == nil {
+		earlier = []string{s.receiverAtNodeStart(w.name)}
+	}
+
+	// Several LAMs stay one receiver while at least one of them stays.
+	present := w.spec.receiver
+	isPresent := func(checksum string) bool { return strings.Contains(present, checksum) }
+	moved := slices.ContainsFunc(earlier, func(receiver string) bool {
+		return receiver != "" && !slices.ContainsFunc(strings.Fields(receiver), isPresent)
+	})
+	if moved && w.spec.destination.ResendsAfterMove() {
+		count, err := w.pipeline.ResendOpen(ctx, func(alert.ID) bool { return true })
+		if err != nil {
+			return fmt.Errorf("mark the open alerts of %s for its new receiver: %w", w.name, err)
+		}
+		s.ChangeLog.Info("the new address or key is sent the open alerts", "pipeline", w.name, "alerts", count)
+	}
+	return s.setFlags(ctx, s.term.Propose, w.name, func(f *stored.Flags) { f.Receivers = []string{present} })
+}
+
+// receiverAtNodeStart returns the receiver that a pipeline had when this node started, or "". It
+// stands in for a receiver that no leader has stored yet, because the start may have applied an
+// edited file.
+func (s *supervisor) receiverAtNodeStart(pipeline string) string {
+	for _, version := range s.Settings.History() {
+		if version.At.Before(s.createdAt) {
+			return version.Settings().OriginsOf(s.clientSet.cfg).ByPipeline[pipeline].Destination.ReceiverChecksums()
+		}
+	}
+	return ""
+}
