@@ -222,10 +222,12 @@ func (s *site) look() {
 			s.applied = time.Now()
 		}
 	}
+	c.followMoves()
 	s.checkFollowed(c, status, s.hadItsMinute)
 	if s.noteStarts(c, status); status.Verdict.Level != v1.OK || version == 0 {
 		return
 	}
+	s.checkMoves(c)
 	for _, d := range s.differences(c, nil) {
 		if d.late(status) {
 			s.fail(d.alert.name, "the status of %s is OK (%s), but %s", leader.id, status.Verdict.Text, d)

@@ -31,8 +31,8 @@
 //     consoles use other formats for times, dates or IDs. SCOM's clock steps back by up to 15
 //     minutes, and forward by up to 60 days (clock_test.go).
 //   - Operators send close requests, and close alerts in Moogsoft while a repeat is in flight. They
-//     apply and roll back settings, rename destinations, and use rewind, send, parked retry,
-//     maintenance and takeover.
+//     apply and roll back settings, rename destinations, move them to new, empty receivers
+//     (moves_test.go), and use rewind, send, parked retry, maintenance and takeover.
 //   - For SyncBack (people_test.go), people at PagerDuty and ServiceNow resolve, acknowledge, undo
 //     that, and merge. Timers and tools end alerts, and other senders use the same IDs. The
 //     vendor's API fails, its events and log entries are late, and its clock is wrong.

@@ -62,6 +62,7 @@ var actions = []action{
 	{2, 5, apply(func(_ *site, d *destination) { d.removed = !d.removed })},
 	{1, 5, apply(func(s *site, d *destination) { d.groups = pick(s, groupChoices...) })},
 	{2, 3, apply((*site).rename)},
+	{2, 3, apply((*site).move)},
 	{2, 2, (*site).rollBack},
 	{2, 3, (*site).rewind},
 	{3, 2, onOpen((*site).send)},

@@ -50,9 +50,9 @@ func decodeJiraRequest(target *url.URL, body []byte) ([]event, error) {
 	return []event{e}, nil
 }
 
-// addJiraKeys gives an entry the addresses of the receiver on this host.
+// addJiraKeys gives an entry the addresses of the receiver on this host and port.
 func addJiraKeys(entry object, host string) {
-	address := "http://" + host + ":80" + publishertest.JiraPath
+	address := "http://" + host + publishertest.JiraPath
 	entry["Url"] = address
 	entry["CloseUrl"] = address + "/{alias}/close?identifierType=alias"
 	entry["Pages"] = true

@@ -22,6 +22,7 @@ type event struct {
 	modified time.Time // SCOM's LastModified, which identifies the version
 	text     string
 	at       time.Time // of its arrival
+	port     int       // at which it arrived, as destination.moves
 
 	escalated  bool // a chat says so
 	again      bool // a chat says that its rule has failed again
@@ -96,6 +97,7 @@ type receiver struct {
 	names        map[string]string  // of SCOM's alerts, by key
 	stored       map[string][]event // by key, in order of arrival
 	open         map[string]bool    // by key
+	ports        ports
 }
 
 func (s *site) newReceiver(host string, d *dialect) *receiver {
@@ -123,7 +125,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 	r.mu.Lock()
 	fault, at := r.fault, time.Now()
-	status, answer := r.answer(req.Method, req.URL, body)
+	status, answer := r.answerAtPort(req, body)
 	r.busy.add(fault.latency())
 	r.mu.Unlock()
 
@@ -242,6 +244,8 @@ func (r *receiver) store(e event) {
 	}
 	e.at, e.dropped, e.unanswered = time.Now(), e.needsOpen && !r.open[e.key], r.fault == mute
 	e.searched, r.searched[e.key] = r.searched[e.key], false
+	e.port = r.ports.active
+	delete(r.ports.left[e.port], e.key)
 	r.stored[e.key] = append(r.stored[e.key], e)
 	r.open[e.key] = !e.closes && !e.dropped && !e.inWindow
 }
@@ -255,7 +259,7 @@ func (r *receiver) note(e event, verb string) {
 	if !known {
 		name = e.key
 	}
-	r.journal.note(name, "%s %s the %s of %s", r.host, verb, what, clock(e.modified))
+	r.journal.note(name, "%s:%d %s the %s of %s", r.host, firstPort+r.ports.active, verb, what, clock(e.modified))
 }
 
 // change calls f with r.mu held.

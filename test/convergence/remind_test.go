@@ -173,7 +173,8 @@ func (d difference) maySendTwice(before, e event) bool {
 	d.received = []event{before}
 	rewound := d.rewound.After(before.at.Add(-moment)) && d.restarts.overlap(between)
 	merged := d.split.overlap(between) || d.olderCopy.overlap(between)
-	return !d.confirmed() || rewound || merged || strings.Contains(e.text, poison)
+	moved := before.port != e.port
+	return !d.confirmed() || rewound || merged || moved || strings.Contains(e.text, poison)
 }
 
 // mayLookRepeated is the one doubt: a new pipeline takes an unrecorded change of an alert with earlier repeats for another repeat.

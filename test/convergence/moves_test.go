@@ -1,0 +1,152 @@
+package convergence
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"testing"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+)
+
+// A destination moves to another port of its host. Each port is a receiver of its own, with its own open alerts. The ports share their
+// faults and their list of events, so that the other checks see one history.
+
+// firstPort is the port of a destination that has not moved.
+const firstPort = 80
+
+// ports is the state of a receiver's ports, by destination.moves. receiver.mu guards it.
+type ports struct {
+	opened int // further ports that listen
+	inUse  int // by the leader's settings at the last look. Between two requests, receiver.open belongs to it
+	active int // receiver.open belongs to it
+	others map[int]map[string]bool
+	// left has the keys that were open at a port when another port was used, and that got no event at this port since.
+	left map[int]map[string]bool
+}
+
+func (d destination) address() string { return fmt.Sprint(d.host, ":", firstPort+d.moves) }
+
+// mayMove leaves out chats, which are not sent their alerts again, and the stand-ins that have one state for all ports.
+func (d destination) mayMove() bool {
+	return !d.isChat() && d.account == nil && d.dialect != alertmanager
+}
+
+// move gives the destination a new, empty receiver. Only a rollback, or a loss of data, returns to an earlier one.
+func (s *site) move(d *destination) {
+	if d.mayMove() && !d.removed {
+		d.change(func() {
+			d.ports.opened++
+			d.moves = d.ports.opened
+		})
+		go d.server.Serve(s.listen(d.address()))
+	}
+}
+
+// usePort makes r.open the alerts of a port. r.mu is held.
+func (r *receiver) usePort(port int) {
+	p := &r.ports
+	if p.others == nil {
+		p.others, p.left = map[int]map[string]bool{}, map[int]map[string]bool{}
+	}
+	p.others[p.active] = r.open
+	if p.others[port] == nil {
+		p.others[port] = map[string]bool{}
+	}
+	p.active, r.open = port, p.others[port]
+}
+
+// leaveOtherPorts notes that the connector may send the next closes to the active port alone. r.mu is held.
+func (r *receiver) leaveOtherPorts() {
+	for port, open := range r.ports.others {
+		if port != r.ports.active {
+			r.ports.left[port] = maps.Clone(open)
+		}
+	}
+}
+
+// answerAtPort answers with the alerts of the request's port. r.mu is held.
+func (r *receiver) answerAtPort(req *http.Request, body []byte) (status int, answer string) {
+	port := firstPort
+	if _, text, err := net.SplitHostPort(req.Host); err == nil {
+		fmt.Sscan(text, &port)
+	}
+	r.usePort(port - firstPort)
+	defer r.usePort(r.ports.inUse)
+	r.leaveOtherPorts()
+	return r.answer(req.Method, req.URL, body)
+}
+
+// followMoves has the checks look at the receivers that these settings name.
+func (c config) followMoves() {
+	for _, d := range c.active() {
+		d.change(func() {
+			d.ports.inUse = d.moves
+			d.usePort(d.moves)
+			d.leaveOtherPorts()
+		})
+	}
+}
+
+// leftBehind reports whether the alert has stayed open at a receiver because the destination had another one for a while.
+func (d difference) leftBehind() (left bool) {
+	r := d.destination.receiver
+	r.change(func() { left = r.ports.left[r.ports.inUse][d.destination.key(d.alert)] })
+	return left && d.ended()
+}
+
+// checkMoves demands, while the status is OK, that a new receiver has each alert that is open at an earlier one, whatever the Filter says.
+func (s *site) checkMoves(c config) {
+	for _, to := range c.active() {
+		for _, a := range s.alerts {
+			open, received := to.state(to.key(a))
+			d := difference{site: s, config: c, alert: a, destination: to, received: received, text: notOpen}
+			settled := time.Since(latest(s.applied, s.dataLost, a.changed(), s.split.after(a.changed()))) >= unpolled
+			if open || !settled || d.ended() || a.groomed || a.looksOlder() || !d.confirmed() || !d.lastOpenedElsewhere() {
+				continue
+			}
+			if !d.allowed(nil) {
+				s.fail(a.name, "the status is OK, but the destination has moved, and %s", d)
+			}
+		}
+	}
+}
+
+// lastOpenedElsewhere reports whether the alert's last event went to another port, where the alert is open.
+func (d difference) lastOpenedElsewhere() (elsewhere bool) {
+	r, port := d.destination.receiver, d.last().port
+	r.change(func() { elsewhere = port != r.ports.inUse && r.ports.others[port][d.last().key] })
+	return elsewhere
+}
+
+func TestANewReceiverGetsTheOpenAlertsAndTheirClosesThroughAnOutageAndACrash(t *testing.T) {
+	for _, kind := range []*dialect{lam, tickets, pagerDuty, serviceNow} {
+		keys := sending{}
+		if kind.vendor != nil {
+			keys = *kind.vendor
+		}
+		keyedStory(t, 1, kind, keys, func(s *site, to destination) {
+			stays, excluded, ends, never := s.delivered(), s.delivered(), s.delivered(), s.heldBack()
+			s.do((*site).enterMaintenance, excluded)
+			s.pass(5 * time.Minute)
+
+			s.setFault(to, unavailable)
+			apply((*site).move)(s)
+			s.pass(moment)
+			s.kill(s.nodes[0])
+			s.do(setState(scomtest.Closed), ends)
+			s.setFault(to, healthy)
+			s.start(s.nodes[0])
+			s.pass(time.Minute)
+			for a, open := range map[*alert]bool{stays: true, excluded: true, ends: false, never: false} {
+				s.expectOpen(to, a, open)
+			}
+
+			s.do(setState(scomtest.Closed), stays, excluded)
+			s.expectOpen(to, stays, false)
+			s.expectOpen(to, excluded, false)
+		})
+	}
+}
