@@ -70,15 +70,27 @@ func (p MutePlan) Equal(other MutePlan) bool {
 	return p.canonical() == other.canonical() && slices.EqualFunc(p.Windows, other.Windows, sameWindow)
 }
 
+// joinWindows closes the gaps of one minute. It ignores the selections, because two different
+// selections can cover the same alert, and any other alert waits only a minute longer.
+func joinWindows(windows []MuteWindow) {
+	for _, w := range windows {
+		for _, next := range windows {
+			if w.Week != nil && next.Week != nil {
+				w.Week.JoinTo(next.Week)
+			}
+		}
+	}
+}
+
 // maxShortGap is the longest gap between two periods that is probably a mistake, such as an end at
-// 23:59.
+// 23:55.
 const maxShortGap = 15 * time.Minute
 
 // warnOfPeriods warns of the mistakes that show only in the joined periods of a plan.
 func (c *Cluster) warnOfPeriods(r *reader, plan MutePlan) {
 	periods := plan.Periods()
 	if periods[0].IsWholeWeek() {
-		const message = "never ends, together with the other windows of its selection: to exclude alerts for good, use a Filter or the GlobalFilter"
+		const message = "never ends, because each period of its selection reaches the next: to exclude alerts for good, use a Filter or the GlobalFilter"
 		r.warn(windowPath(slices.IndexFunc(c.MuteWindows, plan.includes)), message)
 		return
 	}

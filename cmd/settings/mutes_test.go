@@ -70,15 +70,18 @@ func TestAWindowThatProbablyMeansSomethingElseGetsAWarning(t *testing.T) {
 	const (
 		day      = "Mon-Fri 08:00-18:00 UTC"
 		morning  = "Mon-Sun 00:00-07:00 UTC"
-		evening  = "Mon-Sun 22:00-23:59 UTC"
+		evening  = "Mon-Sun 22:00-23:58 UTC"
 		host     = `"Host": "web01"`
 		monitors = `, "AtEnd": "monitors"`
 	)
 
 	for _, c := range []struct{ windows, want string }{
-		{window(morning, host) + window(evening, `"Host": "WEB01"`), "[1].Hours: leaves a gap from Mon 23:59 to Tue 00:00 (1 min), and 6 more"},
-		{window("Sat,Sun 00:00-23:59 UTC", host), "[0].Hours: leaves a gap from Sat 23:59 to Sun 00:00 (1 min). "},
-		{window("Mon 00:00-07:00 UTC", host) + window("Sun 22:00-23:59 UTC", host), "[1].Hours: leaves a gap from Sun 23:59 to Mon 00:00"},
+		{window(morning, host) + window(evening, `"Host": "WEB01"`), "[1].Hours: leaves a gap from Mon 23:58 to Tue 00:00 (2 min), and 6 more"},
+		{window("Sat,Sun 00:00-23:55 UTC", host), "[0].Hours: leaves a gap from Sat 23:55 to Sun 00:00 (5 min). "},
+		{window("Mon 00:00-07:00 UTC", host) + window("Sun 22:00-23:58 UTC", host), "[1].Hours: leaves a gap from Sun 23:58 to Mon 00:00"},
+		{window("Mon 00:00-07:00 UTC", host) + window("Sun 22:00-23:59 UTC", host), ""},
+		{window("Sat,Sun 00:00-23:59 UTC", host), ""},
+		{window("Mon-Sun 00:00-23:59 UTC", host), "[0]: never ends"},
 		{window(morning, host) + window(evening, `"Host": "web02"`), ""},
 		{window(morning, host) + window("Mon-Sun 22:00-24:00 UTC", host), ""},
 		{window(morning, host) + window("Mon-Sun 07:00-24:00 UTC", host), "[0]: never ends"},

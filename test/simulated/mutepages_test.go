@@ -358,3 +358,22 @@ func TestThePagesOf500MutesFitALaptopAndAPhone(t *testing.T) {
 		}
 	}
 }
+
+func TestNothingIsSentInTheMinuteBetweenTwoWindows(t *testing.T) {
+	const windows = `"MuteWindows": [{"Days": "Mon-Sun", "Hours": "00:00-00:01", "TimeZone": "UTC", "Host": "sql07"},
+		{"Days": "Mon-Sun", "Hours": "00:02-00:03", "TimeZone": "UTC", "Host": "sql07"}],`
+	inWorld(t, site{settings: windows + quick}, func(w *world) {
+		midnight := time.Now().Truncate(24 * time.Hour)
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		id := strings.ToLower(w.group.Raise(disk("sql07.contoso.com")))
+		w.pass(time.Until(midnight.Add(70 * time.Second)))
+		w.stop("primary")
+		w.start("primary")
+		w.pass(time.Until(midnight.Add(170 * time.Second)))
+		if got := w.undelivered(); len(got) != 1 {
+			t.Errorf("got %q undelivered, want the muted alert", got)
+		}
+		w.traced(id, id, "Delivered")
+	})
+}

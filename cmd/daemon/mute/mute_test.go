@@ -152,3 +152,33 @@ func TestAWindowEndsWithItsRemoval(t *testing.T) {
 		t.Errorf("got %+v after its removal", shown)
 	}
 }
+
+func TestWindowsThatAreOneMinuteApartAreJoined(t *testing.T) {
+	const web01, lastMinute = `"Host": "web01"`, 24*time.Hour - time.Minute
+	window := func(days, hours, keys string) string {
+		return fmt.Sprintf(`{"Days": %q, "Hours": %q, "TimeZone": "UTC", %s},`, days, hours, keys)
+	}
+	evening := window("Mon", "18:00-23:59", web01)
+	for _, c := range []struct {
+		name, windows string
+		until         time.Duration // of the period that includes Monday 23:00, counted from that day's start
+	}{
+		{"alone", evening, lastMinute},
+		{"before a morning", evening + window("Tue", "00:00-08:00", web01), 24 * time.Hour},
+		{"before another selection", evening + window("Tue", "00:00-08:00", `"All": true`), 24 * time.Hour},
+		{"before another day's morning", evening + window("Wed", "00:00-08:00", web01), lastMinute},
+		{"two minutes apart", evening + window("Tue", "00:01-08:00", web01), lastMinute},
+		{"past midnight", window("Mon", "18:00-05:59", web01) + window("Tue", "06:00-08:00", web01), 30 * time.Hour},
+		{"whole days", window("Sun-Tue", "00:00-23:59", web01), 24*time.Hour + lastMinute},
+		{"the whole week", window("Mon-Sun", "00:00-23:59", web01), 24 * time.Hour},
+	} {
+		list := NewList(nil, history(t, hooks("a", "b")+`, "MuteWindows": [`+c.windows+`]`))
+		want := hour(0).Add(c.until)
+		if got := list.ForDestination("a", 1).LastPeriod(&diskFull, hour(23)).End; !got.Equal(want) {
+			t.Errorf("%s: mutes until %v, want %v", c.name, got, want)
+		}
+		if shown := list.Summaries(hour(23), nil)[0]; !shown.Until.Equal(want) {
+			t.Errorf("%s: shows the end %v, want %v", c.name, shown.Until, want)
+		}
+	}
+}

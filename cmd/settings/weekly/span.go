@@ -52,9 +52,9 @@ func formatLength(length time.Duration) string {
 func (w *Window) Spans() []Span {
 	var spans []Span
 	for day := range time.Weekday(7) {
-		if w.Days[(time.Monday+day)%7] {
+		if weekday := (time.Monday + day) % 7; w.Days[weekday] {
 			midnight := time.Duration(day) * dayLength
-			spans = append(spans, Span{From: midnight + w.Hours.From, Until: midnight + w.Hours.Until})
+			spans = append(spans, Span{From: midnight + w.Hours.From, Until: midnight + w.untilOn(weekday)})
 		}
 	}
 	return spans

@@ -18,6 +18,36 @@ type Window struct {
 	Days  Days
 	Hours Hours
 	Zone  *time.Location
+
+	joined Days // the days whose hours last a minute longer; see JoinTo
+}
+
+// JoinTo closes each gap of one minute between the window and next, which may be the window itself.
+// People write 23:59 for the end of a day, and what a mute has held back would be sent in that gap.
+func (w *Window) JoinTo(next *Window) {
+	if w.Zone.String() != next.Zone.String() {
+		return
+	}
+	nextFrom := w.Hours.Until + time.Minute
+	for day := range time.Weekday(7) {
+		nextDay := (day + time.Weekday(nextFrom/dayLength)) % 7
+		if next.Days[nextDay] && next.Hours.From == nextFrom%dayLength {
+			w.joined[day] = true
+		}
+	}
+}
+
+// untilOn returns the end of the hours that begin on the day, counted like Hours.Until.
+func (w *Window) untilOn(day time.Weekday) time.Duration {
+	if w.joined[day] {
+		return w.Hours.Until + time.Minute
+	}
+	return w.Hours.Until
+}
+
+// lastsWholeDay reports whether the window begins on the day, and then lasts 24 hours.
+func (w *Window) lastsWholeDay(day time.Weekday) bool {
+	return w.Days[day] && w.untilOn(day)-w.Hours.From >= dayLength
 }
 
 // Period is the time from From up to, but not including, Until.
@@ -50,7 +80,7 @@ func (w *Window) Next(t time.Time) Period {
 
 // IsWholeWeek reports whether the window covers the whole week.
 func (w *Window) IsWholeWeek() bool {
-	return w.Days == Days{true, true, true, true, true, true, true} && w.Hours.Until-w.Hours.From == 24*time.Hour
+	return w.Days == Days{true, true, true, true, true, true, true} && w.lastsWholeDay(time.Monday)
 }
 
 // dateOf returns t's date in the window's zone. The date is expressed in UTC, where every day has
@@ -63,8 +93,7 @@ func (w *Window) dateOf(t time.Time) time.Time {
 // continuesPreviousDay reports whether the date's hours follow those of the day before without a
 // gap, so that both belong to one period.
 func (w *Window) continuesPreviousDay(date time.Time) bool {
-	wholeDays := w.Hours.Until-w.Hours.From == 24*time.Hour
-	return wholeDays && !w.IsWholeWeek() && w.Days[date.Weekday()] && w.Days[date.AddDate(0, 0, -1).Weekday()]
+	return w.Days[date.Weekday()] && w.lastsWholeDay(date.AddDate(0, 0, -1).Weekday()) && !w.IsWholeWeek()
 }
 
 func (w *Window) beginsOn(date time.Time) bool {
@@ -77,7 +106,7 @@ func (w *Window) periodOn(date time.Time) Period {
 	for w.continuesPreviousDay(last.AddDate(0, 0, 1)) {
 		last = last.AddDate(0, 0, 1)
 	}
-	return Period{From: w.instantOf(date.Add(w.Hours.From)), Until: w.instantOf(last.Add(w.Hours.Until))}
+	return Period{From: w.instantOf(date.Add(w.Hours.From)), Until: w.instantOf(last.Add(w.untilOn(last.Weekday())))}
 }
 
 // instantOf returns when the zone's clocks first show the time wall, or jump over it. time.Date is
