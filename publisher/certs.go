@@ -31,6 +31,7 @@ type certStore struct {
 
 	host       string                     // the endpoint's host, as opposed to that of its token endpoint
 	serverCert netfault.ServerCertificate // the certificate that host last presented
+	tokenCert  netfault.ServerCertificate // the certificate that the token endpoint last presented
 
 	mu         sync.Mutex // guards all below
 	loaded     bool
@@ -134,10 +135,15 @@ func (s *certStore) tlsConfig(host string) *tls.Config {
 	config.InsecureSkipVerify = true // verified below
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		chains, err := s.verify(host, state, time.Now())
-		if err == nil && host == s.host {
-			s.serverCert.Observe(chains)
+		if err != nil {
+			return err
 		}
-		return err
+		if host == s.host {
+			s.serverCert.Observe(chains)
+		} else {
+			s.tokenCert.Observe(chains)
+		}
+		return nil
 	}
 	return config
 }

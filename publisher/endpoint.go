@@ -23,6 +23,7 @@ type endpoint struct {
 	displayURL        string // target without credentials, query and secret path
 	user, password    string
 	proxy             *url.URL // nil for a direct connection
+	tokenServer       *url.URL // an OAuth2 token endpoint on another host; may be nil
 	certs             *certStore
 	conns             *connSet
 	transport         *Transport
@@ -114,6 +115,9 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 		if err != nil {
 			return nil, err
 		}
+	}
+	if s, ok := ep.session.(*oauthSession); ok && s.tokenURL.Hostname() != target.Hostname() {
+		ep.tokenServer = s.tokenURL
 	}
 	return ep, nil
 }

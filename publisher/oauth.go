@@ -69,6 +69,7 @@ func (o OAuth2) Open(cfg SessionConfig) (Session, error) {
 			ClientSecret: o.ClientSecret,
 			Scopes:       strings.Fields(o.Scope),
 		},
+		tokenURL:  tokenURL,
 		transport: cfg.NewTransport(tokenURL.Hostname()),
 		secrets:   cfg.Secrets,
 		auths:     o.clientAuths(),
@@ -95,6 +96,7 @@ func (o OAuth2) clientAuths() []clientAuth {
 type oauthSession struct {
 	Session
 	client                 clientcredentials.Config
+	tokenURL               *url.URL
 	transport              *Transport
 	secrets                redact.Set
 	auths                  []clientAuth // the methods to try, in order; after a logon, only the method that worked

@@ -26,11 +26,12 @@ type EndpointStatus struct {
 	LastError string
 	// ShortError is LastError in a few words that follow the endpoint's name. ResponseText is the
 	// server's response, or the network error. Either is empty if unknown.
-	ShortError, ResponseText string
-	Cause                    alert.Cause
-	HTTPStatus               int
-	LastFailed               time.Time
-	Certificate              netfault.Expiry
+	ShortError, ResponseText      string
+	Cause                         alert.Cause
+	HTTPStatus                    int
+	LastFailed                    time.Time
+	Certificate, TokenCertificate netfault.Expiry
+	TokenServer                   string // host of an OAuth2 token endpoint, if it is not the endpoint's own
 	// UnreachableSince is set once the probes have failed for long enough to count as an outage.
 	UnreachableSince                time.Time
 	seemsRecovered, onlyProbeFailed bool
@@ -98,7 +99,11 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 	}
 	status.LastFailed = health.failedAt
 	status.seemsRecovered = health.seemsRecovered(now)
-	status.Certificate = ep.certs.serverCert.Expiry()
+	status.Certificate = ep.certs.serverCert.Expiry(ep.target.Scheme == "https")
+	if ep.tokenServer != nil {
+		status.TokenServer = ep.tokenServer.Hostname()
+		status.TokenCertificate = ep.certs.tokenCert.Expiry(ep.tokenServer.Scheme == "https")
+	}
 	status.UnreachableSince = health.unreachableSince(now)
 	status.onlyProbeFailed = !health.breakerOpen && health.probeErr != ""
 

@@ -31,24 +31,27 @@ const (
 )
 
 // certWatcher tracks when the certificates in Tls and ClusterTls expire, including those of the
-// CAs. On the leader it also collects each member's earliest expiry. It is safe for concurrent use.
+// CAs. On the leader it also collects each member's earliest expiry, and the servers' certificates.
+// It is safe for concurrent use.
 type certWatcher struct {
-	node    *settings.Node
-	cluster rpc.Cluster
-	peers   *rpc.Peers
+	node     *settings.Node
+	cluster  rpc.Cluster
+	peers    *rpc.Peers
+	snapshot func() health.Snapshot
 
 	mu         sync.Mutex                    // guards the fields below
 	readAt     time.Time                     // when the files were last read
 	localCerts []health.Certificate          // sorted by expiry
 	readErrors []string                      // one for each unusable file
 	byMember   map[string]health.Certificate // each member's first to expire; only on the leader
+	servers    []health.ServerCertificate    // only on the leader; nil while they are unknown
 }
 
 // certificatesCall queries the certificate of a member that expires first.
 const certificatesCall rpc.Call[rpc.None, health.Certificate] = "certificates"
 
-func newCertWatcher(node *settings.Node, cluster rpc.Cluster, peers *rpc.Peers) *certWatcher {
-	c := &certWatcher{node: node, cluster: cluster, peers: peers, byMember: map[string]health.Certificate{}}
+func newCertWatcher(node *settings.Node, cluster rpc.Cluster, peers *rpc.Peers, snapshot func() health.Snapshot) *certWatcher {
+	c := &certWatcher{node: node, cluster: cluster, peers: peers, snapshot: snapshot, byMember: map[string]health.Certificate{}}
 	certificatesCall.Serve(peers, func(context.Context, rpc.None) (health.Certificate, error) {
 		return c.firstToExpire(), nil
 	})
@@ -129,15 +132,17 @@ func (c *certWatcher) firstToExpire() health.Certificate {
 	return health.Certificate{}
 }
 
-// run collects the members' certificates while this node leads, until ctx ends.
+// run collects the members' and the servers' certificates while this node leads, until ctx ends.
 func (c *certWatcher) run(ctx context.Context) {
 	for range retry.Every(ctx, certPollInterval) {
 		view := c.cluster.View()
 		if !view.Leading {
-			c.clearMemberCerts()
+			c.clearCollected()
 			continue
 		}
 
+		snapshot := c.snapshot()
+		c.setServerCerts(snapshot.ServerCertificates())
 		for _, m := range view.Members {
 			if m.NodeID != view.NodeID && !m.InContact() {
 				continue // keep its last response
@@ -155,12 +160,19 @@ func (c *certWatcher) setMemberCert(id string, first health.Certificate) {
 	c.byMember[id] = first
 }
 
-// clearMemberCerts drops the members' certificates, which may be renewed before this node leads
-// again.
-func (c *certWatcher) clearMemberCerts() {
+func (c *certWatcher) setServerCerts(servers []health.ServerCertificate) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.servers = servers
+}
+
+// clearCollected drops the members' and the servers' certificates, which may be renewed before this
+// node leads again.
+func (c *certWatcher) clearCollected() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.byMember)
+	c.servers = nil
 }
 
 func (c *certWatcher) memberCerts() map[string]health.Certificate {
@@ -169,8 +181,8 @@ func (c *certWatcher) memberCerts() map[string]health.Certificate {
 	return maps.Clone(c.byMember)
 }
 
-// alarms returns the certificate alarm of each member that has responded. raised lists the kinds of
-// the open alarms, so that an alarm about a former member is cleared.
+// alarms returns the certificate alarms of the servers, and of each member that has responded.
+// raised lists the kinds of the open alarms, so that an alarm about a former member is cleared.
 func (c *certWatcher) alarms(raised []string) []alarms.Alarm {
 	now := time.Now()
 	var all []alarms.Alarm
@@ -184,6 +196,12 @@ func (c *certWatcher) alarms(raised []string) []alarms.Alarm {
 		if ok && !slices.ContainsFunc(c.node.Members, func(m cluster.Member) bool { return m.NodeID == id }) {
 			all = append(all, alarms.Alarm{Kind: kind, ClearedText: id + " is no longer a member."})
 		}
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.servers != nil {
+		all = append(all, health.ServerCertificateAlarms(c.servers, raised, now)...)
 	}
 	return all
 }

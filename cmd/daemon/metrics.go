@@ -142,7 +142,9 @@ func (c stateCollector) collectReplicatedState(gauge gaugeFunc, view cluster.Vie
 func (c stateCollector) collectStatus(gauge gaugeFunc) {
 	snapshot := c.node.snapshot()
 	for _, cert := range snapshot.ServerCertificates() {
-		gauge(descServerExpiry, unixSeconds(cert.ExpiresAt), cert.Server)
+		if !cert.ExpiresAt.IsZero() {
+			gauge(descServerExpiry, unixSeconds(cert.ExpiresAt), cert.Server)
+		}
 	}
 	for destination, counts := range endedAlerts(&snapshot) {
 		for _, cause := range syncback.EndCauses {

@@ -101,7 +101,7 @@ func (c *console) status() ConsoleStatus {
 		ManagementGroup: c.group,
 		Warning:         c.conf.securityWarning(),
 		NoAlertsSince:   c.noAlertsSince,
-		Certificate:     c.certificate.Expiry(),
+		Certificate:     c.certificate.Expiry(strings.HasPrefix(c.conf.URL, "https:") && !c.conf.InsecureSkipVerify),
 	}
 	c.health.fillStatus(&s)
 	if session := c.sessions.peek(); session != nil {

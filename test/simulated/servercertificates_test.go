@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,14 +17,15 @@ import (
 	"scomconnector/test/testmain"
 )
 
-// The servers are a console in use, a standby, and two quiet destinations, of which one is behind a proxy.
-func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
+// The servers are a console in use, a standby, two quiet destinations, of which one is behind a proxy, and a token server.
+func TestAServersCertificateIsAnAlarmUntilItIsRenewed(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, site{consoles: 2, home: t.TempDir(), server: `, "CaFile": "ca.crt"`, settings: `"Destinations": [
-			{"Name": "direct", "Type": "webhook", "Url": "https://hook/", "CaFile": "ca.crt"},
-			{"Name": "far", "Type": "webhook", "Url": "https://hook/", "CaFile": "ca.crt", "ProxyUrl": "plain:http://svc:word@proxy:8080"}],`})
+			{"Name": "direct", "Type": "webhook", "Url": "https://hook/", "CaFile": "ca.crt", "Alarms": false,
+				"TokenUrl": "https://login/token", "ClientId": "app", "ClientSecret": "plain:word"},
+			{"Name": "far", "Type": "webhook", "Url": "https://hook/", "CaFile": "ca.crt", "Alarms": false, "ProxyUrl": "plain:http://svc:word@proxy:8080"}],`})
 		defer w.close()
 		ca, err := publishertest.NewCAUntil("site", time.Now().AddDate(10, 0, 0))
 		if err != nil {
@@ -34,7 +36,7 @@ func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
 		var end time.Time
 		issue := func(age, left time.Duration) {
 			end = time.Now().Add(left)
-			cert, err := ca.Issue(publishertest.LeafOptions{Hosts: []string{"scom1", "scom2", "hook"}, NotBefore: time.Now().Add(-age), NotAfter: end})
+			cert, err := ca.Issue(publishertest.LeafOptions{Hosts: []string{"scom1", "scom2", "hook", "login"}, NotBefore: time.Now().Add(-age), NotAfter: end})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -42,7 +44,8 @@ func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
 		}
 		hook := publishertest.NewWebhook(publishertest.Webhook{})
 		defer hook.Close()
-		for name, serve := range map[string]func(net.Listener){"scom1": w.consoles[0].Serve, "scom2": w.consoles[1].Serve, "hook": hook.Serve} {
+		servers := map[string]func(net.Listener){"scom1": w.consoles[0].Serve, "scom2": w.consoles[1].Serve, "hook": hook.Serve, "login": hook.Serve}
+		for name, serve := range servers {
 			ln, err := w.net.Listen(name + ":443")
 			if err != nil {
 				t.Fatal(err)
@@ -50,25 +53,39 @@ func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
 			serve(tls.NewListener(ln, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil }}))
 		}
 		w.serveProxy(&publishertest.Proxy{User: "svc", Password: "word"})
-		expect := func(want int) {
+		expect := func(want int, alarms ...int) {
 			t.Helper()
 			w.pass(7 * time.Minute)
 			warnings, metrics := strings.Join(w.status("primary").Warnings, "\n"), w.get("primary", "/metrics")
-			for _, server := range []string{"SCOM server scom1", "SCOM server scom2", "destination direct", "destination far"} {
+			for _, server := range []string{"SCOM server scom1", "SCOM server scom2", "destination direct", "destination far", "token server login"} {
 				series := fmt.Sprintf("server_cert_expiry_timestamp_seconds{server=%q} %g", server, float64(end.Unix()))
 				if strings.Count(warnings, "certificate of "+server) != want || !strings.Contains(metrics, series) {
 					t.Errorf("want %s and %d warnings; got %s", series, want, warnings)
 				}
+				if got := w.own("server-certificate-" + strings.ReplaceAll(server, " ", "-")); !slices.Equal(got, alarms) {
+					t.Errorf("%s: got the alarm's severities %v, want %v", server, got, alarms)
+				}
 			}
 		}
 		const day = 24 * time.Hour
-		issue(352*day, 13*day)
+		issue(4*day, 2*day) // it is short-lived, and renews itself
 		w.consoleURL = "https://scom%d/OperationsManager"
 		w.start("primary")
-		expect(1)
-		logons := w.consoles[0].Counters().Logons
-		issue(day, 15*day)
 		expect(0)
+
+		w.stop("primary")
+		issue(352*day, 13*day)
+		w.start("primary")
+		expect(1, 5)
+		w.stop("primary")
+		w.start("primary")
+		expect(1, 5)
+
+		logons := w.consoles[0].Counters().Logons
+		issue(350*day, 15*day)
+		expect(0, 5) // another machine of the same name may still have the old certificate
+		w.pass(10 * time.Minute)
+		expect(0, 5, 0)
 		if more := w.consoles[0].Counters().Logons - logons; more != 0 || hook.Counts().Requests != 0 {
 			t.Errorf("reading the certificates took %d logons and %d requests", more, hook.Counts().Requests)
 		}

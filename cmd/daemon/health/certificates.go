@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -58,8 +56,7 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 	}
 	for _, s := range in.ServerCertificates() {
 		if s.ExpiresSoon(now) {
-			c := Certificate{Source: "the certificate of " + s.Server, ExpiresAt: s.ExpiresAt}
-			out = append(out, fmt.Sprintf("%s; %s", c.expiryText(now), alert.CauseRemoteCertExpiry.Remedy()))
+			out = append(out, fmt.Sprintf("%s; %s", s.expiryText(now), alert.CauseRemoteCertExpiry.Remedy()))
 		}
 	}
 	return out
@@ -85,29 +82,6 @@ func (in *Snapshot) httpsFindings() []finding {
 		}
 	}
 	return nil
-}
-
-// ServerCertificate is the certificate of a SCOM server or a destination.
-type ServerCertificate struct {
-	Server string // such as "LAM moog1"
-	netfault.Expiry
-}
-
-// ServerCertificates returns the certificate that expires first for each server, excluding token
-// servers. Only the leader has any.
-func (in *Snapshot) ServerCertificates() []ServerCertificate {
-	var all []ServerCertificate
-	for _, c := range in.Consoles {
-		all = append(all, ServerCertificate{Server: "SCOM server " + c.Name, Expiry: c.Certificate})
-	}
-	for _, l := range in.Endpoints {
-		all = append(all, ServerCertificate{Server: endpointNoun(l.Type) + " " + l.Name, Expiry: l.Certificate})
-	}
-	all = slices.DeleteFunc(all, func(s ServerCertificate) bool { return s.ExpiresAt.IsZero() })
-	slices.SortFunc(all, func(a, b ServerCertificate) int {
-		return cmp.Or(cmp.Compare(a.Server, b.Server), a.ExpiresAt.Compare(b.ExpiresAt))
-	})
-	return slices.CompactFunc(all, func(a, b ServerCertificate) bool { return a.Server == b.Server })
 }
 
 // Alarm returns the alarm about the node's certificates. c must be the first of them to expire.

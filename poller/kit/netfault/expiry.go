@@ -11,18 +11,29 @@ import (
 	"time"
 )
 
-// ExpiryWarningPeriod is how long before a server's certificate expires the status and the doctor
-// command warn of it.
-const ExpiryWarningPeriod = 14 * 24 * time.Hour
+const (
+	// ExpiryWarningPeriod is how long before a server's certificate expires its renewal is due.
+	ExpiryWarningPeriod = 14 * 24 * time.Hour
+	// lifetimeDivisor shortens that period to a tenth of a certificate's lifetime. A certificate
+	// for 6 or 90 days is renewed automatically, when about a third of its lifetime is left.
+	lifetimeDivisor = 10
+	// renewalSettleTime is how long a certificate that is due must stay unseen to count as renewed.
+	// Several machines may serve one name, and an alarm must not follow each handshake.
+	renewalSettleTime = 15 * time.Minute
+)
 
-// Expiry is when a server's certificate stops being accepted. It is zero if that is unknown, or if
-// dates are not checked, as for a pinned certificate.
-type Expiry struct{ ExpiresAt time.Time }
+// Expiry is when a server's certificate stops being accepted. Its times are zero if that is
+// unknown, or if dates are not checked, as for a pinned certificate.
+type Expiry struct {
+	ExpiresAt time.Time
+	dueAt     time.Time // when the renewal is due
+	// MayBeDue is set before the first handshake, and while a certificate that is due was seen
+	// lately.
+	MayBeDue bool
+}
 
 // ExpiresSoon reports whether a renewal is due.
-func (e Expiry) ExpiresSoon(now time.Time) bool {
-	return !e.ExpiresAt.IsZero() && e.ExpiresAt.Sub(now) <= ExpiryWarningPeriod
-}
+func (e Expiry) ExpiresSoon(now time.Time) bool { return !e.dueAt.IsZero() && !now.Before(e.dueAt) }
 
 // ServerCertificate tracks when one server's certificate expires, as of the last TLS handshake. It
 // is safe for concurrent use.
@@ -30,6 +41,8 @@ type ServerCertificate struct {
 	mu        sync.Mutex // guards the fields below
 	expiry    Expiry
 	refreshAt time.Time // when the next handshake is due
+	observed  bool      // there has been a handshake
+	dueSeenAt time.Time // the last handshake with a certificate whose renewal was due
 }
 
 // Observe stores the expiry from the verified chains of a handshake. A chain expires with its
@@ -40,11 +53,16 @@ func (s *ServerCertificate) Observe(chains [][]*x509.Certificate) {
 		c := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 		if c.NotAfter.After(e.ExpiresAt) {
 			e.ExpiresAt = c.NotAfter
+			e.dueAt = c.NotAfter.Add(-min(ExpiryWarningPeriod, c.NotAfter.Sub(c.NotBefore)/lifetimeDivisor))
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.expiry = e
+	s.observed = true
+	if e.ExpiresSoon(time.Now()) {
+		s.dueSeenAt = time.Now()
+	}
 	s.scheduleRefresh()
 }
 
@@ -57,11 +75,15 @@ func (s *ServerCertificate) scheduleRefresh() {
 	}
 }
 
-// Expiry returns the expiry that the last handshake showed.
-func (s *ServerCertificate) Expiry() Expiry {
+// Expiry returns the expiry that the last handshake showed. isVerified reports whether the
+// connections use TLS and verify the certificate, so that a handshake can be expected.
+func (s *ServerCertificate) Expiry(isVerified bool) Expiry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.expiry
+	e := s.expiry
+	awaitsHandshake := isVerified && !s.observed
+	e.MayBeDue = awaitsHandshake || time.Since(s.dueSeenAt) < renewalSettleTime
+	return e
 }
 
 // Refresh performs a handshake if one is due, to notice a renewed certificate. Ordinary traffic may

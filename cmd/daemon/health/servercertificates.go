@@ -1,0 +1,91 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"scomconnector/poller/alarms"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
+	"scomconnector/poller/kit/wording"
+)
+
+// serverCertKindPrefix, followed by a server's name, is the kind of the alarm about its
+// certificate.
+const serverCertKindPrefix = "server-certificate-"
+
+// ServerCertificate is the certificate of a SCOM server, a destination or its token server.
+type ServerCertificate struct {
+	Server string // such as "LAM moog1"
+	netfault.Expiry
+}
+
+// ServerCertificates returns the certificate that expires first for each server, sorted by name.
+// Only the leader has any.
+func (in *Snapshot) ServerCertificates() []ServerCertificate {
+	byServer := map[string]netfault.Expiry{}
+	add := func(server string, e netfault.Expiry) {
+		other := byServer[server].ExpiresAt
+		isEarlier := !e.ExpiresAt.IsZero() && e.ExpiresAt.Before(other)
+		if other.IsZero() || isEarlier {
+			byServer[server] = e
+		}
+	}
+	for _, c := range in.Consoles {
+		add("SCOM server "+c.Name, c.Certificate)
+	}
+	for _, l := range in.Endpoints {
+		add(endpointNoun(l.Type)+" "+l.Name, l.Certificate)
+		if l.TokenServer != "" {
+			add("token server "+l.TokenServer, l.TokenCertificate)
+		}
+	}
+
+	var all []ServerCertificate
+	for _, server := range slices.Sorted(maps.Keys(byServer)) {
+		all = append(all, ServerCertificate{Server: server, Expiry: byServer[server]})
+	}
+	return all
+}
+
+func (s ServerCertificate) expiryText(now time.Time) string {
+	return Certificate{Source: "the certificate of " + s.Server, ExpiresAt: s.ExpiresAt}.expiryText(now)
+}
+
+// ServerCertificateAlarms returns the alarms about the servers' certificates. raised lists the
+// kinds that may be open. Such an alarm stays open until a handshake has shown the renewal, or the
+// server is removed from the settings.
+func ServerCertificateAlarms(servers []ServerCertificate, raised []string, now time.Time) (all []alarms.Alarm) {
+	open := slices.DeleteFunc(slices.Clone(raised), func(kind string) bool {
+		return !strings.HasPrefix(kind, serverCertKindPrefix)
+	})
+	staysOpen := map[string]bool{}
+	for _, s := range servers {
+		kind := kindWithName(serverCertKindPrefix, strings.ReplaceAll(s.Server, " ", "-"))
+		staysOpen[kind] = s.MayBeDue || s.ExpiresSoon(now)
+		hasRoom := slices.Contains(open, kind) || len(open) < maxAlarmsOfFamily
+		if !s.ExpiresSoon(now) || !hasRoom {
+			continue
+		}
+		if !slices.Contains(open, kind) {
+			open = append(open, kind)
+		}
+		facts := wording.Facts{Detail: s.expiryText(now), Advice: alert.CauseRemoteCertExpiry.Remedy()}
+		all = append(all, alarms.Alarm{
+			Kind:     kind,
+			Raised:   true,
+			Headline: alert.CauseRemoteCertExpiry.Headline("", s.Server),
+			Text:     wording.ServerCertificateAlarm.Fill(facts),
+		})
+	}
+
+	for _, kind := range open {
+		if !staysOpen[kind] {
+			facts := wording.Facts{Subject: strings.TrimPrefix(kind, serverCertKindPrefix)}
+			all = append(all, alarms.Alarm{Kind: kind, ClearedText: wording.ServerCertificateRenewed.Fill(facts)})
+		}
+	}
+	return all
+}
