@@ -10,11 +10,11 @@ import (
 
 // onChangeAccepted adds an accepted change of an alert to the next commit, the local record of
 // alerts, and the metrics. scomNow is the time by SCOM's clock, and localNow by this node's.
-func (s *sender) onChangeAccepted(e *alert.Event, endpoint string, scomNow, localNow alert.Millis) {
+func (s *sender) onChangeAccepted(e *alert.Event, endpoint, receipt string, scomNow, localNow alert.Millis) {
 	s.uncommitted.sent = append(s.uncommitted.sent, e.Version)
 	s.queueSeverityUpdate(e)
 	s.pipeline.firing.onAccepted(e, s.pipeline.encoder)
-	s.recordDelivered(e, endpoint, scomNow, localNow)
+	s.recordDelivered(e, endpoint, receipt, scomNow, localNow)
 	if scomNow > e.LastModified && s.pipeline.cfg.Stream == StreamAlerts {
 		s.pipeline.metrics.deliveryLag.Observe(delaySince(scomNow, max(e.LastModified, e.DueAt)).Seconds())
 	}
@@ -24,7 +24,7 @@ func (s *sender) onChangeAccepted(e *alert.Event, endpoint string, scomNow, loca
 // onReminderAccepted adds an accepted reminder to the next commit and the record. It is committed
 // as record-only (handled, but not counted as sent), because the ledger would otherwise count the
 // same change as delivered twice.
-func (s *sender) onReminderAccepted(e *alert.Event, endpoint string, localNow alert.Millis) {
+func (s *sender) onReminderAccepted(e *alert.Event, endpoint, receipt string, localNow alert.Millis) {
 	s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, e.Version)
 	s.queueSeverityUpdate(e)
 	s.pipeline.record.AddChange(alert.Change{
@@ -33,6 +33,7 @@ func (s *sender) onReminderAccepted(e *alert.Event, endpoint string, localNow al
 		Outcome:  alert.OutcomeDelivered,
 		At:       localNow,
 		Endpoint: endpoint,
+		Detail:   receipt,
 		Reminder: true,
 	})
 }

@@ -12,13 +12,14 @@ import (
 
 // recordDelivered records that an endpoint has accepted an event. scomNow and localNow are the
 // current time by SCOM's clock and by this node's.
-func (s *sender) recordDelivered(e *alert.Event, endpoint string, scomNow, localNow alert.Millis) {
+func (s *sender) recordDelivered(e *alert.Event, endpoint, receipt string, scomNow, localNow alert.Millis) {
 	c := alert.Change{
 		Version:  e.Version,
 		Facts:    e.Facts,
 		Outcome:  alert.OutcomeDelivered,
 		At:       localNow,
 		Endpoint: endpoint,
+		Detail:   receipt,
 		Delay:    delaySince(scomNow, max(e.LastModified, e.DueAt)),
 	}
 	c.Tries = s.retryQueue.Tries(e.ID)

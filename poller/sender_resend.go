@@ -293,7 +293,7 @@ func (s *sender) publishResend(ctx context.Context, r *resendRequest, events []a
 func (s *sender) onResendAccepted(r *resendRequest, delivery alert.Delivery) {
 	s.countAccepted(delivery, acceptedCounts{changes: 1})
 	s.pipeline.firing.onAccepted(&r.event, s.pipeline.encoder)
-	s.recordDelivered(&r.event, delivery.Endpoint, s.clock.now(), alert.MillisOf(time.Now()))
+	s.recordDelivered(&r.event, delivery.Endpoint, delivery.Receipt(0), s.clock.now(), alert.MillisOf(time.Now()))
 	if !delivery.OnlyClosesWork {
 		s.onDestinationUp(true)
 	}

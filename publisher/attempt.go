@@ -35,6 +35,8 @@ type attempt struct {
 	ambiguous        bool              // becomes alert.Outage.Ambiguous
 	suspectedEvents  []alert.Rejection // becomes alert.Outage.Suspects
 	unconfirmed      []int             // becomes alert.Delivery.Unconfirmed
+	receipts         []string          // becomes alert.Delivery.Receipts
+	quotedReceipts   int               // the number of responses in receipts
 	destinationWorks bool              // proven by an accepted request; see provesEndpoint
 }
 
@@ -241,7 +243,7 @@ func (a *attempt) fail(ctx context.Context, ep *endpoint, out result) {
 
 // delivery returns the result of the attempt for the caller of Publish.
 func (a *attempt) delivery(ctx context.Context) alert.Delivery {
-	out := alert.Delivery{Unconfirmed: a.unconfirmed, Results: a.results}
+	out := alert.Delivery{Unconfirmed: a.unconfirmed, Results: a.results, Receipts: a.receipts}
 	if a.lastAcceptor != nil {
 		out.Endpoint = a.lastAcceptor.name
 		out.OnlyClosesWork = !a.destinationWorks

@@ -86,7 +86,11 @@ func (ep *endpoint) postOnce(
 		return out, connectionBroke && watch.reused.Load() && !watch.responded.Load()
 	}
 
-	out, shouldRetry = ep.readResponse(watch, res)
+	var sentEvent []byte
+	if len(pick) > 0 {
+		sentEvent = batch[pick[0]].Body
+	}
+	out, shouldRetry = ep.readResponse(watch, res, sentEvent)
 	if !body.detach() && out.class == classAccepted {
 		// The server cannot have accepted a body that it has not read.
 		out = result{
@@ -114,7 +118,7 @@ func (ep *endpoint) newRequest(watch *watchdog, method string, header http.Heade
 
 // readResponse reads and classifies a response, and closes its body. shouldRetry reports that the
 // credentials had expired.
-func (ep *endpoint) readResponse(watch *watchdog, res *http.Response) (out result, shouldRetry bool) {
+func (ep *endpoint) readResponse(watch *watchdog, res *http.Response, sentEvent []byte) (out result, shouldRetry bool) {
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes+1))
 	success := res.StatusCode >= 200 && res.StatusCode <= 299
@@ -126,7 +130,7 @@ func (ep *endpoint) readResponse(watch *watchdog, res *http.Response) (out resul
 		return out, false
 	}
 
-	out, shouldRetry = ep.classifyResponse(res, body)
+	out, shouldRetry = ep.classifyResponse(res, body, sentEvent)
 	if out.class != classAccepted && out.isHTML && netfault.MayDemandClientCert(out.status) {
 		summary := "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
 		if ep.certs.clientCertMissing() {
@@ -193,7 +197,7 @@ func (ep *endpoint) get(
 		return ep.transportFailure(watch, err), false
 	}
 	if read == nil || res.StatusCode/100 != 2 {
-		out, _ = ep.readResponse(watch, res)
+		out, _ = ep.readResponse(watch, res, nil)
 		return out, true
 	}
 	defer res.Body.Close()

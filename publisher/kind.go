@@ -37,6 +37,9 @@ type RequestFormat struct {
 	// Strict is set if the receiver may check events against its own state. A 404 can then mean an
 	// unknown alert, and a rejected test event proves nothing.
 	Strict bool
+	// QuotesReceipts is set if the receiver's responses have no known form, so that an operator may
+	// have to read even those that count as a success. See alert.Delivery.Receipts.
+	QuotesReceipts bool
 	// CloseURL, if set, receives the closes and test events. It requires MaxEvents to be 1.
 	CloseURL *CloseURL
 	// NoCloses is set if the receiver can only create alerts. Closes and test events are not
@@ -104,6 +107,7 @@ type Response struct {
 	IsHTML        bool   // the body is a web page
 	IsPlainText   bool   // the body is not HTML, not JSON and not empty
 	FailureMarker string // the JSON member that reports a failure despite a 2xx, such as `"ok": false`; otherwise empty
+	sentEvent     []byte // the request's first event; nil if it had none
 }
 
 // Classification is a Session's interpretation of a Response.

@@ -115,6 +115,57 @@ func TestWhatAWebhookAccepts(t *testing.T) {
 	}
 }
 
+func TestAWebhookRefusesWithAnErrorMember(t *testing.T) {
+	const sent = `{"name":"Disk full","status":"error","error":"no space"}`
+	l := hook(t, publishertest.Webhook{Body: "object"})
+	for answer, isRefusal := range map[string]bool{
+		`{"Error":{"ErrorCode":"TicketCreate.AuthFail"}}`:                      true,
+		`{"errcode":93000,"errmsg":"invalid webhook"}`:                         true,
+		`{"result":"failure"}`:                                                 true,
+		`{"status":"error"}`:                                                   true,
+		`{"Status":"FAILED","name":"Disk full"}`:                               true,
+		`{"status":false}`:                                                     true,
+		`{"errors":[` + strings.Repeat(`"invalid",`, 9000) + `1]}`:             true,
+		`{"took":NaN,"success":false}`:                                         true,
+		`{"error":true}`:                                                       true,
+		`{"error":null,"errors":["no such queue"]}`:                            true,
+		`{"errorMessage":"Task timed out"}`:                                    true,
+		`[1,{"id":1},{"error_code":"E17"}]`:                                    true,
+		`{"errors":true,"items":[` + strings.Repeat(`{"id":1},`, 9000) + `1]}`: true,
+
+		`{"error":null,"errors":[],"err":"","errno":0,"hasErrors":false}`:     false,
+		`{"error":{"code":0,"message":""}}`:                                   false,
+		`{"errcode":0,"errmsg":"已发送"}`:                                        false,
+		`{"errorCode":"000000"}`:                                              false,
+		`{"error":"none","error_code":200}`:                                   false,
+		`{"errorMessage":"OK"}`:                                               false,
+		`{"status":"ok","result":{"error":"no space","status":"error"}}`:      false,
+		`{"id":7,"severity":"Error","state":"error","error_url":"/errors/7"}`: false,
+		`{"id":7,"name":"Disk full","status":"error","error":"no space"}`:     false,
+		`"error"`: false,
+	} {
+		l.SetFaults(publishertest.Faults{Status: 200, Body: answer})
+		for _, accept := range [][]int{nil, {200}} {
+			d := destination(t, toHook(l, publisher.Webhook{Body: publisher.BodyObject, SuccessStatuses: accept}))
+			got := d.Publish(t.Context(), []alert.Event{{Body: []byte(sent)}}, noOptions)
+			if refused := got.Results[0] != alert.EventAccepted; refused != (isRefusal && accept == nil) {
+				t.Errorf("%.80s with Accept %v: refused is %t (%v)", answer, accept, refused, got.Err)
+			}
+		}
+	}
+}
+
+func TestTheFirstResponsesOfABatchAreQuoted(t *testing.T) {
+	l := hook(t, publishertest.Webhook{Body: "object"})
+	l.SetFaults(publishertest.Faults{Status: 200, Body: `{"ticket":4711,"key":"0123-4567-89ab","text":"` + strings.Repeat("x", 9000) + `"}`})
+	d := destination(t, toHook(l, publisher.Webhook{Body: publisher.BodyObject, Headers: map[string]string{"X-Key": "0123-4567-89ab"}}))
+	got := d.Publish(t.Context(), events(11), noOptions)
+	check(t, got, 11, 0, 0)
+	if tenth := got.Receipt(9); !strings.HasPrefix(tenth, `{"ticket":4711,"key":"***"`) || len(tenth) > 130 || got.Receipt(10) != "" {
+		t.Errorf("got %q", got.Receipts)
+	}
+}
+
 // The status is all that a webhook has to say: the same events would be refused nowhere, and repeated for ever.
 func TestAWebhooksAnswerMayBreakOff(t *testing.T) {
 	l := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -32,7 +32,7 @@ func TestAPageIsQuotedAsPeopleSeeIt(t *testing.T) {
 func TestAnswersThatAreWithheldStillDiffer(t *testing.T) {
 	ep := &endpoint{certs: &certStore{}, configuredSecrets: redact.Set{Logins: []redact.Login{{User: "u", Password: "Tr0ub4dor&3-horse"}}}}
 	read := func(body string) result {
-		out, _ := ep.readResponse(nil, &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))})
+		out, _ := ep.readResponse(nil, &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))}, nil)
 		return out
 	}
 	first, other := read("Tr0ub4dor... is locked"), read("Tr0ub4dor... sent a bad event")

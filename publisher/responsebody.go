@@ -3,10 +3,13 @@ package publisher
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
+	"maps"
 	"mime"
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // bodyKind is the format of a response body, which may differ from its Content-Type.
@@ -19,8 +22,10 @@ const (
 	bodyOther
 )
 
+var byteOrderMark = []byte("\xef\xbb\xbf")
+
 func detectBodyKind(contentType string, body []byte) bodyKind {
-	body = bytes.TrimPrefix(body, []byte("\xef\xbb\xbf"))
+	body = bytes.TrimPrefix(body, byteOrderMark)
 	isTruncated := len(body) > maxResponseBytes
 	body = bytes.TrimSpace(body)
 	if len(body) == 0 {
@@ -64,46 +69,134 @@ var blockPage = regexp.MustCompile(
 
 func isBlockPage(page []byte) bool { return blockPage.Match(page) }
 
-// failurePattern finds a failure marker in a response that cannot be parsed, such as a truncated
-// one.
-var failurePattern = regexp.MustCompile(`(?i)"(success|ok)"\s*:\s*"?false`)
+// jsonObject holds the members of a JSON object, with their names in lower case.
+type jsonObject map[string]json.RawMessage
 
-// findFailureMarker returns `"success": false` or `"ok": false` if the JSON object in body has that
-// member, or any object in a list has. Otherwise it returns "".
-func findFailureMarker(body []byte) string {
-	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\xef\xbb\xbf")))
-	startsLikeJSON := len(body) > 0 && (body[0] == '{' || body[0] == '[')
-	if !startsLikeJSON {
-		return ""
+// topLevelObjects returns the JSON object in body, or the objects of the list in body. If the text
+// is truncated or invalid, it returns the members up to that point.
+func topLevelObjects(body []byte) (objects []jsonObject) {
+	dec := jsontext.NewDecoder(bytes.NewBuffer(bytes.TrimPrefix(body, byteOrderMark)),
+		jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	objectDepth := 1
+	if dec.PeekKind() == '[' {
+		objectDepth = 2
 	}
-
-	type reply struct {
-		OK      json.RawMessage `json:"ok"`
-		Success json.RawMessage `json:"success"`
-	}
-	var replies []reply
-	var err error
-	if body[0] == '[' {
-		err = json.Unmarshal(body, &replies)
-	} else {
-		replies = make([]reply, 1)
-		err = json.Unmarshal(body, &replies[0])
-	}
-	if err != nil { // truncated, or a list of something else
-		if m := failurePattern.FindSubmatch(body); m != nil {
-			return fmt.Sprintf("%q: false", m[1])
-		}
-		return ""
-	}
-
-	isFalse := func(v json.RawMessage) bool { return strings.EqualFold(strings.Trim(string(v), `"`), "false") }
-	for _, r := range replies {
+	for {
+		token, err := dec.ReadToken()
 		switch {
-		case isFalse(r.Success):
-			return `"success": false`
-		case isFalse(r.OK):
-			return `"ok": false`
+		case err != nil:
+			return objects
+		case dec.StackDepth() != objectDepth:
+		case token.Kind() == '{':
+			objects = append(objects, jsonObject{})
+		case token.Kind() == '[': // a list within the list
+			return objects
+		default:
+			name := strings.ToLower(token.String())
+			value, err := dec.ReadValue()
+			if err != nil {
+				objects[len(objects)-1][name] = json.RawMessage(`"..."`) // a list of errors can be very long
+				return objects
+			}
+			objects[len(objects)-1][name] = json.RawMessage(value.Clone())
+		}
+	}
+}
+
+// failurePattern finds a failure marker in JSON that cannot be parsed.
+var failurePattern = regexp.MustCompile(`(?is)^\s*[{\[].*?"(success|ok)"\s*:\s*"?false`)
+
+// findFailureMarker returns `"success": false` or `"ok": false` if a top-level object in body has
+// that member. Otherwise it returns "".
+func findFailureMarker(body []byte) string {
+	body = bytes.TrimPrefix(body, byteOrderMark)
+	for _, object := range topLevelObjects(body) {
+		for _, name := range []string{"success", "ok"} {
+			if strings.EqualFold(strings.Trim(string(object[name]), `"`), "false") {
+				return `"` + name + `": false`
+			}
+		}
+	}
+	if !json.Valid(body) {
+		if m := failurePattern.FindSubmatch(body); m != nil {
+			return `"` + string(m[1]) + `": false`
 		}
 	}
 	return ""
+}
+
+var (
+	// These match the names of members that are empty on success, such as "errors" and "errcode",
+	// and of the members that describe them.
+	errorName        = regexp.MustCompile(`^(has|is)?_?err(ors?)?[_-]?(code|no|count)?$`)
+	errorMessageName = regexp.MustCompile(`^err(or)?[_-]?(msg|messages?)$`)
+	// noError matches the values with which such a member reports success.
+	noError = regexp.MustCompile(`(?i)^(0*|200|false|null|none|no error|ok|success)$`)
+	// failedResult matches the values with which "status" and "result" report a failure.
+	failedResult = regexp.MustCompile(`(?i)^"?(error|fail|failed|failure|false)"?$`)
+)
+
+// findErrorMember returns the name of a top-level member in body that reports an error, or "". It
+// ignores the fields of sentEvent if the response repeats them all, because an alert's own status
+// may be "error".
+func findErrorMember(body, sentEvent []byte) string {
+	for _, object := range topLevelObjects(body) {
+		if object.errorMember() == "" {
+			continue
+		}
+		if name := object.withoutEchoOf(sentEvent).errorMember(); name != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+// withoutEchoOf returns the object without the event's fields, if it has all of them.
+func (o jsonObject) withoutEchoOf(event []byte) jsonObject {
+	rest := maps.Clone(o)
+	for _, fields := range topLevelObjects(event) {
+		for name := range fields {
+			if o[name] == nil {
+				return o
+			}
+			delete(rest, name)
+		}
+	}
+	return rest
+}
+
+func (o jsonObject) errorMember() string {
+	names := slices.Sorted(maps.Keys(o))
+	for _, name := range names {
+		var isError bool
+		switch {
+		case name == "status", name == "result":
+			isError = failedResult.Match(o[name])
+		case errorName.MatchString(name):
+			isError = hasContent(o[name])
+		case errorMessageName.MatchString(name): // beside an error code of 0, it describes the success
+			isError = hasContent(o[name]) && !slices.ContainsFunc(names, errorName.MatchString)
+		}
+		if isError {
+			return name
+		}
+	}
+	return ""
+}
+
+// hasContent reports whether a JSON value, or any value within it, says more than "no error".
+func hasContent(value json.RawMessage) bool {
+	dec := jsontext.NewDecoder(bytes.NewBuffer(value), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	for {
+		token, err := dec.ReadToken()
+		if err != nil {
+			return false
+		}
+		parent, position := dec.StackIndex(dec.StackDepth())
+		isName := parent == '{' && position%2 == 1
+		isDelimiter := strings.Contains("{}[]", token.Kind().String())
+		if !isName && !isDelimiter && !noError.MatchString(token.String()) {
+			return true
+		}
+	}
 }

@@ -74,6 +74,7 @@ type result struct {
 	paced    bool // the request was not sent, because of MaxRequestsPerMinute
 
 	responseText string // the response, redacted and clipped to maxQuoteBytes
+	receipt      []byte // the body of a response that a Session has accepted; not redacted
 	digest       uint32 // checksum of the response before redaction, which can make different responses look alike
 	err          error  // the error, if there was no response
 

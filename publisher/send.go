@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 // postPiece sends one piece, and records the results of its events as far as the response decides
@@ -17,10 +18,36 @@ func (a *attempt) postPiece(ctx context.Context, ep *endpoint, piece []int, time
 	}
 	if out.class == classAccepted {
 		a.accept(ep, piece)
+		a.quoteReceipt(ep, piece, out)
 	} else if len(piece) == 1 && a.decideStrict(ep, piece[0], out) {
 		out.class = classDecided
 	}
 	return out
+}
+
+// These limits keep a storm of alerts from paying for the redaction and the storage of each
+// response.
+const (
+	maxQuotedReceipts = 10      // for one batch
+	maxReceiptBytes   = 2 << 10 // of the text that is redacted
+	maxReceiptLength  = 120     // of the quote, in characters
+)
+
+// quoteReceipt keeps the start of the response with which ep has accepted a piece.
+func (a *attempt) quoteReceipt(ep *endpoint, piece []int, out result) {
+	if !a.dest.format.QuotesReceipts || len(out.receipt) == 0 || a.quotedReceipts == maxQuotedReceipts {
+		return
+	}
+	if a.receipts == nil {
+		a.receipts = make([]string, len(a.batch))
+	}
+	a.quotedReceipts++
+
+	start := out.receipt[:min(len(out.receipt), maxReceiptBytes)]
+	quote := human.Clip(quoteResponse(start, out.isHTML, out.status, ep.secrets()), maxReceiptLength)
+	for _, i := range piece {
+		a.receipts[i] = quote
+	}
 }
 
 // sendOnce posts the picked events of batch, and updates the metrics and the endpoint's state.

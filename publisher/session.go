@@ -57,7 +57,7 @@ const duplicatePause = 5 * time.Minute
 
 // classifyResponse interprets a response. It applies the rules for a LAM, and then lets the Session
 // override them.
-func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out result, credentialsExpired bool) {
+func (ep *endpoint) classifyResponse(res *http.Response, body, sentEvent []byte) (out result, credentialsExpired bool) {
 	out = classify(res.StatusCode, res.Header.Get("Content-Type"), body)
 	if ep.session == nil {
 		return out, false
@@ -70,9 +70,10 @@ func (ep *endpoint) classifyResponse(res *http.Response, body []byte) (out resul
 		IsHTML:        out.isHTML,
 		IsPlainText:   out.isPlainText,
 		FailureMarker: out.failureMarker,
+		sentEvent:     sentEvent,
 	})
 	if verdict.Accepted {
-		return result{class: classAccepted, label: labelAccepted, status: res.StatusCode}, false
+		return result{class: classAccepted, label: labelAccepted, status: res.StatusCode, isHTML: out.isHTML, receipt: body}, false
 	}
 
 	httpStatus := "HTTP " + statusText(res.StatusCode)
@@ -135,7 +136,7 @@ func (ep *endpoint) explainError(err error) result {
 		out, _ = ep.classifyResponse(&http.Response{
 			StatusCode: http.StatusUnauthorized,
 			Header:     rejected.Header,
-		}, rejected.Body)
+		}, rejected.Body, nil)
 		out.responseText = quoteResponse(rejected.Body, out.isHTML, out.status, ep.secrets())
 	}
 	if paused, ok := errors.AsType[*lockout.PausedError](err); ok {

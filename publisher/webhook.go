@@ -48,6 +48,7 @@ func NewWebhook(w Webhook) Kind { return w }
 func (w Webhook) RequestFormat() RequestFormat {
 	f := w.envelope()
 	f.Strict = true
+	f.QuotesReceipts = true
 	f.CloseURL = w.CloseURL
 	f.NoCloses = w.NoCloses
 	f.NoFalls = w.NoFalls
@@ -129,6 +130,9 @@ func (w Webhook) classify(res Response) Classification {
 		return Classification{Summary: "returns a web page instead of a confirmation", Cause: alert.CauseNoReceipt}
 	case res.FailureMarker != "":
 		return Classification{Summary: "returns " + res.FailureMarker, Cause: alert.CauseNoReceipt}
+	}
+	if name := findErrorMember(res.Body, res.sentEvent); name != "" {
+		return Classification{Summary: `reports an error in "` + name + `"`, Cause: alert.CauseNoReceipt}
 	}
 	return Classification{Accepted: true}
 }

@@ -32,13 +32,14 @@ type Tried struct {
 
 // NextTry is a server that is down, with its next automatic retry.
 type NextTry struct {
-	What     string    `json:"what"`           // TryLAM or TrySCOM
-	Name     string    `json:"name"`           // name of the destination's server or of the SCOM console
-	Pipeline string    `json:"pipeline"`       // a pipeline that waits for the server
-	At       time.Time `json:"at,omitzero"`    // time of the next retry; zero while a retry is in progress
-	Since    time.Time `json:"since,omitzero"` // start of the outage; only with TryLAM
-	Why      string    `json:"why"`            // why the server is down, in a few words; only with TryLAM
-	Try      int       `json:"try"`            // number of the next attempt in this run of failures
+	What     string    `json:"what"`               // TryLAM or TrySCOM
+	Name     string    `json:"name"`               // name of the destination's server or of the SCOM console
+	Pipeline string    `json:"pipeline"`           // a pipeline that waits for the server
+	At       time.Time `json:"at,omitzero"`        // time of the next retry; zero while a retry is in progress
+	Since    time.Time `json:"since,omitzero"`     // start of the outage; only with TryLAM
+	Why      string    `json:"why"`                // why the server is down, in a few words; only with TryLAM
+	Response string    `json:"response,omitempty"` // the body of the last HTTP response, without secrets; only with TryLAM
+	Try      int       `json:"try"`                // number of the next attempt in this run of failures
 	// Watched is set if the server's port is probed continuously, so that the server is retried as
 	// soon as it accepts connections.
 	Watched bool `json:"watched"`

@@ -108,7 +108,7 @@ type Change struct {
 	Delay       time.Duration // time from the change to its outcome, or to the end of its hold or mute; by SCOM's clock
 	Endpoint    string        // the destination's address that the event was posted to
 	Status      int           // HTTP status of a rejection, or 404 for a delivered close of an unknown alert
-	Detail      string        // a rejection's text, why nothing was delivered, or a mute's ID; without secrets
+	Detail      string        // a response's text, why nothing was delivered, or a mute's ID; without secrets
 	Tries       int           // number of earlier attempts that were rejected
 	InFirstRead bool          // the destination was new, and got the alert with all other open alerts
 	// Reminder is set if the event was accepted as a reminder. A reminder is never late, so it has

@@ -112,9 +112,13 @@ func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 		if !p.DestinationDownSince.IsZero() {
 			// An endpoint that returns an HTTP status already has an open port.
 			watched := p.DestinationHTTPStatus == 0 && p.PortWatched
-			out = append(out, v1.NextTry{What: v1.TryLAM, Name: p.LastEndpoint, Pipeline: p.Name, At: p.DestinationNextTry,
+			next := v1.NextTry{What: v1.TryLAM, Name: p.LastEndpoint, Pipeline: p.Name, At: p.DestinationNextTry,
 				Try: p.DestinationTries + 1, Watched: watched,
-				Since: p.DestinationDownSince.UTC(), Why: p.DestinationErrorSummary})
+				Since: p.DestinationDownSince.UTC(), Why: p.DestinationErrorSummary}
+			if p.DestinationHTTPStatus != 0 { // otherwise the text is a network error
+				next.Response = p.DestinationResponseText
+			}
+			out = append(out, next)
 		}
 
 		if p.ConsolesDownSince.IsZero() && p.PollsFailingSince.IsZero() {

@@ -34,7 +34,17 @@ func (s *alertTrace) explainDelivered(line *v1.TracedAlert) {
 	default:
 		line.Do = "if it is missing at the destination, search there for the " + s.destinationKey()
 	}
-	line.Why = joinSentences(line.Why, s.describeEarlierMute(), s.describeResend(), s.describeClose())
+	line.Why = joinSentences(line.Why, describeResponse(s.newestReceipt.Detail), s.describeEarlierMute(),
+		s.describeResend(), s.describeClose())
+}
+
+// describeResponse returns a sentence with the start of a destination's response, or "" if there is
+// no text.
+func describeResponse(text string) string {
+	if text == "" {
+		return ""
+	}
+	return "The destination responded " + code(human.Clip(text, 200)) + "."
 }
 
 // deliveredWord returns the label for an alert that the destination has.

@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/recorder/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 // maxSteps limits the entries in an alert's timeline. The oldest and the newest entries are kept.
@@ -72,7 +73,7 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 			acceptance = "its rule failed again after Resolved, so it was accepted as New"
 		}
 		if !s.dest.IsLAM {
-			return acceptance + " by " + destinationName(e.Pipeline)
+			return human.Join(", which responded ", acceptance+" by "+destinationName(e.Pipeline), plainText(e.Detail))
 		}
 		return fmt.Sprintf("%s by %s (%s)%s", acceptance, v1.OneLine(e.Endpoint), destinationName(e.Pipeline),
 			severitySuffix(&e.Facts))

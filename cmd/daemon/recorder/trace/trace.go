@@ -292,7 +292,8 @@ func (t *tracer) describeBlocker(d Destination) (clause, sentence string) {
 		case server.What == v1.TrySCOM:
 			return "SCOM is down", "SCOM" + state + "."
 		case server.Pipeline == d.Pipeline:
-			return "the destination is down", human.Sentence(withReason(t.sentenceSubject(d.Pipeline)+state, server.Why))
+			sentence := human.Sentence(withReason(t.sentenceSubject(d.Pipeline)+state, server.Why))
+			return "the destination is down", joinSentences(sentence, describeResponse(server.Response))
 		}
 	}
 	switch {
