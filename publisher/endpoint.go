@@ -20,7 +20,7 @@ import (
 type endpoint struct {
 	name              string // unique within the destination
 	target            *url.URL
-	displayURL        string // target without credentials, query and secret path
+	displayURL        string // target without credentials and query; only a LAM's has the path
 	user, password    string
 	proxy             *url.URL // nil for a direct connection
 	tokenServer       *url.URL // an OAuth2 token endpoint on another host; may be nil
@@ -83,6 +83,9 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	target.User = nil
 	ep.target = target
 	ep.displayURL = displayURL(publicURL)
+	if destCfg.Kind != nil {
+		ep.displayURL = Origin(cfg.URL)
+	}
 	if ep.name == "" {
 		ep.name = ep.displayURL
 	}

@@ -25,7 +25,8 @@ type Config struct {
 	Kind      Kind             // nil means Moogsoft's LAMs
 	Endpoints []EndpointConfig // in order of preference; at least one
 	AuthToken string           // sent to a LAM in the body, unless it is empty
-	// Keys of all of the vendor's APIs, only for redaction: one API may echo another's key.
+	// SecretKeys are only for redaction: the keys in the addresses, and those of all of the vendor's
+	// APIs, because one API may echo another's key.
 	SecretKeys      []string
 	MaxPayloadBytes int           // hard cap on a request body; default 1 MiB
 	ConnectTimeout  time.Duration // TCP, proxy and TLS together; default 5 s

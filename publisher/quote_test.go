@@ -70,7 +70,7 @@ func TestAnAnswerThatQuotesTheEventShowsNoPasswordOfAnAddress(t *testing.T) {
 			StatusCode: http.StatusBadRequest,
 			Header:     http.Header{"Content-Type": {c.contentType}},
 			Body:       io.NopCloser(strings.NewReader(c.body)),
-		})
+		}, nil)
 		if got := out.asError().Error(); strings.Contains(got, "PASSW0RD") || !strings.Contains(got, "https://(hidden)@portal") {
 			t.Errorf("%s: got %q, want the address without its password", name, got)
 		}

@@ -14,7 +14,7 @@ import (
 // EndpointStatus is the state of one endpoint. It contains no secret.
 type EndpointStatus struct {
 	Name  string
-	URL   string // without credentials and query
+	URL   string // without credentials and query; only a LAM's has the path
 	InUse bool
 	// State is "ok", "failing", "unknown" or "reachable". A reachable endpoint has failed and was
 	// replaced by another, but accepts connections again.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"scomconnector/poller/kit/netfault"
@@ -110,4 +111,38 @@ func displayURL(u *url.URL) string {
 		return s.String() + "?..."
 	}
 	return s.String()
+}
+
+// Origin returns the scheme and the host of an address, or "" if it is invalid. Nothing more is
+// shown of a destination that is not a LAM, because its path may hold a key.
+func Origin(address string) string {
+	u, err := parseTarget(address)
+	if err != nil {
+		return ""
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+var (
+	addressParts = regexp.MustCompile(`^\w+://[^/?]*([^{]*)(.*)`)
+	// keyLikePart matches a part of a path or query that is long, or has a digit. Words such as
+	// "hooks" and "alerts" must stay readable in a response.
+	keyLikePart = regexp.MustCompile(`[^/?&=]{8,}|[^/?&=]*\d[^/?&=]*`)
+)
+
+// PathSecrets returns the texts to redact for an address that may have a key after its host. The
+// address may be a CloseUrl with fields.
+func PathSecrets(address string) (texts []string) {
+	match := addressParts.FindStringSubmatch(address)
+	if match == nil {
+		return nil
+	}
+	untilFirstField := match[1]
+	literals := placeholder.ReplaceAllString(untilFirstField+match[2], "/")
+	for _, text := range append(keyLikePart.FindAllString(literals, -1), untilFirstField) {
+		if len(text) >= minSecretPartLength {
+			texts = append(texts, text)
+		}
+	}
+	return texts
 }

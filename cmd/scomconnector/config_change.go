@@ -215,6 +215,8 @@ func formatChange(c settings.Change) string {
 	switch {
 	case c.Hidden:
 		return fmt.Sprintf("  ~ %s: a secret in plain text, which is not shown; it may have changed", c.Key)
+	case c.Old == c.New:
+		return fmt.Sprintf("  ~ %s: %s, whose hidden part has changed", c.Key, c.New)
 	case c.Old == "":
 		return fmt.Sprintf("  + %s: %s", c.Key, c.New)
 	case c.New == "":

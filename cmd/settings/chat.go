@@ -3,10 +3,10 @@ package settings
 import (
 	"net/url"
 	"regexp"
-	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/redact"
 	"scomconnector/publisher"
 	"scomconnector/publisher/chat"
 )
@@ -47,19 +47,16 @@ func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute
 	}
 }
 
-// checkChat checks that the secret part of the address is in UrlSecret. A site's own relay may have
-// no secret.
+// checkChat checks that the address has its secret part, in the path of Url or in UrlSecret.
 func (e *DestinationEntry) checkChat(r *reader, path string) {
 	u, err := url.Parse(e.Url)
-	switch {
-	case err != nil:
-	case slices.Contains(secretPathHosts, u.Hostname()) && len(pathSegments(u.Path)) > 2:
-		r.addFault(path+".Url", "",
-			"has the key in its path, and would be shown on the pages and in the log: give the whole address in UrlSecret instead")
-	case slices.Contains(secretPathHosts, u.Hostname()), len(pathSegments(u.Path)) == 0:
+	if err != nil {
+		return
+	}
+	segments := len(pathSegments(u.Path))
+	endsBeforeSlacksKey := u.Hostname() == "hooks.slack.com" && segments <= 2 && u.Path != redact.HiddenPath
+	if segments == 0 || endsBeforeSlacksKey {
 		e.requireKey(r, path, "UrlSecret", AcceptedSecretForms, !e.UrlSecret.IsZero())
-	case e.UrlSecret.IsZero():
-		r.warn(path+".Url", "is shown on the pages and in the log: if it holds a key, give that part in UrlSecret")
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -31,6 +32,7 @@ func (e *DestinationEntry) publisherConfig(cfg publisher.Config, stream string) 
 		return cfg, err
 	}
 
+	cfg.SecretKeys = slices.Concat(cfg.SecretKeys, publisher.PathSecrets(e.Url), publisher.PathSecrets(e.CloseUrl))
 	for _, key := range []Secret{e.ApiKey, e.RoutingKey} {
 		if text, _ := key.Resolve(); text != "" { // the Kind that needs a key reports its error
 			cfg.SecretKeys = append(cfg.SecretKeys, trimmed(text))

@@ -121,7 +121,7 @@ func ProductName(typ string) string {
 func (e *DestinationEntry) addressKeys(more ...key) []key {
 	return append([]key{
 		nameKey("PreviousName", &e.PreviousName),
-		publicLinkKey("Url", &e.Url),
+		destinationLinkKey("Url", &e.Url),
 		pathKey("CaFile", &e.CaFile),
 		secretLinkKey("ProxyUrl", &e.ProxyUrl),
 	}, more...)

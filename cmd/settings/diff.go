@@ -85,6 +85,7 @@ func (w *differ) displayValue(key string, v *hujson.Value, secret bool) string {
 		hideSecret(key[strings.LastIndex(key, ".")+1:], &c)
 	}
 	maskValues(&c, w.secretKeys, key)
+	hidePaths(&c, key)
 	return compactJSON(&c)
 }
 

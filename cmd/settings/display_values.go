@@ -27,7 +27,7 @@ func DisplayValues(text []byte) []DisplayValue {
 	if fault != nil {
 		return nil
 	}
-	HideAccounts(&root)
+	HideInAddresses(&root)
 	c, _ := ParseCluster(ClusterFileName, text, Options{}) // a hidden secret is a fault, and all other keys are still read
 	all := givenValues("", "", &root, c.table())
 	for _, d := range defaultValues(c.table()) {

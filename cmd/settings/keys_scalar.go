@@ -148,6 +148,9 @@ func parsedKey[T ~string](name, accepted string, target *T, parse func(s string)
 		if !ok {
 			return
 		}
+		if strings.HasSuffix(s, redact.HiddenPath) {
+			r.warnInvalid(at, "", maskedPathMessage)
+		}
 		value, problem := parse(s)
 		if problem != "" {
 			r.addFault(at, k.accepted, "%s", problem)
@@ -336,9 +339,9 @@ func secretLinkKey(name string, target *Secret) key {
 	return k
 }
 
-// publicLinkKey is linkKey for an address that is displayed to everybody. If the address has a
+// destinationLinkKey is linkKey for the address of a destination. If the address has a
 // query, the fault points to UrlSecret.
-func publicLinkKey(name string, p *string) key {
+func destinationLinkKey(name string, p *string) key {
 	k := linkKey(name, p)
 	return parsedKey(name, k.accepted, p, func(s string) (string, string) {
 		if s == "" {

@@ -80,11 +80,40 @@ func maskText(v *hujson.Value, hideAccounts func(string) string) {
 	}
 }
 
-// HideAccounts hides the user names in URLs that Masked leaves in expressions. It is for readers
-// other than the operator.
-func HideAccounts(root *hujson.Value) {
+// HideInAddresses hides the parts of URLs that Masked leaves for the operator to edit: user names in
+// expressions, and the paths of destinations.
+func HideInAddresses(root *hujson.Value) {
 	for v := range root.All() {
 		maskText(v, redact.URLAccounts)
+	}
+	hidePaths(root, "")
+}
+
+// WithHiddenPaths returns a result of Masked with the paths of its destinations hidden too.
+func WithHiddenPaths(masked []byte) []byte {
+	root, fault := ParseJSON("", masked)
+	if fault != nil {
+		return masked
+	}
+	hidePaths(&root, "")
+	return root.Pack()
+}
+
+// hidePaths leaves only the scheme and the host of each destination's Url and CloseUrl in v, whose
+// key is path. It ignores the Type, because webhooks are not alone in having keys in a path.
+func hidePaths(v *hujson.Value, path string) {
+	if key := listIndex.ReplaceAllString(path, ""); key == "Destinations.Url" || key == "Destinations.CloseUrl" {
+		maskText(v, redact.URLPath)
+	}
+	switch c := v.Value.(type) {
+	case *hujson.Object:
+		for i := range c.Members {
+			hidePaths(&c.Members[i].Value, joinPath(path, c.Members[i].Name.Value.(hujson.Literal).String()))
+		}
+	case *hujson.Array:
+		for i := range c.Elements {
+			hidePaths(&c.Elements[i], path)
+		}
 	}
 }
 

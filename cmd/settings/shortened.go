@@ -16,8 +16,9 @@ const ShortenedWarning = "this text was read without the operator token, and is 
 // IsShortened reports whether the text came from Shortened, possibly with later edits.
 func IsShortened(text []byte) bool { return bytes.Contains(AsUTF8(text), []byte(shortenedHeader)) }
 
-// Shortened is like Masked, but for readers without the operator token. It also hides sealed
-// values, which a leaked key would decrypt, and removes comments, in which people note passwords.
+// Shortened is like Masked, but for readers without the operator token. It also hides the paths
+// of destinations, and sealed values, which a leaked key would decrypt. It removes comments, in
+// which people note passwords.
 // Sealed values get the same mask as plain secrets, because every release recognises that mask. The
 // header is added only if the result differs from Masked.
 func Shortened(text []byte) []byte {
@@ -26,7 +27,7 @@ func Shortened(text []byte) []byte {
 	if fault != nil {
 		return text
 	}
-	HideAccounts(&root)
+	HideInAddresses(&root)
 	changeExtras(&root, withoutComments)
 	for v := range root.All() {
 		if inlineSecret(v) != "" {

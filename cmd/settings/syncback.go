@@ -74,7 +74,7 @@ func (e *DestinationEntry) syncBackKeys() []key {
 	return []key{
 		choiceListKey("SyncBack", &e.SyncBack, string(syncback.ActionClose), string(syncback.ActionAcknowledge),
 			string(syncback.ActionTicket)),
-		publicLinkKey("ApiUrl", &e.ApiUrl),
+		destinationLinkKey("ApiUrl", &e.ApiUrl),
 	}
 }
 

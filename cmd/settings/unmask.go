@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/poller/kit/redact"
 )
 
 // WithDummySecrets replaces each hidden secret with a made-up secret, so that the rest of the text
@@ -18,14 +20,14 @@ func WithDummySecrets(text []byte) []byte {
 // HasMaskedText reports whether anything is masked, even in an expression or a comment.
 func HasMaskedText(text []byte) bool { return bytes.Contains(text, []byte(hiddenMarker)) }
 
-// hasMasks reports whether a secret is hidden in the text. Comments do not count.
+// hasMasks reports whether a secret or a path is hidden in the text. Comments do not count.
 func hasMasks(text []byte) bool {
 	root, fault := ParseJSON("", text)
 	if fault != nil {
 		return false
 	}
 	for v := range root.All() {
-		if isMasked(v) {
+		if isMasked(v) || hasHiddenPath(v) {
 			return true
 		}
 	}
@@ -123,6 +125,11 @@ func applySealedSecrets(text, from []byte) ([]byte, bool) {
 }
 
 func isMasked(v *hujson.Value) bool { return inlineSecret(v) == "plain:"+hiddenMarker }
+
+func hasHiddenPath(v *hujson.Value) bool {
+	text, isLiteral := v.Value.(hujson.Literal)
+	return isLiteral && strings.HasSuffix(text.String(), redact.HiddenPath)
+}
 
 // inlineSecret returns v as written if it is a plain: or sealed: reference, and otherwise "".
 func inlineSecret(v *hujson.Value) string {

@@ -16,9 +16,13 @@ const maskedAccount = redact.HiddenAccount
 const maskedAccountMessage = "contains " + maskedAccount +
 	", which is only shown in place of a user name or password: write the real text before the @"
 
-// IsAboutMask reports whether the fault is about a masked account in a value. Such a fault is
-// expected in a text that a node has masked.
-func (f Fault) IsAboutMask() bool { return f.Message == maskedAccountMessage }
+const maskedPathMessage = "ends in " + redact.HiddenPath + ", which is only shown in place of the path: write the whole address"
+
+// IsAboutMask reports whether the fault is about a masked account or path in a value. Such a fault
+// is expected in a text that a node has masked.
+func (f Fault) IsAboutMask() bool {
+	return f.Message == maskedAccountMessage || f.Message == maskedPathMessage
+}
 
 // textSpan is a value that is not a secret, or one line of a comment. Masked hides anything that
 // looks like a secret in these too.
@@ -36,7 +40,7 @@ func restoreTextSpans(root, from *hujson.Value, shortened bool) {
 	masked := from.Clone()
 	maskAll(&masked)
 	if shortened {
-		HideAccounts(&masked)
+		HideInAddresses(&masked)
 	}
 
 	oldSpans := textSpansIn(from)

@@ -2,7 +2,6 @@ package settings
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -45,17 +44,9 @@ func (e *DestinationEntry) webhookKeys() []key {
 	), e.oauthKeys()...)
 }
 
-// secretPathHosts lists the hosts whose webhook addresses have the secret in their path.
-var secretPathHosts = []string{"hooks.slack.com", "discord.com"}
-
 func (e *DestinationEntry) checkWebhook(r *reader, path string) {
 	checkBasicAuth(r, path, e.Username, e.Password)
 	e.checkOAuth(r, path, true)
-	if u, err := url.Parse(e.Url); err == nil && slices.Contains(secretPathHosts, u.Hostname()) &&
-		len(pathSegments(u.Path)) > 2 {
-		r.warn(path+".Url",
-			"has a key in its path, and is shown on the pages and in the log: give the secret part in UrlSecret")
-	}
 	if e.WrapName != "events" && e.Body != publisher.BodyWrapped {
 		r.warn(path+".WrapName", "is not used, since Body is %s", e.Body)
 	}

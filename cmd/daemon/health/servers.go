@@ -7,8 +7,10 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom"
+	"scomconnector/publisher"
 )
 
 // servers lists the consoles and the destinations' endpoints. Their state is "unknown" unless this
@@ -25,6 +27,9 @@ func (in *Snapshot) servers() ([]v1.Console, []v1.LAM) {
 		}
 		for _, d := range in.Settings.AllDestinations() {
 			for _, l := range d.Endpoints {
+				if d.Type != settings.TypeLAM {
+					l.Address = publisher.Origin(l.Address)
+				}
 				lams = append(lams, v1.LAM{Name: l.Name, URL: l.Address, Destination: d.Name, Type: d.Type, State: "unknown"})
 			}
 		}

@@ -48,6 +48,9 @@ func (Settings) Redact(whole v1.Settings) v1.Settings {
 	return whole
 }
 
+// HidePaths implements api.Settings.
+func (Settings) HidePaths(text string) string { return string(settings.WithHiddenPaths([]byte(text))) }
+
 // Preview implements api.Settings.
 func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.SettingsPreview, error) {
 	text, err := s.unmaskedText(change)

@@ -163,7 +163,7 @@ func withoutSecrets(text []byte) []byte {
 	if err != nil {
 		return nil
 	}
-	settings.HideAccounts(&v)
+	settings.HideInAddresses(&v)
 	v.Minimize()
 	var out bytes.Buffer
 	if json.Indent(&out, sealedSecret.ReplaceAll(v.Pack(), []byte(`"sealed:(hidden)"`)), "", "  ") != nil {

@@ -17,6 +17,7 @@ import (
 
 	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/netfault"
+	"scomconnector/publisher"
 )
 
 // stepTimeout limits one network step, such as name resolution, connecting or the TLS handshake.
@@ -81,11 +82,10 @@ func (p *reportPart) schemeRemedy(target *url.URL, scheme string) string {
 	if port := target.Port(); port == "80" && scheme == "https" {
 		u.Host = strings.TrimSuffix(u.Host, ":"+port)
 	}
-	key := map[string]string{
-		"scom":        "Url of that SCOM server",
-		"lam":         "MoogUrl",
-		"destination": "Url of that destination",
-	}[p.kind]
+	if p.kind == "destination" { // its path may hold a key
+		return "begin Url of that destination with " + publisher.Origin(u.String())
+	}
+	key := map[string]string{"scom": "Url of that SCOM server", "lam": "MoogUrl"}[p.kind]
 	return fmt.Sprintf("set %s to %s", cmp.Or(key, "its address"), &u)
 }
 

@@ -20,3 +20,13 @@ func URLPasswords(text string) string {
 // URLAccounts is like URLPasswords, but also hides a user name without a password, which may be a
 // token. It does not recognise escaped slashes.
 func URLAccounts(text string) string { return anyAccount.ReplaceAllString(text, HiddenAccount) }
+
+// HiddenPath replaces the path and the query of a URL.
+const HiddenPath = "/(hidden)"
+
+var serverAndPath = regexp.MustCompile(`(?s)(://[^/?#]*)[/?#].+`)
+
+// URLPath hides all that follows the host in one URL, because a webhook's key is often there.
+func URLPath(address string) string {
+	return serverAndPath.ReplaceAllString(address, "${1}"+HiddenPath)
+}

@@ -1,0 +1,37 @@
+package settings
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestAShortenedTextHidesThePathsOfDestinationsAndKeepsThem(t *testing.T) {
+	const whole = `{"ScomServers": [{"ScomAddressHost": "scom", "Domain": "D", "UserId": "u", "Password": "plain:p"}], "Destinations": [
+		{"Name": "a", "Type": "webhook", "Url": "https://hook/KEY1", "CloseUrl": "https://hook?key=KEY2&id={id}",
+			"Body": "object", "Mapping": {"id": "event.signature"}, "Headers": {"X": "plain:h"}, "Pages": false},
+		{"Name": "b", "Type": "slack", "Url": "https://hooks.slack.com/services/T/B/KEY3"}]}`
+	short := string(Shortened([]byte(whole)))
+	if strings.Contains(short, "KEY") {
+		t.Fatalf("got %s", short)
+	}
+	if _, faults := ParseCluster("", WithDummySecrets([]byte(short)), Options{}); len(faults) > 0 {
+		t.Errorf("the shortened text cannot be checked: %v", faults)
+	}
+
+	apply := func(old, new string) *Cluster {
+		c, faults := ParseCluster("", Unmasked([]byte(strings.Replace(short, old, new, 1)), []byte(whole)), Options{})
+		if len(faults) > 0 {
+			t.Fatal(faults)
+		}
+		return c
+	}
+	edited := apply(`"Pages": false`, `"Pages": true`)
+	if a := edited.Destinations[0]; a.Url != "https://hook/KEY1" || !strings.Contains(a.CloseUrl, "KEY2") || len(edited.InvalidValues()) > 0 {
+		t.Errorf("after another edit: got %s and %s, %v", a.Url, a.CloseUrl, edited.InvalidValues())
+	}
+	moved := apply("hooks.slack.com", "elsewhere")
+	if strings.Contains(moved.Destinations[1].Url, "KEY") || !slices.ContainsFunc(moved.InvalidValues(), Fault.IsAboutMask) {
+		t.Errorf("with another host: got %s, %v", moved.Destinations[1].Url, moved.InvalidValues())
+	}
+}
