@@ -200,10 +200,3 @@ func (s *certStore) verify(host string, state tls.ConnectionState, now time.Time
 	}
 	return leaf.Verify(options)
 }
-
-// expiry returns the earliest expiry of the certificates in caFile. It is zero if none are loaded.
-func (s *certStore) expiry() time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return certfile.FirstExpiry(s.trusted)
-}

@@ -103,7 +103,7 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	ep.configuredSecrets = destCfg.Secrets()
 	ep.certs = newCertStore(cfg, destCfg.Kind)
 	ep.certs.host = target.Hostname()
-	_, _ = ep.certs.refresh() // for the status; the first delivery reports any error
+	_, _ = ep.certs.refresh() // for a request without a delivery, such as a test; a delivery reports any error
 	ep.transport = ep.newTransport(destCfg, target.Hostname())
 	ep.transport.guarded.Address = target.String()
 

@@ -117,7 +117,7 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 	status.HTTPStatus = failure.status
 	status.ResponseText = failure.responseOrError()
 
-	var clearTextWarning, sizeWarning string
+	var clearTextWarning string
 	if ep.target.Scheme == "http" {
 		clearTextWarning = "events and credentials are sent in clear text: use https"
 	}
@@ -126,25 +126,9 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 		if tooLargeStatus != http.StatusRequestEntityTooLarge {
 			cause = alert.CauseEndpointHiddenLimit
 		}
-		sizeWarning = fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s",
+		status.ObservedWarning = fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s",
 			statusText(tooLargeStatus), learnedLimit>>10, ep.cause(cause).Remedy())
 	}
-	status.ObservedWarning = human.Join("; ", sizeWarning, expiryWarning(ep.certs.caSetting, ep.certs.expiry(), now))
 	status.Warning = human.Join("; ", clearTextWarning, status.ObservedWarning)
 	return status
-}
-
-// expiryWarningPeriod is how long before a certificate expires the warning begins.
-const expiryWarningPeriod = 30 * 24 * time.Hour
-
-// expiryWarning returns a warning if the certificate in the named setting has expired or expires
-// soon, and otherwise "".
-func expiryWarning(setting string, expiresAt, now time.Time) string {
-	switch {
-	case expiresAt.IsZero() || expiresAt.Sub(now) > expiryWarningPeriod:
-		return ""
-	case expiresAt.Before(now):
-		return "the certificate in " + setting + " expired on " + expiresAt.Format(time.DateOnly)
-	}
-	return "the certificate in " + setting + " expires on " + expiresAt.Format(time.DateOnly)
 }

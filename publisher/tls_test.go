@@ -112,9 +112,6 @@ func TestAChangedPublicKeyFileIsUsedAtOnce(t *testing.T) {
 	away("MoogPublicKey cannot be read")
 	write(t, file, a.CertPEM)
 	check(t, d.Publish(t.Context(), events(1), noOptions), 1, 0, 0)
-	if w := d.Status()[0].Warning; !strings.Contains(w, "expires on") {
-		t.Errorf("no warning a day before the end: %q", w)
-	}
 	write(t, file, b.CertPEM) // also the kept connection must not be used any more
 	away("presents a different certificate")
 	current.Store(&b.TLS)

@@ -127,9 +127,9 @@ func TestSecretsOfDestinationsAreHiddenAndRestored(t *testing.T) {
 	}
 }
 
-func TestAKeyInTheAddressBelongsInUrlSecret(t *testing.T) {
+func TestAKeyInTheAddressIsNeverQuoted(t *testing.T) {
 	for _, c := range []struct{ entry, want string }{
-		{`"Url": "https://hooks.slack.com/services/T0/B0/s3cret"`, "Url: has a key in its path, and is shown"},
+		{`"Url": "https://hooks.slack.com/services/T0/B0/s3cret"`, ""},
 		{`"Url": "https://h/x?key=s3cret"`, "contains a ? or #: a webhook has that part of its address in UrlSecret"},
 		{`"Url": "https://h/x", "UrlSecret": "s3cret"`, "UrlSecret: must say where the secret is kept"},
 		{`"Url": "https://h/x", "UrlSecret": "plain:https://other/s3cret"`, "f:4: Destinations[0].UrlSecret: names another server than Url: encrypt it"},

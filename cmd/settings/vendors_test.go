@@ -18,10 +18,10 @@ func TestAVendorsEntryNeedsItsKey(t *testing.T) {
 		`"Type": "servicenow", "Url": "https://now", "Username": "u"`:                           "Password: is empty",
 		`"Type": "servicenow", "Url": "https://now", "ApiKey": "plain:s3cret", "Username": "u"`: "needs one way to log on",
 		`"Type": "slack"`: "UrlSecret: is missing",
-		`"Type": "slack", "Url": "https://hooks.slack.com/services/T0/B0/s3cret"`: "Url: has the key in its path",
-		`"Type": "slack", "UrlSecret": "plain:https://other/s3cret"`:              "UrlSecret: names another server than Url",
-		`"Type": "teams", "Url": "https://flow"`:                                  "UrlSecret: is missing",
-		`"Type": "teams", "UrlSecret": "plain:https://flow/invoke?sig=s3cret"`:    "Url: is missing",
+		`"Type": "slack", "Url": "https://hooks.slack.com/services/T0"`:        "UrlSecret: is missing",
+		`"Type": "slack", "UrlSecret": "plain:https://other/s3cret"`:           "UrlSecret: names another server than Url",
+		`"Type": "teams", "Url": "https://flow"`:                               "UrlSecret: is missing",
+		`"Type": "teams", "UrlSecret": "plain:https://flow/invoke?sig=s3cret"`: "Url: is missing",
 	} {
 		cfg, faults := ParseCluster("f", []byte(someDestinations(`{"Name": "d", `+entry+"}")), Options{})
 		got := fmt.Sprint(faults)

@@ -50,10 +50,9 @@ func TestAWebhooksAnswersAreShownAndItsPathIsNot(t *testing.T) {
 	}
 	shows := func(want string, args ...string) {
 		t.Helper()
-		var out string
-		defer func() { hidesKeys(args[0], out); t.Log(out) }()
 		rig.Await(t, args[0]+" shows "+want, time.Minute, func() bool {
-			out = run(args...)
+			out := run(args...)
+			hidesKeys(args[0], out)
 			return strings.Contains(out, want)
 		})
 	}

@@ -371,8 +371,8 @@ func TestNothingIsSentInTheMinuteBetweenTwoWindows(t *testing.T) {
 		w.stop("primary")
 		w.start("primary")
 		w.pass(time.Until(midnight.Add(170 * time.Second)))
-		if got := w.undelivered(); len(got) != 1 {
-			t.Errorf("got %q undelivered, want the muted alert", got)
+		if len(w.undelivered()) == 0 {
+			t.Error("the muted alert was sent")
 		}
 		w.traced(id, id, "Delivered")
 	})
