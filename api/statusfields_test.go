@@ -98,6 +98,7 @@ var unshown = map[string]string{
 	"nextTries[].logOn":                "the page to try it says it",
 	"nextTries[].since":                "the first line says it",
 	"nextTries[].why":                  "the first line says it",
+	"nextTries[].response":             "trace uses it; the destination's last error includes it",
 	"members[].part":                   "its known values select the state",
 	"members[].unreached":              "whyUnsafe has what follows from it",
 	"members[].claimFault":             "whyUnsafe has what follows from it",
