@@ -100,7 +100,7 @@ func (d *desk) awaitReport(text string) {
 	rig.Await(d.t, "the status of "+d.ID+" reports "+text, time.Minute, func() bool {
 		s, err := d.Status()
 		if text == "" {
-			return err == nil && s.Verdict.Level == v1.OK
+			return err == nil && s.Verdict.Level == v1.OK && s.Leader != "" && s.Config.Version > 0
 		}
 		return err == nil && s.Verdict.Level == v1.Degraded && strings.Contains(s.Verdict.Text+s.Verdict.Do, text)
 	})
@@ -262,11 +262,15 @@ func TestASingleNodeReportsTheLossOfItsDataUntilThatIsConfirmed(t *testing.T) {
 	p.StartWithFlow()
 	d := deskAt(t, p.Procs[0])
 	data, marker := filepath.Join(d.Dir, "data"), filepath.Join(d.Dir, service.HasRunFileName)
-	d.awaitReport("")
+	awaitMarker := func() {
+		rig.Await(t, "the marker exists", time.Minute, func() bool { _, err := os.Stat(marker); return err == nil })
+	}
+	awaitMarker()
 	if err := os.Remove(marker); err != nil { // as before an upgrade
 		t.Fatal(err)
 	}
 	d.restart()
+	awaitMarker()
 	d.awaitReport("")
 
 	d.Kill()
@@ -277,6 +281,8 @@ func TestASingleNodeReportsTheLossOfItsDataUntilThatIsConfirmed(t *testing.T) {
 	d.awaitReport("its data was missing")
 	d.restart()
 	d.awaitReport("its data was missing")
+	p.Group.Raise(rig.NewAlert("after the loss"))
+	p.AwaitAllDelivered(time.Minute) // the command needs a running pipeline
 	d.types("reconcile confirm --yes", 0, "The loss of data is confirmed")
 	d.awaitReport("")
 	d.restart()
