@@ -33,7 +33,7 @@ func (f *fakeSettings) Version(n uint64) (v1.Settings, error) {
 }
 
 func (*fakeSettings) Redact(whole v1.Settings) v1.Settings { return whole }
-func (*fakeSettings) HidePaths(text string) string         { return text }
+func (*fakeSettings) HideInAddresses(text string) string   { return text }
 
 func (*fakeSettings) Preview(context.Context, SettingsChange) (v1.SettingsPreview, error) {
 	return v1.SettingsPreview{}, nil

@@ -108,7 +108,7 @@ func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		code, view.Outcome = errorOutcome(err)
 	}
-	view.Shown.Text = s.deps.Settings.HidePaths(view.Shown.Text) // even from an operator, whose screen others see
+	view.Shown.Text = s.deps.Settings.HideInAddresses(view.Shown.Text) // even from an operator, whose screen others see
 	view.Values = s.deps.Settings.Values(view.Shown.Text)
 
 	view.Kept = map[uint64][]page.Setting{}

@@ -23,8 +23,8 @@ type Settings interface {
 	Version(n uint64) (v1.Settings, error)
 	// Redact removes the parts of a version that only operators may see.
 	Redact(whole v1.Settings) v1.Settings
-	// HidePaths hides the paths of the destinations in the text of a version.
-	HidePaths(text string) string
+	// HideInAddresses hides the destinations' paths, and user names in URLs, in a version's text.
+	HideInAddresses(text string) string
 	// Preview returns the warnings and notes about a change.
 	Preview(ctx context.Context, c SettingsChange) (v1.SettingsPreview, error)
 	// Versions lists the stored versions, newest first, without their texts.

@@ -127,7 +127,7 @@ type sceneSettings struct {
 }
 
 func (sceneSettings) Redact(whole v1.Settings) v1.Settings { return whole }
-func (sceneSettings) HidePaths(text string) string         { return text }
+func (sceneSettings) HideInAddresses(text string) string   { return text }
 
 func (s sceneSettings) Version(uint64) (v1.Settings, error) {
 	text := fmt.Sprintf(`{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:(hidden)"}],

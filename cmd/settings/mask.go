@@ -89,13 +89,13 @@ func HideInAddresses(root *hujson.Value) {
 	hidePaths(root, "")
 }
 
-// WithHiddenPaths returns a result of Masked with the paths of its destinations hidden too.
-func WithHiddenPaths(masked []byte) []byte {
+// WithHiddenAddresses applies HideInAddresses to a result of Masked.
+func WithHiddenAddresses(masked []byte) []byte {
 	root, fault := ParseJSON("", masked)
 	if fault != nil {
 		return masked
 	}
-	hidePaths(&root, "")
+	HideInAddresses(&root)
 	return root.Pack()
 }
 

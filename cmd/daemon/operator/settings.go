@@ -48,8 +48,10 @@ func (Settings) Redact(whole v1.Settings) v1.Settings {
 	return whole
 }
 
-// HidePaths implements api.Settings.
-func (Settings) HidePaths(text string) string { return string(settings.WithHiddenPaths([]byte(text))) }
+// HideInAddresses implements api.Settings.
+func (Settings) HideInAddresses(text string) string {
+	return string(settings.WithHiddenAddresses([]byte(text)))
+}
 
 // Preview implements api.Settings.
 func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.SettingsPreview, error) {
