@@ -82,7 +82,9 @@ func TestFailedHandshakesAreCountedByCause(t *testing.T) {
 			}
 			for path, want := range map[string]string{"/metrics": `tls_handshake_failed_total{cause="` + string(c.want) + `"} 2`, "/cluster": c.want.Words()[:25]} {
 				w := httptest.NewRecorder()
-				server.Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+				r := httptest.NewRequest(http.MethodGet, "http://localhost"+path, nil)
+				r.RemoteAddr = "127.0.0.1:50000"
+				server.Handler.ServeHTTP(w, r)
 				if !strings.Contains(w.Body.String(), want) {
 					t.Errorf("%s: %s lacks %s", name, path, want)
 				}

@@ -259,7 +259,8 @@ var brokenNodes = []broken{
 		`node.json:12: ClusterTls: needs all of CertFile, KeyFile and CaFile, or none of them`,
 	}},
 	{"", `"Auth": {"OperatorToken": "x"},`, []string{
-		`node.json:12: Auth.OperatorToken: unknown key; the nearest known key is OperatorTokenFile (accepted: OperatorTokenFile, CallbackTokenFile, ReadTokenFile, NoTokenFrom)`,
+		`node.json:12: Auth.OperatorToken: unknown key; the nearest known key is OperatorTokenFile ` +
+			`(accepted: OperatorTokenFile, CallbackTokenFile, ReadTokenFile, NoTokenFrom)`,
 	}},
 	{"", `"Auth": "none",`, []string{
 		`node.json:12: Auth: must be an object, not text (accepted: an object: { ... })`,

@@ -151,7 +151,9 @@ func TestMoobotDoesNotWaitForTheOtherSchemeOfANode(t *testing.T) {
 	node := &counter{}
 	plain := node.serve(t, "")
 	target, _ := url.Parse(plain)
-	secure := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(target))
+	secure := httptest.NewTLSServer(&httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }, // no X-Forwarded-For: it stands in for the node's own HTTPS
+	})
 	defer secure.Close()
 	for actual, other := range map[string]string{plain: "https://" + target.Host, secure.URL: "http://" + secure.Listener.Addr().String()} {
 		for _, listed := range []string{fmt.Sprintf("[%q, %q]", other, actual), fmt.Sprintf("[%q]", actual)} {

@@ -43,7 +43,8 @@ func namedConnector(t *testing.T, name string, port int, lam *publishertest.Rece
 	p.Console.Serve(scom)
 	t.Cleanup(p.Console.Close)
 	t.Cleanup(p.Close)
-	p.RunCommand("init", "--no-https", "--name", name, "--port", strconv.Itoa(port), "--primary", "127.0.0.1", "--secondary", "127.0.0.1", "--witness", "127.0.0.1",
+	p.RunCommand("init", "--no-https", "--name", name, "--port", strconv.Itoa(port),
+		"--primary", "127.0.0.1", "--secondary", "127.0.0.1", "--witness", "127.0.0.1",
 		"--scom", scom.Addr().String(), "--scom-user", `CONTOSO\svc-moogsoft`, "--lam", lamURL, "--out", p.Path("nodes"))
 	for i, id := range []string{"primary", "secondary", "witness"} {
 		pr := &rig.Process{Testbed: p, ID: id, Dir: p.Path("nodes", id), URL: fmt.Sprintf("http://127.0.0.1:%d", port+2*i)}

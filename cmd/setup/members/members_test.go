@@ -180,7 +180,8 @@ func TestGoldenSteps(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the commands are those of Linux")
 	}
-	one, pair := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Port: 18285}, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
+	one := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Port: 18285}
+	pair := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
 	three, secure := pair, pair
 	three.Witness, secure.NoHTTPS = "w.invalid", false
 	running := map[string]string{"primary": "http://c1.invalid:18285", "secondary": "http://c2.invalid:18285", "witness": "http://w.invalid:18285"}
@@ -226,7 +227,8 @@ func TestGoldenSteps(t *testing.T) {
 
 func TestARefusalOrAFailureChangesNothing(t *testing.T) {
 	t.Parallel()
-	one, pair := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Port: 18285}, scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
+	one := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Port: 18285}
+	pair := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
 	etcd, local := pair, scaffold.Options{NoHTTPS: true, Primary: "localhost", Port: 18285}
 	etcd.Etcd = []string{"https://etcd.invalid:2379"}
 	second, witness := members.Options{Host: "c2.invalid", Role: cluster.Secondary}, members.Options{Host: "w.invalid", Role: cluster.Witness}
