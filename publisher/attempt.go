@@ -132,7 +132,7 @@ func (a *attempt) pendingEvents() []int {
 // offer posts the pending events to one endpoint, until all are decided or the endpoint fails or
 // becomes a suspect.
 func (a *attempt) offer(ctx context.Context, step routeStep) {
-	// If repeated 401s have paused the account, send a test event first. Only one request is
+	// If rejections have paused the account, send a test event first. Only one request is
 	// allowed after each pause, and the same bad event could use it up each time.
 	if !a.dest.format.Strict && step.endpoint.lastResult.pausedByServer() {
 		(&search{attempt: a, endpoint: step.endpoint, timeout: a.dest.cfg.ResponseTimeout}).tryTestEvent(ctx)

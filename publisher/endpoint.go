@@ -105,7 +105,10 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	ep.certs.host = target.Hostname()
 	_, _ = ep.certs.refresh() // for a request without a delivery, such as a test; a delivery reports any error
 	ep.transport = ep.newTransport(destCfg, target.Hostname())
-	ep.transport.guarded.Address = target.String()
+	ep.transport.guarded.Server = destCfg.Name + "/" + ep.name
+	ep.transport.guarded.IsWebPage = func(contentType string, body []byte) bool {
+		return detectBodyKind(contentType, body) == bodyHTML
+	}
 
 	if destCfg.Kind != nil {
 		sessionCfg := SessionConfig{

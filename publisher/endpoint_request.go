@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/redact"
 )
@@ -60,6 +61,9 @@ func (ep *endpoint) postOnce(
 		return out, false
 	}
 
+	if ep.user != "" && len(pick) == 1 && !batch[pick[0]].ID.IsZero() {
+		ctx = lockout.WithSubject(ctx, batch[pick[0]].ID.String())
+	}
 	watch := newWatchdog(ctx, ep.connectTimeout, timeout)
 	defer watch.stop()
 	body := newPayload(format, batch, pick, watch.progress)

@@ -109,9 +109,14 @@ func (r result) isTransient() bool {
 	return r.class == classLost || r.label == labelServerError || r.label == labelBusy
 }
 
-// pausedByServer reports whether the connector has paused the account because the receiver returned
-// 401 repeatedly. All of those rejections may have concerned one event.
-func (r result) pausedByServer() bool { return r.paused && r.status == http.StatusUnauthorized }
+// deniesAccess reports whether the receiver itself has rejected the credentials.
+func (r result) deniesAccess() bool {
+	return Response{Status: r.status, IsHTML: r.isHTML}.DeniesAccess()
+}
+
+// pausedByServer reports whether the connector has paused the account because the receiver denies
+// access. All of those rejections may have concerned one event.
+func (r result) pausedByServer() bool { return r.paused && r.deniesAccess() }
 
 // rateLimited reports whether the request hit MaxRequestsPerMinute or the receiver's own rate
 // limit. A proxy's 429 to the request for a tunnel does not count.

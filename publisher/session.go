@@ -97,9 +97,9 @@ func (ep *endpoint) classifyResponse(res *http.Response, body, sentEvent []byte)
 		out.class = classUnclear
 		out.label = labelNotAccepted
 	}
-	// A 401 for a user name still leads to a search for a bad event. Otherwise the retries of one
-	// bad event could get the account paused.
-	isAccountRejected := ep.user != "" && out.status == http.StatusUnauthorized
+	// A rejection of a user name still leads to a search for a bad event. Otherwise the retries of
+	// one bad event could get the account paused.
+	isAccountRejected := ep.user != "" && out.deniesAccess()
 	if verdict.RejectsAll && !isAccountRejected {
 		out.class = classDown
 	}
@@ -134,7 +134,7 @@ func (ep *endpoint) explainError(err error) result {
 
 	if rejected, ok := errors.AsType[*lockout.RejectedError](err); ok {
 		out, _ = ep.classifyResponse(&http.Response{
-			StatusCode: http.StatusUnauthorized,
+			StatusCode: rejected.Status,
 			Header:     rejected.Header,
 		}, rejected.Body, nil)
 		out.responseText = quoteResponse(rejected.Body, out.isHTML, out.status, ep.secrets())

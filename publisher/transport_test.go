@@ -44,7 +44,7 @@ func TestAPausedLAMBlamesNoEvent(t *testing.T) {
 	})
 	for range 3 {
 		got := d.Publish(t.Context(), events(20), withTest)
-		if _, _, pending := count(got); pending != 20 || got.Err.RetryAfter == 0 || !d.SecretRejected() || l.Counts().Requests != 3 {
+		if _, _, pending := count(got); pending != 20 || got.Err.RetryAfter == 0 || !d.SecretRejected() || l.Counts().Requests != 1 {
 			t.Fatalf("got %d pending after %d requests: %+v", pending, l.Counts().Requests, got.Err)
 		}
 	}
@@ -54,10 +54,12 @@ func TestOneEventThatGets401DoesNotKeepALAMPaused(t *testing.T) {
 	l, guard, batch := lam(t, publishertest.Options{}), new(lockout.Guard), events(64)
 	l.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{{Status: 401, If: func(e []byte) bool { return bytes.Equal(e, batch[0].Body) }}}})
 	d := destination(t, publisher.Config{Name: "lam", Lockout: guard, Endpoints: []publisher.EndpointConfig{{URL: l.URL(), Username: "svc", Password: "current"}}})
+	check(t, d.Publish(t.Context(), batch, withTest), 0, 0, 64)
+	guard.AllowRetry("lam", false)
 	check(t, d.Publish(t.Context(), batch, withTest), 63, 1, 0)
 	for range 3 { // without a test event, this causes a pause
 		d.Publish(t.Context(), batch[:1], alert.PublishOptions{})
 	}
-	guard.AllowRetry("lam")
+	guard.AllowRetry("lam", false)
 	check(t, d.Publish(t.Context(), batch[:1], withTest), 0, 1, 0)
 }

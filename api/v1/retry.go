@@ -18,9 +18,9 @@ type TryOrder struct {
 	What string `json:"what"` // TryLAM or TrySCOM
 	// Destination limits TryLAM to the named destination.
 	Destination string `json:"destination,omitempty"`
-	// Unlocked confirms that the account that SCOM rejects has been unlocked, or its password
-	// corrected in the directory. Without it a rejected logon is not retried, because too many
-	// attempts lock the account.
+	// Unlocked confirms that the rejected account has been unlocked, or its password corrected in
+	// the directory. That resets the count of its rejections. Without it, a logon that SCOM rejects
+	// is not retried, because too many attempts lock the account.
 	Unlocked bool `json:"unlocked,omitempty"`
 }
 
@@ -43,8 +43,8 @@ type NextTry struct {
 	// Watched is set if the server's port is probed continuously, so that the server is retried as
 	// soon as it accepts connections.
 	Watched bool `json:"watched"`
-	// Account is the account whose logon SCOM rejects, unless its password has worked recently. If
-	// it is set, At is the time of the next logon.
+	// Account is the account whose logon SCOM rejects. If it is set, At is the time of the next
+	// logon.
 	Account string `json:"account"`
 	// LogOn is the number of the next logon attempt with the same password. It matters because the
 	// domain may lock the account after a few failures.

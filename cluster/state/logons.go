@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// LogonBlock records that a logon to SCOM with one secret of an account was rejected, or is in
-// progress. All nodes use it to avoid locking the account.
+// LogonBlock records that a logon with one secret of an account was rejected. All nodes use it to
+// avoid locking the account. Only earlier releases also record the attempts in progress.
 type LogonBlock struct {
 	Account string // as configured; compared without regard to case
 	// SecretHash distinguishes the account's secrets. It is short on purpose, so that it does not

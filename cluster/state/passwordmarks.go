@@ -8,7 +8,8 @@ import (
 )
 
 // PasswordMark identifies the password that SCOM last accepted for a domain account. As an Op, it
-// replaces the account's mark if its At is later.
+// replaces the account's mark if its At is later. Only earlier releases use marks; their logs and
+// snapshots must still be read.
 type PasswordMark struct {
 	Account    string // as configured; compared without regard to case
 	SecretHash uint16 // as in LogonBlock, but independent of the servers' addresses

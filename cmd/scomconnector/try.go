@@ -26,8 +26,8 @@ Exit code: 0 if it works, 1 if it fails or could not be retried.`,
 		Example: `  scomconnector try pagerduty`,
 	}
 	unlocked := cmd.Flags().Bool("unlocked",
-		false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
-			"Without this flag, only a password that has worked is retried, to avoid a lockout")
+		false, "confirm that the account was unlocked, or its password corrected in the directory. "+
+			"This resets the count of rejected logons")
 	return readCommand(cmd, func(t terminal, n *nodeClient, target string) error {
 		request := v1.TryOrder{What: target, Unlocked: *unlocked}
 		if target != v1.TryLAM && target != v1.TrySCOM {

@@ -35,7 +35,6 @@ type Cluster struct {
 	AmountOfTimeouts    int // -1: no limit
 	OutageAlertAfter    time.Duration
 	MaxPollRetryAttempt int
-	QuickLogonRetry     bool // if false, no password is remembered as known to work
 	WinAuthOverride     bool
 	AuthTokenRequired   bool
 	AuthTokenCode       Secret
@@ -169,7 +168,6 @@ func ClusterDefaults() Cluster {
 		AmountOfTimeouts:      -1,
 		OutageAlertAfter:      300 * time.Second,
 		MaxPollRetryAttempt:   3,
-		QuickLogonRetry:       true,
 		MaxPayloadSizeInMB:    1,
 		CriteriaDateForm:      "iso",
 		SdkLanguage:           rest.DefaultLanguage,
@@ -213,7 +211,6 @@ func (c *Cluster) table() []key {
 		intKey("AmountOfTimeouts", &c.AmountOfTimeouts, 1, 1_000_000).orValue(-1, "-1 for no limit"),
 		durationKey("OutageAlertAfter", &c.OutageAlertAfter, time.Second, 10*time.Second, day),
 		intKey("MaxPollRetryAttempt", &c.MaxPollRetryAttempt, 1, 100),
-		boolKey("QuickLogonRetry", &c.QuickLogonRetry),
 		boolKey("WinAuthOverride", &c.WinAuthOverride),
 		boolKey("AuthTokenRequired", &c.AuthTokenRequired),
 		secretKey("AuthTokenCode", &c.AuthTokenCode),

@@ -93,7 +93,9 @@ func compareValues(t *testing.T, path string, got, want any) {
 	case map[string]any:
 		object, _ := got.(map[string]any)
 		for key, value := range want {
-			compareValues(t, path+"."+key, object[key], value)
+			if key != "QuickLogonRetry" { // the key is accepted, and has no value
+				compareValues(t, path+"."+key, object[key], value)
+			}
 		}
 	case []any:
 		list, _ := got.([]any)

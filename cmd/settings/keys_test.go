@@ -107,7 +107,6 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"IsActiveAlertPolling: " + boolean, "AlertPollCycleTime: 1 to 3600 seconds", "MinPollCycleTime: 0.5 to 3600 seconds",
 		"IsActiveEventPolling: " + boolean, "EventPollCycleTime: 1 to 3600 seconds", "LowerTimeoutBound: 0.1" + aDay, "UpperTimeoutBound: 0.1" + aDay,
 		"AmountOfTimeouts: -1 for no limit, or 1 to 1000000", "OutageAlertAfter: 10" + aDay, "MaxPollRetryAttempt: 1 to 100",
-		"QuickLogonRetry: " + boolean,
 		"WinAuthOverride: " + boolean, "AuthTokenRequired: " + boolean, "AuthTokenCode: " + aSecret, "MaxPayloadSizeInMB: 0.01 to 100",
 		"PollCriteriaDateFormat: " + upTo + "200 bytes", "CriteriaDateForm: iso, space", "SdkLanguage: three letters, such as ENU, DEU or FRA",
 		"ConnectorName: " + upTo + "200 bytes",

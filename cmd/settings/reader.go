@@ -114,6 +114,9 @@ func (r *reader) readObject(path string, start int, obj *hujson.Object, table []
 		seen[keyName] = name.StartOffset
 
 		k, known := findKey(table, keyName)
+		if keyPath == "QuickLogonRetry" { // files and stored settings of earlier releases may have this key
+			continue
+		}
 		if !known {
 			r.reportUnknownKey(name.StartOffset, keyPath, keyName, table, foreign)
 			continue

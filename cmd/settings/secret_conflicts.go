@@ -63,11 +63,3 @@ func (p PasswordConflict) String() string {
 	return p.A.Key + " and " + p.B.Key +
 		" have different passwords for one account, which can lock it: run scomconnector secret set for the outdated key"
 }
-
-// HasPasswordConflict reports whether a proxy's user has a PasswordConflict in the settings in use.
-func (s *Current) HasPasswordConflict(user string) bool {
-	c, err := s.Get()
-	return err == nil && slices.ContainsFunc(c.PasswordConflicts(), func(p PasswordConflict) bool {
-		return p.A.ProxyUser == user || p.B.ProxyUser == user
-	})
-}

@@ -67,8 +67,7 @@ const (
 	CauseLogonRejected Cause = "log-on" // the user name or password is rejected
 	// CauseNoRole: the user name or password is rejected, or the account has no role in SCOM.
 	// SCOM's response is the same for both.
-	CauseNoRole           Cause = "no role"
-	CauseNoLongerAccepted Cause = "no longer accepted" // like CauseNoRole, but the password has worked before
+	CauseNoRole Cause = "no role"
 	// CauseLogonHandshake: IIS rejects the proof of the password, perhaps because of its own
 	// settings.
 	CauseLogonHandshake Cause = "log-on: handshake"
@@ -85,7 +84,6 @@ const (
 	CauseKerberosRealm      Cause = "realm"      // no KDC of the realm is known, or none responds
 	CauseKerberosClock      Cause = "clock"      // this machine's clock is too far from the KDC's
 	CauseKerberosEncryption Cause = "encryption" // the KDC offers no encryption type that we support
-	CauseLogonNeedsCluster  Cause = "cluster"    // our nodes cannot count failed logons, so logons are paused
 )
 
 // IsSCOMOutage reports whether SCOM itself says that one of its parts is down, so that neither a
@@ -100,7 +98,7 @@ func (c Cause) MayLockAccount() bool {
 
 // IsLogonRejection reports whether the user name and password were rejected.
 func (c Cause) IsLogonRejection() bool {
-	return c == CauseLogonRejected || c == CauseNoRole || c == CauseNoLongerAccepted || c == CauseLogonHandshake
+	return c == CauseLogonRejected || c == CauseNoRole || c == CauseLogonHandshake
 }
 
 // IsAboutGroups reports whether a console responds, but cannot limit a query to a SCOM group.

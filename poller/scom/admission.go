@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/rest"
@@ -201,7 +200,7 @@ func (c *console) allConsolesAgree(ctx context.Context) bool {
 		if other == c {
 			return false
 		}
-		if other.currentAdmission() != unverified || !other.usable(time.Now()) {
+		if other.currentAdmission() != unverified || !other.usable() {
 			return true
 		}
 		comparison, err := compareAlerts(ctx, c, other)
@@ -231,7 +230,7 @@ func (s admissionState) asFailure() *rest.Failure {
 // says nothing about the unverified console.
 func (c *Client) ConfirmGroup() {
 	c.mu.Lock()
-	down := c.allDown(time.Now())
+	down := c.allDown()
 	c.mu.Unlock()
 	i := slices.IndexFunc(c.consoles, func(con *console) bool { return con.currentAdmission() == unverified })
 	if down && i >= 0 {

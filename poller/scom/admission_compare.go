@@ -125,7 +125,7 @@ func (c *console) needsComparison() bool {
 	c.mu.Lock()
 	settled := c.alertsMatched || c.wrongGroupReason != ""
 	c.mu.Unlock()
-	return !settled && c.mayLogOnInBackground()
+	return !settled && c.logOnPause() == 0
 }
 
 // compareStandby compares standby with the console in use, and records its admission state, or its
@@ -135,7 +135,7 @@ func (c *Client) compareStandby(ctx context.Context, inUse, standby *console) {
 	if f, ok := errors.AsType[*rest.Failure](err); ok {
 		c.recordStandbyFailure(standby, f)
 	}
-	if err != nil || !standby.mayLogOnInBackground() { // a failed renewal returns the old session
+	if err != nil || standby.logOnPause() > 0 { // a failed renewal returns the old session
 		return
 	}
 	switch comparison, err := compareAlerts(ctx, inUse, standby); {

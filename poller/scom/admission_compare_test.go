@@ -16,7 +16,6 @@ func TestAStandbyThatRefusesTheAccountDoesNotStopTheConsoleInUse(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: ntlm}, {NTLM: ntlm}}, func(c *Config) {
 					c.OpenAlerts = func(int) []alert.ID { return nil }
-					withMarks(c)
 					if ntlm != nil {
 						windowsAuth(c)
 					}
@@ -37,12 +36,12 @@ func TestAStandbyThatRefusesTheAccountDoesNotStopTheConsoleInUse(t *testing.T) {
 				}
 
 				work(time.Hour)
-				if n, s := other.BadLogons(user), w.client.Status()[1]; n > 61 || s.State != StateFailing || !s.Cause.MayLockAccount() {
-					t.Errorf("%d refused log-ons in an hour, want at most one a minute; the standby is %+v", n, s)
+				if n, s := other.BadLogons(user), w.client.Status()[1]; n > 5 || s.State != StateFailing || !s.Cause.MayLockAccount() {
+					t.Errorf("%d refused log-ons in an hour, want at most five; the standby is %+v", n, s)
 				}
 
 				other.SetPassword(user, scomtest.DefaultAccount.Password)
-				work(15 * time.Minute)
+				work(45 * time.Minute)
 				if s := w.client.Status()[1]; s.State != StateReachable {
 					t.Errorf("once it accepts the account, the standby is %+v", s)
 				}
@@ -51,7 +50,7 @@ func TestAStandbyThatRefusesTheAccountDoesNotStopTheConsoleInUse(t *testing.T) {
 	}
 }
 
-func TestAStandbyWithItsOwnAccountIsTriedAgainOnlyByOrder(t *testing.T) {
+func TestAStandbyWithItsOwnAccountIsTriedAgainByTheSameRule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		spare := scomtest.DefaultAccount
 		spare.User = `CONTOSO\svc-spare`
@@ -64,8 +63,8 @@ func TestAStandbyWithItsOwnAccountIsTriedAgainOnlyByOrder(t *testing.T) {
 			w.mustPoll()
 			time.Sleep(time.Minute)
 		}
-		if n := w.group.BadLogons(spare.User); n != 1 {
-			t.Errorf("%d refused log-ons, want 1", n)
+		if n := w.group.BadLogons(spare.User); n != 6 {
+			t.Errorf("%d refused log-ons, want 6", n)
 		}
 		w.group.SetPassword(spare.User, spare.Password)
 		w.client.RetryNow(true)

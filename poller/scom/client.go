@@ -105,7 +105,6 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 		nextMaintenanceAt: time.Now().Add(maintenanceInterval),
 	}
 	c.readers.New = func() any { return rest.NewRowsReader() }
-	accounts := map[string]*auth.Account{}
 	for i, conf := range cfg.Consoles {
 		con := &console{client: c, conf: conf, index: i, addresses: addressTracker{misses: map[netip.Addr]int{}}}
 		con.baseTransport, err = newTransport(cfg, conf, &con.clientCertRequested, &con.certificate)
@@ -113,11 +112,7 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 			return nil, err
 		}
 		credentials := conf.credentials()
-		key := credentials.Key()
-		if accounts[key] == nil {
-			accounts[key] = auth.NewAccount(credentials, cfg.accountURLs(key), cfg.accountConfig(key, log))
-		}
-		con.account = accounts[key]
+		con.account = auth.NewAccount(credentials, conf.Name, cfg.Lockout, cfg.OneOff)
 		con.sessions = &sessionManager{lifetime: c.lifetime, open: con.openSession, logOnPause: con.logOnPause}
 		con.eventSessions = &sessionManager{lifetime: c.lifetime, open: con.openForEvents, logOnPause: con.logOnPause}
 		con.computerSessions = &sessionManager{
@@ -214,7 +209,7 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 		con.health.recordFastPoll()
 	}
 	c.compareIfDue(time.Now())
-	if con.account.NeedsPasswordTest(con.conf.Name, time.Now()) {
+	if con.account.LastRejection().Count > 0 {
 		con.testPassword()
 	}
 	result := responses[con.index]

@@ -1,7 +1,6 @@
 package scom
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -11,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/logbuf"
 	"scomconnector/test/pipenet"
@@ -109,17 +107,6 @@ func (w *world) inUse() string {
 
 // testID is an alert's.
 const testID = "d3144ac9-4316-45ce-94b9-f50936219e24"
-
-// forgetful is a book that knows nothing.
-type forgetful struct{}
-
-func (forgetful) Begin(context.Context, string, auth.Secret, time.Time, time.Duration) (auth.Rejection, error) {
-	return auth.Rejection{}, nil
-}
-func (forgetful) Reject(context.Context, string, auth.Secret, auth.Rejection) error { return nil }
-func (forgetful) Accept(context.Context, string, auth.Secret)                       {}
-func (forgetful) Unchecked(context.Context, string, auth.Secret)                    {}
-func (forgetful) Rejection(string, auth.Secret) auth.Rejection                      { return auth.Rejection{} }
 
 var single = []scomtest.ConsoleOptions{{}}
 

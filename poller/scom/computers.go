@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/rest"
@@ -25,7 +24,7 @@ func (c *Client) Computers(ctx context.Context, group string) (names []string, e
 		return names, con.asFault(err)
 	}
 	for _, other := range c.consoles { // try the other consoles, as a poll for the group's alerts does
-		if other == con || !other.usable(time.Now()) {
+		if other == con || !other.usable() {
 			continue
 		}
 		if other.readOptional(ctx, read) == nil {

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/kit/lockout"
@@ -43,25 +41,11 @@ type Config struct {
 	HedgeDelay       time.Duration // after this long without a response, a read also goes to a second console
 	StallTimeout     time.Duration // a response body that stalls for this long is abandoned
 
-	// AuthPauses are how long log-ons pause after the first failed log-on, the second in a row, and
-	// so on. The last value applies to all further failures. They apply to passwords that are not
-	// known to have worked.
-	//
-	// A directory typically locks an account after three to ten bad log-ons within half an hour,
-	// and resets its count once that time has passed without a bad log-on.
-	AuthPauses []time.Duration
-	// LogonStore shares rejected log-ons between the nodes of a cluster. If it is nil, only this
-	// client remembers them. The doctor command has none, so its failed log-on does not pause the
-	// nodes.
-	LogonStore auth.LogonStore
-	// KnownGoodStore shares between the nodes which passwords have worked. If it is nil, or
-	// NoKnownGood is set, no password counts as known to be good.
-	KnownGoodStore auth.KnownGoodStore
-	NoKnownGood    bool // ignore KnownGoodStore
 	// OneOff is set if the client serves a single command that tests each console. In such a
 	// client, an unrecognised log-on error does not pause further log-ons.
 	OneOff bool
-	// Lockout pauses requests through a proxy that has rejected the proxy account. It may be nil.
+	// Lockout counts the rejected logons at the consoles and their proxies. If it is nil, the client
+	// counts only its own, and with OneOff it stops at the first.
 	Lockout *lockout.Guard
 	// OpenAlerts returns up to limit delivered alerts that are still open. A console that returns
 	// one of them belongs to our management group. It may be called concurrently. If it is nil,
@@ -135,7 +119,6 @@ func Defaults() Config {
 		FirstByteTimeout:    60 * time.Second,
 		HedgeDelay:          10 * time.Second,
 		StallTimeout:        10 * time.Second,
-		AuthPauses:          []time.Duration{5 * time.Minute, 35 * time.Minute},
 		OutageProbeInterval: 5 * time.Second,
 		ProbeInterval:       15 * time.Second,
 		FailbackDelay:       5 * time.Minute,
@@ -151,9 +134,7 @@ func (cfg Config) complete() (Config, error) {
 	cfg.FirstByteTimeout = cmp.Or(cfg.FirstByteTimeout, def.FirstByteTimeout)
 	cfg.HedgeDelay = cmp.Or(cfg.HedgeDelay, def.HedgeDelay)
 	cfg.StallTimeout = cmp.Or(cfg.StallTimeout, def.StallTimeout)
-	if len(cfg.AuthPauses) == 0 {
-		cfg.AuthPauses = def.AuthPauses
-	}
+	cfg.Lockout = cmp.Or(cfg.Lockout, &lockout.Guard{StopAtFirstRejection: cfg.OneOff})
 	cfg.OutageProbeInterval = cmp.Or(cfg.OutageProbeInterval, def.OutageProbeInterval)
 	cfg.ProbeInterval = cmp.Or(cfg.ProbeInterval, def.ProbeInterval)
 	cfg.FailbackDelay = cmp.Or(cfg.FailbackDelay, def.FailbackDelay)
@@ -170,7 +151,7 @@ func (cfg Config) complete() (Config, error) {
 	}
 	durations := []time.Duration{cfg.ConnectTimeout, cfg.FirstByteTimeout, cfg.HedgeDelay, cfg.StallTimeout,
 		cfg.OutageProbeInterval, cfg.ProbeInterval, cfg.FailbackDelay}
-	for _, d := range append(durations, cfg.AuthPauses...) {
+	for _, d := range durations {
 		if d < 0 {
 			errs = append(errs, fmt.Errorf("duration %v: must be positive", d))
 		}
@@ -262,33 +243,6 @@ func (c *Console) spn() string {
 		return "" // cannot happen: complete has validated the URL
 	}
 	return "HTTP/" + u.Hostname()
-}
-
-// accountURLs returns the URLs and proxy URLs of the consoles that use the account with this key.
-func (cfg *Config) accountURLs(key string) []string {
-	var all []string
-	for _, c := range cfg.Consoles {
-		if credentials := c.credentials(); credentials.Key() == key {
-			all = append(all, c.URL, c.ProxyURL)
-		}
-	}
-	return all
-}
-
-// accountConfig returns the configuration of the account with this key. Only domain accounts get
-// the KnownGoodStore, which allows a password that once worked to be retried. That is safe only in
-// Active Directory, which tolerates repeated log-ons with an outdated password.
-func (cfg *Config) accountConfig(key string, log hclog.Logger) auth.AccountConfig {
-	local := slices.ContainsFunc(cfg.Consoles, func(c Console) bool {
-		credentials := c.credentials()
-		u, _ := url.Parse(c.URL) // complete has validated the URL
-		return credentials.Key() == key && !credentials.InDomain(u.Hostname())
-	})
-	account := auth.AccountConfig{LogonStore: cfg.LogonStore, Pauses: cfg.AuthPauses, OneOff: cfg.OneOff, Log: log}
-	if !local && !cfg.NoKnownGood {
-		account.KnownGoodStore = cfg.KnownGoodStore
-	}
-	return account
 }
 
 func (c *Console) credentials() auth.Credentials {

@@ -24,7 +24,7 @@ func (c *Client) LogOnAt(ctx context.Context, i int) error {
 
 // IsLogOnPaused reports whether log-ons at console i are paused, because its account was rejected
 // there or at another console.
-func (c *Client) IsLogOnPaused(i int) bool { return c.consoles[i].logOnPause(time.Now()) > 0 }
+func (c *Client) IsLogOnPaused(i int) bool { return c.consoles[i].logOnPause() > 0 }
 
 // PollAt is like Poll, but queries only console i.
 func (c *Client) PollAt(ctx context.Context, i int, q alert.Query, row func(alert.Row) error) (alert.Response, error) {

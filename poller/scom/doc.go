@@ -30,7 +30,7 @@
 // name that it reports (managementgroup.go), or by its alerts (admission.go, admission_compare.go).
 // It gets no other queries.
 //
-// Package auth decides how long log-ons pause after a failure. An error that names an outage does
+// Package lockout decides how long log-ons pause after a failure. An error that names an outage does
 // not count as a failed log-on (rest.ClassifyLogOn): a service that is still starting must not keep
 // the client from trying the next console.
 //

@@ -29,8 +29,7 @@ func withEachStatus(t *testing.T, exceptions []string, statuses []int, test func
 // It is unknown with which HTTP status a web console passes on the SDK's errors, so several are tested.
 func TestAFaultOfTheDatabaseIsNamedAndPausesNothing(t *testing.T) {
 	withEachStatus(t, databaseFaults, []int{200, 400, 403, 500}, func(t *testing.T, fault scomtest.Faults) {
-		book := &countingBook{}
-		w := newWorld(t, scomtest.Options{}, single, func(c *Config) { c.LogonStore = book })
+		w := newWorld(t, scomtest.Options{}, single, nil)
 		id := ids(t, w.group.Raise(scomtest.Alert{Name: "a"}))[0]
 		for _, step := range []string{"logon", "query"} {
 			w.consoles[0].SetFaults(fault)
@@ -44,9 +43,6 @@ func TestAFaultOfTheDatabaseIsNamedAndPausesNothing(t *testing.T) {
 			}
 			w.consoles[0].Heal()
 			w.mustPoll()
-		}
-		if book.ends[1] != "unjudged" {
-			t.Errorf("the logons ended as %v", book.ends)
 		}
 	})
 }
@@ -91,7 +87,7 @@ func TestLackOfPermissionIsARefusedPasswordOnlyAtALogOn(t *testing.T) {
 
 func TestTryEndsTheWaitAfterUnknownErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, withMarks)
+		w := newWorld(t, scomtest.Options{}, single, nil)
 		w.mustPoll()
 		w.consoles[0].DropSessions()
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Status: 500, Count: 1})
@@ -103,28 +99,9 @@ func TestTryEndsTheWaitAfterUnknownErrors(t *testing.T) {
 	})
 }
 
-func TestUnknownErrorsOfAllConsolesCountTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		unknown := scomtest.ConsoleOptions{Language: "de", BadLogonStatus: 500}
-		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{unknown, unknown, unknown}, nil)
-		w.mustPoll()
-		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
-		w.consoles[0].DropSessions()
-		for range 48 {
-			if f := w.mustFail(alert.FaultAuth); f.Cause != alert.CauseLogonResultUnknown {
-				t.Fatalf("got %q", f.Summary)
-			}
-			time.Sleep(5 * time.Second)
-		}
-		if n := w.group.BadLogons(scomtest.DefaultAccount.User); n != 1 {
-			t.Errorf("%d failed logons in four minutes", n)
-		}
-	})
-}
-
 func TestADisconnectedSessionIsReplacedSoonAfterAFailedLogOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, withMarks)
+		w := newWorld(t, scomtest.Options{}, single, nil)
 		w.mustPoll()
 		w.consoles[0].BreakSessions(500, "The client has been disconnected from the server.")
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Throws: "UnknownServiceException", Count: 1})

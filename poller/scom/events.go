@@ -58,8 +58,8 @@ func (c *Client) selectForEvents(ctx context.Context, now time.Time) (*console, 
 	c.mu.Unlock()
 	var first *alert.Fault
 	for _, con := range order {
-		if !con.usable(now) {
-			if f := con.account.PauseFailure(con.conf.Name, now); f != nil {
+		if !con.usable() {
+			if _, f := con.account.Pause(); f != nil {
 				first = preferredFault(first, con.toFault(f))
 			}
 			continue

@@ -119,7 +119,7 @@ func (c *Client) pollGroupElsewhere(
 		began := time.Now()
 		pause := other.groupPausedUntil.Load()
 		paused := fault.Cause == alert.CauseUnknownGroup && pause != nil && began.Before(*pause)
-		if other == con || !other.usable(began) || paused {
+		if other == con || !other.usable() || paused {
 			continue
 		}
 		result, err := other.pollIfAdmitted(ctx, q, row)

@@ -2,7 +2,6 @@ package scom
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -112,8 +111,7 @@ func (h *consoleHealth) recordFailure(f *rest.Failure, cause alert.Cause, now ti
 	h.cause = cause
 	h.foundByProbe = false
 	h.summary = summarize(f)
-	rejected, _ := errors.AsType[*RejectedError](f)
-	retried := rejected != nil && rejected.HasWorked // the prober may retry this password
+	retried := isLogOnRejection(f) // the prober retries the password after each pause
 	needsRepair := f.Lasting || f.Class == alert.FaultAuth || f.Class == alert.FaultCriteria
 	h.needsRepair = needsRepair && !retried
 	return changed

@@ -145,7 +145,7 @@ func (c *Client) hedgeTarget(con *console) (best *console) {
 	defer c.mu.Unlock()
 	for _, other := range c.consoles {
 		bothSlow := con.health.isSlow() && other.health.isSlow()
-		available := other.usable(now) && !c.selection.candidates[other.index].notBefore.After(now) &&
+		available := other.usable() && !c.selection.candidates[other.index].notBefore.After(now) &&
 			other.currentAdmission() != foreign
 		if other == con || bothSlow || !available {
 			continue

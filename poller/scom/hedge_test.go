@@ -11,7 +11,7 @@ import (
 
 // twoConsoles have both been used, and the first is in use.
 func twoConsoles(t *testing.T, o scomtest.ConsoleOptions, change ...func(*Config)) *world {
-	w := markedWorld(t, scomtest.Options{DuplicateEvery: -1}, 2, o, change...)
+	w := loggedOnWorld(t, scomtest.Options{DuplicateEvery: -1}, 2, o, change...)
 	w.client.UseConsole(1)
 	w.mustPoll()
 	w.client.UseConsole(0)
@@ -97,7 +97,7 @@ func TestAWriteWaitsForItsOwnConsole(t *testing.T) {
 
 func TestAConsoleThatIsCutOffIsNotTakenForASlowOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := markedWorld(t, scomtest.Options{}, 1, scomtest.ConsoleOptions{})
+		w := loggedOnWorld(t, scomtest.Options{}, 1, scomtest.ConsoleOptions{})
 		w.net.Cut("connector", "c1")
 		defer w.net.Heal("connector", "c1")
 		began := time.Now()
@@ -119,7 +119,7 @@ func TestAStandbyThatFailsLaterIsShownWithoutLogOns(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := markedWorld(t, scomtest.Options{}, 2, c.console, func(cfg *Config) { cfg.OpenAlerts = func(int) []alert.ID { return nil } })
+				w := loggedOnWorld(t, scomtest.Options{}, 2, c.console, func(cfg *Config) { cfg.OpenAlerts = func(int) []alert.ID { return nil } })
 				logOns := func() int { return w.consoles[1].Counters().Logons + w.consoles[1].Counters().Handshakes }
 				w.keepPolling(time.Minute, 10*time.Second)
 				before := logOns()

@@ -11,17 +11,16 @@ import (
 func TestAStoppedServicePausesNoLogOnInAnyLanguage(t *testing.T) {
 	for _, language := range []string{"", "de", "ja"} {
 		synctest.Test(t, func(t *testing.T) {
-			book := &countingBook{}
 			consoles := []scomtest.ConsoleOptions{{Language: language, BadLogonStatus: 500}}
-			w := newWorld(t, scomtest.Options{}, consoles, func(c *Config) { c.LogonStore = book })
+			w := newWorld(t, scomtest.Options{}, consoles, nil)
 			w.consoles[0].SetFaults(scomtest.Faults{ServiceDown: true})
-			if f := w.mustFail(alert.FaultTransport); f.Cause != alert.CauseDataAccessService || book.ends[len(book.ends)-1] != "unjudged" {
-				t.Errorf("%q: got the cause %q, and the log-on is noted as %v", language, f.Cause, book.ends)
+			if f := w.mustFail(alert.FaultTransport); f.Cause != alert.CauseDataAccessService || w.client.IsLogOnPaused(0) {
+				t.Errorf("%q: got the cause %q, and a pause of %v", language, f.Cause, f.RetryAfter)
 			}
 			w.consoles[0].Heal()
 			w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
-			if _, _, err := w.poll(alert.Query{}); err == nil || book.ends[len(book.ends)-1] == "unjudged" {
-				t.Errorf("%q: a wrong password gives %v, and is noted as %v", language, err, book.ends)
+			if _, _, err := w.poll(alert.Query{}); err == nil || len(w.client.RejectedAccounts()) == 0 {
+				t.Errorf("%q: a wrong password gives %v, and is not counted", language, err)
 			}
 		})
 	}

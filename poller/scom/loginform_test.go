@@ -52,7 +52,7 @@ func TestARefusedLoginFormPausesAsInNetworkMode(t *testing.T) {
 					} else {
 						w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", WrongPassword: true})
 					}
-					for i, pause := range []time.Duration{5 * time.Minute, 35 * time.Minute, 35 * time.Minute} {
+					for i, pause := range []time.Duration{20 * time.Second, time.Minute, 10 * time.Minute} {
 						w.mustFail(alert.FaultAuth)
 						if f, bad := w.mustFail(alert.FaultAuth), w.group.BadLogons(scomtest.DefaultAccount.User); f.RetryAfter != pause || bad != i+1 {
 							t.Fatalf("a pause of %v after %d bad log-ons, want %v after %d", f.RetryAfter, bad, pause, i+1)

@@ -115,7 +115,7 @@ func (c *console) authenticate(ctx context.Context, owner *sessionManager, purpo
 	var attempt *auth.Attempt // nil if the request contains no password
 	if credentials.SendsPassword() {
 		var err error
-		if attempt, err = c.account.Begin(ctx, c.conf.Name); err != nil {
+		if attempt, err = c.account.Begin(ctx); err != nil {
 			return nil, err
 		}
 		defer attempt.Finish(ctx)
@@ -127,7 +127,7 @@ func (c *console) authenticate(ctx context.Context, owner *sessionManager, purpo
 		if attempt != nil && rest.NeverReachedSCOM(err) && !isLogOnRejection(err) {
 			// SCOM never checked the password. Rejections are excluded here, because the NTLM
 			// handshake has already recorded them.
-			attempt.Unchecked(ctx)
+			attempt.Unchecked()
 		}
 		return nil, err
 	}
@@ -136,13 +136,15 @@ func (c *console) authenticate(ctx context.Context, owner *sessionManager, purpo
 	case attempt == nil:
 		// Success proves nothing about the password: the connection or ticket may predate a change of it.
 	case f == nil:
-		attempt.Accept(ctx)
+		attempt.Accept()
 	case result == rest.LogOnRejected:
-		f = attempt.Reject(ctx, f.Cause, c.logOnFailureReason(resp))
+		f = attempt.Reject(f.Cause, c.logOnFailureReason(resp))
 	case result == rest.LogOnInconclusive:
-		f = attempt.Inconclusive(ctx, f, c.logOnFailureReason(resp))
+		f = attempt.Inconclusive(f, c.logOnFailureReason(resp))
+	case result == rest.LogOnInterrupted:
+		f = attempt.Interrupted(f)
 	default:
-		attempt.Unchecked(ctx)
+		attempt.Unchecked()
 	}
 	if f != nil {
 		return nil, f

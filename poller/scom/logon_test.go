@@ -1,7 +1,6 @@
 package scom
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -49,46 +47,23 @@ func TestSessionThatIsNeverGoodEnoughFailsAfterOneNewLogOn(t *testing.T) {
 	})
 }
 
-func TestWrongPasswordCostsOneBadLogOnThenMinutes(t *testing.T) {
+func TestConcurrentPollsWithAWrongPasswordCostOneLogOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{LockAfter: 5}, []scomtest.ConsoleOptions{{}, {}}, nil)
+		w := newWorld(t, scomtest.Options{}, single, nil)
 		w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
-		bad := func() int { return w.group.BadLogons(`CONTOSO\svc-moogsoft`) }
-		start := time.Now()
 		var wg sync.WaitGroup
 		for range 8 {
 			wg.Go(func() { w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil }) })
 		}
 		wg.Wait()
-		for time.Since(start) < 5*time.Minute {
-			f := w.mustFail(alert.FaultAuth)
-			if left := 5*time.Minute - time.Since(start); !f.AllConsolesFailed || f.RetryAfter != left {
-				t.Fatalf("got %+v, want one for all consoles to retry after %v", f, left)
-			}
-			if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized: The user does not have sufficient permission`) {
-				t.Fatalf("got %v", f)
-			}
-			if !strings.Contains(f.Error(), "so that the account is not locked") {
-				t.Fatalf("the error does not explain the pause: %v", f)
-			}
-			time.Sleep(2 * time.Second)
+		f := w.mustFail(alert.FaultAuth)
+		if !f.AllConsolesFailed || f.RetryAfter != 20*time.Second || w.badLogons() != 1 {
+			t.Errorf("got %+v after %d failed logons", f, w.badLogons())
 		}
-		if got := bad(); got != 1 {
-			t.Fatalf("%d bad log-ons within 5 minutes at two consoles, want 1", got)
-		}
-		for i, pause := range []time.Duration{35 * time.Minute, 35 * time.Minute, 35 * time.Minute} {
-			if f := w.mustFail(alert.FaultAuth); f.RetryAfter != pause || bad() != i+2 {
-				t.Fatalf("got %+v and %d bad log-ons, want a pause of %v after %d", f, bad(), pause, i+2)
+		for _, part := range []string{`failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized: The user`, "so that the account is not locked"} {
+			if !strings.Contains(f.Error(), part) {
+				t.Errorf("%q lacks %q", f, part)
 			}
-			time.Sleep(pause)
-		}
-		w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
-		w.mustPoll()
-		if strings.Contains(w.log.String(), "simulated") {
-			t.Errorf("the log shows the password:\n%s", w.log)
-		}
-		if got := strings.Count(w.log.String(), "logons are paused to avoid a lockout"); got != 4 {
-			t.Errorf("%d of them in the log, want one for each refusal:\n%s", got, w.log)
 		}
 	})
 }
@@ -99,18 +74,19 @@ func TestAnotherAccountIsUsedWhileOneIsLeftAlone(t *testing.T) {
 			c.Consoles[0].Password = "wrong"
 			c.Consoles[1].Password = "wrong"
 		})
+		w.mustFail(alert.FaultAuth)
 		f := w.mustFail(alert.FaultAuth)
 		if f.AllConsolesFailed || f.RetryAfter != 0 || w.inUse() != "c3" {
 			t.Errorf("got %+v and %s in use, want to go on with c3 at once", f, w.inUse())
 		}
 		failed := 0
-		for range 20 { // the first console is tried once more when its account's pause is over
+		for range 20 {
 			if _, _, err := w.poll(alert.Query{}); err != nil {
 				failed++
 			}
 			time.Sleep(30 * time.Second)
 		}
-		if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got > 2 || failed > 1 {
+		if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got > 3 || failed > 0 {
 			t.Errorf("%d bad log-ons and %d failed polls in 10 minutes", got, failed)
 		}
 	})
@@ -217,20 +193,6 @@ func TestErrorBesideStatus200LeadsToANewLogOn(t *testing.T) {
 	})
 }
 
-// One console may refuse the log-on for a reason of its own: the account they share is left alone,
-// but the next try must be another console's.
-func TestTheNextTryAfterARefusalIsAnotherConsoles(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
-		w.consoles[0].SetFaults(scomtest.Faults{WrongPassword: true})
-		f := w.mustFail(alert.FaultAuth)
-		time.Sleep(f.RetryAfter)
-		if _, answer := w.mustPoll(); answer.Console != "c2" || w.group.BadLogons(`CONTOSO\svc-moogsoft`) != 1 {
-			t.Errorf("%s answered after %d bad log-ons", answer.Console, w.group.BadLogons(`CONTOSO\svc-moogsoft`))
-		}
-	})
-}
-
 // IIS asks for Windows authentication before anybody looks at the password: no bad log-on, no pause.
 func TestWindowsAuthenticationIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -254,56 +216,29 @@ func TestWindowsAuthenticationIsNamed(t *testing.T) {
 	})
 }
 
-// countingBook counts how log-ons end.
-type countingBook struct {
-	forgetful
-	mu   sync.Mutex // guards ends
-	ends []string
-}
-
-func (b *countingBook) end(how string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.ends = append(b.ends, how)
-}
-
-func (b *countingBook) Begin(context.Context, string, auth.Secret, time.Time, time.Duration) (auth.Rejection, error) {
-	b.end("begun")
-	return auth.Rejection{}, nil
-}
-
-func (b *countingBook) Reject(context.Context, string, auth.Secret, auth.Rejection) error {
-	b.end("refused")
-	return nil
-}
-func (b *countingBook) Accept(context.Context, string, auth.Secret)    { b.end("accepted") }
-func (b *countingBook) Unchecked(context.Context, string, auth.Secret) { b.end("unjudged") }
-
-// An answer that shows that nobody has looked at the password is an outcome as well; what may hide a verdict is none.
-func TestEachOutcomeOfALogOnIsNoted(t *testing.T) {
+func TestEachOutcomeOfALogOnHasItsPause(t *testing.T) {
 	for what, c := range map[string]struct {
 		answer func(w http.ResponseWriter)
-		want   string
+		want   time.Duration
 	}{
-		"404":        {func(w http.ResponseWriter) { http.Error(w, "", http.StatusNotFound) }, "begun unjudged"},
-		"405":        {func(w http.ResponseWriter) { http.Error(w, "", http.StatusMethodNotAllowed) }, "begun unjudged"},
-		"a page":     {func(w http.ResponseWriter) { fmt.Fprint(w, "<html>") }, "begun unjudged"},
-		"a redirect": {func(w http.ResponseWriter) { w.Header().Set("Location", "/login"); w.WriteHeader(http.StatusFound) }, "begun unjudged"},
+		"404":        {func(w http.ResponseWriter) { http.Error(w, "", http.StatusNotFound) }, 0},
+		"405":        {func(w http.ResponseWriter) { http.Error(w, "", http.StatusMethodNotAllowed) }, 0},
+		"a page":     {func(w http.ResponseWriter) { fmt.Fprint(w, "<html>") }, 0},
+		"a redirect": {func(w http.ResponseWriter) { w.Header().Set("Location", "/login"); w.WriteHeader(http.StatusFound) }, 0},
 		"Windows authentication": {func(w http.ResponseWriter) {
 			w.Header().Set("WWW-Authenticate", "NTLM")
 			w.WriteHeader(http.StatusUnauthorized)
-		}, "begun unjudged"},
-		"no cookie":  {func(w http.ResponseWriter) { fmt.Fprint(w, `{"name":"u"}`) }, "begun accepted"},
-		"401":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusUnauthorized) }, "begun refused"},
-		"502":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusBadGateway) }, "begun refused"},
-		"503":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusServiceUnavailable) }, "begun unjudged"},
-		"broken off": {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, "begun"},
+		}, 0},
+		"no cookie":  {func(w http.ResponseWriter) { fmt.Fprint(w, `{"name":"u"}`) }, 0},
+		"401":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusUnauthorized) }, 20 * time.Second},
+		"502":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusBadGateway) }, time.Minute},
+		"503":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusServiceUnavailable) }, 0},
+		"broken off": {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, time.Minute},
 	} {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				book := &countingBook{}
 				w := newWorld(t, scomtest.Options{}, nil, func(cfg *Config) {
-					cfg.Consoles, cfg.LogonStore = []Console{{URL: "http://odd:80/om", User: "u", Password: "p"}}, book
+					cfg.Consoles = []Console{{URL: "http://odd:80/om", User: "u", Password: "p"}}
 				})
 				serveFunc(t, w, "odd", func(w http.ResponseWriter, r *http.Request) {
 					if r.URL.Path == "/om/authenticate" {
@@ -315,8 +250,8 @@ func TestEachOutcomeOfALogOnIsNoted(t *testing.T) {
 				if _, err := w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil }); err == nil {
 					t.Error("got no error")
 				}
-				if got := strings.Join(book.ends, " "); got != c.want {
-					t.Errorf("noted: %s; want %s", got, c.want)
+				if got := w.client.consoles[0].logOnPause(); got != c.want {
+					t.Errorf("got a pause of %v, want %v", got, c.want)
 				}
 			})
 		})

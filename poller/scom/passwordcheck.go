@@ -7,16 +7,17 @@ import (
 	"scomconnector/poller/scom/auth"
 )
 
-// testPassword logs on in the background, at most once a minute, to find out and record whether the
-// password still works. The current session and connections stay in use if the log-on fails.
-// Kerberos needs no such test, since each new ticket tests the password.
+// testPassword logs on in the background, at most once a minute, after a server has rejected the
+// account. A working session needs no logons, so the rejection would otherwise count for as long as
+// that session lasts. The current session and connections stay in use if the log-on fails. Kerberos
+// needs no such test, since each new ticket tests the password.
 func (c *console) testPassword() {
 	if credentials := c.conf.credentials(); credentials.SendsPassword() {
 		c.sessions.renewInBackground()
 		return
 	}
 	s := c.sessions.peek()
-	if s == nil || c.conf.Auth != auth.Windows || c.logOnPause(time.Now()) > 0 {
+	if s == nil || c.conf.Auth != auth.Windows || c.logOnPause() > 0 {
 		return
 	}
 	c.mu.Lock()

@@ -172,7 +172,7 @@ func (c *Client) queryForRecovery(ctx context.Context, i int) {
 	con := c.consoles[i]
 	var err error
 	s := con.sessions.peek()
-	if con.sessions.sinceLogOn() >= logOnInterval && con.mayLogOnInBackground() {
+	if con.sessions.sinceLogOn() >= logOnInterval && con.logOnPause() == 0 {
 		s, err = con.sessions.getOrLogOn(ctx, nil)
 	} else if s == nil {
 		return
@@ -186,7 +186,7 @@ func (c *Client) queryForRecovery(ctx context.Context, i int) {
 	_, awaited := c.selection.awaited[i]
 	switch state := &c.selection.candidates[i]; {
 	case !awaited:
-	case failed && (con.account.IsRetryingAt(con.conf.Name) || slices.Contains(restartCauses, f.Cause)):
+	case failed && (con.account.HasFailed() || slices.Contains(restartCauses, f.Cause)):
 		state.inOutage = true
 		state.nextQueryAt = time.Now().Add(f.RetryAfter)
 	case state.inOutage: // the query succeeded, or got a different kind of error, which the callers must report
@@ -218,19 +218,14 @@ func (c *Client) probeAfterPing(ctx context.Context, i int, pingErr error, reque
 	case healthySince.IsZero():
 		*healthySince = now
 	}
-	// A log-on that SCOM may reject is risky for the account. So it is tried only when the client
-	// would fail back to this console, and a poll would log on there anyway. A console with a lower
-	// priority than the one in use gets no such log-on, since the client never fails back to it.
-	failbackDue := i < c.selection.current && now.Sub(*healthySince) >= c.failbackDelay(i)
 	c.mu.Unlock()
 	if pingErr != nil || !con.health.needsProbeQuery() {
 		return
 	}
 	s := con.sessions.peek()
 	if s == nil || s.suspect.Load() {
-		// A log-on that cannot lock the account may be tried every minute.
-		due := failbackDue || con.mayLogOnInBackground() && con.sessions.sinceLogOn() >= time.Minute
-		if con.usable(now) && (requested || due) {
+		due := con.logOnPause() == 0 && con.sessions.sinceLogOn() >= time.Minute
+		if con.usable() && (requested || due) {
 			s = nil
 		} else if s == nil {
 			return
@@ -242,9 +237,6 @@ func (c *Client) probeAfterPing(ctx context.Context, i int, pingErr error, reque
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	*healthySince = time.Time{}
-	if s == nil && !con.account.HasWorked() && !con.mayLogOnInBackground() {
-		c.selection.candidates[i].failedFailbacks++
-	}
 }
 
 // probeWithQuery checks that the console works, by querying an alert that does not exist. If s is
@@ -283,7 +275,7 @@ func (c *Client) failBack(requested bool) {
 	for i := range c.selection.current {
 		healthySince := &c.selection.candidates[i].healthySince
 		tooSoon := !requested && now.Sub(*healthySince) < c.failbackDelay(i)
-		if healthySince.IsZero() || tooSoon || !c.consoles[i].usable(now) || c.consoles[i].health.needsProbeQuery() {
+		if healthySince.IsZero() || tooSoon || !c.consoles[i].usable() || c.consoles[i].health.needsProbeQuery() {
 			continue
 		}
 		*healthySince = time.Time{} // if the console fails again, its delay starts anew

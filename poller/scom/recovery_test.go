@@ -153,7 +153,7 @@ func TestASlowSCOMIsAskedSeldomAndNoCallerMissesItsReturn(t *testing.T) {
 	})
 }
 
-func TestLookingOutRepeatsNoLogOnThatMayHaveBeenRefused(t *testing.T) {
+func TestLookingOutKeepsThePausesOfARejectedPassword(t *testing.T) {
 	for _, options := range []scomtest.ConsoleOptions{{}, {Language: "de", BadLogonStatus: 500}} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{options}, nil)
@@ -164,23 +164,11 @@ func TestLookingOutRepeatsNoLogOnThatMayHaveBeenRefused(t *testing.T) {
 			time.Sleep(time.Minute)
 			w.consoles[0].Heal()
 			time.Sleep(20 * time.Minute)
-			if n := w.group.BadLogons(scomtest.DefaultAccount.User); n > 1 {
+			if n := w.group.BadLogons(scomtest.DefaultAccount.User); n != 4 {
 				t.Errorf("%+v: %d failed logons", options, n)
 			}
 		})
 	}
-}
-
-func TestNobodyLooksOutWhileAnAccountIsLeftAlone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, func(cfg *Config) { cfg.Consoles[0].Password = "wrong" })
-		if f := w.mustFail(alert.FaultAuth); f.Recovered != nil {
-			t.Error("a refused log-on may be tried before its pause is over")
-		}
-		if f := w.mustFail(alert.FaultAuth); f.Recovered != nil || f.RetryAfter == 0 {
-			t.Errorf("within the pause: %+v, want one that is to be waited out", f)
-		}
-	})
 }
 
 func TestLookingOutEndsWhenAConsoleIsInUseAgain(t *testing.T) {

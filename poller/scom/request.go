@@ -161,15 +161,11 @@ func (c *console) transportFor(r request) auth.Transport {
 	return c.transport
 }
 
-// lockoutOwner identifies the consoles' requests to the lockout.Guard. It is also the name by which
-// an operator refers to the consoles in the command "try".
-const lockoutOwner = "scom"
-
 // withProxyLockout wraps next so that requests pause after the proxy has rejected the proxy
 // account. Repeated attempts could otherwise lock that account.
 func (c *console) withProxyLockout(next http.RoundTripper) lockout.Transport {
 	proxy, _ := c.conf.proxy() // complete has validated the URL
-	return lockout.Transport{Guard: c.client.cfg.Lockout, Next: next, Owner: lockoutOwner, Proxy: proxy}
+	return lockout.Transport{Guard: c.client.cfg.Lockout, Next: next, Owner: auth.LockoutOwner, Proxy: proxy}
 }
 
 func (c *console) setHeaders(req *http.Request, r request) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/scom/auth"
 )
 
 // minRetryNowInterval is the minimum time between two effective calls of RetryNow. Pressing a
@@ -15,16 +16,16 @@ const minRetryNowInterval = 5 * time.Second
 // with a higher priority than the one in use is used again as soon as it passes a probe. Within
 // five seconds of the last effective call, RetryNow does nothing and returns false.
 //
-// A password that has worked before is retried at once. Any other password is retried only if the
-// parameter unlocked is true, which means that the operator has confirmed that the account was
-// unlocked, or its password corrected in the directory. That permits one log-on per account within
-// the next minute. This log-on may be the last before the directory locks the account, so display
-// its number (Rejection.NextLogOnNumber) before asking for the confirmation. A password that was
-// changed in the settings is tried without RetryNow.
+// A rejected password is retried only if the parameter unlocked is true, which means that the
+// operator has confirmed that the account was unlocked, or its password corrected in the directory.
+// That resets the count of its rejections.
 //
 // RetryNow sends no query itself; the next Poll does. A caller that sleeps between polls should
 // therefore wake up afterwards.
 func (c *Client) RetryNow(unlocked bool) bool {
+	if unlocked { // this may wait for the cluster, so it runs without c.mu
+		c.cfg.Lockout.AllowRetry(auth.LockoutOwner, true)
+	}
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -33,17 +34,19 @@ func (c *Client) RetryNow(unlocked bool) bool {
 		return false
 	}
 	sel.retryRequestedAt = now
-	c.cfg.Lockout.AllowRetry(lockoutOwner)
+	if len(c.RejectedAccounts()) == 0 { // only a proxy can have paused an account
+		c.cfg.Lockout.AllowRetry(auth.LockoutOwner, false)
+	}
 	for _, con := range c.consoles {
 		con.sessions.allowRenewal()
 		con.eventSessions.allowRenewal()
-		con.account.RequestRetry(now, unlocked)
+		con.account.EndOutagePause()
 	}
 	// Check the standby consoles again at once, since one of them may have rejected the account.
 	c.nextComparisonAt = now
 	if sel.candidates[sel.current].down { // the console in use does not work
 		for i, con := range c.consoles {
-			if con.usable(now) {
+			if con.usable() {
 				c.switchTo(i, "retrying the web consoles on request")
 				break
 			}

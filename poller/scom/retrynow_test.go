@@ -59,53 +59,18 @@ func TestAnOrderedTryReturnsToABetterConsole(t *testing.T) {
 	})
 }
 
-// One order is one log-on, and only with the word that it can do no harm.
-func TestARefusedLogOnIsTriedAgainOnlyWithThePersonsWord(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
-		account := scomtest.DefaultAccount.User
-		w.group.SetPassword(account, "changed")
-		for n := 1; n <= 3; n++ {
-			f := w.mustFail(alert.FaultAuth)
-			for !f.AllConsolesFailed {
-				f = w.mustFail(alert.FaultAuth)
-			}
-			if got := w.group.BadLogons(account); got != n {
-				t.Fatalf("%d bad log-ons after %d orders", got, n-1)
-			}
-			if s, r := w.client.Status()[0], w.client.RejectedAccounts()[0]; s.NextLogOnNumber != n+1 || r.Until.Before(time.Now()) || r.NextLogOnNumber() != n+1 {
-				t.Errorf("the next log-on has number %d, at %v; want number %d", s.NextLogOnNumber, r.Until, n+1)
-			}
-			time.Sleep(5 * time.Second)
-			w.client.RetryNow(false)
-			w.mustFail(alert.FaultAuth)
-			if got := w.group.BadLogons(account); got != n {
-				t.Fatal("an order without the word logged on")
-			}
-			time.Sleep(5 * time.Second)
-			w.client.RetryNow(true)
-		}
-		w.group.SetPassword(account, "simulated")
-		w.mustPoll()
-		if s := w.client.Status()[0]; s.NextLogOnNumber != 1 || len(w.client.RejectedAccounts()) != 0 {
-			t.Errorf("after an accepted log-on the next one has number %d, and %v are refused", s.NextLogOnNumber, w.client.RejectedAccounts())
-		}
-	})
-}
-
-// An order that no console could use is given up after a minute.
-func TestAnOrderDoesNotWaitForever(t *testing.T) {
+func TestOnlyAnUnlockedAccountIsCountedAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, func(cfg *Config) { cfg.Consoles[0].Password = "wrong" })
-		w.mustFail(alert.FaultAuth)
-		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
+		w.keepPolling(2*time.Minute, 5*time.Second)
+		w.client.RetryNow(false)
+		if w.mustFail(alert.FaultAuth); w.badLogons() != 3 {
+			t.Fatalf("%d failed logons without the confirmation, want 3", w.badLogons())
+		}
+		time.Sleep(5 * time.Second)
 		w.client.RetryNow(true)
-		w.mustFail(alert.FaultTransport)
-		time.Sleep(time.Minute)
-		w.consoles[0].Heal()
-		w.mustFail(alert.FaultAuth)
-		if n := w.group.BadLogons(scomtest.DefaultAccount.User); n != 1 {
-			t.Errorf("%d bad log-ons, want 1", n)
+		if f := w.mustFail(alert.FaultAuth); w.badLogons() != 4 || f.RetryAfter != 20*time.Second {
+			t.Errorf("%d failed logons and a pause of %v, want 4 and the first pause", w.badLogons(), f.RetryAfter)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package scom
 
 import (
-	"context"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
@@ -17,7 +16,6 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/redact"
-	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -64,27 +62,14 @@ func wide(text string) string {
 	return string(b)
 }
 
-// reasons keeps what goes into the replicated state.
-type reasons struct {
-	forgetful
-	said []string
-}
-
-func (r *reasons) Reject(_ context.Context, _ string, _ auth.Secret, refused auth.Rejection) error {
-	r.said = append(r.said, refused.Reason)
-	return nil
-}
-
 func TestNoTextRepeatsThePassword(t *testing.T) {
 	const password = `Top "Zebras": <ü> 100%25 & more`
 	for how, echo := range echoes {
 		for _, status := range []int{400, 401, 500} {
 			t.Run(fmt.Sprint(how, " ", status), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					book := &reasons{}
 					w := newWorld(t, scomtest.Options{}, nil, func(cfg *Config) {
 						cfg.Consoles = []Console{{Name: "c1", URL: "http://c1:80/om", Domain: "CONTOSO", User: "svc-moogsoft", Password: password}}
-						cfg.LogonStore = book
 					})
 					serveFunc(t, w, "c1", func(w http.ResponseWriter, r *http.Request) {
 						if r.URL.Path != "/om/authenticate" {
@@ -102,8 +87,8 @@ func TestNoTextRepeatsThePassword(t *testing.T) {
 						t.Fatalf("got %v", err)
 					}
 					s := w.client.Status()[0]
-					shown := strings.Join(append([]string{f.Error(), f.Summary, s.LastError, s.BriefError, w.log.String(),
-						fmt.Sprint(w.client.RejectedAccounts())}, book.said...), "\n")
+					shown := strings.Join([]string{f.Error(), f.Summary, s.LastError, s.BriefError, w.log.String(),
+						fmt.Sprint(w.client.RejectedAccounts())}, "\n")
 					for _, part := range []string{password, "Zebras", "ZEBRAS", "100%", "& more", base64.StdEncoding.EncodeToString([]byte(password))[4:20], hex.EncodeToString([]byte("Zebras")), "WmVicmFz", "plYnJhc", "aZWJyYX"} {
 						if strings.Contains(shown, part) {
 							t.Errorf("%q is shown:\n%s", part, shown)

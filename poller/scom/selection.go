@@ -85,14 +85,14 @@ func (c *Client) selectConsole(now time.Time) (*console, error) {
 		c.selection.probesPaused = false
 		c.ensureProber()
 	}
-	if next := c.nextUsable(now); next >= 0 && !c.consoles[c.selection.current].usable(now) {
+	if next := c.nextUsable(); next >= 0 && !c.consoles[c.selection.current].usable() {
 		c.switchTo(next, "switching to another web console")
 	}
 	con := c.consoles[c.selection.current]
-	if con.usable(now) {
+	if con.usable() {
 		return con, nil
 	}
-	f := con.account.PauseFailure(con.conf.Name, now)
+	_, f := con.account.Pause()
 	if f == nil { // the pause has just ended
 		return con, nil
 	}
@@ -113,27 +113,22 @@ func (c *Client) inUse() *console {
 }
 
 // usable reports whether the console has a session, or its log-ons are not paused.
-func (c *console) usable(now time.Time) bool {
-	return c.sessions.peek() != nil || c.logOnPause(now) == 0
+func (c *console) usable() bool {
+	return c.sessions.peek() != nil || c.logOnPause() == 0
 }
 
 // logOnPause returns how much longer log-ons at this console are paused.
-func (c *console) logOnPause(now time.Time) time.Duration {
-	return c.account.PauseRemaining(c.conf.Name, now)
+func (c *console) logOnPause() time.Duration {
+	wait, _ := c.account.Pause()
+	return wait
 }
 
-// mayLogOnInBackground reports whether a log-on that no poll waits for is allowed at this console.
-func (c *console) mayLogOnInBackground() bool {
-	return c.account.MayLogOnInBackground(c.conf.Name, time.Now())
-}
-
-// scheduleLogOnRetries finds the consoles where a log-on has failed with a password that worked
-// before, and reports whether there are any. It marks them so that the background prober retries
-// the log-on as soon as that is allowed. Otherwise the retry would also have to wait for the end of
-// the callers' backoff. c.mu must be held.
+// scheduleLogOnRetries finds the consoles where a log-on has failed, and reports whether there are
+// any. It marks them so that the background prober retries the log-on as soon as that is allowed.
+// Otherwise the retry would also have to wait for the end of the callers' backoff. c.mu must be held.
 func (c *Client) scheduleLogOnRetries() (expected bool) {
 	for i, con := range c.consoles {
-		if con.account.IsRetryingAt(con.conf.Name) {
+		if con.account.HasFailed() {
 			c.selection.candidates[i].inOutage = true
 			expected = true
 		}
@@ -151,7 +146,7 @@ func (c *Client) recordFailure(con *console, f *rest.Failure, now time.Time) *al
 	sel.failedRepeatedly = sel.candidates[con.index].down
 	sel.candidates[con.index].down = true
 	sel.candidates[con.index].notBefore = now.Add(f.RetryAfter)
-	allDown := c.allDown(now)
+	allDown := c.allDown()
 	if con.index == sel.current {
 		sel.failures++
 		if sel.halfOpen {
@@ -163,7 +158,7 @@ func (c *Client) recordFailure(con *console, f *rest.Failure, now time.Time) *al
 		// attempt should try a different console.
 		if f.Down || f.Class == alert.FaultTransport || allDown || sel.halfOpen ||
 			sel.failures >= c.cfg.MaxPollRetryAttempt {
-			c.switchToNext(now)
+			c.switchToNext()
 		}
 	}
 	c.ensureProber()
@@ -180,7 +175,7 @@ func (c *Client) recordFailure(con *console, f *rest.Failure, now time.Time) *al
 	// log-ons are paused, wake the caller when the pause ends, so that its backoff does not prolong
 	// the wait.
 	paused := f.Class == alert.FaultAuth && f.Unsent && fault.RetryAfter == 0
-	if wait := con.logOnPause(now); allDown && paused && wait > 0 {
+	if wait := con.logOnPause(); allDown && paused && wait > 0 {
 		recovered := fault.Recovered
 		pauseOver := make(chan struct{})
 		// Starting the goroutine fails only if the client is closed, and then nobody waits.
@@ -217,9 +212,9 @@ func (c *Client) recordSuccess(con *console, now time.Time) {
 }
 
 // allDown reports whether every console has failed or is unusable. c.mu must be held.
-func (c *Client) allDown(now time.Time) bool {
+func (c *Client) allDown() bool {
 	for i, con := range c.consoles {
-		if !c.selection.candidates[i].down && con.usable(now) {
+		if !c.selection.candidates[i].down && con.usable() {
 			return false
 		}
 	}
@@ -231,8 +226,8 @@ func (c *Client) shortestPause(now time.Time) time.Duration {
 	shortest := time.Duration(-1)
 	for i, con := range c.consoles {
 		wait := max(0, c.selection.candidates[i].notBefore.Sub(now))
-		if !con.usable(now) {
-			wait = max(wait, con.logOnPause(now))
+		if !con.usable() {
+			wait = max(wait, con.logOnPause())
 		}
 		if shortest < 0 || wait < shortest {
 			shortest = wait
@@ -245,8 +240,8 @@ func (c *Client) shortestPause(now time.Time) time.Duration {
 // consoles, it still switches to the next in order. The reason is that only one log-on is allowed
 // after the pause. That log-on should not go to the console that has just rejected the account,
 // since that console may be at fault. c.mu must be held.
-func (c *Client) switchToNext(now time.Time) {
-	next := c.nextUsable(now)
+func (c *Client) switchToNext() {
+	next := c.nextUsable()
 	if next < 0 {
 		next = (c.selection.current + 1) % len(c.consoles)
 	}
@@ -259,9 +254,9 @@ func (c *Client) switchToNext(now time.Time) {
 
 // nextUsable returns the index of the first usable console after the current one, or -1. c.mu must
 // be held.
-func (c *Client) nextUsable(now time.Time) int {
+func (c *Client) nextUsable() int {
 	for step := 1; step < len(c.consoles); step++ {
-		if i := (c.selection.current + step) % len(c.consoles); c.consoles[i].usable(now) {
+		if i := (c.selection.current + step) % len(c.consoles); c.consoles[i].usable() {
 			return i
 		}
 	}

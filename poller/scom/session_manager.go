@@ -19,7 +19,7 @@ const minRenewInterval = time.Minute
 type sessionManager struct {
 	lifetime   *lifetime
 	open       func(context.Context) (*session, error) // logs on at the console
-	logOnPause func(now time.Time) time.Duration       // how much longer the account's log-ons are paused
+	logOnPause func() time.Duration                    // how much longer the account's log-ons are paused
 
 	mu          sync.Mutex    // guards the fields below
 	session     *session      // nil if not logged on
@@ -94,7 +94,7 @@ func (m *sessionManager) startLocked() *pendingLogOn {
 		return m.pending
 	}
 	if m.session != nil {
-		if time.Since(m.renewedAt) < minRenewInterval || m.logOnPause(time.Now()) > 0 {
+		if time.Since(m.renewedAt) < minRenewInterval || m.logOnPause() > 0 {
 			return nil
 		}
 		m.renewedAt = time.Now()

@@ -30,7 +30,7 @@ func (c *Client) checkStandby(ctx context.Context, standby *console) {
 		return
 	}
 	err = standby.checkReadAccess(ctx, s)
-	if err != nil && s.suspect.Load() && standby.mayLogOnInBackground() { // perhaps only the session is broken
+	if err != nil && s.suspect.Load() && standby.logOnPause() == 0 { // perhaps only the session is broken
 		err = standby.probeWithQuery(ctx, nil)
 	}
 	if f, failed := errors.AsType[*rest.Failure](err); failed && !errors.Is(err, errSessionExpired) {

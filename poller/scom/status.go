@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
@@ -32,11 +33,8 @@ type ConsoleStatus struct {
 	// of the next probe, or the end of a pause that the console has requested. It is zero if the
 	// console is next contacted for a caller's query.
 	LastTry, NextTry time.Time
-	// NextLogOnNumber says which attempt the account's next log-on with the same password would be,
-	// counted from the last accepted log-on. It shows how close the account is to a lockout. See
-	// Client.RetryNow.
-	NextLogOnNumber int
-	ManagementGroup string // empty if the server does not report it
+	Rejected         bool   // a server has rejected the account, and none has accepted it since
+	ManagementGroup  string // empty if the server does not report it
 	// NoAlertsSince is since when the account has seen no alerts at all here, neither open ones nor
 	// any from the last 24 hours. It is zero if there are alerts.
 	NoAlertsSince time.Time
@@ -80,7 +78,7 @@ func (c *Client) Status() []ConsoleStatus {
 		if candidates[i].notBefore.After(now) {
 			list[i].NextTry = candidates[i].notBefore
 		}
-		list[i].NextLogOnNumber = con.account.LastRejection().NextLogOnNumber()
+		list[i].Rejected = con.account.LastRejection().Count > 0
 	}
 	for i, con := range c.consoles {
 		if i == current || list[current].State != StateOK || !con.health.seemsRecovered() {
@@ -147,25 +145,23 @@ func (c *console) recordFailure(f *rest.Failure, now time.Time) {
 	}
 }
 
-// RejectedAccounts returns the accounts whose log-on was rejected or stayed inconclusive, and has
-// not succeeded since. They are in the order of their consoles.
+// RejectedAccounts returns the accounts that a console has rejected, and that no server has accepted
+// since. They are in the order of their consoles.
 func (c *Client) RejectedAccounts() []auth.RejectedAccount {
 	var all []auth.RejectedAccount
-	seen := map[*auth.Account]bool{}
 	for _, con := range c.consoles {
-		if r := con.account.LastRejection(); r.Count > 0 && !seen[con.account] {
+		if r := con.account.LastRejection(); r.Server == con.conf.Name {
 			all = append(all, r)
 		}
-		seen[con.account] = true
 	}
 	return all
 }
 
-// AllRejected reports whether SCOM has rejected the password of every console, and none of these
-// passwords is known to have worked.
+// AllRejected reports whether the password of every console was rejected so often that its logons
+// are paused for long.
 func (c *Client) AllRejected() bool {
 	for _, con := range c.consoles {
-		if r := con.account.LastRejection(); r.Count == 0 || r.Inconclusive || r.HasWorked {
+		if r := con.account.LastRejection(); r.Count < lockout.LongPauseCount || r.IsInconclusive() {
 			return false
 		}
 	}

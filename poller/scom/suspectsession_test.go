@@ -73,7 +73,7 @@ func TestASessionInDoubtGoesOnWhereNoLogOnSucceeds(t *testing.T) {
 	})
 }
 
-// A console may answer a wrong password with an error that nobody can read. Without the mark, a session in doubt must then not cost a bad
+// A console may answer a wrong password with an error that nobody can read. A session in doubt must then not cost a bad
 // log-on each minute: directories lock accounts after five within half an hour.
 func TestRenewingASessionNeverLocksTheAccount(t *testing.T) {
 	for broken := range 2 {

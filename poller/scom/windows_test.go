@@ -105,7 +105,7 @@ func TestWrongPasswordOnTheConnectionCostsOneBadLogOn(t *testing.T) {
 	for name, o := range frontends {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{LockAfter: 5}, []scomtest.ConsoleOptions{{NTLM: &o}, {NTLM: &o}}, windowsAuth)
+				w := newWorld(t, scomtest.Options{LockAfter: 5}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
 				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
 				bad := func() int { return w.group.BadLogons(`CONTOSO\svc-moogsoft`) }
 				start := time.Now()
@@ -114,9 +114,9 @@ func TestWrongPasswordOnTheConnectionCostsOneBadLogOn(t *testing.T) {
 					wg.Go(func() { w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil }) })
 				}
 				wg.Wait()
-				for time.Since(start) < 5*time.Minute {
+				for time.Since(start) < 15*time.Second {
 					f := w.mustFail(alert.FaultAuth)
-					if left := 5*time.Minute - time.Since(start); !f.AllConsolesFailed || f.RetryAfter != left {
+					if left := 20*time.Second - time.Since(start); !f.AllConsolesFailed || f.RetryAfter != left {
 						t.Fatalf("got %+v, want one for all consoles to retry after %v", f, left)
 					}
 					if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized at the end of the handshake)`) {
@@ -125,12 +125,13 @@ func TestWrongPasswordOnTheConnectionCostsOneBadLogOn(t *testing.T) {
 					for i := range w.consoles {
 						w.client.Ping(t.Context(), i)
 					}
-					time.Sleep(7 * time.Second)
+					time.Sleep(6 * time.Second)
 				}
 				if got := bad(); got != 1 {
-					t.Fatalf("%d bad log-ons within 5 minutes, want 1", got)
+					t.Fatalf("%d bad log-ons within 20 seconds, want 1", got)
 				}
 				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
+				time.Sleep(2 * time.Second)
 				w.mustPoll()
 				if strings.Contains(w.log.String(), "simulated") {
 					t.Errorf("the log shows the password:\n%s", w.log)
@@ -146,14 +147,11 @@ func TestConnectionOfARefusedLogOnIsNotUsedAgain(t *testing.T) {
 	for name, o := range frontends {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &o}}, func(c *Config) {
-					windowsAuth(c)
-					c.AuthPauses = []time.Duration{30 * time.Second} // no idle connection has ended by then
-				})
+				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
 				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
 				w.mustFail(alert.FaultAuth)
 				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
-				time.Sleep(30 * time.Second)
+				time.Sleep(20 * time.Second) // no idle connection has ended by then
 				w.mustPoll()
 			})
 		})
@@ -269,10 +267,11 @@ func TestAWrongPasswordIsPausedWhereTheModeIsToldToAnybody(t *testing.T) {
 			w.mustFail(alert.FaultAuth)
 			time.Sleep(time.Minute)
 		}
-		if got := w.group.BadLogons(scomtest.DefaultAccount.User); got != 2 {
-			t.Errorf("%d bad log-ons in 40 minutes, want 2", got)
+		if got := w.group.BadLogons(scomtest.DefaultAccount.User); got != 4 {
+			t.Errorf("%d bad log-ons in 40 minutes, want 4", got)
 		}
 		w.group.SetPassword(scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
+		time.Sleep(10 * time.Minute)
 		w.mustPoll()
 	})
 }
@@ -282,11 +281,9 @@ func TestTheSessionIsReplacedAfterARefusedHandshake(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &scomtest.NTLMOptions{EachRequest: true}}}, windowsAuth)
 		w.mustPoll()
 		w.consoles[0].SetFaults(scomtest.Faults{WrongPassword: true})
-		for range 5 {
-			w.mustFail(alert.FaultAuth)
-			time.Sleep(time.Minute)
-		}
+		w.mustFail(alert.FaultAuth)
 		w.consoles[0].Heal()
+		time.Sleep(time.Minute)
 		w.mustPoll()
 		if n := w.consoles[0].Counters(); n.Logons != 2 || n.BadLogons != 1 {
 			t.Errorf("%d sessions and %d bad log-ons, want 2 and 1", n.Logons, n.BadLogons)

@@ -185,8 +185,16 @@ func (s *site) breakSCOM() {
 		faults scomtest.Faults
 	}
 	set := func(f scomFault) {
+		if f.faults.WrongPassword {
+			// A third rejection in a row would pause the logons for most of the history. A story has that case.
+			logons := s.console.Counters().Logons
+			if logons == s.logonsAtRejection {
+				return
+			}
+			s.logonsAtRejection = logons
+		}
 		s.setConsole(f.faults)
-		if failsLogons(f.faults) { // only a new logon meets such a fault
+		if f.faults.Path == "authenticate" { // only a new logon meets such a fault
 			s.console.DropSessions()
 		}
 		s.note("", "SCOM %s", f.text)
@@ -197,7 +205,7 @@ func (s *site) breakSCOM() {
 		scomFault{"answers with rows that are 5 s old", scomtest.Faults{DelayAfterRead: 5 * time.Second}},
 		scomFault{"answers after 12 s", scomtest.Faults{Latency: 12 * time.Second}},
 		scomFault{"answers with rows that are 45 s old", scomtest.Faults{DelayAfterRead: 45 * time.Second}},
-		scomFault{"rejects logons", scomtest.Faults{WrongPassword: true}},
+		scomFault{"rejects two logons", scomtest.Faults{Path: "authenticate", WrongPassword: true, Count: 2}},
 		scomFault{"answers logons with an unknown error", scomtest.Faults{Path: "authenticate", Status: 500}},
 		scomFault{"answers 503", scomtest.Faults{Status: 503}},
 		scomFault{"hangs", scomtest.Faults{Hang: true}},
@@ -208,16 +216,5 @@ func (s *site) breakSCOM() {
 	lasts := s.faultTime()
 	s.excused.add(lasts + recovery)
 	s.slowSCOM.add(lasts)
-	began := time.Now()
-	s.after(lasts, func() {
-		if failsLogons(s.console.Faults()) && s.dataLost.After(began.Add(-moment)) {
-			s.excused.add(unmarkedLogonWait + recovery)
-		}
-		set(scomFault{text: "works"})
-	})
+	s.after(lasts, func() { set(scomFault{text: "works"}) })
 }
-
-// unmarkedLogonWait follows a failed logon, if the cluster has lost the mark that the password has worked.
-const unmarkedLogonWait = 5 * time.Minute
-
-func failsLogons(f scomtest.Faults) bool { return f.WrongPassword || f.Path == "authenticate" }

@@ -140,13 +140,19 @@ func TestACloseThatTheReturningNodeAcceptedIsCarriedOut(t *testing.T) {
 }
 
 func TestChangesArriveWhenThePauseOfLogOnsEnds(t *testing.T) {
-	story(t, []*dialect{lam}, func(s *site, to []destination) {
-		a := s.delivered()
-		s.console.SetFaults(scomtest.Faults{WrongPassword: true})
-		s.console.DropSessions()
-		s.do(setState(scomtest.Closed), a)
-		s.console.Heal()
-		s.pass(time.Minute)
-		s.expect(to[0], a, "open close")
-	})
+	for rejectsFor, pause := range map[time.Duration]time.Duration{0: 20 * time.Second, 90 * time.Second: 10 * time.Minute} {
+		t.Run(pause.String(), func(t *testing.T) {
+			story(t, []*dialect{lam}, func(s *site, to []destination) {
+				a := s.delivered()
+				s.excused.add(rejectsFor + pause + recovery)
+				s.console.SetFaults(scomtest.Faults{WrongPassword: true})
+				s.console.DropSessions()
+				s.do(setState(scomtest.Closed), a)
+				s.pass(rejectsFor)
+				s.console.Heal()
+				s.pass(pause + prompt)
+				s.expect(to[0], a, "open close")
+			})
+		})
+	}
 }

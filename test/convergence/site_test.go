@@ -59,6 +59,8 @@ type site struct {
 	restarts   spans // when other settings or a rewind may have restarted the pipelines
 	split      spans // when both nodes of a pair may have led
 
+	logonsAtRejection int // SCOM's number of accepted logons when it last began to reject them
+
 	chatsResume time.Time // when the last chatPause ends
 
 	probes  []probe

@@ -86,7 +86,7 @@ var frozenMutes = frozenFact{
 	},
 }
 
-// A password that has worked is tried again a minute after its rejection, instead of five.
+// A folder with the mark of a password that has worked opens, and a rejected logon is retried.
 var frozenPasswordMark = frozenFact{
 	name: "password-mark",
 	effect: func(v *vendorSite) {

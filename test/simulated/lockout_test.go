@@ -40,9 +40,9 @@ func (w *world) pausesLogons(name string, try v1.TryOrder, rejections func() int
 		}
 	}
 	w.pass(4 * time.Minute)
-	expect("in the first pause", 3)
-	w.pass(5 * time.Minute)
-	expect("in the second pause", 4)
+	expect("before the long pauses", 3)
+	w.pass(10 * time.Minute)
+	expect("in the longest pause", 4)
 	if tried, err := w.operator("primary").Try(w.t.Context(), try); err != nil || tried.Works {
 		w.t.Errorf("try: got %+v, %v", tried, err)
 	}
@@ -60,6 +60,27 @@ func TestARejectedPasswordIsPausedUntilItIsReplaced(t *testing.T) {
 		v.pausesLogons("servicenow", v1.TryOrder{What: v1.TryLAM, Destination: "servicenow"}, func() int { return v.server.Counts().Requests - before })
 		rig.WriteSecret(v.t, filepath.Join(v.home, "primary"), "servicenow-password", recipeSecrets["servicenow-password"])
 		v.sees("a new password", "open")
+	})
+}
+
+func TestADestinationsRejectionsAreCountedOverRestarts(t *testing.T) {
+	r := recipe{"Name": "hook", "Type": "webhook", "Username": "svc", "Password": "file:servicenow-password"}
+	withRecipe(t, r, site{}, func(v *vendorSite) {
+		v.server.SetFaults(publishertest.Faults{Status: 403})
+		before := v.server.Counts().Requests
+		v.group.Raise(diskFull)
+		for range 3 {
+			v.pass(2 * time.Minute)
+			v.stop("primary")
+			v.start("primary")
+		}
+		if v.pass(time.Minute); v.server.Counts().Requests-before != 3 {
+			v.t.Errorf("got %d requests, want 3", v.server.Counts().Requests-before)
+		}
+		v.operator("primary").Try(v.t.Context(), v1.TryOrder{What: v1.TryLAM, Destination: "hook", Unlocked: true})
+		if v.pass(3 * time.Minute); v.server.Counts().Requests-before != 6 {
+			v.t.Errorf("got %d requests, want 3 more after the account was unlocked", v.server.Counts().Requests-before)
+		}
 	})
 }
 
@@ -179,7 +200,7 @@ func TestDestinationsShareThePauseOfTheirProxy(t *testing.T) {
 		}
 		v.pass(time.Minute)
 		v.group.Raise(diskFull)
-		if v.pass(time.Minute); proxy.RejectedCount() != 3 {
+		if v.pass(3 * time.Minute); proxy.RejectedCount() != 3 {
 			v.t.Errorf("got %d rejections, want 3", proxy.RejectedCount())
 		}
 		proxy.Close()
@@ -192,16 +213,16 @@ func TestDestinationsShareThePauseOfTheirProxy(t *testing.T) {
 	})
 }
 
-func TestOneAlertThatGets401DoesNotHoldUpTheOthers(t *testing.T) {
+func TestOneAlertThatIsDeniedDoesNotHoldUpTheOthers(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, r := range []recipe{{"Name": "servicenow", "Type": "servicenow"}, printedRecipe(t, "tickets")} {
-		for _, along := range []int{0, 30} {
+		for along, status := range map[int]int{0: 401, 1: 403, 30: 401} {
 			t.Run(fmt.Sprint(r["Name"], along), func(t *testing.T) {
 				r["Username"], r["Password"] = "svc", "file:servicenow-password"
 				delete(r, "Headers")
 				withRecipe(t, r, site{}, func(v *vendorSite) {
 					isOdd := func(event []byte) bool { return bytes.Contains(event, []byte("an odd text")) }
-					v.server.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{{If: isOdd, Status: 401}}})
+					v.server.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{{If: isOdd, Status: status}}})
 					odd := diskFull
 					odd.Name = "an odd text"
 					v.group.Raise(odd)
@@ -210,7 +231,11 @@ func TestOneAlertThatGets401DoesNotHoldUpTheOthers(t *testing.T) {
 					}
 					v.pass(2 * time.Minute)
 					v.group.Raise(diskFull)
-					if v.pass(6 * time.Minute); len(v.server.Received()) <= along {
+					wait := time.Minute
+					if along == 0 { // nothing shows that the password is right
+						wait = 10 * time.Minute
+					}
+					if v.pass(wait); len(v.server.Received()) <= along {
 						v.t.Errorf("got %d events; the status: %s", len(v.server.Received()), v.status("primary").Verdict.Text)
 					}
 				})

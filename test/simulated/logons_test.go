@@ -3,7 +3,6 @@ package simulated
 import (
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -93,12 +92,8 @@ func (l *lockWatch) upheaval(i int) {
 	}
 }
 
-// noMarks is for a domain without a password history.
-const noMarks = `"QuickLogonRetry": false,`
-
-// Without the mark, a password that is wrong costs one bad log-on, and then minutes of quiet for all nodes together, whatever is restarted, handed
-// over or probed: no directory may see three bad log-ons within half an hour. Moogsoft gets one alarm, and a password
-// that was corrected is used at once.
+// A changed password costs four failed logons for all nodes together, and then one every 35 minutes, whatever is restarted, handed
+// over or probed. Moogsoft gets one alarm, and a password that was corrected is used at once.
 func TestTheClusterNeverLocksTheAccount(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inBothModes(t, neverLocksTheAccount)
@@ -106,7 +101,7 @@ func TestTheClusterNeverLocksTheAccount(t *testing.T) {
 
 func neverLocksTheAccount(t *testing.T, windows bool) {
 	file, _ := passwordFiles(t, scomtest.DefaultAccount.Password, "")
-	s := site{windows: windows, nodes: 3, consoles: 2, node: fewHeartbeats(), password: "file:" + file, settings: quick + noMarks}
+	s := site{windows: windows, nodes: 3, consoles: 2, node: fewHeartbeats(), password: "file:" + file, settings: quick}
 	s.scom = scomtest.Options{NoPasswordHistory: true}
 	inWorld(t, s, func(w *world) {
 		w.formed()
@@ -122,19 +117,19 @@ func neverLocksTheAccount(t *testing.T, windows bool) {
 			l.upheaval(i)
 			l.pass(20 * time.Second)
 		}
-		if len(l.at) != 1 {
-			t.Errorf("%d bad log-ons in %v, want 1", len(l.at), time.Since(begin))
+		if len(l.at) != 3 {
+			t.Errorf("%d bad log-ons in %v, want 3", len(l.at), time.Since(begin))
 		}
 		if changes := len(w.status("witness").Changes); changes < 4 {
 			t.Errorf("only %d changes of leaders: this proves little", changes)
 		}
 		w.checkRefusalIsTold(windows)
-		for i := 0; time.Since(begin) < 45*time.Minute; i++ {
+		for i := 0; time.Since(begin) < 55*time.Minute; i++ {
 			l.upheaval(i)
 			l.pass(7 * time.Minute)
 		}
-		if n := len(l.at); n != 3 || l.within(30*time.Minute) > 2 {
-			t.Errorf("%d bad log-ons in 45 minutes, %d of them within 30 minutes: at %v", n, l.within(30*time.Minute), l.at)
+		if n := len(l.at); n != 5 || l.within(30*time.Minute) > 4 {
+			t.Errorf("%d bad log-ons in an hour, %d of them within 30 minutes: at %v", n, l.within(30*time.Minute), l.at)
 		}
 		before := len(l.at)
 		if err := os.WriteFile(file, []byte("changed"), 0o600); err != nil {
@@ -153,74 +148,6 @@ func neverLocksTheAccount(t *testing.T, windows bool) {
 		}
 		w.checkWell(0)
 	})
-}
-
-// With a password history, the outdated password is tried each minute, whatever is restarted, and the directory counts none of that.
-func TestAPasswordThatHasWorkedLocksNoAccount(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	inBothModes(t, func(t *testing.T, windows bool) {
-		file, _ := passwordFiles(t, scomtest.DefaultAccount.Password, "")
-		s := site{windows: windows, nodes: 3, consoles: 2, node: fewHeartbeats(), password: "file:" + file, settings: quick}
-		s.scom = scomtest.Options{LockAfter: 1}
-		inWorld(t, s, func(w *world) {
-			w.formed()
-			l := &lockWatch{world: w}
-			w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
-			for _, c := range w.consoles {
-				c.DropSessions()
-			}
-			w.raise(5)
-			l.pass(290 * time.Second)
-			if got := w.incidents(); len(got) > 0 {
-				t.Errorf("got the alarms %v before OutageAlertAfter", got)
-			}
-			for i := range 5 {
-				l.pass(time.Minute)
-				l.upheaval(i)
-			}
-			l.pass(time.Minute)
-			if err := os.WriteFile(file, []byte("changed"), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			w.awaitDelivered(20 * time.Second)
-			l.pass(2 * time.Minute)
-			if got, want := fmt.Sprint(w.incidents()), "map[scom-logon:[5 0]]"; got != want || len(l.at) < 15 {
-				t.Errorf("got the alarms %s after %d failed logons, want %s after about two a minute", got, len(l.at), want)
-			}
-			w.checkWell(0)
-		})
-	})
-}
-
-// Only the password that was accepted last has the mark, wherever and by whom that was.
-func TestTheMarkStaysWithTheLastAcceptedPassword(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	first, second := passwordFiles(t, scomtest.DefaultAccount.Password, "second")
-	changes := maps.Clone(newPipelines)
-	changes["a new address"] = func(w *world) { w.change("primary", "scom1:80/OperationsManager", "scom1/OperationsManager") }
-	for name, change := range changes {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, site{nodes: 2, node: fewHeartbeats(), password: "file:" + first, settings: quick}, func(w *world) {
-				w.formed()
-				refuseLogOn(w)
-				change(w)
-				w.pass(90 * time.Second)
-				healConsole(w)
-				w.raise(1)
-				w.awaitDelivered(65 * time.Second)
-
-				w.group.SetPassword(scomtest.DefaultAccount.User, "second")
-				w.change(w.leader(), first, second)
-				w.pass(20 * time.Second)
-				before := w.group.BadLogons(scomtest.DefaultAccount.User)
-				w.change(w.leader(), second, first)
-				w.pass(4 * time.Minute)
-				if n := w.group.BadLogons(scomtest.DefaultAccount.User) - before; n != 1 {
-					t.Errorf("%d logons with the password before the last, want 1", n)
-				}
-			})
-		})
-	}
 }
 
 // rejection is the cause of a wrong password.
@@ -247,7 +174,7 @@ func (w *world) checkRefusalIsTold(windows bool) {
 		w.t.Errorf("the page says %q, do %q", v.Text, v.Do)
 	}
 	refusal := alert.CauseAccountRejected.Wording().Alarm.Fill(wording.Facts{
-		Subject: "CONTOSO" + anyText, Server: anyText, Detail: anyText, Time: anyText, Count: 1,
+		Subject: "CONTOSO" + anyText, Server: anyText, Detail: anyText, Time: anyText, Count: 3,
 	})
 	alarm := wording.WhatToDo.Fill(wording.Facts{Detail: refusal, Advice: cause.RemedyAt("scom1")})
 	told := slices.ContainsFunc(w.lams[0].Received(), func(e publishertest.Event) bool {
@@ -297,7 +224,7 @@ func wrongURL(t *testing.T, windows bool) {
 // refused.
 func TestNoVerdictOnTheLogOn(t *testing.T) {
 	inWorld(t, site{settings: quick}, func(w *world) {
-		w.consoles[0].SetFaults(scomtest.Faults{Status: 500, Path: "authenticate"})
+		w.consoles[0].SetFaults(scomtest.Faults{Status: 500, Message: "Hiba.", Path: "authenticate"})
 		w.pass(3 * time.Minute)
 		w.consoles[0].Heal()
 		v := w.status("primary").Verdict
@@ -309,7 +236,7 @@ func TestNoVerdictOnTheLogOn(t *testing.T) {
 			t.Errorf("the log says\n%s", log)
 		}
 		w.raise(1)
-		w.awaitDelivered(5 * time.Minute)
+		w.awaitDelivered(10 * time.Minute)
 	})
 }
 
@@ -320,18 +247,19 @@ func TestChangedSettingsEndThePause(t *testing.T) {
 		bad := func() int { return w.group.BadLogons(scomtest.DefaultAccount.User) }
 		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })
 		w.raise(5)
-		w.pass(time.Minute)
+		w.pass(2 * time.Minute)
 		w.change("primary", wrong, right)
 		w.awaitDelivered(20 * time.Second)
 		w.change("primary", right, wrong)
 		w.pass(time.Minute)
-		if bad() != 1 {
-			t.Errorf("%d bad log-ons, want the first alone", bad())
-		}
 		w.change("primary", `"HeartbeatSeconds": 0`, `"HeartbeatSeconds": 60`)
 		w.pass(time.Minute)
-		if bad() != 1 {
-			t.Errorf("%d bad log-ons after a change of something else, want the first alone", bad())
+		if bad() != 3 {
+			t.Errorf("%d bad log-ons, want only the first three", bad())
+		}
+		w.change("primary", "scom1:80/OperationsManager", "scom1/OperationsManager")
+		if w.pass(time.Minute); bad() != 4 {
+			t.Errorf("%d bad log-ons, want one more at the new address", bad())
 		}
 		w.change("primary", wrong, right)
 		w.raise(5)
@@ -339,34 +267,11 @@ func TestChangedSettingsEndThePause(t *testing.T) {
 	})
 }
 
-// A node that dies in each log-on, again and again, costs two and then minutes of quiet as well.
-func TestDyingInTheLogOnDoesNotLockTheAccount(t *testing.T) {
-	file, _ := passwordFiles(t, "wrong", "")
-	inWorld(t, site{password: "file:" + file, settings: quick}, func(w *world) {
-		w.consoles[0].SetFaults(scomtest.Faults{Latency: 2 * time.Second, Path: "authenticate"}) // and with authenticationMode
-		tried := func() int { return w.consoles[0].Counters().Requests["authenticate"] }
-		var tries []int
-		for range 5 {
-			before := tried()
-			deadline := time.Now().Add(20 * time.Second)
-			for tried() == before && time.Now().Before(deadline) {
-				w.pass(50 * time.Millisecond)
-			}
-			w.crash("primary") // before the answer
-			tries = append(tries, tried())
-			w.start("primary")
-		}
-		if want := []int{1, 2, 2, 2, 2}; !slices.Equal(tries, want) {
-			t.Errorf("log-ons that the console has seen after each death: %v, want %v", tries, want)
-		}
-	})
-}
-
 func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for alarms, begin := range map[string]func(*world){"[5 0]": refuseLogOn, "[]": lamSet(publishertest.Faults{Status: 503})} {
 		t.Run("alarms "+alarms, func(t *testing.T) {
-			inWorld(t, site{nodes: 2, node: fewHeartbeats(), settings: quick + noMarks + `"Failback": "manual",`}, func(w *world) {
+			inWorld(t, site{nodes: 2, node: fewHeartbeats(), settings: quick + `"Failback": "manual",`}, func(w *world) {
 				transfer := func() {
 					if _, err := w.operator(w.leader()).Transfer(context.Background(), v1.TransferOrder{}); err != nil {
 						w.t.Fatal(err)
@@ -376,11 +281,11 @@ func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
 				w.formed()
 				begin(w)
 				w.raise(1)
-				w.pass(30 * time.Second)
+				w.pass(2 * time.Minute)
 				transfer()
 				healConsole(w)
 				healLAM(w)
-				w.pass(6 * time.Minute)
+				w.pass(11 * time.Minute)
 				if v := w.status("primary").Verdict; v.Level != v1.OK {
 					t.Errorf("the standby says %q", v.Text)
 				}
@@ -395,26 +300,21 @@ func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
 }
 
 func TestAFormerLeaderMakesNoLogOns(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	for consoles := 1; consoles <= 2; consoles++ {
-		t.Run(fmt.Sprint(consoles), func(t *testing.T) {
-			inWorld(t, site{nodes: 2, consoles: consoles, node: fewHeartbeats(), settings: `"Failback": "manual",`}, func(w *world) {
-				w.formed()
-				w.consoles[0].DropSessions()
-				w.consoles[0].SetFaults(scomtest.Faults{WrongPassword: true})
-				w.pass(30 * time.Second)
-				if _, err := w.operator("primary").Transfer(context.Background(), v1.TransferOrder{Force: true}); err != nil {
-					w.t.Fatal(err)
-				}
-				w.pass(30 * time.Second)
-				before := w.consoles[0].Counters().BadLogons
-				w.pass(4 * time.Minute)
-				if got := w.consoles[0].Counters().BadLogons - before; got < 3 || got > 4 {
-					w.t.Errorf("got %d log-ons in four minutes, want one a minute", got)
-				}
-			})
-		})
-	}
+	inWorld(t, site{nodes: 2, node: fewHeartbeats(), settings: `"Failback": "manual",`}, func(w *world) {
+		w.formed()
+		w.consoles[0].DropSessions()
+		w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Status: 500})
+		w.pass(30 * time.Second)
+		if _, err := w.operator("primary").Transfer(context.Background(), v1.TransferOrder{Force: true}); err != nil {
+			w.t.Fatal(err)
+		}
+		w.pass(30 * time.Second)
+		before := w.consoles[0].Counters().Faulted
+		w.pass(4 * time.Minute)
+		if got := w.consoles[0].Counters().Faulted - before; got < 3 || got > 4 {
+			w.t.Errorf("got %d log-ons in four minutes, want one a minute", got)
+		}
+	})
 }
 
 func TestLogOnsWithoutAResultAreAnOutage(t *testing.T) {

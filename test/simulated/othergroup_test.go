@@ -246,14 +246,14 @@ func TestAStandbyIsComparedOnceAndLocksNoAccount(t *testing.T) {
 		})
 	})
 	t.Run("refuses the account", func(t *testing.T) {
-		inWorld(t, site{consoles: 2, scom: scom2019, settings: quick + noMarks}, func(w *world) {
+		inWorld(t, site{consoles: 2, scom: scom2019, settings: quick}, func(w *world) {
 			w.replaceConsole(1, scomtest.Options{Accounts: []scomtest.Account{{User: scomtest.DefaultAccount.User, Password: "another"}}}, 1)
 			w.raise(1)
 			w.pass(45 * time.Minute)
 			w.raise(1)
 			w.awaitDelivered(time.Minute)
-			if v, n := w.status("primary").Verdict, w.consoles[1].Counters().Requests["authenticate"]; v.Level != v1.Degraded || n != 1 {
-				t.Errorf("the status is %+v after %d log-ons at the standby, want it degraded after one", v, n)
+			if v, n := w.status("primary").Verdict, w.consoles[1].Counters().Requests["authenticate"]; v.Level != v1.Degraded || n != 4 {
+				t.Errorf("the status is %+v after %d log-ons at the standby, want it degraded after four", v, n)
 			}
 			if got := w.incidents(); len(got) > 0 {
 				t.Errorf("got the alarms %v, although SCOM is read", got)

@@ -16,11 +16,11 @@ import (
 
 // startingSCOM are the ways in which SCOM may answer while it starts. A request that began to hang stays silent after the start.
 var startingSCOM = map[string]scomtest.Faults{
-	"slow":            {Latency: 45 * time.Second},
-	"hangs":           {Latency: time.Hour},
-	"logons hang":     {Latency: time.Hour, Path: "authenticate"},
-	"unknown errors":  {Throws: "UnknownServiceException"},
-	"logons rejected": {WrongPassword: true},
+	"slow":             {Latency: 45 * time.Second},
+	"hangs":            {Latency: time.Hour},
+	"logons hang":      {Latency: time.Hour, Path: "authenticate"},
+	"unknown errors":   {Throws: "UnknownServiceException"},
+	"IIS fails logons": {Status: 500, Path: "authenticate"},
 }
 
 var patched = []string{"primary", "secondary", "SCOM", "Moogsoft"}
@@ -155,7 +155,7 @@ func TestAFaultThatOutlastsThePatchNightIsOneIncident(t *testing.T) {
 		}},
 	}
 	for starting, alarm := range map[string]string{
-		"hangs": "scom-outage", "logons hang": "scom-outage", "unknown errors": "scom-outage", "logons rejected": "scom-logon",
+		"hangs": "scom-outage", "logons hang": "scom-outage", "unknown errors": "scom-outage", "IIS fails logons": "scom-outage",
 	} {
 		begin := func(w *world) {
 			w.consoles[0].DropSessions()

@@ -1,7 +1,6 @@
 package simulated
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -13,23 +12,6 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestWithoutTheMarkARunningNodeDoesNotRepeatARefusedPassword(t *testing.T) {
-	for _, status := range []int{200, 500} {
-		t.Run(fmt.Sprint(status), func(t *testing.T) {
-			inWorld(t, site{console: scomtest.ConsoleOptions{BadLogonStatus: status}, settings: noMarks}, func(w *world) {
-				w.raise(1)
-				w.awaitDelivered(time.Minute)
-				w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
-				w.consoles[0].DropSessions()
-				w.pass(4 * time.Minute)
-				if n := w.group.BadLogons(scomtest.DefaultAccount.User); n != 1 {
-					t.Errorf("%d failed logons, want 1", n)
-				}
-			})
-		})
-	}
-}
-
 func TestAfterUnknownErrorsARunningNodeLogsOnEachMinute(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, endSessions := range map[string]func(*scomtest.Console){
@@ -40,7 +22,7 @@ func TestAfterUnknownErrorsARunningNodeLogsOnEachMinute(t *testing.T) {
 			inWorld(t, site{}, func(w *world) {
 				w.raise(1)
 				w.awaitDelivered(time.Minute)
-				w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Status: 500, Message: "Hiba."})
+				w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Throws: "UnknownServiceException"})
 				endSessions(w.consoles[0])
 				w.pass(20 * time.Minute)
 				if n := w.consoles[0].Counters().Faulted; n < 19 || n > 21 {

@@ -77,8 +77,8 @@ func TestANewPasswordIsTriedAtOnce(t *testing.T) {
 		bad := w.group.BadLogons(scomtest.DefaultAccount.User)
 		w.setSecret("primary", "ScomServers[1].Password", "mistyped")
 		w.pass(10 * time.Second)
-		if tries := w.group.BadLogons(scomtest.DefaultAccount.User) - bad; tries != 1 {
-			t.Errorf("the mistyped password was tried %d times, want once", tries)
+		if tries := w.group.BadLogons(scomtest.DefaultAccount.User) - bad; tries != 2 {
+			t.Errorf("the mistyped password was tried %d times, want once at each console", tries)
 		}
 		w.setSecret("secondary", "ScomServers[1].Password", "changed")
 		w.awaitDelivered(3 * time.Second)

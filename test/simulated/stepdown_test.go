@@ -92,7 +92,6 @@ func TestLeadershipStaysIfSCOMFailsBothNodesAlike(t *testing.T) {
 		"down":                     {Down: true},
 		"hangs":                    {Hang: true},
 		"hangs after the headers":  {HangBody: true},
-		"queries hang":             {Hang: true, Path: "data/alert"},
 		"queries take 45 s":        {Latency: 45 * time.Second, Path: "data/alert"},
 		"every request takes 45 s": {Latency: 45 * time.Second},
 	} {
@@ -109,6 +108,38 @@ func TestLeadershipStaysIfSCOMFailsBothNodesAlike(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestQueriesThatHangForTheLeaderLeadToALogonAndAFailover(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	inPairWithOwnConsoles(t, newPair(), func(w *world, _ map[string]*scomtest.Console) {
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		w.consoles[0].SetFaults(scomtest.Faults{Hang: true, Path: "data/alert"})
+		w.raise(1)
+		w.awaitDelivered(4 * time.Minute)
+		if n := w.consoles[0].Counters().Logons; n < 2 {
+			t.Errorf("the Primary has logged on %d times, want a second logon", n)
+		}
+		w.pass(8 * time.Minute)
+		w.wantFailovers("work")
+		w.consoles[0].Heal()
+		w.checkMorning(nil)
+		w.wantFailovers("work", "failback")
+	})
+}
+
+func TestQueriesThatHangForBothNodesCauseEverFewerFailovers(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	inWorld(t, newPair(), func(w *world) {
+		w.formed()
+		w.consoles[0].SetFaults(scomtest.Faults{Hang: true, Path: "data/alert"})
+		w.raise(1)
+		w.pass(30 * time.Minute)
+		w.wantFailovers("work", "work") // after 4 and 14 minutes; the next would be after 34
+		w.consoles[0].Heal()
+		w.checkMorning(map[string][]int{"scom-outage": {5, 0}})
+	})
 }
 
 // The probes may differ by chance here, so one failover is allowed.
@@ -204,9 +235,10 @@ func TestFailoversDoNotRepeatARejectedLogon(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	s := newPair()
 	s.password = "plain:wrong"
+	s.scom.LockAfter = 5
 	inWorld(t, s, func(w *world) {
 		w.awaitLeader("primary", 10*time.Second)
-		w.pass(6 * time.Minute) // the second logon has failed, and a third would lock the account
+		w.pass(12 * time.Minute) // the fourth logon has failed, and a fifth would lock the account
 		for range 2 {
 			w.sever("primary", "scom1")
 			w.awaitLeader("secondary", 3*time.Minute)

@@ -72,9 +72,9 @@ func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
 	}
 }
 
-// SCOM refuses a password without the mark: it is tried by hand only with the word that the account was unlocked, and at once then.
+// SCOM refuses a password: it is tried by hand only with the word that the account was unlocked, and at once then.
 func TestARefusedLogOnIsTriedByHand(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: quick + noMarks}, func(w *world) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		w.consoles[0].SetFaults(scomtest.Faults{WrongPassword: true})
 		w.consoles[0].DropSessions()
@@ -99,18 +99,5 @@ func TestARefusedLogOnIsTriedByHand(t *testing.T) {
 			t.Errorf("once it is accepted: got %+v, %v", tried, err)
 		}
 		w.awaitDelivered(15 * time.Second)
-	})
-}
-
-func TestAPasswordThatHasWorkedIsTriedByHandWithoutConfirmation(t *testing.T) {
-	inWorld(t, site{}, func(w *world) {
-		w.raise(1)
-		w.awaitDelivered(time.Minute)
-		refuseLogOn(w)
-		w.pass(10 * time.Second)
-		healConsole(w)
-		if tried, err := w.operator("primary").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM}); err != nil || !tried.Works {
-			t.Errorf("got %+v, %v", tried, err)
-		}
 	})
 }

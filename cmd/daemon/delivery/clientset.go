@@ -96,18 +96,16 @@ func (c *clientSet) openScom(r *Runner, previous *clientSet) (err error) {
 	consoles := c.scomConfig
 	consoles.Dial = r.Dial
 	consoles.DialSDK = r.DialSDK
-	consoles.LogonStore = r.logons
 	consoles.OpenAlerts = r.openAlerts
 	consoles.Admissions = r.admittedConsoles
-	consoles.KnownGoodStore = r.knownGood
 	consoles.Lockout = r.Lockout
 	consoles.LookUpHost = r.LookUp
 	c.scom, err = scom.New(consoles, r.Log.Named("scom"))
 	if err != nil {
 		return err
 	}
-	if name := r.failedConsole.Swap(nil); name != nil {
-		c.scom.SkipConsole(*name)
+	if previous != nil && previous.scom != nil {
+		c.scom.RetryChangedLogOns(previous.scom)
 	}
 
 	client := c.scom
@@ -216,7 +214,7 @@ func (s *pipelineSpec) openDestination(r *Runner, cfg publisher.Config, old *pip
 	if old != nil {
 		// Allow a retry even if the account is paused after rejected logons. The server may have
 		// rejected another secret than the password, such as a token, which may be corrected now.
-		r.Lockout.AllowRetry(cfg.Name)
+		r.Lockout.AllowRetry(cfg.Name, false)
 	}
 	cfg.Dial = r.Dial
 	cfg.Paces = &r.sendLimiters

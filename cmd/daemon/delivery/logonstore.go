@@ -1,13 +1,12 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -17,29 +16,25 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/scom"
 )
 
-// logonStore implements scom.LogonStore. It keeps rejected logons in the replicated state, so that
-// neither a restart nor a new leader retries a password that was just rejected. It is safe for
-// concurrent use.
+// logonStore implements lockout.Store with the replicated state. It is safe for concurrent use.
 type logonStore struct {
 	cluster cluster.Coordinator
 	state   *state.State
 	node    string
 	log     hclog.Logger
 
-	mu           sync.Mutex             // guards the fields below
-	fingerprints map[scom.Secret]uint16 // cached results of the method fingerprint
-	// unconfirmed is the last announcement of a logon (see Begin) whose proposal returned an error.
-	// That logon was never made, but the cluster may still have committed the announcement later.
-	unconfirmed state.NoteLogon
+	mu           sync.Mutex                // guards fingerprints
+	fingerprints map[lockout.Secret]uint16 // cached results of the method fingerprint
 }
 
 // fingerprint returns the short hash that the replicated state stores in place of a secret. It is
 // enough to detect that the secret has changed. It is slow to compute and has only 16 bits, so that
 // a copy of the state does not help to guess a password.
-func (s *logonStore) fingerprint(secret scom.Secret) uint16 {
+func (s *logonStore) fingerprint(secret lockout.Secret) uint16 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p, ok := s.fingerprints[secret]; ok {
@@ -58,143 +53,46 @@ func (s *logonStore) fingerprint(secret scom.Secret) uint16 {
 	return s.fingerprints[secret]
 }
 
-// Rejection returns the stored rejection of the account with this secret, or the zero value. A pause
-// that was caused only by logons without a result counts as one inconclusive rejection.
-func (s *logonStore) Rejection(account string, secret scom.Secret) scom.Rejection {
-	block, ok := s.state.LogonBlock(human.Truncate(account, state.MaxNameBytes), s.fingerprint(secret))
-	if !ok {
-		return scom.Rejection{}
+// Load returns the account's stored rejection, or the zero value.
+func (s *logonStore) Load(a lockout.Account) lockout.Rejection {
+	block, _ := s.state.LogonBlock(human.Truncate(a.User, state.MaxNameBytes), s.fingerprint(a.Secret))
+	return lockout.Rejection{
+		Count:       int(block.Rejections),
+		At:          block.At,
+		PausedUntil: block.Until,
+		Server:      block.Console,
+		Reason:      block.Reason,
 	}
-	r := scom.Rejection{
-		At:      block.At,
-		Until:   block.Until,
-		Count:   int(block.Rejections),
-		Reason:  block.Reason,
-		Console: block.Console,
-	}
-	r.Inconclusive = strings.HasPrefix(block.Reason, scom.ReasonInconclusive)
-	if block.Rejections == 0 && block.Until.After(time.Now()) {
-		r.Count = 1
-		r.Reason = scom.ReasonInconclusive
-		r.Inconclusive = true
-	}
-	return r
 }
 
-// Begin announces to the cluster that a logon is about to be made, unless logons with this secret
-// are paused. It returns the secret's earlier rejection, if any.
-func (s *logonStore) Begin(
-	ctx context.Context, account string, secret scom.Secret, now time.Time, pause time.Duration,
-) (scom.Rejection, error) {
-	if s.popUnconfirmed(account, secret) {
-		if err := s.commit(ctx, state.NoteLogon{
-			Account:    account,
-			SecretHash: s.fingerprint(secret),
-			Event:      state.LogonUnchecked,
-			At:         now.UTC(),
-		}); err != nil {
-			return scom.Rejection{}, err
-		}
-	}
-
-	before := s.Rejection(account, secret)
-	if before.Until.After(now) {
-		return before, nil
-	}
-
-	begun := state.NoteLogon{
-		Account:    account,
-		SecretHash: s.fingerprint(secret),
-		Event:      state.LogonBegun,
-		At:         now.UTC(),
-		Until:      now.Add(pause).UTC(),
-	}
-	err := s.commit(ctx, begun)
-	switch {
-	case errors.Is(err, state.ErrStale):
-		// The cluster has a newer entry for this secret. If that entry has not reached this node
-		// yet, the returned error makes the caller retry.
-		return s.Rejection(account, secret), err
-	case err != nil:
-		s.mu.Lock()
-		s.unconfirmed = begun
-		s.mu.Unlock()
-	}
-	return before, err
-}
-
-// popUnconfirmed reports whether the announcement in s.unconfirmed was committed after all, and if
-// so clears the field. Begin then withdraws the announcement, because its logon was never made. Two
-// announced logons without a result pause the account, so two short terms, as in a rolling restart,
-// would otherwise cause a pause.
-func (s *logonStore) popUnconfirmed(account string, secret scom.Secret) bool {
-	block, known := s.state.LogonBlock(human.Truncate(account, state.MaxNameBytes), s.fingerprint(secret))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	isSameLogon := block.At.Equal(s.unconfirmed.At) || block.Until.Equal(s.unconfirmed.Until)
-	if !known || s.unconfirmed.Event != state.LogonBegun || !isSameLogon {
-		return false
-	}
-	s.unconfirmed = state.NoteLogon{}
-	return true
-}
-
-// Reject commits that SCOM has rejected the secret.
-func (s *logonStore) Reject(ctx context.Context, account string, secret scom.Secret, r scom.Rejection) error {
-	return s.commit(ctx, state.NoteLogon{
-		Account:    account,
-		SecretHash: s.fingerprint(secret),
-		Event:      state.LogonRejected,
-		At:         r.At.UTC(),
-		Until:      r.Until.UTC(),
-		Reason:     r.Reason,
-		Console:    human.Truncate(r.Console, state.MaxNameBytes),
+// Save commits one more rejection of the account.
+func (s *logonStore) Save(ctx context.Context, a lockout.Account, r lockout.Rejection) {
+	s.commit(ctx, a, state.NoteLogon{
+		Event:   state.LogonRejected,
+		At:      r.At,
+		Until:   r.PausedUntil,
+		Reason:  r.Reason,
+		Console: human.Truncate(r.Server, state.MaxNameBytes),
 	})
 }
 
-// Accept removes the secret's stored rejection, and any announcement by Begin, after a successful
-// logon.
-func (s *logonStore) Accept(ctx context.Context, account string, secret scom.Secret) {
-	if _, rejected := s.state.LogonBlock(human.Truncate(account, state.MaxNameBytes), s.fingerprint(secret)); !rejected {
-		return
-	}
-	err := s.commit(ctx, state.NoteLogon{
-		Account:    account,
-		SecretHash: s.fingerprint(secret),
-		Event:      state.LogonAccepted,
-		At:         time.Now().UTC(),
-	})
-	if err != nil { // harmless: at worst the next leader makes one more check
-		s.log.Debug("a successful logon was not recorded", "error", err)
-	}
+// Delete removes the account's stored rejection.
+func (s *logonStore) Delete(ctx context.Context, a lockout.Account) {
+	s.commit(ctx, a, state.NoteLogon{Event: state.LogonAccepted, At: time.Now().UTC()})
 }
 
-// Unchecked undoes Begin for a logon in which SCOM did not check the secret.
-func (s *logonStore) Unchecked(ctx context.Context, account string, secret scom.Secret) {
-	err := s.commit(ctx, state.NoteLogon{
-		Account:    account,
-		SecretHash: s.fingerprint(secret),
-		Event:      state.LogonUnchecked,
-		At:         time.Now().UTC(),
-	})
-	if err != nil { // at worst this causes a needless pause
-		s.log.Debug("a logon without a result was not recorded", "error", err)
-	}
-}
-
-func (s *logonStore) commit(ctx context.Context, op state.NoteLogon) error {
-	op.Account = human.Truncate(op.Account, state.MaxNameBytes)
+func (s *logonStore) commit(ctx context.Context, a lockout.Account, op state.NoteLogon) {
+	op.Account = human.Truncate(a.User, state.MaxNameBytes)
+	op.SecretHash = s.fingerprint(a.Secret)
 	op.Node = s.node
-	res, err := s.cluster.Propose(ctx, op)
-	if err != nil {
-		return err
+	if res, err := s.cluster.Propose(ctx, op); err != nil || res.Err != nil {
+		s.log.Debug("the result of a logon was not recorded", "error", cmp.Or(err, res.Err))
 	}
-	return res.Err
 }
 
 // Fingerprint returns a hash that is long enough to see that two secrets differ, and too short to
 // guess a secret.
-func (r *Runner) Fingerprint(secret scom.Secret) uint16 { return r.logons.fingerprint(secret) }
+func (r *Runner) Fingerprint(secret lockout.Secret) uint16 { return r.logons.fingerprint(secret) }
 
 // rejectedAccounts returns the accounts of the settings in use whose logon SCOM rejects. Only the
 // leader's result is current.
@@ -222,9 +120,8 @@ func (r *Runner) PasswordWorks(s settings.LocalSecret) bool {
 		if console.Name != s.Server || !tried {
 			return console.Name == s.Server && console.InUse
 		}
-		rejected := console.NextLogOnNumber > 1
 		hasWorked := !console.LastOK.IsZero()
 		isInUseAndNotFailing := console.InUse && console.State != scom.StateFailing
-		return !rejected && (hasWorked || isInUseAndNotFailing)
+		return !console.Rejected && (hasWorked || isInUseAndNotFailing)
 	})
 }

@@ -25,7 +25,7 @@ import (
 )
 
 // Limits on the failed logons that tests of new settings may cause. They are needed because the
-// logonStore only pauses a password that has failed. It does not stop a person who tries one
+// lockout.Guard only pauses a password that has failed. It does not stop a person who tries one
 // password after another, which could lock the account.
 const (
 	// lockoutWindow is a little more than the half hour for which most directories, such as Active
@@ -35,8 +35,7 @@ const (
 	// failure.
 	maxLogonFailures = 2
 	// maxLogonFailuresInRepair is the higher limit for testing a replacement of a secret that the
-	// server rejects. The rejected secret alone causes two failures. Many domains lock an account at
-	// the fifth.
+	// server rejects. The rejected secret accounts for two of them.
 	maxLogonFailuresInRepair = 4
 )
 
@@ -51,7 +50,7 @@ type serverTest struct {
 }
 
 // failedLogon is a failed logon that a test has caused. The Runner keeps its own list of them,
-// because the replicated logonStore covers only SCOM and not the destinations.
+// because the replicated logonStore does not get the failures of tests at destinations.
 type failedLogon struct {
 	user string
 	at   time.Time
@@ -151,14 +150,15 @@ func (r *Runner) limitLogons(all []*serverTest) {
 	}
 }
 
-// countRecentLogonFailures counts a user's logons within lockoutWindow that have failed or have no
-// known result, with any password. It also returns the time of the last one.
+// countRecentLogonFailures counts a user's failed logons within lockoutWindow, with any password.
+// It also returns the time of the last one.
 func (r *Runner) countRecentLogonFailures(user string) (n int, last time.Time) {
 	var shared, local []time.Time
 	for _, block := range r.state.LogonBlocks() {
-		if scom.UserWithoutDomain(block.Account) == user && time.Since(block.At) < lockoutWindow {
-			// The logonStore's pauses allow at most two logons within lockoutWindow.
-			shared = append(shared, slices.Repeat([]time.Time{block.At}, int(min(block.Rejections+block.OpenAttempts, 2)))...)
+		if lockout.UserWithoutDomain(block.Account) == user && time.Since(block.At) < lockoutWindow {
+			// Count at most two for each password, so that an outdated password cannot prevent the
+			// test of its replacement.
+			shared = append(shared, slices.Repeat([]time.Time{block.At}, int(min(block.Rejections, 2)))...)
 		}
 	}
 	r.mu.Lock()
@@ -185,16 +185,12 @@ func untestable(server string, reason error) *serverTest {
 	return &serverTest{ServerTest: v1.ServerTest{Server: server, Result: v1.NotTested, Text: reason.Error()}}
 }
 
-// newTestClient returns a SCOM client for testing consoles (SCOM servers). Like the client that
-// polls, it is given all readable consoles, not only the tested ones. Otherwise the logonStore would
-// not recognise that both clients use the same passwords.
+// newTestClient returns a SCOM client for testing consoles (SCOM servers).
 func (r *Runner) newTestClient(cfg *settings.Cluster) (*scom.Client, error) {
 	consoles, unreadable := cfg.ReadableScomConfig()
 	consoles.Dial = r.Dial
 	consoles.DialSDK = r.DialSDK
-	consoles.LogonStore = r.logons
-	consoles.Lockout = new(lockout.Guard)
-	consoles.KnownGoodStore = r.knownGood
+	consoles.Lockout = r.Lockout
 	consoles.OneOff = true
 	client, err := scom.New(consoles, hclog.NewNullLogger())
 	return client, cmp.Or(unreadable, err)
@@ -214,12 +210,8 @@ func (r *Runner) consoleTests(inUse, next *settings.Cluster) (all []*serverTest,
 	}
 
 	before, _ := r.newTestClient(inUse) // if this fails, all consoles count as new
-	fingerprintsInUse := map[uint16]bool{}
 	if before != nil {
 		defer before.Close()
-		for i := range before.Consoles() {
-			fingerprintsInUse[r.logons.fingerprint(before.SecretAt(i))] = true
-		}
 	}
 
 	clients := r.currentClientSet()
@@ -228,7 +220,7 @@ func (r *Runner) consoleTests(inUse, next *settings.Cluster) (all []*serverTest,
 			continue
 		}
 		test := &serverTest{
-			user:           scom.UserWithoutDomain(client.AccountNameAt(i)),
+			user:           lockout.UserWithoutDomain(client.AccountNameAt(i)),
 			checkReachable: func(ctx context.Context) error { return client.CheckReachableAt(ctx, i) },
 		}
 		test.Server = "console " + console.Name
@@ -238,7 +230,7 @@ func (r *Runner) consoleTests(inUse, next *settings.Cluster) (all []*serverTest,
 		}
 
 		test.logOn = func(ctx context.Context) (v1.TestResult, string) { return r.testConsole(ctx, test, client, i) }
-		if fingerprintsInUse[r.logons.fingerprint(client.SecretAt(i))] { // for example, only CaFile has changed
+		if before != nil && before.HasLogOn(console) { // for example, only CaFile has changed
 			test.user = ""
 			test.logOn = func(context.Context) (v1.TestResult, string) {
 				return v1.NotTested, "it is reachable; no logon was made, since a failure would pause the password in use"
@@ -265,20 +257,16 @@ func (r *Runner) testConsole(ctx context.Context, test *serverTest, client *scom
 			text = rejected.Summary()
 			r.addFailedLogon(test.user)
 		}
-		if rejected.HasWorked {
-			return v1.TestRejected, text
-		}
 		return v1.TestRejected, text + "; to avoid a lockout, this password is not tried again before " + human.UTC(rejected.Until)
 	}
 
 	text := strings.TrimPrefix(err.Error(), test.Server+": ")
 	switch fault, ok := alert.FaultOf(err); {
-	case ok && (fault.Cause == alert.CauseLogonResultUnknown || fault.Cause == alert.CauseLogonNeedsCluster):
+	case ok && fault.Cause == alert.CauseLogonResultUnknown:
 		return v1.NotTested, text
 	case ok && fault.Class == alert.FaultAuth && fault.Cause != alert.CauseKerberosRealm:
 		return v1.TestRejected, text
 	}
-	r.failedConsole.Store(new(client.Consoles()[i].Name))
 	return v1.TestFailed, text
 }
 
@@ -377,7 +365,7 @@ func remainingTestHint(d settings.Destination) string {
 // endpointUser returns the user name for an endpoint or its proxy, without the domain. That account
 // may be in the same directory as the account for SCOM, so their failed logons count together.
 func endpointUser(endpoint publisher.EndpointConfig) string {
-	return scom.UserWithoutDomain(cmp.Or(endpoint.Username, endpoint.ProxyUsername))
+	return lockout.UserWithoutDomain(cmp.Or(endpoint.Username, endpoint.ProxyUsername))
 }
 
 // syncBackTests returns a test for each new or changed API from which a SyncBack reads the states of

@@ -52,7 +52,6 @@ func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 
 		changed := r.state.SettingsChangedOrRewound()
 		s.updateFlags(ctx)
-		r.knownGood.commitPending(ctx)
 		s.applySettings(ctx)
 		select {
 		case <-ctx.Done():

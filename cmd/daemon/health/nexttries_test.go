@@ -7,13 +7,14 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/scom"
 )
 
 // However the pauses of the pipeline and of the account end, a log-on that is refused is named as one: trying it may lock the account.
 func TestTheNextTryNamesARefusedAccount(t *testing.T) {
 	until := time.Date(2026, 1, 2, 3, 9, 0, 0, time.UTC)
-	refused := []scom.RejectedAccount{{Account: `CONTOSO\svc-moogsoft`, Rejection: scom.Rejection{Until: until, Count: 1, Console: "scom1"}}}
+	refused := []scom.RejectedAccount{{Account: `CONTOSO\svc-moogsoft`, Until: until, Rejection: lockout.Rejection{Count: 1, Server: "scom1"}}}
 	for name, c := range map[string]struct {
 		console string
 		next    time.Duration // of the pipeline, after until

@@ -116,8 +116,8 @@ func localNotReadyFinding(err error) finding {
 }
 
 // LogonAlarm returns the alarm that SCOM rejects logons. A pipeline raises it instead of the alarm
-// about an outage of SCOM. atOnce raises it without waiting for OutageAlertAfter, for when no
-// password is known to have worked.
+// about an outage of SCOM. atOnce raises it without waiting for OutageAlertAfter, for when all
+// logons are paused for long.
 func LogonAlarm(rejected []scom.RejectedAccount, atOnce bool) alarms.Alarm {
 	const cause = alert.CauseAccountRejected
 	a := alarms.Alarm{
@@ -127,21 +127,21 @@ func LogonAlarm(rejected []scom.RejectedAccount, atOnce bool) alarms.Alarm {
 	}
 	var all []string
 	for _, r := range rejected {
-		if r.Inconclusive {
+		if r.IsInconclusive() {
 			continue
 		}
 		facts := wording.Facts{
 			Subject: r.Account,
-			Server:  r.Console,
+			Server:  r.Server,
 			Detail:  r.Reason,
 			Count:   r.Count,
 			Time:    r.Until.UTC().Format("15:04:05 UTC"),
 		}
 		all = append(all, cause.Wording().Alarm.Fill(facts))
-		a.Headline = cause.Headline(r.RemedyCause(), r.Console)
+		a.Headline = cause.Headline(r.RemedyCause(), r.Server)
 		a.Text = wording.WhatToDo.Fill(wording.Facts{
 			Detail: strings.Join(all, " "),
-			Advice: r.RemedyCause().RemedyAt(r.Console),
+			Advice: r.RemedyCause().RemedyAt(r.Server),
 		})
 	}
 	return a
@@ -153,7 +153,7 @@ func logonFindings(rejected []scom.RejectedAccount) []finding {
 	var out []finding
 	for _, r := range rejected {
 		cause := alert.CauseAccountRejected
-		if r.Inconclusive {
+		if r.IsInconclusive() {
 			cause = alert.CauseAccountNoResponse
 		}
 		f := finding{
@@ -162,10 +162,10 @@ func logonFindings(rejected []scom.RejectedAccount) []finding {
 			tries: r.Count,
 		}
 		facts := wording.Facts{
-			Server: r.Console,
+			Server: r.Server,
 			Detail: r.Brief(),
 			Time:   r.Until.UTC().Format("15:04 UTC"),
-			Advice: r.RemedyCause().RemedyAt(r.Console),
+			Advice: r.RemedyCause().RemedyAt(r.Server),
 		}
 		out = append(out, f.withWording(facts))
 	}

@@ -156,18 +156,16 @@ func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 // earlier returns the earlier of two retry times. The zero time, which means now, is the earliest.
 func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
 
-// withRejectedAccount adds to next the account whose logons are paused after a rejection. It
-// ignores a password that has worked before, which an operator may retry at any time.
+// withRejectedAccount adds to next the account whose logons are paused after a rejection.
 func withRejectedAccount(next v1.NextTry, rejected []scom.RejectedAccount) v1.NextTry {
-	rejected = slices.DeleteFunc(slices.Clone(rejected), func(r scom.RejectedAccount) bool { return r.HasWorked })
 	if len(rejected) == 0 {
 		return next
 	}
 	// The next console to be queried need not be the one that rejected the account.
-	r := rejected[max(0, slices.IndexFunc(rejected, func(r scom.RejectedAccount) bool { return r.Console == next.Name }))]
+	r := rejected[max(0, slices.IndexFunc(rejected, func(r scom.RejectedAccount) bool { return r.Server == next.Name }))]
 	next.Account = r.Account
 	next.At = later(next.At, r.Until.UTC())
-	next.LogOn = r.NextLogOnNumber()
+	next.LogOn = r.Count + 1
 	return next
 }
 

@@ -120,7 +120,7 @@ func (a *Actions) beginTry(req jobRequest) (run func() tryResponse, rejection tr
 		for _, d := range a.status().Destinations {
 			isSelected := req.Destination == "" || req.Destination == d.Name
 			if req.What == v1.TryLAM && isSelected {
-				a.delivery.TryDestination(d.Name)
+				a.delivery.TryDestination(d.Name, req.Unlocked)
 			}
 		}
 		return tryAll(ctx, req, running)

@@ -1,19 +1,13 @@
-// Package lockout pauses requests whose user name and password a destination or proxy keeps
-// rejecting, so that the user directory (such as Active Directory) does not lock the account.
-// Packages publisher and poller/scom, the node in cmd/daemon and the doctor command use it. Read
-// lockout.go first.
-//
-// Rejections are counted for each account, because one directory may be behind several servers. But
-// a pause applies only to the targets at which the account was rejected: one misconfigured server,
-// or a query that is not allowed, must not stop deliveries that work. The exception is a proxy that
-// has rejected the account for two uses: the account is then paused for all uses of that proxy. A
-// use is the combination of an account and a target.
+// Package lockout limits the logons with a password that is rejected, so that the user directory
+// (such as Active Directory) does not lock the account. It serves every account: at SCOM, at a
+// destination and at a proxy. The rule is in tally.go.
 package lockout
 
 import (
-	"cmp"
 	"context"
-	"maps"
+	"crypto/sha256"
+	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,70 +15,260 @@ import (
 )
 
 const (
-	// maxRejections is the number of rejections of an account that starts a pause.
-	maxRejections = 3
-	// shortPause is short because a server may reject the right password for a while, and nobody is
-	// paged during a pause. A pause this short only delays a lockout: the fifth rejection, at which
-	// many directories lock an account, comes after 5 to 11 minutes.
-	shortPause = 5 * time.Minute
-	// longPause outlasts the half hour in which most directories count failed logons. Many lock an
-	// account at the fifth failure.
-	longPause = 35 * time.Minute
-	// staggerDelay staggers the retries of an account's targets after a pause. Otherwise a target that
-	// always rejects the account could go first each time, and start a new pause for the others.
-	staggerDelay = 20 * time.Second
-	// resultWaitTimeout is how long a request waits for the result of another request with the same
-	// account. It is shorter than the timeout for a connection.
+	// resultWaitTimeout is how long a logon waits for the result of another logon with the same
+	// password. It is shorter than the timeout for a connection.
 	resultWaitTimeout = 3 * time.Second
-	// maxStateAge is the age at which the state of a use is dropped, so that uses removed from the
-	// settings do not pile up.
-	maxStateAge = time.Hour
+	// storeTimeout limits a write to the Store.
+	storeTimeout = 2 * time.Second
 )
 
-// Guard counts one node's rejected logons in memory, and decides which requests are paused. The
-// zero value is ready to use, and a nil Guard never pauses. It is safe for concurrent use.
+// Secret is a hash that identifies a password, and reveals only whether it has changed.
+type Secret [sha256.Size]byte
+
+// Account is a user with one password. A new password is another Account, with its own count.
+type Account struct {
+	User   string // a result of UserWithoutDomain
+	Secret Secret
+}
+
+// UserWithoutDomain returns the account's user name in lower case. It drops the domain, because
+// that has several spellings, and the directory counts the failed logons of all spellings together.
+func UserWithoutDomain(account string) string {
+	user, _, _ := strings.Cut(account[strings.LastIndexByte(account, '\\')+1:], "@")
+	return strings.ToLower(user)
+}
+
+// Store shares each account's last rejection between the nodes of a cluster, so that neither a
+// restart nor a new leader counts from zero. Its methods may be called concurrently. After a write
+// that fails, only this node knows the rejection.
+type Store interface {
+	Load(Account) Rejection // returns zero if the account has no rejection
+	Save(context.Context, Account, Rejection)
+	Delete(context.Context, Account)
+}
+
+// Guard decides which logons are paused. The zero value is ready to use, and counts in memory. A
+// nil Guard never pauses. It is safe for concurrent use.
 type Guard struct {
-	// StopAtFirstRejection stops all uses of an account at its first rejection. It is for
+	// StopAtFirstRejection stops all logons of an account at its first rejection. It is for
 	// command-line tools, whose failed logons add to the failed logons of the nodes.
 	StopAtFirstRejection bool
-	// HasPasswordConflict reports whether the settings have different passwords for a proxy's user.
-	// A password that is still rejected after a pause is then considered outdated, and gets
-	// longPause. The function may be nil.
-	HasPasswordConflict func(user string) bool
+	neverPauses          bool
 
-	mu     sync.Mutex // guards the fields below, and the values in states
-	states map[accountUse]*rejectionState
-	lifted chan struct{} // see PausedError.Lifted
+	mu      sync.Mutex // guards the fields below, and the tallies with their servers
+	store   Store
+	tallies map[Account]*tally
 }
 
-type account struct{ user, password string }
-
-// accountUse is the use of an account for one target: a server's method and address, or a host
-// behind a proxy.
-type accountUse struct {
-	account
-	owner, target string
-	proxy         string // the proxy that the account is for; empty if it is for the server
+// Share makes the Guard count together with the other nodes.
+func (g *Guard) Share(store Store) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.store = store
 }
 
-// rejectionState tracks the rejections of one accountUse since it was last accepted.
-type rejectionState struct {
-	count             int           // number of rejections
-	updatedAt         time.Time     // time of the last rejection, or else when this state was created
-	err               error         // the last rejection
-	isFirstRequest    bool          // the next request is the first at a proxy, or the first after a pause
-	acceptedElsewhere bool          // since the first rejection, the proxy has accepted the account for another use
-	retryRequested    bool          // the next request may ignore the pause
-	inFlight          chan struct{} // closed when the request in flight finishes; nil if there is none
+// AllowRetry permits one logon for each paused account of the owner (see Guard.Logon). unlocked
+// means that an operator has reported the accounts as unlocked, which also resets their counts.
+func (g *Guard) AllowRetry(owner string, unlocked bool) {
+	if g == nil {
+		return
+	}
+	var logons []Logon
+	g.mu.Lock()
+	for account, t := range g.tallies {
+		for _, s := range t.servers {
+			if s.owner == owner {
+				logons = append(logons, Logon{guard: g, account: account, tally: t, server: s})
+			}
+		}
+	}
+	g.mu.Unlock()
+
+	for _, l := range logons {
+		if unlocked {
+			l.resetCount(l.tally.reset)
+		}
+		l.Permit()
+	}
 }
 
-// PausedError is the error of a request that was not sent, or whose rejection has begun a pause.
+// Logon is the use of one account at one server. It is safe for concurrent use.
+type Logon struct {
+	guard   *Guard
+	account Account
+	tally   *tally
+	server  *server
+}
+
+// Logon returns the Logon of a user at a server. The server's name is stored and displayed, so it
+// must hold no secret. owner is the server's name for the command "scomconnector try".
+func (g *Guard) Logon(user, password, owner, serverName string) Logon {
+	if g == nil || password == "" { // without a password, the user name is an API key, which cannot be locked
+		g = &Guard{neverPauses: true}
+	}
+	account := Account{User: UserWithoutDomain(user)}
+	account.Secret = sha256.Sum256(fmt.Appendf(nil, "%q%q", account.User, password))
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.tallies == nil {
+		g.tallies = map[Account]*tally{}
+	}
+	if g.tallies[account] == nil {
+		g.tallies[account] = newTally()
+	}
+	s := g.tallies[account].server(serverName)
+	s.owner = owner
+	return Logon{guard: g, account: account, tally: g.tallies[account], server: s}
+}
+
+// lock locks the Guard, and adopts what other nodes have stored.
+func (l Logon) lock() (unlock func()) {
+	l.guard.mu.Lock()
+	if l.guard.store != nil {
+		l.tally.adopt(l.guard.store.Load(l.account))
+	}
+	return l.guard.mu.Unlock
+}
+
+// LastRejection returns the account's last rejection at any server. Its Count is 0 if there was
+// none since the last accepted logon.
+func (l Logon) LastRejection() Rejection {
+	defer l.lock()()
+	return l.tally.last
+}
+
+// HasFailed reports whether this server has rejected the account, and not accepted it since.
+func (l Logon) HasFailed() bool {
+	defer l.lock()()
+	return l.server.last.Count > 0
+}
+
+// Pause returns the error for a logon that is paused, or nil.
+func (l Logon) Pause() *PausedError {
+	defer l.lock()()
+	return l.pauseLocked()
+}
+
+func (l Logon) pauseLocked() *PausedError {
+	if l.guard.StopAtFirstRejection && l.tally.last.Count > 0 {
+		return l.pausedUntil(time.Time{})
+	}
+	if next := l.tally.nextTry(l.server); time.Now().Before(next) && !l.guard.neverPauses {
+		return l.pausedUntil(next)
+	}
+	return nil
+}
+
+// pausedUntil returns the error for a pause. It never has another server's response, which may
+// contain secrets that the caller cannot redact. The caller holds the lock.
+func (l Logon) pausedUntil(until time.Time) *PausedError {
+	p := &PausedError{Rejection: l.server.last, Until: until, Err: l.server.err, Lifted: l.tally.lifted, owner: l.server.owner}
+	if l.tally.last.Count > p.Rejection.Count {
+		p.Rejection = l.tally.last
+	}
+	if p.Err == nil {
+		p.Err = errRejectedElsewhere
+	}
+	return p
+}
+
+// Permit lets the next logon ignore the pause, unless the account is rejected again before.
+func (l Logon) Permit() {
+	defer l.lock()()
+	l.server.permitted = true
+}
+
+// Begin admits a logon, or returns its pause. Unless the password was just accepted, an account's
+// logons run one at a time: the next may start when the caller calls end, which may be called
+// repeatedly. A logon waits for at most resultWaitTimeout. After that, it is paused if its server
+// has rejected the account, and is otherwise admitted.
+func (l Logon) Begin(ctx context.Context) (end func(), _ *PausedError) {
+	for deadline := time.Now().Add(resultWaitTimeout); ; {
+		end, p, inFlight := l.admit(ctx.Err() == nil && time.Now().Before(deadline))
+		if inFlight == nil {
+			return end, p
+		}
+		retry.Sleep(ctx, time.Until(deadline), inFlight)
+	}
+}
+
+// admit makes one attempt for Begin. If mayWait is set and the logon must wait for another, admit
+// returns only a channel that is closed when the other logon ends.
+func (l Logon) admit(mayWait bool) (end func(), _ *PausedError, inFlight <-chan struct{}) {
+	defer l.lock()()
+	t := l.tally
+	hasFailed := l.server.last.Count > 0
+	isProven := !hasFailed && t.last.Count == 0 && time.Since(t.acceptedAt) < maxProofAge
+	switch p := l.pauseLocked(); {
+	case p != nil:
+		return nil, p, nil
+	case isProven:
+		return func() {}, nil, nil
+	case t.inFlight != nil && mayWait:
+		return nil, nil, t.inFlight
+	case t.inFlight != nil && hasFailed:
+		return nil, l.pausedUntil(time.Now().Add(resultWaitTimeout)), nil
+	case t.inFlight != nil:
+		return func() {}, nil, nil
+	}
+
+	t.inFlight = make(chan struct{})
+	return sync.OnceFunc(func() {
+		defer l.lock()()
+		close(t.inFlight)
+		t.inFlight = nil
+	}), nil, nil
+}
+
+// Reject counts a rejection, and returns the pause that it begins at this server, or nil. reason is
+// stored and displayed, so it must hold no secret. err becomes PausedError.Err, and may be nil.
+func (l Logon) Reject(reason string, err error) *PausedError {
+	unlock := l.lock()
+	l.server.err = err
+	isCounted := l.tally.reject(l.server, reason)
+	last := l.tally.last
+	store := l.guard.store
+	p := l.pauseLocked()
+	unlock()
+
+	if isCounted && store != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
+		defer cancel()
+		store.Save(ctx, l.account, last)
+	}
+	if p != nil {
+		p.Sent = true
+	}
+	return p
+}
+
+// Accept records that the server has accepted the password.
+func (l Logon) Accept() { l.resetCount(func() { l.tally.accept(l.server) }) }
+
+// resetCount calls reset under the lock, and then deletes the account's stored rejection.
+func (l Logon) resetCount(reset func()) {
+	unlock := l.lock()
+	isStored := l.tally.stored.Count > 0
+	store := l.guard.store
+	reset()
+	unlock()
+
+	if isStored {
+		ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
+		defer cancel()
+		store.Delete(ctx, l.account)
+	}
+}
+
+// PausedError is the error of a logon that was not made, or whose rejection has begun a pause.
 type PausedError struct {
-	Until  time.Time       // end of the pause; zero with Guard.StopAtFirstRejection
-	Err    error           // the last rejection: a *RejectedError, or a proxy's error
-	Sent   bool            // the request was sent, and its rejection began the pause
-	Lifted <-chan struct{} // closed when the pause may have ended early
-	owner  string          // see Transport.Owner
+	Rejection Rejection       // the reason for the pause
+	Until     time.Time       // end of the pause; zero with Guard.StopAtFirstRejection
+	Err       error           // a *RejectedError, or a proxy's error
+	Sent      bool            // the request was sent, and its rejection began the pause
+	Lifted    <-chan struct{} // closed when the pause may have ended early
+	owner     string
 }
 
 func (p *PausedError) Error() string { return p.Err.Error() + p.Suffix() }
@@ -93,176 +277,8 @@ func (p *PausedError) Unwrap() error { return p.Err }
 // Suffix returns the explanation of the pause, to be appended to the text of the rejection.
 func (p *PausedError) Suffix() string {
 	if p.Until.IsZero() {
-		return "; the account was rejected for " + p.owner + ", and is not tried again, to avoid a lockout"
+		return "; the account was rejected at " + p.Rejection.Server + ", and is not tried again, to avoid a lockout"
 	}
 	return "; logons are paused until " + p.Until.UTC().Format("15:04:05 UTC") +
 		" to avoid a lockout (to retry now: scomconnector try " + p.owner + ")"
-}
-
-// AllowRetry lets one request through for each paused target of the named server (Transport.Owner).
-func (g *Guard) AllowRetry(owner string) {
-	if g == nil {
-		return
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for u, state := range g.states {
-		state.retryRequested = state.retryRequested || u.owner == owner
-	}
-}
-
-// pauseOf returns the error for a use that is paused, or nil. The caller holds g.mu.
-func (g *Guard) pauseOf(u accountUse) *PausedError {
-	state := cmp.Or(g.states[u], new(rejectionState))
-	count := 0
-	rejectedAtProxy := 0
-	wait := shortPause
-	err := state.err
-	var last time.Time
-	for other, otherState := range g.states {
-		if other.account != u.account || otherState.count == 0 {
-			continue
-		}
-		if g.StopAtFirstRejection {
-			if other.proxy == "" && other != u {
-				// Leave out the response: it may contain another destination's secrets, which this
-				// caller cannot redact.
-				return &PausedError{Err: new(RejectedError), owner: other.owner}
-			}
-			return &PausedError{Err: otherState.err, owner: other.owner}
-		}
-		if u.proxy != "" && other.proxy == u.proxy && !otherState.acceptedElsewhere {
-			rejectedAtProxy++
-			err = cmp.Or(err, otherState.err)
-		}
-		count += otherState.count
-		if otherState.updatedAt.After(last) {
-			last = otherState.updatedAt
-		}
-		if state.count > 0 && otherState.updatedAt.Before(state.updatedAt) {
-			wait += staggerDelay
-		}
-	}
-
-	if state.count > 0 && rejectedAtProxy > 1 { // let the uses that were not rejected themselves go first
-		wait += staggerDelay
-	}
-	if err != nil && count > maxRejections && g.HasPasswordConflict != nil && g.HasPasswordConflict(u.user) {
-		wait += longPause - shortPause
-	}
-	unaffected := state.count == 0 && rejectedAtProxy < 2
-	if unaffected || count < maxRejections || state.retryRequested || time.Since(last) >= wait {
-		return nil
-	}
-	return &PausedError{Until: last.Add(wait), Err: err, Lifted: g.lifted, owner: u.owner}
-}
-
-// begin admits a request, or returns its pause. An account's first requests at a proxy, and its
-// requests after a rejection, run one at a time: the next may start when the caller calls end. A
-// request waits for at most resultWaitTimeout. After that, it is paused if its use has been
-// rejected, and is otherwise admitted.
-func (g *Guard) begin(ctx context.Context, uses []accountUse) (end func(), _ *PausedError) {
-	for deadline := time.Now().Add(resultWaitTimeout); ; {
-		end, p, inFlight := g.admit(uses, ctx.Err() == nil && time.Now().Before(deadline))
-		if inFlight == nil {
-			return end, p
-		}
-		retry.Sleep(ctx, time.Until(deadline), inFlight)
-	}
-}
-
-// admit makes one attempt to admit a request, for the method begin. If mayWait is set and the
-// request must wait for another request, admit returns only that request's inFlight channel.
-func (g *Guard) admit(uses []accountUse, mayWait bool) (end func(), _ *PausedError, inFlight <-chan struct{}) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.states == nil {
-		g.states = map[accountUse]*rejectionState{}
-		g.lifted = make(chan struct{})
-	}
-	maps.DeleteFunc(g.states, func(_ accountUse, s *rejectionState) bool { return time.Since(s.updatedAt) > maxStateAge })
-
-	var serialized []*rejectionState
-	for _, u := range uses {
-		if u.password == "" {
-			continue
-		}
-		state := cmp.Or(g.states[u], &rejectionState{
-			updatedAt:      time.Now(),
-			isFirstRequest: u.proxy != "" || g.StopAtFirstRejection,
-		})
-		g.states[u] = state
-		if p := g.pauseOf(u); p != nil {
-			state.isFirstRequest = true
-			return nil, p, nil
-		}
-		if state.count == 0 && !state.isFirstRequest {
-			continue
-		}
-		for other, otherState := range g.states {
-			switch {
-			case other.account != u.account || otherState.inFlight == nil:
-			case mayWait:
-				return nil, nil, otherState.inFlight
-			case state.count > 0:
-				return nil, &PausedError{Until: time.Now().Add(resultWaitTimeout), Err: state.err, owner: u.owner}, nil
-			}
-		}
-		serialized = append(serialized, state)
-	}
-
-	done := make(chan struct{})
-	for _, state := range serialized {
-		state.inFlight = done
-	}
-	return func() {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		for _, state := range serialized {
-			state.inFlight = nil
-			// With StopAtFirstRejection, requests keep running one at a time until the method
-			// accept has recorded a successful logon.
-			state.isFirstRequest = g.StopAtFirstRejection
-		}
-		close(done)
-	}, nil, nil
-}
-
-// reject counts a rejection, and returns the pause that it begins, or nil.
-func (g *Guard) reject(u accountUse, err error) (p *PausedError) {
-	if u.password == "" { // without a password, the user name is an API key, which cannot be locked
-		return nil
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	before := cmp.Or(g.states[u], new(rejectionState))
-	g.states[u] = &rejectionState{
-		count:             before.count + 1,
-		updatedAt:         time.Now(),
-		err:               err,
-		acceptedElsewhere: before.acceptedElsewhere,
-	}
-	p = g.pauseOf(u)
-	if p != nil {
-		p.Sent = true
-	}
-	return p
-}
-
-// accept resets the state of a use after a successful logon. It also lets the account's other uses
-// at the same proxy retry, but only once. They may keep failing, because a proxy can reject an
-// account for certain servers only.
-func (g *Guard) accept(u accountUse) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.states[u] = &rejectionState{updatedAt: time.Now()}
-	for other, otherState := range g.states {
-		if u.proxy != "" && other.proxy == u.proxy && other.account == u.account &&
-			otherState.count > 0 && !otherState.acceptedElsewhere {
-			otherState.acceptedElsewhere = true
-			otherState.retryRequested = true
-			close(g.lifted)
-			g.lifted = make(chan struct{})
-		}
-	}
 }

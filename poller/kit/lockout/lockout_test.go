@@ -1,10 +1,13 @@
 package lockout_test
 
 import (
+	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,60 +15,106 @@ import (
 	"scomconnector/poller/kit/lockout"
 )
 
-// server answers with its status after a second, and counts the requests.
+// server answers with its status and body, and notes the time of each request.
 type server struct {
-	name     string
 	status   int
-	requests atomic.Int32
+	body     string
+	idleFor  time.Duration // its client sends nothing before this time
+	start    time.Time
+	requests []time.Duration
 }
 
 func (s *server) RoundTrip(*http.Request) (*http.Response, error) {
-	s.requests.Add(1)
-	<-time.After(time.Second)
-	return &http.Response{StatusCode: s.status, Body: http.NoBody}, nil
+	s.requests = append(s.requests, time.Since(s.start).Truncate(time.Second))
+	<-time.After(time.Millisecond)
+	return &http.Response{StatusCode: s.status, Body: io.NopCloser(strings.NewReader(s.body))}, nil
 }
 
-// keepAsking has a client for each server send a request every 10 seconds, all with one account.
+// keepAsking has a client for each server send a request every 5 seconds, all with one account.
 func keepAsking(g *lockout.Guard, password string, d time.Duration, servers ...*server) {
 	var wg sync.WaitGroup
-	for _, s := range servers {
+	for i, s := range servers {
+		transport := lockout.Transport{Guard: g, Next: s, Owner: "hook", Server: fmt.Sprint(i)}
+		transport.IsWebPage = func(_ string, body []byte) bool { return string(body) == "<html>" }
+		s.start = time.Now()
 		wg.Go(func() {
-			tick := time.Tick(10 * time.Second)
-			for range d / (10 * time.Second) {
+			for <-time.After(s.idleFor); time.Since(s.start) < d; <-time.After(5 * time.Second) {
 				req := httptest.NewRequest(http.MethodPost, "/", nil)
 				req.SetBasicAuth("svc", password)
-				if res, err := (lockout.Transport{Guard: g, Next: s, Owner: s.name, Address: s.name}).RoundTrip(req); err == nil {
+				if res, err := transport.RoundTrip(req); err == nil {
 					res.Body.Close()
 				}
-				<-tick
 			}
 		})
 	}
 	wg.Wait()
 }
 
-func TestServersAndStreamsShareTheTriesOfAnAccount(t *testing.T) {
+func TestRejectionsAreCountedOverAllServers(t *testing.T) {
+	for name, c := range map[string]struct {
+		servers []*server
+		lasts   time.Duration
+		want    string
+	}{
+		"401":           {[]*server{{status: 401}}, time.Hour, "[0s 20s 1m20s 11m20s 46m20s]"},
+		"403":           {[]*server{{status: 403, body: "{}"}}, time.Hour, "[0s 20s 1m20s 11m20s 46m20s]"},
+		"three servers": {[]*server{{status: 401}, {status: 401}, {status: 401}}, time.Hour, "[0s 0s 1m0s 11m0s 46m0s]"},
+		"a server that is first used in the long pause": {
+			[]*server{{status: 401}, {status: 401, idleFor: 15 * time.Minute}}, 46 * time.Minute, "[0s 20s 1m20s 11m20s]",
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			keepAsking(new(lockout.Guard), "old", c.lasts, c.servers...)
+			var got []time.Duration
+			for _, s := range c.servers {
+				got = append(got, s.requests...)
+			}
+			slices.Sort(got)
+			for i := range got {
+				got[i] = got[i].Truncate(20 * time.Second)
+			}
+			if fmt.Sprint(got) != c.want {
+				t.Errorf("%s: got requests after %v, want %s", name, got, c.want)
+			}
+		})
+	}
+}
+
+func TestAServerThatRejectsTheRightPasswordPausesNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b, working := &server{name: "a", status: 401}, &server{name: "b", status: 401}, &server{name: "c", status: 200}
-		keepAsking(new(lockout.Guard), "old", 24*time.Minute, a, a, b, working)
-		if a, b := a.requests.Load(), b.requests.Load(); a+b != 3+4 || b < 2 {
-			t.Errorf("got %d and %d rejections, want 3 at first and then 4 in turns", a, b)
-		}
-		if got := working.requests.Load(); got != 24*6 {
-			t.Errorf("the server that accepts the account got only %d requests", got)
+		broken, working := &server{status: 401}, &server{status: 200, idleFor: 5 * time.Minute}
+		keepAsking(new(lockout.Guard), "right", time.Hour, broken, working)
+		if b, w := len(broken.requests), len(working.requests); b != 5 || w != 55*12 {
+			t.Errorf("the broken server got %d requests, and the working one %d", b, w)
 		}
 	})
 }
 
-func TestOnlyRejectionsOfAPasswordInARowCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g, s := new(lockout.Guard), &server{name: "a"}
-		for _, s.status = range []int{401, 200, 401, 503, 200, 401} {
-			keepAsking(g, "word", 20*time.Second, s)
-		}
-		keepAsking(g, "", time.Minute, s)
-		if got := s.requests.Load(); got != 18 {
-			t.Errorf("got %d requests, want all 18", got)
-		}
-	})
+func TestWhatIsNoRejectionPausesNothing(t *testing.T) {
+	for password, s := range map[string]*server{"a": {status: 503}, "b": {status: 403, body: "<html>"}, "": {status: 401}} {
+		synctest.Test(t, func(t *testing.T) {
+			if keepAsking(new(lockout.Guard), password, time.Minute, s); len(s.requests) != 12 {
+				t.Errorf("HTTP %d with the password %q: got %d requests, want all 12", s.status, password, len(s.requests))
+			}
+		})
+	}
+}
+
+func TestWhatResetsTheCount(t *testing.T) {
+	for name, reset := range map[string]func(g *lockout.Guard) (password string){
+		"a new password": func(*lockout.Guard) string { return "new" },
+		"an operator":    func(g *lockout.Guard) string { g.AllowRetry("hook", true); return "old" },
+		"an accepted logon": func(g *lockout.Guard) string {
+			keepAsking(g, "old", 11*time.Minute, &server{status: 200})
+			return "old"
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g, s := new(lockout.Guard), &server{status: 401}
+			keepAsking(g, "old", 2*time.Minute, &server{status: 401})
+			if keepAsking(g, reset(g), 2*time.Minute, s); len(s.requests) != 3 {
+				t.Errorf("after %s: got requests after %v, want three", name, s.requests)
+			}
+		})
+	}
 }

@@ -2,12 +2,13 @@ package lockout
 
 import (
 	"bytes"
-	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"strconv"
 
 	"scomconnector/poller/kit/netfault"
 )
@@ -15,18 +16,21 @@ import (
 // Transport is an http.RoundTripper that sends requests unless their account is paused. For a
 // paused account, it returns a *PausedError.
 type Transport struct {
-	Guard *Guard
+	Guard *Guard // if nil, no request is paused
 	Next  http.RoundTripper
 	Owner string   // the server's name for the command "scomconnector try"
 	Proxy *url.URL // the proxy that Next uses; nil if there is none
-	// Address is the server's address. Set it only if the requests' Basic credentials are an
+	// Server names the server. Set it, and IsWebPage, only if the requests' Basic credentials are an
 	// account that can be locked. Leave it empty for a token endpoint, whose credentials are a key
 	// that cannot be locked.
-	Address string
+	Server    string
+	IsWebPage func(contentType string, body []byte) bool
 }
 
-// RejectedError is a server's 401 response. Its header and body may contain secrets.
+// RejectedError is a server's response that rejects the account. Its header and body may contain
+// secrets.
 type RejectedError struct {
+	Status int
 	Header http.Header
 	Body   []byte // at most maxBodyBytes
 }
@@ -36,86 +40,104 @@ const maxBodyBytes = 64 << 10
 
 func (*RejectedError) Error() string { return "the user name and password are rejected" }
 
+// errRejectedElsewhere stands for the response that another node has got, or that came from
+// another server.
+var errRejectedElsewhere = &RejectedError{Status: http.StatusUnauthorized}
+
 // RoundTrip sends the request unless its account is paused, and counts the logon's result.
-//
-// Only 401 and 407 count as rejections, because firewalls use 403 to reject single alerts. So a
-// server that responds to a wrong password with 403 can lock the account.
 func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	g := cmp.Or(t.Guard, new(Guard))
-	var atServer, atProxy accountUse
-	if user, password, ok := req.BasicAuth(); ok && t.Address != "" {
-		atServer = accountUse{
-			account: account{user: user, password: password},
-			owner:   t.Owner,
-			target:  req.Method + " " + t.Address,
-			proxy:   "",
-		}
+	user, password, _ := req.BasicAuth()
+	if t.Server == "" {
+		return t.sendThroughProxy(req)
 	}
-	if t.Proxy != nil {
-		atProxy = t.proxyUse(req.URL.Host)
-	}
-	end, paused := g.begin(req.Context(), []accountUse{atProxy, atServer})
+	logon := t.Guard.Logon(user, password, t.Owner, t.Server+" ("+req.Method+")")
+	end, paused := logon.Begin(req.Context())
 	if paused != nil {
 		return nil, paused
 	}
 	defer end()
 
-	res, err := t.sendThroughProxy(g, atProxy, req)
+	res, err := t.sendThroughProxy(req)
 	switch {
-	case err != nil || atServer == accountUse{}:
-	case res.StatusCode == http.StatusUnauthorized:
+	case err != nil:
+	case res.StatusCode/100 == 2: // any other status may come from a proxy or firewall in front of the server
+		logon.Accept()
+		logon.clearSubject(subjectOf(req.Context()))
+	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:
 		body, _ := io.ReadAll(io.LimitReader(res.Body, maxBodyBytes)) // the status is enough if the body cannot be read
 		res.Body.Close()
-		if paused := g.reject(atServer, &RejectedError{Header: res.Header, Body: body}); paused != nil {
+		res.Body = io.NopCloser(bytes.NewReader(body))
+		if res.StatusCode == http.StatusForbidden && t.IsWebPage(res.Header.Get("Content-Type"), body) {
+			break // a firewall rejects single alerts in this way, without a look at the password
+		}
+		if logon.blameSubject(subjectOf(req.Context())) {
+			break
+		}
+		rejected := &RejectedError{Status: res.StatusCode, Header: res.Header, Body: body}
+		if paused := logon.Reject("HTTP "+strconv.Itoa(res.StatusCode), rejected); paused != nil {
 			return nil, paused
 		}
-		res.Body = io.NopCloser(bytes.NewReader(body))
-	case res.StatusCode/100 == 2: // any other status may come from a proxy or firewall in front of the server
-		g.accept(atServer)
 	}
 	return res, err
-}
-
-// proxyUse returns the use of the proxy's account for connections to host.
-func (t Transport) proxyUse(host string) accountUse {
-	password, _ := t.Proxy.User.Password()
-	return accountUse{
-		account: account{user: t.Proxy.User.Username(), password: password},
-		owner:   t.Owner,
-		target:  host,
-		proxy:   t.Proxy.Host,
-	}
 }
 
 // Tunnel calls connect unless the proxy's account is paused. connect must log on at the proxy
 // itself, without using Next.
 func (t Transport) Tunnel(ctx context.Context, host string, connect func() error) error {
-	g := cmp.Or(t.Guard, new(Guard))
-	u := t.proxyUse(host)
-	end, paused := g.begin(ctx, []accountUse{u})
-	if paused != nil {
-		return paused
+	logon, end, err := t.beginAtProxy(ctx, host)
+	if err != nil {
+		return err
 	}
 	defer end()
-	err := connect()
+	err = connect()
 	if err == nil {
-		g.accept(u)
+		logon.Accept()
 	} else if netfault.IsProxyLoginRejected(err) {
-		_ = g.reject(u, err) // the next caller gets the pause
+		_ = logon.Reject(proxyReason, err) // the next caller gets the pause
 	}
 	return err
 }
 
-// sendThroughProxy sends the request, and reports to g whether the proxy, if any, has accepted or
-// rejected its account.
-func (t Transport) sendThroughProxy(g *Guard, u accountUse, req *http.Request) (*http.Response, error) {
+// proxyReason is the Rejection.Reason of a proxy.
+const proxyReason = "HTTP 407"
+
+// beginAtProxy begins a logon of the proxy's account, for a connection to host. Each host counts as
+// a server of its own, because a proxy can reject an account for certain hosts only.
+func (t Transport) beginAtProxy(ctx context.Context, host string) (_ Logon, end func(), _ error) {
+	password, _ := t.Proxy.User.Password()
+	logon := t.Guard.Logon(t.Proxy.User.Username(), password, t.Owner, "the proxy of "+t.Owner+" for "+host)
+	end, paused := logon.Begin(ctx)
+	if paused == nil {
+		return logon, end, nil
+	}
+	if errors.Is(paused.Err, errRejectedElsewhere) {
+		paused.Err = netfault.NewProxyError(t.Proxy, &http.Response{StatusCode: http.StatusProxyAuthRequired})
+	}
+	return logon, nil, paused
+}
+
+// sendThroughProxy sends the request, and counts the result of the logon at the proxy, if any.
+func (t Transport) sendThroughProxy(req *http.Request) (*http.Response, error) {
 	if t.Proxy == nil {
 		return t.Next.RoundTrip(req)
 	}
-	connected := false // a reused tunnel does not prove that the password is right
-	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { connected = connected || !c.Reused }}
-	res, err := t.Next.RoundTrip(req.WithContext(httptrace.WithClientTrace(req.Context(), trace)))
+	logon, end, err := t.beginAtProxy(req.Context(), req.URL.Host)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+
 	tunnel := req.URL.Scheme == "https"
+	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) {
+		if !tunnel {
+			return
+		}
+		if !c.Reused { // a reused tunnel does not prove that the password is right
+			logon.Accept()
+		}
+		end() // other logons need not wait for the server's response
+	}}
+	res, err := t.Next.RoundTrip(req.WithContext(httptrace.WithClientTrace(req.Context(), trace)))
 	if err == nil && !tunnel && res.StatusCode == http.StatusProxyAuthRequired {
 		res.Body.Close()
 		err = netfault.NewProxyError(t.Proxy, res)
@@ -123,11 +145,11 @@ func (t Transport) sendThroughProxy(g *Guard, u accountUse, req *http.Request) (
 	}
 	switch {
 	case netfault.IsProxyLoginRejected(err):
-		if paused := g.reject(u, err); paused != nil {
+		if paused := logon.Reject(proxyReason, err); paused != nil {
 			return nil, paused
 		}
-	case tunnel && connected, !tunnel && err == nil:
-		g.accept(u)
+	case err == nil && !tunnel:
+		logon.Accept()
 	}
 	return res, err
 }

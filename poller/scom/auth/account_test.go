@@ -4,6 +4,8 @@ import (
 	"encoding/base64"
 	"strings"
 	"testing"
+
+	"scomconnector/poller/kit/lockout"
 )
 
 func TestLogOnBodySpellsTheAccount(t *testing.T) {
@@ -37,7 +39,7 @@ func TestRejectionBriefHasOnlyAFewWords(t *testing.T) {
 		"the key": "the key",
 		"":        "",
 	} {
-		if got := (Rejection{Reason: reason}).Brief(); got != want {
+		if got := (RejectedAccount{Rejection: lockout.Rejection{Reason: reason}}).Brief(); got != want {
 			t.Errorf("%q: got %q, want %q", reason, got, want)
 		}
 	}

@@ -331,7 +331,7 @@ func (t *kerberosTransport) logOn(ctx context.Context) (ticket, error) {
 	var settings *client.Settings
 	krb := t.newClient(func(s *client.Settings) { settings = s })
 	defer krb.Destroy()
-	attempt, err := t.account.Begin(ctx, t.target.Name)
+	attempt, err := t.account.Begin(ctx)
 	if err != nil {
 		return ticket{}, err
 	}
@@ -339,22 +339,22 @@ func (t *kerberosTransport) logOn(ctx context.Context) (ticket, error) {
 	now := time.Now()
 	request, err := messages.NewASReqForTGT(t.realm, t.krb5Config, krb.Credentials.CName())
 	if err != nil {
-		attempt.Unchecked(ctx)
+		attempt.Unchecked()
 		return ticket{}, logOnFailure(alert.CauseKerberosRealm, "%w", err)
 	}
 
 	got, err := krb.ASExchange(t.realm, request, 0)
 	if err != nil && isAccountRejected(err) {
-		return ticket{}, attempt.Reject(ctx, alert.CauseLogonRejected, t.realm+": "+kdcReason(err))
+		return ticket{}, attempt.Reject(alert.CauseLogonRejected, t.realm+": "+kdcReason(err))
 	}
 	if err != nil {
 		if !settings.AssumePreAuthentication() || kdcErrorCode.MatchString(err.Error()) {
 			// No proof of the password was sent, or the KDC's error is about something else.
-			attempt.Unchecked(ctx)
+			attempt.Unchecked()
 		}
 		return ticket{}, t.kdcFailure(err)
 	}
-	attempt.Accept(ctx)
+	attempt.Accept()
 	return newTicket(got.Ticket, got.DecryptedEncPart, now), nil
 }
 

@@ -71,7 +71,7 @@ func TestARealmOnOneLineIsAnError(t *testing.T) {
 func withoutKDC(t *testing.T) *kerberosTransport {
 	who := Credentials{Auth: Kerberos, Domain: "a.test", User: "svc", Password: "p", Krb5Conf: "[libdefaults]\ndns_lookup_kdc = false\n"}
 	to := Target{Log: hclog.NewNullLogger(), Redact: func(s string) string { return s }}
-	got, err := newKerberosTransport(to, who, NewAccount(who, nil, AccountConfig{Pauses: []time.Duration{time.Minute}, Log: to.Log}))
+	got, err := newKerberosTransport(to, who, NewAccount(who, "c1", nil, false))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,8 +80,8 @@ func withoutKDC(t *testing.T) *kerberosTransport {
 
 func TestALogOnThatReachesNoKDCDoesNotCount(t *testing.T) {
 	k := withoutKDC(t)
-	if _, err := k.fetchTicket(t.Context(), ticket{}); err == nil || len(k.account.consoleFailures) > 0 {
-		t.Errorf("got %v; counted as a log-on without a result: %v", err, k.account.consoleFailures)
+	if _, err := k.fetchTicket(t.Context(), ticket{}); err == nil || k.account.HasFailed() {
+		t.Errorf("got %v; counted as a log-on without a result: %v", err, k.account.HasFailed())
 	}
 }
 

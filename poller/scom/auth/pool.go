@@ -171,7 +171,7 @@ func (p *connPool) sendWithinAttempt(c *pooledConn, req *http.Request, attempt *
 	if resp, err = p.handshakeWithRetries(c, req, scheme); err != nil {
 		return nil, err
 	}
-	if err := rejectIfUnauthorized(req.Context(), attempt, resp); err != nil {
+	if err := rejectIfUnauthorized(attempt, resp); err != nil {
 		return nil, err
 	}
 	return resp, nil
@@ -269,7 +269,7 @@ var errConnectionDropped = errors.New("the console dropped the connection during
 func (p *connPool) sendWithHandshake(c *pooledConn, req *http.Request, scheme string, testsAccount bool) (*http.Response, error) {
 	ctx := req.Context()
 	p.target.PauseTimeout(ctx) // Begin may wait for other logons
-	attempt, err := p.account.Begin(ctx, p.target.Name)
+	attempt, err := p.account.Begin(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -288,26 +288,26 @@ func (p *connPool) sendWithHandshake(c *pooledConn, req *http.Request, scheme st
 	resp, err := p.handshakeWithRetries(c, req, scheme)
 	isUnchecked := err == nil && (c.passwordUnchecked || !testsAccount)
 	if isUnchecked || rest.NeverReachedSCOM(err) || errors.Is(err, errConnectionDropped) {
-		attempt.Unchecked(ctx)
+		attempt.Unchecked()
 		return resp, err
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := rejectIfUnauthorized(ctx, attempt, resp); err != nil {
+	if err := rejectIfUnauthorized(attempt, resp); err != nil {
 		return nil, err
 	}
-	attempt.Accept(ctx)
+	attempt.Accept()
 	return resp, nil
 }
 
 // rejectIfUnauthorized records and returns a rejection if resp, the last response of a handshake,
 // is a 401 from the web server.
-func rejectIfUnauthorized(ctx context.Context, attempt *Attempt, resp *http.Response) error {
+func rejectIfUnauthorized(attempt *Attempt, resp *http.Response) error {
 	if resp.StatusCode != http.StatusUnauthorized || isFromSCOM(resp) {
 		return nil
 	}
-	return attempt.Reject(ctx, alert.CauseLogonRejected, rest.StatusText(resp.StatusCode, "")+handshakeReasonSuffix)
+	return attempt.Reject(alert.CauseLogonRejected, rest.StatusText(resp.StatusCode, "")+handshakeReasonSuffix)
 }
 
 // handshakeWithRetries runs a handshake, and repeats it if the connection is dropped.

@@ -45,20 +45,6 @@ func (c *Credentials) windowsName() string {
 	return c.User
 }
 
-// InDomain reports whether this is a domain account, and not a local account of the server with the
-// given host name.
-func (c *Credentials) InDomain(host string) bool {
-	if c.UseCurrentUser || c.Auth == Kerberos {
-		return true
-	}
-	domain, _, qualified := strings.Cut(c.windowsName(), `\`)
-	if !qualified {
-		return strings.Contains(c.User, "@")
-	}
-	machine, _, _ := strings.Cut(host, ".")
-	return domain != "." && !strings.EqualFold(domain, machine) && !strings.EqualFold(domain, host)
-}
-
 // Key returns a string that identifies the credentials by all values that affect a logon at Active
 // Directory. Domain and user are in lower case, because Windows ignores their case.
 func (c *Credentials) Key() string {

@@ -95,6 +95,7 @@ type LogOnResult int
 
 const (
 	LogOnUnchecked    LogOnResult = iota // the password was not checked, or the failure came after the check
+	LogOnInterrupted                     // SCOM or a server on the way is slow or starting, so there was no result
 	LogOnInconclusive                    // the password may have been rejected, so the logon counts as failed
 	LogOnRejected                        // the account was rejected, and another try may lock it
 )
@@ -104,7 +105,8 @@ const (
 // SCOM's service, its database or the route to the console says nothing about the account, and must
 // not prevent a logon at the next console.
 func ClassifyLogOn(status int, message, user string) (LogOnResult, alert.Cause) {
-	switch kind := ClassifyError(message); {
+	kind := ClassifyError(message)
+	switch {
 	case status == http.StatusUnauthorized:
 		return LogOnRejected, alert.CauseLogonRejected
 	case mentions(message, "no logon servers"): // Windows has reached no domain controller
@@ -129,6 +131,8 @@ func ClassifyLogOn(status int, message, user string) (LogOnResult, alert.Cause) 
 		return LogOnUnchecked, alert.CauseServerError
 	}
 	switch {
+	case kind.IsTransient(), status >= http.StatusInternalServerError && message == "": // the latter is not SCOM's
+		return LogOnInterrupted, alert.CauseServerError
 	case status >= http.StatusInternalServerError, status == http.StatusOK:
 		return LogOnInconclusive, alert.CauseServerError
 	case status >= http.StatusBadRequest && message != "": // a rejection by SCOM itself, in any language

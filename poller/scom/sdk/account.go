@@ -186,7 +186,7 @@ type rejectedLogOn struct {
 const (
 	// rejectionTTL is how long a rejected log-on is remembered. It is shorter than the time that
 	// this program's clients wait after a rejection, so their next attempt reaches SCOM.
-	rejectionTTL = 45 * time.Second
+	rejectionTTL = 15 * time.Second
 	// maxRejections limits the remembered rejections. The limit is reached only if somebody is
 	// guessing passwords.
 	maxRejections = 1000

@@ -23,7 +23,7 @@
 //
 // SCOM decides who may log on. The gateway keeps no password. When a process has to be replaced,
 // the gateway ends the session, and the client logs on again by itself. Credentials that SCOM has
-// rejected are not tried again for 45 seconds, for any caller. Otherwise independent callers could
+// rejected are not tried again for 15 seconds, for any caller. Otherwise independent callers could
 // together lock the account out.
 //
 // # What is not known

@@ -1,0 +1,44 @@
+package lockout
+
+import (
+	"context"
+	"time"
+)
+
+// Some servers reject a single alert as they would reject a password. If the retries of that alert
+// counted, they would pause all other alerts. So a rejection does not count if the server has
+// rejected the same alert before, and has accepted the password for another request in between.
+
+// maxSubjects limits a server's memory of rejected alerts. Beyond it, all rejections count.
+const maxSubjects = 1000
+
+type subjectKey struct{}
+
+// WithSubject marks a request as one that holds only the alert with this ID.
+func WithSubject(ctx context.Context, id string) context.Context {
+	return context.WithValue(ctx, subjectKey{}, id)
+}
+
+// subjectOf returns the ID that was passed to WithSubject, or "".
+func subjectOf(ctx context.Context) string {
+	id, _ := ctx.Value(subjectKey{}).(string)
+	return id
+}
+
+// blameSubject notes that a request was rejected, and reports whether its subject is at fault
+// instead of the password.
+func (l Logon) blameSubject(subject string) bool {
+	defer l.lock()()
+	s := l.server
+	firstAt, known := s.rejectedSubjects[subject]
+	if !known && subject != "" && len(s.rejectedSubjects) < maxSubjects {
+		s.rejectedSubjects[subject] = time.Now()
+	}
+	return known && !s.recoveredAt.Before(firstAt) && l.tally.last.Count == 0
+}
+
+// clearSubject notes that a request was accepted.
+func (l Logon) clearSubject(subject string) {
+	defer l.lock()()
+	delete(l.server.rejectedSubjects, subject)
+}
