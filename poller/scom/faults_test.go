@@ -55,7 +55,7 @@ func TestFaultsOfASingleConsole(t *testing.T) {
 						t.Errorf("got %+v: %v, want one for all consoles, with cause %q, that says %q", f, f, c.cause, c.says)
 					}
 					want := c.took
-					if strings.HasPrefix(c.faults.Path, "data/") && want > 0 && i == 0 {
+					if strings.HasPrefix(c.faults.Path, "data/") && want > 0 && i%2 == 0 { // two timeouts lead to a new log-on
 						want += featureProbeTimeout // the log-on's question about details hangs, too
 					}
 					if got := time.Since(start); got != want {

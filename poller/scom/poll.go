@@ -44,6 +44,7 @@ func (c *console) withSession(
 	if err == nil {
 		s.suspect.Store(false)
 	}
+	s.countTimeouts(err) // the next read renews the session, since its query may be a smaller one
 	if errors.Is(err, errSessionExpired) {
 		if s, err = manager.getOrLogOn(ctx, s); err != nil {
 			return alert.Response{}, err

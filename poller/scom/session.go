@@ -1,6 +1,7 @@
 package scom
 
 import (
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -21,7 +23,8 @@ type session struct {
 	role             string   // the account's role, as SCOM reports it
 	sdkVersion       string   // version of SCOM's SDK behind a gateway; empty for a web console
 
-	suspect atomic.Bool // a request has failed in a way that a new log-on may fix, so the session should be renewed
+	suspect  atomic.Bool  // a request has failed in a way that a new log-on may fix, so the session should be renewed
+	timeouts atomic.Int32 // consecutive reads that have timed out
 	// databaseDown is set if the session's last error named a fault of the database.
 	databaseDown atomic.Bool
 	// readOnly is set if SCOM rejected an apiCall, such as a change to an alert, right after this
@@ -117,6 +120,17 @@ func (c *console) markSuspectUnlessProxyError(s *session, resp response) {
 // have caused. After a restart of the management server, its web console responds to old sessions
 // with all kinds of errors.
 func (s *session) markSuspect() { s.suspect.Store(true) }
+
+// countTimeouts marks the session for renewal after two reads in a row have timed out, because
+// SCOM may hang for this session only. err is the result of a read.
+func (s *session) countTimeouts(err error) {
+	if err == nil {
+		s.timeouts.Store(0)
+	}
+	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Cause == alert.CauseSlow && s.timeouts.Add(1) >= 2 {
+		s.markSuspect()
+	}
+}
 
 // inheritTimeCheck copies the result of the time check from the previous session, if the console
 // still offers the same columns. The result is still valid, since the console is the same.

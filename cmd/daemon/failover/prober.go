@@ -88,7 +88,8 @@ func (p *Prober) queryReadiness(ctx context.Context, id string, req ReadinessReq
 // stop nor a pipeline with an outage, it returns false without probing.
 //
 // A running pipeline without an outage counts as ready. The probe alone decides about the others,
-// as on a standby, so that a console that fails for every client causes no handover.
+// as on a standby, so that a console that fails for every client causes no handover. The exception
+// is queries that hang, which no probe can see.
 func (p *Prober) probeLeader(ctx context.Context) (readiness Readiness, inOutage bool) {
 	running, stopped := p.cfg.Delivery.Statuses()
 	if !stopped && !slices.ContainsFunc(running, hasOutage) {
@@ -96,7 +97,14 @@ func (p *Prober) probeLeader(ctx context.Context) (readiness Readiness, inOutage
 	}
 
 	isWorking := func(s poller.Status) bool { return !hasOutage(s) }
-	return p.ProbeReadiness(ctx).withReady(running, isWorking), true
+	readiness = p.ProbeReadiness(ctx).withReady(running, isWorking)
+	if queriesHang(running) {
+		for i := range readiness.Pipelines {
+			problem := &readiness.Pipelines[i].Problem
+			*problem = cmp.Or(*problem, p.cfg.Node.NodeID+" "+hangProblem)
+		}
+	}
+	return readiness, true
 }
 
 // hasOutage reports whether the pipeline's consoles or its destination are down.
