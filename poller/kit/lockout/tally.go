@@ -80,8 +80,7 @@ func (t *tally) nextTry(s *server) time.Time {
 	}
 	next := t.last.PausedUntil
 	for _, other := range t.servers {
-		goesFirst := other.last.Count > 0 && other.last.At.Before(s.last.At)
-		if !next.IsZero() && goesFirst {
+		if !next.IsZero() && other.last.At.Before(s.last.At) {
 			next = next.Add(staggerDelay)
 		}
 	}
@@ -171,5 +170,8 @@ func (t *tally) adopt(stored Rejection) {
 		s := t.server(stored.Server)
 		s.last = stored
 		s.until = stored.NextTry()
+		if !stored.PausedUntil.IsZero() { // the earlier rejections may have been other servers'
+			s.last.Count = 1
+		}
 	}
 }
