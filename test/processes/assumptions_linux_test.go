@@ -247,7 +247,7 @@ func (s *oddSite) requestClose(node *rig.Process, id string) {
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(s.ReadFile(s.Path("a", "callback-token")))))
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := node.Client(time.Minute).Do(req)
 	if err != nil {
 		s.T.Fatal(err)
 	}

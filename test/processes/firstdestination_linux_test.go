@@ -182,6 +182,7 @@ func TestOnlyANewClusterMayHaveNoDestination(t *testing.T) {
 		run(1, line, refusal)
 	}
 	api := client.New(node.URL, strings.TrimSpace(string(s.ReadFile(s.Path("a", "operator-token")))))
+	api.HTTP = node.Client(time.Minute)
 	if _, err := api.ApplySettings(t.Context(), s.ReadFile(s.Path("none.json")), 3, 0); err == nil || !strings.Contains(err.Error(), refusal) {
 		t.Errorf("the API answers %v, want: %s", err, refusal)
 	}

@@ -190,6 +190,7 @@ func TestAnOlderFileIsHarmless(t *testing.T) {
 	first.types("config reload", 0, "Version 3 is in use")
 
 	second.awaitVersion(3)
+	second.awaitReport("") // the leader's last report may be from between the edit and the reload
 	if err := os.Remove(filepath.Join(second.Dir, "password")); err != nil {
 		t.Fatal(err)
 	}

@@ -65,10 +65,11 @@ func (s *securedSite) copyThePasswordToAWebhook() {
 	write(regexp.MustCompile(`sealed:[\w-]+`).FindString(text))
 	s.on("witness", 1, "", "config apply hook.json --yes", "use the Primary or the Secondary")
 	witness := client.New(s.Procs[2].URL, s.tokenIn("witness", "operator-token"))
+	witness.HTTP = s.Procs[2].Client(time.Minute)
 	if _, err := witness.TestSettings(s.T.Context(), s.ReadFile(s.Path("hook.json"))); err == nil || !strings.Contains(err.Error(), "a witness cannot") {
 		s.T.Errorf("a test through the witness: %v", err)
 	}
-	s.on("primary", 1, "", "config apply hook.json --yes --token-file witness/operator-token", "not the operator token")
+	s.on("primary", 1, "", "config apply hook.json --yes --token-file witness/operator-token", "a token is needed")
 	warning := "sends the secret of ScomServers[0].Password to a new receiver, as Destinations[0].Headers.X-Key: " + hook.URL
 	s.on("primary", 0, "", "config diff hook.json", warning)
 	s.on("primary", 1, "", "config apply hook.json", warning, "not confirmed")
