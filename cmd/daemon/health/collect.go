@@ -32,8 +32,8 @@ func (m *Monitor) collectFindings(s *v1.Status, in verdictInput) []finding {
 	out = append(out, eventFindings(in.events, in.main)...)
 	out = append(out, logonFindings(in.RejectedAccounts)...)
 	if in.View.Leading {
+		out = append(out, in.dataLossFindings()...) // before the skipped alerts, which are its result
 		out = append(out, skippedFindings(in)...)
-		out = append(out, in.dataLossFindings()...)
 		out = append(out, m.noAlertsFindings(in.Settings, in.Consoles)...)
 	}
 	out = append(out, standbyFindings(s, in)...)

@@ -207,3 +207,17 @@ func TestASlowMachineIsOnlyAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingDataOutranksTheAlertsThatItHasSkipped(t *testing.T) {
+	pipe := poller.Status{Name: "alerts/default", LastSent: time.Now()}
+	flags := []string{"flag:restored", "flag:skipped-3"}
+	view := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t, state.Commit{Pipeline: pipe.Name, Raised: flags})}
+	for want, lostAt := range map[alert.Cause]time.Time{alert.CauseSkippedAfterLoss: {}, alert.CauseDataMissing: time.Now()} {
+		m := New(time.Now())
+		m.verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}},
+			verdictInput{Snapshot: Snapshot{View: view, DataLostAt: lostAt}, main: []poller.Status{pipe}})
+		if got := m.Assessment().Key.Cause; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
