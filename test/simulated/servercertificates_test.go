@@ -53,6 +53,7 @@ func TestAServersCertificateIsAnAlarmUntilItIsRenewed(t *testing.T) {
 			serve(tls.NewListener(ln, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil }}))
 		}
 		w.serveProxy(&publishertest.Proxy{User: "svc", Password: "word"})
+		kind := "server-certificate-"
 		expect := func(want int, alarms ...int) {
 			t.Helper()
 			w.pass(7 * time.Minute)
@@ -62,7 +63,7 @@ func TestAServersCertificateIsAnAlarmUntilItIsRenewed(t *testing.T) {
 				if strings.Count(warnings, "certificate of "+server) != want || !strings.Contains(metrics, series) {
 					t.Errorf("want %s and %d warnings; got %s", series, want, warnings)
 				}
-				if got := w.own("server-certificate-" + strings.ReplaceAll(server, " ", "-")); !slices.Equal(got, alarms) {
+				if got := w.own(kind + strings.ReplaceAll(server, " ", "-")); !slices.Equal(got, alarms) {
 					t.Errorf("%s: got the alarm's severities %v, want %v", server, got, alarms)
 				}
 			}
@@ -76,9 +77,13 @@ func TestAServersCertificateIsAnAlarmUntilItIsRenewed(t *testing.T) {
 		w.stop("primary")
 		issue(352*day, 13*day)
 		w.start("primary")
-		expect(1, 5)
+		expect(1, 2)
 		w.stop("primary")
 		w.start("primary")
+		expect(1, 2)
+		issue(363*day, 2*day)
+		expect(1, 2, 0)
+		kind += "urgent-"
 		expect(1, 5)
 
 		logons := w.consoles[0].Counters().Logons

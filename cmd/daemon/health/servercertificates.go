@@ -12,9 +12,13 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// serverCertKindPrefix, followed by a server's name, is the kind of the alarm about its
-// certificate.
-const serverCertKindPrefix = "server-certificate-"
+// These prefixes, followed by a server's name, are the kinds of the warning about its certificate,
+// and of the alarm that replaces it. They differ because an open alarm is not sent again when its
+// severity changes.
+const (
+	serverCertKindPrefix = "server-certificate-"
+	urgentCertKindPrefix = serverCertKindPrefix + "urgent-"
+)
 
 // ServerCertificate is the certificate of a SCOM server, a destination or its token server.
 type ServerCertificate struct {
@@ -63,8 +67,19 @@ func ServerCertificateAlarms(servers []ServerCertificate, raised []string, now t
 	})
 	staysOpen := map[string]bool{}
 	for _, s := range servers {
-		kind := kindWithName(serverCertKindPrefix, strings.ReplaceAll(s.Server, " ", "-"))
-		staysOpen[kind] = s.MayBeDue || s.ExpiresSoon(now)
+		name := strings.ReplaceAll(s.Server, " ", "-")
+		warning := kindWithName(serverCertKindPrefix, name)
+		urgent := kindWithName(urgentCertKindPrefix, name)
+		staysOpen[warning] = s.MayBeDue || s.ExpiresSoon(now)
+		staysOpen[urgent] = staysOpen[warning]
+		kind := warning
+		if s.IsUrgent(now) || slices.Contains(open, urgent) {
+			kind = urgent
+		}
+		if i := slices.Index(open, warning); i >= 0 && kind == urgent {
+			open = slices.Delete(open, i, i+1)
+			all = append(all, alarms.Alarm{Kind: warning, ClearedText: "A critical alarm replaces this warning."})
+		}
 		hasRoom := slices.Contains(open, kind) || len(open) < maxAlarmsOfFamily
 		if !s.ExpiresSoon(now) || !hasRoom {
 			continue
@@ -74,16 +89,17 @@ func ServerCertificateAlarms(servers []ServerCertificate, raised []string, now t
 		}
 		facts := wording.Facts{Detail: s.expiryText(now), Advice: alert.CauseRemoteCertExpiry.Remedy()}
 		all = append(all, alarms.Alarm{
-			Kind:     kind,
-			Raised:   true,
-			Headline: alert.CauseRemoteCertExpiry.Headline("", s.Server),
-			Text:     wording.ServerCertificateAlarm.Fill(facts),
+			Kind:      kind,
+			Raised:    true,
+			IsWarning: kind == warning,
+			Headline:  alert.CauseRemoteCertExpiry.Headline("", s.Server),
+			Text:      wording.ServerCertificateAlarm.Fill(facts),
 		})
 	}
 
 	for _, kind := range open {
 		if !staysOpen[kind] {
-			facts := wording.Facts{Subject: strings.TrimPrefix(kind, serverCertKindPrefix)}
+			facts := wording.Facts{Subject: strings.TrimPrefix(strings.TrimPrefix(kind, urgentCertKindPrefix), serverCertKindPrefix)}
 			all = append(all, alarms.Alarm{Kind: kind, ClearedText: wording.ServerCertificateRenewed.Fill(facts)})
 		}
 	}

@@ -35,6 +35,12 @@ type Expiry struct {
 // ExpiresSoon reports whether a renewal is due.
 func (e Expiry) ExpiresSoon(now time.Time) bool { return !e.dueAt.IsZero() && !now.Before(e.dueAt) }
 
+// IsUrgent reports whether the last 3 of the 14 days for a renewal have begun, or the same part of
+// a shorter period.
+func (e Expiry) IsUrgent(now time.Time) bool {
+	return e.ExpiresSoon(now) && e.ExpiresAt.Sub(now) < e.ExpiresAt.Sub(e.dueAt)*3/14
+}
+
 // ServerCertificate tracks when one server's certificate expires, as of the last TLS handshake. It
 // is safe for concurrent use.
 type ServerCertificate struct {
