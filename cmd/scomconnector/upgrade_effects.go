@@ -29,7 +29,7 @@ type upgradeSite struct {
 
 // upgradeChecks find the effects of an upgrade from previousRelease.
 var upgradeChecks = []func(context.Context, *upgradeSite) []upgradeEffect{
-	findNewPages, checkTokensAreSet,
+	findNewPages, checkTokensAreSet, checkTokenFiles,
 	findParkedMonitorCloses,
 	findEditedFiles,
 }

@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/url"
 	"regexp"
 	"slices"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/resolve"
 )
 
@@ -38,6 +41,23 @@ func checkTokensAreSet(_ context.Context, site *upgradeSite) []upgradeEffect {
 		return block(site.status.Warnings[i])
 	}
 	return nil
+}
+
+// checkTokenFiles blocks the upgrade of a node that would not start, because of a token file.
+func checkTokenFiles(_ context.Context, site *upgradeSite) (effects []upgradeEffect) {
+	if site.local == nil {
+		return nil
+	}
+	auth := site.local.Auth
+	for _, file := range []string{auth.ReadTokenFile, auth.CallbackTokenFile, auth.OperatorTokenFile} {
+		if _, err := settings.ReadTokens(file); file != "" && err != nil {
+			effects = append(effects, upgradeEffect{
+				Text:   fmt.Sprintf("%s starts only if it can read its token files: %v", site.local.NodeID, err),
+				Blocks: !errors.Is(err, fs.ErrPermission), // the service's account may have the permission
+			})
+		}
+	}
+	return effects
 }
 
 func isReachedOverNetwork(m v1.Member) bool {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -35,5 +36,17 @@ func TestANodeThatWouldRefuseItsClientsIsNotUpgraded(t *testing.T) {
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestANodeWithAMissingTokenFileIsNotUpgraded(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "callback-token")
+	site := &upgradeSite{local: &settings.Node{Auth: settings.Auth{CallbackTokenFile: file}}}
+	if got := firstBlockingEffect(checkTokenFiles(t.Context(), site)); !strings.Contains(got, "callback-token") {
+		t.Errorf("without the file: got %q", got)
+	}
+	write(t, file, "a-token-of-some-length")
+	if got := checkTokenFiles(t.Context(), site); len(got) > 0 {
+		t.Errorf("with the file: got %+v", got)
 	}
 }

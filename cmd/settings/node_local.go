@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -82,6 +83,20 @@ func (n *Node) MemberCertificates() []tls.Certificate {
 		return nil
 	}
 	return []tls.Certificate{pair}
+}
+
+// MemberTLS returns the TLS configuration for another member's API port. It trusts the CAs that may
+// have signed its certificate: the system's and the cluster's.
+func (n *Node) MemberTLS() *tls.Config {
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
+	}
+	clusterCAs, _ := certfile.Certificates(n.ClusterTls.CaFile) // the check of the settings reports an unreadable file
+	for _, ca := range clusterCAs {
+		pool.AddCert(ca)
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool, Certificates: n.MemberCertificates()}
 }
 
 // LocalTransport returns a transport for connecting to this machine's node. It ignores an

@@ -119,7 +119,7 @@ func (b *Bundle) addStatuses(
 			errs[i] = errors.New("it has no Url in Members")
 		default:
 			c := client.New(m.Url, token)
-			conf := pageTLS(node)
+			conf := node.MemberTLS()
 			// This machine may not trust the CA of the member's pages. That matters only if a token
 			// is sent.
 			conf.InsecureSkipVerify = token == ""

@@ -3,7 +3,6 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -20,7 +19,6 @@ import (
 	"scomconnector/cluster/peer"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/certfile"
 )
 
 // runningNode holds the status of the node that runs on this machine. A nil *runningNode means that
@@ -239,7 +237,7 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: pageTLS(p.run.node)}
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: p.run.node.MemberTLS()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(member.Url, "/")+"/healthz", nil)
 	if err != nil {
 		p.add("page", finding{result: ResultFail, observed: err.Error(), remedy: "correct its Url in Members"})
@@ -273,20 +271,6 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 		return
 	}
 	p.addTimed("page", passed("%s is reachable", member.Url), start)
-}
-
-// pageTLS returns the TLS configuration for a member's pages. It trusts the CAs that may have
-// signed their certificate: the system's and the cluster's.
-func pageTLS(n *settings.Node) *tls.Config {
-	pool, err := x509.SystemCertPool()
-	if err != nil {
-		pool = x509.NewCertPool()
-	}
-	clusterCAs, _ := certfile.Certificates(n.ClusterTls.CaFile) // the check of the settings reports an unreadable file
-	for _, ca := range clusterCAs {
-		pool.AddCert(ca)
-	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool, Certificates: n.MemberCertificates()}
 }
 
 // warnOfUnencryptedToken adds a warning if the token would be sent to the URL without encryption.
