@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,7 +28,7 @@ type settingsFile struct {
 	active    settings.Active
 	lastStamp fileStamp
 	state     settings.FileState
-	refusal   string // why the start did not apply the file; empty once the file has changed
+	refusal   error // why the start did not apply the file; nil once the file has changed
 }
 
 // fileStamp changes when the file is written or gets other permissions. It is zero without a file.
@@ -35,6 +36,14 @@ type fileStamp struct {
 	modTime time.Time
 	size    int64
 	mode    os.FileMode
+}
+
+func stampOf(path string) fileStamp {
+	info, err := os.Stat(path)
+	if err != nil {
+		return fileStamp{}
+	}
+	return fileStamp{modTime: info.ModTime(), size: info.Size(), mode: info.Mode()}
 }
 
 // modTimeResolution is that of the coarsest file system. A younger file may be written again
@@ -87,25 +96,37 @@ func (f *settingsFile) compare(view cluster.View) (settings.FileState, string) {
 		before.ManagementGroup != f.active.ManagementGroup {
 		retry.Wake(f.copyOutdated)
 	}
-	if f.state == settings.FileEdited && f.refusal != "" {
-		return f.state, "correct the file, and run `scomconnector config reload`. It was refused at the start: " + f.refusal
+	switch {
+	case f.state != settings.FileEdited, f.refusal == nil:
+		return f.state, f.state.Advice(f.path)
+	case errors.Is(f.refusal, ErrAwaitsSCOM):
+		return f.state, f.refusal.Error() + "; `scomconnector config reload` applies it without that check"
 	}
-	return f.state, f.state.Advice(f.path)
+	reason := strings.TrimPrefix(f.refusal.Error(), "nothing was changed: ")
+	return f.state, "correct the file, and run `scomconnector config reload`. It was refused at the start: " + reason
 }
+
+// ErrAwaitsSCOM means that Options.Reload must be repeated, because the edit cannot be simulated yet.
+var ErrAwaitsSCOM = errors.New("the edit waits until it can be checked with SCOM's alerts")
+
+// maxReloadDelay is the longest pause between two reloads of an edit that waits for SCOM.
+const maxReloadDelay = 30 * time.Second
 
 // catchUpTimeout is how long a restarted node waits to reach the version of the settings that it
 // had before. It never does if the cluster was restored to an older state.
 const catchUpTimeout = 10 * time.Second
 
 // applyEditedFile applies an edit that the file has when the node has joined its cluster after the
-// start. If the reload is refused, the status reports the edit.
+// start. If the reload is refused or waits for SCOM, the status reports the edit.
 func (n *node) applyEditedFile(ctx context.Context) {
 	if n.opts.Reload == nil {
 		return
 	}
 
 	readySince := time.Now()
-	for retry.Sleep(ctx, seedCheckInterval) {
+	var delay time.Duration // nonzero once the edit waits for SCOM
+	stampAtStart := stampOf(n.settingsFile.path)
+	for retry.Sleep(ctx, seedCheckInterval+delay) {
 		if len(n.readinessProblems()) > 0 {
 			readySince = time.Now()
 			continue
@@ -117,10 +138,22 @@ func (n *node) applyEditedFile(ctx context.Context) {
 		if state, _ := n.settingsFile.compare(view); state != settings.FileEdited {
 			return
 		}
+		if delay > 0 && stampOf(n.settingsFile.path) != stampAtStart { // a later edit may be unfinished
+			n.settingsFile.recordRefusal(nil)
+			return
+		}
 
 		err := n.opts.Reload()
 		if err == nil {
 			return
+		}
+		if errors.Is(err, ErrAwaitsSCOM) {
+			if delay == 0 {
+				n.log.Info("the edited settings file is not applied yet", "reason", err)
+			}
+			n.settingsFile.recordRefusal(err)
+			delay = min(2*delay+time.Second, maxReloadDelay)
+			continue
 		}
 		// A failover can be the reason for the error, and then the reload is repeated.
 		if len(n.readinessProblems()) == 0 && n.coord.View().Token == view.Token {
@@ -133,7 +166,7 @@ func (n *node) applyEditedFile(ctx context.Context) {
 func (f *settingsFile) recordRefusal(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.refusal = strings.TrimPrefix(err.Error(), "nothing was changed: ")
+	f.refusal = err
 }
 
 // lastKnown returns the settings that this process or an earlier one last saw in use.
@@ -147,12 +180,9 @@ func (f *settingsFile) lastKnown() settings.Active {
 // file may have changed since the last call.
 func (f *settingsFile) refreshStamp() bool {
 	before := f.lastStamp
-	f.lastStamp = fileStamp{}
-	if info, err := os.Stat(f.path); err == nil {
-		f.lastStamp = fileStamp{modTime: info.ModTime(), size: info.Size(), mode: info.Mode()}
-	}
+	f.lastStamp = stampOf(f.path)
 	if f.lastStamp != before {
-		f.refusal = ""
+		f.refusal = nil
 	}
 	return f.lastStamp != before || time.Since(f.lastStamp.modTime).Abs() < modTimeResolution
 }

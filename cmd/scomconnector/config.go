@@ -59,9 +59,12 @@ func newConfigReloadCommand() *cobra.Command {
 	return readCommand(&cobra.Command{
 		Use:   "reload",
 		Short: "apply the edited file of this machine's node",
-		Long: `Applies the edited ` + settings.ClusterFileName + ` of this machine's node, as a restart, systemctl reload and
-SIGHUP do. It refuses if the settings in use have changed since the node last loaded that file, or if a destination
-would no longer receive anything.`,
+		Long: `Applies the edited ` + settings.ClusterFileName + ` of this machine's node, as systemctl reload and SIGHUP do.
+It refuses if the settings in use have changed since the node last loaded that file, or if the preview shows that a
+destination would no longer receive anything. It does apply an older copy that was put in the file's place.
+
+A restart applies the file too, unless it removes a destination or is closer to an earlier version than to the one in
+use. If the edit affects what is sent, the restarted node first waits until SCOM responds.`,
 	}, func(t terminal, n *nodeClient, _ string) error { return reloadConfig(t, n, false) })
 }
 
@@ -101,7 +104,7 @@ unless the one in use is rejected too. An unreachable server needs another confi
 only an alert could prove delivery, as with PagerDuty, Teams, APEX AIOps and webhooks. To avoid a lockout, an account
 is not tested after several failed logons: wait until the time that is printed, or add --force. A mistake that an
 earlier release accepted in the settings, such as severity == 'Fatal', causes only a warning.`,
-		Example: `  scomconnector config apply new.json --url http://scomc1:8085 --token-file operator-token`,
+		Example: `  scomconnector config apply new.json --url https://scomc1:8085 --ca cluster-ca.crt --token-file operator-token`,
 	}, applyConfig)
 }
 
@@ -250,7 +253,7 @@ func diffConfig(t terminal, n *nodeClient, file string) error {
 		}{p.current.Version, p.diff})
 	}
 	p.printDiff(t)
-	p.previewDelivery(t)
+	_, _ = p.previewDelivery(t) // only the start of a node gets an error
 	return nil
 }
 

@@ -40,6 +40,7 @@ type settingsChange struct {
 	shortened      bool // the text was exported without the operator token, so it lacks comments and sealed values
 	outputIsLogged bool // the output goes to a log, so it must not include alerts' descriptions
 	atStart        bool // the node has just started, so the leader may not be able to simulate yet
+	mayRepairSCOM  bool // a reload changes how SCOM is read
 	movesPrinted   bool // the preview has already listed the destinations whose address or key changes
 }
 
@@ -98,9 +99,14 @@ func (p *settingsChange) keepReplacedSecrets() error {
 		if err != nil {
 			return err
 		}
+		note := key + " keeps the secret from secret set, which is newer; config edit can undo that"
+		if old := fields[0].Reference; strings.HasPrefix(old, "file:") || strings.HasPrefix(old, "env:") {
+			note = fmt.Sprintf("%s keeps the secret from secret set, so %s is no longer read, even if it has a newer secret; "+
+				"to go back to it, write it into that key with config edit", key, old)
+		}
+		notes = append(notes, note)
 		fields[0].Reference = preview.KeptSecrets[key]
 		p.text = settings.WithSecrets(p.text, fields[:1])
-		notes = append(notes, key+" keeps the secret from secret set, which is newer; config edit can undo that")
 	}
 	if len(notes) == 0 {
 		return nil
@@ -237,7 +243,11 @@ func (p *settingsChange) apply(t terminal) error {
 	if !p.node.json {
 		p.printDiff(t)
 	}
-	sendsNothing := p.previewDelivery(t) && !p.force
+	starvesDestination, err := p.previewDelivery(t)
+	if err != nil {
+		return err
+	}
+	sendsNothing := starvesDestination && !p.force
 	p.printWarnings(t)
 	if sendsNothing && p.node.yes {
 		return hintedError{err: errSendsNothing, hint: "correct the Filter, or repeat with --force"}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
 )
 
@@ -23,18 +23,21 @@ var simulatedKeyPrefixes = []string{
 }
 
 // changesKey reports whether the change affects a key with one of these prefixes.
-func (p *settingsChange) changesKey(prefixes []string) bool {
-	return slices.ContainsFunc(p.diff.Keys(), func(key string) bool {
+func (p *settingsChange) changesKey(prefixes []string) bool { return changesKey(p.diff, prefixes) }
+
+func changesKey(diff settings.Difference, prefixes []string) bool {
+	return slices.ContainsFunc(diff.Keys(), func(key string) bool {
 		return slices.ContainsFunc(prefixes, func(s string) bool { return strings.HasPrefix(key, s) })
 	})
 }
 
 // previewDelivery simulates the change on the last day's alerts and prints the result, if the
 // change can affect delivery. It reports whether a destination would no longer receive anything,
-// and returns false if the simulation is skipped or fails.
-func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
+// and returns false if the simulation is skipped or fails. The error is daemon.ErrAwaitsSCOM, for a
+// node that has just started.
+func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool, err error) {
 	if p.onlyRemoves {
-		return false
+		return false, nil
 	}
 
 	// Masking does not hide the addresses.
@@ -44,16 +47,19 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
 	sameReceivers := len(origins.Moves(next)) == 0 && len(origins.Notes(inUse, next)) == 0
 	affectsDelivery := p.changesKey(simulatedKeyPrefixes) || p.generated || !sameReceivers
 	if !affectsDelivery || p.current.Version == 0 {
-		return false
+		return false, nil
 	}
 
 	result, err := p.simulate()
+	if errors.Is(err, daemon.ErrAwaitsSCOM) {
+		return false, err
+	}
 	if err != nil {
 		if !p.node.json {
 			printNewWindows(t.out, inUse.MuteWindows, next.MuteWindows, nil)
 			fmt.Fprintln(t.out, "No preview:", v1.OneLine(err.Error()))
 		}
-		return false
+		return false, nil
 	}
 	if p.generated { // show only the new destination
 		result.Destinations = slices.DeleteFunc(result.Destinations, func(d v1.SimulatedDestination) bool {
@@ -70,11 +76,17 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool) {
 		printMoves(t.out, result.Moves)
 		p.movesPrinted = true
 	}
-	return sendsNothing(result)
+	return sendsNothing(result), nil
 }
 
-// simulateAtStartTimeout is how long a node that has just started waits for the leader to become
-// able to simulate. After that the change is applied without a simulation, as in any reload.
+// scomKeyPrefixes are the prefixes of the settings' keys whose change can repair the reading of SCOM.
+var scomKeyPrefixes = []string{
+	"ScomServers", "WinAuthOverride", "ManagementGroup", "CriteriaDateForm", "LowerTimeoutBound", "UpperTimeoutBound",
+}
+
+// simulateAtStartTimeout is how long a node that has just started waits for the simulation of a
+// change that can repair the reading of SCOM. After that the change is applied without one, because
+// the simulation reads SCOM with the settings in use.
 const simulateAtStartTimeout = 20 * time.Second
 
 // simulate has the leader simulate the change.
@@ -83,8 +95,13 @@ func (p *settingsChange) simulate() (v1.Simulation, error) {
 	for {
 		result, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
 		apiErr, responded := errors.AsType[*client.Error](err)
-		isUnavailable := responded && apiErr.Code == http.StatusServiceUnavailable
-		if !p.atStart || !isUnavailable || time.Now().After(deadline) {
+		isInvalid := responded && (apiErr.Code/100 == 4 || apiErr.Cause == v1.CauseInvalidSettings)
+		switch {
+		case err == nil, isInvalid, !p.atStart:
+			return result, err
+		case !p.mayRepairSCOM:
+			return result, fmt.Errorf("%w (%w)", daemon.ErrAwaitsSCOM, err)
+		case time.Now().After(deadline):
 			return result, err
 		}
 		time.Sleep(time.Second)

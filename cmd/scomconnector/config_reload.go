@@ -13,6 +13,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"
 )
@@ -50,7 +51,8 @@ func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 		return err
 	case state == settings.FileEquivalent:
 		return n.printResult(t, unchanged, fmt.Sprintf(
-			"%s equals version %d, except for secrets, which stay as they are; config edit can undo secret set.", file, active.Version))
+			"%s equals version %d, except for secrets, which stay as they are. A file: or env: that secret set has replaced "+
+				"is no longer read; config edit can write it back.", file, active.Version))
 	case state == settings.FileInUse:
 		return n.printResult(t, unchanged, fmt.Sprintf("%s equals version %d, which is in use.", file, active.Version))
 	case !state.IsReloadable() || change.current.Version != active.Version:
@@ -61,11 +63,17 @@ func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 		}
 	}
 
+	if removed := change.removedDestination(); atStart && removed != "" {
+		return fmt.Errorf("nothing was changed: it removes the destination %s, which only config reload may do", removed)
+	}
 	if err := change.keepReplacedSecrets(); err != nil {
 		return err
 	}
 	n.yes = true
 	change.atStart = atStart
+	// Unlike change.diff, this comparison knows whether a plain: password has changed.
+	exact, _ := settings.Diff(active.Text, settings.Unmasked(change.text, active.Text)) // apply reports invalid JSON
+	change.mayRepairSCOM = changesKey(exact, scomKeyPrefixes)
 	change.outputIsLogged = !isTerminal(t.out) // as with systemctl reload and SIGHUP
 	if err = change.apply(t); errors.Is(err, errSendsNothing) {
 		return hintedError{
@@ -74,6 +82,29 @@ func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 		}
 	}
 	return err
+}
+
+// removedDestination returns the name of a destination that the change removes, or "". It returns
+// "" for an invalid text too, whose errors are the better reason to refuse it.
+func (p *settingsChange) removedDestination() string {
+	inUse, _ := settings.ParseCluster("", settings.WithDummySecrets([]byte(p.current.Text)), settings.Options{})
+	next, faults := settings.ParseCluster("", settings.WithDummySecrets(settings.Masked(p.text)), settings.Options{})
+	if len(faults) > 0 {
+		return ""
+	}
+	remains := map[string]bool{}
+	for _, d := range next.AllDestinations() {
+		remains[d.Name] = true
+	}
+	for _, origin := range inUse.OriginsOf(next).ByPipeline { // a renamed destination remains
+		remains[origin.Destination.Name] = true
+	}
+	for _, d := range inUse.AllDestinations() {
+		if !remains[d.Name] {
+			return d.Name
+		}
+	}
+	return ""
 }
 
 // startupTimeout is how long a reload waits for a node that has just started. systemd reports the
@@ -132,6 +163,9 @@ func reloadOwnFile(local *settings.Node, log hclog.Logger, atStart bool) error {
 		err = withHint(reloadConfig(terminal{in: strings.NewReader(""), out: &out, err: &warnings}, n, atStart))
 	}
 
+	if errors.Is(err, daemon.ErrAwaitsSCOM) { // the node logs this once, and tries again
+		return err
+	}
 	for line := range strings.Lines(warnings.String()) {
 		log.Warn("warning about the settings", "warning", strings.TrimPrefix(strings.TrimSpace(line), "warning: "))
 	}

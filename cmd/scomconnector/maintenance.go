@@ -44,7 +44,7 @@ restarts after a clean stop, or has been healthy for 5 minutes after a crash.
 enter, repeat --sticky too. A node that was restored from a snapshot stays in maintenance until you end it.
 
 Exit code: 0 once another node is the leader and the cluster has recorded it; 1 if it was refused.`,
-		Example: `  scomconnector maintenance enter primary --url http://scomc1:8085 --token-file operator-token`,
+		Example: `  scomconnector maintenance enter primary --url https://scomc1:8085 --ca cluster-ca.crt --token-file operator-token`,
 	}
 	flags := cmd.Flags()
 	request := v1.MaintenanceOrder{Action: "enter"}

@@ -18,7 +18,7 @@ func newOutboxCommand() *cobra.Command {
 		Long: `Lists the close requests from destinations that are waiting for SCOM, with their sender, time and
 progress. Requests that SCOM has rejected permanently are parked: parked list shows them.`,
 		Example: `  scomconnector outbox
-  scomconnector outbox --settled --url http://scomc1.contoso.com:8085`,
+  scomconnector outbox --settled --url https://scomc1.contoso.com:8085 --ca cluster-ca.crt --token-file read-token`,
 	}
 	cmd.AddCommand(newOutboxListCommand())
 	return withDefaultSubcommand(cmd, "list")

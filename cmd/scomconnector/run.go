@@ -36,7 +36,7 @@ the leader, and stops within 10 seconds. A second signal stops it at once.
 
 The Primary's file gives a new cluster its settings. After that the nodes share a copy, which scomconnector config shows
 and changes. A start and SIGHUP apply an edit of this node's file as scomconnector config reload does, and log the
-result. A start never applies a file that equals an earlier version.
+result. A start never applies a file that resembles an earlier version, or removes a destination.
 
 Under systemd it reports readiness, status and a watchdog signal. As a Windows service it treats stop and shutdown like
 SIGTERM. As a service it logs to DataDir/logs unless node.json has a Log.File.`,

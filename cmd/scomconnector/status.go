@@ -25,7 +25,7 @@ headline; the cause and the action follow. The tables show the destinations, the
 pipelines. Times are in UTC.
 
 Exit code: 0 also if something is wrong; 1 if the node is unreachable.`,
-		Example: `  scomconnector status --url http://scomc1:8085`,
+		Example: `  scomconnector status --url https://scomc1:8085 --ca cluster-ca.crt --token-file read-token`,
 	}
 	return readCommand(cmd, func(t terminal, n *nodeClient, _ string) error {
 		s, err := n.Status(context.Background())

@@ -29,7 +29,7 @@ takes over passes its data to the Primary or Secondary, which becomes the leader
 
 Exit code: 0 once the node is the leader, also if it already was; 1 if it was refused.`,
 		Example: `  scomconnector takeover
-  scomconnector takeover --force --yes --url http://scomc2:8085 --token-file operator-token`,
+  scomconnector takeover --force --yes --url https://scomc2:8085 --ca cluster-ca.crt --token-file operator-token`,
 	}
 	force := cmd.Flags().Bool("force", false, "take over despite warnings, such as that this node lacks data")
 	return changeCommand(cmd, func(t terminal, n *nodeClient, _ string) error { return takeOver(t, n, *force) })

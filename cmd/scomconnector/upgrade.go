@@ -24,8 +24,8 @@ func newUpgradeCommand() *cobra.Command {
 		Use:   "upgrade-check",
 		Short: "show which node to upgrade next in a rolling upgrade",
 		Long: `Shows which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby,
-then the witness, and last the leader, which fails over when it is stopped. It changes nothing. Run it before each
-node, against a node that is running: it waits until the previous node has rejoined, caught up and got its vote.
+then the witness, and last the leader, which fails over when it is stopped. It changes nothing. Run it on each
+node before you stop that node: it waits until the previous node has rejoined, caught up and got its vote.
 
 Run it with the new program. It also says what will page or be refused at this site after the upgrade, and checks
 that this program can work beside the nodes' release. A node works only beside its own release and the one before.

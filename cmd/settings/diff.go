@@ -63,6 +63,19 @@ func Diff(old, text []byte) (Difference, error) {
 	return d, nil
 }
 
+// countChanges returns the number of keys that two texts set differently, or 0 if one is not JSON.
+// A masked secret in text is not a change.
+func countChanges(old, text []byte) int {
+	oldRoot, oldFault := ParseJSON("", old)
+	newRoot, newFault := ParseJSON("", Unmasked(text, old))
+	if oldFault != nil || newFault != nil {
+		return 0
+	}
+	w := differ{secretKeys: secretKeys(), result: &Difference{}}
+	w.compareObjects("", &oldRoot, &newRoot)
+	return len(w.result.Changes)
+}
+
 // differ walks two syntax trees and collects their differences.
 type differ struct {
 	secretKeys map[string]bool

@@ -25,7 +25,7 @@ const (
 	FileEquivalent                  // it differs from them only in masks, or in secrets that "secret set" has replaced
 	FileOlder                       // it equals an earlier version, and has not been edited since
 	FileEdited                      // it was edited, starting from the settings in use: a reload or a start applies it
-	FileReverted                    // like FileEdited, but it equals an earlier version, so only a reload applies it
+	FileReverted                    // like FileEdited, but it is closer to an earlier version, so only a reload applies it
 	FileDiverged                    // it was edited, starting from other settings: applying it would undo later changes
 )
 
@@ -90,6 +90,15 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 	equalsWithNewSecrets := func(v state.ConfigVersion) bool {
 		return len(kept) > 0 && Digest(Unmasked(WithSecrets(AsUTF8(text), kept), v.Text)) == Digest(v.Text)
 	}
+	// An edited copy of an earlier version is recognised by the number of keys that differ.
+	distanceTo := func(v state.ConfigVersion) int {
+		distance := countChanges(v.Text, AsUTF8(text))
+		if len(kept) > 0 {
+			return min(distance, countChanges(v.Text, WithSecrets(AsUTF8(text), kept)))
+		}
+		return distance
+	}
+	isCloser := func(v state.ConfigVersion) bool { return distanceTo(v) < distanceTo(a.version()) }
 	// The digests are compared too, because an earlier release may have masked the file differently.
 	switch {
 	case a.FileDigests == current, equalsWithNewSecrets(a.version()):
@@ -97,7 +106,7 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 	case a.FileDigests.File == file:
 		return FileOlder, a.FileDigests
 	case a.FileDigests.Settings != inUse:
-	case slices.ContainsFunc(history, equals), slices.ContainsFunc(history, equalsWithNewSecrets):
+	case slices.ContainsFunc(history, equals), slices.ContainsFunc(history, equalsWithNewSecrets), slices.ContainsFunc(history, isCloser):
 		return FileReverted, a.FileDigests
 	default:
 		return FileEdited, a.FileDigests
@@ -144,7 +153,8 @@ func (s FileState) Advice(file string) string {
 	case FileEdited:
 		return "`scomconnector config reload` applies it; " + discard
 	case FileReverted:
-		return "it equals an earlier version of the settings, so only `scomconnector config reload` applies it; " + discard
+		return fmt.Sprintf("it resembles an earlier version more than the settings in use, so only `scomconnector config reload` "+
+			"applies it; `scomconnector config diff %s` shows what that would undo, and %s", file, discard)
 	case FileDiverged:
 		return fmt.Sprintf("it does not start from the settings in use, so make the change with `scomconnector config edit`; "+
 			"`scomconnector config diff %s` shows the difference, and %s", file, discard)

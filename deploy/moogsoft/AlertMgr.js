@@ -16,7 +16,7 @@ var MOOBOT_NAME = "AlertMgr::";
 // The addresses of all nodes of all connectors, including witnesses. Any node of the right connector accepts
 // a request, so one node may be down. If the list is empty, requests go only to the node that sent the alert.
 // An entry is an address, or an address with its own token:
-//     ["http://scomc1.contoso.com:8085", { address: "http://scomc1.contoso.com:8095", token: "..." }]
+//     ["https://scomc1.contoso.com:8085", { address: "https://scomc1.contoso.com:8095", token: "..." }]
 var CONNECTORS = [];
 
 // The content of the nodes' CallbackTokenFile, if they have one. It is used for the entries of CONNECTORS

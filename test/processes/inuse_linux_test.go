@@ -15,6 +15,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/service"
+	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/freeport"
 	"scomconnector/test/rig"
@@ -162,9 +163,51 @@ func TestAnEditedFileIsAppliedByARestartOrAReload(t *testing.T) {
 
 	p.WriteFile(d.file, good) // as when an old folder is deployed again
 	d.restart()
-	d.awaitReport("it equals an earlier version")
+	d.awaitReport("it resembles an earlier version")
 	d.types("config reload", 0, "against version 3", "Version 4 is in use")
 	d.awaitReport("")
+}
+
+func TestAStartKeepsADestinationThatTheFileLacks(t *testing.T) {
+	rig.ParallelLong(t)
+	hook := `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://` + freeport.Reserve(t) + `/", "Filter": "false"}],`
+	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: hook})
+	d := deskAt(t, p.Procs[0])
+	d.Start()
+	d.awaitVersion(1)
+	d.types("check", 0, "(version 1), which equal")
+	p.EditFile(d.file, hook, "")
+	d.restart()
+	d.awaitReport("it removes the destination hook")
+	d.types("config reload", 0, "Version 2 is in use")
+}
+
+func TestAnEditWaitsForSCOMUnlessItRepairsTheConnection(t *testing.T) {
+	rig.ParallelLong(t)
+	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: classOne})
+	p.StartWithFlow()
+	d := deskAt(t, p.Procs[0])
+	good := string(p.ReadFile(d.file))
+	for edit, report := range map[string]string{
+		`"Filter": "category == 'no such category'",`: "would no longer receive anything",
+		`"Mapping": {"class": "'class-two'"},`:        "",
+	} {
+		p.Console.SetFaults(scomtest.Faults{Down: true})
+		p.WriteFile(d.file, strings.Replace(good, classOne, edit, 1))
+		d.restart()
+		rig.Await(t, "the edit waits", time.Minute, func() bool {
+			s, err := d.Status()
+			return err == nil && strings.Contains(s.Verdict.Do+strings.Join(s.Warnings, "\n"), "the edit waits until")
+		})
+		p.Console.Heal()
+		d.awaitReport(report)
+	}
+	d.awaitVersion(2)
+
+	p.Group.SetPassword(scomtest.DefaultAccount.User, "another")
+	p.WriteFile(d.file, strings.NewReplacer("class-one", "class-three", "plain:simulated", "plain:another").Replace(good))
+	d.restart()
+	d.awaitVersion(3)
 }
 
 func TestAnOlderFileIsHarmless(t *testing.T) {
