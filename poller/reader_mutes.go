@@ -5,6 +5,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/stored"
 )
 
 // This file applies mutes to rows. A muted row is not committed as handled, but the cursor (the
@@ -90,6 +91,21 @@ func (r *reader) isMuted(a *alert.Alert) bool {
 	return muted
 }
 
+// postponeResendAfterMove keeps an open alert from the destination's new address or key while a mute
+// or maintenance mode withholds it. Its mark stays in the delivered map, so it is sent afterwards.
+func (r *reader) postponeResendAfterMove(a *alert.Alert, known decide.Known, decision decide.Decision) decide.Decision {
+	policy := &r.pipeline.policy
+	switch {
+	case known.Last.State != alert.StateResend, decision.Action == decide.VerifyOlder,
+		policy.IsEndState(a.ResolutionState), !r.pipeline.ledger.IsRaised(stored.FlagMoved):
+	case a.InMaintenance && !policy.Filter.Wants(a):
+		return decide.Decision{Action: decide.WatchMaintenance}
+	case r.isMuted(a):
+		return decide.Decision{Action: decide.Ignore, Outcome: alert.OutcomeMuted}
+	}
+	return decision
+}
+
 // localTime converts a time of SCOM to this node's clock. The result is never after the start of
 // the current query.
 func (r *reader) localTime(m alert.Millis) time.Time {
@@ -115,7 +131,7 @@ func (r *reader) muteEndedAt(a *alert.Alert) alert.Millis {
 func (r *reader) recordMuted(a *alert.Alert, known decide.Known) {
 	// An earlier attempt to post the alert may have succeeded. So remember how the destination
 	// identifies the alert, in order to close it later.
-	if known.Last.IsAttempt() {
+	if known.Last.IsAttempt() || known.Last.State == alert.StateResend {
 		r.identities.remember(a)
 	}
 	mute, _ := r.coveringMute(a)

@@ -17,6 +17,9 @@ type Flags struct {
 	// reconcile (the check of all open alerts) has applied the change to the open alerts, and they
 	// are delivered.
 	NewFilter bool
+	// Moved is set while open alerts wait to be sent to a new address or key. Nobody has ordered that
+	// resend, so it yields to mutes and maintenance mode.
+	Moved bool
 	// ReconcileFails is set while reconciles keep failing. It is stored because a restart does not
 	// repair them.
 	ReconcileFails bool
@@ -63,6 +66,7 @@ const flagPrefix = "flag:"
 const (
 	FlagReplay         = flagPrefix + "replay"
 	FlagNewFilter      = flagPrefix + "new-filter"
+	FlagMoved          = flagPrefix + "moved"
 	FlagReconcileFails = flagPrefix + "reconcile-fails"
 	FlagPostsFail      = flagPrefix + "posts-fail"
 )
@@ -86,6 +90,7 @@ func DecodeFlags(set []string) Flags {
 	f := Flags{
 		Replay:                 slices.Contains(set, FlagReplay),
 		NewFilter:              slices.Contains(set, FlagNewFilter),
+		Moved:                  slices.Contains(set, FlagMoved),
 		ReconcileFails:         slices.Contains(set, FlagReconcileFails),
 		PostsFail:              slices.Contains(set, FlagPostsFail),
 		SCOMDownSeconds:        maxFlagValue(set, flagSCOMDownFor),
@@ -115,6 +120,7 @@ func (f Flags) encode() map[string][]string {
 	return map[string][]string{
 		FlagReplay:             when(f.Replay, ""),
 		FlagNewFilter:          when(f.NewFilter, ""),
+		FlagMoved:              when(f.Moved, ""),
 		FlagReconcileFails:     when(f.ReconcileFails, ""),
 		FlagPostsFail:          when(f.PostsFail, ""),
 		flagSCOMDownFor:        when(f.SCOMDownSeconds > 0, strconv.Itoa(f.SCOMDownSeconds)),

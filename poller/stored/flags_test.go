@@ -10,14 +10,14 @@ import (
 
 func TestFlagsKeepTheirStoredForm(t *testing.T) {
 	set := []string{
-		"flag:away-for-40", "flag:closes-since-1800000000", "flag:console-a", "flag:new-filter", "flag:posts-fail",
+		"flag:away-for-40", "flag:closes-since-1800000000", "flag:console-a", "flag:moved", "flag:new-filter", "flag:posts-fail",
 		"flag:receiver-0a 1b", "flag:reconcile-fails", "flag:replay",
 		"flag:selection-7", "flag:shown-01000000-0000-0000-0000-000000000000", "flag:skipped-0", "flag:unread-for-90", "flag:vanished-3",
 	}
 	want := Flags{
 		Replay: true, NewFilter: true, ReconcileFails: true, PostsFail: true, Vanished: 3, Restored: true, SelectionChecksum: 7,
 		ClosesSince: 1800000000, KnownAlert: alert.ID{1}, Consoles: []string{"a"}, SCOMDownSeconds: 90, DestinationDownSeconds: 40,
-		Receivers: []string{"0a 1b"},
+		Receivers: []string{"0a 1b"}, Moved: true,
 	}
 	if got := DecodeFlags(set); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -97,6 +98,12 @@ func (d difference) leftBehind() (left bool) {
 	return left && d.ended()
 }
 
+// awaitsResend reports whether a new receiver may lack the alert until a mute or maintenance mode ends.
+func (d difference) awaitsResend() bool {
+	muted := time.Since(d.mutedUntil(d.alert, d.destination.receiver)) < unpolled
+	return !d.ended() && (muted || d.alert.now().InMaintenance) && len(d.received) > 0 && d.lastOpenedElsewhere()
+}
+
 // checkMoves demands, while the status is OK, that a new receiver has each alert that is open at an earlier one, whatever the Filter says.
 func (s *site) checkMoves(c config) {
 	for _, to := range c.active() {
@@ -140,6 +147,9 @@ func TestANewReceiverGetsTheOpenAlertsAndTheirClosesThroughAnOutageAndACrash(t *
 			s.setFault(to, healthy)
 			s.start(s.nodes[0])
 			s.pass(time.Minute)
+			s.expectOpen(to, excluded, false)
+			s.do((*site).toggleMaintenance, excluded)
+			s.pass(2 * time.Minute)
 			for a, open := range map[*alert]bool{stays: true, excluded: true, ends: false, never: false} {
 				s.expectOpen(to, a, open)
 			}
@@ -147,6 +157,35 @@ func TestANewReceiverGetsTheOpenAlertsAndTheirClosesThroughAnOutageAndACrash(t *
 			s.do(setState(scomtest.Closed), stays, excluded)
 			s.expectOpen(to, stays, false)
 			s.expectOpen(to, excluded, false)
+		})
+	}
+}
+
+func TestANewReceiverGetsMutedAlertsAfterTheMuteOrOnAnOrder(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		keyedStory(t, 1, pagerDuty, *pagerDuty.vendor, func(s *site, to destination) {
+			stays, ends := s.delivered(), s.delivered()
+			s.muteFor(4*time.Minute, v1.MuteSelection{All: true})
+			apply((*site).move)(s)
+			s.pass(moment)
+			s.kill(s.nodes[0])
+			s.start(s.nodes[0])
+			s.pass(time.Minute)
+			s.expectOpen(to, stays, false)
+
+			s.do(setState(scomtest.Closed), ends)
+			if _, received := to.state(to.key(ends)); !received[len(received)-1].closes {
+				s.fail(ends.name, "the mute has withheld the close")
+			}
+			if ordered {
+				_, err := s.awaitWhole().api.SendOpen(s.t.Context(), v1.OpenOrder{Destination: to.name})
+				s.must(err)
+				s.pass(moment)
+			} else {
+				s.pass(3 * time.Minute)
+			}
+			s.expectOpen(to, stays, true)
+			s.expectOpen(to, ends, false)
 		})
 	}
 }

@@ -29,13 +29,17 @@ func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
 		return receiver != "" && !slices.ContainsFunc(strings.Fields(receiver), isPresent)
 	})
 	if moved && w.spec.destination.ResendsAfterMove() {
-		count, err := w.pipeline.ResendOpen(ctx, func(alert.ID) bool { return true })
+		count, err := w.pipeline.ResendAfterMove(ctx)
 		if err != nil {
 			return fmt.Errorf("mark the open alerts of %s for its new receiver: %w", w.name, err)
 		}
 		s.ChangeLog.Info("the new address or key is sent the open alerts", "pipeline", w.name, "alerts", count)
 	}
-	return s.setFlags(ctx, s.term.Propose, w.name, func(f *stored.Flags) { f.Receivers = []string{present} })
+	return s.setFlags(ctx, s.term.Propose, w.name, func(f *stored.Flags) {
+		f.Receivers = []string{present}
+		isMarked := func(v alert.Version) bool { return v.State == alert.StateResend }
+		f.Moved = f.Moved && slices.ContainsFunc(newLedger(s.term, s.state, w.name).Open(), isMarked)
+	})
 }
 
 // receiverAtNodeStart returns the receiver that a pipeline had when this node started, or "". It
