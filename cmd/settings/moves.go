@@ -3,6 +3,7 @@ package settings
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -29,10 +30,12 @@ func (o Origins) Moves(next *Cluster) (all []Move) {
 
 // ResendsAfterMove reports whether a new receiver is sent the alerts that are open at the old one.
 // The two may really be one system, so the receiver must drop duplicates. A chat cannot, nor can a
-// receiver that gets no closes.
+// receiver that gets no closes. A webhook counts as a chat if it has a secret address, pages nobody,
+// and gets only the changes that people read.
 func (d Destination) ResendsAfterMove() bool {
 	lifeCycle := d.LifeCycle()
-	return !lifeCycle.IsChat() && !lifeCycle.CreateOnly
+	isChatWebhook := lifeCycle.PeopleReadEnds && !lifeCycle.IsPager && !d.entry.UrlSecret.IsZero()
+	return !lifeCycle.IsChat() && !isChatWebhook && !lifeCycle.CreateOnly
 }
 
 // SameReceiver reports whether the alerts that were sent to one destination are open at the other,
@@ -74,6 +77,13 @@ func (d Destination) accountKeys() []Secret {
 	keys := []Secret{d.entry.UrlSecret, d.entry.RoutingKey}
 	if d.Type == TypeApex {
 		keys = append(keys, d.entry.ApiKey)
+	}
+	// At a pager such as Jira, a header selects the team. If it is only a new token, the pager
+	// recognises its open alerts by the key with which it closes them.
+	if d.entry.Pages && d.entry.closeURL() != nil {
+		for _, name := range slices.Sorted(maps.Keys(d.entry.Headers)) {
+			keys = append(keys, d.entry.Headers[name])
+		}
 	}
 	return keys
 }

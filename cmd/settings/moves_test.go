@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -44,6 +45,28 @@ func TestOnlyAnAddressOrAnAccountsKeyChangesTheReceiversChecksum(t *testing.T) {
 		c, _ := ParseCluster("", fmt.Appendf(nil, `{"Destinations": [{"Name": "d", %s}]}`, entry), Options{})
 		if got := c.AlertPipelines()[0].ReceiverChecksums(); got != want {
 			t.Errorf("%s: got %q, want %q", entry, got, want)
+		}
+	}
+}
+
+func TestWhichWebhooksAreSentTheOpenAlertsAfterANewSecret(t *testing.T) {
+	const header, closeURL = `"Headers": {"Authorization": "plain:#", "X-Site": "plain:1"}`, `, "CloseUrl": "https://hook/close"`
+	for keys, want := range map[string]bool{
+		header + closeURL + `, "Pages": true`:                             true,
+		header + closeURL:                                                 false,
+		header + `, "Pages": true`:                                        false,
+		`"UrlSecret": "plain:/#"`:                                         true,
+		`"UrlSecret": "plain:/#", "Changes": "open-close"`:                false,
+		`"UrlSecret": "plain:/#", "Changes": "open-close", "Pages": true`: true,
+	} {
+		with := func(secret string) Destination {
+			const hook = `{"Name": "n", "Type": "webhook", "Url": "https://hook", "Body": "object", `
+			return withEntries(hook + strings.ReplaceAll(keys, "#", secret) + `}`).AlertPipelines()[0]
+		}
+		before, after := with("a"), with("b")
+		moved := before.ReceiverChecksums() != after.ReceiverChecksums()
+		if got := moved && after.ResendsAfterMove(); got != want || moved == before.SameReceiver(after) {
+			t.Errorf("%s: resent is %t, want %t; moved is %t", keys, got, want, moved)
 		}
 	}
 }
