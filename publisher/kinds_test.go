@@ -127,6 +127,7 @@ func TestAWebhookRefusesWithAnErrorMember(t *testing.T) {
 		`{"status":false}`:                                                     true,
 		`{"errors":[` + strings.Repeat(`"invalid",`, 9000) + `1]}`:             true,
 		`{"took":NaN,"success":false}`:                                         true,
+		`{"status":"ok","errors":["no such queue"]}`:                           true,
 		`{"error":true}`:                                                       true,
 		`{"error":null,"errors":["no such queue"]}`:                            true,
 		`{"errorMessage":"Task timed out"}`:                                    true,
@@ -142,7 +143,10 @@ func TestAWebhookRefusesWithAnErrorMember(t *testing.T) {
 		`{"status":"ok","result":{"error":"no space","status":"error"}}`:      false,
 		`{"id":7,"severity":"Error","state":"error","error_url":"/errors/7"}`: false,
 		`{"id":7,"name":"Disk full","status":"error","error":"no space"}`:     false,
-		`"error"`: false,
+		`{"status":"success","errorMessage":"No errors"}`:                     false,
+		`{"ok":true,"errmsg":"Ticket created"}`:                               false,
+		`{"error":"No errors"}`:                                               false,
+		`"error"`:                                                             false,
 	} {
 		l.SetFaults(publishertest.Faults{Status: 200, Body: answer})
 		for _, accept := range [][]int{nil, {200}} {

@@ -131,9 +131,11 @@ var (
 	errorName        = regexp.MustCompile(`^(has|is)?_?err(ors?)?[_-]?(code|no|count)?$`)
 	errorMessageName = regexp.MustCompile(`^err(or)?[_-]?(msg|messages?)$`)
 	// noError matches the values with which such a member reports success.
-	noError = regexp.MustCompile(`(?i)^(0*|200|false|null|none|no error|ok|success)$`)
+	noError = regexp.MustCompile(`(?i)^(0*|200|false|null|none|no errors?|ok|success)$`)
 	// failedResult matches the values with which "status" and "result" report a failure.
 	failedResult = regexp.MustCompile(`(?i)^"?(error|fail|failed|failure|false)"?$`)
+	// successfulResult matches the values with which these two, "success" and "ok" report a success.
+	successfulResult = regexp.MustCompile(`(?i)^"?(success|ok|true)"?$`)
 )
 
 // findErrorMember returns the name of a top-level member in body that reports an error, or "". It
@@ -167,6 +169,8 @@ func (o jsonObject) withoutEchoOf(event []byte) jsonObject {
 
 func (o jsonObject) errorMember() string {
 	names := slices.Sorted(maps.Keys(o))
+	reportsSuccess := slices.ContainsFunc([]string{"status", "result", "success", "ok"},
+		func(name string) bool { return successfulResult.Match(o[name]) })
 	for _, name := range names {
 		var isError bool
 		switch {
@@ -174,8 +178,8 @@ func (o jsonObject) errorMember() string {
 			isError = failedResult.Match(o[name])
 		case errorName.MatchString(name):
 			isError = hasContent(o[name])
-		case errorMessageName.MatchString(name): // beside an error code of 0, it describes the success
-			isError = hasContent(o[name]) && !slices.ContainsFunc(names, errorName.MatchString)
+		case errorMessageName.MatchString(name): // beside a success or an error code of 0, it is only a remark
+			isError = hasContent(o[name]) && !reportsSuccess && !slices.ContainsFunc(names, errorName.MatchString)
 		}
 		if isError {
 			return name

@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/publisher"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -317,6 +318,25 @@ func TestEventsThatAreAllBrokenAreRefusedAtOnce(t *testing.T) {
 		t.Error("none is marked as refused together with others")
 	}
 	check(t, d.Publish(t.Context(), []alert.Event{event(300, 300)}, withTest), 1, 0, 0)
+}
+
+func TestEachRefusedEventHasItsOwnResponse(t *testing.T) {
+	batch := events(4)
+	var faults publishertest.Faults
+	for _, e := range batch {
+		isEvent := func(body []byte) bool { return bytes.Contains(body, []byte(e.ID.String())) }
+		faults.RejectRules = append(faults.RejectRules,
+			publishertest.RejectRule{If: isEvent, Status: 200, Body: `{"error":"about ` + e.ID.String() + `"}`})
+	}
+	l := hook(t, publishertest.Webhook{Body: "object"})
+	l.SetFaults(faults)
+	got := destination(t, toHook(l, publisher.Webhook{Body: publisher.BodyObject})).Publish(t.Context(), batch, withTest)
+	check(t, got, 0, len(batch), 0)
+	for _, r := range got.Rejections {
+		if !strings.Contains(r.ResponseText, r.ID.String()) {
+			t.Errorf("%s has the response %s", r.ID, r.ResponseText)
+		}
+	}
 }
 
 // TestALAMThatSlamsTheDoorOnLargeBodies: some front ends reset the connection instead of saying 413.

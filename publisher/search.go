@@ -127,6 +127,7 @@ type search struct {
 	failure       result // the result that is reported if the endpoint turns out to be at fault
 	timeout       time.Duration
 	rejectedAlone []singleRejection // since the endpoint last accepted a request
+	sampled       map[int]result    // responses to the events of the random sample, by index in the batch
 
 	rejectedMultiEvent                int // number of rejected requests with several events
 	largestAccepted, smallestRejected int // request sizes in bytes
@@ -153,7 +154,11 @@ func (s *search) run(ctx context.Context) bool {
 			return false
 		case !acceptsAlerts:
 			for _, i := range s.pendingEvents() {
-				s.blame(singleRejection{event: i, result: s.failure, acceptedBefore: s.endpoint.acceptedRequests.Load()}, true)
+				out, wasTried := s.sampled[i]
+				if !wasTried {
+					out = s.failure
+				}
+				s.blame(singleRejection{event: i, result: out, acceptedBefore: s.endpoint.acceptedRequests.Load()}, true)
 			}
 			return true
 		}
@@ -208,6 +213,7 @@ func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAl
 		samples = sampleSizeWithoutTestEvent
 	}
 
+	s.sampled = map[int]result{}
 	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
 	for _, i := range candidates[:min(len(candidates), samples)] {
 		switch out := s.try(ctx, []int{i}, s.timeout); {
@@ -218,6 +224,8 @@ func (s *search) findAcceptance(ctx context.Context) (acceptsAnything, acceptsAl
 			return false, false
 		case out.class != classDown && s.isStrictWithoutTestEvent():
 			s.recordRejectedAlone(i, out)
+		case out.class != classDown:
+			s.sampled[i] = out
 		}
 	}
 	return testAccepted, false
