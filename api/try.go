@@ -15,11 +15,11 @@ var (
 	// ErrRetryTooSoon means that another manual retry was made a moment ago.
 	ErrRetryTooSoon = newStatusError(http.StatusTooManyRequests, "the last manual retry was less than 5 seconds ago",
 		"see its result on the status page, or retry in 5 seconds")
-	// ErrLogonRejected means that SCOM rejects the account's log-on, which is retried only after
+	// ErrLogonRejected means that a server rejects the account's log-on, which is retried only after
 	// the operator confirms that the account is unlocked. The wrapping error gives the number of
 	// the attempt.
 	ErrLogonRejected = newStatusError(http.StatusConflict, "confirm that the account was unlocked",
-		"unlock the account or correct its password in the directory, then run: scomconnector try scom --unlocked; "+
+		"unlock the account or correct its password in the directory, then repeat the command with --unlocked; "+
 			"a password changed in the settings is used at once")
 	// ErrRetryNotRun means that the retry was not made, or that its result is unknown. The wrapping
 	// error gives the reason.
@@ -51,7 +51,7 @@ func previewTry(_ *server, status v1.Status, f formValues) ([]string, error) {
 			continue
 		}
 		text = append(text, page.NextTryText(next, status.Time))
-		if next.Account != "" {
+		if next.IsLogonPaused() {
 			text = append(text, v1.LogOnWarning(next.LogOn))
 		}
 	}
@@ -71,13 +71,14 @@ func previewTry(_ *server, status v1.Status, f formValues) ([]string, error) {
 // unlockedCheckbox returns the checkbox that must be ticked before a rejected log-on is retried. If
 // f is nil it always returns the checkbox, so that the field is allowed in the form.
 func unlockedCheckbox(status v1.Status, f formValues) []page.Choice {
+	_, isRequired := v1.TryOrder{What: f["what"]}.PausedLogon(status.NextTries)
 	box := page.Choice{
 		Name:     "unlocked",
 		Label:    "The account was unlocked, or its password corrected in the directory.",
-		Required: true,
+		Required: isRequired,
 	}
 	logonRejected := slices.ContainsFunc(status.NextTries, func(n v1.NextTry) bool {
-		return n.What == f["what"] && n.Account != ""
+		return n.What == f["what"] && n.IsLogonPaused()
 	})
 	if f == nil || logonRejected {
 		return []page.Choice{box}

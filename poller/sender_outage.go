@@ -149,6 +149,10 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 		wait = min(wait, max(untilLastTry, rejections.MinPause))
 	}
 	s.outage.failedPosts++
+	nextTry := now.Add(wait)
+	if failure.LogOn > 0 { // earlier posts send nothing, and only look for a new password
+		nextTry = now.Add(max(wait, failure.RetryAfter))
+	}
 
 	s.pipeline.live.setError(errorOfDestination, text)
 	s.pipeline.live.set(func(st *Status) {
@@ -160,7 +164,8 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 		st.DestinationTries = s.outage.failedPosts
 		st.DestinationHTTPStatus = failure.Status
 		st.DestinationLastTry = s.outage.lastPostAt
-		st.DestinationNextTry = now.Add(wait).UTC()
+		st.DestinationNextTry = nextTry.UTC()
+		st.DestinationLogOn = failure.LogOn
 		st.DestinationUntested = false
 	})
 	return wait
@@ -259,6 +264,7 @@ func (s *sender) onDestinationUp(accepted bool) {
 		st.LastEndpoint = ""
 		st.DestinationResponseText = ""
 		st.DestinationTries = 0
+		st.DestinationLogOn = 0
 		st.DestinationHTTPStatus = 0
 		st.DestinationNextTry = time.Time{}
 	})

@@ -278,11 +278,14 @@ func (a *attempt) outage(ctx context.Context) *alert.Outage {
 		outage.Summary = last.result.summary
 		outage.Cause = last.result.cause
 		outage.ResponseText = last.result.responseOrError()
-		outage.Recovered = last.result.pauseLifted
 		outage.SelfImposed = last.result.paused
 		outage.RetryAfter, outage.Err = a.joinFailures()
 		if outage.RetryAfter == 0 {
 			outage.Recovered = a.recovered
+		} else if pause := last.result.logonPause; pause != nil {
+			outage.Recovered = pause.Lifted
+			outage.LogOn = pause.Rejection.Count + 1
+			outage.HoldsOneAlert = pause.HoldsOneAlert
 		}
 	}
 	if outage.Err == nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 )
 
 // resultClass is what the result of a request means for the attempt.
@@ -78,10 +79,10 @@ type result struct {
 	digest       uint32 // checksum of the response before redaction, which can make different responses look alike
 	err          error  // the error, if there was no response
 
-	retryAfter  time.Duration   // the pause before the next request; a server can request up to maxRetryAfter
-	notBefore   time.Time       // the end of a Classification.Pause
-	pauseLifted <-chan struct{} // see lockout.PausedError
-	latency     time.Duration
+	retryAfter time.Duration        // the pause before the next request; a server can request up to maxRetryAfter
+	notBefore  time.Time            // the end of a Classification.Pause
+	logonPause *lockout.PausedError // nil unless the account is paused
+	latency    time.Duration
 
 	endpointName string // for the remedy of cause
 }

@@ -144,7 +144,7 @@ func (ep *endpoint) explainError(err error) result {
 		out.paused = true
 		out.retryAfter = time.Until(paused.Until)
 		out.unsent = !paused.Sent
-		out.pauseLifted = paused.Lifted
+		out.logonPause = paused
 		out.summary += paused.Suffix()
 	}
 	return out

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -19,9 +20,24 @@ type TryOrder struct {
 	// Destination limits TryLAM to the named destination.
 	Destination string `json:"destination,omitempty"`
 	// Unlocked confirms that the rejected account has been unlocked, or its password corrected in
-	// the directory. That resets the count of its rejections. Without it, a logon that SCOM rejects
-	// is not retried, because too many attempts lock the account.
+	// the directory. That resets the count of its rejections. Without it, a rejected logon is not
+	// retried, because too many attempts lock the account.
 	Unlocked bool `json:"unlocked,omitempty"`
+}
+
+// PausedLogon returns the server whose paused logon makes the order need Unlocked. An order for
+// several destinations does not need it while one of them can be retried without.
+func (o TryOrder) PausedLogon(tries []NextTry) (paused NextTry, found bool) {
+	for _, n := range tries {
+		switch {
+		case n.What != o.What, o.Destination != "" && o.Destination != (Pipeline{Name: n.Pipeline}).Destination():
+		case n.IsLogonPaused():
+			paused, found = n, true
+		case o.What == TryLAM:
+			return NextTry{}, false
+		}
+	}
+	return paused, found
 }
 
 // Tried is the response to a TryOrder.
@@ -47,12 +63,16 @@ type NextTry struct {
 	// logon.
 	Account string `json:"account"`
 	// LogOn is the number of the next logon attempt with the same password. It matters because the
-	// domain may lock the account after a few failures.
+	// domain may lock the account after a few failures. It is 0 unless logons are paused.
 	LogOn int `json:"logOn"`
 	// OnlyGroups is set if the console works, but cannot filter alerts by the SCOM groups in the
 	// setting Groups, which the waiting pipelines need.
 	OnlyGroups bool `json:"onlyGroups,omitempty"`
 }
+
+// IsLogonPaused reports whether the server waits for an account that was rejected. A destination has
+// no Account, because its user name may be a secret key.
+func (n NextTry) IsLogonPaused() bool { return n.Account != "" || n.LogOn > 0 }
 
 // Words returns a sentence about the retry, in two parts. The caller puts the formatted At between
 // them, unless At is zero. The page and the command line share this wording.
@@ -62,8 +82,8 @@ func (n NextTry) Words(now time.Time) (before, after string) {
 		return n.Name + " is being retried now.", ""
 	case n.At.IsZero():
 		return n.Name + " is being polled now.", ""
-	case n.Account != "":
-		return "The next logon of " + n.Account + " is at ",
+	case n.IsLogonPaused():
+		return "The next logon of " + cmp.Or(n.Account, "the account for "+n.Name) + " is at ",
 			", in " + human.Duration(n.At.Sub(now)) + ", to avoid a lockout. A new password is used at once."
 	case n.What != TryLAM:
 		return n.Name + " will be polled again at ", ", in " + human.Duration(n.At.Sub(now)) + "."

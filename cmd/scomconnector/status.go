@@ -73,14 +73,15 @@ func printStatus(t terminal, s *v1.Status) error {
 // printNextRetries prints when each failed server is retried, and the command that retries it at once.
 func printNextRetries(t terminal, s *v1.Status) {
 	for _, next := range s.NextTries {
-		retryHint := "To retry now: scomconnector try " + next.What
+		target := next.What
 		onlyLAM := len(s.Destinations) <= 1 && page.HasLAM(*s)
 		name := (v1.Pipeline{Name: next.Pipeline}).Destination()
 		if next.What == v1.TryLAM && !onlyLAM && name != "" && name != v1.TrySCOM {
-			retryHint = "To retry now: scomconnector try " + name
+			target = name
 		}
-		if next.Account != "" {
-			retryHint = "Once the account is unlocked: scomconnector try " + next.What + " --unlocked"
+		retryHint := "To retry now: scomconnector try " + target
+		if next.IsLogonPaused() {
+			retryHint = "Once the account is unlocked: scomconnector try " + target + " --unlocked"
 		}
 		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(page.NextTryText(next, s.Time)), v1.OneLine(retryHint))
 	}

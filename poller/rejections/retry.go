@@ -296,7 +296,7 @@ func (q *RetryQueue) StartProbing(outage *alert.Outage, now time.Time, pause tim
 		}
 	}
 	eventsMayBeAtFault := tried < minRejectedToSuspectEndpoint || isContentRejection(outage.Status)
-	if outage.RetryAfter == 0 && outage.Status != http.StatusUnauthorized && eventsMayBeAtFault {
+	if outage.HoldsOneAlert || outage.RetryAfter == 0 && outage.Status != http.StatusUnauthorized && eventsMayBeAtFault {
 		q.nextUntriedProbe = now.Add(min(MinPause, pause))
 	}
 }

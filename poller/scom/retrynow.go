@@ -34,9 +34,6 @@ func (c *Client) RetryNow(unlocked bool) bool {
 		return false
 	}
 	sel.retryRequestedAt = now
-	if len(c.RejectedAccounts()) == 0 { // only a proxy can have paused an account
-		c.cfg.Lockout.AllowRetry(auth.LockoutOwner, false)
-	}
 	for _, con := range c.consoles {
 		con.sessions.allowRenewal()
 		con.eventSessions.allowRenewal()

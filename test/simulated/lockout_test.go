@@ -35,19 +35,35 @@ func (w *world) pausesLogons(name string, try v1.TryOrder, rejections func() int
 	expect := func(when string, want int) {
 		w.t.Helper()
 		verdict := w.status("primary").Verdict
-		if got := rejections(); got != want || !contains(verdict.Text, "paused until "+anyText+"scomconnector try "+name) {
+		if got := rejections(); got != want || !contains(verdict.Text, "paused until "+anyText+"scomconnector try "+name+" --unlocked") {
 			w.t.Fatalf("%s: got %d rejections, want %d; the status: %+v", when, got, want, verdict)
 		}
 	}
 	w.pass(4 * time.Minute)
 	expect("before the long pauses", 3)
+	w.raise(1) // one alert alone does not get the fourth try
 	w.pass(10 * time.Minute)
 	expect("in the longest pause", 4)
-	if tried, err := w.operator("primary").Try(w.t.Context(), try); err != nil || tried.Works {
+	status := w.status("primary")
+	for _, next := range status.NextTries {
+		before, _ := next.Words(status.Time)
+		isPauseShown := strings.Contains(before, "next logon") && strings.Contains(next.Why, next.At.Format(time.TimeOnly))
+		if next.What == v1.TryLAM && !isPauseShown {
+			w.t.Errorf("the next try is not the end of the pause: %+v", next)
+		}
+	}
+	tried, err := w.operator("primary").Try(w.t.Context(), try)
+	if tried.Works || try.What == v1.TryLAM && !strings.Contains(fmt.Sprint(err), "logon attempt 5") {
 		w.t.Errorf("try: got %+v, %v", tried, err)
 	}
 	w.pass(time.Minute)
-	expect("after try", 5)
+	expect("after try", 4)
+	try.Unlocked = true
+	if tried, err := w.operator("primary").Try(w.t.Context(), try); err != nil || tried.Works {
+		w.t.Errorf("try --unlocked: got %+v, %v", tried, err)
+	}
+	w.pass(5 * time.Second)
+	expect("after try --unlocked", 5)
 }
 
 func TestARejectedPasswordIsPausedUntilItIsReplaced(t *testing.T) {
@@ -59,7 +75,7 @@ func TestARejectedPasswordIsPausedUntilItIsReplaced(t *testing.T) {
 		v.group.Raise(diskFull)
 		v.pausesLogons("servicenow", v1.TryOrder{What: v1.TryLAM, Destination: "servicenow"}, func() int { return v.server.Counts().Requests - before })
 		rig.WriteSecret(v.t, filepath.Join(v.home, "primary"), "servicenow-password", recipeSecrets["servicenow-password"])
-		v.sees("a new password", "open")
+		v.sees("a new password", "open open")
 	})
 }
 
@@ -205,7 +221,7 @@ func TestDestinationsShareThePauseOfTheirProxy(t *testing.T) {
 		}
 		proxy.Close()
 		v.serveProxy(&publishertest.Proxy{User: "svc", Password: "current"})
-		v.operator("primary").Try(v.t.Context(), v1.TryOrder{What: v1.TryLAM, Destination: "h5"})
+		v.operator("primary").Try(v.t.Context(), v1.TryOrder{What: v1.TryLAM, Destination: "h5", Unlocked: true})
 		v.pass(5 * time.Second)
 		if got := v.status("primary").NextTries; len(got) > 0 {
 			v.t.Errorf("still paused: %+v", got)
@@ -215,12 +231,17 @@ func TestDestinationsShareThePauseOfTheirProxy(t *testing.T) {
 
 func TestOneAlertThatIsDeniedDoesNotHoldUpTheOthers(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	for _, r := range []recipe{{"Name": "servicenow", "Type": "servicenow"}, printedRecipe(t, "tickets")} {
-		for along, status := range map[int]int{0: 401, 1: 403, 30: 401} {
-			t.Run(fmt.Sprint(r["Name"], along), func(t *testing.T) {
+	for _, r := range []recipe{{"Name": "servicenow", "Type": "servicenow"}, printedRecipe(t, "tickets"), {"Name": "hook", "Type": "webhook"}} {
+		for _, c := range []struct {
+			along, status int
+			later         time.Duration
+		}{{0, 403, 100 * time.Second}, {0, 401, 38 * time.Minute}, {1, 403, 2 * time.Minute}, {30, 401, 2 * time.Minute}} {
+			along, status := c.along, c.status
+			t.Run(fmt.Sprint(r["Name"], c), func(t *testing.T) {
 				r["Username"], r["Password"] = "svc", "file:servicenow-password"
 				delete(r, "Headers")
 				withRecipe(t, r, site{}, func(v *vendorSite) {
+					v.operator("primary").ApplySettings(v.t.Context(), v.edited(quick, ""), 1, 0) // for the usual UpperTimeoutBound
 					isOdd := func(event []byte) bool { return bytes.Contains(event, []byte("an odd text")) }
 					v.server.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{{If: isOdd, Status: status}}})
 					odd := diskFull
@@ -229,13 +250,9 @@ func TestOneAlertThatIsDeniedDoesNotHoldUpTheOthers(t *testing.T) {
 					for range along {
 						v.group.Raise(diskFull)
 					}
-					v.pass(2 * time.Minute)
+					v.pass(c.later)
 					v.group.Raise(diskFull)
-					wait := time.Minute
-					if along == 0 { // nothing shows that the password is right
-						wait = 10 * time.Minute
-					}
-					if v.pass(wait); len(v.server.Received()) <= along {
+					if v.pass(time.Minute); len(v.server.Received()) <= along {
 						v.t.Errorf("got %d events; the status: %s", len(v.server.Received()), v.status("primary").Verdict.Text)
 					}
 				})

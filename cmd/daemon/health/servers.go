@@ -118,7 +118,7 @@ func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 			// An endpoint that returns an HTTP status already has an open port.
 			watched := p.DestinationHTTPStatus == 0 && p.PortWatched
 			next := v1.NextTry{What: v1.TryLAM, Name: p.LastEndpoint, Pipeline: p.Name, At: p.DestinationNextTry,
-				Try: p.DestinationTries + 1, Watched: watched,
+				Try: p.DestinationTries + 1, Watched: watched, LogOn: p.DestinationLogOn,
 				Since: p.DestinationDownSince.UTC(), Why: p.DestinationErrorSummary}
 			if p.DestinationHTTPStatus != 0 { // otherwise the text is a network error
 				next.Response = p.DestinationResponseText

@@ -89,15 +89,10 @@ func (a *Actions) serveTry(_ context.Context, req jobRequest) (tryResponse, erro
 
 // beginTry returns the function that runs the retry, or nil and the reason for rejecting it.
 func (a *Actions) beginTry(req jobRequest) (run func() tryResponse, rejection tryResponse) {
-	if req.What == v1.TrySCOM && !req.Unlocked {
-		for _, next := range a.status().NextTries {
-			if next.Account != "" {
-				return nil, tryResponse{
-					Fault: faultLogOn,
-					Text:  "SCOM authentication failed for " + next.Account + ". " + v1.LogOnWarning(next.LogOn),
-				}
-			}
-		}
+	order := v1.TryOrder{What: req.What, Destination: req.Destination}
+	if next, isPaused := order.PausedLogon(a.status().NextTries); isPaused && !req.Unlocked {
+		text := "Authentication failed for " + cmp.Or(next.Account, next.Name) + ". " + v1.LogOnWarning(next.LogOn)
+		return nil, tryResponse{Fault: faultLogOn, Text: text}
 	}
 
 	running, done := a.delivery.AcquirePipelines()
@@ -143,7 +138,7 @@ func tryAll(ctx context.Context, req jobRequest, running []*poller.Pipeline) try
 	tryOne := tryDestination
 	idleText := "All destinations accept events: there is nothing to retry."
 	if req.Destination != "" {
-		idleText = "No delivery to " + req.Destination + " is failing. If its logons were paused, the next one is allowed."
+		idleText = "No delivery to " + req.Destination + " is failing."
 		running = slices.DeleteFunc(running, func(p *poller.Pipeline) bool {
 			return !strings.HasSuffix(p.Status().Name, "/"+req.Destination)
 		})

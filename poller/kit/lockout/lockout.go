@@ -98,6 +98,7 @@ type Logon struct {
 	account Account
 	tally   *tally
 	server  *server
+	subject string // the only alert in the request, or ""; see subject.go
 }
 
 // Logon returns the Logon of a user at a server. The server's name is stored and displayed, so it
@@ -156,6 +157,11 @@ func (l Logon) pauseLocked() *PausedError {
 	}
 	if next := l.tally.nextTry(l.server); time.Now().Before(next) && !l.guard.neverPauses {
 		return l.pausedUntil(next)
+	}
+	if s := l.server; l.subject == s.subject && time.Now().Before(s.heldUntil) && !s.permitted && !l.guard.neverPauses {
+		p := l.pausedUntil(s.heldUntil)
+		p.HoldsOneAlert = true
+		return p
 	}
 	return nil
 }
@@ -226,7 +232,7 @@ func (l Logon) admit(mayWait bool) (end func(), _ *PausedError, inFlight <-chan 
 func (l Logon) Reject(reason string, err error) *PausedError {
 	unlock := l.lock()
 	l.server.err = err
-	isCounted := l.tally.reject(l.server, reason)
+	isCounted := l.tally.reject(l.server, reason, l.subject)
 	last := l.tally.last
 	store := l.guard.store
 	p := l.pauseLocked()
@@ -268,7 +274,9 @@ type PausedError struct {
 	Err       error           // a *RejectedError, or a proxy's error
 	Sent      bool            // the request was sent, and its rejection began the pause
 	Lifted    <-chan struct{} // closed when the pause may have ended early
-	owner     string
+	// HoldsOneAlert means that requests for other alerts are not paused.
+	HoldsOneAlert bool
+	owner         string
 }
 
 func (p *PausedError) Error() string { return p.Err.Error() + p.Suffix() }
@@ -280,5 +288,5 @@ func (p *PausedError) Suffix() string {
 		return "; the account was rejected at " + p.Rejection.Server + ", and is not tried again, to avoid a lockout"
 	}
 	return "; logons are paused until " + p.Until.UTC().Format("15:04:05 UTC") +
-		" to avoid a lockout (to retry now: scomconnector try " + p.owner + ")"
+		" to avoid a lockout (once the account is unlocked: scomconnector try " + p.owner + " --unlocked)"
 }

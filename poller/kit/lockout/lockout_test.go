@@ -1,6 +1,7 @@
 package lockout_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,6 +21,7 @@ type server struct {
 	status   int
 	body     string
 	idleFor  time.Duration // its client sends nothing before this time
+	subject  string        // the only alert in its requests
 	start    time.Time
 	requests []time.Duration
 }
@@ -39,7 +41,7 @@ func keepAsking(g *lockout.Guard, password string, d time.Duration, servers ...*
 		s.start = time.Now()
 		wg.Go(func() {
 			for <-time.After(s.idleFor); time.Since(s.start) < d; <-time.After(5 * time.Second) {
-				req := httptest.NewRequest(http.MethodPost, "/", nil)
+				req := httptest.NewRequestWithContext(lockout.WithSubject(context.Background(), s.subject), http.MethodPost, "/", nil)
 				req.SetBasicAuth("svc", password)
 				if res, err := transport.RoundTrip(req); err == nil {
 					res.Body.Close()
@@ -59,6 +61,11 @@ func TestRejectionsAreCountedOverAllServers(t *testing.T) {
 		"401":           {[]*server{{status: 401}}, time.Hour, "[0s 20s 1m20s 11m20s 46m20s]"},
 		"403":           {[]*server{{status: 403, body: "{}"}}, time.Hour, "[0s 20s 1m20s 11m20s 46m20s]"},
 		"three servers": {[]*server{{status: 401}, {status: 401}, {status: 401}}, time.Hour, "[0s 0s 1m0s 11m0s 46m0s]"},
+		"one alert":     {[]*server{{status: 403, subject: "a"}}, 80 * time.Minute, "[0s 20s 1m20s 36m20s 1h11m20s]"},
+		"one alert leaves a try for another": {
+			[]*server{{status: 403, subject: "a"}, {status: 403, subject: "b", idleFor: 37 * time.Minute}},
+			70 * time.Minute, "[0s 20s 1m20s 36m20s 37m0s]",
+		},
 		"a server that is first used in the long pause": {
 			[]*server{{status: 401}, {status: 401, idleFor: 15 * time.Minute}}, 46 * time.Minute, "[0s 20s 1m20s 11m20s]",
 		},

@@ -10,9 +10,10 @@ import "time"
 // then not paused, unless their logon would be the fifth.
 
 // pauses has the pause after the first rejection, the second, and so on. The last one repeats.
-var pauses = [...]time.Duration{20 * time.Second, time.Minute, 10 * time.Minute, 35 * time.Minute}
+var pauses = [...]time.Duration{20 * time.Second, time.Minute, 10 * time.Minute, longestPause}
 
 const (
+	longestPause = 35 * time.Minute
 	// LongPauseCount is the first count whose pause is longer than a minute.
 	LongPauseCount = 3
 	// staggerDelay staggers the servers' logons after a pause. Otherwise a server that always
@@ -55,6 +56,8 @@ type server struct {
 	last        Rejection // counted at this server, since it accepted the account
 	err         error     // the response to that logon; nil if it is unknown
 	until       time.Time // the end of this server's own pause
+	subject     string    // the alert of the last rejection, or ""
+	heldUntil   time.Time // the end of the pause of that alert alone
 	permitted   bool      // the next logon ignores the pause
 	// isAtFault means that another server has accepted the password since this server began to
 	// reject it. Its further rejections then pause only this server.
@@ -91,7 +94,7 @@ func (t *tally) nextTry(s *server) time.Time {
 }
 
 // reject counts a rejection at s, and reports whether it also counts for the other servers.
-func (t *tally) reject(s *server, reason string) (isCounted bool) {
+func (t *tally) reject(s *server, reason, subject string) (isCounted bool) {
 	now := time.Now().UTC()
 	if !now.After(t.last.At) { // the Store ignores a rejection that is no newer than the last
 		now = t.last.At.Add(time.Nanosecond)
@@ -99,7 +102,21 @@ func (t *tally) reject(s *server, reason string) (isCounted bool) {
 	s.last = Rejection{Count: s.last.Count + 1, At: now, Server: s.name, Reason: reason}
 	s.until = s.last.NextTry()
 	s.permitted = false
+	isRepeat := subject != "" && subject == s.subject
+	s.subject = subject
+	s.heldUntil = time.Time{}
 	if s.isAtFault && t.last.Count == 0 {
+		if isRepeat && s.last.Count >= LongPauseCount {
+			t.hold(subject, now)
+		}
+		return false
+	}
+
+	if isRepeat && t.last.Count >= LongPauseCount && now.Sub(t.last.At) >= longestPause {
+		// The directory has forgotten the earlier failures, so another alert can still have its try.
+		t.last.Count = LongPauseCount
+		t.last.At = now
+		t.hold(subject, now)
 		return false
 	}
 
@@ -107,6 +124,9 @@ func (t *tally) reject(s *server, reason string) (isCounted bool) {
 	rejectedElsewhere := t.last.Count > s.last.Count
 	if rejectedElsewhere || t.last.Count == len(pauses) {
 		t.last.PausedUntil = t.last.NextTry()
+	}
+	if isRepeat && t.last.Count == LongPauseCount {
+		t.hold(subject, now)
 	}
 	for _, other := range t.servers {
 		other.permitted = false
@@ -138,6 +158,11 @@ func (t *tally) accept(s *server) {
 			other.permitted = true
 		}
 	}
+	t.lift()
+}
+
+// lift wakes those who wait for the end of a pause.
+func (t *tally) lift() {
 	close(t.lifted)
 	t.lifted = make(chan struct{})
 }
@@ -148,6 +173,7 @@ func (t *tally) reset() {
 	for _, s := range t.servers {
 		s.forget()
 	}
+	t.lift()
 }
 
 func (s *server) forget() {

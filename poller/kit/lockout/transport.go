@@ -51,6 +51,7 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return t.sendThroughProxy(req)
 	}
 	logon := t.Guard.Logon(user, password, t.Owner, t.Server+" ("+req.Method+")")
+	logon.subject = subjectOf(req.Context())
 	end, paused := logon.Begin(req.Context())
 	if paused != nil {
 		return nil, paused
@@ -62,7 +63,7 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	case err != nil:
 	case res.StatusCode/100 == 2: // any other status may come from a proxy or firewall in front of the server
 		logon.Accept()
-		logon.clearSubject(subjectOf(req.Context()))
+		logon.clearSubject()
 	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:
 		body, _ := io.ReadAll(io.LimitReader(res.Body, maxBodyBytes)) // the status is enough if the body cannot be read
 		res.Body.Close()
@@ -70,7 +71,7 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if res.StatusCode == http.StatusForbidden && t.IsWebPage(res.Header.Get("Content-Type"), body) {
 			break // a firewall rejects single alerts in this way, without a look at the password
 		}
-		if logon.blameSubject(subjectOf(req.Context())) {
+		if logon.blameSubject() {
 			break
 		}
 		rejected := &RejectedError{Status: res.StatusCode, Header: res.Header, Body: body}

@@ -11,7 +11,7 @@ import (
 // SCOM's error messages are in the language of its server. So errors are classified by HTTP status
 // and exception name where possible, and only additionally by the words of the message. An
 // unrecognised error must have a safe result. For a logon, it counts as a failure unless the HTTP
-// status shows that the account was not rejected. Further logons are then paused to prevent a
+// status shows a wrong request or a server's error. Further logons are then paused to prevent a
 // lockout. For a write to SCOM, the write is parked (set aside for an operator) with the error's
 // text.
 
@@ -96,7 +96,10 @@ var errorKinds = []struct {
 // logon error that is not about an outage. The check is broad on purpose, because retrying after an
 // overlooked rejection may lock the account.
 func mentionsLogOn(text string) bool {
-	return mentions(text, "password", "credential", "logon", "login", "user name")
+	return mentions(text, "password", "credential", "logon", "login", "user name", "securityexception", "securitytoken",
+		// The word for a password in the other languages of SCOM.
+		"kennwort", "passwort", "mot de passe", "contraseña", "senha", "palavra-passe", "wachtwoord", "lösenord",
+		"hasło", "heslo", "jelszó", "parola", "пароль", "パスワード", "密码", "密碼", "암호")
 }
 
 // GatewayDeniedPrefix is the text that an SDK gateway puts before SCOM's message when SCOM denies
