@@ -95,7 +95,6 @@ var unshown = map[string]string{
 	"destinations[].pager":             "it puts the count of open alerts first, and is named on the Alerts page",
 	"lams[].brief":                     "the first line says it",
 	"takeover.refusal":                 "the maintenance page says it",
-	"nextTries[].logOn":                "the page to try it says it",
 	"nextTries[].since":                "the first line says it",
 	"nextTries[].why":                  "the first line says it",
 	"nextTries[].response":             "trace uses it; the destination's last error includes it",

@@ -224,7 +224,7 @@ func wrongURL(t *testing.T, windows bool) {
 // refused.
 func TestNoVerdictOnTheLogOn(t *testing.T) {
 	inWorld(t, site{settings: quick}, func(w *world) {
-		w.consoles[0].SetFaults(scomtest.Faults{Status: 200, Message: "Hiba.", Path: "authenticate"})
+		w.consoles[0].SetFaults(scomtest.Faults{Status: 500, Message: "Hiba.", Path: "authenticate"})
 		w.pass(3 * time.Minute)
 		w.consoles[0].Heal()
 		v := w.status("primary").Verdict

@@ -10,8 +10,8 @@ import (
 
 // SCOM's error messages are in the language of its server. So errors are classified by HTTP status
 // and exception name where possible, and only additionally by the words of the message. An
-// unrecognised error must have a safe result. For a logon, it counts as a failure unless the HTTP
-// status shows a wrong request or a server's error. Further logons are then paused to prevent a
+// unrecognised error must have a safe result. For a logon, it counts as a failure unless the
+// response shows that the account was not rejected. Further logons are then paused to prevent a
 // lockout. For a write to SCOM, the write is parked (set aside for an operator) with the error's
 // text.
 
@@ -100,6 +100,13 @@ func mentionsLogOn(text string) bool {
 		// The word for a password in the other languages of SCOM.
 		"kennwort", "passwort", "mot de passe", "contraseña", "senha", "palavra-passe", "wachtwoord", "lösenord",
 		"hasło", "heslo", "jelszó", "parola", "пароль", "パスワード", "密码", "密碼", "암호")
+}
+
+// isGenericError reports whether an error that shows no rejection cannot be one in an unknown
+// language either. That is so if it names its exception, or has only the web server's stock text.
+func isGenericError(text string) bool {
+	stockTexts := []string{"", "An error has occurred.", "Fehler.", "Une erreur s'est produite.", "Error."}
+	return exceptionNamePattern.MatchString(text) || slices.Contains(stockTexts, text)
 }
 
 // GatewayDeniedPrefix is the text that an SDK gateway puts before SCOM's message when SCOM denies

@@ -131,9 +131,9 @@ func ClassifyLogOn(status int, message, user string) (LogOnResult, alert.Cause) 
 		return LogOnUnchecked, alert.CauseServerError
 	}
 	switch {
-	case kind.IsTransient(), status >= http.StatusInternalServerError:
+	case kind.IsTransient(), status >= http.StatusInternalServerError && isGenericError(message):
 		return LogOnInterrupted, alert.CauseServerError
-	case status == http.StatusOK:
+	case status >= http.StatusInternalServerError, status == http.StatusOK:
 		return LogOnInconclusive, alert.CauseServerError
 	case status >= http.StatusBadRequest && message != "": // a rejection by SCOM itself, in any language
 		return LogOnRejected, alert.CauseLogonRejected

@@ -122,6 +122,7 @@ func TestLogOnErrorsAreClassified(t *testing.T) {
 		{500, "The user name or password is incorrect.", LogOnRejected, alert.CauseLogonRejected},
 		{500, "Der Benutzername oder das Kennwort ist falsch.", LogOnRejected, alert.CauseLogonRejected},
 		{500, "Hiba. SecurityTokenValidationException", LogOnRejected, alert.CauseLogonRejected},
+		{500, "Nincs elegendő engedélye.", LogOnInconclusive, alert.CauseServerError},
 		{500, "An error has occurred.", LogOnInterrupted, alert.CauseServerError},
 		{500, "Hiba. NullReferenceException", LogOnInterrupted, alert.CauseServerError},
 		{500, "Der Data Access-Dienst wird nicht ausgeführt.", LogOnUnchecked, alert.CauseDataAccessService},
