@@ -57,7 +57,9 @@ func TestOneEventThatGets401DoesNotKeepALAMPaused(t *testing.T) {
 	check(t, d.Publish(t.Context(), batch, withTest), 0, 0, 64)
 	guard.AllowRetry("lam", false)
 	check(t, d.Publish(t.Context(), batch, withTest), 63, 1, 0)
-	for range 3 { // without a test event, this causes a pause
+	another := event(len(batch), 300)
+	batch[0].ID = another.ID // the rejections of an alert that is known to be at fault cause no pause
+	for range 3 {            // without a test event, this causes a pause
 		d.Publish(t.Context(), batch[:1], alert.PublishOptions{})
 	}
 	guard.AllowRetry("lam", false)
