@@ -34,23 +34,22 @@ func findNewPages(ctx context.Context, site *upgradeSite) (effects []upgradeEffe
 		return "That is " + formatOpenAlerts(n) + " now"
 	}
 
+	add := func(format string, args ...any) {
+		effects = append(effects, upgradeEffect{Text: fmt.Sprintf(format, args...)})
+	}
 	for _, name := range slices.Sorted(maps.Keys(added)) {
 		if slices.Contains(added[name], "Changes") {
-			effects = append(effects, upgradeEffect{Text: fmt.Sprintf(
-				`Acknowledged alerts will page at %s. %s. Close them first, or write "Changes": "state" if only people acknowledge`,
-				name, describeCount(counts[name].Opened))})
+			add(`Acknowledged alerts will page at %s. %s. Close them first, or write "Changes": "state" if only people acknowledge`,
+				name, describeCount(counts[name].Opened))
 		}
 		if slices.Contains(added[name], settings.RemindKey) {
-			effects = append(effects, upgradeEffect{Text: describeNewReminders(name, counts[name].Reminded)})
+			add(`Reminders begin at %s, so a fault that lasts or returns is sent again. To turn them off, write "RemindMinutes": 0`, name)
+		}
+		// Either key can cause these: an Acknowledged alert had no reminders.
+		if n := counts[name].Reminded; n > 0 {
+			add("Reminders will follow at %s for %s of monitors. Each pages unless its incident is open, so upgrade by day",
+				name, formatOpenAlerts(n))
 		}
 	}
 	return effects
-}
-
-func describeNewReminders(destination string, monitorAlerts int) string {
-	text := "Reminders begin at " + destination + ", so a fault that lasts or returns is sent again. "
-	if monitorAlerts > 0 {
-		text += "They include " + formatOpenAlerts(monitorAlerts) + " of monitors, and each pages unless its incident is open. "
-	}
-	return text + `Upgrade by day, or write "RemindMinutes": 0`
 }

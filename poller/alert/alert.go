@@ -50,7 +50,7 @@ type Alert struct {
 	// SCOM's clock.
 	RemindedAt time.Time `json:"-"`
 	// FailedSinceResolved is set only in a pipeline's copy of a Resolved alert whose rule has failed
-	// again. The copy's ResolutionState is New.
+	// again. The copy's ResolutionState is normally New.
 	FailedSinceResolved bool `json:"-"`
 
 	// Host is the host that the alert is about, and HostRule says how it was determined. SCOM does

@@ -20,15 +20,23 @@ func (p *Policy) WatchesResolved(a *alert.Alert) bool {
 	return a.ResolutionState == alert.StateResolved && !a.IsMonitorAlert && p.KeepsBaselines()
 }
 
-// ReopenIfFailed returns a copy of the alert in the state New if its rule has failed since the alert
-// was Resolved. Otherwise it returns a. All other rules must be given its result.
+// ReopenIfFailed returns a copy of the alert, normally in the state New, if its rule has failed
+// since the alert was Resolved. Otherwise it returns a. All other rules must be given its result.
 func (p *Policy) ReopenIfFailed(a *alert.Alert, known Known, times *Times) *alert.Alert {
 	if !p.WatchesResolved(a) || known.DroppedByMute || !p.hasFailedSinceResolved(a, known, times) {
 		return a
 	}
 	reopened := *a
-	reopened.ResolutionState = alert.StateNew
 	reopened.FailedSinceResolved = true
+	// Some sites forward an alert by giving it a state that the Filter selects. No script would
+	// forward this alert again, so one that the destination has had takes such a state.
+	for state := alert.StateNew; known.HasLast && state < alert.StateResolved; state++ {
+		reopened.ResolutionState = state
+		if state != alert.StateResend && p.Filter.Wants(&reopened) {
+			return &reopened
+		}
+	}
+	reopened.ResolutionState = alert.StateNew
 	return &reopened
 }
 

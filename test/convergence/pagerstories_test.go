@@ -187,7 +187,7 @@ func TestAnAcknowledgedAlertPagesOnlyForARiseOrAReturnToNew(t *testing.T) {
 		s.do(assign, rises, returns)
 		s.do(setState(scheduled), returns)
 		s.crashLeader()
-		if _, status := s.leader(); status.Verdict.Level != v1.OK || !strings.Contains(status.Verdict.Text, "2 open alerts that PagerDuty was not sent") {
+		if _, status := s.leader(); status.Verdict.Level != v1.OK || !strings.Contains(status.Verdict.Text, "2 open alerts that a pager was not sent") {
 			s.t.Errorf("the status is %+v, want it to count 2 alerts", status.Verdict)
 		}
 		trace, err := s.awaitWhole().api.Trace(s.t.Context(), v1.TraceQuery{Text: ordered.id})

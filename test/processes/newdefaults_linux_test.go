@@ -34,6 +34,11 @@ func TestAnUpgradePagesForNoFaultThatIsOver(t *testing.T) {
 	acknowledged.ResolutionState = stateAcknowledged
 	withheld := p.Group.Raise(acknowledged)
 	repeated, awaited, resolved := page("repeated"), page("awaited"), page("resolved")
+	unhealthy := rig.NewAlert("acknowledged after its page")
+	unhealthy.IsMonitorAlert = true
+	monitor := p.Group.Raise(unhealthy)
+	page("after the monitor's alert")
+	p.Group.SetState(monitor, stateAcknowledged, "script")
 	p.Group.SetState(awaited, stateAwaitingEvidence, "script")
 	p.Group.SetState(resolved, stateResolved, "script")
 	page("after the changes of state")
@@ -43,7 +48,8 @@ func TestAnUpgradePagesForNoFaultThatIsOver(t *testing.T) {
 	page("after the repeats")
 
 	code, out := runCommand(node, "upgrade-check")
-	for _, want := range []string{"Acknowledged alerts will page at pagerduty. That is 1 open alert now", "Reminders begin at pagerduty"} {
+	for _, want := range []string{"Acknowledged alerts will page at pagerduty. That is 1 open alert now", "Reminders begin at pagerduty",
+		"Reminders will follow at pagerduty for 1 open alert of monitors"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("got the exit code %d, want 0 and %q:\n%s", code, want, out)
 		}

@@ -193,7 +193,8 @@ var frozenBaselines = frozenFact{
 		v.escalate(frozenID(acknowledgedRisen))
 		v.group.Update(frozenID(olderRepeated), "System", func(a *scomtest.Alert) { a.RepeatCount++ })
 		v.group.Update(frozenID(voidSelected), onCall, func(a *scomtest.Alert) { a.Owner = "ann" })
-		v.startsAndHasPaged(olderRisen, olderRepeated, acknowledgedRisen, voidSelected)
+		// The stored pager has no Changes, so an acknowledgement no longer silences it.
+		v.startsAndHasPaged(olderRisen, olderRepeated, acknowledgedEdited, acknowledgedRisen, voidSelected)
 	},
 }
 

@@ -13,7 +13,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-// People acknowledge the waiting alerts in SCOM when they read the alarm. That says nothing about the pager.
+// People close the waiting alerts in SCOM when they read the alarm. That says nothing about the pager.
 func TestAPagersOutageOutlastsItsWaitingAlerts(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const alarm = "destination-outage-pagerduty"
@@ -24,7 +24,7 @@ func TestAPagersOutageOutlastsItsWaitingAlerts(t *testing.T) {
 				for range 8 {
 					id := v.raise(1)[0]
 					v.pass(40 * time.Second)
-					v.group.SetState(id, int(alert.StateAcknowledged), onCall)
+					v.group.SetState(id, int(alert.StateClosed), onCall)
 				}
 				v.pass(5 * time.Minute)
 				if verdict := v.status("primary").Verdict; verdict.Level != v1.Stopped || !slices.Equal(v.own(alarm), []int{5}) {

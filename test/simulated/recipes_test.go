@@ -73,11 +73,11 @@ func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
 		"default": everyVersion, "hook": everyVersion, "incidents": everyVersion, "azure": everyVersion,
 		"chat":       "0, 0, 0, 0, 0, 255, 255, 0, 255",
 		"tickets":    "1:open, 1:open, 1:open, 1:open, 1:open, 2:close, 2:close, 3:open, 4:close",
-		"pagerduty":  "triggered, triggered, triggered, acknowledged, resolved, resolved, resolved, resolved triggered, resolved resolved",
+		"pagerduty":  "triggered, triggered, triggered, triggered, resolved, resolved, resolved, resolved triggered, resolved resolved",
 		"servicenow": serviceNowLife, "slack": chatLife, "teams": chatLife,
 		"events": everyVersion, "now": serviceNowLife,
-		"jira":        "open, open, open, open, open, closed, closed, closed open, closed closed",
-		"ntfy":        strings.NewReplacer("New", "priority-5", "Closed", "priority-2").Replace(chatLife),
+		"jira":        "open, open, open, open, closed, closed, closed, closed open, closed closed",
+		"ntfy":        strings.NewReplacer("N", "priority-5", "C", "priority-2").Replace("N, N, N, N, N C, N C C, N C C, N C C N, N C C N C"),
 		"google-chat": strings.ReplaceAll(chatLife, "New", "Open"),
 		"mattermost":  strings.ReplaceAll(chatLife, "New", "Open"),
 	}
@@ -182,7 +182,7 @@ func TestMappingAppliesToEachVendor(t *testing.T) {
 }
 
 func TestOnlyAReopeningPagesAgain(t *testing.T) {
-	withRecipe(t, printedRecipe(t, "pagerduty"), site{}, func(v *vendorSite) {
+	withRecipe(t, heedingAcknowledged(reminding(t, "pagerduty", 0)), site{}, func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
 		v.sees("the raise", "triggered")
 		v.pager.Resolve(v.pager.Incidents()[0].Key, "Ada")

@@ -3,7 +3,6 @@ package simulated
 import (
 	"context"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -358,7 +357,7 @@ func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert(t *testing.T) {
 func resolveADayAgo(t *testing.T, reminders bool) {
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		if !reminders {
-			v.change("primary", regexp.MustCompile(`"RemindMinutes":\d+`).FindString(v.more), `"RemindMinutes":0`)
+			v.change("primary", `"SyncBack"`, `"RemindMinutes":0, "SyncBack"`)
 		}
 		unchanged, repeated := v.incident(diskFull), v.incident(diskFull)
 		v.pass(time.Minute)

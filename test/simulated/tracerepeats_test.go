@@ -25,6 +25,11 @@ func withOnly(t *testing.T, recipeName string, remindMinutes int, settings strin
 	withRecipe(t, reminding(t, recipeName, remindMinutes), site{lams: noLAM, settings: settings}, f)
 }
 
+// withHeedingPager is withOnly for a pager that an acknowledgement in SCOM silences.
+func withHeedingPager(t *testing.T, remindMinutes int, f func(v *vendorSite)) {
+	withRecipe(t, heedingAcknowledged(reminding(t, "pagerduty", remindMinutes)), site{lams: noLAM}, f)
+}
+
 // repeatAfter lets the rule fail again after a pause, and waits for the next polls.
 func (v *vendorSite) repeatAfter(pause time.Duration, id string) {
 	v.pass(pause)
@@ -68,11 +73,11 @@ func TestTraceOfARepeatWithoutRemindMinutes(t *testing.T) {
 			withOnly(t, name, 0, "", func(v *vendorSite) {
 				id := v.group.Raise(diskFull)
 				v.repeatAfter(time.Minute, id)
-				v.expectUnsentRepeat(id, v1.WordDelivered, "the destination had no `RemindMinutes`", "set the destination's `RemindMinutes`")
+				v.expectUnsentRepeat(id, v1.WordDelivered, "the destination had no reminders", "set the destination's `RemindMinutes`")
 
 				v.group.Update(id, onCall, func(a *scomtest.Alert) { a.Owner = onCall })
 				v.pass(20 * time.Second)
-				v.expectTrace(id, v1.WordDelivered, "had no `RemindMinutes`", "is not one that this destination's `Changes` selects")
+				v.expectTrace(id, v1.WordDelivered, "had no reminders", "is not one that this destination's `Changes` selects")
 			})
 		})
 	}
@@ -93,7 +98,7 @@ func TestTraceDoesNotTakeAnEditForARepeat(t *testing.T) {
 
 func TestTraceOfARepeatThatAPagerDoesNotNeed(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	withOnly(t, "pagerduty", 10, "", func(v *vendorSite) {
+	withHeedingPager(t, 10, func(v *vendorSite) {
 		id := v.incident(diskFull)
 		v.repeatAfter(time.Minute, id)
 		v.expectTrace(id, v1.WordReminded)
@@ -104,7 +109,7 @@ func TestTraceOfARepeatThatAPagerDoesNotNeed(t *testing.T) {
 
 		v.setStateAndPoll(id, int(alert.StateAcknowledged))
 		v.repeatAfter(10*time.Minute, id)
-		v.expectUnsentRepeat(id, v1.WordDelivered, "the alert was Acknowledged, and the pause", "after a pause of 11 min", "set the alert to New")
+		v.expectUnsentRepeat(id, v1.WordDelivered, "the alert's state was Acknowledged, and the pause", "after a pause of 11 min", "set the alert to New")
 
 		v.setStateAndPoll(id, stateScheduled)
 		v.repeatAfter(12*time.Minute, id)
@@ -220,7 +225,7 @@ func TestTraceNamesTheMuteThatDropsAFailureAmongSeveral(t *testing.T) {
 }
 
 func TestTraceOfAnAlertThatWasAcknowledgedBeforeItPaged(t *testing.T) {
-	withOnly(t, "pagerduty", 10, "", func(v *vendorSite) {
+	withHeedingPager(t, 10, func(v *vendorSite) {
 		rule := v.group.Raise(diskFull)
 		monitor := v.group.Raise(unhealthyMonitor())
 		v.group.SetState(rule, int(alert.StateAcknowledged), onCall)
@@ -240,11 +245,11 @@ func TestTraceOfAMonitorWithoutReminders(t *testing.T) {
 		withOnly(t, "pagerduty", 0, "", func(v *vendorSite) {
 			id := v.incident(unhealthyMonitor())
 			v.pass(20 * time.Second)
-			v.expectTrace(id, v1.WordDelivered, "It gets no reminders, because the destination has no `RemindMinutes`")
+			v.expectTrace(id, v1.WordDelivered, "It gets no reminders, because the destination's `RemindMinutes` is 0")
 		})
 	})
 	t.Run("stopped", func(t *testing.T) {
-		withOnly(t, "pagerduty", 2, "", func(v *vendorSite) {
+		withHeedingPager(t, 2, func(v *vendorSite) {
 			lasting := v.incident(unhealthyMonitor())
 			acknowledged := v.incident(unhealthyMonitor())
 			v.setStateAndPoll(acknowledged, int(alert.StateAcknowledged))
@@ -259,4 +264,24 @@ func TestTraceOfAMonitorWithoutReminders(t *testing.T) {
 			v.expectTrace(lasting, v1.WordReminded, "No recent reminder is recorded. A mute")
 		})
 	})
+}
+
+func TestTraceSaysThatResolvedHasEndedAnAlertAndAFailureHasOpenedIt(t *testing.T) {
+	for _, filter := range []string{"severity == 'Error'", "resolutionState == 10"} {
+		t.Run(filter, func(t *testing.T) {
+			r := printedRecipe(t, "pagerduty")
+			r["Filter"] = filter
+			withRecipe(t, r, site{}, func(v *vendorSite) {
+				id := v.group.Raise(diskFull)
+				v.setStateAndPoll(id, 10)
+				v.setStateAndPoll(id, int(alert.StateResolved))
+				v.sees("Resolved", "resolved")
+				v.traceHas(id, "because it was Resolved")
+
+				v.repeatAfter(time.Minute, id)
+				v.sees("the next failure", "resolved triggered")
+				v.traceHas(id, "so it was opened again")
+			})
+		})
+	}
 }

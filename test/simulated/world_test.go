@@ -241,6 +241,7 @@ func (w *world) start(id string) {
 	}
 	if w.dataDir != "" {
 		node.DataDir, opts.Memory, opts.RecordDir = w.dataDir, nil, ""
+		node.Dir = cmp.Or(w.folder(id), w.dataDir) // a single node writes a marker there
 	}
 	w.logsInto(&opts, id)
 	if w.adjust != nil {

@@ -69,6 +69,7 @@ func (t *Tracer) traceInputs(ctx context.Context) trace.Inputs {
 			Restored:          added[name].IsRestored(),
 			IsPager:           d.LifeCycle().IsPager,
 			InterruptsPeople:  d.LifeCycle().InterruptsPeople,
+			EndsAtResolved:    d.LifeCycle().IsEndState(alert.StateResolved),
 			NeedsRefresh:      d.LifeCycle().NeedsRefresh,
 			RateLimited: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
 				return p.Name == name && isRateLimited(p)

@@ -234,9 +234,8 @@ func (s *alertTrace) findKeyEntries() {
 	if s.lastDecision == nil || s.lastDecision.LastModified < s.latest.LastModified {
 		return
 	}
-	// A Resolved alert whose rule has failed again counts as New at only some destinations.
-	mayDiffer := s.latest.State == alert.StateNew || s.latest.State == alert.StateResolved
-	isOwnView := mayDiffer && s.lastDecision.LastModified == s.latest.LastModified
+	// A Resolved alert whose rule has failed again counts as open at only some destinations.
+	isOwnView := s.latest.State != alert.StateClosed && s.lastDecision.LastModified == s.latest.LastModified
 	if s.lastDecision.Vanished || isOwnView {
 		s.latest = s.lastDecision.Version
 	}

@@ -35,7 +35,7 @@ func (s *alertTrace) explainDelivered(line *v1.TracedAlert) {
 		line.Do = "if it is missing at the destination, search there for the " + s.destinationKey()
 	}
 	line.Why = joinSentences(line.Why, describeResponse(s.newestReceipt.Detail), s.describeEarlierMute(),
-		s.describeResend(), s.describeClose())
+		s.describeResend(), s.describeResolved(), s.describeClose())
 }
 
 // describeResponse returns a sentence with the start of a destination's response, or "" if there is
@@ -213,6 +213,20 @@ func (s *alertTrace) describeResend() (text string) {
 		request = nil
 	}
 	return text
+}
+
+// describeResolved says when the state Resolved has ended the alert at the destination, or when a
+// later failure has opened it again. It returns "" if the last receipt is neither.
+func (s *alertTrace) describeResolved() string {
+	switch e := s.newestReceipt; {
+	case e == s.firstReceipt, !s.dest.EndsAtResolved:
+	case e.State == alert.StateResolved:
+		return "It ended there at " + s.formatTime(e.At) + ", because it was Resolved."
+	case s.failedSinceResolved(e):
+		return "Its rule failed again after Resolved, so it was opened again at " + s.formatTime(e.At) +
+			". To end it, close it in SCOM."
+	}
+	return ""
 }
 
 // describeClose describes the close, if that is the newest version with a receipt.

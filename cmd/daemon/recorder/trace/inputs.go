@@ -60,6 +60,7 @@ type Destination struct {
 	SendsSkipped     bool // the open alerts from before Floor are sent after all
 	IsPager          bool
 	InterruptsPeople bool // it is a pager or chat
+	EndsAtResolved   bool
 	NeedsRefresh     bool // open alerts are repeated to it
 	Vanished         int  // open alerts that SCOM no longer returns, and that wait for a confirmation
 	removed          bool // it has entries, but is no longer in the settings

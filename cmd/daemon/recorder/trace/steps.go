@@ -69,8 +69,10 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 			acceptance = "a reminder was accepted"
 		case e.State == alert.StateClosed && s.stream != streamEvents:
 			acceptance = "its close was accepted"
+		case e.State == alert.StateResolved && s.dest.EndsAtResolved:
+			acceptance = "it was Resolved, and its end was accepted"
 		case s.failedSinceResolved(e):
-			acceptance = "its rule failed again after Resolved, so it was accepted as New"
+			acceptance = "its rule failed again after Resolved, and its reopening was accepted"
 		}
 		if !s.dest.IsLAM {
 			return human.Join(", which responded ", acceptance+" by "+destinationName(e.Pipeline), plainText(e.Detail))
@@ -119,7 +121,7 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 func (s *alertTrace) failedSinceResolved(e *record.Entry) bool {
 	for _, earlier := range slices.Backward(s.entries) {
 		if earlier.LastModified < e.LastModified {
-			return earlier.State == alert.StateResolved && e.State == alert.StateNew && e.RepeatCount > earlier.RepeatCount
+			return earlier.State == alert.StateResolved && e.State < alert.StateResolved && e.RepeatCount > earlier.RepeatCount
 		}
 	}
 	return false
