@@ -103,7 +103,7 @@ func TestAResetThatFailsSaysWhy(t *testing.T) {
 }
 
 func TestMonitorsAreGuardedSinceSCOM2019(t *testing.T) {
-	for version, want := range map[string]bool{"7.0.8560.0": false, "7.3.13261.0": false, "unknown": false, "10.19.10050.0": true} {
+	for version, want := range map[string]bool{"7.0.8560.0": false, "7.3.13261.0": false, "0.0.0.0": false, "10.19.10050.0": true} {
 		w := newWorld(t, options{})
 		w.service.SetVersion(version)
 		if got, err := w.client.GuardsMonitors(t.Context()); got != want || err != nil {
