@@ -198,7 +198,7 @@ func hasContent(value json.RawMessage) bool {
 		}
 		parent, position := dec.StackIndex(dec.StackDepth())
 		isName := parent == '{' && position%2 == 1
-		isDelimiter := strings.Contains("{}[]", token.Kind().String())
+		isDelimiter := slices.Contains([]jsontext.Kind{'{', '}', '[', ']'}, token.Kind())
 		if !isName && !isDelimiter && !noError.MatchString(token.String()) {
 			return true
 		}
