@@ -116,8 +116,8 @@ const maxReloadDelay = 30 * time.Second
 // had before. It never does if the cluster was restored to an older state.
 const catchUpTimeout = 10 * time.Second
 
-// applyEditedFile applies an edit that the file has when the node has joined its cluster after the
-// start. If the reload is refused or waits for SCOM, the status reports the edit.
+// applyEditedFile applies an edit that the file had at the start, once the node has joined its
+// cluster. If the reload is refused or waits for SCOM, the status reports the edit.
 func (n *node) applyEditedFile(ctx context.Context) {
 	if n.opts.Reload == nil {
 		return
@@ -138,7 +138,7 @@ func (n *node) applyEditedFile(ctx context.Context) {
 		if state, _ := n.settingsFile.compare(view); state != settings.FileEdited {
 			return
 		}
-		if delay > 0 && stampOf(n.settingsFile.path) != stampAtStart { // a later edit may be unfinished
+		if stampOf(n.settingsFile.path) != stampAtStart { // a later edit may be unfinished
 			n.settingsFile.recordRefusal(nil)
 			return
 		}
