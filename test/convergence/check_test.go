@@ -133,6 +133,8 @@ func (d difference) late(status v1.Status) bool {
 	switch {
 	case d.alert.groomed, d.missedStep(change):
 		return false
+	case time.Since(d.listsMended) < moment: // the status recovers with the query, just before its alerts arrive
+		return false
 	case !runs && time.Since(d.applied) < lookEvery: // the destination has just been added
 		return false
 	case d.ended() && d.olderCopy.has(change.at), d.waitsAsPrecaution(status):

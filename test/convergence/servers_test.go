@@ -83,6 +83,7 @@ func (s *site) breakLists() {
 	s.setConsole(f)
 	s.note("", "the queries for %s fail for %v", f.Path, lasts)
 	s.after(lasts, func() {
+		s.listsMended = time.Now()
 		if s.console.Faults().Path == f.Path {
 			s.setConsole(scomtest.Faults{})
 		}

@@ -72,6 +72,8 @@ type site struct {
 	nodeFault  bool           // one is under way
 	leaderless int            // looks in a row
 	okSince    time.Time      // the first of the last looks that all found the status OK; zero: the last one did not
+
+	listsMended time.Time // when the queries for computers or watchers last began to work again
 }
 
 type appointment struct {
