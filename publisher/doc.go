@@ -1,6 +1,6 @@
 // Package publisher posts batches of events to one destination: Moogsoft's LAMs (its HTTP receivers
 // of events), a webhook or a vendor's service. The node creates a Destination from the settings,
-// and a pipeline's sender (package poller) calls its Publish. Start with publisher.go, then read
+// and a pipeline's sender (package pipeline) calls its Publish. Start with publisher.go, then read
 // attempt.go.
 //
 // The differences between types of destination are behind the interface Kind. Each vendor has a

@@ -12,7 +12,7 @@ import (
 
 // raftLog lowers the levels of Raft's log lines. Its Info and Warn lines are part of any election,
 // and the view already shows an unreachable member. Repeated lines are dropped by
-// cmd/system/logging.
+// poller/kit/logging.
 type raftLog struct{ hclog.Logger }
 
 func newRaftLog(log hclog.Logger) hclog.Logger { return raftLog{log} }

@@ -39,7 +39,7 @@ type TermStart struct {
 }
 
 // Commit records a pipeline's progress, and creates the pipeline if necessary. It mirrors
-// poller.Commit.
+// pipeline.Commit.
 type Commit struct {
 	Pipeline        string
 	Start           bool            // the first read is complete

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/kit/certfile"

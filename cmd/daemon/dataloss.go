@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/datadir"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // lossFileName is the file in DataDir that exists from a loss of data until an operator confirms

@@ -8,8 +8,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/rpc"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/recorder"
+	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
@@ -47,7 +47,7 @@ type noLeaderAlarm struct {
 	publisherMetrics *publisher.Metrics
 	stopping         *atomic.Bool
 	log              hclog.Logger
-	recorder         *recorder.Recorder
+	recorder         *trace.Recorder
 	leaderFinder     *leaderFinder
 	file             alarmFile // stores recipients
 	mutes            alarmMutes

@@ -17,9 +17,9 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/operator"
-	"scomconnector/cmd/daemon/rpc"
 )
 
 // A secret that cannot be read on this machine is a lack: the node could not log on. Which one is said, and never its content.

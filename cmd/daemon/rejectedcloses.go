@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"scomconnector/cmd/daemon/senders"
+	"scomconnector/api/senders"
 	"scomconnector/poller/kit/retry"
 )
 

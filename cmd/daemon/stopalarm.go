@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"

@@ -11,8 +11,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/tokens"
 	"scomconnector/poller/kit/retry"
 )

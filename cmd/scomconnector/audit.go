@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 )
 
 // spoolAuditEntry leaves an entry for the node's audit log about a command that worked on the

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 func newBackupCommand() *cobra.Command {

@@ -14,7 +14,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 )
 
 // addCompletionCommand adds cobra's command "completion".

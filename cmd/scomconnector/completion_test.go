@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 	"scomconnector/test/freeport"
 )
 

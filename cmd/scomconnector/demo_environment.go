@@ -16,7 +16,7 @@ import (
 	"scomconnector/cmd/demo/receiving"
 	"scomconnector/cmd/demo/site"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )

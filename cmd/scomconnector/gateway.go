@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
-	"scomconnector/cmd/system/service"
 	"scomconnector/cmd/tools/gateway"
+	"scomconnector/deploy/service"
+	"scomconnector/poller/kit/logging"
 	"scomconnector/poller/scom/sdk"
 )
 

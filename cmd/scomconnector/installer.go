@@ -18,8 +18,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/members"
-	"scomconnector/cmd/system/service"
 	"scomconnector/cmd/tools/doctor"
+	"scomconnector/deploy/service"
 )
 
 // nodeInstaller performs the steps that init --install and join share: it installs the service for

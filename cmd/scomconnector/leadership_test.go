@@ -21,7 +21,7 @@ import (
 	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 	"scomconnector/test/freeport"
 )
 

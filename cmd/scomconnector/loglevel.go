@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 )
 
 func newLogLevelCommand() *cobra.Command {

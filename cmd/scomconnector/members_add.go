@@ -20,7 +20,7 @@ import (
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/setup/members"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 	"scomconnector/poller/kit/retry"
 )
 

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/setup/members"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 func newMembersRemoveCommand() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 	"scomconnector/poller/kit/retry"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // systemCommands returns the hidden commands that only this operating system's packages run.

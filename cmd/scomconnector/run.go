@@ -23,8 +23,8 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
+	"scomconnector/poller/kit/logging"
 )
 
 func newRunCommand() *cobra.Command {

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 func newServiceCommand() *cobra.Command {

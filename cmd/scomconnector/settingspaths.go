@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // defaultNodeFile returns the path of node.json that is used without --node.

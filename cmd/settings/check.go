@@ -11,7 +11,7 @@ import (
 	"scomconnector/api/client"
 	"scomconnector/cluster"
 	"scomconnector/cluster/etcdnode"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 	"scomconnector/poller/kit/human"
 	"scomconnector/publisher"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // files returns the files and variables that a node reads because of these settings.

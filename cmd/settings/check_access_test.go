@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 func TestFilesAreTestedAsTheService(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"scomconnector/cluster/peer"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 	"scomconnector/poller/kit/human"
 )
 

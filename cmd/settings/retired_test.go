@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"scomconnector/cluster/peer"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 func TestARetiredNodeNamesOnlyItsOwnService(t *testing.T) {

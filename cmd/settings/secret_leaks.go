@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // CheckLeaksNodeSecrets returns a fault for each file: reference that would send this node's own

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // nfpm is the tool that builds debs and rpms.

@@ -22,7 +22,7 @@ var samples = append([]sample{
 	{"cluster/peer/testdata/machines", "", "TestMachineFilesOfEveryReleaseOpenWhole", "-keep-machines"},
 	{"cluster/state/testdata/frozen", "", "TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere", "-keep-commands"},
 	{"cmd/daemon/testdata/alarm-mutes", "", "TestAlarmMutesOfEveryReleaseKeepTheirEffect", "-keep-alarm-mutes"},
-	{"cmd/daemon/recorder/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
+	{"cmd/daemon/trace/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
 	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
 	{"test/simulated/testdata/nodes/pager", ".zip", "TestANodeResumesFromTheFolderOfEveryReleaseWithAPager", "-keep-node"},
 	{"cmd/settings/testdata/frozen", "", "TestSettingsOfEveryReleaseKeepTheirValues", "-keep-settings"},

@@ -1,5 +1,5 @@
 // Package decide holds the rules for one alert at one destination. docs/design.md lists the main
-// rules under "What is sent". Package poller applies the rules, and other packages in cmd, poller
+// rules under "What is sent". Package pipeline applies the rules, and other packages in cmd, poller
 // and publisher use them too. Read row.go first.
 //
 // The package has no clock, lock or I/O. The caller passes the alert's entry in the delivered map,

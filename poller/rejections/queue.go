@@ -1,5 +1,5 @@
 // Package rejections decides whether a rejected event is at fault, or the destination. The sender
-// of package poller uses it. It has no clock, lock or I/O. Read queue.go first.
+// of package pipeline uses it. It has no clock, lock or I/O. Read queue.go first.
 //
 // A RetryQueue holds rejected events, and later events of the same alerts, while other alerts are
 // delivered. The caller posts the events that Due returns, passes the result to Observe, and

@@ -1,5 +1,5 @@
 // Package share merges the queries that several pipelines send to SCOM, and accounts for the time
-// that SCOM spends on all of them. Packages poller and cmd/daemon/delivery use it. Read share.go
+// that SCOM spends on all of them. Packages pipeline and cmd/daemon/delivery use it. Read share.go
 // first.
 //
 // Each pipeline is a Member of the group of pipelines that select the same alerts. Members

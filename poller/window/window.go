@@ -1,6 +1,6 @@
 // Package window chooses a pipeline's next query to SCOM, and moves the cursor according to the
 // responses. The cursor is the time up to which all changes have been read. The package has no
-// clock, lock or I/O. Packages poller and poller/share use it. Read window.go first.
+// clock, lock or I/O. Packages pipeline and poller/share use it. Read window.go first.
 //
 // The caller sends the query that Next returns (plan.go), and reports the result to OnResponse
 // (response.go) or OnFailure. A query that fails is made smaller (limit.go, span.go). If no alert

@@ -22,7 +22,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"

@@ -215,7 +215,7 @@ func TestTheWindowsServiceUnderWine(t *testing.T) {
 
 func TestQueuedRestartsUnderWine(t *testing.T) {
 	rig.ParallelLong(t)
-	newWine(t).passes("cmd/system/service", "Restart")
+	newWine(t).passes("deploy/service", "Restart")
 }
 
 // changesTheSettings reloads, edits and checks the settings of the running service.

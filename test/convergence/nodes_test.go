@@ -18,7 +18,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 	"scomconnector/test/memdisk"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/freeport"

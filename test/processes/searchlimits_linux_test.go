@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/test/rig"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/testmain"
 )
@@ -42,7 +42,7 @@ func (w *world) keepMoving(toClose []string, latency time.Duration) {
 		for range step / time.Second {
 			w.pass(time.Second)
 			s := w.status("primary")
-			rereads := s.Pipelines[0].Phase == poller.PhaseCatchingUp
+			rereads := s.Pipelines[0].Phase == pipeline.PhaseCatchingUp
 			if s.Verdict.Level == v1.Stopped || rereads {
 				w.t.Errorf("after %v the pipeline is %s: %s", time.Duration(i)*step, s.Pipelines[0].Phase, s.Verdict.Text)
 				break

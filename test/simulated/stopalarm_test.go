@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/daemon"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 func TestOnlyTheLastNodeToStopSendsTheAlarm(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/computers"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
@@ -44,7 +44,7 @@ type pipelineSpec struct {
 	destClient     *publisher.Destination
 	openedConfig   publisher.Config // the configuration that destClient was created with: readableConfig, or a stand-in if isUnusable
 	destRefs       *refCount        // counts the client sets and workers that use destClient
-	pollerConfig   poller.Config
+	pollerConfig   pipeline.Config
 	fault          error // why this node cannot use some or all of the endpoints; nil if it can use all
 	isUnusable     bool  // this node can use none of the endpoints
 }
@@ -228,8 +228,8 @@ func (s *pipelineSpec) openDestination(r *Runner, cfg publisher.Config, old *pip
 }
 
 // pipelineConfig translates the settings into the configuration of d's pipeline.
-func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes int) poller.Config {
-	c := poller.Defaults()
+func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes int) pipeline.Config {
+	c := pipeline.Defaults()
 	c.Name = d.Pipeline()
 	c.Cycle = cfg.AlertPollCycleTime
 	c.MinCycle = cfg.MinPollCycleTime

@@ -14,7 +14,7 @@
 // settings or a secret change, or an operator moves a cursor back, the plans are made again. A
 // worker whose plan differs finishes its request and is replaced. All others keep running.
 //
-// Most other types connect the interfaces of a pipeline (poller/ports.go) to SCOM and the cluster.
+// Most other types connect the interfaces of a pipeline (poller/pipeline/ports.go) to SCOM and the cluster.
 // source.go assembles the source from which a pipeline reads. The types ledger, outbox and
 // logonStore are views of the replicated state.
 //

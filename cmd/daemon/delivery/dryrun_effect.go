@@ -9,19 +9,19 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/pipeline"
 )
 
 // effectCounter counts what would happen at once to the open alerts of one destination if the tried
 // (proposed) settings replaced the settings in use.
 type effectCounter struct {
 	v1.SimulatedEffect
-	forecast *poller.Forecast // predicts what the tried settings would send
+	forecast *pipeline.Forecast // predicts what the tried settings would send
 	// forecastInUse predicts what the settings in use would send. It is nil if they send nothing to
 	// this receiver, or if the SCOM groups that they select cannot be read.
-	forecastInUse      *poller.Forecast
+	forecastInUse      *pipeline.Forecast
 	trial              *trial.DryRun     // compares an alert's event under the two settings
 	inGroups           map[alert.ID]bool // the open alerts in the SCOM groups that the tried settings select; nil means all alerts
 	resendsAll         bool              // the destination is sent all its open alerts: periodically, or because it has a new receiver
@@ -66,7 +66,7 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 	mutes := asPollerMutes(r.triedMutes.ForDestination(d.Name, r.triedVersion))
 	moves := d.ResendsAfterMove() && !d.SameReceiver(from.Destination)
 	e = &effectCounter{
-		forecast:   poller.NewForecast(cfg, t.Filter(), ledger.Position(), ledger.Sent, mutes),
+		forecast:   pipeline.NewForecast(cfg, t.Filter(), ledger.Position(), ledger.Sent, mutes),
 		trial:      t,
 		resendsAll: cfg.LifeCycle.NeedsRefresh || moves,
 	}
@@ -79,7 +79,7 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 	if filter, inUse := t.FilterInUse(); inUse && !e.lacksAllAlerts {
 		cfgInUse := pipelineConfig(from.LastSettings, from.Destination, 0)
 		mutesInUse := asPollerMutes(r.mutesInUse.ForDestination(from.Destination.Name, r.triedVersion-1))
-		e.forecastInUse = poller.NewForecast(cfgInUse, filter, ledger.Position(), ledger.Sent, mutesInUse)
+		e.forecastInUse = pipeline.NewForecast(cfgInUse, filter, ledger.Position(), ledger.Sent, mutesInUse)
 		e.shortensHold = cfg.Hold < cfgInUse.Hold
 	}
 

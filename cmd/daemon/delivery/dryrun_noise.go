@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"scomconnector/cmd/daemon/trial"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 	"scomconnector/publisher/normalise"
 )
 
@@ -47,7 +47,7 @@ func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percen
 			byGroup[group] = append(byGroup[group], i)
 		}
 	}
-	sources := map[string]poller.Source{"": source}
+	sources := map[string]pipeline.Source{"": source}
 	for _, group := range r.tried.AllGroups() {
 		sources[group] = r.limitToGroups(source, []string{group})
 	}

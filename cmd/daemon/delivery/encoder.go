@@ -12,7 +12,7 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// pipelineEncoder turns one pipeline's alerts into events, and implements poller.Encoder.
+// pipelineEncoder turns one pipeline's alerts into events, and implements pipeline.Encoder.
 //
 // Each alert's signature (its key at the destination) contains the name of the management group,
 // that is, of the SCOM installation. That name may have to be queried from SCOM first. So alerts can

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/recorder"
+	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
@@ -23,7 +23,7 @@ const (
 // excluded from one destination. It is safe for concurrent use.
 type recentFiltered struct {
 	encoder  *pipelineEncoder
-	recorder *recorder.PipelineRecorder
+	recorder *trace.PipelineRecorder
 
 	mu        sync.Mutex     // guards the fields below
 	alerts    []v1.HeldAlert // newest first

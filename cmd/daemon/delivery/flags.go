@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
-	"scomconnector/poller"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/stored"
 )
 
@@ -87,8 +87,8 @@ func outageSeconds(recorded int, lasted time.Duration) int {
 }
 
 // earlierOutages returns how long the current outages had lasted under earlier pipelines.
-func earlierOutages(f stored.Flags) poller.EarlierOutages {
-	return poller.EarlierOutages{
+func earlierOutages(f stored.Flags) pipeline.EarlierOutages {
+	return pipeline.EarlierOutages{
 		SCOM:        time.Duration(f.SCOMDownSeconds) * time.Second,
 		Destination: time.Duration(f.DestinationDownSeconds) * time.Second,
 	}
@@ -111,7 +111,7 @@ func (r *Runner) admittedConsoles() (all []string) {
 func (s *supervisor) flagRestored(ctx context.Context, clients *clientSet, spec *pipelineSpec) error {
 	p, _ := s.state.Pipeline(spec.name)
 	if p.Started || s.flags(spec.name).Restored || spec.isEventStream() ||
-		spec.pollerConfig.FirstStart != poller.FirstStartNow {
+		spec.pollerConfig.FirstStart != pipeline.FirstStartNow {
 		return nil
 	}
 	if !s.versionThatAdded(clients, spec).IsRestored() {

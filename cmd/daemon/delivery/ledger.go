@@ -9,12 +9,12 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/recorder"
-	"scomconnector/poller"
+	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 )
 
-// ledger is one pipeline's part of the replicated state, and implements poller.Ledger. Above all it
+// ledger is one pipeline's part of the replicated state, and implements pipeline.Ledger. Above all it
 // holds the cursor (the time up to which all changes are delivered) and the last sent version of
 // each alert. It is valid until the leader's term ends or an operator rewinds the pipeline, that is,
 // moves its cursor back.
@@ -61,9 +61,9 @@ func (l *ledger) LastMerge() time.Time {
 }
 
 // Position returns how far the pipeline has delivered.
-func (l *ledger) Position() poller.Position {
+func (l *ledger) Position() pipeline.Position {
 	p, _ := l.state.Pipeline(l.pipeline)
-	return poller.Position{Started: p.Started, Cursor: p.Cursor, Floor: p.Floor, Rewound: p.Rewinds > 0}
+	return pipeline.Position{Started: p.Started, Cursor: p.Cursor, Floor: p.Floor, Rewound: p.Rewinds > 0}
 }
 
 // Sent returns the last sent version of an alert. It may be marked as unconfirmed or as due to be
@@ -84,7 +84,7 @@ func (l *ledger) Severity(id alert.ID) alert.Severity { return l.state.Severity(
 
 // Amend commits the corrections that Commit cannot make, such as a lower cursor. It uses as many
 // commands as it needs.
-func (l *ledger) Amend(ctx context.Context, a poller.Amendment) error {
+func (l *ledger) Amend(ctx context.Context, a pipeline.Amendment) error {
 	for {
 		replaced := min(len(a.Replaced), state.MaxAmendEntries)
 		severities := min(len(a.Severities), state.MaxAmendEntries)
@@ -107,16 +107,16 @@ func (l *ledger) Amend(ctx context.Context, a poller.Amendment) error {
 }
 
 // ParkedEntry returns the undeliverable event or row that was set aside under this key.
-func (l *ledger) ParkedEntry(key alert.ID) (poller.ParkedEntry, bool) {
+func (l *ledger) ParkedEntry(key alert.ID) (pipeline.ParkedEntry, bool) {
 	e, ok := l.state.ParkedEntry(l.pipeline, key)
 	if !ok {
-		return poller.ParkedEntry{}, false
+		return pipeline.ParkedEntry{}, false
 	}
 	payload, err := state.Inflate(e.Payload)
 	if err != nil {
 		payload = nil // the poller then reports that the entry cannot be sent
 	}
-	return poller.ParkedEntry{
+	return pipeline.ParkedEntry{
 		Key:          e.Key,
 		Version:      e.Version,
 		At:           e.At,
@@ -150,7 +150,7 @@ func (l *ledger) IsRaised(kind string) bool {
 // Commit stores the pipeline's progress, in as many commands as it needs. The cursor is in the last
 // command. So a crash between two commands leaves the cursor behind the committed alerts, and never
 // ahead of them.
-func (l *ledger) Commit(ctx context.Context, c poller.Commit) error {
+func (l *ledger) Commit(ctx context.Context, c pipeline.Commit) error {
 	op := state.Commit{
 		Pipeline: l.pipeline,
 		Start:    c.FirstReadDone,
@@ -182,13 +182,13 @@ func (l *ledger) Commit(ctx context.Context, c poller.Commit) error {
 
 	pieces, err := state.SplitCommit(l.term.Token, op)
 	if errors.Is(err, state.ErrTooLarge) {
-		return fmt.Errorf("%w: %w", poller.ErrTooLarge, err)
+		return fmt.Errorf("%w: %w", pipeline.ErrTooLarge, err)
 	}
 	if err != nil {
 		return fmt.Errorf("commit of %s: %w", l.pipeline, err)
 	}
 	for _, piece := range pieces {
-		if err := l.propose(ctx, piece); errors.Is(err, poller.ErrRewound) {
+		if err := l.propose(ctx, piece); errors.Is(err, pipeline.ErrRewound) {
 			return cmp.Or(l.commitOpenedAlerts(ctx, c.Sent), err)
 		} else if err != nil {
 			return err
@@ -212,7 +212,7 @@ func (l *ledger) commitOpenedAlerts(ctx context.Context, sent []alert.Version) e
 	if len(marks) == 0 {
 		return nil
 	}
-	return newLedger(l.term, l.state, l.pipeline).Commit(ctx, poller.Commit{Handled: marks})
+	return newLedger(l.term, l.state, l.pipeline).Commit(ctx, pipeline.Commit{Handled: marks})
 }
 
 // propose commits op in the ledger's term, and translates the cluster's errors into the poller's.
@@ -223,22 +223,22 @@ func (l *ledger) propose(ctx context.Context, op state.Op) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, cluster.ErrTermOver):
-		return poller.ErrTermOver
+		return pipeline.ErrTermOver
 	case errors.Is(err, cluster.ErrUnknownOutcome):
-		return poller.ErrUnknownOutcome
+		return pipeline.ErrUnknownOutcome
 	case errors.Is(err, state.ErrRewound):
-		return poller.ErrRewound
+		return pipeline.ErrRewound
 	case errors.Is(err, state.ErrParkedFull):
-		return poller.ErrParkedFull
+		return pipeline.ErrParkedFull
 	}
 	return fmt.Errorf("commit of %s: %w", l.pipeline, err)
 }
 
-// sendRequests implements poller.SendRequests. It lists the alerts that operators want sent to one
+// sendRequests implements pipeline.SendRequests. It lists the alerts that operators want sent to one
 // destination regardless of its Filter.
 type sendRequests struct {
 	*ledger
-	recorder *recorder.PipelineRecorder
+	recorder *trace.PipelineRecorder
 }
 
 // Changed returns a channel that is closed when the next send request is added.

@@ -7,8 +7,8 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 )
 
 // testLedger is a ledger whose proposals are applied at once.
@@ -20,7 +20,7 @@ func testLedger(t *testing.T) *ledger {
 func TestTheLedgerRemembersWhatWasHandledAndCountsWhatWasSent(t *testing.T) {
 	l := testLedger(t)
 	sent, parked := alert.Version{ID: alert.ID{1}, LastModified: 1000}, alert.Version{ID: alert.ID{2}, LastModified: 2000}
-	c := poller.Commit{Sent: []alert.Version{sent}, Handled: []alert.Version{parked}, Parked: []poller.ParkedEntry{{Key: parked.ID, Version: parked}}}
+	c := pipeline.Commit{Sent: []alert.Version{sent}, Handled: []alert.Version{parked}, Parked: []pipeline.ParkedEntry{{Key: parked.ID, Version: parked}}}
 	if err := l.Commit(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
@@ -41,11 +41,11 @@ func TestTheLedgerNamesAParkedEntryThatIsTooLarge(t *testing.T) {
 	for i := range noise {
 		noise[i] = byte(rng.Uint32())
 	}
-	err := l.Commit(t.Context(), poller.Commit{Parked: []poller.ParkedEntry{{Key: alert.ID{1}, Payload: noise}}})
-	if !errors.Is(err, poller.ErrTooLarge) {
-		t.Errorf("got %v, want %v", err, poller.ErrTooLarge)
+	err := l.Commit(t.Context(), pipeline.Commit{Parked: []pipeline.ParkedEntry{{Key: alert.ID{1}, Payload: noise}}})
+	if !errors.Is(err, pipeline.ErrTooLarge) {
+		t.Errorf("got %v, want %v", err, pipeline.ErrTooLarge)
 	}
-	if err := l.Commit(t.Context(), poller.Commit{Parked: []poller.ParkedEntry{{Key: alert.ID{1}, Payload: noise[:1<<15]}}}); err != nil {
+	if err := l.Commit(t.Context(), pipeline.Commit{Parked: []pipeline.ParkedEntry{{Key: alert.ID{1}, Payload: noise[:1<<15]}}}); err != nil {
 		t.Errorf("a smaller one: %v", err)
 	}
 }
@@ -53,14 +53,14 @@ func TestTheLedgerNamesAParkedEntryThatIsTooLarge(t *testing.T) {
 func TestARewindDuringARequestLeavesItsAlertOpen(t *testing.T) {
 	l := testLedger(t)
 	v := alert.Version{ID: alert.ID{1}, LastModified: 9000}
-	if err := l.Commit(t.Context(), poller.Commit{FirstReadDone: true, Cursor: 5000, Handled: []alert.Version{v.AsAttempt()}}); err != nil {
+	if err := l.Commit(t.Context(), pipeline.Commit{FirstReadDone: true, Cursor: 5000, Handled: []alert.Version{v.AsAttempt()}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.propose(t.Context(), state.Rewind{Pipeline: l.pipeline, To: 1000}); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Commit(t.Context(), poller.Commit{Cursor: 9000, Sent: []alert.Version{v}}); !errors.Is(err, poller.ErrRewound) {
-		t.Fatalf("the commit after the rewind: got %v, want %v", err, poller.ErrRewound)
+	if err := l.Commit(t.Context(), pipeline.Commit{Cursor: 9000, Sent: []alert.Version{v}}); !errors.Is(err, pipeline.ErrRewound) {
+		t.Fatalf("the commit after the rewind: got %v, want %v", err, pipeline.ErrRewound)
 	}
 	if got, _ := l.Sent(v.ID); got != v.AsResend() {
 		t.Errorf("remembered %v, want %v", got, v.AsResend())

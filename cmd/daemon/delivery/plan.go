@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
 	"scomconnector/publisher"
@@ -37,12 +37,12 @@ type planValues struct {
 	syncBack  *syncBackPlan    // set only for a worker that reads alert states back from a destination
 
 	// The remaining fields are set only for a pipeline.
-	poller     poller.Config
+	poller     pipeline.Config
 	encoder    normalise.Config
 	groups     []string            // the SCOM groups whose alerts or events are read
 	echoPolicy settings.EchoPolicy // which of the connector's own changes in SCOM are sent
 	// eventStart is the setting that says how far back to start reading SCOM's events. The start
-	// time computed from it, poller.EventsSince, depends on the clock and so cannot be compared.
+	// time computed from it, pipeline.EventsSince, depends on the clock and so cannot be compared.
 	eventStart string
 	rewinds    uint64 // how often an operator has moved the pipeline's cursor back
 }

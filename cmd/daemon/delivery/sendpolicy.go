@@ -2,14 +2,14 @@ package delivery
 
 import (
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/pipeline"
 )
 
 // applySendPolicy copies a destination's send policy (which changes are sent, and when) into its
 // pipeline's configuration. Unlike an alert, a SCOM event never changes, so only the setting
 // FirstStart applies to a pipeline for SCOM's events.
-func applySendPolicy(c *poller.Config, s settings.SendPolicy, stream string) {
+func applySendPolicy(c *pipeline.Config, s settings.SendPolicy, stream string) {
 	c.FirstStart = s.FirstStart
 	if stream == settings.StreamEvents {
 		return

@@ -7,14 +7,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 )
 
 // observedSink wraps the destination of a running pipeline. It tracks the state of the posts, and
 // logs each post at level DEBUG. It is safe for concurrent use.
 type observedSink struct {
-	poller.Sink
+	pipeline.Sink
 	log hclog.Logger
 
 	mu           sync.Mutex // guards the fields below

@@ -9,13 +9,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 )
 
 // answering is a destination that returns a fixed result.
 type answering struct {
-	poller.Sink
+	pipeline.Sink
 	next alert.Delivery
 }
 

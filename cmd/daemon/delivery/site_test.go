@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/recorder"
-	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/scom/scomtest"
@@ -105,7 +105,7 @@ func newSite(t *testing.T, more string) *site {
 	log, reg := hclog.NewNullLogger(), prometheus.NewRegistry()
 	s.Runner = New(Config{
 		Node: node, Cluster: s.cluster, Settings: settings.NewCurrent(s.cluster.state, "", func(*settings.Cluster) {}),
-		Recorder: recorder.New(recorder.Config{Node: node, Cluster: s.cluster, Peers: rpc.New(s.cluster, "primary", "test"), Log: log}),
+		Recorder: trace.New(trace.Config{Node: node, Cluster: s.cluster, Peers: rpc.New(s.cluster, "primary", "test"), Log: log}),
 		Health:   health.New(time.Now()), Alarms: func([]string) []alarms.Alarm { return nil }, Dial: wire.Dialer("primary"),
 		Log: log, ChangeLog: hclog.New(&hclog.LoggerOptions{Output: &s.changes}), Registry: reg, PublisherMetrics: publisher.NewMetrics(reg),
 	})

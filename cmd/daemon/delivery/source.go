@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"scomconnector/poller"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/share"
 	"scomconnector/publisher/normalise"
 )
@@ -13,7 +13,7 @@ import (
 // eventSource or a hostSource. A scomGroupSource wraps it if the destination selects SCOM groups.
 // The outermost layer is a managementGroupSource.
 func (c *clientSet) newSource(r *Runner, spec *pipelineSpec, encoder *pipelineEncoder) *managementGroupSource {
-	var source poller.Source
+	var source pipeline.Source
 	if spec.isEventStream() {
 		source = eventSource{c.scom}
 		source = limitToGroups(source, spec.destination.Groups, nil)
@@ -54,6 +54,6 @@ func (r *DryRun) newSource(encoders ...*normalise.Normaliser) *workflowSource {
 }
 
 // limitToGroups limits a source to the named SCOM groups, in the same way as for a pipeline.
-func (r *DryRun) limitToGroups(s poller.Source, names []string) poller.Source {
+func (r *DryRun) limitToGroups(s pipeline.Source, names []string) pipeline.Source {
 	return limitToGroups(s, names, &deadServerReader{lists: r.computers, listTimeout: dryRunListTimeout})
 }

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 )
 
-// eventSource is a poller.Source that reads SCOM's events instead of its alerts.
+// eventSource is a pipeline.Source that reads SCOM's events instead of its alerts.
 type eventSource struct{ *scom.Client }
 
 // Poll runs the query on SCOM's events.
@@ -29,8 +29,8 @@ func (s *pipelineSpec) isPolled(cfg *settings.Cluster) bool {
 // adaptToEvents turns the configuration of a pipeline for SCOM's alerts into that of a pipeline for
 // SCOM's events. The connector's own heartbeats and alarms are left to the destination's alert
 // pipeline, if one runs.
-func adaptToEvents(c *poller.Config, cfg *settings.Cluster, d settings.Destination) {
-	c.Stream = poller.StreamEvents
+func adaptToEvents(c *pipeline.Config, cfg *settings.Cluster, d settings.Destination) {
+	c.Stream = pipeline.StreamEvents
 	c.Cycle = cfg.EventPollCycleTime
 	c.MinCycle = min(cfg.MinPollCycleTime, cfg.EventPollCycleTime)
 	c.SendRepeatCounts = true
@@ -40,7 +40,7 @@ func adaptToEvents(c *poller.Config, cfg *settings.Cluster, d settings.Destinati
 
 	now := time.Now()
 	if back, set := cfg.EventLookback(now); set {
-		c.FirstStart = poller.FirstStartOpen
+		c.FirstStart = pipeline.FirstStartOpen
 		// Compute the start time now. Otherwise it would be counted back from SCOM's first response,
 		// which may come much later.
 		c.EventsSince = alert.MillisOf(now.Add(-back))

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 )
 
 // EventStart is a fixed time, which must not move while the pipeline waits for SCOM's first
@@ -20,7 +20,7 @@ func TestEventsBeginAtEventStart(t *testing.T) {
 	}
 	for _, d := range cfg.Pipelines() {
 		c := pipelineConfig(cfg, d, 1<<20)
-		if late := alert.MillisOf(start).Sub(c.EventsSince); c.Stream == poller.StreamEvents && (late < 0 || late > 2*time.Minute) {
+		if late := alert.MillisOf(start).Sub(c.EventsSince); c.Stream == pipeline.StreamEvents && (late < 0 || late > 2*time.Minute) {
 			t.Errorf("events begin at %v, want %v or a little before", c.EventsSince, start)
 		}
 	}

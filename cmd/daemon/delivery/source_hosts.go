@@ -4,16 +4,16 @@ import (
 	"context"
 	"time"
 
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/computers"
+	"scomconnector/poller/pipeline"
 	"scomconnector/publisher/normalise"
 )
 
-// hostSource is a poller.Source that sets the Computer of alerts whose host name is ambiguous,
+// hostSource is a pipeline.Source that sets the Computer of alerts whose host name is ambiguous,
 // using SCOM's list of computers.
 type hostSource struct {
-	poller.Source
+	pipeline.Source
 	lists *computers.Lists
 	// listTimeout is how long a query may wait for the first read of the list of computers. It is
 	// set for an operator's query, which runs only once. It is zero for a pipeline, which polls
@@ -69,7 +69,7 @@ const (
 
 // AlertSource returns a source of SCOM's alerts for an operator's query. It resolves the alerts'
 // hosts as the pipelines do. It fails in the same cases as Runner.SCOMClient.
-func (r *Runner) AlertSource() (poller.Source, error) {
+func (r *Runner) AlertSource() (pipeline.Source, error) {
 	clients, err := r.readableClientSet()
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ const maxPostponedRows = 5000
 // still missing then, or if maxPostponedRows are already waiting. The response is then marked
 // Incomplete.
 func pollWithPostponing(
-	ctx context.Context, s poller.Source, q alert.Query, row func(alert.Row) error,
+	ctx context.Context, s pipeline.Source, q alert.Query, row func(alert.Row) error,
 	classify func(*alert.Alert) rowAction,
 ) (alert.Response, error) {
 	var postponed []alert.Alert

@@ -10,9 +10,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/computers"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/scomtest"
 )
@@ -65,7 +65,7 @@ func BenchmarkALargeListOfComputers(b *testing.B) {
 	b.ReportMetric(beside.Seconds()*1000/float64(b.N), "ms/poll-beside-list")
 }
 
-func timePoll(ctx context.Context, b *testing.B, s poller.Source) time.Duration {
+func timePoll(ctx context.Context, b *testing.B, s pipeline.Source) time.Duration {
 	began := time.Now()
 	if answer, err := s.Poll(ctx, alert.Query{Open: true}, func(alert.Row) error { return nil }); err != nil || answer.Rows != 1 || answer.Incomplete {
 		b.Fatalf("got %+v, %v", answer, err)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 )
 
 // managementGroupSource is the outermost source of a pipeline. Before the first query, it makes the
@@ -18,7 +18,7 @@ import (
 // any other: the polls back off, and the outage is counted, displayed, and reported to the
 // destination.
 type managementGroupSource struct {
-	poller.Source
+	pipeline.Source
 	encoder *pipelineEncoder // its method prepare determines the management group's name
 	log     hclog.Logger
 	// onResponse is called after each successful query, unless it is nil. Set it before the first

@@ -9,14 +9,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 	"scomconnector/publisher/normalise"
 )
 
 // flaky is a source whose first query succeeds and whose other queries fail.
 type flaky struct {
-	poller.Source
+	pipeline.Source
 	asked int
 }
 

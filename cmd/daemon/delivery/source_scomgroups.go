@@ -9,17 +9,17 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/pipeline"
 	"scomconnector/publisher/normalise"
 )
 
-// scomGroupSource is a poller.Source that reads the alerts of some of SCOM's groups of monitored
+// scomGroupSource is a pipeline.Source that reads the alerts of some of SCOM's groups of monitored
 // objects, with one query for each group. An alert whose object is in two groups is returned twice,
 // which is harmless because a pipeline tolerates duplicates in any response.
 type scomGroupSource struct {
-	poller.Source
+	pipeline.Source
 	names []string
 	// deadServers adds the alerts about monitored servers that have stopped responding. SCOM raises
 	// them on objects outside the groups. It is nil for a source of SCOM's events.
@@ -27,7 +27,7 @@ type scomGroupSource struct {
 }
 
 // limitToGroups limits a source to the named groups. Without names it returns the source itself.
-func limitToGroups(s poller.Source, names []string, deadServers *deadServerReader) poller.Source {
+func limitToGroups(s pipeline.Source, names []string, deadServers *deadServerReader) pipeline.Source {
 	if len(names) == 0 {
 		return s
 	}

@@ -5,19 +5,19 @@ import (
 	"slices"
 	"time"
 
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/pipeline"
 	"scomconnector/publisher/normalise"
 )
 
-// workflowSource is a poller.Source for dry runs. It adds the workflow (the SCOM rule or monitor
+// workflowSource is a pipeline.Source for dry runs. It adds the workflow (the SCOM rule or monitor
 // that raised the alert) to each alert for which the encoders need it. It is not safe for concurrent
 // use.
 type workflowSource struct {
-	poller.Source
-	workflows    poller.Workflows
+	pipeline.Source
+	workflows    pipeline.Workflows
 	encoders     []*normalise.Normaliser
 	missingCount int   // alerts that were returned without their Workflow
 	lookupErr    error // the last error from looking up workflows in SCOM
@@ -88,7 +88,7 @@ func (s *workflowSource) lookUp(ctx context.Context, alerts []alert.WorkflowRef,
 		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/2)
 		defer cancel()
 	}
-	for refs := range slices.Chunk(alerts, poller.MaxLookups) {
+	for refs := range slices.Chunk(alerts, pipeline.MaxLookups) {
 		if err := s.workflows.LookUpWorkflows(ctx, refs, withKnowledge); err != nil {
 			s.lookupErr = err
 		}

@@ -11,8 +11,8 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/writeback"
 )
 
@@ -186,7 +186,7 @@ func (s *supervisor) startWorker(ctx context.Context, clients *clientSet, p plan
 // operator moved its cursor back has not failed: its plan has changed, so it is restarted anyway.
 func (s *supervisor) workerError() error {
 	for _, w := range s.published {
-		if retry.IsClosed(w.done) && w.err != nil && !errors.Is(w.err, poller.ErrRewound) {
+		if retry.IsClosed(w.done) && w.err != nil && !errors.Is(w.err, pipeline.ErrRewound) {
 			return w.err
 		}
 	}

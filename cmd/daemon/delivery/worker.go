@@ -5,11 +5,11 @@ import (
 	"sync"
 
 	"scomconnector/cmd/daemon/mute"
-	"scomconnector/cmd/daemon/recorder"
+	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
 	"scomconnector/publisher/chat"
@@ -24,11 +24,11 @@ type worker struct {
 	drain func() // makes the worker finish its request in flight and then stop
 
 	// Set only for a pipeline.
-	pipeline     *poller.Pipeline
+	pipeline     *pipeline.Pipeline
 	encoder      *pipelineEncoder
 	filtered     *recentFiltered
 	sink         *observedSink
-	recorder     *recorder.PipelineRecorder
+	recorder     *trace.PipelineRecorder
 	isAddedLater bool // false only if the pipeline is known to have been in the cluster's first settings
 	// Set only for the writeback, which closes alerts in SCOM.
 	writer *writeback.Writer
@@ -92,7 +92,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 	}
 	ledger := newLedger(s.term, r.state, spec.name)
 
-	deps := poller.Deps{
+	deps := pipeline.Deps{
 		Source:  source,
 		Sink:    sink,
 		Encoder: encoder,
@@ -122,7 +122,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 	}
 	destination := spec.destination.Name
 	version := clients.version
-	deps.Mutes = func() poller.Mutes { return asPollerMutes(r.Mutes.List().ForDestination(destination, version)) }
+	deps.Mutes = func() pipeline.Mutes { return asPollerMutes(r.Mutes.List().ForDestination(destination, version)) }
 	flags := r.flags(spec.name)
 	deps.InheritedVanished = flags.Vanished
 	deps.EarlierOutages = earlierOutages(flags)
@@ -153,7 +153,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 	if cfg.LifeCycle.IsPager && w.isAddedLater {
 		cfg.InitialLookback = 0
 	}
-	w.pipeline = poller.New(cfg, deps)
+	w.pipeline = pipeline.New(cfg, deps)
 	w.encoder = encoder
 	w.filtered = filtered
 	w.sink = sink
@@ -165,7 +165,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 }
 
 // asPollerMutes converts mutes to the interface, so that a nil pointer becomes a nil interface.
-func asPollerMutes(mutes *mute.Set) poller.Mutes {
+func asPollerMutes(mutes *mute.Set) pipeline.Mutes {
 	if mutes == nil {
 		return nil
 	}

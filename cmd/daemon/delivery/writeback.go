@@ -10,7 +10,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/recorder"
+	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
@@ -88,8 +88,8 @@ func (r *Runner) wakeOnOutboxChange(ctx context.Context, changed chan<- struct{}
 type outbox struct {
 	term     cluster.Term
 	state    *state.State
-	changed  <-chan struct{}    // signalled when the queue may have new requests; see wakeOnOutboxChange
-	recorder *recorder.Recorder // adds the requests' results to the node's local history of alerts
+	changed  <-chan struct{} // signalled when the queue may have new requests; see wakeOnOutboxChange
+	recorder *trace.Recorder // adds the requests' results to the node's local history of alerts
 }
 
 // Waiting returns up to limit requests that are not completed, oldest first.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
 )
@@ -96,7 +96,7 @@ func (p *Prober) probeLeader(ctx context.Context) (readiness Readiness, inOutage
 		return Readiness{}, false
 	}
 
-	isWorking := func(s poller.Status) bool { return !hasOutage(s) }
+	isWorking := func(s pipeline.Status) bool { return !hasOutage(s) }
 	readiness = p.ProbeReadiness(ctx).withReady(running, isWorking)
 	if queriesHang(running) {
 		for i := range readiness.Pipelines {
@@ -108,7 +108,7 @@ func (p *Prober) probeLeader(ctx context.Context) (readiness Readiness, inOutage
 }
 
 // hasOutage reports whether the pipeline's consoles or its destination are down.
-func hasOutage(s poller.Status) bool {
+func hasOutage(s pipeline.Status) bool {
 	return !s.ConsolesDownSince.IsZero() || !s.DestinationDownSince.IsZero()
 }
 

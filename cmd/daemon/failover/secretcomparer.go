@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"

@@ -7,10 +7,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 )
 
 // backlogFindings reports changes that are late, or may be, although nothing has failed. It also
@@ -65,7 +65,7 @@ func (m *Monitor) backlogFindings(in verdictInput) []finding {
 
 // firstReadFinding reports that a pipeline is in its first read. It is not logged, because every
 // start includes a first read.
-func firstReadFinding(p poller.Status) finding {
+func firstReadFinding(p pipeline.Status) finding {
 	f := finding{
 		Key:             Key{Cause: alert.CauseFirstRead},
 		level:           v1.Degraded,
@@ -87,21 +87,21 @@ func isPastDeadline(deadline, now time.Time) bool { return !deadline.IsZero() &&
 
 // expectedPipelines returns the running pipelines or, while none runs, those that are about to
 // start.
-func (in verdictInput) expectedPipelines() []poller.Status {
+func (in verdictInput) expectedPipelines() []pipeline.Status {
 	all := slices.Concat(in.main, in.events)
 	if len(all) > 0 || in.Settings == nil {
 		return all
 	}
 	for _, d := range in.Settings.Pipelines() {
 		if d.Stream == settings.StreamEvents || in.Settings.IsActiveAlertPolling {
-			all = append(all, poller.Status{Name: d.Pipeline(), Starting: true, Phase: poller.PhaseStopped})
+			all = append(all, pipeline.Status{Name: d.Pipeline(), Starting: true, Phase: pipeline.PhaseStopped})
 		}
 	}
 	return all
 }
 
 // rateLimitCause distinguishes the configured rate limit from one that the destination imposes.
-func rateLimitCause(p poller.Status) alert.Cause {
+func rateLimitCause(p pipeline.Status) alert.Cause {
 	if p.Paced {
 		return alert.CausePaced
 	}
@@ -113,7 +113,7 @@ func rateLimitCause(p poller.Status) alert.Cause {
 const maxRoutineQueue = 20
 
 // routinelyQueued counts the changes that wait only for the configured spacing of requests.
-func routinelyQueued(p poller.Status) int {
+func routinelyQueued(p pipeline.Status) int {
 	if !p.Paced || p.Starting || p.Undelivered > maxRoutineQueue {
 		return 0
 	}
@@ -121,14 +121,14 @@ func routinelyQueued(p poller.Status) int {
 }
 
 // skippedWarning reports how many open alerts FirstStart has skipped, and how to send them.
-func skippedWarning(p poller.Status) string {
+func skippedWarning(p pipeline.Status) string {
 	return wording.Skipped.Fill(wording.Facts{Subject: strings.TrimPrefix(p.Name, p.Stream+"/"), Count: p.Skipped})
 }
 
 // withheldText describes the alerts that pass the Filter but that the settings keep from a
 // destination. It returns "" if there are none.
-func withheldText(pipes []poller.Status) string {
-	describe := func(phrase wording.Phrase, count func(poller.Status) int) string {
+func withheldText(pipes []pipeline.Status) string {
+	describe := func(phrase wording.Phrase, count func(pipeline.Status) int) string {
 		highest := 0
 		sum := 0
 		for _, p := range pipes {
@@ -143,21 +143,21 @@ func withheldText(pipes []poller.Status) string {
 	}
 	return human.Join(", and ",
 		describe(wording.ExceptQueued, routinelyQueued),
-		describe(wording.ExceptOnHold, func(p poller.Status) int { return p.OnHold }),
-		describe(wording.ExceptSkipped, func(p poller.Status) int { return p.Skipped }),
-		describe(wording.ExceptAcknowledged, func(p poller.Status) int { return p.Acknowledged }))
+		describe(wording.ExceptOnHold, func(p pipeline.Status) int { return p.OnHold }),
+		describe(wording.ExceptSkipped, func(p pipeline.Status) int { return p.Skipped }),
+		describe(wording.ExceptAcknowledged, func(p pipeline.Status) int { return p.Acknowledged }))
 }
 
-func backlogText(p poller.Status) string {
+func backlogText(p pipeline.Status) string {
 	return wording.Backlog.Fill(wording.Facts{Count: p.Undelivered, More: p.MoreWaiting})
 }
 
 // delayText describes why the pipeline is delayed.
-func delayText(p poller.Status) string {
+func delayText(p pipeline.Status) string {
 	switch {
-	case p.Phase == poller.PhaseStopped:
+	case p.Phase == pipeline.PhaseStopped:
 		return wording.WaitsForPipelines.Fill(wording.Facts{})
-	case p.Phase == poller.PhaseClusterDown:
+	case p.Phase == pipeline.PhaseClusterDown:
 		return p.Phase
 	case p.Undelivered > 0:
 		return wording.WaitsForDestination.Fill(wording.Facts{Detail: backlogText(p)})

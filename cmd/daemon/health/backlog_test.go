@@ -3,13 +3,13 @@ package health
 import (
 	"testing"
 
-	"scomconnector/poller"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 )
 
 func TestADelayNamesTheFailingReconcile(t *testing.T) {
 	for fails, phrase := range map[bool]wording.Phrase{false: wording.WaitsForSCOM, true: wording.WaitsForReconcile} {
-		got := delayText(poller.Status{Phase: poller.PhaseIdle, ReconcileFails: fails})
+		got := delayText(pipeline.Status{Phase: pipeline.PhaseIdle, ReconcileFails: fails})
 		if want := phrase.Fill(wording.Facts{}); got != want {
 			t.Errorf("with ReconcileFails %t: got %q, want %q", fails, got, want)
 		}

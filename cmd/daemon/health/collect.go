@@ -7,10 +7,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 )
 
 // collectFindings returns all findings. Of two equally bad findings, the earlier becomes the
@@ -149,7 +149,7 @@ func (f *finding) addURLLogField(s *v1.Status) {
 	}
 }
 
-func pipelineFindings(p poller.Status) []finding {
+func pipelineFindings(p pipeline.Status) []finding {
 	var out []finding
 	if p.Blocked != "" {
 		f := finding{Key: Key{Area: AreaOther, Cause: alert.CauseBlocked, Subject: p.Name}, level: v1.Stopped}

@@ -7,10 +7,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 )
 
 // endpointNoun returns the noun that precedes an endpoint's name in a message. A LAM is an endpoint
@@ -24,7 +24,7 @@ func endpointNoun(destinationType string) string {
 
 // destinationLabel names a pipeline's destination in a headline. It avoids the endpoint's name,
 // which may be a long URL.
-func destinationLabel(p poller.Status) string {
+func destinationLabel(p pipeline.Status) string {
 	return cmp.Or(p.Receiver, lamDestinationLabel(destinationOf(p.Name)))
 }
 
@@ -32,7 +32,7 @@ func lamDestinationLabel(destination string) string {
 	return v1.Destination{Name: destination, Product: settings.ProductName(settings.TypeLAM)}.Label()
 }
 
-func destinationDownFinding(p poller.Status) finding {
+func destinationDownFinding(p pipeline.Status) finding {
 	f := finding{
 		Key:       destinationKey(p.Name),
 		level:     v1.Stopped,
@@ -50,7 +50,7 @@ func destinationDownFinding(p poller.Status) finding {
 // withIdleOutage adds to p an outage that only the connection tests show, because the pipeline has
 // nothing to post. It affects only the verdict, because an alarm or a failover needs a failed post.
 // Only the pipeline of a pager provokes such a post, with a test event.
-func (in *Snapshot) withIdleOutage(p poller.Status) poller.Status {
+func (in *Snapshot) withIdleOutage(p pipeline.Status) pipeline.Status {
 	for _, l := range in.Endpoints {
 		if l.Destination == destinationOf(p.Name) && l.InUse && !l.UnreachableSince.IsZero() &&
 			p.DestinationDownSince.IsZero() {

@@ -7,9 +7,9 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/pipeline"
 )
 
 // EvaluateDestinations derives each destination's state from the rest of the status, including the
@@ -93,7 +93,7 @@ func destinationState(
 	if progress.onHold > 0 {
 		last = human.Number(progress.onHold) + " on hold · " + last
 	}
-	isDown := progress.phases[poller.PhaseDestinationDown] || progress.phases[phaseDestinationDown] ||
+	isDown := progress.phases[pipeline.PhaseDestinationDown] || progress.phases[phaseDestinationDown] ||
 		slices.ContainsFunc(failing, func(l v1.LAM) bool { return l.InUse })
 
 	switch {
@@ -103,13 +103,13 @@ func destinationState(
 		return v1.ConditionCaution, "Waiting", s.WhyUnknown()
 	case !progress.running:
 		return v1.ConditionUnknown, "Unknown", s.WhyUnknown()
-	case progress.phases[poller.PhaseBlocked] || progress.phases[poller.PhaseStopped]:
+	case progress.phases[pipeline.PhaseBlocked] || progress.phases[pipeline.PhaseStopped]:
 		return v1.ConditionFailing, "Blocked", progress.backlogText()
-	case progress.phases[poller.PhaseSCOMDown]:
+	case progress.phases[pipeline.PhaseSCOMDown]:
 		return v1.ConditionCaution, "Waiting for SCOM", last
-	case progress.phases[poller.PhaseClusterDown]:
+	case progress.phases[pipeline.PhaseClusterDown]:
 		return v1.ConditionCaution, "Waiting", "the cluster cannot store the cursor"
-	case progress.phases[poller.PhaseRateLimited]:
+	case progress.phases[pipeline.PhaseRateLimited]:
 		return v1.ConditionCaution, "Rate-limited", progress.backlogText()
 	case progress.retrying:
 		return v1.ConditionCaution, "Retrying", progress.backlogText()
@@ -151,11 +151,11 @@ func sumProgress(pipelines []v1.Pipeline) destinationProgress {
 	hasAlerts := slices.ContainsFunc(pipelines, func(p v1.Pipeline) bool { return p.Phase != "" && !p.OfEvents() })
 	sum := destinationProgress{lagKnown: true, phases: map[string]bool{}}
 	for _, p := range pipelines {
-		if p.Paced && p.Finding == "" && p.Phase == poller.PhaseRateLimited { // the configured limit is no fault
-			p.Phase = poller.PhaseCatchingUp
+		if p.Paced && p.Finding == "" && p.Phase == pipeline.PhaseRateLimited { // the configured limit is no fault
+			p.Phase = pipeline.PhaseCatchingUp
 			if p.Flow.Waiting <= maxRoutineQueue {
 				sum.queued += p.Flow.Waiting
-				p.Phase = poller.PhaseIdle
+				p.Phase = pipeline.PhaseIdle
 				p.Flow = v1.Flow{}
 			}
 		}
@@ -171,7 +171,7 @@ func sumProgress(pipelines []v1.Pipeline) destinationProgress {
 
 		// Events are polled less often. If there is a pipeline of alerts too, their lag counts only
 		// outside the routine phases.
-		routine := p.Phase == poller.PhaseIdle || p.Phase == poller.PhasePolling
+		routine := p.Phase == pipeline.PhaseIdle || p.Phase == pipeline.PhasePolling
 		ignoresLag := p.OfEvents() && hasAlerts && routine
 		if p.Phase != "" && !ignoresLag {
 			sum.lagKnown = sum.lagKnown && p.LagKnown
@@ -184,7 +184,7 @@ func sumProgress(pipelines []v1.Pipeline) destinationProgress {
 }
 
 func (p destinationProgress) isCatchingUp() bool {
-	isReading := p.phases[poller.PhaseFirstRead] || p.phases[poller.PhaseCatchingUp]
+	isReading := p.phases[pipeline.PhaseFirstRead] || p.phases[pipeline.PhaseCatchingUp]
 	isLate := p.waiting > 0 && p.lag >= maxRoutineDelay
 	return isReading || !p.lagKnown || p.moreWaiting || isLate
 }

@@ -9,7 +9,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
+	"scomconnector/poller/pipeline"
 )
 
 // working is a leader with one destination that has everything.
@@ -30,12 +30,12 @@ func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
 	paced := func(waiting int, finding string) func(*v1.Status) {
 		return func(s *v1.Status) {
 			backlog(waiting, 30)(s)
-			s.Pipelines[0].Phase, s.Pipelines[0].Paced, s.Pipelines[0].Finding = poller.PhaseRateLimited, true, finding
+			s.Pipelines[0].Phase, s.Pipelines[0].Paced, s.Pipelines[0].Finding = pipeline.PhaseRateLimited, true, finding
 		}
 	}
-	lacksGroup := func(pipeline string) func(*v1.Status) {
+	lacksGroup := func(name string) func(*v1.Status) {
 		return func(s *v1.Status) {
-			found := missingGroupFindings(poller.Status{Name: pipeline, MissingGroups: "SQL"})
+			found := missingGroupFindings(pipeline.Status{Name: name, MissingGroups: "SQL"})
 			found[0].headline = "no group"
 			markAffectedPipelines(s, found)
 		}
@@ -91,7 +91,7 @@ func TestADestinationIsRetryingEvenIfAnotherFillsTheListOfRejectedAlerts(t *test
 	names := []string{"alerts/first", "alerts/second"}
 	st := stateOf(t, state.SetPipelines{Names: names, At: time.Now()}, state.Commit{Pipeline: names[0]}, state.Commit{Pipeline: names[1]})
 	rejected := func(name string, n int, age time.Duration) Pipeline {
-		s := poller.Status{Name: name, Phase: poller.PhaseIdle, LagKnown: true, Lag: age, Undelivered: n, Retrying: n}
+		s := pipeline.Status{Name: name, Phase: pipeline.PhaseIdle, LagKnown: true, Lag: age, Undelivered: n, Retrying: n}
 		s.Rejected = slices.Grow(s.Rejected, n)[:n]
 		for i := range s.Rejected {
 			s.Rejected[i].Since = time.Now().Add(-age)

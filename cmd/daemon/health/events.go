@@ -8,11 +8,11 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 )
 
 // This file handles the pipelines of SCOM's events. Events page nobody, so a fault that affects
@@ -21,9 +21,9 @@ import (
 // splitByStream separates the main pipelines, which determine whether the node counts as
 // delivering, from the pipelines of events. If only events are polled, their pipelines are the main
 // ones.
-func splitByStream(all []poller.Status) (main, events []poller.Status) {
+func splitByStream(all []pipeline.Status) (main, events []pipeline.Status) {
 	for _, p := range all {
-		if p.Stream == poller.StreamEvents {
+		if p.Stream == pipeline.StreamEvents {
 			events = append(events, p)
 		} else {
 			main = append(main, p)
@@ -37,7 +37,7 @@ func splitByStream(all []poller.Status) (main, events []poller.Status) {
 
 // mainPipelines returns the running main pipelines, as splitByStream defines them.
 func (in *Snapshot) mainPipelines() []Pipeline {
-	ofEvents := func(p Pipeline) bool { return p.Stream == poller.StreamEvents }
+	ofEvents := func(p Pipeline) bool { return p.Stream == pipeline.StreamEvents }
 	if slices.ContainsFunc(in.Pipelines, ofEvents) {
 		if main := slices.DeleteFunc(slices.Clone(in.Pipelines), ofEvents); len(main) > 0 {
 			return main
@@ -54,10 +54,10 @@ func destinationOf(pipeline string) string {
 
 // eventFindings reports the faults of the pipelines of events. It omits an outage or a missing
 // group that the destination's pipeline of alerts reports.
-func eventFindings(events, alerts []poller.Status) []finding {
+func eventFindings(events, alerts []pipeline.Status) []finding {
 	var out []finding
 	for _, p := range events {
-		alertsAlsoDown := slices.ContainsFunc(alerts, func(a poller.Status) bool {
+		alertsAlsoDown := slices.ContainsFunc(alerts, func(a pipeline.Status) bool {
 			return destinationOf(a.Name) == destinationOf(p.Name) && !a.DestinationDownSince.IsZero()
 		})
 		if !p.DestinationDownSince.IsZero() && !alertsAlsoDown {
@@ -68,7 +68,7 @@ func eventFindings(events, alerts []poller.Status) []finding {
 			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.DestinationErrorSummary)}))
 		}
 
-		if !slices.ContainsFunc(alerts, func(a poller.Status) bool {
+		if !slices.ContainsFunc(alerts, func(a pipeline.Status) bool {
 			return destinationOf(a.Name) == destinationOf(p.Name)
 		}) {
 			out = append(out, missingGroupFindings(p)...)
@@ -97,7 +97,7 @@ func eventFindings(events, alerts []poller.Status) []finding {
 }
 
 // eventsUnreadSince returns since when a pipeline of events has failed to read SCOM, or zero.
-func eventsUnreadSince(p poller.Status) time.Time {
+func eventsUnreadSince(p pipeline.Status) time.Time {
 	if !p.ConsolesDownSince.IsZero() {
 		return p.ConsolesDownSince
 	}
@@ -110,15 +110,15 @@ const eventsAlarmKind = "events-outage"
 // EventsAlarms returns the alarm that a destination's events cannot be read although its alerts
 // can. It also clears the alarm if events are not polled. An empty result leaves the alarm
 // unchanged.
-func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluster) []alarms.Alarm {
+func EventsAlarms(name string, running []pipeline.Status, cfg *settings.Cluster) []alarms.Alarm {
 	row := alert.CauseEventsUnread.Wording()
 	alarm := alarms.Alarm{
 		Kind:        eventsAlarmKind,
 		Headline:    alert.CauseEventsUnread.Headline("", ""),
 		ClearedText: row.AlarmCleared.Fill(wording.Facts{}),
 	}
-	receiver := statusOf(pipeline, running)
-	events := statusOf(poller.StreamEvents+"/"+destinationOf(pipeline), running)
+	receiver := statusOf(name, running)
+	events := statusOf(pipeline.StreamEvents+"/"+destinationOf(name), running)
 	since := eventsUnreadSince(events)
 	switch {
 	case receiver.Name == "":
@@ -147,9 +147,9 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 }
 
 // eventsLagText returns a sentence to append if events are catching up, or "".
-func eventsLagText(events []poller.Status) string {
+func eventsLagText(events []pipeline.Status) string {
 	for _, p := range events {
-		if p.Phase == poller.PhaseCatchingUp {
+		if p.Phase == pipeline.PhaseCatchingUp {
 			return " " + wording.EventsFollow.Fill(wording.Facts{Detail: p.Phase + " " + p.Progress})
 		}
 	}

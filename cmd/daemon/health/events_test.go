@@ -7,37 +7,37 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 )
 
 // Events never turn the page red, and what stops alerts, too, is said once.
 func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 	ago := time.Now().Add(-time.Hour)
-	well := poller.Status{Name: "alerts/default", Stream: poller.StreamAlerts, LastPoll: time.Now(), LastSent: time.Now()}
+	well := pipeline.Status{Name: "alerts/default", Stream: pipeline.StreamAlerts, LastPoll: time.Now(), LastSent: time.Now()}
 	away := well
 	away.DestinationDownSince, away.DestinationErrorSummary = ago, "LAM lam1 cannot be reached."
-	events := func(change func(*poller.Status)) poller.Status {
-		p := poller.Status{Name: "events/default", Stream: poller.StreamEvents, LastPoll: time.Now()}
+	events := func(change func(*pipeline.Status)) pipeline.Status {
+		p := pipeline.Status{Name: "events/default", Stream: pipeline.StreamEvents, LastPoll: time.Now()}
 		change(&p)
 		return p
 	}
 	for name, c := range map[string]struct {
-		alerts, events poller.Status
+		alerts, events pipeline.Status
 		want           []alert.Cause
 	}{
-		"well": {well, events(func(*poller.Status) {}), nil},
-		"a web console": {well, events(func(p *poller.Status) {
+		"well": {well, events(func(*pipeline.Status) {}), nil},
+		"a web console": {well, events(func(p *pipeline.Status) {
 			p.ConsolesDownSince, p.SCOMCause, p.SCOMErrorSummary = ago, alert.CauseNoEvents, "SCOM console web is a web console, which has no events"
 		}), []alert.Cause{alert.CauseEventsUnread}},
-		"the LAM is away for both": {away, events(func(p *poller.Status) { p.DestinationDownSince = ago }), nil},
-		"it takes alerts, no events": {well, events(func(p *poller.Status) {
+		"the LAM is away for both": {away, events(func(p *pipeline.Status) { p.DestinationDownSince = ago }), nil},
+		"it takes alerts, no events": {well, events(func(p *pipeline.Status) {
 			p.DestinationDownSince, p.DestinationErrorSummary = ago, "LAM lam1 refuses all"
 		}),
 			[]alert.Cause{alert.CauseEventsUndelivered}},
-		"full": {well, events(func(p *poller.Status) { p.Blocked = "more events come than fit" }), []alert.Cause{alert.CauseEventsBlocked}},
+		"full": {well, events(func(p *pipeline.Status) { p.Blocked = "more events come than fit" }), []alert.Cause{alert.CauseEventsBlocked}},
 	} {
-		main, others := splitByStream([]poller.Status{c.alerts, c.events})
+		main, others := splitByStream([]pipeline.Status{c.alerts, c.events})
 		found := eventFindings(others, main)
 		if len(main) != 1 || len(found) != len(c.want) {
 			t.Errorf("%s: got %+v", name, found)
@@ -49,14 +49,14 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 			}
 		}
 	}
-	only := events(func(*poller.Status) {})
-	if main, others := splitByStream([]poller.Status{only}); len(main) != 1 || len(others) != 0 {
+	only := events(func(*pipeline.Status) {})
+	if main, others := splitByStream([]pipeline.Status{only}); len(main) != 1 || len(others) != 0 {
 		t.Error("where only events are polled they do not decide")
 	}
 }
 
 func TestMoogsoftIsToldThatEventsAreNotRead(t *testing.T) {
-	type status = poller.Status
+	type status = pipeline.Status
 	cfg, now := settings.ClusterDefaults(), time.Now()
 	for name, c := range map[string]struct {
 		change func(alerts, events *status)
@@ -72,7 +72,7 @@ func TestMoogsoftIsToldThatEventsAreNotRead(t *testing.T) {
 		"failed since SCOM is back":    {func(a, _ *status) { a.SCOMRecovered = now.Add(-time.Second) }, "raised"},
 	} {
 		alerts, events := status{Name: "alerts/default"}, status{
-			Name: "events/default", Stream: poller.StreamEvents, ConsolesDownSince: now.Add(-time.Hour),
+			Name: "events/default", Stream: pipeline.StreamEvents, ConsolesDownSince: now.Add(-time.Hour),
 			SCOMTries: 9, SCOMLastTry: now, SCOMErrorSummary: "SCOM console s hangs",
 		}
 		c.change(&alerts, &events)
@@ -90,8 +90,8 @@ func TestMoogsoftIsToldThatEventsAreNotRead(t *testing.T) {
 }
 
 func TestUnreadEventsAreToldDespiteAlarmsFalseIfNobodyElseIsTold(t *testing.T) {
-	running := []poller.Status{{Name: "alerts/team"}, {
-		Name: "events/team", Stream: poller.StreamEvents, ConsolesDownSince: time.Now().Add(-time.Hour), SCOMTries: 9, SCOMLastTry: time.Now(),
+	running := []pipeline.Status{{Name: "alerts/team"}, {
+		Name: "events/team", Stream: pipeline.StreamEvents, ConsolesDownSince: time.Now().Add(-time.Hour), SCOMTries: 9, SCOMLastTry: time.Now(),
 	}}
 	both := []string{settings.StreamAlerts, settings.StreamEvents}
 	for _, othersStreams := range [][]string{both, {settings.StreamAlerts}} {

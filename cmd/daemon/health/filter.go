@@ -8,8 +8,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 )
 
 // minFilteredToWarn is how many alerts a Filter must exclude, without passing any, to cause a
@@ -44,7 +44,7 @@ type filterTotals struct {
 
 // update adds the counts of the current pipeline, and returns the totals. A new pipeline counts the
 // excluded alerts again, but not the alerts that have passed.
-func (f *filterTotals) update(text string, c poller.FilterCounts) v1.Filtered {
+func (f *filterTotals) update(text string, c pipeline.FilterCounts) v1.Filtered {
 	if f.text != text || f.current.Since.IsZero() {
 		*f = filterTotals{text: text, current: v1.Filtered{Since: c.Since}}
 	}
@@ -59,7 +59,7 @@ func (f *filterTotals) update(text string, c poller.FilterCounts) v1.Filtered {
 
 // updateFilterTotals sets the Filter counts in a leader's status. On another node it stores the
 // leader's counts, to continue them after a failover.
-func (m *Monitor) updateFilterTotals(s *v1.Status, selected filterTexts, pipes []poller.Status) {
+func (m *Monitor) updateFilterTotals(s *v1.Status, selected filterTexts, pipes []pipeline.Status) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 

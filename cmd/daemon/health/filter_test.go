@@ -10,9 +10,9 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 )
 
@@ -29,7 +29,7 @@ func TestOnlyAFilterThatLetsNoneOfManyAlertsThroughHasAWarning(t *testing.T) {
 }
 
 func TestTheGreenSentenceNamesTheFilter(t *testing.T) {
-	in := verdictInput{main: []poller.Status{{LastPoll: time.Now(), LastSent: time.Now()}}}
+	in := verdictInput{main: []pipeline.Status{{LastPoll: time.Now(), LastSent: time.Now()}}}
 	for filter, want := range map[string]bool{"": false, "true": true} {
 		in.filters = filterTextsOf(&settings.Cluster{Filter: filter, MoogServers: []settings.MoogServer{{Address: "http://lam"}}})
 		if key, with := leaderState(in); key != deliveringKey || with.Filtered != want {
@@ -40,7 +40,7 @@ func TestTheGreenSentenceNamesTheFilter(t *testing.T) {
 
 func TestTheGreenSentenceNamesAlertsThatAreOnHoldOrSkipped(t *testing.T) {
 	now := time.Now()
-	in := verdictInput{main: []poller.Status{{LastPoll: now, OnHold: 7, Skipped: 2}, {LastPoll: now, Skipped: 30}}}
+	in := verdictInput{main: []pipeline.Status{{LastPoll: now, OnHold: 7, Skipped: 2}, {LastPoll: now, Skipped: 30}}}
 	want := wording.ExceptOnHold.Fill(wording.Facts{Count: 7}) + ", and " + wording.ExceptSkipped.Fill(wording.Facts{Count: 30, More: true})
 	if key, with := leaderState(in); key != deliveringKey || with.Detail != want {
 		t.Errorf("got %v, %q, want %q", key, with.Detail, want)
@@ -63,7 +63,7 @@ func TestWhatAFilterHoldsBackIsCountedOverTerms(t *testing.T) {
 		{"a", time.Hour, 5, 13, v1.Filtered{Since: begin, Passed: 9, Held: 13}},
 		{"b", 2 * time.Hour, 0, 1, v1.Filtered{Since: begin.Add(2 * time.Hour), Held: 1}},
 	} {
-		if got := f.update(c.text, poller.FilterCounts{Since: begin.Add(c.run), Passed: c.passed, Filtered: c.held}); got != c.want {
+		if got := f.update(c.text, pipeline.FilterCounts{Since: begin.Add(c.run), Passed: c.passed, Filtered: c.held}); got != c.want {
 			t.Errorf("step %d: got %+v, want %+v", i, got, c.want)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller"
+	"scomconnector/poller/pipeline"
 )
 
 // flowWindow is the period over which rates are computed. It is long enough to smooth out the
@@ -22,7 +22,7 @@ type flowMeter struct {
 
 type flowSample struct {
 	at   time.Time // keeps its monotonic reading
-	flow poller.FlowCounts
+	flow pipeline.FlowCounts
 }
 
 // reset discards the samples of a pipeline that has restarted.
@@ -37,7 +37,7 @@ func (f *flowMeter) reset(now time.Time, pipeline string) {
 }
 
 // observe takes a sample of all running pipelines and forgets the others.
-func (f *flowMeter) observe(now time.Time, running []poller.Status) {
+func (f *flowMeter) observe(now time.Time, running []pipeline.Status) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	previous := f.samples
@@ -64,7 +64,7 @@ func trimToWindow(now time.Time, samples []flowSample) []flowSample {
 
 // flowOf returns the pipeline's counts and rates. A pipeline that is younger than the window has no
 // rates.
-func (f *flowMeter) flowOf(now time.Time, p poller.Status) v1.Flow {
+func (f *flowMeter) flowOf(now time.Time, p pipeline.Status) v1.Flow {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	old := flowSample{at: f.startedAt[p.Name]}

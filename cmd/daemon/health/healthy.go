@@ -7,10 +7,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 )
 
 // healthyFinding returns the verdict that applies if there are no findings.
@@ -112,9 +112,9 @@ func leaderState(in verdictInput) (Key, wording.Facts) {
 // behindReason explains why some changes are, or may be, not delivered yet. It returns "" if there
 // is at most a routine delay.
 func behindReason(in verdictInput) string {
-	in.main = slices.DeleteFunc(slices.Clone(in.main), func(p poller.Status) bool { return routinelyQueued(p) > 0 })
+	in.main = slices.DeleteFunc(slices.Clone(in.main), func(p pipeline.Status) bool { return routinelyQueued(p) > 0 })
 	for _, p := range in.main {
-		if p.Phase == poller.PhaseCatchingUp || p.Phase == poller.PhaseFirstRead {
+		if p.Phase == pipeline.PhaseCatchingUp || p.Phase == pipeline.PhaseFirstRead {
 			return p.Phase + " " + p.Progress + "."
 		}
 	}

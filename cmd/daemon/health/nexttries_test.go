@@ -5,9 +5,9 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lockout"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 )
 
@@ -28,7 +28,7 @@ func TestTheNextTryNamesARefusedAccount(t *testing.T) {
 		"another fault":         {"scom1", 0, alert.FaultTransport, v1.NextTry{At: until}},
 	} {
 		c.want.What, c.want.Name, c.want.Try = v1.TrySCOM, c.console, 2
-		p := poller.Status{SCOMConsole: c.console, SCOMFault: c.fault, SCOMTries: 1, SCOMNextTry: until.Add(c.next), ConsolesDownSince: until.Add(-time.Hour)}
+		p := pipeline.Status{SCOMConsole: c.console, SCOMFault: c.fault, SCOMTries: 1, SCOMNextTry: until.Add(c.next), ConsolesDownSince: until.Add(-time.Hour)}
 		if got := nextTries([]Pipeline{{Status: p}}, refused); len(got) != 1 || got[0] != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}

@@ -9,9 +9,9 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 )
 
@@ -84,7 +84,7 @@ func (o outageHistory) recordAndBackdate(f *finding, now time.Time) {
 }
 
 // dropEnded drops the outages that the pipeline shows to have ended.
-func (o outageHistory) dropEnded(p poller.Status) {
+func (o outageHistory) dropEnded(p pipeline.Status) {
 	if p.ConsolesDownSince.IsZero() && p.PollsFailingSince.IsZero() && !p.LastPoll.IsZero() {
 		delete(o, scomKey(p.Name))
 	}
@@ -96,7 +96,7 @@ func (o outageHistory) dropEnded(p poller.Status) {
 // recoveredFaults reports, for each fault whose end needs proof, whether a pipeline or server has
 // provided it. After a restart of the pipelines, the mere absence of a fault proves nothing. Nor
 // does a spare server's fault end just because the server comes into use.
-func recoveredFaults(s *v1.Status, pipes, events []poller.Status) map[Key]bool {
+func recoveredFaults(s *v1.Status, pipes, events []pipeline.Status) map[Key]bool {
 	recovered := map[Key]bool{}
 	for _, c := range s.SCOM {
 		recovered[Key{Area: AreaSCOM, Cause: alert.CauseSpareConsoleDown, Subject: c.Name}] = isWorkingState(c.State)
@@ -112,7 +112,7 @@ func recoveredFaults(s *v1.Status, pipes, events []poller.Status) map[Key]bool {
 	}
 	recovered[scomKey("")] = allRead
 	if len(events) > 0 {
-		recovered[eventsLogKey] = !slices.ContainsFunc(events, func(p poller.Status) bool {
+		recovered[eventsLogKey] = !slices.ContainsFunc(events, func(p pipeline.Status) bool {
 			return !eventsUnreadSince(p).IsZero() || p.LastPoll.IsZero()
 		})
 	}
@@ -124,7 +124,7 @@ func isWorkingState(state string) bool { return state == "ok" || state == "reach
 
 // firstPollFindings covers the time before a term's first response from SCOM, which may be minutes.
 // It returns the previous term's outage, or else reports a slow first poll. m.mu must be held.
-func (m *Monitor) firstPollFindings(p poller.Status, lastResponse, now time.Time) []finding {
+func (m *Monitor) firstPollFindings(p pipeline.Status, lastResponse, now time.Time) []finding {
 	if !p.LastPoll.IsZero() || !p.LastSent.IsZero() || !p.ConsolesDownSince.IsZero() || !p.PollsFailingSince.IsZero() ||
 		!p.DestinationDownSince.IsZero() || p.Blocked != "" {
 		delete(m.firstQuerySince, p.Name)
@@ -161,7 +161,7 @@ func (m *Monitor) firstPollFindings(p poller.Status, lastResponse, now time.Time
 
 // inheritedDestinationOutage returns the previous term's outage of a destination, as long as this
 // term may have something to post and has not posted yet. m.mu must be held.
-func (m *Monitor) inheritedDestinationOutage(p poller.Status, now time.Time) []finding {
+func (m *Monitor) inheritedDestinationOutage(p pipeline.Status, now time.Time) []finding {
 	old, known := m.outages[destinationKey(p.Name)]
 	if !known || now.Sub(old.lastSeen) >= maxOutageGap {
 		return nil
@@ -193,7 +193,7 @@ func lastResponseAt(consoles []scom.ConsoleStatus) (last time.Time) {
 // and updates the history. lastResponse is when a console last completed a query. m.mu must be
 // held.
 func (m *Monitor) trackPipelineFindings(
-	v cluster.View, leader Report, pipes []poller.Status, lastResponse time.Time,
+	v cluster.View, leader Report, pipes []pipeline.Status, lastResponse time.Time,
 ) []finding {
 	if m.outages == nil {
 		m.outages = outageHistory{}

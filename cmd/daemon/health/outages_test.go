@@ -9,10 +9,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/pipeline"
 )
 
 // An outage lasts since it began, whoever has led meanwhile and however often the settings have changed.
@@ -37,22 +37,22 @@ func TestAnOutageIsDatedOverTerms(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n, began := &Monitor{}, time.Now()
-				away := poller.Status{Name: name, ConsolesDownSince: began}
+				away := pipeline.Status{Name: name, ConsolesDownSince: began}
 				time.Sleep(time.Hour)
 				if c.own {
-					n.trackPipelineFindings(leading, Report{}, []poller.Status{away}, time.Time{})
+					n.trackPipelineFindings(leading, Report{}, []pipeline.Status{away}, time.Time{})
 				} else {
 					c.before.Since, c.before.receivedAt = began, time.Now()
 					n.trackPipelineFindings(following, c.before, nil, time.Time{})
 				}
-				n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name}}, time.Time{}) // begins, and knows nothing
+				n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{Name: name}}, time.Time{}) // begins, and knows nothing
 				if c.read {
-					n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}, time.Time{})
+					n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{Name: name, LastPoll: time.Now()}}, time.Time{})
 				}
 				time.Sleep(c.gap)
 				again := time.Now()
 				for range 3 { // minutes later still
-					found := n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: again}}, time.Time{})
+					found := n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{Name: name, ConsolesDownSince: again}}, time.Time{})
 					want := again
 					if c.kept {
 						want = began
@@ -71,7 +71,7 @@ func TestAnOutageIsDatedOverTerms(t *testing.T) {
 func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 	const name = "alerts/default"
 	leading := cluster.View{NodeID: "b", Leader: "b", Leading: true}
-	fresh := []poller.Status{{Name: name}}
+	fresh := []pipeline.Status{{Name: name}}
 	levels := func(n *Monitor) (all []v1.Level) {
 		for _, f := range n.trackPipelineFindings(leading, Report{}, fresh, time.Time{}) {
 			all = append(all, f.level)
@@ -89,14 +89,14 @@ func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 				t.Errorf("after another %v: got %v, want %v", want.after, got, want.levels)
 			}
 		}
-		if got := n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}, time.Time{}); len(got) != 0 {
+		if got := n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{Name: name, LastPoll: time.Now()}}, time.Time{}); len(got) != 0 {
 			t.Errorf("with an answer: got %+v", got)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
 		n, began := &Monitor{}, time.Now()
 		time.Sleep(time.Hour)
-		n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: began, SCOMErrorSummary: "SCOM console scom1 hangs"}}, time.Time{})
+		n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{Name: name, ConsolesDownSince: began, SCOMErrorSummary: "SCOM console scom1 hangs"}}, time.Time{})
 		for range 5 {
 			time.Sleep(time.Second)
 			got := n.trackPipelineFindings(leading, Report{}, fresh, time.Time{})
@@ -130,7 +130,7 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, began := &Monitor{}, time.Now()
 		time.Sleep(time.Minute)
-		n.trackPipelineFindings(leading, Report{}, []poller.Status{{Name: name, DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 hangs"}}, time.Time{})
+		n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{Name: name, DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 hangs"}}, time.Time{})
 		time.Sleep(time.Second)
 		n.trackPipelineFindings(cluster.View{NodeID: "a", Leader: "b"}, Report{
 			from:       "b",
@@ -140,19 +140,19 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 			receivedAt: time.Now(),
 		}, nil, time.Time{})
 		time.Sleep(time.Second)
-		for i, p := range []poller.Status{{}, {LastPoll: time.Now(), Undelivered: 3}, {
+		for i, p := range []pipeline.Status{{}, {LastPoll: time.Now(), Undelivered: 3}, {
 			LastPoll:                time.Now(),
 			DestinationDownSince:    time.Now(),
 			DestinationErrorSummary: "LAM lam1 hangs",
 		}} {
 			p.Name = name
-			found := n.trackPipelineFindings(leading, Report{}, []poller.Status{p}, time.Time{})
+			found := n.trackPipelineFindings(leading, Report{}, []pipeline.Status{p}, time.Time{})
 			if len(found) != 1 || found[0].level != v1.Stopped || found[0].text != "LAM lam1 hangs" || !found[0].since.Equal(began) {
 				t.Errorf("step %d: got %+v, want the outage since %v", i, found, began)
 			}
 		}
 		if found := n.trackPipelineFindings(leading, Report{},
-			[]poller.Status{{Name: name, LastPoll: time.Now(), LastSent: time.Now()}}, time.Time{}); len(found) > 0 {
+			[]pipeline.Status{{Name: name, LastPoll: time.Now(), LastSent: time.Now()}}, time.Time{}); len(found) > 0 {
 			t.Errorf("once it has taken something: got %+v", found)
 		}
 	})
@@ -160,12 +160,12 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 
 // What a LAM has not answered for is not there yet, though nothing is known to be wrong.
 func TestAlertsOnTheirWayHaveNotArrived(t *testing.T) {
-	p := poller.Status{LastPoll: time.Now(), LastSent: time.Now(), Undelivered: 24, Lag: 25 * time.Second}
-	if got, with := leaderState(verdictInput{main: []poller.Status{p}}); got != catchingUpKey || !wordingtest.HasExplanation(with.Detail, wording.InFlight) {
+	p := pipeline.Status{LastPoll: time.Now(), LastSent: time.Now(), Undelivered: 24, Lag: 25 * time.Second}
+	if got, with := leaderState(verdictInput{main: []pipeline.Status{p}}); got != catchingUpKey || !wordingtest.HasExplanation(with.Detail, wording.InFlight) {
 		t.Errorf("got %v: %s", got, with.Detail)
 	}
 	p.Lag = time.Second
-	if got, _ := leaderState(verdictInput{main: []poller.Status{p}}); got != deliveringKey {
+	if got, _ := leaderState(verdictInput{main: []pipeline.Status{p}}); got != deliveringKey {
 		t.Errorf("of a second ago: got %s", got)
 	}
 }
@@ -176,7 +176,7 @@ func TestANewLeaderKeepsTheHeadlineOfAnOutage(t *testing.T) {
 	r := Report{from: "a", receivedAt: time.Now(), Level: v1.Stopped, Since: time.Now(), Cause: "scom " + name}
 	r.Headline, r.Topic = row.Headline.Fill(wording.Facts{}), row.Name
 	m.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "a"}, r, nil, time.Time{})
-	got := m.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, []poller.Status{{Name: name}}, time.Time{})
+	got := m.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, []pipeline.Status{{Name: name}}, time.Time{})
 	if len(got) != 1 || got[0].headline != r.Headline || got[0].topic != r.Topic {
 		t.Errorf("got %+v, want the headline %q and the topic %q", got, r.Headline, r.Topic)
 	}

@@ -7,9 +7,9 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/rejections"
 	"scomconnector/publisher/normalise"
 )
@@ -20,7 +20,7 @@ func titleInEvent(_ string, _ alert.ID, stored io.Reader, _ bool) (name, host, o
 
 func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
 	refused := []rejections.Alert{{ID: alert.ID{1}, Summary: "lam1 rejects it", Event: []byte(`{"source":"sql07","type":"Disk is full"}`)}}
-	shown := retryingAlerts([]Pipeline{{Status: poller.Status{Name: "alerts/default", Retrying: 1, Rejected: refused}}}, titleInEvent)
+	shown := retryingAlerts([]Pipeline{{Status: pipeline.Status{Name: "alerts/default", Retrying: 1, Rejected: refused}}}, titleInEvent)
 	if shown.Count != 1 || len(shown.Oldest) != 1 || shown.Oldest[0].Name != "Disk is full" || shown.Oldest[0].Host != "sql07" ||
 		shown.Oldest[0].Reason != "lam1 rejects it" {
 		t.Errorf("got %+v", shown)

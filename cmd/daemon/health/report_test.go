@@ -7,8 +7,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 )
 
 // What is replicated is this node's own word, as the totals are: the leader's is some seconds old.
@@ -56,9 +56,9 @@ func TestRatesAreOfTheLastMinute(t *testing.T) {
 	f.reset(start, "p")
 	at := func(seconds int, polls, accepted uint64) v1.Flow {
 		now := start.Add(time.Duration(seconds) * time.Second)
-		p := poller.Status{Name: "p", Undelivered: 3, Flow: poller.FlowCounts{Polls: polls, Accepted: accepted}}
+		p := pipeline.Status{Name: "p", Undelivered: 3, Flow: pipeline.FlowCounts{Polls: polls, Accepted: accepted}}
 		got := f.flowOf(now, p)
-		f.observe(now, []poller.Status{p})
+		f.observe(now, []pipeline.Status{p})
 		return got
 	}
 	for _, c := range []struct {
@@ -85,23 +85,23 @@ func TestRatesOfARowBelongTogether(t *testing.T) {
 	var f flowMeter
 	start := time.Now()
 	f.reset(start, "p")
-	at := func(seconds int, flow poller.FlowCounts) v1.Flow {
+	at := func(seconds int, flow pipeline.FlowCounts) v1.Flow {
 		now := start.Add(time.Duration(seconds) * time.Second)
-		p := poller.Status{Name: "p", Flow: flow}
-		f.observe(now, []poller.Status{p})
+		p := pipeline.Status{Name: "p", Flow: flow}
+		f.observe(now, []pipeline.Status{p})
 		return f.flowOf(now, p)
 	}
-	at(1, poller.FlowCounts{Polls: 2, Read: 44})
-	if got := at(4, poller.FlowCounts{Polls: 4, Read: 58, Posted: 58, Accepted: 58}); got.RatesKnown || got.Polls != (v1.Step{Count: 4}) {
+	at(1, pipeline.FlowCounts{Polls: 2, Read: 44})
+	if got := at(4, pipeline.FlowCounts{Polls: 4, Read: 58, Posted: 58, Accepted: 58}); got.RatesKnown || got.Polls != (v1.Step{Count: 4}) {
 		t.Errorf("after 4 s: %+v, want no rates", got)
 	}
-	got := at(60, poller.FlowCounts{Polls: 30, Read: 58, Posted: 58, Accepted: 58})
+	got := at(60, pipeline.FlowCounts{Polls: 30, Read: 58, Posted: 58, Accepted: 58})
 	if want := (v1.Step{Count: 58, PerMinute: 58}); !got.RatesKnown || got.Read != want || got.Sent != want || got.Accepted != want || got.Polls.PerMinute != 30 {
 		t.Errorf("after a minute: %+v, want %+v for each", got, want)
 	}
 	start = start.Add(70 * time.Second)
 	f.reset(start, "p")
-	if got := at(60, poller.FlowCounts{Polls: 60}); got.Polls.PerMinute != 60 || !got.Since.Equal(start) {
+	if got := at(60, pipeline.FlowCounts{Polls: 60}); got.Polls.PerMinute != 60 || !got.Since.Equal(start) {
 		t.Errorf("a minute after others began: %+v, want 60 polls a minute since then", got)
 	}
 }
@@ -110,7 +110,7 @@ func TestRatesOfARowBelongTogether(t *testing.T) {
 func TestALeaderThatHandsOverEndsNoOutage(t *testing.T) {
 	began := time.Now().Add(-time.Minute)
 	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}},
-		main: []poller.Status{{Name: "alerts/default", DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 cannot be reached."}}}
+		main: []pipeline.Status{{Name: "alerts/default", DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 cannot be reached."}}}
 	old, next := New(began), New(began)
 	for range 2 {
 		s := v1.Status{Node: "a", Leader: "a", Store: v1.Store{FreeBytes: -1}}
@@ -147,7 +147,7 @@ func TestCausesOnTheWireAreThoseOfReleasedVersions(t *testing.T) {
 }
 
 func TestThePipelinesSayWhatTheVerdictKnows(t *testing.T) {
-	running := []poller.Status{{Name: "alerts/default", Starting: true, OnHold: 3}}
+	running := []pipeline.Status{{Name: "alerts/default", Starting: true, OnHold: 3}}
 	st := stateOf(t, state.SetPipelines{Names: []string{"alerts/default"}, At: time.Now()}, state.Commit{Pipeline: "alerts/default"})
 	got := New(time.Now()).pipelines(st, running)
 	if len(got) != 1 || !got[0].Flow.MoreWaiting || got[0].OnHold != 3 {

@@ -8,11 +8,11 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 )
 
@@ -20,7 +20,7 @@ import (
 func ConsoleRemedy(c alert.Cause) string { return cmp.Or(c.Remedy(), alert.CauseUnreachable.Remedy()) }
 
 // scomFault returns a finding about a pipeline's failed query, without its texts.
-func scomFault(p poller.Status, cause alert.Cause, level v1.Level, since time.Time) finding {
+func scomFault(p pipeline.Status, cause alert.Cause, level v1.Level, since time.Time) finding {
 	f := finding{
 		Key:       Key{Area: AreaSCOM, Cause: cause, Subject: p.Name},
 		level:     level,
@@ -34,7 +34,7 @@ func scomFault(p poller.Status, cause alert.Cause, level v1.Level, since time.Ti
 }
 
 // missingGroupFindings reports a pipeline that reads only some of its Groups.
-func missingGroupFindings(p poller.Status) []finding {
+func missingGroupFindings(p pipeline.Status) []finding {
 	if p.MissingGroups == "" {
 		return nil
 	}
@@ -47,7 +47,7 @@ func missingGroupFindings(p poller.Status) []finding {
 
 // unknownHostFindings reports a pipeline that selects alerts by server, and cannot determine the
 // server of some.
-func unknownHostFindings(p poller.Status) (out []finding) {
+func unknownHostFindings(p pipeline.Status) (out []finding) {
 	add := func(cause alert.Cause, fault string) {
 		if fault != "" {
 			out = append(out, degradedFinding(Key{

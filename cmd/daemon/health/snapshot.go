@@ -7,8 +7,8 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
@@ -64,7 +64,7 @@ type Snapshot struct {
 
 // Pipeline is the status of a running pipeline, with details about its source and destination.
 type Pipeline struct {
-	poller.Status
+	pipeline.Status
 	IsAddedLater   bool           // its destination was not in the cluster's first settings
 	PortWatched    bool           // its destination is down, and is retried as soon as its port opens
 	FilteredAlerts []v1.HeldAlert // excluded by the Filter

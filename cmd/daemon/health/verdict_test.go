@@ -10,21 +10,21 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/pipeline"
 )
 
 func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 	led := stateOf(t)
 	leading := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: led}
 	following := cluster.View{NodeID: "b", Leader: "a", State: led}
-	pipe := poller.Status{Name: "alerts/default", Phase: poller.PhaseFirstRead}
+	pipe := pipeline.Status{Name: "alerts/default", Phase: pipeline.PhaseFirstRead}
 	sending := pipe
 	sending.LastSent = time.Now()
 	late, down := sending, pipe
-	late.PollsFailingSince, late.SCOMError, late.Phase = time.Now(), "no answer in 60 s", poller.PhaseCatchingUp
+	late.PollsFailingSince, late.SCOMError, late.Phase = time.Now(), "no answer in 60 s", pipeline.PhaseCatchingUp
 	down.PollsFailingSince, down.ConsolesDownSince, down.SCOMError = time.Now(), time.Now(), "no answer in 60 s"
 	first := pipe
 	first.PollsFailingSince = time.Now()
@@ -32,8 +32,8 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 	on := func(v cluster.View, h cluster.Health) verdictInput {
 		return verdictInput{Snapshot: Snapshot{View: v, Cluster: h}}
 	}
-	running := func(p poller.Status) verdictInput {
-		return verdictInput{Snapshot: Snapshot{View: leading}, main: []poller.Status{p}}
+	running := func(p pipeline.Status) verdictInput {
+		return verdictInput{Snapshot: Snapshot{View: leading}, main: []pipeline.Status{p}}
 	}
 	for name, c := range map[string]struct {
 		in    verdictInput
@@ -64,14 +64,14 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 // An operator who repairs only what the first line names would wait in vain.
 func TestBothSidesAreNamedWhenBothAreAway(t *testing.T) {
 	since := time.Now().Add(-time.Minute)
-	away := poller.Status{
+	away := pipeline.Status{
 		Name:                    "alerts/default",
 		DestinationDownSince:    since,
 		DestinationErrorSummary: "LAM lam1 cannot be reached.",
 		ConsolesDownSince:       since,
 		SCOMErrorSummary:        "SCOM cannot be reached.",
 	}
-	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}, main: []poller.Status{away}}
+	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}, main: []pipeline.Status{away}}
 	got := New(since).verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}, in).Text
 	if !strings.Contains(got, away.DestinationErrorSummary) || !strings.Contains(got, away.SCOMErrorSummary) {
 		t.Errorf("got %q", got)
@@ -146,7 +146,7 @@ func TestAHeadlineNamesItsSubjectUnchanged(t *testing.T) {
 
 // A standby shows the leader's fault in the leader's words, unless the leader's release sends none.
 func TestAStandbyShowsTheLeadersHeadlineAndCause(t *testing.T) {
-	down := poller.Status{
+	down := pipeline.Status{
 		Name:                    "alerts/default",
 		DestinationDownSince:    time.Now(),
 		LastEndpoint:            "lam1",
@@ -155,7 +155,7 @@ func TestAStandbyShowsTheLeadersHeadlineAndCause(t *testing.T) {
 	}
 	leader, s := New(time.Now()), v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}
 	view := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}
-	s.Verdict = leader.verdict(&s, verdictInput{Snapshot: Snapshot{View: view}, main: []poller.Status{down}})
+	s.Verdict = leader.verdict(&s, verdictInput{Snapshot: Snapshot{View: view}, main: []pipeline.Status{down}})
 	onStandby := func(r Report) v1.Verdict {
 		r.from, view.NodeID, view.Leading = "a", "b", false
 		return New(time.Now()).verdict(&v1.Status{Node: "b", Store: s.Store}, verdictInput{Snapshot: Snapshot{View: view}, leaderReport: r})
@@ -209,13 +209,13 @@ func TestASlowMachineIsOnlyAWarning(t *testing.T) {
 }
 
 func TestMissingDataOutranksTheAlertsThatItHasSkipped(t *testing.T) {
-	pipe := poller.Status{Name: "alerts/default", LastSent: time.Now()}
+	pipe := pipeline.Status{Name: "alerts/default", LastSent: time.Now()}
 	flags := []string{"flag:restored", "flag:skipped-3"}
 	view := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t, state.Commit{Pipeline: pipe.Name, Raised: flags})}
 	for want, lostAt := range map[alert.Cause]time.Time{alert.CauseSkippedAfterLoss: {}, alert.CauseDataMissing: time.Now()} {
 		m := New(time.Now())
 		m.verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}},
-			verdictInput{Snapshot: Snapshot{View: view, DataLostAt: lostAt}, main: []poller.Status{pipe}})
+			verdictInput{Snapshot: Snapshot{View: view, DataLostAt: lostAt}, main: []pipeline.Status{pipe}})
 		if got := m.Assessment().Key.Cause; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -2,7 +2,7 @@ package mute
 
 import "time"
 
-// AlarmsMutedUntil implements poller.Mutes. It returns the latest end among the mutes of alarms
+// AlarmsMutedUntil implements pipeline.Mutes. It returns the latest end among the mutes of alarms
 // that had begun by t. The Set may be nil.
 func (s *Set) AlarmsMutedUntil(t time.Time) (end time.Time) {
 	if s == nil {

@@ -1,5 +1,5 @@
 // Package mute determines which alerts and alarms are muted at a given time. Package delivery
-// passes a Set to each pipeline, and the packages operator and recorder use the List. Read rule.go
+// passes a Set to each pipeline, and the packages operator and trace use the List. Read rule.go
 // first, then list.go.
 //
 // A mute is either an operator's command, stored in the replicated state, or a weekly window in the

@@ -11,13 +11,13 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/recorder/trace"
+	"scomconnector/cmd/daemon/trace/explain"
 	"scomconnector/poller/alert"
 )
 
 // AlertLookup queries SCOM for an alert, through the leader.
 type AlertLookup interface {
-	Lookup(ctx context.Context, id alert.ID) trace.LookupResult
+	Lookup(ctx context.Context, id alert.ID) explain.LookupResult
 }
 
 // Actions implements api.Actions, the requests that need the leader's pipelines. The node that

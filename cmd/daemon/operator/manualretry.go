@@ -11,11 +11,11 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/rpc"
-	"scomconnector/poller"
+	"scomconnector/cluster/rpc"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/pipeline"
 )
 
 const (
@@ -134,12 +134,12 @@ func (a *Actions) reserveRetry() bool {
 }
 
 // tryAll retries the failing servers of the pipelines concurrently, and combines the outcomes.
-func tryAll(ctx context.Context, req jobRequest, running []*poller.Pipeline) tryResponse {
+func tryAll(ctx context.Context, req jobRequest, running []*pipeline.Pipeline) tryResponse {
 	tryOne := tryDestination
 	idleText := "All destinations accept events: there is nothing to retry."
 	if req.Destination != "" {
 		idleText = "No delivery to " + req.Destination + " is failing."
-		running = slices.DeleteFunc(running, func(p *poller.Pipeline) bool {
+		running = slices.DeleteFunc(running, func(p *pipeline.Pipeline) bool {
 			return !strings.HasSuffix(p.Status().Name, "/"+req.Destination)
 		})
 	}
@@ -172,13 +172,13 @@ func tryAll(ctx context.Context, req jobRequest, running []*poller.Pipeline) try
 
 // tryDestination makes the pipeline post again to a destination that is down. It returns the zero
 // value if the destination is up.
-func tryDestination(ctx context.Context, p *poller.Pipeline) tryResponse {
+func tryDestination(ctx context.Context, p *pipeline.Pipeline) tryResponse {
 	before := p.Status()
 	if before.DestinationDownSince.IsZero() {
 		return tryResponse{}
 	}
 	p.TryDestination()
-	return awaitTry(ctx, p, func(s poller.Status) (tryResponse, bool) {
+	return awaitTry(ctx, p, func(s pipeline.Status) (tryResponse, bool) {
 		switch {
 		case s.DestinationDownSince.IsZero():
 			text := before.LastEndpoint + " accepts events again"
@@ -196,13 +196,13 @@ func tryDestination(ctx context.Context, p *poller.Pipeline) tryResponse {
 
 // trySCOM makes the pipeline poll again after a failure. It returns the zero value if no poll has
 // failed.
-func trySCOM(ctx context.Context, p *poller.Pipeline) tryResponse {
+func trySCOM(ctx context.Context, p *pipeline.Pipeline) tryResponse {
 	before := p.Status()
 	if before.SCOMTries == 0 {
 		return tryResponse{}
 	}
 	p.TrySCOM()
-	return awaitTry(ctx, p, func(s poller.Status) (tryResponse, bool) {
+	return awaitTry(ctx, p, func(s pipeline.Status) (tryResponse, bool) {
 		switch {
 		case s.SCOMTries == 0:
 			return tryResponse{Works: true, Text: before.SCOMConsole + " is reachable again and is being polled."}, true
@@ -219,10 +219,10 @@ func trySCOM(ctx context.Context, p *poller.Pipeline) tryResponse {
 
 // awaitTry polls the pipeline's status until evaluate reports that the retry has finished, or ctx
 // ends. It returns the latest evaluation.
-func awaitTry(ctx context.Context, p *poller.Pipeline, evaluate func(poller.Status) (tryResponse, bool)) tryResponse {
+func awaitTry(ctx context.Context, p *pipeline.Pipeline, evaluate func(pipeline.Status) (tryResponse, bool)) tryResponse {
 	for {
 		s := p.Status()
-		if s.Phase == poller.PhaseStopped {
+		if s.Phase == pipeline.PhaseStopped {
 			return tryResponse{Fault: faultTermOver, Text: "the leader has changed"}
 		}
 		if a, ended := evaluate(s); ended || !retry.Sleep(ctx, tryPollInterval) {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/decide"
 )

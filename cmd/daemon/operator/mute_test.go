@@ -11,9 +11,9 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/mute"
-	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 )
 

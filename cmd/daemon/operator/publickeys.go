@@ -8,7 +8,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/settings"
 )
 

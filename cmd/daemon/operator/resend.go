@@ -10,10 +10,10 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/rpc"
-	"scomconnector/poller"
+	"scomconnector/cluster/rpc"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/pipeline"
 )
 
 const (
@@ -52,7 +52,7 @@ func (a *Actions) serveResend(_ context.Context, req jobRequest) (resendResponse
 	}
 	resp, pending := a.resends.startOrPoll(req.ID, func() (func() resendResponse, resendResponse) {
 		running, done := a.delivery.AcquirePipelines()
-		i := slices.IndexFunc(running, func(p *poller.Pipeline) bool { return p.Status().Name == req.Pipeline })
+		i := slices.IndexFunc(running, func(p *pipeline.Pipeline) bool { return p.Status().Name == req.Pipeline })
 		if i < 0 {
 			done()
 			return nil, resendResponse{
@@ -71,25 +71,25 @@ func (a *Actions) serveResend(_ context.Context, req jobRequest) (resendResponse
 	return resp, nil
 }
 
-func resendResponseOf(r poller.ResendResult, err error) resendResponse {
+func resendResponseOf(r pipeline.ResendResult, err error) resendResponse {
 	fault := func(name string) resendResponse { return resendResponse{Fault: name, Text: err.Error()} }
 	switch {
-	case errors.Is(err, poller.ErrNotParked):
+	case errors.Is(err, pipeline.ErrNotParked):
 		return fault(faultNotParked)
-	case errors.Is(err, poller.ErrNoEvent):
+	case errors.Is(err, pipeline.ErrNoEvent):
 		return fault(faultNoEvent)
-	case errors.Is(err, poller.ErrDestinationDown), errors.Is(err, poller.ErrSCOMUnreadable):
+	case errors.Is(err, pipeline.ErrDestinationDown), errors.Is(err, pipeline.ErrSCOMUnreadable):
 		return fault(faultDestinationDown)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fault(faultUnknown)
 	case err != nil:
 		return fault(faultTermOver)
-	case r.Outcome == poller.ResendRejected:
+	case r.Outcome == pipeline.ResendRejected:
 		return resendResponse{
 			Fault: faultRejected,
 			Text:  fmt.Sprintf("%s returned %d: %s", r.Endpoint, r.Status, r.ResponseText),
 		}
-	case r.Outcome == poller.ResendSuperseded:
+	case r.Outcome == pipeline.ResendSuperseded:
 		return resendResponse{Status: v1.RetryOvertaken}
 	}
 	return resendResponse{Status: v1.RetryDelivered}

@@ -8,12 +8,12 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/pipeline"
 )
 
 const (
@@ -70,7 +70,7 @@ func (a *Actions) serveSendOpen(ctx context.Context, order v1.OpenOrder) (sendOp
 	if err != nil {
 		return sendOpenResponse{}, err
 	}
-	pipeline, done := a.delivery.AcquireCurrentPipeline(dest.Pipeline())
+	running, done := a.delivery.AcquireCurrentPipeline(dest.Pipeline())
 	defer done()
 	syncBack, hasSyncBack := a.delivery.SyncBackStatus(dest.Name)
 	ended := map[alert.ID]bool{}
@@ -81,7 +81,7 @@ func (a *Actions) serveSendOpen(ctx context.Context, order v1.OpenOrder) (sendOp
 	}
 
 	switch {
-	case pipeline == nil, order.Ended && !hasSyncBack:
+	case running == nil, order.Ended && !hasSyncBack:
 		return sendOpenResponse{Pending: true}, nil
 	case order.DryRun && order.Ended:
 		return sendOpenResponse{Open: len(ended), Uncompared: syncBack.Uncompared}, nil
@@ -93,8 +93,8 @@ func (a *Actions) serveSendOpen(ctx context.Context, order v1.OpenOrder) (sendOp
 	if err != nil {
 		return sendOpenResponse{}, err
 	}
-	n, err := pipeline.ResendOpen(ctx, func(id alert.ID) bool { return !order.Ended || ended[id] })
-	if errors.Is(err, poller.ErrTermOver) || errors.Is(err, poller.ErrRewound) {
+	n, err := running.ResendOpen(ctx, func(id alert.ID) bool { return !order.Ended || ended[id] })
+	if errors.Is(err, pipeline.ErrTermOver) || errors.Is(err, pipeline.ErrRewound) {
 		return sendOpenResponse{Pending: true}, nil
 	}
 	return sendOpenResponse{Open: requested + n}, err

@@ -11,8 +11,8 @@ import (
 
 	"scomconnector/api"
 	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 )
 

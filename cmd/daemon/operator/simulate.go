@@ -9,7 +9,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"

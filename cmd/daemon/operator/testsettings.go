@@ -10,7 +10,7 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"
 )

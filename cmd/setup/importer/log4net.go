@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/logging"
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/logging"
 )
 
 // convertLogSettings converts the log4net section of SCOMConnector.exe.config to the Log settings

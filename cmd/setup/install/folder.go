@@ -14,7 +14,7 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
-	"scomconnector/cmd/system/logging"
+	"scomconnector/poller/kit/logging"
 )
 
 // Folder is the folder in which a node is installed.

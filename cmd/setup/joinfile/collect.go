@@ -11,7 +11,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // NodeFile is the key of the node's own settings in File.Files.

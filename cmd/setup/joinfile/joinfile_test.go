@@ -17,7 +17,7 @@ import (
 	"filippo.io/age"
 
 	"scomconnector/cluster/pki"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 const passphrase = "k3vd-q7ma-x2ho-t5rl-c6ne"

@@ -14,7 +14,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 	"scomconnector/poller/kit/resolve"
 )
 

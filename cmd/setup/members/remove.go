@@ -10,7 +10,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // NodeFileWithout returns the text of n's node.json without the member nodeID. It returns nil if

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // Result lists the files that Add has written, and the operator's remaining steps.

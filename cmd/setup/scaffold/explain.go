@@ -13,7 +13,7 @@ import (
 
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 // printNextSteps prints the steps that are left for the operator. The exported methods of plan in

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

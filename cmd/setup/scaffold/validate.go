@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 )
 
 var hostNamePattern = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/system/service"
+	"scomconnector/deploy/service"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/auth"

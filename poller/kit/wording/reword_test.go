@@ -23,9 +23,9 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/pipeline"
 	"scomconnector/test/testmain"
 )
 
@@ -151,7 +151,7 @@ func healthy(t *testing.T) func() health.Snapshot {
 	return func() health.Snapshot {
 		in := health.Snapshot{Node: &settings.Node{NodeID: "a"}, Settings: cfg, FreeBytes: -1}
 		in.View = cluster.View{NodeID: "a", Leader: "a", Leading: true, State: st}
-		for _, p := range []poller.Status{{Name: "alerts/default"}, {Name: "alerts/hook", Receiver: "hook"}} {
+		for _, p := range []pipeline.Status{{Name: "alerts/default"}, {Name: "alerts/hook", Receiver: "hook"}} {
 			p.LastPoll, p.LastSent = time.Now(), time.Now()
 			in.Pipelines = append(in.Pipelines, health.Pipeline{Status: p})
 		}

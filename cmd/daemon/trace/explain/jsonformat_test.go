@@ -1,0 +1,15 @@
+package explain
+
+import (
+	"testing"
+
+	"scomconnector/test/jsonformat"
+)
+
+func TestTheJSONNamesAreThoseOfEarlierReleases(t *testing.T) {
+	jsonformat.Check(t, map[string]any{
+		"post":    Post{},
+		"lookup":  LookupResult{},
+		"waiting": QueuedChange{},
+	})
+}

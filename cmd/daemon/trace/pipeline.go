@@ -1,0 +1,194 @@
+package trace
+
+import (
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/trace/record"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/pipeline"
+	"scomconnector/publisher/normalise"
+)
+
+// PipelineRecorder writes one pipeline's changes to the record and the history.
+type PipelineRecorder struct {
+	recorder        *Recorder
+	pipeline        string
+	settingsVersion atomic.Uint64
+	// carriesEvents is true for a pipeline of SCOM's events. The history does not count those,
+	// since a day's backlog of events is not late.
+	carriesEvents bool
+	createdAt     time.Time
+	// firstReadDone caches the pipeline's Started flag, to avoid reading the state for each alert.
+	firstReadDone atomic.Bool
+	reconciled    atomic.Bool
+}
+
+// ForPipeline returns the recorder for a pipeline that starts now, under the given version of the
+// settings.
+func (r *Recorder) ForPipeline(d settings.Destination, version uint64) *PipelineRecorder {
+	p := &PipelineRecorder{
+		recorder:      r,
+		pipeline:      d.Pipeline(),
+		carriesEvents: d.Stream == settings.StreamEvents,
+		createdAt:     time.Now(),
+	}
+	p.SetSettingsVersion(version)
+	return p
+}
+
+// SetSettingsVersion sets the version of the settings that is stored with further entries.
+func (p *PipelineRecorder) SetSettingsVersion(version uint64) { p.settingsVersion.Store(version) }
+
+// Record returns the pipeline.Record for the pipeline. If the node keeps no record, the result only
+// counts deliveries for the history, and is nil for a pipeline of events.
+func (p *PipelineRecorder) Record() pipeline.Record {
+	switch {
+	case p.recorder.record != nil:
+		return p
+	case p.carriesEvents:
+		return nil
+	}
+	return countingRecord{p}
+}
+
+// countingRecord is a pipeline.Record that feeds only the history. It saves the cost of extracting
+// each alert's facts.
+type countingRecord struct{ recorder *PipelineRecorder }
+
+func (countingRecord) Facts(*alert.Alert) alert.Facts  { return alert.Facts{} }
+func (c countingRecord) AddChange(change alert.Change) { c.recorder.count(&change) }
+
+// Facts implements pipeline.Record.
+func (p *PipelineRecorder) Facts(a *alert.Alert) alert.Facts { return factsOf(a) }
+
+func factsOf(a *alert.Alert) alert.Facts {
+	if a.LogEntry != nil {
+		return alert.Facts{
+			Host: normalise.HostOf(a), Name: normalise.EventName(a.LogEntry), ChangedBy: a.LogEntry.User, Severity: a.Severity,
+			Object: normalise.ObjectOf(a), RaisedAt: alert.MillisOf(a.LogEntry.Generated),
+		}
+	}
+	return alert.Facts{
+		Host:           normalise.HostOf(a),
+		Name:           a.Name,
+		ChangedBy:      a.LastModifiedBy,
+		Severity:       a.Severity,
+		Priority:       a.Priority,
+		InMaintenance:  a.InMaintenance,
+		Object:         normalise.ObjectOf(a),
+		RepeatCount:    a.RepeatCount,
+		RaisedAt:       alert.MillisOf(a.TimeAdded),
+		IsMonitorAlert: a.IsMonitorAlert,
+	}
+}
+
+// AddChange implements pipeline.Record.
+func (p *PipelineRecorder) AddChange(c alert.Change) {
+	if !p.carriesEvents {
+		p.count(&c)
+	}
+	p.recorder.cache.KeepTitle(&c)
+	e := record.Entry{Change: c, Pipeline: p.pipeline, SettingsVersion: p.settingsVersion.Load()}
+	if p.recorder.cache.MarkIfNew(&e) {
+		p.recorder.record.Append(e)
+	}
+}
+
+// HasReconciled reports whether the pipeline has read all open alerts in a reconcile.
+func (p *PipelineRecorder) HasReconciled() bool { return p.reconciled.Load() }
+
+// count adds the change to the history if it is a delivery, and then sets its InFirstRead. A
+// reminder does not count, nor does a close that got HTTP 404. count also sets reconciled when the
+// change marks the end of a reconcile.
+func (p *PipelineRecorder) count(c *alert.Change) {
+	if c.Outcome == alert.OutcomeReconciled {
+		p.reconciled.Store(true)
+	}
+	if c.Outcome != alert.OutcomeDelivered || c.Status == http.StatusNotFound || c.Reminder {
+		return
+	}
+
+	// The delay counts from the change in SCOM, even after the send command or a rewind.
+	delay := c.Delay
+	c.InFirstRead = p.inFirstRead(c)
+	if c.Vanished || c.InFirstRead { // a vanished alert carries the time of its last change, not that of its close
+		delay = 0
+	}
+	p.recorder.history.CountDelivered(c.LastModified.Time(), delay)
+}
+
+// inFirstRead reports whether the change predates the pipeline and is part of its very first read.
+// Such a change is not late, however old it is.
+func (p *PipelineRecorder) inFirstRead(c *alert.Change) bool {
+	if !p.firstReadDone.Load() {
+		stored, _ := p.recorder.state.Pipeline(p.pipeline)
+		p.firstReadDone.Store(stored.Started)
+	}
+	return !p.firstReadDone.Load() && c.LastModified < alert.MillisOf(p.createdAt)
+}
+
+// RecordFiltered records that the Filter excludes an alert. It normally writes one entry for each
+// change and version of the settings.
+func (p *PipelineRecorder) RecordFiltered(
+	a *alert.Alert, failedConditions func(*alert.Alert) []normalise.FailedCondition,
+) {
+	if !p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, p.settingsVersion.Load()) {
+		return
+	}
+
+	// Without a record, the previous leader's counts are unknown, so only new changes are counted.
+	// The record has an entry for each version of the settings, but the history counts a change once.
+	mayCount := p.recorder.record != nil || a.LastModified.After(p.createdAt)
+	if !p.carriesEvents && mayCount && p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, 0) {
+		p.recorder.history.CountFiltered()
+	}
+	if p.recorder.record == nil {
+		return
+	}
+
+	var lines []string
+	for _, f := range failedConditions(a) {
+		lines = append(lines, f.Text())
+	}
+	at := alert.MillisOf(time.Now())
+	facts := p.Facts(a)
+	facts.ReadAt = at
+	p.recorder.record.Append(record.Entry{
+		Change: alert.Change{
+			Version: a.Version(),
+			Facts:   facts,
+			Outcome: alert.OutcomeFiltered,
+			At:      at,
+			Delay:   max(at.Sub(alert.MillisOf(a.LastModified)), 0),
+		},
+		Pipeline:        p.pipeline,
+		SettingsVersion: p.settingsVersion.Load(),
+		FilterReason:    strings.Join(lines, "\n"),
+	})
+}
+
+// RecordSendRequest records an operator's request to send an alert. It normally writes one entry
+// for each request, because a new leader finds the earlier entry in its copy of the record.
+func (p *PipelineRecorder) RecordSendRequest(request state.SendRequest) {
+	version := alert.Version{ID: request.Alert, LastModified: alert.MillisOf(request.At)}
+	if p.recorder.cache.MarkSeen(version, alert.OutcomeSendRequested, p.pipeline, 0) {
+		change := alert.Change{
+			Version: version,
+			Facts:   alert.Facts{ChangedBy: request.From},
+			Outcome: alert.OutcomeSendRequested,
+			At:      alert.MillisOf(time.Now()),
+		}
+		p.recorder.record.Append(record.Entry{Change: change, Pipeline: p.pipeline})
+	}
+}
+
+// WrapSink wraps the pipeline's sink, so that searches can see posts whose result is not in the
+// record yet.
+func (p *PipelineRecorder) WrapSink(s pipeline.Sink) pipeline.Sink {
+	return tracedSink{Sink: s, pipeline: p.pipeline, posts: &p.recorder.posts}
+}

@@ -1,0 +1,154 @@
+package trace
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/trace/history"
+	"scomconnector/cmd/daemon/trace/record"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/writeback"
+)
+
+// Config holds the dependencies of a Recorder.
+type Config struct {
+	Node    *settings.Node
+	Dir     string // holds the record and the history; if empty, there is no record and the history is in memory
+	Cluster rpc.Cluster
+	Peers   *rpc.Peers
+	Log     hclog.Logger
+}
+
+// Recorder writes one node's record and history, and keeps copies of those of the other nodes. It
+// is safe for concurrent use, and the methods that write never wait for the disk.
+type Recorder struct {
+	Config
+	state        *state.State
+	cache        *record.Cache  // prevents duplicate entries, and holds titles
+	record       *record.Record // nil if the node keeps no record
+	history      *history.Store // kept on a witness too
+	copies       copyProgress
+	posts        postTracker
+	historyCache historyCache
+}
+
+// New opens the record and the history, and serves them to the other nodes.
+func New(cfg Config) *Recorder {
+	r := &Recorder{Config: cfg, state: cfg.Cluster.View().State, cache: record.NewCache()}
+	node := cfg.Node
+
+	historyDir := ""
+	if cfg.Dir != "" {
+		historyDir = filepath.Join(cfg.Dir, "minutes")
+	}
+	if cfg.Dir != "" && node.RecordDays > 0 && node.Role != cluster.Witness {
+		r.record = record.Open(record.Config{
+			Dir:       cfg.Dir,
+			Node:      node.NodeID,
+			Retention: time.Duration(node.RecordDays) * 24 * time.Hour,
+			MaxBytes:  int64(node.RecordMB) << 20,
+			Cache:     r.cache,
+			Log:       cfg.Log.Named("record"),
+			DiskFull:  r.diskSpaceWarning,
+		})
+	}
+	r.history = history.Open(historyDir, node.NodeID, cfg.Log.Named("history"))
+
+	recordCall.Serve(cfg.Peers, r.serveRecord)
+	historyCall.Serve(cfg.Peers, r.serveHistory)
+	return r
+}
+
+// Run writes to disk and copies from the other nodes until ctx is done.
+func (r *Recorder) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	for _, run := range []func(context.Context){r.record.Run, r.copyRecords, r.history.Run, r.copyHistories} {
+		wg.Go(func() { run(ctx) })
+	}
+	wg.Wait()
+}
+
+// diskSpaceWarning returns a warning if this node's disk is nearly full, and otherwise "".
+func (r *Recorder) diskSpaceWarning() string {
+	self, _ := r.Cluster.View().Member(r.Node.NodeID)
+	return self.SpaceWarning
+}
+
+// Warnings returns a warning while the record cannot be written. Delivery is not affected.
+func (r *Recorder) Warnings() []string {
+	fault := r.record.Fault()
+	if fault.Err == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("The record of alerts cannot be written (%v): alerts since %s cannot be searched.",
+		fault.Err, fault.Since.Format("15:04 UTC"))}
+}
+
+// Titles returns the names, hosts and objects of alerts, for pipeline.Deps. It also searches the
+// copies of the other nodes' records.
+func (r *Recorder) Titles(ctx context.Context, ids map[alert.ID]bool) map[alert.ID]alert.Facts {
+	return r.record.Titles(ctx, ids)
+}
+
+// RecordNoLeader records a period without a leader, and its reason.
+func (r *Recorder) RecordNoLeader(from, to time.Time, why string) {
+	r.record.Append(record.Entry{Change: alert.Change{
+		Version: alert.Version{LastModified: alert.MillisOf(from)},
+		Outcome: alert.OutcomeNoLeader,
+		At:      alert.MillisOf(to),
+		Detail:  why,
+	}})
+}
+
+// PrepareSettlements builds the entries for close requests that have a result, while the requests
+// are still in the outbox. The caller commits the results, and then calls write to record them.
+func (r *Recorder) PrepareSettlements(results []writeback.RequestResult) (write func()) {
+	var entries []record.Entry
+	for _, result := range results {
+		request, known := r.state.PendingRequest(result.ID)
+		// SyncBack repeats a close that was skipped for an unhealthy monitor.
+		if skipped, repeated := r.state.CompletedRequest(result.ID); repeated {
+			request = skipped.Request
+		} else if !known {
+			continue
+		}
+
+		e := requestEntry(request)
+		e.Outcome = alert.OutcomeClosed
+		e.At = alert.MillisOf(time.Now())
+		e.Detail = result.Reason
+		e.Written = result.Outcome == writeback.RequestDone
+		e.WriteUnneeded = result.Outcome == writeback.RequestAlreadyDone
+		if result.Outcome == writeback.RequestRejected {
+			e.Outcome = alert.OutcomeCloseRejected
+		}
+		entries = append(entries, e)
+	}
+	return func() {
+		for _, e := range entries {
+			r.record.Append(e)
+		}
+	}
+}
+
+// requestEntry describes a close request that has no result yet.
+func requestEntry(r state.CloseRequest) record.Entry {
+	at := alert.MillisOf(r.At)
+	return record.Entry{
+		Change: alert.Change{
+			Version: alert.Version{ID: r.Alert, State: r.State},
+			Facts:   alert.Facts{ChangedBy: r.From, ReadAt: at},
+			At:      at,
+		},
+		FieldsOnly: r.KeepState,
+	}
+}

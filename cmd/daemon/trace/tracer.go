@@ -1,0 +1,197 @@
+package trace
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cluster/rpc"
+	"scomconnector/cmd/daemon/mute"
+	"scomconnector/cmd/daemon/trace/explain"
+	"scomconnector/cmd/daemon/trace/record"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/pipeline"
+	"scomconnector/poller/scom"
+	"scomconnector/publisher/normalise"
+)
+
+const (
+	// maxSearches limits concurrent searches, and searchTimeout the time that each may spend on the
+	// record.
+	maxSearches   = 2
+	searchTimeout = 2 * time.Second
+	// maxPendingCloses limits the pending close requests that a search considers, oldest first.
+	maxPendingCloses = 1000
+	// maxResponseBytes keeps a response to a witness below the 1 MiB limit of a frame between
+	// nodes, even in base64.
+	maxResponseBytes = 700 << 10
+)
+
+const traceCall rpc.Call[traceRequest, v1.Trace] = "trace"
+
+var errRecordOff = fmt.Errorf("%w: RecordDays is 0 in its node.json", api.ErrNoRecord)
+
+type traceRequest struct {
+	Trace *v1.TraceQuery `json:"trace,omitempty"`
+}
+
+// Delivery gives access to the pipelines and the SCOM connection, which exist while this node
+// leads. It must be safe for concurrent use.
+type Delivery interface {
+	// AcquirePipelines returns the pipelines that run on this node. Their clients stay open until
+	// done is called.
+	AcquirePipelines() (all []*pipeline.Pipeline, done func())
+	// SCOMClient returns the leader's connection to SCOM, or why it must not be used now.
+	SCOMClient() (*scom.Client, error)
+	// AlertSource returns that connection as the pipelines use it, with the same hosts in the
+	// alerts.
+	AlertSource() (pipeline.Source, error)
+	// SCOMAhead returns the most that SCOM's clock has been ahead of this node's.
+	SCOMAhead() time.Duration
+}
+
+// Tracer serves searches from the Recorder's data and from the running pipelines. It implements
+// api.Records. It is separate from the Recorder because it depends on the pipelines, which depend
+// on the Recorder.
+type Tracer struct {
+	*Recorder
+	settings     *settings.Current
+	mutes        *mute.Store
+	delivery     Delivery
+	status       func() v1.Status
+	searches     chan struct{} // semaphore of size maxSearches
+	latest       latestCache
+	alertLookups lookupCache
+	// ruleLookups has its own rate limit, so that it cannot crowd out the lookup of an alert that
+	// the record lacks.
+	ruleLookups lookupCache
+}
+
+// NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the
+// node's status.
+func NewTracer(
+	r *Recorder, inUse *settings.Current, mutes *mute.Store, delivery Delivery, status func() v1.Status,
+) *Tracer {
+	t := &Tracer{
+		Recorder: r, settings: inUse, mutes: mutes, delivery: delivery, status: status,
+		searches: make(chan struct{}, maxSearches),
+	}
+	traceCall.Serve(r.Peers, searchHandler(t.Trace))
+	latestCall.Serve(r.Peers, searchHandler(t.Latest))
+	unrecordedCall.Serve(r.Peers, func(ctx context.Context, req unrecordedRequest) (unrecordedState, error) {
+		return t.localUnrecorded(ctx, req.Words), nil
+	})
+	lookupCall.Serve(r.Peers, func(ctx context.Context, req lookupRequest) (explain.LookupResult, error) {
+		return t.serveLookup(ctx, req), nil
+	})
+	return t
+}
+
+// Trace implements api.Records. A witness has no record, and forwards the search to another node.
+func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
+	if t.Node.Role == cluster.Witness {
+		return t.forwardSearch(ctx, traceCall, q)
+	}
+	if t.record == nil {
+		return v1.Trace{}, errRecordOff
+	}
+	query, err := explain.ParseQuery(q, time.Now(), time.Local)
+	if err != nil {
+		return v1.Trace{}, fmt.Errorf("%w: %w", api.ErrInvalidQuery, err)
+	}
+
+	select {
+	case t.searches <- struct{}{}:
+		defer func() { <-t.searches }()
+	default:
+		return v1.Trace{}, api.ErrTooManySearches
+	}
+
+	inputs := t.traceInputs(ctx)
+	inputs.LiveState = t.gatherLiveState(ctx, query.Words())
+	searchCtx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	return explain.Explain(query, inputs, func(q record.Query) record.SearchResult {
+		found := t.record.Search(searchCtx, q)
+		found.Coverage.Missing = t.staleCopies()
+		return found
+	}), nil
+}
+
+// forwardSearch returns the result of the first other node that can run the search.
+func (t *Tracer) forwardSearch(
+	ctx context.Context, call rpc.Call[traceRequest, v1.Trace], q v1.TraceQuery,
+) (v1.Trace, error) {
+	var others []string
+	for _, m := range t.Cluster.View().Members {
+		if m.NodeID == t.Node.NodeID || m.Role == cluster.Witness {
+			continue
+		}
+		if m.InContact() {
+			if result, err := call.Request(ctx, t.Peers, m.NodeID, traceRequest{&q}); err == nil {
+				return result, nil
+			}
+		}
+		others = append(others, m.NodeID)
+	}
+	return v1.Trace{}, fmt.Errorf("%w because it is a witness. Use %s", api.ErrNoRecord, human.List(others, "or"))
+}
+
+// searchHandler adapts a search so that it serves the requests that a witness forwards.
+func searchHandler(search func(context.Context, v1.TraceQuery) (v1.Trace, error)) func(context.Context, traceRequest) (v1.Trace, error) {
+	return func(ctx context.Context, req traceRequest) (v1.Trace, error) {
+		if req.Trace == nil {
+			return v1.Trace{}, errors.New("the request has no query")
+		}
+		found, err := search(ctx, *req.Trace)
+		return truncateTrace(found), err
+	}
+}
+
+// truncateTrace drops whole alerts from the end, until the rest fits into a response between nodes.
+// It always keeps the first alert.
+func truncateTrace(found v1.Trace) v1.Trace {
+	lines := found.Alerts
+	size := 0
+	for begin, end := 0, 0; begin < len(lines); begin = end {
+		for end < len(lines) && lines[end].Alert == lines[begin].Alert {
+			end++
+		}
+		text, _ := json.Marshal(lines[begin:end]) // an error recurs when the response is encoded
+		size += len(text)
+		if size > maxResponseBytes && begin > 0 {
+			found.Alerts = found.Alerts[:min(begin, len(found.Alerts))]
+			found.More++
+		}
+	}
+	return found
+}
+
+// Title returns an alert's name, host and object, and serves as a health.Titles. It prefers the
+// record's cache, which has SCOM's values regardless of the Mapping. Otherwise it parses stored,
+// which is SCOM's row if isRow and else the event. A name or host is then missing if a webhook's
+// Mapping has combined it with another field.
+func (t *Tracer) Title(pipeline string, id alert.ID, stored io.Reader, isRow bool) (name, host, object string) {
+	if name, host, object, known := t.cache.Title(id); known {
+		return name, host, object
+	}
+	if isRow {
+		name, host, object = normalise.ReadRowTitle(stored)
+	} else if cfg, err := t.settings.Get(); err == nil {
+		for _, d := range cfg.Pipelines() {
+			if d.Pipeline() == pipeline {
+				name, host, object = d.Shape().ReadTitle(stored, d.Mapping)
+			}
+		}
+	}
+	return human.Clip(name, alert.MaxTitleLength), human.Clip(host, alert.MaxTitleLength), human.Clip(object,
+		alert.MaxTitleLength)
+}

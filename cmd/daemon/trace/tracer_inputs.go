@@ -1,0 +1,132 @@
+package trace
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/trace/explain"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/pipeline"
+	"scomconnector/poller/stored"
+)
+
+// traceInputs collects the state and the settings that package explain needs in addition to the
+// record.
+func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
+	status := t.status()
+	history := t.settings.History()
+	renames, added := history.Lineage()
+	mutes := &muteResolver{list: t.mutes.List(), history: history}
+
+	inputs := explain.Inputs{
+		ManagementGroup:  t.state.ManagementGroup(),
+		DownServers:      status.NextTries,
+		DeliveredVersion: t.state.Sent,
+		Leaderless:       status.Leader == "",
+		IsPair:           len(status.Members) == 2,
+		ParkedKey:        func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
+		Lookup:           func(id alert.ID) explain.LookupResult { return t.lookup(ctx, lookupRequest{Key: id.String()}) },
+		LookupWithRule: func(id alert.ID) explain.LookupResult {
+			return t.lookup(ctx, lookupRequest{Key: id.String(), WithRule: true})
+		},
+		MuteOf: mutes.find,
+	}
+	for _, r := range renames {
+		inputs.Renames = append(inputs.Renames, explain.Rename(r))
+	}
+	for _, r := range t.state.Outbox(maxPendingCloses) {
+		inputs.CloseRequests = append(inputs.CloseRequests, requestEntry(r))
+	}
+
+	cfg, err := t.settings.Get()
+	if err != nil {
+		return inputs
+	}
+	inputs.Account = scomAccount(cfg)
+	inputs.WebConsole = cfg.WebConsoleLink()
+	for _, d := range cfg.Pipelines() {
+		name := d.Pipeline()
+		position, _ := t.state.Pipeline(name)
+		vanished := stored.DecodeFlags(position.Raised).Vanished
+		policy := reminderPolicy(cfg, d)
+		inputs.Destinations = append(inputs.Destinations, explain.Destination{
+			Pipeline:          name,
+			IsLAM:             d.Type == settings.TypeLAM,
+			MapsSignature:     d.Mapping["signature"] != "",
+			Groups:            d.Groups,
+			Selection:         d.SelectionText(),
+			Cursor:            position.Cursor,
+			Floor:             position.Floor,
+			SendsRepeatCounts: cfg.SendPolicy(d).SendRepeatCounts,
+			SendsSkipped:      cfg.SendPolicy(d).SendSkipped,
+			Vanished:          vanished,
+			AddedAt:           alert.MillisOf(added[name].At),
+			Restored:          added[name].IsRestored(),
+			IsPager:           d.LifeCycle().IsPager,
+			InterruptsPeople:  d.LifeCycle().InterruptsPeople,
+			EndsAtResolved:    d.LifeCycle().IsEndState(alert.StateResolved),
+			NeedsRefresh:      d.LifeCycle().NeedsRefresh,
+			RateLimited: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
+				return p.Name == name && isRateLimited(p)
+			}),
+			WaitsForSCOM: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
+				return p.Name == name && p.Phase == pipeline.PhaseSCOMDown
+			}),
+			Behind: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
+				return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting
+			}),
+
+			RemindInterval:             policy.RemindInterval,
+			QuietInterval:              policy.QuietInterval(),
+			AcknowledgedStopsReminders: policy.IsAcknowledgedByPerson(&alert.Alert{ResolutionState: alert.StateAcknowledged}),
+		})
+	}
+	return inputs
+}
+
+// reminderPolicy returns the part of the destination's policy that governs reminders. It has no Filter.
+func reminderPolicy(cfg *settings.Cluster, d settings.Destination) decide.Policy {
+	sending := cfg.SendPolicy(d)
+	return decide.Policy{
+		LifeCycle:         d.LifeCycle(),
+		Changes:           decide.Changes(sending.Changes),
+		RemindInterval:    sending.Remind,
+		SyncsAcknowledged: sending.SyncsAcknowledged,
+	}
+}
+
+// scomAccount returns the account with which SCOM is read. It returns "" if that is the service's
+// own account, or if it differs between servers.
+func scomAccount(cfg *settings.Cluster) string {
+	if len(cfg.ScomServers) == 0 || cfg.ScomServers[0].UserId == "" {
+		return ""
+	}
+	first := cfg.ScomServers[0]
+	for _, other := range cfg.ScomServers {
+		if other.UserId != first.UserId || other.Domain != first.Domain {
+			return ""
+		}
+	}
+	return strings.TrimPrefix(first.Domain+`\`+first.UserId, `\`)
+}
+
+// parkedKey returns the key of an alert's parked entry, if there is one.
+func parkedKey(st *state.State, pipeline string, id alert.ID) (string, bool) {
+	parked := st.ParkedList(pipeline)
+	if i := slices.IndexFunc(parked, func(p state.Parked) bool { return p.Version.ID == id }); i >= 0 {
+		return parked[i].Key.String(), true
+	}
+	return "", false
+}
+
+// isRateLimited reports whether a rate limit delays the pipeline. It ignores the ordinary pacing of
+// requests, which the Alerts page would show as a fault.
+func isRateLimited(p v1.Pipeline) bool {
+	isOrdinaryPacing := p.Paced && p.Finding == ""
+	return p.Phase == pipeline.PhaseRateLimited && !isOrdinaryPacing
+}

@@ -1,0 +1,65 @@
+// Package pipeline reads alerts from SCOM and delivers them to one destination. The package
+// cmd/daemon/delivery runs one Pipeline for each destination while its node is the leader. Read
+// pipeline.go first, then ports.go for the interfaces, and then reader.go and sender.go.
+//
+// # Guarantees
+//
+// A Pipeline lasts for one term of leadership: New, Run, and Drain before a planned handover. It
+// begins at the committed cursor, the time up to which all changes are delivered. Any other
+// progress is lost when the Pipeline stops. SCOM's database is the only queue, so there is no
+// second queue that could be damaged.
+//
+// The order is always publish, then commit, so any event may be sent twice. That is harmless for
+// Moogsoft, which merges events with the same signature. The delivered map, which holds the last
+// delivered version of each alert, limits the duplicates to one batch per crash.
+//
+// # Reader and sender
+//
+// Two goroutines do the work. The reader (reader*.go) sends one query at a time, chosen by the
+// package window, and fills batches (reader_batcher.go). The sender (sender*.go) posts a batch,
+// commits it (sender_commit.go), and takes the next one. It also sends the connector's alarms and
+// heartbeats (sender_selfevents.go). Three batches circulate between the two (queue.go), so memory
+// is bounded, whatever the size of a response.
+//
+// SCOM's REST interface neither sorts nor pages, so a response is an unordered stream. Rows are
+// sent in batches while the response is still being read, and the cursor moves only after its last
+// byte.
+//
+// Each pipeline has its own cursor, but the package share joins the queries of pipelines that
+// select the same alerts. The pauses between polls (reader_cadence.go) account for the load of all
+// of them.
+//
+// # Failures
+//
+// A rejected event is retried or parked (set aside for an operator) as the package rejections
+// decides (sender_retry.go), while other events continue. While the destination is certainly down,
+// the sender waits (sender_outage.go) and nothing is read: a connection to a SCOM web console must
+// not hang for hours, and SCOM keeps the changes.
+//
+// SCOM may return a row up to half a minute after the row's timestamp. Three things handle that.
+// The cursor stays Config.SettleDelay behind the console's clock. Full reads begin Config.Overlap
+// before the cursor. The reconcile (reader_reconcile*.go, reader_vanished.go) is a periodic check
+// that compares all open alerts with all sent ones. It takes only one short step between two polls,
+// so it delays a new alert by one step at most.
+//
+// # Which changes are sent
+//
+// The package decide determines the outcome of each row, from the inputs that reader_inputs.go
+// gathers. An alert that needs a decision when no poll returns it is read again by id
+// (reader_rereads.go). Events that wait for a pager can be withdrawn (reader_withdraw.go) and
+// reordered (pacer.go).
+//
+// The delivered map also says which alerts the destination may have. The closes of those alerts are
+// sent whatever the operator's Filter says (sender_attempts.go). For a pager or chat, the map also
+// holds baselines: the states of unsent alerts that people are assumed to know
+// (reader_baselines.go).
+//
+// The delivered map has a size limit. The cursor stays before the oldest alert that does not fit,
+// and the last entries are reserved for new errors (reader_capacity.go).
+//
+// Unless RemindMinutes is 0, an alert is sent again while its fault lasts, and when the fault
+// returns (reader_reminders.go). A destination that forgets open alerts gets them again every
+// minute, from memory (sender_firing.go).
+//
+// The package writeback handles the opposite direction, from Moogsoft to SCOM.
+package pipeline

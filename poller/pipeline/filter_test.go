@@ -1,0 +1,64 @@
+package pipeline
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+func TestTheFilterIsCountedByAlertAndNotByRow(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.ReconcileInterval = 10 * time.Minute })
+		r.enc.wants = func(a *alert.Alert) bool { return a.Owner == "" }
+		put := func(n int, owner string, state uint8) {
+			r.scom.put(alert.Alert{ID: id(n), LastModified: r.scom.now(), ResolutionState: state, Owner: owner}, 0)
+		}
+		check := func(when string, passed, held int) {
+			t.Helper()
+			if f := r.p.Status().Filter; f.Passed != passed || f.Filtered != held || f.Since.IsZero() {
+				t.Errorf("%s: %+v, want %d passed and %d held back", when, f, passed, held)
+			}
+		}
+		for n := range 10 {
+			put(n, "anna", 0)
+		}
+		r.begin()
+		r.pass(time.Minute)
+		check("first read", 0, 10)
+		for n := 10; n < 15; n++ {
+			put(n, "", 0)
+		}
+		put(15, "anna", 0)
+		r.pass(5 * time.Second)
+		check("new alerts", 5, 11)
+		r.pass(3 * time.Hour)
+		check("after many polls and reconciles", 5, 11)
+		put(0, "", 0)     // passes after all
+		put(1, "anna", 0) // repeats
+		put(2, "anna", 255)
+		put(10, "anna", 0) // was sent: the Filter is not asked
+		put(11, "", 255)
+		r.pass(3 * time.Hour)
+		check("after changes", 6, 10)
+		r.end()
+		r.begin()
+		r.pass(3 * time.Minute) // a reconcile, too
+		check("in another term", 0, 10)
+		r.end()
+	})
+}
+
+func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
+	var live liveStatus
+	s := newFilterCount(30*time.Minute, &live)
+	now := time.Now()
+	for n := range 1000 {
+		s.countFiltered(id(n), now)
+		s.countFiltered(id(0), now) // shown again and again
+		now = now.Add(time.Minute)
+	}
+	if len(s.filtered) > 300 || live.filtered.Load() != 1000 {
+		t.Errorf("%d remembered, %d counted; want few, and all", len(s.filtered), live.filtered.Load())
+	}
+}

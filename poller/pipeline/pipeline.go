@@ -1,0 +1,461 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/alarms"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/share"
+	"scomconnector/poller/stored"
+)
+
+// The kinds of rows that a pipeline can carry. These values are also labels of the metrics.
+const (
+	StreamAlerts = "alerts"
+	// StreamEvents carries SCOM's events, which are closed from the start. So there are no open
+	// rows to send at the first start or to check periodically, and the ledger forgets each row
+	// once the cursor has passed it.
+	StreamEvents = "events"
+)
+
+// The values of Config.FirstStart, which selects the alerts that a new destination gets.
+const (
+	FirstStartOpen = "open" // all open alerts, and the changes within InitialLookback
+	FirstStartNow  = "now"  // only changes from the first start on
+)
+
+// Config holds the settings of one pipeline. Start from Defaults: a zero duration means zero, not
+// the default.
+type Config struct {
+	Name   string // unique among the pipelines, and displayed to operators
+	Stream string // StreamAlerts or StreamEvents
+	// Receiver is the destination's name, for messages. It is empty for Moogsoft.
+	Receiver         string
+	DestinationLabel string // how a sentence refers to the destination, such as "destination hook"
+
+	Cycle       time.Duration // longest pause between two polls
+	MinCycle    time.Duration // shortest pause between two polls
+	Overlap     time.Duration // how far before the cursor (the time delivered up to) a full read begins
+	SettleDelay time.Duration // how far the cursor stays behind SCOM's clock
+	SliceWidth  time.Duration // initial time span of each query while catching up
+
+	FirstStart      string        // FirstStartOpen or FirstStartNow
+	InitialLookback time.Duration // how far back a new destination reads changes
+	// EventsSince is the time, by SCOM's clock, at which a new cursor of StreamEvents begins. If it
+	// is zero, the cursor begins InitialLookback before SCOM's first response.
+	EventsSince alert.Millis
+
+	MaxBatchEvents int
+	// MaxBatchBytes limits the encoded events of a batch, counting one comma for each. The caller
+	// has already subtracted the size of the request's envelope.
+	MaxBatchBytes int
+
+	ReconcileInterval time.Duration // time between two checks of all open alerts
+	// ReconcileDelay is the least time until the first such check after a start or an outage of
+	// SCOM, unless the check is urgent. SCOM's web consoles are busy right after a failover.
+	ReconcileDelay time.Duration
+
+	LowerBackoff, UpperBackoff time.Duration // bounds of the delay between retries
+	// AmountOfTimeouts is how many consecutive failed polls raise the alarm about SCOM. If it is
+	// below 1, only OutageAlertAfter applies.
+	AmountOfTimeouts  int
+	OutageAlertAfter  time.Duration // how long an outage lasts before it raises an alarm
+	HeartbeatInterval time.Duration // 0 disables heartbeats
+	NoSelfEvents      bool          // the destination has no place for alarms or heartbeats
+	NoSharedAlarms    bool          // the destination gets only the alarms about itself
+
+	// ReservedForErrors is how many entries of the delivered map (the last delivered version of
+	// each alert) are kept free for new alerts of severity error. If a site has more open alerts
+	// than the map can hold, these are the ones that it needs most.
+	ReservedForErrors int
+
+	// SendRepeatCounts enables sending changes that affect only the repeat count.
+	SendRepeatCounts bool
+	// Selective is set if the destination is sent only some alerts.
+	Selective bool
+	// HasGroups is set if the Source reads only the alerts of some SCOM groups, and UsesMaintenance
+	// if the Filter tests maintenance mode. An alert's groups and its maintenance mode can change
+	// without changing its LastModified.
+	HasGroups, UsesMaintenance bool
+	// UsesHost is set if an alert's host affects whether the alert is sent.
+	UsesHost bool
+
+	// The rules for which changes are sent. decide.Policy describes each.
+	LifeCycle         decide.LifeCycle
+	Changes           decide.Changes
+	Hold              time.Duration
+	SendSkipped       bool
+	RemindInterval    time.Duration
+	SyncsAcknowledged bool
+
+	// RequestsPerMinute is the limit that Deps.Pace enforces, or 0 if there is none.
+	RequestsPerMinute int
+}
+
+// Defaults returns the values that apply where the settings files give none.
+func Defaults() Config {
+	return Config{
+		Stream:            StreamAlerts,
+		DestinationLabel:  "the destination",
+		Cycle:             45 * time.Second,
+		MinCycle:          time.Second,
+		Overlap:           60 * time.Second,
+		SettleDelay:       30 * time.Second,
+		SliceWidth:        15 * time.Minute,
+		FirstStart:        FirstStartOpen,
+		InitialLookback:   24 * time.Hour,
+		MaxBatchEvents:    500,
+		MaxBatchBytes:     1 << 20,
+		ReconcileInterval: 30 * time.Minute,
+		ReconcileDelay:    30 * time.Second,
+		LowerBackoff:      10 * time.Second,
+		UpperBackoff:      360 * time.Second,
+		AmountOfTimeouts:  -1,
+		OutageAlertAfter:  300 * time.Second,
+		ReservedForErrors: 50_000,
+		SendRepeatCounts:  true,
+	}
+}
+
+// Deps are the dependencies of a pipeline.
+type Deps struct {
+	Source  Source
+	Sink    Sink
+	Ledger  Ledger
+	Encoder Encoder
+	Log     hclog.Logger // nil discards the log
+	Metrics *Metrics     // nil exports no metrics
+	// Rand returns a number in [0,1) to add jitter to retries. It must be safe for concurrent use.
+	// nil selects math/rand.
+	Rand func() float64
+	// IsEcho reports whether an alert differs from its last sent version, old, only by the
+	// connector's own writes to SCOM. Such a row is committed without being sent. It must be safe
+	// for concurrent use. If it is nil, no row is an echo.
+	IsEcho func(a *alert.Alert, old alert.Version) bool
+	// MayCloseBack reports whether a close of the alert may be on its way from the destination to
+	// SCOM. It is required if Config.RemindInterval is set.
+	MayCloseBack func(alert.ID) bool
+	// WorkflowNeeds says which details of an alert's rule or monitor the Encoder needs. Unless it
+	// is zero, Workflows and StrictFilter (see decide.Policy) are required.
+	WorkflowNeeds alert.WorkflowNeeds
+	Workflows     Workflows
+	StrictFilter  decide.FilterFunc
+	// OnFiltered is called for each row that the Filter excludes. It may be nil.
+	OnFiltered func(a *alert.Alert)
+	// Alarms returns alarms to send in addition to the pipeline's own. It is called every second,
+	// and must not block. It may be nil.
+	Alarms func() []alarms.Alarm
+	// OrphanedAlarms returns the kinds of the open alarms that no later pipeline can clear. It is
+	// called once, after Drain. It may be nil.
+	OrphanedAlarms func() []string
+	// IsUnreachable reports whether connection tests show an outage of the destination. It must not
+	// block. It may be nil.
+	IsUnreachable func() bool
+
+	Record       Record       // may be nil
+	SendRequests SendRequests // may be nil
+	// Mutes returns the current mutes, or nil if there are none. It is called for each query and
+	// every second, and must not block. It may be nil.
+	Mutes func() Mutes
+	// Pace is the rate limiter that the Sink obeys, or nil if there is no limit.
+	Pace *retry.RateLimiter
+	// Shared and Sharing say with which other pipelines this one shares its queries to SCOM. If
+	// Shared is nil, it shares none.
+	Shared  *Shared
+	Sharing share.Config
+	// InheritedVanished counts the sent alerts that SCOM no longer returns, and that the previous
+	// pipeline had not closed yet. They may still need an operator's confirmation. See
+	// stored.Flags.
+	InheritedVanished int
+	EarlierOutages    EarlierOutages
+	// FindTitles looks up the names and hosts of alerts that SCOM no longer returns. It is set for
+	// a destination, such as a chat, that needs them to close such an alert. It may block until ctx
+	// ends. It may be nil.
+	FindTitles func(ctx context.Context, ids map[alert.ID]bool) map[alert.ID]alert.Facts
+}
+
+// Pipeline delivers one stream from SCOM to one destination. It lasts for at most one term of
+// leadership. It ends earlier if the settings change, or an operator moves its cursor back (a
+// rewind). Progress that it has not committed is lost when it stops.
+type Pipeline struct {
+	cfg            Config
+	policy         decide.Policy
+	source         Source
+	sink           Sink
+	ledger         Ledger
+	encoder        Encoder
+	workflowNeeds  alert.WorkflowNeeds
+	workflows      Workflows
+	log            hclog.Logger
+	metrics        *Metrics
+	rand           func() float64
+	isEcho         func(a *alert.Alert, old alert.Version) bool
+	onFiltered     func(a *alert.Alert)
+	alarms         func() []alarms.Alarm
+	orphanedAlarms func() []string
+	findTitles     func(context.Context, map[alert.ID]bool) map[alert.ID]alert.Facts
+	record         Record
+	// hasRecord is false if record is only a stub.
+	hasRecord    bool
+	sendRequests SendRequests
+	mutes        func() Mutes
+	pace         *retry.RateLimiter
+	shared       *Shared
+	sharing      share.Config
+	firing       *firingCache // nil unless the destination needs its alerts refreshed
+
+	mayCloseBack  func(alert.ID) bool
+	isUnreachable func() bool
+
+	live              liveStatus          // the data behind Status
+	vanishedConfirmed atomic.Bool         // an operator has confirmed that vanished alerts are gone
+	hasNewMarks       atomic.Bool         // some alerts are newly marked to be read and sent again
+	setBacks          setBacks            // tells the sender that the reader has moved the cursor back
+	resends           chan *resendRequest // from Resend to the sender
+	trySCOM           chan struct{}       // ends the reader's pause after a failure
+	tryDestination    chan struct{}       // ends the sender's pause while the destination is down
+	done              chan struct{}       // closed when Run returns
+	// commitLock is a mutex that the sender and ResendOpen hold while they read the delivered map
+	// and commit to it. Without it, a version that is committed without a post could overwrite the
+	// mark that says "send this alert again".
+	commitLock chan struct{}
+	// draining is cancelled by Drain. It is a context so that it can cancel the reader's context.
+	draining context.Context
+	drain    context.CancelFunc
+}
+
+// New returns a pipeline that is ready to Run. Like its Ledger, it is bound to one term.
+func New(cfg Config, deps Deps) *Pipeline {
+	p := &Pipeline{
+		cfg:            cfg,
+		policy:         cfg.Policy(deps.Encoder),
+		pace:           deps.Pace,
+		source:         deps.Source,
+		sink:           deps.Sink,
+		ledger:         deps.Ledger,
+		encoder:        deps.Encoder,
+		log:            deps.Log,
+		metrics:        deps.Metrics,
+		rand:           deps.Rand,
+		alarms:         deps.Alarms,
+		orphanedAlarms: deps.OrphanedAlarms,
+		record:         deps.Record,
+		findTitles:     deps.FindTitles,
+		resends:        make(chan *resendRequest),
+		done:           make(chan struct{}),
+		trySCOM:        make(chan struct{}),
+		tryDestination: make(chan struct{}),
+		commitLock:     make(chan struct{}, 1),
+		mayCloseBack:   deps.MayCloseBack,
+		isUnreachable:  deps.IsUnreachable,
+	}
+	p.workflowNeeds = deps.WorkflowNeeds
+	p.workflows = deps.Workflows
+	p.policy.StrictFilter = deps.StrictFilter
+	p.cfg.Selective = p.policy.Selective
+
+	if p.policy.PeopleReadEnds {
+		p.cfg.InitialLookback = 0 // reading earlier changes would add only the closes of alerts never sent
+	}
+	if p.policy.WithdrawsWaiting { // each event is checked again just before its request
+		p.cfg.MaxBatchEvents = 1
+	}
+	p.draining, p.drain = context.WithCancel(context.Background())
+
+	// Replace the optional dependencies that are nil.
+	if p.log == nil {
+		p.log = hclog.NewNullLogger()
+	}
+	p.log = p.log.With("pipeline", cfg.Name)
+	if p.metrics == nil {
+		p.metrics = NewMetrics(nil)
+	}
+	if p.rand == nil {
+		p.rand = rand.Float64
+	}
+	p.isEcho = deps.IsEcho
+	if p.isEcho == nil {
+		p.isEcho = func(*alert.Alert, alert.Version) bool { return false }
+	}
+	p.onFiltered = deps.OnFiltered
+	if p.onFiltered == nil {
+		p.onFiltered = func(*alert.Alert) {}
+	}
+	if p.alarms == nil {
+		p.alarms = func() []alarms.Alarm { return nil }
+	}
+	p.sendRequests = deps.SendRequests
+	if p.sendRequests == nil {
+		p.sendRequests = noSendRequests{}
+	}
+	p.mutes = deps.Mutes
+	if p.mutes == nil {
+		p.mutes = func() Mutes { return nil }
+	}
+
+	p.shared = cmp.Or(deps.Shared, &Shared{})
+	p.sharing = deps.Sharing
+	if p.policy.NeedsRefresh {
+		p.firing = newFiringCache(deps)
+	}
+	p.hasRecord = p.record != nil
+	if !p.hasRecord {
+		p.record = nopRecord{}
+	}
+	p.initStatus(deps)
+	return p
+}
+
+// initStatus sets the first status, with the unresolved problems that the previous pipeline has
+// left.
+func (p *Pipeline) initStatus(deps Deps) {
+	p.live.set(func(s *Status) {
+		s.Phase = PhaseIdle
+		s.Filter.Since = time.Now().UTC()
+		s.Starting = true
+		s.OverdueAt = time.Now().Add(maxDeliveryDelay)
+		s.Vanished = deps.InheritedVanished
+		s.DestinationUntested = p.ledger.IsRaised(stored.FlagPostsFail)
+		s.EarlierOutages = deps.EarlierOutages
+		s.ReconcileFails = p.ledger.IsRaised(stored.FlagReconcileFails)
+	})
+}
+
+// Run delivers alerts until the pipeline stops, and must be called only once. It returns nil when
+// ctx ends or Drain has taken effect, ErrTermOver or ErrUnknownOutcome when the term is over, and
+// ErrRewound when the cursor was rewound. After a rewind, the next Pipeline begins at the new
+// position. Run returns for no other reason.
+//
+// A pipeline notices a rewind only when it commits. It may have nothing to commit, so the caller
+// must call Drain after a rewind.
+func (p *Pipeline) Run(ctx context.Context) error {
+	defer close(p.done)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer p.shared.vanishing.onPipelineStopped(p.cfg.Name)
+	t := newTerm(p)
+
+	senderErr := make(chan error, 1)
+	go func() {
+		err := t.sender.runAndFinish(ctx)
+		if err != nil {
+			cancel(err)
+		}
+		senderErr <- err
+	}()
+
+	readCtx, stopReading := context.WithCancel(ctx)
+	defer stopReading()
+	defer context.AfterFunc(p.draining, stopReading)()
+	if t.pacer != nil {
+		var pacing sync.WaitGroup
+		defer pacing.Wait()
+		defer stopReading()
+		pacing.Go(func() { t.pacer.run(readCtx) })
+	}
+
+	t.reader.run(readCtx)
+	err := <-senderErr // the sender stops because of ctx, Drain, or an error of its own
+	t.recordOutages(time.Now())
+	p.live.setPhase(PhaseStopped, "")
+	if errors.Is(err, retry.ErrStopped) {
+		return nil
+	}
+	return err
+}
+
+// Drain stops the pipeline gracefully, for a planned failover or new settings. The pipeline stops
+// reading, awaits the response to the current request, and commits the accepted events. Run then
+// returns nil, and the next pipeline reads the rest from SCOM again.
+//
+// Drain does not block. The caller bounds the wait with Run's context.
+func (p *Pipeline) Drain() { p.drain() }
+
+// ConfirmVanished confirms that the vanished alerts are really gone, however many they are. These
+// are the alerts that the last reconcile (the check of all open alerts) did not find in SCOM. A new
+// reconcile begins at once, and closes those that are still missing.
+func (p *Pipeline) ConfirmVanished() {
+	p.vanishedConfirmed.Store(true)
+	p.log.Info("vanished alerts confirmed; a reconcile closes them now")
+}
+
+// term holds the goroutines' state for one call of Run, which lasts for at most one term of
+// leadership.
+type term struct {
+	reader *reader
+	sender *sender
+	pacer  *pacer // nil unless Deps.Pace or Policy.WithdrawsWaiting is set
+}
+
+func newTerm(p *Pipeline) *term {
+	scomClock := &clock{}
+	versions := newInFlight()
+	workQueue := newQueue()
+	readGate := newGate()
+	t := &term{reader: newReader(p, scomClock, versions, workQueue, readGate)}
+	if p.pace != nil || p.policy.WithdrawsWaiting {
+		t.pacer = newPacer(p, workQueue, versions)
+		workQueue = t.pacer.out
+	}
+	t.sender = newSender(p, scomClock, versions, workQueue, readGate)
+	return t
+}
+
+// TrySCOM ends the backoff after a failed query to SCOM, so that the next query is sent at once. It
+// reports whether the reader was waiting. A call at any other time does not shorten a later
+// backoff, because the channel is unbuffered.
+func (p *Pipeline) TrySCOM() bool { return retry.Wake(p.trySCOM) }
+
+// TryDestination ends the backoff while the destination is down, so that the next post is made at
+// once. It reports whether the sender was waiting. A call at any other time does not shorten a
+// later backoff, because the channel is unbuffered.
+func (p *Pipeline) TryDestination() bool { return retry.Wake(p.tryDestination) }
+
+// ResendOpen marks each chosen alert that is open at the destination to be sent again, as if the
+// destination did not have the alert. It returns the number of these alerts. The marks are
+// committed before it returns, so a later pipeline sends the alerts if this one stops. It is safe
+// to call at any time, and has the errors of Ledger.Commit. As a person's order, it ignores mutes.
+func (p *Pipeline) ResendOpen(ctx context.Context, chosen func(alert.ID) bool) (int, error) {
+	return p.markForResend(ctx, chosen, Commit{Cleared: []string{stored.FlagMoved}})
+}
+
+// ResendAfterMove is like ResendOpen for all alerts, but each waits for the end of its mute or
+// maintenance mode. A destination whose alerts expire cannot wait.
+func (p *Pipeline) ResendAfterMove(ctx context.Context) (int, error) {
+	var c Commit
+	if !p.policy.NeedsRefresh {
+		c.Raised = []string{stored.FlagMoved}
+	}
+	return p.markForResend(ctx, func(alert.ID) bool { return true }, c)
+}
+
+// markForResend commits c with a mark for each chosen alert that is open at the destination.
+func (p *Pipeline) markForResend(ctx context.Context, chosen func(alert.ID) bool, c Commit) (int, error) {
+	select {
+	case p.commitLock <- struct{}{}:
+		defer func() { <-p.commitLock }()
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+
+	for _, v := range p.ledger.Open() {
+		if p.policy.IsOpen(decide.Known{Last: v, HasLast: true}) && chosen(v.ID) {
+			c.Handled = append(c.Handled, v.AsResend())
+		}
+	}
+	if len(c.Handled) == 0 {
+		return 0, nil
+	}
+	defer p.hasNewMarks.Store(true) // even after an error, which may have left some marks
+	return len(c.Handled), p.ledger.Commit(ctx, c)
+}

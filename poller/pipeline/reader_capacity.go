@@ -1,0 +1,138 @@
+package pipeline
+
+import (
+	"cmp"
+	"maps"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/window"
+)
+
+// maxNewErrorAge is how old an alert of severity Error may be, and still use the entries of the
+// delivered map that are reserved for errors.
+const maxNewErrorAge = time.Hour
+
+// capacity tracks how many more alerts fit into the delivered map, the replicated map of each
+// alert's last delivered version, whose size is limited. The reader's goroutine owns it.
+type capacity struct {
+	pipeline *Pipeline
+	log      hclog.Logger
+	clock    *clock
+	inFlight *inFlight
+
+	// The fields below are reset when a query begins. They describe how the query's rows have
+	// fitted into the delivered map.
+	oldestOverflow alert.Millis // LastModified of the oldest row that did not fit; zero if all did
+	full           bool         // a row did not fit, and even the entries reserved for errors are used up
+	free           int          // at least this many more alerts fit; recounted when it runs low
+}
+
+// admit reserves an entry for an alert that is not in the delivered map yet, and reports whether it
+// could. In a pipeline of alerts, only recent alerts of severity Error may use the last entries.
+//
+// Known limit: if the map fills up during a new destination's first read of all open alerts, every
+// poll repeats that long read, which delays new errors.
+func (c *capacity) admit(a *alert.Alert, v alert.Version, queryStart time.Time) bool {
+	// Try the unreserved entries first. That avoids reading the clock for each row of a large
+	// backlog.
+	if c.reserveKeepingFree(c.pipeline.cfg.ReservedForErrors) {
+		return true
+	}
+	isEvent := c.pipeline.cfg.Stream == StreamEvents
+	isNewError := a.Severity == alert.Error && !a.Closed() &&
+		cmp.Or(c.clock.now(), alert.MillisOf(queryStart)).Sub(v.LastModified) <= maxNewErrorAge
+	if (isEvent || isNewError) && c.reserve() {
+		return true
+	}
+	c.oldestOverflow = alert.Oldest(c.oldestOverflow, v.LastModified)
+	c.full = c.full || c.free <= 0
+	return false
+}
+
+// reserve reserves an entry in the delivered map, and reports whether one was free.
+func (c *capacity) reserve() bool { return c.reserveKeepingFree(0) }
+
+// reserveKeepingFree is like reserve, but fails unless minFree entries remain free afterwards.
+func (c *capacity) reserveKeepingFree(minFree int) bool {
+	if c.free <= minFree {
+		// Count the alerts in flight first. An alert that is committed between the two reads then
+		// counts twice, instead of not at all.
+		pending := c.inFlight.alertCount()
+		c.free = c.pipeline.ledger.RemainingCapacity() - pending
+	}
+	if c.free <= minFree {
+		return false
+	}
+	c.free--
+	return true
+}
+
+// overflow lets a full delivered map free entries. While the map is full, the cursor (the time up
+// to which alerts are delivered) stays before the oldest alert that did not fit. The map normally
+// keeps every closed version that is newer than the cursor. So without overflow, closing an alert
+// would never free its entry.
+//
+// The map keeps closed versions so that they are not sent again when a poll returns them. While the
+// map is full, overflow takes over that task in memory, and the map may forget them. After a crash,
+// those closes are sent once more. The zero value is inactive.
+type overflow struct {
+	active bool                       // some rows do not fit into the delivered map
+	closed map[alert.ID]alert.Version // each is kept until no poll can return it any more
+}
+
+// maxOverflowEntries limits overflow.closed, just as the delivered map is limited.
+const maxOverflowEntries = 500_000
+
+// forgetMargin is a safety margin for the time before which closed alerts are forgotten. It is
+// needed because the delivered map forgets them in steps of ten seconds.
+const forgetMargin = 11 * time.Second
+
+// remember keeps a closed version in memory while the delivered map is full.
+func (c *overflow) remember(v alert.Version) {
+	if c.active && v.State == alert.StateClosed && len(c.closed) < maxOverflowEntries {
+		c.closed[v.ID] = v
+	}
+}
+
+// onResponse handles a complete response. It returns the time up to which the delivered map may
+// forget closed alerts, or zero. oldestOverflow is the time of the oldest row that did not fit, or
+// zero. Later full reads begin at earliestRead.
+func (c *overflow) onResponse(kind window.Kind, oldestOverflow, newest, earliestRead alert.Millis) alert.Millis {
+	switch {
+	case kind == window.KindFast:
+	case oldestOverflow == 0:
+		c.active = false
+		maps.DeleteFunc(c.closed, func(_ alert.ID, v alert.Version) bool {
+			return v.LastModified.Add(forgetMargin) < earliestRead
+		})
+	case !c.active: // the next full read fills c.closed
+		c.active = true
+		if c.closed == nil {
+			c.closed = make(map[alert.ID]alert.Version)
+		}
+	case len(c.closed) < maxOverflowEntries:
+		return newest.Add(forgetMargin) // the delivered map has nothing newer yet
+	}
+	return 0
+}
+
+// reportStatus shows in the status whether the delivered map is full. Changes of alerts in the map
+// are still delivered, above all their closes, which free entries again.
+func (c *capacity) reportStatus() {
+	var why blockage
+	switch {
+	case c.full && c.pipeline.cfg.Stream == StreamEvents:
+		why = blockedBy(alert.CauseTooManyEvents, wording.Facts{})
+	case c.full:
+		why = blockedBy(alert.CauseTooManyAlerts, wording.Facts{})
+	case c.oldestOverflow != 0:
+		why = blockedBy(alert.CauseOnlyErrorsSent, wording.Facts{})
+	}
+	if c.pipeline.live.setBlockage(blockMapFull, why) && why.cause != "" {
+		c.log.Error("the limit of open alerts is reached", "oldest", c.oldestOverflow.String())
+	}
+}

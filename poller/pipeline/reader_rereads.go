@@ -1,0 +1,373 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/share"
+)
+
+// Some alerts need a decision at a time when no poll returns them. The reader keeps only their IDs
+// and versions, and rereads them by ID, so that the decision is based on SCOM's state at that time.
+
+const (
+	// watchInterval is how often the reader checks facts that change without a new LastModified,
+	// such as maintenance mode. Such a change must reach the destination within two minutes, so
+	// this interval leaves more than a minute for the queries. That suffices for 2,000 watched
+	// alerts and 10 SCOM groups, if SCOM responds in 100 ms.
+	watchInterval = 45 * time.Second
+	// maxConsoleLag is how far one SCOM web console may lag behind another. A row that is older
+	// than the last sent version is accepted only if SCOM still returns it after this long. A
+	// restart or a failover restarts that wait.
+	maxConsoleLag = 2 * time.Minute
+	// rereadInterval is the pause after a reread that led to no decision, and between two rereads
+	// of an alert that is queued for a pager.
+	rereadInterval = 10 * time.Second
+	// maxRereads limits the memory of scheduled rereads. Beyond it, a row is sent at once if it
+	// would wait for HoldSeconds, for a brief lookup, or for a shorter queue. Other alerts are left
+	// for the reconcile, the periodic check of all open alerts.
+	maxRereads = 200_000
+	// longQueueLength is the length at which a pager's queue counts as long. Resolves and closes
+	// are then not queued but reread later, so that the queue has capacity for new alerts.
+	longQueueLength = 1000
+)
+
+// rereadCause is why an alert is read again.
+type rereadCause uint8
+
+const (
+	rereadAfterHold        rereadCause = iota + 1 // the alert is delayed by HoldSeconds
+	rereadAfterBriefLookup                        // the alert waits briefly for its rule or monitor to be fetched
+	rereadOlderRow                                // the row is older than the sent version, and must be verified
+	rereadInMaintenance                           // the alert is filtered out while in maintenance mode
+	rereadAfterLongLookup                         // the alert waits for its rule or monitor until the Filter can decide
+	rereadQueuedEvent                             // the alert's queued event must be canceled if maintenance mode begins
+	rereadForReminder                             // a reminder is due
+	rereadDeferredEnd                             // a resolve or close waits until the pager's queue is shorter
+)
+
+// isLookup reports whether the alert waits for its rule or monitor to be fetched from SCOM.
+func (c rereadCause) isLookup() bool {
+	return c == rereadAfterBriefLookup || c == rereadAfterLongLookup
+}
+
+// reread is an alert that is scheduled to be read again by ID.
+type reread struct {
+	cause   rereadCause
+	version alert.Version // the version that SCOM returned
+	stored  alert.Version // the last version that was committed or in flight at that time
+	// raisedAt is when the alert was raised. It is set only for a new alert that waits for its rule
+	// or monitor to be fetched. The cursor is kept before this time, because otherwise the alert
+	// would stop counting as new.
+	raisedAt alert.Millis
+	lastSeen time.Time // when the reread was scheduled, usually because SCOM returned the alert
+	dueAt    time.Time // earliest time of the reread
+	// undeliveredSince is the time from which the status counts this change as undelivered. It is
+	// zero if the change does not count as undelivered.
+	undeliveredSince time.Time
+	notReturned      bool // the last reread did not return the alert
+}
+
+// outdates reports whether v may be stale data from a lagging console. That is so if v is older
+// than x.version, and SCOM returned x.version less than maxConsoleLag ago.
+func (x reread) outdates(v alert.Version) bool {
+	return v.LastModified < x.version.LastModified && time.Since(x.lastSeen) < maxConsoleLag
+}
+
+// rereads holds the alerts that are scheduled to be read again. The zero value is empty.
+type rereads struct {
+	byAlert          map[alert.ID]reread
+	idsPerQuery      retry.QuerySize // how many alerts a query requests
+	nextQueryAt      time.Time       // earliest time of the next query
+	polled           bool            // there was a poll since the last reread
+	undeliveredSince time.Time       // earliest undeliveredSince of all rereads
+	mayBeOverdue     bool            // some waiting changes may already be overdue at the destination
+	// verifyingOlderRows is set during a query for rereadOlderRow. verifiedOlderRows collects the
+	// older rows that SCOM still returns.
+	verifyingOlderRows bool
+	verifiedOlderRows  []*alert.Alert
+}
+
+// has reports whether the alert is scheduled to be read again for this cause.
+func (c *rereads) has(id alert.ID, cause rereadCause) bool { return c.byAlert[id].cause == cause }
+
+// scheduleReread schedules the alert to be read again. It returns false if maxRereads is reached,
+// or the pipeline reads SCOM's events.
+func (r *reader) scheduleReread(a *alert.Alert, known decide.Known, cause rereadCause) bool {
+	all := &r.rereads
+	now := time.Now()
+	previous, scheduled := all.byAlert[a.ID]
+	noCapacity := !scheduled && len(all.byAlert) >= maxRereads
+	if noCapacity || r.pipeline.cfg.Stream != StreamAlerts { // events cannot be queried by ID
+		return false
+	}
+
+	entry := reread{cause: cause, version: a.Version(), stored: known.Last, lastSeen: now}
+	switch cause {
+	case rereadAfterHold:
+		entry.dueAt = r.query.start.Add(r.pipeline.policy.HoldEnd(a, &r.query.times).Sub(r.query.times.QueryStart) + decide.MaxClockError)
+		entry.undeliveredSince = entry.dueAt
+	case rereadInMaintenance: // aligned across alerts and pipelines, so that few queries serve all
+		entry.dueAt = now.Add(watchInterval - now.Sub(now.Truncate(watchInterval)))
+	case rereadQueuedEvent: // aligned in the same way
+		entry.dueAt = now.Add(rereadInterval - now.Sub(now.Truncate(rereadInterval)))
+	case rereadAfterBriefLookup, rereadAfterLongLookup:
+		// The change may have happened during the pause before this poll. So it counts as
+		// undelivered since its LastModified, but for no more than one poll interval. The method
+		// mayBeOverdue accounts for older changes.
+		//
+		// The reread is normally brought forward when the lookup of the rule or monitor ends. The
+		// due time set here is a fallback, in case SCOM deletes the alert.
+		unreadFor := min(delaySince(r.query.times.QueryStart, entry.version.LastModified),
+			max(r.cadence.interval, maxUsualPollInterval)+decide.MaxClockError)
+		entry.dueAt = now.Add(maxConsoleLag)
+		entry.undeliveredSince = cmp.Or(previous.undeliveredSince, now.Add(-unreadFor))
+		if cause == rereadAfterLongLookup && len(all.byAlert) <= alert.MaxQueryIDs {
+			entry.dueAt = now.Add(maxLookupBackoff)
+		} else if cause == rereadAfterBriefLookup && !known.HasLast && !r.pipeline.policy.IsEndState(a.ResolutionState) {
+			entry.raisedAt = alert.MillisOf(a.TimeAdded)
+		}
+	case rereadOlderRow:
+		if previous.cause == rereadOlderRow && previous.stored == known.Last {
+			if all.verifyingOlderRows && !known.InFlight {
+				copied := *a
+				all.verifiedOlderRows = append(all.verifiedOlderRows, &copied)
+			}
+			return true
+		}
+		entry.dueAt = now.Add(maxConsoleLag)
+	}
+	all.add(entry)
+	return true
+}
+
+func (c *rereads) add(x reread) {
+	if c.byAlert == nil {
+		c.byAlert = map[alert.ID]reread{}
+	}
+	c.byAlert[x.version.ID] = x
+}
+
+// onDecided cancels the reread of an alert whose row was decided without waiting. A duplicate does
+// not cancel the verification of an older row, because it may come from a lagging console.
+func (c *rereads) onDecided(id alert.ID, action decide.Action) {
+	if len(c.byAlert) == 0 {
+		return
+	}
+	awaitsVerification := action == decide.Duplicate && !c.verifyingOlderRows && c.has(id, rereadOlderRow)
+	if !awaitsVerification {
+		delete(c.byAlert, id)
+	}
+}
+
+// dueRereads returns the rereads that are due. They are sorted by cause, so that few queries serve
+// them, and then by due time. It also drops rereads of queued events that are no longer needed.
+func (r *reader) dueRereads(now time.Time) (due []reread) {
+	queueCapacity := longQueueLength - r.inFlight.alertCount()
+	if queueCapacity < alert.MaxQueryIDs { // wait until a full query fits, instead of one query per post
+		queueCapacity = 0
+	}
+	for id, entry := range r.rereads.byAlert {
+		if entry.cause == rereadQueuedEvent && !r.maintenanceWouldWithdraw(id) {
+			delete(r.rereads.byAlert, id)
+			continue
+		}
+		if entry.cause == rereadDeferredEnd {
+			queueCapacity--
+		}
+		if !now.Before(entry.dueAt) && (entry.cause != rereadDeferredEnd || queueCapacity >= 0) {
+			due = append(due, entry)
+		}
+	}
+	slices.SortFunc(due, func(a, b reread) int {
+		return cmp.Or(cmp.Compare(a.cause, b.cause), a.dueAt.Compare(b.dueAt),
+			slices.Compare(a.version.ID[:], b.version.ID[:]))
+	})
+	return due
+}
+
+// runDueRereads reads alerts that are due, in one short burst of queries, and reports whether it
+// has sent any. It sends none while catching up, or before a poll and a pause have followed the
+// last burst.
+func (r *reader) runDueRereads(ctx context.Context) bool {
+	all := &r.rereads
+	began := time.Now()
+	if len(all.byAlert) == 0 || !all.polled || began.Before(all.nextQueryAt) || r.window.IsMidCatchUp() {
+		return false
+	}
+	due := r.dueRereads(began)
+	if len(due) == 0 {
+		return false
+	}
+
+	all.polled = false
+	var took time.Duration
+	var err error
+	for err == nil && len(due) > 0 {
+		if took != 0 && time.Since(began) >= r.cadence.maxBurstDuration() {
+			break
+		}
+		var ids []alert.ID
+		cause := due[0].cause
+		for ; len(due) > 0 && due[0].cause == cause && len(ids) < all.idsPerQuery.Current; due = due[1:] {
+			ids = append(ids, due[0].version.ID)
+		}
+		err = r.rereadByID(ctx, ids, cause)
+		took += r.query.timing.Took
+	}
+
+	r.query.timing.Took = took
+	all.nextQueryAt = time.Now().Add(r.pauseAfterBacklog(r.query.timing))
+	_ = r.batcher.flush(ctx, nil) // fails only if ctx is canceled
+	return true
+}
+
+// rereadByID runs one query for the alerts, and reschedules the alerts that it leaves undecided.
+func (r *reader) rereadByID(ctx context.Context, ids []alert.ID, cause rereadCause) error {
+	all := &r.rereads
+	now := time.Now()
+	if cause == rereadInMaintenance {
+		r.pipeline.live.reportRereadInterval(now.Sub(all.byAlert[ids[0]].lastSeen))
+	}
+	// A query that verifies older rows is not limited to the configured SCOM groups, because an
+	// alert that is open at the destination is updated even if it has left them.
+	all.verifyingOlderRows = cause == rereadOlderRow
+	returned, err := r.queryByID(ctx, alert.Query{IDs: ids, InGroups: !all.verifyingOlderRows})
+	r.acceptOlderRows(ctx)
+	all.verifyingOlderRows = false
+	switch {
+	case err == nil:
+		all.idsPerQuery.Grow(len(ids), now)
+	case !errors.Is(err, share.ErrStuck):
+		all.idsPerQuery.Shrink(len(ids), now)
+		r.log.Debug("alerts cannot be read again by id", "error", err)
+	}
+
+	for _, id := range ids {
+		entry, scheduled := all.byAlert[id]
+		switch {
+		case !scheduled || entry.dueAt.After(now):
+			continue
+		case err != nil || returned[id]:
+			entry.dueAt = now.Add(rereadInterval)
+			entry.undeliveredSince = cmp.Or(entry.undeliveredSince, now)
+		case entry.notReturned && now.Sub(entry.lastSeen) >= maxConsoleLag:
+			// The alert was deleted, or has left the groups.
+			delete(all.byAlert, id)
+			continue
+		default:
+			entry.dueAt = now.Add(maxConsoleLag)
+			entry.undeliveredSince = time.Time{}
+			entry.notReturned = true
+		}
+		all.byAlert[id] = entry
+	}
+	return err
+}
+
+// queryByID runs the query, and returns the alerts for which SCOM has returned a decodable row.
+func (r *reader) queryByID(ctx context.Context, q alert.Query) (returned map[alert.ID]bool, err error) {
+	returned = make(map[alert.ID]bool, len(q.IDs))
+	before := r.capacity
+	_, _, err = r.backgroundQuery(ctx, q, func(row alert.Row) { returned[row.ID] = row.Err == nil })
+	// Restore the last poll's findings about alerts that did not fit into the delivered map (the
+	// size-limited store of sent versions). A query by ID says nothing about those alerts.
+	r.capacity.oldestOverflow = before.oldestOverflow
+	r.capacity.full = before.full
+	return returned, err
+}
+
+// acceptOlderRows processes rows that are older than the sent version, but that SCOM still returns
+// after maxConsoleLag. Such a row shows that SCOM's clock was set back. acceptOlderRows backdates
+// the stored versions, so that the rows count as ordinary changes. A change that is undone during
+// the wait is never sent.
+func (r *reader) acceptOlderRows(ctx context.Context) {
+	rows := r.rereads.verifiedOlderRows
+	r.rereads.verifiedOlderRows = nil
+	if len(rows) == 0 {
+		return
+	}
+	var backdated []alert.Version
+	for _, a := range rows {
+		known := r.pipeline.withParked(r.pipeline.known(a.ID))
+		backdated = append(backdated, decide.BackdatedEntry(a.Version(), known))
+	}
+	err := retry.CommitAccepted(ctx, func(ctx context.Context) error {
+		return r.pipeline.ledger.Amend(ctx, Amendment{Replaced: backdated})
+	})
+	if err != nil {
+		return
+	}
+
+	for _, a := range rows {
+		if r.processRow(ctx, a) != nil {
+			return
+		}
+	}
+}
+
+// limitCursorToRereads keeps the result's cursor before alerts that wait for a reread, so that the
+// next pipeline reads them again. See limitsCursor for the exceptions. It also summarizes the
+// rereads for the status.
+func (r *reader) limitCursorToRereads(result *pollResult) {
+	var count [rereadDeferredEnd + 1]int64
+	all := &r.rereads
+	all.undeliveredSince = time.Time{}
+	all.mayBeOverdue = false
+	if len(all.byAlert) == 0 {
+		all.byAlert = nil // release the memory, because a map never shrinks
+	}
+	for _, entry := range all.byAlert {
+		count[entry.cause]++
+		if r.limitsCursor(entry) {
+			result.position.Cursor = min(result.position.Cursor, alert.Oldest(entry.raisedAt, entry.version.LastModified)-1)
+		}
+		all.mayBeOverdue = all.mayBeOverdue || r.mayBeOverdue(entry)
+		if !entry.undeliveredSince.IsZero() &&
+			(all.undeliveredSince.IsZero() || entry.undeliveredSince.Before(all.undeliveredSince)) {
+			all.undeliveredSince = entry.undeliveredSince
+		}
+	}
+
+	r.pipeline.live.deferredEnds.Store(count[rereadDeferredEnd])
+	r.pipeline.live.onHold.Store(count[rereadAfterHold])
+	switch {
+	case r.pipeline.cfg.HasGroups:
+	case count[rereadInMaintenance] == 0:
+		r.pipeline.live.rereadInterval.Store(0)
+	default:
+		r.pipeline.live.rereadInterval.CompareAndSwap(0, int64(watchInterval))
+	}
+}
+
+// mayBeOverdue reports whether the pending reread delays a change that may already be overdue at
+// the destination.
+func (r *reader) mayBeOverdue(x reread) bool {
+	switch x.cause {
+	case rereadAfterLongLookup:
+		return !x.notReturned
+	case rereadAfterBriefLookup:
+		age := r.query.times.QueryStart.Sub(x.version.LastModified)
+		return age > max(r.cadence.interval, maxUsualPollInterval)+decide.MaxClockError
+	case rereadDeferredEnd:
+		return !x.notReturned && !r.pipeline.policy.IsPrecaution(x.version, r.pipeline.known(x.version.ID))
+	default:
+		return false
+	}
+}
+
+// limitsCursor reports whether the committed cursor must stay before the alert of this reread. It
+// is false for open alerts that may be arbitrarily old. After a restart, the first reconcile finds
+// those alerts instead.
+func (r *reader) limitsCursor(x reread) bool {
+	if x.cause.isLookup() && x.version.State != alert.StateClosed {
+		return x.cause == rereadAfterBriefLookup && x.version.LastModified >= r.query.times.FirstLookbackFrom
+	}
+	return x.cause != rereadInMaintenance && x.cause != rereadQueuedEvent && x.cause != rereadForReminder
+}

@@ -1,0 +1,89 @@
+package pipeline
+
+import (
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+// An event may wait in the queue for minutes. With LifeCycle.WithdrawsWaiting, any later row of the
+// same alert may withdraw the event, so that it is never posted. The queue holds the whole event
+// and not just the alert's ID, because otherwise nobody could be paged while SCOM is down.
+
+// withdrawQueuedEvents withdraws the alert's queued events if its new row makes them unnecessary.
+//
+// The caller must read the delivered map (each alert's last committed version) after this call, not
+// before. The sender first records its attempt to post in that map, and then checks whether the
+// event is withdrawn. So either the sender sees the withdrawal, or the caller sees the attempt.
+func (r *reader) withdrawQueuedEvents(a *alert.Alert) {
+	entry, waits := r.inFlight.getUnlessWithdrawn(a.ID)
+	if !waits || entry.requested {
+		return
+	}
+
+	committed := r.pipeline.known(a.ID)
+	committed.Baseline = r.baseline(a.ID)
+	committed.MayBeOutsideGroups = r.query.ignoresGroups
+	committed.Muted = r.isMuted(a)
+	committed.DroppedByMute = r.isDroppedByMute(a)
+	r.pipeline.attachWorkflow(a)
+
+	needlessReminder := entry.eventKinds == onlyReminders &&
+		r.pipeline.policy.WithdrawsReminder(a, entry.newest, committed)
+	if needlessReminder || r.pipeline.policy.Withdraws(a, entry.newest, committed, &r.query.times) {
+		r.inFlight.withdraw(a.ID)
+	}
+	if lastSeen, found := r.reminders.byAlert[a.ID]; found && needlessReminder && committed.Muted {
+		r.withholdReminder(a, lastSeen)
+	}
+}
+
+// watchQueuedEvent schedules a query by ID for an alert whose queued event would page someone. The
+// event must be withdrawn if the alert enters maintenance mode, but no poll reports that
+// maintenance mode has begun.
+func (r *reader) watchQueuedEvent(a *alert.Alert, k decide.Known) {
+	if r.pipeline.policy.WithdrawsWaiting && r.rereads.byAlert[a.ID].cause == 0 && r.maintenanceWouldWithdraw(a.ID) {
+		r.scheduleReread(a, k, rereadQueuedEvent)
+	}
+}
+
+// maintenanceWouldWithdraw reports whether the alert has a queued event that would be withdrawn if
+// the alert entered maintenance mode.
+func (r *reader) maintenanceWouldWithdraw(id alert.ID) bool {
+	if entry, waits := r.inFlight.getUnlessWithdrawn(id); waits && entry.eventKinds == onlyReminders {
+		return true
+	}
+	return r.pipeline.cfg.UsesMaintenance && r.waitsToPage(id)
+}
+
+// waitsToPage reports whether the alert has a queued event that would open it at the destination.
+func (r *reader) waitsToPage(id alert.ID) bool {
+	entry, waits := r.inFlight.getUnlessWithdrawn(id)
+	return waits && !r.pipeline.policy.IsEndState(entry.newest.State) &&
+		!r.pipeline.policy.IsOpen(r.pipeline.known(id))
+}
+
+// dropIfWithdrawn reports whether the event is withdrawn, and if so removes it from the versions in
+// flight. If an earlier attempt to post it is recorded in the delivered map, that entry stays.
+func (p *Pipeline) dropIfWithdrawn(e *alert.Event, f *inFlight) bool {
+	if entry, _ := f.get(e.ID); e.Batch == 0 || e.Batch > entry.withdrawnUpTo || p.policy.IsEndState(e.State) {
+		return false
+	}
+	p.discard(f, e.Version)
+	return true
+}
+
+// discard stops tracking versions in flight that will be neither posted nor committed, and counts
+// them as filtered.
+func (p *Pipeline) discard(f *inFlight, versions ...alert.Version) {
+	f.removeCommitted(versions)
+	p.metrics.rowCounters(p.cfg.Stream).filtered.Add(float64(len(versions)))
+}
+
+// hasEndInFlight reports whether a newer version in flight closes or resolves the alert that e
+// opens or updates. Retrying a parked e (one that was stored for an operator) would then page for
+// an alert that has ended. It is always false without WithdrawsWaiting.
+func (p *Pipeline) hasEndInFlight(e *alert.Event, f *inFlight) bool {
+	newest, _ := f.newest(e.ID)
+	return p.policy.WithdrawsWaiting && !p.policy.IsEndState(e.State) &&
+		p.policy.IsEndState(newest.State) && newest.LastModified > e.LastModified
+}

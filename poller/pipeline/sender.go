@@ -1,0 +1,414 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/alarms"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/rejections"
+	"scomconnector/poller/stored"
+)
+
+const (
+	// tickInterval is how often the sender checks for retries and self events (the connector's own
+	// alarms and heartbeats) that are due.
+	tickInterval = time.Second
+)
+
+// sender posts the reader's batches to the destination, and commits the accepted events to the
+// ledger, the pipeline's part of the replicated state. It always publishes first and commits
+// second, so a crash can repeat events but never lose them. One goroutine owns it, and only that
+// goroutine calls the Sink.
+type sender struct {
+	// Set once, by newSender.
+	pipeline *Pipeline
+	log      hclog.Logger
+	clock    *clock    // estimates SCOM's time
+	inFlight *inFlight // versions that were read from SCOM, but are not committed yet
+	queue    *queue    // work from the reader, or from the pacer if there is one
+	gate     *gate     // pauses the reader
+	counters rowCounters
+	options  alert.PublishOptions
+
+	// Work that has not reached the ledger yet.
+	uncommitted uncommittedWork
+	retryQueue  *rejections.RetryQueue
+	parking     parkingState
+
+	// Progress that the reader has reported: target is the position to commit, and deadlines say
+	// when the status begins to report a delay. Both take full effect only once no event or row
+	// waits for a retry.
+	target    Position
+	deadlines freshnessDeadlines
+	// forgetBefore lets the next commit drop older closed versions from the delivered map (the last
+	// delivered version of each alert), to free capacity.
+	forgetBefore alert.Millis
+
+	// Two stored flags that this pipeline must clear. The field after each flag is the condition
+	// for clearing that flag. The retry queue must also be empty.
+	replayPending    bool // stored.FlagReplay was set at the start, and is still set
+	caughtUp         bool // a poll has read SCOM up to the present
+	newFilterPending bool // stored.FlagNewFilter was set at the start, and is still set
+	noReconcileDue   bool // the last poll finished while no reconcile (check of all open alerts) was required
+
+	// Current failures, and the alarms that report them.
+	outage      outageState
+	commitFails bool // the last attempt to commit failed
+	selfEvents  selfEventState
+}
+
+// newSender returns a sender that continues from the ledger's position.
+func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *queue, readGate *gate) *sender {
+	s := &sender{
+		pipeline: p,
+		log:      p.log.Named("send"),
+		clock:    scomClock,
+		inFlight: versions,
+		queue:    workQueue,
+		gate:     readGate,
+		counters: p.metrics.rowCounters(p.cfg.Stream),
+	}
+	s.retryQueue = rejections.New(rejections.Config{
+		LowerBackoff:      p.cfg.LowerBackoff,
+		UpperBackoff:      p.cfg.UpperBackoff,
+		MaxBatchEvents:    p.cfg.MaxBatchEvents,
+		Random:            p.rand,
+		IsRejectionProven: func(r alert.Rejection) bool { return p.sink.IsRejectionProven(r) },
+		Replaces:          p.policy.Replaces,
+	})
+	s.options = alert.PublishOptions{Wait: s.waitForRateLimit, Draining: func() bool { return p.draining.Err() != nil }}
+	if !p.policy.NoTestEvents {
+		s.options.TestEvent = s.testEvent
+	}
+	if p.Status().DestinationUntested {
+		// Count the previous pipeline's failure, so that postTestEvent checks the destination even
+		// if no alert is waiting.
+		s.outage.failedPosts = 1
+	}
+
+	s.selfEvents.Tracker = alarms.New(alarms.Config{
+		DestinationLabel:  p.cfg.DestinationLabel,
+		OutageAfter:       p.cfg.OutageAlertAfter,
+		HeartbeatInterval: p.cfg.HeartbeatInterval,
+		RemindInterval:    p.policy.AlarmRemindInterval(),
+		NoOutageReports:   p.policy.NoTestEvents,
+		NoSharedAlarms:    p.cfg.NoSharedAlarms,
+	})
+	s.selfEvents.rejected = map[string]rejectedSelfEvent{}
+
+	s.target = p.ledger.Position()
+	s.replayPending = p.ledger.IsRaised(stored.FlagReplay)
+	s.newFilterPending = p.ledger.IsRaised(stored.FlagNewFilter)
+	p.live.mu.Lock()
+	p.live.inFlight = versions
+	p.live.clock = scomClock
+	p.live.mu.Unlock()
+	return s
+}
+
+// runAndFinish calls run, and then does the last work of a pipeline that was stopped by Drain, or
+// whose cursor an operator has moved back (a rewind).
+func (s *sender) runAndFinish(ctx context.Context) error {
+	err := s.run(ctx)
+	if errors.Is(err, retry.ErrStopped) {
+		err = cmp.Or(s.clearOrphanedAlarms(ctx), err)
+	} else if errors.Is(err, ErrRewound) && len(s.uncommitted.sent) > 0 {
+		// An earlier write to the ledger may have failed before the accepted events were committed,
+		// so commit them here. The commit fails because of the rewind, but the ledger still records
+		// which alerts these events have opened at the destination.
+		err = cmp.Or(s.commit(ctx, Commit{Sent: s.uncommitted.sent}), err)
+	}
+	return err
+}
+
+// run is the sender's main loop. It returns retry.ErrStopped when ctx ends or Drain is called, and
+// the ledger's error when the ledger accepts no more commits.
+func (s *sender) run(ctx context.Context) error {
+	tick := time.NewTicker(tickInterval)
+	defer tick.Stop()
+	for {
+		if s.isStopped(ctx) {
+			return retry.ErrStopped
+		}
+		next := s.queue.work
+		if !s.acceptsWork() {
+			next = nil
+		}
+		var tryNow <-chan struct{} // an operator may end the pause between two probes
+		if s.retryQueue.Probing() {
+			tryNow = s.pipeline.tryDestination
+		}
+
+		var err error
+		select {
+		case <-ctx.Done():
+		case <-s.pipeline.draining.Done():
+		case w := <-next:
+			err = s.deliver(ctx, w)
+		case r := <-s.pipeline.resends:
+			err = s.handleResend(ctx, r)
+		case <-tryNow:
+			s.retryQueue.SetProbing(true)
+			err = s.onTick(ctx)
+		case <-tick.C:
+			if err = s.deliverWaiting(ctx); err == nil {
+				err = s.onTick(ctx)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		s.reportDeadlines()
+		s.endRateLimit()
+	}
+}
+
+// deliverWaiting delivers all work that is already queued, if the destination is down. In an
+// outage, onTick lasts until the next tick is due, so queued work could otherwise wait for several
+// ticks. Work that arrives during this call is left for later, so that onTick does not starve.
+func (s *sender) deliverWaiting(ctx context.Context) error {
+	for range len(s.queue.work) {
+		if !s.outage.isDown() || !s.acceptsWork() {
+			break
+		}
+		if err := s.deliver(ctx, <-s.queue.work); err != nil {
+			return err
+		}
+		if s.isStopped(ctx) {
+			return retry.ErrStopped
+		}
+	}
+	return nil
+}
+
+// acceptsWork reports whether the sender may take more work. It may not while the retry queue is
+// full. A pager's sender also takes none while a queued event has yet to be posted as a probe for
+// the end of an outage. Further events then stay in the pacer, which can send the most urgent ones
+// first after the outage.
+func (s *sender) acceptsWork() bool {
+	return !s.retryQueueFull() && (!s.pipeline.policy.IsPager || !s.retryQueue.HasUntriedProbe())
+}
+
+// isStopped reports whether ctx has ended or Drain was called.
+func (s *sender) isStopped(ctx context.Context) bool {
+	return ctx.Err() != nil || s.pipeline.draining.Err() != nil
+}
+
+// deliver posts the events of one item of work until each is delivered or in the retry queue. It
+// commits after every post.
+func (s *sender) deliver(ctx context.Context, w work) error {
+	var events []alert.Event
+	if w.batch != nil {
+		defer func() { s.queue.free <- w.batch }() // never blocks: the channel fits all batches
+		var err error
+		if events, err = s.prepareBatch(ctx, w.batch); err != nil {
+			return err
+		}
+	}
+	for {
+		var attempt postAttempt
+		if len(events) > 0 && !s.retryQueue.Probing() {
+			var err error
+			if attempt, err = s.postNext(ctx, events); err != nil {
+				return err
+			}
+			events = attempt.remaining
+		}
+		// If it is unclear whether the events or the destination are at fault, the events wait in
+		// the retry queue, which posts them one by one as probes.
+		if ambiguous := attempt.outage != nil && attempt.outage.Ambiguous; ambiguous || s.retryQueue.Probing() {
+			s.retryQueue.AwaitRecovery(events, time.Now())
+			events = nil
+			if ambiguous {
+				s.startProbing(attempt.outage)
+			}
+		}
+		if len(events) == 0 {
+			s.finishWork(w)
+		}
+
+		if err := s.commitProgress(ctx); err != nil {
+			return err
+		}
+
+		if len(events) == 0 {
+			return s.retryDue(ctx)
+		}
+		if attempt.failed {
+			if err := s.waitWithBacklog(ctx, attempt.outage); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// prepareBatch does everything for a batch that must precede its first post, and returns the events
+// to post. Events that must wait behind a rejected version of their alert go to the retry queue.
+func (s *sender) prepareBatch(ctx context.Context, b *batch) ([]alert.Event, error) {
+	if len(b.parked) > 0 {
+		unparked, err := s.park(ctx, b.parked)
+		if err != nil {
+			return nil, err
+		}
+		s.parking.rows = append(s.parking.rows, unparked...)
+	}
+	if err := s.prepareEvents(ctx, b.events); err != nil {
+		return nil, err
+	}
+	events, replaced := s.retryQueue.QueueBehindRejected(b.events)
+	s.pipeline.discard(s.inFlight, replaced...)
+	s.addRecordOnly(b.recordOnly)
+	for _, update := range b.severities {
+		if s.pipeline.ledger.Severity(update.ID) == alert.SeverityUnknown {
+			s.uncommitted.amendment.Severities = append(s.uncommitted.amendment.Severities, update)
+		}
+	}
+	return events, nil
+}
+
+// postAttempt is the result of postNext.
+type postAttempt struct {
+	remaining []alert.Event // events that are still to be posted, in order
+	failed    bool          // some posted events were neither accepted nor rejected
+	outage    *alert.Outage // why those events failed, if the Sink gave a reason
+}
+
+// postNext posts the events, or only the oldest one during an outage. Rejected events go to the
+// retry queue.
+func (s *sender) postNext(ctx context.Context, events []alert.Event) (postAttempt, error) {
+	posted := s.selectNextPost(events)
+	pending, delivery := s.post(ctx, posted)
+	if len(pending)+len(delivery.Rejections) > 0 {
+		if err := s.commitAttempts(ctx, events); err != nil {
+			return postAttempt{}, err
+		}
+	}
+
+	for _, r := range delivery.Rejections {
+		s.queueForRetry(posted[r.Index], r)
+	}
+	if len(delivery.Rejections) > 0 {
+		s.reportRetrying()
+	}
+	return postAttempt{
+		remaining: append(pending, events[len(posted):]...),
+		failed:    len(pending) > 0,
+		outage:    delivery.Err,
+	}, nil
+}
+
+// finishWork adopts the poll results that came with the work: the position to commit, and the
+// deadlines for the status. It must be called only when all events of the work are delivered or in
+// the retry queue.
+func (s *sender) finishWork(w work) {
+	if w.result != nil {
+		s.setTarget(*w.result)
+	}
+	if w.laterResult != nil && w.laterResult.setBackCount == s.pipeline.setBacks.total() {
+		s.deadlines = w.laterResult.deadlines
+	}
+}
+
+// addRecordOnly adds versions that need no post to the next commit. It drops a version if an older
+// version of the same alert is in the retry queue. If the newer version were committed, the alert
+// would count as handled, and a crash would lose the undelivered event.
+func (s *sender) addRecordOnly(versions []alert.Version) {
+	for _, v := range versions {
+		if !s.retryQueue.Has(v.ID) {
+			s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, v)
+		} else {
+			s.inFlight.removeCommitted([]alert.Version{v})
+		}
+	}
+}
+
+// post publishes the events once, and adds the delivered ones to the uncommitted work. It returns
+// the events that are still pending, in order, in a slice that shares no memory with events.
+func (s *sender) post(ctx context.Context, events []alert.Event) (pending []alert.Event, delivery alert.Delivery) {
+	s.outage.lastPostAt = time.Now()
+	if len(events) == 1 && s.pipeline.dropIfWithdrawn(&events[0], s.inFlight) {
+		s.retryQueue.OnPosted(delivery, 0, s.outage.lastPostAt)
+		return nil, delivery
+	}
+
+	delivery = s.publish(ctx, events)
+
+	accepted := slices.Contains(delivery.Results, alert.EventAccepted) && !delivery.OnlyClosesWork
+	if accepted || slices.ContainsFunc(delivery.Rejections, func(r alert.Rejection) bool { return !r.Unproven }) {
+		// The destination is up, even if it rejected events. End the outage before the results are
+		// processed, so that this batch counts as delayed by the outage too.
+		s.onDestinationUp(accepted)
+	}
+	return s.processResults(events, delivery), delivery
+}
+
+// publish passes the events to the Sink.
+func (s *sender) publish(ctx context.Context, events []alert.Event) alert.Delivery {
+	s.pipeline.live.posted.Add(uint64(countChanges(events)))
+	s.options.LastMerge = s.pipeline.ledger.LastMerge()
+	if len(s.uncommitted.ends.versions) == 0 {
+		s.uncommitted.ends.lastMerge = s.options.LastMerge
+	}
+	postCtx, done := s.postContext(ctx)
+	d := s.pipeline.sink.Publish(postCtx, events, s.options)
+	done()
+	return d
+}
+
+// processResults adds the delivered events to the uncommitted work, and returns the pending ones.
+func (s *sender) processResults(events []alert.Event, delivery alert.Delivery) (pending []alert.Event) {
+	var accepted acceptedCounts
+	scomNow := s.clock.now()
+	localNow := alert.MillisOf(time.Now())
+	for i := range events {
+		e := &events[i] // a pointer, because an Event is large
+		result := alert.EventPending
+		if i < len(delivery.Results) {
+			result = delivery.Results[i]
+		}
+		isDone := result == alert.EventAccepted || result == alert.EventUnneeded
+		if isDone && e.Kind == "" && !e.IsLogEntry && s.pipeline.policy.IsEndState(e.State) {
+			s.uncommitted.ends.versions = append(s.uncommitted.ends.versions, e.Version)
+		}
+		switch result {
+		case alert.EventAccepted:
+			switch {
+			case e.Kind != "":
+				accepted.selfEvents++
+			case e.Reminder:
+				accepted.reminders++
+				s.onReminderAccepted(e, delivery.Endpoint, delivery.Receipt(i), localNow)
+			default:
+				accepted.changes++
+				s.onChangeAccepted(e, delivery.Endpoint, delivery.Receipt(i), scomNow, localNow)
+			}
+		case alert.EventUnneeded:
+			if e.Kind == "" {
+				s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, e.Version)
+				s.queueSeverityUpdate(e)
+				s.recordUnneeded(e, scomNow, localNow)
+			}
+		case alert.EventPending:
+			pending = append(pending, *e)
+		}
+	}
+	s.countAccepted(delivery, accepted)
+	return pending
+}
+
+// countChanges counts the events that are neither self events nor reminders.
+func countChanges(events []alert.Event) (n int) {
+	for i := range events {
+		if events[i].Kind == "" && !events[i].Reminder {
+			n++
+		}
+	}
+	return n
+}

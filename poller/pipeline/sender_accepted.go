@@ -1,0 +1,75 @@
+package pipeline
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// This file has the sender's bookkeeping for events that the destination has accepted.
+
+// onChangeAccepted adds an accepted change of an alert to the next commit, the local record of
+// alerts, and the metrics. scomNow is the time by SCOM's clock, and localNow by this node's.
+func (s *sender) onChangeAccepted(e *alert.Event, endpoint, receipt string, scomNow, localNow alert.Millis) {
+	s.uncommitted.sent = append(s.uncommitted.sent, e.Version)
+	s.queueSeverityUpdate(e)
+	s.pipeline.firing.onAccepted(e, s.pipeline.encoder)
+	s.recordDelivered(e, endpoint, receipt, scomNow, localNow)
+	if scomNow > e.LastModified && s.pipeline.cfg.Stream == StreamAlerts {
+		s.pipeline.metrics.deliveryLag.Observe(delaySince(scomNow, max(e.LastModified, e.DueAt)).Seconds())
+	}
+	s.selfEvents.CountIfLate(e.Version)
+}
+
+// onReminderAccepted adds an accepted reminder to the next commit and the record. It is committed
+// as record-only (handled, but not counted as sent), because the ledger would otherwise count the
+// same change as delivered twice.
+func (s *sender) onReminderAccepted(e *alert.Event, endpoint, receipt string, localNow alert.Millis) {
+	s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, e.Version)
+	s.queueSeverityUpdate(e)
+	s.pipeline.record.AddChange(alert.Change{
+		Version:  e.Version,
+		Facts:    e.Facts,
+		Outcome:  alert.OutcomeDelivered,
+		At:       localNow,
+		Endpoint: endpoint,
+		Detail:   receipt,
+		Reminder: true,
+	})
+}
+
+// queueSeverityUpdate notes the severity that the alert has at the destination after the event, if
+// the ledger has a different one. commitAmendment stores it.
+func (s *sender) queueSeverityUpdate(e *alert.Event) {
+	recorded := s.pipeline.ledger.Severity(e.ID)
+	if severity := s.pipeline.policy.SeverityAfter(e, recorded); severity != recorded {
+		s.uncommitted.amendment.Severities = append(s.uncommitted.amendment.Severities,
+			alert.SeverityUpdate{ID: e.ID, Severity: severity})
+	}
+}
+
+// acceptedCounts counts the accepted events of one post, by kind.
+type acceptedCounts struct{ changes, reminders, selfEvents int }
+
+// countAccepted reports the result of a post to the metrics, the retry queue and the status.
+func (s *sender) countAccepted(delivery alert.Delivery, counts acceptedCounts) {
+	s.counters.sent.Add(float64(counts.changes))
+	s.pipeline.metrics.reminders.Add(float64(counts.reminders))
+	// Only accepted alerts prove that the destination works. They prove nothing if a webhook
+	// accepts closes at its separate URL while its main URL fails.
+	proofs := counts.changes + counts.reminders
+	if delivery.OnlyClosesWork {
+		proofs = 0
+	}
+	s.retryQueue.OnPosted(delivery, proofs, time.Now())
+	s.pipeline.live.accepted.Add(uint64(counts.changes))
+	if counts == (acceptedCounts{}) {
+		return
+	}
+	s.pipeline.live.set(func(st *Status) {
+		st.LastSent = time.Now().UTC()
+		if counts.changes > 0 {
+			st.LastAlert = st.LastSent
+		}
+	})
+}

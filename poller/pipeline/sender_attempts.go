@@ -1,0 +1,85 @@
+package pipeline
+
+import (
+	"context"
+
+	"scomconnector/poller/alert"
+)
+
+// If the destination may have an alert, it must also get the alert's close, whatever the Filter
+// says by then. So before it first posts an alert, the sender commits a mark: an entry in the
+// delivered map (the last delivered version of each alert) that says "may have been delivered".
+// Where that map may be incomplete, the reader sends a close as a precaution.
+
+// minStormBatch is the batch size that indicates an alert storm. From this size on, a second commit
+// for each batch would slow down the backlog.
+const minStormBatch = 100
+
+// prepareEvents calls prepareEvent for each event, and commits the marks that must precede the
+// post. It skips both steps for a batch of minStormBatch or more events, if the policy allows that.
+// commitAttempts then commits the marks if the post fails.
+func (s *sender) prepareEvents(ctx context.Context, events []alert.Event) error {
+	if s.pipeline.policy.MaySkipMarks() && len(events) >= minStormBatch {
+		return nil
+	}
+	var marks []alert.Version
+	for i := range events {
+		if mark, needed := s.prepareEvent(&events[i]); needed {
+			marks = append(marks, mark)
+		}
+	}
+	return s.commitMarks(ctx, marks)
+}
+
+// prepareEvent sets the event's fields that depend on what the destination already has of the
+// alert, according to the delivered map. It returns the mark that must be committed before the
+// event is posted, if one is needed.
+func (s *sender) prepareEvent(e *alert.Event) (mark alert.Version, needed bool) {
+	policy := &s.pipeline.policy
+	known := s.pipeline.known(e.ID)
+	if policy.TracksSeverity() {
+		known = s.pipeline.withParked(known)
+	}
+	if policy.IsPager {
+		known.Baseline = s.pipeline.storedBaseline(e.ID)
+	}
+	return policy.PreparePost(e, known)
+}
+
+// commitAttempts commits that the destination may have the alerts that these events open, so that a
+// crash or a lost response loses no close.
+func (s *sender) commitAttempts(ctx context.Context, events []alert.Event) error {
+	var marks []alert.Version
+	for i := range events {
+		if mark, ok := s.pipeline.policy.AttemptMark(events[i].Version, s.pipeline.known(events[i].ID)); ok {
+			marks = append(marks, mark)
+		}
+	}
+	return s.commitMarks(ctx, marks)
+}
+
+// commitMarks writes the marks, if there are any, to the delivered map.
+func (s *sender) commitMarks(ctx context.Context, marks []alert.Version) error {
+	if len(marks) == 0 {
+		return nil
+	}
+	return s.commit(ctx, Commit{Handled: marks})
+}
+
+// dropIfNeededAgain reports whether a version that was to be committed without a post must be
+// posted after all. That happens in two cases. Either the version ends an alert, and a merge of two
+// nodes' states has since shown the alert to be open at the destination. Or the alert has since
+// been marked to be sent again. In both cases the version is removed from inFlight, and a reconcile
+// (the check of all open alerts) reads the alert again.
+func (s *sender) dropIfNeededAgain(v alert.Version) bool {
+	entry, _ := s.inFlight.get(v.ID)
+	opened := entry.unsentEnd != nil && *entry.unsentEnd == v &&
+		s.pipeline.policy.IsOpen(s.pipeline.known(v.ID))
+	marked := entry.hasUnsentUpdate && s.pipeline.known(v.ID).Last.State == alert.StateResend
+	if !opened && !marked {
+		return false
+	}
+	s.inFlight.removeCommitted([]alert.Version{v})
+	s.pipeline.hasNewMarks.Store(true)
+	return true
+}

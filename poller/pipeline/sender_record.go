@@ -1,0 +1,69 @@
+package pipeline
+
+import (
+	"net/http"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// This file adds the sender's results to the record of alerts: the node's local history of each
+// change, which the trace command reads.
+
+// recordDelivered records that an endpoint has accepted an event. scomNow and localNow are the
+// current time by SCOM's clock and by this node's.
+func (s *sender) recordDelivered(e *alert.Event, endpoint, receipt string, scomNow, localNow alert.Millis) {
+	c := alert.Change{
+		Version:  e.Version,
+		Facts:    e.Facts,
+		Outcome:  alert.OutcomeDelivered,
+		At:       localNow,
+		Endpoint: endpoint,
+		Detail:   receipt,
+		Delay:    delaySince(scomNow, max(e.LastModified, e.DueAt)),
+	}
+	c.Tries = s.retryQueue.Tries(e.ID)
+	s.pipeline.record.AddChange(c)
+}
+
+// recordUnneeded records an event that turned out to be unnecessary, such as a precautionary close
+// of an alert that the destination does not have.
+func (s *sender) recordUnneeded(e *alert.Event, scomNow, localNow alert.Millis) {
+	c := alert.Change{Version: e.Version, Facts: e.Facts, At: localNow, Delay: delaySince(scomNow, e.LastModified)}
+	switch {
+	case !s.pipeline.policy.IsEndState(e.State): // the pager's API has no request for this change
+		c.Outcome = alert.OutcomeUnchanged
+	case s.pipeline.policy.CreateOnly:
+		c.Outcome = alert.OutcomeCloseOmitted
+	default:
+		c.Outcome = alert.OutcomeDelivered
+		c.Status = http.StatusNotFound
+	}
+	s.pipeline.record.AddChange(c)
+}
+
+// recordRejected records that an endpoint rejects an event while it accepts others.
+func (s *sender) recordRejected(e *alert.Event, rejection alert.Rejection, outcome alert.Outcome, tries int) {
+	s.pipeline.record.AddChange(alert.Change{
+		Version:  e.Version,
+		Facts:    e.Facts,
+		Outcome:  outcome,
+		At:       alert.MillisOf(time.Now()),
+		Delay:    delaySince(s.clock.now(), e.LastModified),
+		Endpoint: rejection.Endpoint,
+		Status:   rejection.Status,
+		Detail:   rejection.ResponseText,
+		Tries:    tries,
+	})
+}
+
+// recordOutage records an outage of the destination that has lasted until now.
+func (s *sender) recordOutage(now time.Time) {
+	s.pipeline.record.AddChange(alert.Change{
+		Version:  alert.Version{LastModified: alert.MillisOf(s.outage.downSince)},
+		Outcome:  alert.OutcomeDestinationDown,
+		At:       alert.MillisOf(now),
+		Endpoint: s.outage.lastEndpoint,
+		Detail:   s.outage.summary,
+	})
+}

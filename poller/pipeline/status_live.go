@@ -1,0 +1,312 @@
+package pipeline
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/poller/alarms"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
+)
+
+// liveStatus is the mutable state from which Pipeline.Status makes its snapshots. It is safe for
+// concurrent use: mu guards all fields that are not atomic.
+type liveStatus struct {
+	queueFull atomic.Bool // the reader is waiting for the sender, so SCOM has more changes than Status.Undelivered counts
+
+	mu       sync.Mutex
+	status   Status       // the fields that Pipeline.Status does not compute
+	inFlight *inFlight    // versions that were read but are not committed; nil before Run
+	clock    *clock       // estimates SCOM's time; nil before Run
+	readUpTo alert.Millis // how far SCOM has been read; zero if up to the present
+	// The current run of failed polls.
+	failedPolls       int       // consecutive failures
+	firstFailureAt    time.Time // when the first failed poll began, with its monotonic reading
+	unreadableUntil   time.Time // SCOM is known to be unreadable up to this time
+	allQueriesFailed  bool      // every console has failed, and no smaller query is left to try
+	allConsolesFailed bool      // at some point, no other console was left to try
+
+	readOnce          bool                       // a poll of this pipeline has succeeded
+	errors            [numErrorSources]string    // the current error of each source, such as errorOfSCOM
+	newestErrorSource int                        // index into errors
+	rateLimit         rateLimit                  // the latest period of waiting for a rate limit
+	warnings          map[string]string          // by the keys in warningKeys
+	blockages         [numBlockageSlots]blockage // why new alerts are not sent; one slot per kind of reason
+
+	read, posted, accepted atomic.Uint64 // for Status.Flow; updated for each alert
+	passed, filtered       atomic.Int64  // for Status.Filter
+	skipped, onHold        atomic.Int64  // for Status.Skipped and Status.OnHold
+	acknowledged           atomic.Int64  // for Status.Acknowledged
+	deferredEnds           atomic.Int64  // a pager's closes and resolves that the reader has left in SCOM for later
+	rereadInterval         atomic.Int64  // for Status.RereadInterval
+}
+
+// set calls change with the lock held.
+func (live *liveStatus) set(change func(*Status)) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	change(&live.status)
+}
+
+func (live *liveStatus) setPhase(phase, progress string) {
+	live.set(func(s *Status) {
+		s.Phase = phase
+		s.Progress = progress
+	})
+}
+
+// reportRereadInterval sets Status.RereadInterval: the time between the last two checks of the
+// alerts' maintenance mode or group membership.
+func (live *liveStatus) reportRereadInterval(d time.Duration) {
+	live.rereadInterval.Store(int64(max(d, watchInterval)))
+}
+
+// The sources of errors, which index liveStatus.errors.
+const (
+	errorOfSCOM = iota
+	errorOfDestination
+	errorOfLedger
+	numErrorSources
+)
+
+// setError sets the current error of a source. An empty text clears it.
+func (live *liveStatus) setError(source int, text string) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	live.setErrorLocked(source, text)
+}
+
+func (live *liveStatus) setErrorLocked(source int, text string) {
+	live.errors[source] = text
+	if text != "" {
+		live.newestErrorSource = source
+	}
+	s := &live.status
+	s.SCOMTries = live.failedPolls
+	s.SCOMError = live.errors[errorOfSCOM]
+	s.LastError = live.errors[live.newestErrorSource]
+	for _, older := range live.errors {
+		s.LastError = cmp.Or(s.LastError, older)
+	}
+}
+
+// scomDownDelay is how long polls may fail before that counts as an outage, even if smaller queries
+// are left to try. A query that times out is retried with half its time span, so with a hanging web
+// console it would take very long to try all sizes. The alarm has its own delay,
+// Config.OutageAlertAfter.
+const scomDownDelay = time.Minute
+
+// onPollFailed reports a failed poll in the status. The argument narrowed says that a smaller query
+// is left to try. isNew is true if the error differs from the previous one.
+func (live *liveStatus) onPollFailed(
+	f *alert.Fault, startedAt time.Time, readUpTo alert.Millis, narrowed bool,
+) (isNew bool) {
+	text := faultText(f)
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	s := &live.status
+	s.SCOMFault = f.Class
+	s.SCOMCause = f.Cause
+	s.SCOMConsole = f.Console
+	s.SCOMResponseText = f.Err.Error()
+	s.SCOMErrorSummary = text
+	if f.Summary != "" {
+		s.SCOMErrorSummary = "SCOM console " + f.Console + " " + f.Summary
+	}
+
+	live.failedPolls++
+	if live.failedPolls == 1 {
+		live.firstFailureAt = startedAt
+	}
+	live.unreadableUntil = time.Now()
+	if f.RetryAfter > scomDownDelay {
+		// The alarm normally waits for one more failed poll. The next poll is too far off for that,
+		// so assume that SCOM stays unreadable until then.
+		live.unreadableUntil = live.unreadableUntil.Add(f.RetryAfter)
+	}
+	live.allConsolesFailed = live.allConsolesFailed || f.AllConsolesFailed
+	live.allQueriesFailed = live.allQueriesFailed || f.AllConsolesFailed && !narrowed
+	live.readUpTo = readUpTo
+	s.SCOMLastTry = startedAt
+	isNew = live.errors[errorOfSCOM] != text
+	live.setErrorLocked(errorOfSCOM, text)
+	return isNew
+}
+
+// onPollSucceeded reports a response that was read completely. It returns when the preceding run of
+// failed polls began, or zero if there was none.
+func (live *liveStatus) onPollSucceeded(now time.Time) time.Time {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	since := live.firstFailureAt
+	if live.failedPolls > 0 {
+		live.status.SCOMLastTry = time.Time{}
+		live.status.SCOMRecovered = now
+	}
+	live.failedPolls = 0
+	live.firstFailureAt = time.Time{}
+	live.allQueriesFailed = false
+	live.allConsolesFailed = false
+	live.readOnce = true
+	live.status.EarlierOutages.SCOM = 0
+	live.status.LastPoll = now.UTC()
+	live.status.Flow.Polls++
+	live.setErrorLocked(errorOfSCOM, "")
+	return since
+}
+
+func (live *liveStatus) setReadUpTo(readUpTo alert.Millis) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	live.readUpTo = readUpTo
+}
+
+// scomDownSince returns the time from which SCOM's outage counts towards its alarm, or zero if the
+// last poll did not fail.
+func (live *liveStatus) scomDownSince() time.Time {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	return live.scomDownSinceLocked()
+}
+
+// isSCOMAlarmDue reports whether polls have failed for long enough, or often enough, to raise the
+// alarm. The caller must hold live.mu.
+func (live *liveStatus) isSCOMAlarmDue(cfg Config, now time.Time) bool {
+	tooOften := cfg.AmountOfTimeouts > 0 && live.failedPolls >= cfg.AmountOfTimeouts
+	tooLong := live.failedPolls > 0 && now.Sub(live.scomDownSinceLocked()) >= cfg.OutageAlertAfter
+	return tooOften || tooLong
+}
+
+// reportOutage adds the start times of SCOM's outage to the status. The caller must hold live.mu.
+func (live *liveStatus) reportOutage(s *Status, cfg Config, now time.Time) {
+	if live.failedPolls == 0 {
+		return
+	}
+	if live.allQueriesFailed || now.Sub(live.firstFailureAt) >= scomDownDelay || live.isSCOMAlarmDue(cfg, now) {
+		s.ConsolesDownSince = live.firstFailureAt.UTC()
+	}
+	if live.allConsolesFailed {
+		s.PollsFailingSince = live.firstFailureAt.UTC()
+	}
+}
+
+// The kinds of reasons why new alerts are not sent, which index liveStatus.blockages. The status
+// reports the first one that is set.
+const (
+	blockMapFull     = iota // the ledger's map of delivered alerts is full
+	blockParkingFull        // no more events can be parked (set aside for an operator)
+	blockAllRejected        // the destination rejects all events
+	numBlockageSlots
+)
+
+// blockage is a reason why the pipeline sends no new alerts, or only those of severity error, with
+// the remedy for the operator. The zero value means that the pipeline is not blocked.
+type blockage struct {
+	cause       alert.Cause
+	why, remedy string
+}
+
+// blockedBy returns the blockage for a cause, with the facts filled into its texts.
+func blockedBy(cause alert.Cause, facts wording.Facts) blockage {
+	row := cause.Wording()
+	return blockage{cause: cause, why: row.Explanation.Fill(facts), remedy: row.Action.Fill(facts)}
+}
+
+// text returns the reason and the remedy in one line.
+func (b blockage) text() string { return human.Join("; ", b.why, b.remedy) }
+
+// setBlockage sets or removes a blockage, and reports whether its cause has changed.
+func (live *liveStatus) setBlockage(slot int, why blockage) bool {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	changed := live.blockages[slot].cause != why.cause
+	live.blockages[slot] = why
+	first := cmp.Or(live.blockages[:]...)
+	live.status.Blocked = first.why
+	live.status.BlockedRemedy = first.remedy
+	live.status.BlockedCause = first.cause
+	return changed
+}
+
+// alarmInput returns a consistent snapshot of the facts that decide the alarms. logonRejected
+// reports whether the last failed poll failed to log on.
+func (live *liveStatus) alarmInput(cfg Config, now time.Time) (in alarms.Input, logonRejected bool) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	s := &live.status
+	advice := "delivery resumes when a web console responds. Check the web consoles and the connector's account"
+	if s.SCOMCause.IsAboutGroups() {
+		advice = s.SCOMCause.Remedy()
+	}
+	in = alarms.Input{
+		Now:             now,
+		SCOMDownSince:   live.firstFailureAt,
+		SCOMDownTooLong: live.isSCOMAlarmDue(cfg, now),
+		ReadOnce:        live.readOnce,
+	}
+	in.SCOMDownConfirmed = live.isSCOMAlarmDue(cfg, live.unreadableUntil.Add(lastRetryMargin))
+	in.SCOMDown = alarms.Alarm{
+		Kind:     alarms.KindSCOMOutage,
+		Headline: alert.CauseSCOMDown.Headline(s.SCOMCause, s.SCOMConsole),
+		LastTry:  s.SCOMLastTry,
+		Text: fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: %s. Last error: %s",
+			human.UTC(live.scomDownSinceLocked()), advice, s.SCOMError),
+		ClearedText: "SCOM can be read again; the backlog is being delivered.",
+	}
+	in.Logon = alarms.Alarm{
+		Kind:        alarms.KindSCOMLogon,
+		ClearedText: alert.CauseAccountRejected.Wording().AlarmCleared.Fill(wording.Facts{}),
+	}
+	// If the fault is in the SCOM groups that this pipeline selects, other pipelines still work, so
+	// only this destination gets the alarm.
+	in.SCOMDown.DestinationOnly = s.SCOMCause.IsAboutGroups()
+
+	why := cmp.Or(live.blockages[:]...).text()
+	in.Blocked = alarms.Alarm{
+		Kind:            alarms.KindFull,
+		Raised:          why != "",
+		DestinationOnly: true,
+		Headline:        alert.CauseBlocked.Headline(s.BlockedCause, cfg.Name),
+		Text:            "The connector delivers nothing new: " + why,
+		ClearedText:     "The connector delivers again.",
+	}
+	return in, s.SCOMFault == alert.FaultAuth
+}
+
+// warningKeys lists the keys of all warnings, in the order in which they are displayed.
+var warningKeys = []string{
+	warnNoDate, warnLate, warnVanished, warnRejected, warnParked, warnSCOMUnreadable, warnReconcile,
+}
+
+const (
+	warnNoDate         = "no-date"   // a web console's response has no usable date
+	warnLate           = "late"      // SCOM returns changes late
+	warnVanished       = "vanished"  // too many sent alerts have vanished from SCOM
+	warnRejected       = "refused"   // the destination rejects an alert
+	warnParked         = "parked"    // no more events can be parked (set aside for an operator)
+	warnSCOMUnreadable = "unread"    // a time range was skipped because SCOM's queries for it fail
+	warnReconcile      = "reconcile" // the check of all open alerts fails, or cannot query some alerts
+)
+
+// setWarning sets the warning with this key. An empty text removes it. It reports whether the
+// warning has changed, so that the caller logs only changes.
+func (live *liveStatus) setWarning(key, text string) bool {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	if live.warnings[key] == text {
+		return false
+	}
+	if live.warnings == nil {
+		live.warnings = make(map[string]string)
+	}
+	if text == "" {
+		delete(live.warnings, key)
+	} else {
+		live.warnings[key] = text
+	}
+	return true
+}
