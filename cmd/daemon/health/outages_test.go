@@ -96,7 +96,9 @@ func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, began := &Monitor{}, time.Now()
 		time.Sleep(time.Hour)
-		n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{Name: name, ConsolesDownSince: began, SCOMErrorSummary: "SCOM console scom1 hangs"}}, time.Time{})
+		n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{
+			Name: name, ConsolesDownSince: began, SCOMErrorSummary: "SCOM console scom1 hangs",
+		}}, time.Time{})
 		for range 5 {
 			time.Sleep(time.Second)
 			got := n.trackPipelineFindings(leading, Report{}, fresh, time.Time{})
@@ -130,7 +132,9 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, began := &Monitor{}, time.Now()
 		time.Sleep(time.Minute)
-		n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{Name: name, DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 hangs"}}, time.Time{})
+		n.trackPipelineFindings(leading, Report{}, []pipeline.Status{{
+			Name: name, DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 hangs",
+		}}, time.Time{})
 		time.Sleep(time.Second)
 		n.trackPipelineFindings(cluster.View{NodeID: "a", Leader: "b"}, Report{
 			from:       "b",
