@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
 )
 
@@ -131,6 +133,28 @@ func TestAnIncompleteFirstPassIsRepeatedAlthoughReconcilesAreRare(t *testing.T) 
 		w.wantFinding("after the repair", "")
 		if warnings := w.status("primary").Warnings; strings.Contains(strings.Join(warnings, "\n"), "SCOM does not show") {
 			w.t.Errorf("got %q, want no warning about unread alerts", warnings)
+		}
+	})
+}
+
+func TestReconcileMinutesOfZeroStillFindsACloseThatNoPollShows(t *testing.T) {
+	inWorld(t, site{node: fewHeartbeats(), settings: slowly + `"ReconcileMinutes": 0,`}, func(w *world) {
+		id := w.raise(2)[0]
+		w.awaitDelivered(2 * time.Minute)
+		w.pass(5 * time.Minute) // the reconcile at the start is over
+
+		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
+		w.group.SetState(id, scomtest.Closed, "anna")
+		w.pass(5 * time.Minute)
+		if removed := w.group.Groom(w.group.Now()); removed != 1 {
+			t.Fatalf("SCOM has removed %d alerts, want 1", removed)
+		}
+		w.consoles[0].Heal()
+		w.pass(30 * time.Minute)
+
+		isClose := func(e publishertest.Event) bool { return strings.EqualFold(e.ExternalID, id) && e.Severity == 0 }
+		if !slices.ContainsFunc(w.lams[0].Received(), isClose) {
+			t.Errorf("the alert is still open at the LAM; the status: %s", w.status("primary").Verdict.Text)
 		}
 	})
 }
