@@ -17,24 +17,19 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// actionPage serves an action's preview and form.
+// actionPage serves an action's plan and form.
 func (s *server) actionPage(w http.ResponseWriter, r *http.Request) {
 	action, ok := pageActions[mux.Vars(r)["act"]]
 	if !ok {
 		s.notFound(w, r)
 		return
 	}
-	f := formValues{}
-	for _, name := range action.fieldNames(s.deps.Status()) {
-		f[name] = r.URL.Query().Get(name)
-	}
-	s.renderAction(w, r, http.StatusOK, action, f, nil)
+	s.renderAction(w, r, http.StatusOK, action, urlValues(r), nil)
 }
 
 // submitActionForm performs an action from its submitted form.
 func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
-	name := mux.Vars(r)["act"]
-	action, ok := pageActions[name]
+	action, ok := pageActions[mux.Vars(r)["act"]]
 	if !ok {
 		writeError(w, errNoRoute)
 		return
@@ -45,29 +40,7 @@ func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	var outcome page.Outcome
-	_, err := s.executeWrite(r, form["token"], form["token"] != "", cmp.Or(action.timeout, writeTimeout),
-		func(r *http.Request, by string) (writeResult, error) {
-			result := writeResult{auditText: "page: " + strings.TrimSpace(name+" "+action.describeTarget(form))}
-			if formErr != nil {
-				return result, formErr
-			}
-			if err := s.codes.redeem(form["code"], action.formID(form), r.RemoteAddr); err != nil {
-				return result, err
-			}
-
-			var err error
-			if action.runAudited == nil {
-				outcome, err = action.run(s, r.Context(), by, form)
-				return result, err
-			}
-			var audited writeResult
-			audited, outcome, err = action.runAudited(s, r, by, form)
-			if audited.auditText != "" {
-				result.auditText = "page: " + audited.auditText
-			}
-			return result, err
-		})
+	outcome, err := s.performForm(r, action, form, formErr)
 	if err != nil {
 		s.rejectForm(w, r, form["token"], err, func(code int, outcome *page.Outcome) {
 			s.renderAction(w, r, code, action, form, outcome)
@@ -77,13 +50,31 @@ func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
 	s.renderAction(w, r, http.StatusOK, action, form, &outcome)
 }
 
+// performForm authorises, performs and audits the order of a submitted form. formErr is the error
+// of readForm, which is reported only to an authorised client.
+func (s *server) performForm(r *http.Request, action operatorAction, form formValues, formErr error) (page.Outcome, error) {
+	result, err := s.executeWrite(r, form["token"], form["token"] != "", cmp.Or(action.timeout, writeTimeout),
+		func(r *http.Request, by string) (result writeResult, err error) {
+			err = formErr
+			if err == nil {
+				err = s.codes.redeem(form["code"], action.formID(form), r.RemoteAddr)
+			}
+			if err == nil {
+				result, err = action.do(s, r, by, form)
+			}
+			result.auditText = "page: " + cmp.Or(result.auditText, action.describe(form))
+			return result, err
+		})
+	return result.outcome, err
+}
+
 // previewField names the button that shows a form again with the entered values, and changes
 // nothing.
 const previewField = "preview"
 
 // redirectToPreview redirects to the form's page, which checks the client's read access. The button
 // cannot submit the form with GET, because the token would then be in the URL.
-func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a pageAction, f formValues) {
+func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a operatorAction, f formValues) {
 	query := url.Values{}
 	for _, name := range a.fieldNames(s.deps.Status()) {
 		if name != previewField && f[name] != "" {
@@ -96,7 +87,7 @@ func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a pag
 
 // fieldNames returns the fields that the form may have, besides its one-time code and the operator
 // token.
-func (a pageAction) fieldNames(status v1.Status) []string {
+func (a operatorAction) fieldNames(status v1.Status) []string {
 	names := slices.Concat(a.targetFields, a.detailFields)
 	if a.choices != nil {
 		for _, c := range a.choices(status, nil) {
@@ -106,17 +97,17 @@ func (a pageAction) fieldNames(status v1.Status) []string {
 	return names
 }
 
-// describeTarget formats the target fields for the audit log.
-func (a pageAction) describeTarget(f formValues) string {
-	var pairs []string
+// describe formats the action and its target fields for the audit log.
+func (a operatorAction) describe(f formValues) string {
+	text := a.title
 	for _, name := range a.targetFields {
-		pairs = append(pairs, fmt.Sprintf("%s=%q", name, human.Clip(f[name], 80)))
+		text += fmt.Sprintf(" %s=%q", name, human.Clip(f[name], 80))
 	}
-	return strings.Join(pairs, " ")
+	return text
 }
 
 // formID identifies this action with this target. A one-time code is valid for a single formID.
-func (a pageAction) formID(f formValues) string {
+func (a operatorAction) formID(f formValues) string {
 	form := a.title
 	for _, name := range a.targetFields {
 		form += fmt.Sprintf("\x00%q", f[name])
@@ -160,7 +151,7 @@ func (s *server) formAccess(r *http.Request) page.Access {
 
 // renderAction writes an action's page. outcome is nil until the form has been submitted.
 func (s *server) renderAction(
-	w http.ResponseWriter, r *http.Request, code int, action pageAction, f formValues, outcome *page.Outcome,
+	w http.ResponseWriter, r *http.Request, code int, action operatorAction, f formValues, outcome *page.Outcome,
 ) {
 	view := page.Form{
 		Frame:   s.lenientFrame(r),
@@ -181,13 +172,13 @@ func (s *server) renderAction(
 
 	hasTarget := view.Ask == nil || f[view.Ask.Name] != ""
 	if hasTarget && offersForm {
-		preview, err := action.preview(s, view.Status, f)
+		effects, err := action.plan(s, view.Status, f)
 		if err == nil && action.details != nil {
-			view.Mute, err = action.details(s, r, view.Status, f)
+			view.Mute, err = action.details(s, r, f)
 		}
 		switch {
 		case err == nil:
-			view.Outlook = preview
+			view.Outlook = effects
 			view.Button = action.button
 			view.Code = s.codes.issue(action.formID(f), r.RemoteAddr)
 			if action.choices != nil {
@@ -222,10 +213,10 @@ func readForm(r *http.Request, names []string) (formValues, error) {
 		}
 		return form, fmt.Errorf("%w: the form cannot be read: %w", errBadRequest, err)
 	}
-	return form, checkFieldNames(r.PostForm, names)
+	return form, checkFields(r.PostForm, names)
 }
 
-func checkFieldNames(form url.Values, names []string) error {
+func checkFields(form url.Values, names []string) error {
 	for name, values := range form {
 		if !slices.Contains(names, name) {
 			return fmt.Errorf("%w: the form has no field %q", errBadRequest, human.Clip(name, 40))
@@ -233,6 +224,15 @@ func checkFieldNames(form url.Values, names []string) error {
 		if len(values) > 1 {
 			return fmt.Errorf("%w: the field %q is there %d times", errBadRequest, name, len(values))
 		}
+		isCheckbox := slices.Contains([]string{"force", "sticky", "unlocked"}, name)
+		if _, isValid := checkboxValues[values[0]]; isCheckbox && !isValid {
+			return fmt.Errorf("%w: %s must be true or false, not %.40q", errBadRequest, name, values[0])
+		}
 	}
 	return nil
 }
+
+var checkboxValues = map[string]bool{"true": true, "on": true, "1": true, "": false, "false": false, "off": false, "0": false}
+
+// isTicked reports whether the named checkbox is ticked. Browsers omit a checkbox that is not.
+func (f formValues) isTicked(name string) bool { return checkboxValues[f[name]] }

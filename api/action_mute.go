@@ -17,18 +17,18 @@ import (
 // muteAction mutes alerts like the one whose name, host and object are in the URL. The operator
 // chooses a scope: how widely the mute selects, such as this alert on this host, or everything on
 // this host (see muteScope).
-var muteAction = pageAction{
+var muteAction = operatorAction{
 	title:        "Mute alerts",
 	targetFields: []string{"host", "alert", "object", "sent"},
 	button:       "Mute",
-	preview:      previewMuteEffects,
+	plan:         planMute,
 	details:      (*server).muteDetails,
 	detailFields: []string{"scope", previewField},
 	choices:      muteChoices,
-	runAudited: func(s *server, r *http.Request, by string, f formValues) (writeResult, page.Outcome, error) {
+	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
 		scope, err := chosenScope(f)
 		if err != nil {
-			return writeResult{}, page.Outcome{}, err
+			return writeResult{}, err
 		}
 		return s.addMuteFromForm(r, by, scope.selection, f)
 	},
@@ -80,31 +80,22 @@ var muteEndings = []page.Radio{
 	},
 }
 
-// previewMuteEffects returns the effects that any mute has while it lasts. muteEndings describes
-// the effects of its end.
-func previewMuteEffects(_ *server, status v1.Status, _ formValues) ([]string, error) {
-	return []string{
-		"While the mute lasts, no destination gets a new alert that matches.",
-		"Alerts that were already sent get no reminders, but are still updated and closed.",
-		v1.RepeatsNote,
-	}, checkCanChangeMutes(status)
-}
-
-// checkCanChangeMutes returns an error if this node cannot change mutes at present. That spares the
-// user a form that would be rejected, and the wait for a leader.
-func checkCanChangeMutes(status v1.Status) error {
+// planMute returns the effects that any mute has while it lasts; muteEndings describes the effects
+// of its end. The leader judges the selection, in Actions.PreviewMute. Without a leader, the user is
+// spared a form that would be rejected, and the wait for that preview.
+func planMute(_ *server, status v1.Status, _ formValues) ([]string, error) {
 	switch {
 	case status.Role == "Witness":
-		return ErrWitnessMute
+		return nil, ErrWitnessMute
 	case status.Leader == "":
-		return ErrNoLeader
+		return nil, ErrNoLeader
 	}
-	return nil
+	return v1.MutedAlertEffects(), nil
 }
 
 // muteDetails lists the scopes, that is, the narrower and wider selections that the form offers.
 // For an operator, it also lists the alerts that the chosen scope matches.
-func (s *server) muteDetails(r *http.Request, _ v1.Status, f formValues) (*page.MuteForm, error) {
+func (s *server) muteDetails(r *http.Request, f formValues) (*page.MuteForm, error) {
 	chosen, err := chosenScope(f)
 	if err != nil {
 		return nil, err
@@ -177,12 +168,10 @@ func muteChoices(_ v1.Status, f formValues) []page.Choice {
 
 // addMuteFromForm mutes the selection with the values entered for muteChoices. The result's body is
 // the new v1.Mute.
-func (s *server) addMuteFromForm(
-	r *http.Request, by string, selection v1.MuteSelection, f formValues,
-) (writeResult, page.Outcome, error) {
+func (s *server) addMuteFromForm(r *http.Request, by string, selection v1.MuteSelection, f formValues) (writeResult, error) {
 	order, err := newMuteOrder(selection, f)
 	if err != nil {
-		return writeResult{}, page.Outcome{}, err
+		return writeResult{}, err
 	}
 
 	// The typed name is not verified, so the recorded author includes by, which says how the caller
@@ -190,7 +179,7 @@ func (s *server) addMuteFromForm(
 	author := operatorLabel(strings.TrimSpace(f["author"]), by)
 	if f["author"] != "" && author == by {
 		err := fmt.Errorf("%w: the author's name is blank", ErrInvalidMute)
-		return writeResult{}, page.Outcome{}, &HintedError{Err: err, Hint: "enter your name"}
+		return writeResult{}, &HintedError{Err: err, Hint: "enter your name"}
 	}
 
 	added, err := s.addMute(r, author, order)
@@ -198,16 +187,17 @@ func (s *server) addMuteFromForm(
 		added.auditText += "; author: " + v1.OneLine(author)
 	}
 	if err != nil {
-		return added, page.Outcome{}, err
+		return added, err
 	}
 
 	mute := added.body.(v1.Mute)
 	period := fmt.Sprintf("Mute `%s` is active until %s.", mute.ID, human.UTC(mute.Until))
-	return added, page.Outcome{
+	added.outcome = page.Outcome{
 		Text:    human.Join(" ", period, page.MuteEnding(mute), v1.RepeatsNote),
 		Warning: mute.Warning,
 		Next:    "Nothing: it ends by itself. To end it earlier, use the Mutes page.",
-	}, nil
+	}
+	return added, nil
 }
 
 func newMuteOrder(selection v1.MuteSelection, f formValues) (v1.MuteOrder, error) {

@@ -176,30 +176,11 @@ func TestARejectedPreviewLeavesTheOtherChoices(t *testing.T) {
 	}
 }
 
-func TestANewMuteMustSelectSomething(t *testing.T) {
-	got := press(t, acted().handler(""), "/act/new-mute", url.Values{"for": {"1 hour"}, "host": {" "}})
-	if page := text(got.Body.String()); got.Code != 422 || !strings.Contains(page, "enter a host") {
-		t.Errorf("got %d %s, want a refusal that names the fields", got.Code, page)
-	}
-}
-
-func TestANewMuteIsRefusedInTheFormsOwnTerms(t *testing.T) {
-	for _, c := range []struct {
-		host, alert, author string
-		code                int
-		want                string
-	}{
-		{host: "*", author: "Ann", code: 422, want: "a narrower host"},
-		{host: "*.*", author: "Ann", code: 422, want: "a narrower host"},
-		{host: "*", alert: "Disk full", author: "Ann", code: 200, want: "is active until"},
-		{host: "web*", author: "Ann", code: 200, want: "is active until"},
-		{host: "web01", author: " \u00a0 ", code: 422, want: "name is blank"},
-	} {
-		typed := url.Values{"for": {"1 hour"}, "host": {c.host}, "alert": {c.alert}, "author": {c.author}}
-		got := press(t, acted().handler(""), "/act/new-mute", typed)
-		if page := text(got.Body.String()); got.Code != c.code || !strings.Contains(page, c.want) {
-			t.Errorf("%+v: got %d %s", c, got.Code, page)
-		}
+func TestANewMuteNeedsItsAuthorsName(t *testing.T) {
+	typed := url.Values{"for": {"1 hour"}, "host": {"web01"}, "author": {" \u00a0 "}}
+	got := press(t, acted().handler(""), "/act/new-mute", typed)
+	if page := text(got.Body.String()); got.Code != 422 || !strings.Contains(page, "name is blank") {
+		t.Errorf("got %d %s", got.Code, page)
 	}
 }
 

@@ -1,24 +1,22 @@
 package api
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/kit/human"
 )
 
 // newMuteAction mutes a selection that the operator types in, such as a server that has no alert
 // yet.
-var newMuteAction = pageAction{
-	title:      "New mute",
-	button:     "Mute",
-	timeout:    remoteTimeout, // addTypedMute also queries SCOM for the matching alerts
-	preview:    previewMuteEffects,
-	choices:    newMuteChoices,
-	runAudited: (*server).addTypedMute,
+var newMuteAction = operatorAction{
+	title:   "New mute",
+	button:  "Mute",
+	timeout: remoteTimeout, // addTypedMute also queries SCOM for the matching alerts
+	plan:    planMute,
+	choices: newMuteChoices,
+	do:      (*server).addTypedMute,
 }
 
 func newMuteChoices(status v1.Status, f formValues) []page.Choice {
@@ -54,35 +52,19 @@ func newMuteChoices(status v1.Status, f formValues) []page.Choice {
 // addTypedMute adds the mute, and then shows which alerts it matches, so that a typing error is
 // noticed. They cannot be shown earlier, because that query needs the operator token, which arrives
 // only with the submitted form.
-func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeResult, page.Outcome, error) {
+func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeResult, error) {
 	selection := v1.MuteSelection{
 		Host:   strings.TrimSpace(f["host"]),
 		Alert:  strings.TrimSpace(f["alert"]),
 		Object: strings.TrimSpace(f["object"]),
 	}
-	if selection == (v1.MuteSelection{}) {
-		err := fmt.Errorf("%w: the form selects nothing", ErrInvalidMute)
-		return writeResult{}, page.Outcome{}, &HintedError{Err: err, Hint: "enter a host, an alert's name or an object"}
-	}
-	// The leader would reject this too, but its error names a command-line flag that the form does
-	// not have.
-	if selection.Alert == "" && selection.Object == "" && matchesEveryHost(selection.Host) {
-		err := fmt.Errorf("%w: the host %q matches every alert", ErrInvalidMute, human.Clip(selection.Host, 40))
-		hint := "enter a narrower host, an alert's name or an object; to mute every alert, run `scomconnector mute --all`"
-		return writeResult{}, page.Outcome{}, &HintedError{Err: err, Hint: hint}
-	}
-
-	added, outcome, err := s.addMuteFromForm(r, by, selection, f)
+	added, err := s.addMuteFromForm(r, by, selection, f)
 	if err != nil {
-		return added, outcome, err
+		return added, err
 	}
 
 	mute := added.body.(v1.Mute)
-	outcome.Mute = &page.MuteForm{What: mute.String(), Comment: mute.Comment}
-	s.addMutePreview(r.Context(), outcome.Mute, selection)
-	return added, outcome, nil
-}
-
-func matchesEveryHost(host string) bool {
-	return strings.Contains(host, "*") && strings.Trim(host, "*.") == ""
+	added.outcome.Mute = &page.MuteForm{What: mute.String(), Comment: mute.Comment}
+	s.addMutePreview(r.Context(), added.outcome.Mute, selection)
+	return added, nil
 }

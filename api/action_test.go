@@ -66,19 +66,21 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 			func(n *node) []string { return n.office.got }, "transfer to=secondary force=true by somebody on this machine", "done secondary is the leader.", "page: transfer"},
 		{"/act/retry-request?id=00c0ffee00c0fff0", nil,
 			[]string{"returns to the outbox", "resolution state 249", "the monitor is unhealthy", "rejects the request and it is parked again"},
-			func(n *node) []string { return n.closes.called }, "retry 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is in the outbox again.", `page: retry-request id=\"00c0ffee00c0fff0\"`},
+			func(n *node) []string { return n.closes.called }, "retry 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is in the outbox again.",
+			`page: parked request \"00c0ffee00c0fff0\" put back`},
 		{"/act/remove-request?id=00c0ffee00c0fff0", nil, []string{"removed permanently. Nothing is sent to SCOM.", "continue to disagree"},
-			func(n *node) []string { return n.closes.called }, "discard 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is removed.", `page: remove-request id=\"00c0ffee00c0fff0\"`},
+			func(n *node) []string { return n.closes.called }, "discard 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is removed.",
+			`page: parked request \"00c0ffee00c0fff0\" removed`},
 		{"/act/rewind?pipeline=alerts%2Fdefault&to=2026-01-01T21:04:05Z", nil,
-			[]string{"The cursor of alerts/default goes back from 2026-01-02 04:04:05 to 2026-01-01 22:04:05, 6 h.",
-				"6 open alerts that changed after that time are sent again", "shows no duplicates"},
+			[]string{"alerts/default has delivered up to 2026-01-02 04:04:05.",
+				"since 2026-01-01 22:04:05 is sent again: 6 open alerts", "shows no duplicates"},
 			func(n *node) []string { return n.cursors.asked }, "alerts/default 2026-01-01T21:04:05Z somebody on this machine",
-			"done The cursor of alerts/default is at 2026-01-01 22:04:05 again", `page: rewind pipeline=\"alerts/default\" to=\"2026-01-01T21:04:05Z\"`},
-		{"/act/retry-alert?pipeline=alerts%2Fdefault&key=k", nil, []string{"sends parked entry k of alerts/default again", "The reason was: refused", "stays parked"},
+			"done alerts/default is rewound to 2026-01-01 22:04:05.", `page: cursors: rewind of \"alerts/default\" to 2026-01-01T21:04:05Z`},
+		{"/act/retry-alert?pipeline=alerts%2Fdefault&key=k", nil, []string{"is sent again", "The reason was: refused", "stays parked"},
 			func(n *node) []string { return n.parked.retried }, "alerts/default k", "done The destination has accepted entry k",
-			`page: retry-alert pipeline=\"alerts/default\" key=\"k\"`},
-		{parkedAlert, nil, []string{"The entry k of alerts/default is removed permanently", "The reason was: refused"},
-			func(n *node) []string { return n.parked.removed }, "alerts/default k", "done Entry k is removed.", `page: remove-alert pipeline=\"alerts/default\" key=\"k\"`},
+			"page: parked: alerts/default/k sent again"},
+		{parkedAlert, nil, []string{"The entry k of alerts/default", "is removed permanently", "The reason was: refused"},
+			func(n *node) []string { return n.parked.removed }, "alerts/default k", "done Entry k is removed.", "page: parked: alerts/default/k removed"},
 	} {
 		n := acted()
 		h := n.handler("")
@@ -111,7 +113,8 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 }
 
 func TestActsThatCannotBeDone(t *testing.T) {
-	alone, none, away := acted(), acted(), acted()
+	alone, none, away, groomed := acted(), acted(), acted(), acted()
+	groomed.cursors.err = fmt.Errorf("%w: too long ago", ErrInvalidRewind)
 	alone.status.Members = alone.status.Members[:1]
 	none.status.Leader = ""
 	away.status.Members[1].Fault = "timeout"
@@ -124,23 +127,21 @@ func TestActsThatCannotBeDone(t *testing.T) {
 	}{
 		{alone, "/act/transfer", 409, "no other node that can become leader", false},
 		{none, "/act/transfer", 503, "no leader", false},
-		{away, "/act/transfer", 200, "refused, even with force: secondary (scomc2.contoso.com) is unreachable (timeout)", true},
+		{away, "/act/transfer", 409, "secondary (scomc2.contoso.com) is unreachable (timeout)", false},
 		{acted(), "/act/retry-request?id=nonsense", 404, "not found", false},
 		{acted(), "/act/retry-request", 404, "not found", false},
 		{acted(), "/act/remove-alert?pipeline=p&key=k", 404, "not found", false},
 		{acted(), "/act/rewind?pipeline=alerts/default", 200,
 			"Send alerts again from this time The cursor is at 2026-01-02 04:04:05; the earliest is 2025-12-26 04:04:05.", true},
-		{acted(), "/act/rewind?pipeline=alerts/default&to=2025-01-01T00:00:00Z", 422, "the earliest is 2025-12-26 04:04:05", true},
-		{acted(), "/act/rewind?pipeline=alerts/default&to=2026-01-02T03:04:05Z", 422, "can only move back", true},
+		{groomed, "/act/rewind?pipeline=alerts/default&to=2025-01-01T00:00:00Z", 422, "too long ago", true},
 		{acted(), "/act/rewind?pipeline=alerts/default&to=yesterday", 400, "expected a time with its zone", true},
-		{acted(), "/act/rewind?pipeline=p&to=2026-01-01T00:00:00Z", 404, "not found", true},
 	} {
 		w := openAct(c.n.handler(""), c.target)
 		if got := text(w.Body.String()); w.Code != c.code || !strings.Contains(got, c.says) || strings.Contains(w.Body.String(), `<form method=`) != c.form {
 			t.Errorf("%s: got %d %s", c.target, w.Code, got)
 		}
-		if posts := strings.Contains(w.Body.String(), `method="post"`); posts != (c.n == away) {
-			t.Errorf("%s: there is a button to do it: %v", c.target, posts)
+		if strings.Contains(w.Body.String(), `method="post"`) {
+			t.Errorf("%s: there is a button to do it", c.target)
 		}
 	}
 	if w := openAct(acted().handler(""), "/act/nonsense"); w.Code != 404 {
@@ -268,8 +269,7 @@ func TestSettingsPageShowsEveryVersion(t *testing.T) {
 func TestActsAreWhole(t *testing.T) {
 	described := at(t, readYAML(t, "openapi.yaml"), "components", "parameters", "act", "schema")["enum"]
 	for name, d := range pageActions {
-		oneWay := (d.run == nil) != (d.runAudited == nil)
-		if d.title == "" || d.button == "" || d.preview == nil || !oneWay {
+		if d.title == "" || d.button == "" || d.plan == nil || d.do == nil {
 			t.Errorf("%s lacks something: %+v", name, d)
 		}
 		if !strings.Contains(fmt.Sprint(described), name) {

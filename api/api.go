@@ -84,6 +84,9 @@ type Actions interface {
 	// Try retries an unreachable server now. Its error may wrap ErrRetryTooSoon, ErrLogonRejected
 	// or ErrRetryNotRun.
 	Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error)
+	// ResolveDestination returns the name of the destination that Send would use for the given
+	// name, which may be empty. It does not block. Its error may wrap ErrUnknownDestination.
+	ResolveDestination(name string) (string, error)
 	// Send sends an alert regardless of the Filter. Its error may wrap ErrAlertNotFound or
 	// ErrUnknownDestination.
 	Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error)

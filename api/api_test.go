@@ -92,10 +92,14 @@ func (*node) Simulate(context.Context, []byte, v1.SimulateQuery) (v1.Simulation,
 	return v1.Simulation{}, fmt.Errorf("%w: SCOM does not answer", ErrSimulationNotRun)
 }
 
-func (*node) Send(_ context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
-	if o.Destination == "nowhere" {
-		return v1.Sent{}, fmt.Errorf("%w: there is no destination", ErrUnknownDestination)
+func (*node) ResolveDestination(name string) (string, error) {
+	if name == "nowhere" {
+		return "", fmt.Errorf("%w: there is no destination", ErrUnknownDestination)
 	}
+	return name, nil
+}
+
+func (*node) Send(_ context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
 	return v1.Sent{SendOrder: o, Status: v1.SentDelivered, Text: "sent for " + by}, nil
 }
 

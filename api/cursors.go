@@ -1,11 +1,13 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"time"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -16,6 +18,8 @@ type Cursors interface {
 	// List returns the cursor of each configured pipeline. If to is not zero, Cursor.Again counts
 	// the open alerts that a rewind to that time would send again.
 	List(to time.Time) []v1.Cursor
+	// CheckRewind returns what Rewind would return now, and changes nothing.
+	CheckRewind(o v1.RewindOrder) (v1.Rewound, error)
 	// Rewind makes a pipeline deliver SCOM's data again from a given time. It returns once this
 	// node has applied the request.
 	Rewind(ctx context.Context, o v1.RewindOrder, by string) (v1.Rewound, error)
@@ -35,6 +39,63 @@ func (s *server) cursors(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, list)
 }
 
+var rewindAction = operatorAction{
+	title: "Rewind a cursor", targetFields: []string{"pipeline", "to"}, button: "Rewind now",
+	requiredField: rewindTimeField, plan: planRewind,
+	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
+		order, err := f.rewindOrder()
+		if err != nil {
+			return writeResult{}, err
+		}
+		return s.rewind(r, by, order)
+	},
+}
+
+func rewindTimeField(s *server, f formValues, zone *time.Location) page.Choice {
+	choice := page.Choice{Name: "to", Label: "Send alerts again from this time", Selected: f["to"]}
+	for _, c := range s.deps.Cursors.List(time.Time{}) {
+		if c.Pipeline == f["pipeline"] {
+			choice.Selected = cmp.Or(choice.Selected, c.Cursor.Add(-time.Hour).In(zone).Format(time.RFC3339))
+			choice.Hint = fmt.Sprintf("The cursor is at %s; the earliest is %s. A duration, such as 6h or 7d, counts back from now.",
+				human.UTC(c.Cursor), human.UTC(c.Earliest))
+		}
+	}
+	return choice
+}
+
+func (f formValues) rewindOrder() (v1.RewindOrder, error) {
+	to, err := v1.Moment(f["to"], time.Now())
+	if err != nil {
+		return v1.RewindOrder{}, fmt.Errorf("%w: the time %q: %w", errBadRequest, human.Clip(f["to"], 40), err)
+	}
+	return v1.RewindOrder{Pipeline: f["pipeline"], To: to}, nil
+}
+
+func planRewind(s *server, _ v1.Status, f formValues) ([]string, error) {
+	order, err := f.rewindOrder()
+	if err != nil {
+		return nil, err
+	}
+	rewind, err := s.deps.Cursors.CheckRewind(order)
+	if err != nil {
+		return nil, err
+	}
+
+	position := fmt.Sprintf("%s has delivered up to %s.", rewind.Pipeline, human.UTC(rewind.From))
+	if (v1.Cursor{Pipeline: rewind.Pipeline}).OfEvents() {
+		return []string{position, fmt.Sprintf(
+			"All events that SCOM has collected since %s are sent again, and the destination counts them twice. Alerts are not affected.",
+			human.UTC(rewind.To))}, nil
+	}
+	return []string{
+		position,
+		fmt.Sprintf("Everything that changed in SCOM since %s is sent again: %s that it has sent, and the closed and skipped alerts of that time.",
+			human.UTC(rewind.To), human.Count(rewind.Again, "open alert", "open alerts")),
+		"A destination that merges by signature shows no duplicates. But a pager can page for these alerts, and a chat posts them again.",
+		"Nothing is lost. The oldest alerts are sent first; new alerts may wait until then.",
+	}, nil
+}
+
 func (s *server) rewind(r *http.Request, by string, order v1.RewindOrder) (writeResult, error) {
 	if order.To.IsZero() {
 		return writeResult{}, fmt.Errorf("%w: to is missing: a time such as 2026-01-02T03:04:05Z", errBadRequest)
@@ -49,6 +110,10 @@ func (s *server) rewind(r *http.Request, by string, order v1.RewindOrder) (write
 		body: rewound,
 		auditText: fmt.Sprintf("%s, from %s; at least %d alerts are sent again",
 			auditText, rewound.From.UTC().Format(time.RFC3339Nano), rewound.Again),
+		outcome: page.Outcome{
+			Text: fmt.Sprintf("%s is rewound to %s.", rewound.Pipeline, human.UTC(rewound.To)),
+			Next: "Follow the progress on the Destinations page.",
+		},
 	}, nil
 }
 

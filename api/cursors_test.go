@@ -29,12 +29,16 @@ func (f *fakeCursors) List(to time.Time) []v1.Cursor {
 	return []v1.Cursor{c}
 }
 
+func (f *fakeCursors) CheckRewind(o v1.RewindOrder) (v1.Rewound, error) {
+	return v1.Rewound{Pipeline: "alerts/default", From: now, To: o.To, Again: 6}, f.err
+}
+
 func (f *fakeCursors) Rewind(_ context.Context, o v1.RewindOrder, by string) (v1.Rewound, error) {
 	if f.err != nil {
 		return v1.Rewound{}, f.err
 	}
 	f.asked = append(f.asked, fmt.Sprintf("%s %s %s", o.Pipeline, o.To.Format(time.RFC3339), by))
-	return v1.Rewound{Pipeline: "alerts/default", From: now, To: o.To, Again: 6}, nil
+	return f.CheckRewind(o)
 }
 
 func TestCursorsAreShownAndPutBack(t *testing.T) {

@@ -10,13 +10,14 @@
 //
 //	GET /                the Overview, with /page.js to keep it up to date
 //	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /mutes, /scom, /cluster, /settings, /help
-//	GET /act/...         an action's preview and form, such as a failover or a mute; POST submits the form
+//	GET /act/...         an action's plan and form, such as a failover or a mute; POST submits the form
 //	GET /maintenance     the leader, the effect of maintenance, and a form; POST submits the form
 //	GET /healthz         200 while the process can work, else 503 with one reason on each line
 //	GET /readyz          200 when this node can accept a close request, else 503 with one reason on each line
 //	GET /leader          200 on the node that polls, else 503: for a load balancer in front of the nodes
 //	GET /metrics         Prometheus
 //	GET /api/v1/...      the status, the settings, the outbox and the parked entries as JSON (/openapi.yaml)
+//	GET /api/v1/plans/   an action's plan as JSON, which the commands print
 //	GET /api/v1/events   server-sent events of the status
 //	POST /event_post/    a moobot's request to close an alert, or to change it, on any node
 //	PUT, POST, DELETE    an operator's changes: settings, parked entries, leadership

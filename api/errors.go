@@ -140,13 +140,18 @@ func classifyError(err error) (code int, hint string) {
 
 // writeError responds with the error's status, text and hint.
 func writeError(w http.ResponseWriter, err error) {
-	code, hint := classifyError(err)
+	code, _ := classifyError(err)
 	setErrorHeaders(w, code, err)
+	writeJSON(w, code, errorBody(err))
+}
+
+func errorBody(err error) v1.Error {
+	_, hint := classifyError(err)
 	body := v1.Error{Error: err.Error(), Hint: hint}
 	if hinted, ok := errors.AsType[*HintedError](err); ok {
 		body.Cause = hinted.Cause
 	}
-	writeJSON(w, code, body)
+	return body
 }
 
 // setErrorHeaders sets Retry-After or WWW-Authenticate if the status calls for it.

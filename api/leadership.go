@@ -8,6 +8,8 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"scomconnector/api/page"
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -42,20 +44,44 @@ var (
 		"review the reasons; repeat with --force, or \"force\": true, to accept them")
 )
 
-// maintain puts a node into maintenance or takes it out. It serves both the API and the form.
-func (s *server) maintain(r *http.Request, by string, order v1.MaintenanceOrder) (writeResult, error) {
-	if order.Action != "enter" && order.Action != "leave" {
-		return writeResult{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`,
-			errBadRequest, human.Clip(order.Action, 40))
+var transferAction = operatorAction{
+	title: "Planned failover", button: "Fail over now", plan: planTransfer, choices: transferChoices,
+	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
+		return s.transferTo(r, by, v1.TransferOrder{To: f["to"], Force: f.isTicked("force")})
+	},
+}
+
+func planTransfer(_ *server, status v1.Status, f formValues) ([]string, error) {
+	successor, exists := safety.Successor(&status, status.Leader)
+	if to := f["to"]; to != "" {
+		if err := resolveNodeID(status, "to", &to); err != nil {
+			return nil, err
+		}
+		successor = status.Member(to)
 	}
-	status := s.deps.Status()
-	order.Node = cmp.Or(order.Node, status.Node)
-	if err := resolveNodeID(status, "node", &order.Node); err != nil {
-		return writeResult{}, err
+
+	blocker := safety.CheckTakeover(&status, successor)
+	switch {
+	case status.Leader == "":
+		return nil, fmt.Errorf("%w to fail over from", ErrNoLeader)
+	case successor.Node == status.Leader:
+		return []string{status.Leader + " is the leader already, so this changes nothing."}, nil
+	case !exists:
+		return nil, fmt.Errorf("%w: the cluster has no other node that can become leader", ErrNodeUnfit)
+	case blocker != nil && !blocker.Forceable:
+		return nil, &HintedError{Err: fmt.Errorf("%w: %s", ErrNodeUnfit, blocker.Reason), Hint: blocker.Remedy}
 	}
-	auditText := "maintenance: " + order.Action + " " + order.Node + auditFlag(order.Force,
-		"forced") + auditFlag(order.Action == "enter" && order.Sticky, "sticky")
-	return leadershipResult(auditText)(s.deps.Leadership.SetMaintenance(r.Context(), order, by))
+	return page.HandoverPreview(status.Leader, successor, blocker), nil
+}
+
+// transferChoices names the new leader in the form, so that a form which is submitted after another
+// failover does not undo it.
+func transferChoices(status v1.Status, f formValues) []page.Choice {
+	successor, _ := safety.Successor(&status, status.Leader)
+	return []page.Choice{
+		{Name: "to", Options: []string{cmp.Or(f["to"], successor.Node)}},
+		{Name: "force", Label: "Force, even if that node cannot reach SCOM or a destination, or has a different password"},
+	}
 }
 
 func (s *server) transferTo(r *http.Request, by string, order v1.TransferOrder) (writeResult, error) {
@@ -64,28 +90,21 @@ func (s *server) transferTo(r *http.Request, by string, order v1.TransferOrder) 
 			return writeResult{}, err
 		}
 	}
-	return leadershipResult("transfer to " + cmp.Or(order.To, "the other node") + auditFlag(order.Force, "forced"))(
-		s.deps.Leadership.Transfer(r.Context(), order, by))
+	l, err := s.deps.Leadership.Transfer(r.Context(), order, by)
+	result := leadershipResult("transfer to "+cmp.Or(order.To, "the other node")+auditFlag(order.Force, "forced"), l, err)
+	result.outcome.Text = l.Leader +
+		" is the leader. With Failback auto, the Primary becomes leader again once it has been healthy for FailbackDelay."
+	return result, err
 }
 
-func (s *server) takeOver(r *http.Request, by string, order v1.TakeoverOrder) (writeResult, error) {
-	return leadershipResult("takeover by " + s.deps.Status().Node + auditFlag(order.Force, "forced"))(
-		s.deps.Leadership.TakeOver(r.Context(), order, by))
-}
-
-// leadershipResult returns a function that converts the result of a Leadership method into a
-// writeResult. The audit text is set even if the method failed.
-func leadershipResult(auditText string) func(v1.Leadership, error) (writeResult, error) {
-	return func(l v1.Leadership, err error) (writeResult, error) {
-		if err != nil {
-			return writeResult{auditText: auditText}, err
-		}
-		ensureNonNil(&l.Maintenance)
-		return writeResult{
-			body:      l,
-			auditText: human.Join("; ", auditText, "leader: "+cmp.Or(l.Leader, "none"), l.Warning),
-		}, nil
+// leadershipResult converts the results of a Leadership method. The audit text is set even if the
+// method failed.
+func leadershipResult(auditText string, l v1.Leadership, err error) writeResult {
+	if err == nil {
+		auditText = human.Join("; ", auditText, "leader: "+cmp.Or(l.Leader, "none"), l.Warning)
 	}
+	ensureNonNil(&l.Maintenance)
+	return writeResult{body: l, auditText: auditText, outcome: page.Outcome{Warning: l.Warning}}
 }
 
 // auditFlag returns ", word" if set is true, to be appended to an audit text.

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
 )
 
 func (s *server) maintenance(w http.ResponseWriter, _ *http.Request) {
@@ -16,104 +18,122 @@ func (s *server) maintenance(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, leadership)
 }
 
+// maintenanceActions are the actions of the page /maintenance, by the names of their plans.
+var maintenanceActions = map[string]operatorAction{
+	"maintenance": {
+		title: "maintenance", plan: planMaintenance,
+		do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
+			return s.maintain(r, by, f.maintenanceOrder())
+		},
+	},
+	"takeover": {
+		title: "takeover", plan: planTakeover, timeout: takeoverTimeout,
+		do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
+			return s.takeOver(r, by, v1.TakeoverOrder{Force: f.isTicked("force")})
+		},
+	},
+}
+
+func (f formValues) maintenanceOrder() v1.MaintenanceOrder {
+	sticky := f.isTicked("sticky") && f["action"] == "enter"
+	return v1.MaintenanceOrder{Node: f["node"], Action: f["action"], Force: f.isTicked("force"), Sticky: sticky}
+}
+
+// resolveMaintenance validates the order, and replaces its node with that member's NodeID.
+func resolveMaintenance(status v1.Status, order *v1.MaintenanceOrder) error {
+	if order.Action != "enter" && order.Action != "leave" {
+		return fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errBadRequest, human.Clip(order.Action, 40))
+	}
+	order.Node = cmp.Or(order.Node, status.Node)
+	return resolveNodeID(status, "node", &order.Node)
+}
+
+func planMaintenance(_ *server, status v1.Status, f formValues) ([]string, error) {
+	order := f.maintenanceOrder()
+	if err := resolveMaintenance(status, &order); err != nil {
+		return nil, err
+	}
+	text, refused := page.MaintenancePreview(status, order)
+	if refused {
+		return nil, fmt.Errorf("%w: %s", ErrNodeUnfit, text)
+	}
+	return []string{text}, nil
+}
+
+// maintain puts a node into maintenance or takes it out.
+func (s *server) maintain(r *http.Request, by string, order v1.MaintenanceOrder) (writeResult, error) {
+	if err := resolveMaintenance(s.deps.Status(), &order); err != nil {
+		return writeResult{}, err
+	}
+	l, err := s.deps.Leadership.SetMaintenance(r.Context(), order, by)
+	flags := auditFlag(order.Force, "forced") + auditFlag(order.Action == "enter" && order.Sticky, "sticky")
+	result := leadershipResult("maintenance: "+order.Action+" "+order.Node+flags, l, err)
+	result.outcome.Text, result.outcome.Next = page.MaintenanceResult(order, l, s.deps.Status())
+	return result, err
+}
+
+func planTakeover(_ *server, status v1.Status, f formValues) ([]string, error) {
+	switch {
+	case status.Leader != "":
+		return nil, fmt.Errorf("%w: %s", ErrLeaderAlive, status.Leader)
+	case !status.Takeover.Possible:
+		return nil, fmt.Errorf("%w: %s cannot take over: %s", ErrNodeUnfit, status.Node, status.Takeover.Refusal)
+	}
+
+	effects := page.TakeoverEffects(status)
+	for _, warning := range status.Takeover.Warnings {
+		effects = append(effects, "Warning: "+warning)
+	}
+	if len(status.Takeover.Warnings) > 0 && !f.isTicked("force") {
+		return effects, &HintedError{
+			Err:  fmt.Errorf("%w: %s", ErrForceRequired, strings.Join(status.Takeover.Warnings, "; ")),
+			Hint: "start the other node if you can: then nothing is lost; if not, accept the loss with --force",
+		}
+	}
+	return effects, nil
+}
+
+func (s *server) takeOver(r *http.Request, by string, order v1.TakeoverOrder) (writeResult, error) {
+	l, err := s.deps.Leadership.TakeOver(r.Context(), order, by)
+	result := leadershipResult("takeover by "+s.deps.Status().Node+auditFlag(order.Force, "forced"), l, err)
+	result.outcome.Text = page.LeaderText(l.Leader)
+	result.outcome.Next = "When the other node returns, check on the Cluster page what was merged from it."
+	return result, err
+}
+
 // maintenancePage shows the leader, the effects of maintenance, and the form. It changes nothing.
 func (s *server) maintenancePage(w http.ResponseWriter, r *http.Request) {
-	request := maintenanceRequest{node: r.URL.Query().Get("node"), action: r.URL.Query().Get("action")}
-	s.renderMaintenance(w, r, http.StatusOK, request, nil)
+	s.renderMaintenance(w, r, http.StatusOK, urlValues(r), nil)
 }
 
-// maintenanceRequest is the content of the form on the maintenance page.
-type maintenanceRequest struct {
-	node, action  string // action is "enter", "leave" or "takeover"
-	force, sticky bool
-	code, token   string // the form's one-time code, and the operator token
-}
-
-// formID identifies the form that has this action. A one-time code is valid for a single formID.
-func (m maintenanceRequest) formID() string {
-	if m.action == "takeover" {
-		return "takeover"
-	}
-	return "maintenance"
-}
-
-// submitMaintenanceForm performs the submitted action, which is authorised and audited like any
-// other write.
 func (s *server) submitMaintenanceForm(w http.ResponseWriter, r *http.Request) {
-	f, formErr := readForm(r, []string{"node", "action", "force", "sticky", "code", "token"})
-	request, formErr := f.maintenanceRequest(formErr)
-	timeout := writeTimeout
-	if request.action == "takeover" {
-		timeout = takeoverTimeout
+	form, formErr := readForm(r, []string{"node", "action", "force", "sticky", "code", "token"})
+	action := maintenanceActions["maintenance"]
+	if form["action"] == "takeover" {
+		action = maintenanceActions["takeover"]
 	}
 
-	written, err := s.executeWrite(r, request.token, request.token != "", timeout,
-		func(r *http.Request, by string) (writeResult, error) {
-			if formErr != nil {
-				return writeResult{}, formErr
-			}
-			if err := s.codes.redeem(request.code, request.formID(), r.RemoteAddr); err != nil {
-				return writeResult{}, err
-			}
-			if request.action == "takeover" {
-				return s.takeOver(r, by, v1.TakeoverOrder{Force: request.force})
-			}
-			return s.maintain(r, by, v1.MaintenanceOrder{
-				Node:   request.node,
-				Action: request.action,
-				Force:  request.force,
-				Sticky: request.sticky && request.action == "enter",
-			})
-		})
+	outcome, err := s.performForm(r, action, form, formErr)
 	if err != nil {
-		s.rejectForm(w, r, request.token, err, func(code int, outcome *page.Outcome) {
-			s.renderMaintenance(w, r, code, request, outcome)
+		s.rejectForm(w, r, form["token"], err, func(code int, outcome *page.Outcome) {
+			s.renderMaintenance(w, r, code, form, outcome)
 		})
 		return
 	}
-
-	result := written.body.(v1.Leadership)
-	outcome := page.Outcome{Warning: result.Warning}
-	outcome.Text, outcome.Next = page.MaintenanceResult(request.action, request.node, request.sticky,
-		result, s.deps.Status())
 	// Without an action, the form offers to undo the change.
-	s.renderMaintenance(w, r, http.StatusOK, maintenanceRequest{node: request.node}, &outcome)
+	s.renderMaintenance(w, r, http.StatusOK, formValues{"node": form["node"]}, &outcome)
 }
 
-// maintenanceRequest converts as much of the form as it can. It returns readErr if that is set, and
-// otherwise any error in a checkbox.
-func (f formValues) maintenanceRequest(readErr error) (maintenanceRequest, error) {
-	request := maintenanceRequest{node: f["node"], action: f["action"], code: f["code"], token: f["token"]}
-	var forceErr, stickyErr error
-	request.force, forceErr = f.checkbox("force")
-	request.sticky, stickyErr = f.checkbox("sticky")
-	return request, cmp.Or(readErr, forceErr, stickyErr)
-}
-
-// checkbox reports whether the named checkbox is ticked. Browsers omit a checkbox that is not.
-func (f formValues) checkbox(name string) (bool, error) {
-	switch v := f[name]; v {
-	case "true", "on", "1":
-		return true, nil
-	case "", "false", "off", "0":
-		return false, nil
-	default:
-		return false, fmt.Errorf("%w: %s must be true or false, not %.40q", errBadRequest, name, v)
-	}
-}
-
-func (s *server) renderMaintenance(
-	w http.ResponseWriter, r *http.Request, code int, request maintenanceRequest, outcome *page.Outcome,
-) {
+func (s *server) renderMaintenance(w http.ResponseWriter, r *http.Request, code int, f formValues, outcome *page.Outcome) {
 	text, err := s.pages.Maintenance(page.Maintenance{
 		Frame:        s.lenientFrame(r),
 		Outcome:      outcome,
-		Node:         request.node,
-		Action:       request.action,
-		Sticky:       outcome != nil && outcome.Refused && request.sticky,
+		Node:         f["node"],
+		Action:       f["action"],
+		Sticky:       outcome != nil && outcome.Refused && f.isTicked("sticky"),
 		Access:       s.formAccess(r),
-		Code:         s.codes.issue("maintenance", r.RemoteAddr),
-		TakeoverCode: s.codes.issue("takeover", r.RemoteAddr),
+		Code:         s.codes.issue(maintenanceActions["maintenance"].formID(f), r.RemoteAddr),
+		TakeoverCode: s.codes.issue(maintenanceActions["takeover"].formID(f), r.RemoteAddr),
 	})
 	writeFormPage(w, code, text, err)
 }

@@ -117,7 +117,7 @@ func TestMaintenancePageSaysWhatWillHappen(t *testing.T) {
 		"a sibling behind":       {behind, []string{"secondary is 1,234 entries behind"}},
 		"a fail-back": {failback,
 			[]string{"End maintenance of primary (scomc1.contoso.com) primary can become leader again. secondary remains the leader until primary has been healthy"}},
-		"a takeover": {lonely(), []string{"It takes over automatically in 8 s, at 04:04:13",
+		"a takeover": {lonely(), []string{"It takes over automatically in 8 s, at 2026-01-02 04:04:13",
 			"as old as its last contact with a leader: 40 s, from 2026-01-02 04:03:25", "are sent again",
 			"if it never does, they are lost", "Warning: primary had committed 3 entries", "Take over on secondary"}},
 		"no takeover": {func() v1.Status { s := standby(); s.Takeover.Refusal = "primary leads."; return s }(), []string{"Not possible here: primary leads."}},

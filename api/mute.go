@@ -1,11 +1,8 @@
 package api
 
 import (
-	"context"
 	"fmt"
 	"net/http"
-
-	"github.com/gorilla/mux"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
@@ -57,21 +54,6 @@ func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (writeRe
 		body:      preview,
 		auditText: "preview of a mute of " + requestedSelection(o) + "; nothing was changed",
 	}, err
-}
-
-func (s *server) endMute(r *http.Request, by string) (writeResult, error) {
-	return s.endMuteByID(r.Context(), mux.Vars(r)["id"], by)
-}
-
-func (s *server) endMuteByID(ctx context.Context, id, by string) (writeResult, error) {
-	m, err := s.deps.Actions.EndMute(ctx, id, by)
-	if err != nil {
-		return writeResult{auditText: "end mute " + human.Clip(v1.OneLine(id), 40)}, err
-	}
-	return writeResult{
-		body:      m,
-		auditText: fmt.Sprintf("mute %s ended at %s: %s", m.ID, human.UTC(m.Until), m.MuteSelection),
-	}, nil
 }
 
 // requestedSelection describes the selection of an unvalidated request for the audit log.

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/gorilla/mux"
-
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -24,14 +23,47 @@ func (s *server) parkedRequests(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, list)
 }
 
-func (s *server) retryRequest(r *http.Request, _ string) (writeResult, error) {
-	id := mux.Vars(r)["id"]
-	result := writeResult{auditText: fmt.Sprintf("parked request %q put back into the outbox", human.Clip(id, 64))}
-	return result, s.deps.Closes.Retry(r.Context(), id)
+var retryRequestAction = operatorAction{
+	title: "Retry a parked close request", targetFields: []string{"id"}, button: "Retry now",
+	plan: func(s *server, _ v1.Status, f formValues) ([]string, error) {
+		return s.planParkedRequest(f["id"], "returns to the outbox, and the leader sends it to SCOM again.",
+			"If that has not been fixed, SCOM rejects the request and it is parked again.")
+	},
+	do: func(s *server, r *http.Request, _ string, f formValues) (writeResult, error) {
+		return writeResult{
+			auditText: fmt.Sprintf("parked request %q put back into the outbox", human.Clip(f["id"], 64)),
+			outcome: page.Outcome{
+				Text: "Request " + f["id"] + " is in the outbox again.",
+				Next: "Check its state on the SCOM page, under Close requests.",
+			},
+		}, s.deps.Closes.Retry(r.Context(), f["id"])
+	},
 }
 
-func (s *server) discardRequest(r *http.Request, _ string) (writeResult, error) {
-	id := mux.Vars(r)["id"]
-	result := writeResult{auditText: fmt.Sprintf("parked request %q removed", human.Clip(id, 64))}
-	return result, s.deps.Closes.Discard(r.Context(), id)
+var removeRequestAction = operatorAction{
+	title: "Remove a parked close request", targetFields: []string{"id"}, button: "Remove it",
+	plan: func(s *server, _ v1.Status, f formValues) ([]string, error) {
+		return s.planParkedRequest(f["id"], "is removed permanently. Nothing is sent to SCOM.",
+			"The destination and SCOM continue to disagree about this alert until it is changed in one of the two.")
+	},
+	do: func(s *server, r *http.Request, _ string, f formValues) (writeResult, error) {
+		return writeResult{
+			auditText: fmt.Sprintf("parked request %q removed", human.Clip(f["id"], 64)),
+			outcome:   page.Outcome{Text: "Request " + f["id"] + " is removed."},
+		}, s.deps.Closes.Discard(r.Context(), f["id"])
+	},
+}
+
+// planParkedRequest returns the plan for a parked close request. effect completes a sentence about
+// the request, and outlook follows SCOM's last response.
+func (s *server) planParkedRequest(id, effect, outlook string) ([]string, error) {
+	for _, r := range s.deps.Closes.ParkedRequests() {
+		if r.ID == id {
+			return []string{
+				fmt.Sprintf("The request for alert %s (%s, from %s) %s", r.Alert, page.RequestedChange(r.OutboxEntry), r.From, effect),
+				human.Sentence("SCOM's last response was: "+page.ClipError(r.Reason)) + " " + outlook,
+			}, nil
+		}
+	}
+	return nil, fmt.Errorf("parked request %q: %w", human.Clip(id, 64), ErrNotFound)
 }

@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 
 	"github.com/gorilla/mux"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -41,17 +43,50 @@ func (s *server) parkedEntry(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, entry)
 }
 
-func (s *server) removeParked(r *http.Request, _ string) (writeResult, error) {
-	vars := mux.Vars(r)
-	if err := s.deps.Parked.Remove(r.Context(), vars["pipeline"], vars["key"]); err != nil {
-		return writeResult{}, err
-	}
-	return writeResult{auditText: "parked: " + vars["pipeline"] + "/" + vars["key"] + " removed"}, nil
+var removeAlertAction = operatorAction{
+	title: "Remove a parked alert", targetFields: []string{"pipeline", "key"}, button: "Remove it",
+	plan: func(s *server, _ v1.Status, f formValues) ([]string, error) {
+		return s.planParked(f, "is removed permanently, with the event that was rejected. Nothing is sent.",
+			"Later changes of that alert are sent as usual.")
+	},
+	do: func(s *server, r *http.Request, _ string, f formValues) (writeResult, error) {
+		if err := s.deps.Parked.Remove(r.Context(), f["pipeline"], f["key"]); err != nil {
+			return writeResult{}, err
+		}
+		return writeResult{
+			auditText: "parked: " + f["pipeline"] + "/" + f["key"] + " removed",
+			outcome:   page.Outcome{Text: "Entry " + f["key"] + " is removed."},
+		}, nil
+	},
 }
 
-func (s *server) retryParked(r *http.Request, _ string) (writeResult, error) {
-	vars := mux.Vars(r)
-	auditText := "parked: " + human.Clip(vars["pipeline"]+"/"+vars["key"], 300) + " sent again"
-	retried, err := s.deps.Parked.Resend(r.Context(), vars["pipeline"], vars["key"])
-	return writeResult{body: retried, auditText: auditText + ": " + retried.Status}, err
+var retryAlertAction = operatorAction{
+	title: "Send a parked alert again", targetFields: []string{"pipeline", "key"}, button: "Send it again now",
+	timeout: resendTimeout,
+	plan: func(s *server, _ v1.Status, f formValues) ([]string, error) {
+		return s.planParked(f, "is sent again, in its current state in SCOM.",
+			"If that has not been fixed, the alert is rejected again and stays parked.")
+	},
+	do: func(s *server, r *http.Request, _ string, f formValues) (writeResult, error) {
+		retried, err := s.deps.Parked.Resend(r.Context(), f["pipeline"], f["key"])
+		text := "The destination has accepted entry " + f["key"] + "; it is no longer parked."
+		if retried.Status == v1.RetryOvertaken {
+			text = "Entry " + f["key"] + " is no longer parked: the destination has a later state of that alert, or needs none."
+		}
+		auditText := "parked: " + human.Clip(f["pipeline"]+"/"+f["key"], 300) + " sent again: " + retried.Status
+		return writeResult{body: retried, auditText: auditText, outcome: page.Outcome{Text: text}}, err
+	},
+}
+
+// planParked returns the plan for a parked entry. effect completes a sentence about the entry, and
+// outlook follows the reason why it was parked.
+func (s *server) planParked(f formValues, effect, outlook string) ([]string, error) {
+	parked, err := s.deps.Parked.Entry(f["pipeline"], f["key"])
+	if err != nil {
+		return nil, err
+	}
+	return []string{
+		fmt.Sprintf("The entry %s of %s, for %s, %s", f["key"], f["pipeline"], parked.Entry.Title(), effect),
+		human.Sentence("The reason was: "+page.ClipError(parked.Entry.Reason)) + " " + outlook,
+	}, nil
 }

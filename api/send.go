@@ -2,11 +2,8 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
-
-	"github.com/gorilla/mux"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
@@ -55,28 +52,46 @@ func (s *server) sendOpen(r *http.Request, _ string, order v1.OpenOrder) (writeR
 	}, nil
 }
 
-// sendAlert sends an alert regardless of the Filter.
-func (s *server) sendAlert(r *http.Request, by string) (writeResult, error) {
-	order := v1.SendOrder{Alert: mux.Vars(r)["id"], Destination: r.URL.Query().Get("destination")}
-	sent, err := s.send(r.Context(), order, by)
-	if err != nil {
-		to := human.Clip(cmp.Or(order.Destination, "the destination"), 80)
-		return writeResult{auditText: "send alert " + human.Clip(order.Alert,
-			40) + " to " + to + ", bypassing the Filter"}, err
-	}
-	return writeResult{
-		body:      sent,
-		auditText: "alert " + sent.Alert + " sent to " + sent.Destination + ", bypassing the Filter: " + sent.Status,
-	}, nil
+// sendAction sends an alert regardless of the Filter.
+var sendAction = operatorAction{
+	title: "Send an alert now", targetFields: []string{"id", "destination"}, button: "Send it now",
+	timeout: remoteTimeout,
+	plan: func(s *server, _ v1.Status, f formValues) ([]string, error) {
+		order, err := s.sendOrder(f)
+		if err != nil {
+			return nil, err
+		}
+		return []string{
+			"Destination " + order.Destination + " receives alert " + order.Alert + " in its current state in SCOM.",
+			"Later changes to this alert, including its close, are sent too. Similar alerts are still filtered out or muted.",
+		}, nil
+	},
+	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
+		var sent v1.Sent
+		order, err := s.sendOrder(f)
+		if err == nil {
+			sent, err = s.deps.Actions.Send(r.Context(), order, by)
+		}
+		if err != nil {
+			to := human.Clip(cmp.Or(f["destination"], "the destination"), 80)
+			return writeResult{auditText: "send alert " + human.Clip(f["id"], 40) + " to " + to + ", bypassing the Filter"}, err
+		}
+		return writeResult{
+			body:      sent,
+			auditText: "alert " + sent.Alert + " sent to " + sent.Destination + ", bypassing the Filter: " + sent.Status,
+			outcome:   page.Outcome{Away: sent.Status != v1.SentDelivered, Text: sent.Text},
+		}, nil
+	},
 }
 
-func (s *server) send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
-	var err error
-	o.Alert, err = canonicalAlertID(o.Alert)
+// sendOrder validates the typed alert id and destination, and returns their canonical forms.
+func (s *server) sendOrder(f formValues) (v1.SendOrder, error) {
+	id, err := canonicalAlertID(f["id"])
 	if err != nil {
-		return v1.Sent{}, err
+		return v1.SendOrder{}, err
 	}
-	return s.deps.Actions.Send(ctx, o, by)
+	destination, err := s.deps.Actions.ResolveDestination(f["destination"])
+	return v1.SendOrder{Alert: id, Destination: destination}, err
 }
 
 // canonicalAlertID validates a typed alert id and returns its canonical form.
@@ -86,28 +101,4 @@ func canonicalAlertID(typed string) (string, error) {
 		return "", fmt.Errorf("%w: the id of an alert is a GUID: %w", errBadRequest, err)
 	}
 	return id.String(), nil
-}
-
-// sendAction offers sendAlert as a page.
-var sendAction = pageAction{
-	title: "Send an alert now", targetFields: []string{"id", "destination"}, button: "Send it now",
-	timeout: remoteTimeout,
-	preview: func(_ *server, _ v1.Status, f formValues) ([]string, error) {
-		id, err := canonicalAlertID(f["id"])
-		if err != nil {
-			return nil, err
-		}
-		to := "The destination"
-		if f["destination"] != "" && f["destination"] != "default" {
-			to = "Destination " + human.Clip(f["destination"], 80)
-		}
-		return []string{
-			to + " receives alert " + id + " in its current state in SCOM.",
-			"Later changes to this alert, including its close, are sent too. Similar alerts are still filtered out or muted.",
-		}, nil
-	},
-	run: func(s *server, ctx context.Context, by string, f formValues) (page.Outcome, error) {
-		sent, err := s.send(ctx, v1.SendOrder{Alert: f["id"], Destination: f["destination"]}, by)
-		return page.Outcome{Away: sent.Status != v1.SentDelivered, Text: sent.Text}, err
-	},
 }

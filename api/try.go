@@ -1,9 +1,11 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
@@ -27,60 +29,87 @@ var (
 		"servers that are down are also retried automatically: the status page shows when, and whether there is a leader")
 )
 
-// errNothingDown is shown instead of the form if there is nothing to retry.
-var errNothingDown = newStatusError(http.StatusConflict, "no server is down",
-	"there is nothing to retry; see the status page")
+var tryAction = operatorAction{
+	title: "Retry a server that is down", targetFields: []string{"what", "destination"}, button: "Retry now",
+	timeout: remoteTimeout, plan: planTry, choices: unlockedCheckbox,
+	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
+		return s.try(r, by, f.tryOrder())
+	},
+}
+
+func (f formValues) tryOrder() v1.TryOrder {
+	return v1.TryOrder{What: f["what"], Destination: f["destination"], Unlocked: f.isTicked("unlocked")}
+}
+
+// resolveTry validates the order, and corrects the letter case of its destination.
+func resolveTry(status v1.Status, o *v1.TryOrder) error {
+	switch {
+	case o.What != v1.TryLAM && o.What != v1.TrySCOM:
+		return fmt.Errorf(`%w: what must be "lam" or "scom", not %q`, errBadRequest, human.Clip(o.What, 40))
+	case o.Destination == "":
+		return nil
+	case o.What == v1.TrySCOM:
+		return fmt.Errorf(`%w: with a destination, what must be "lam"`, errBadRequest)
+	}
+
+	var names []string
+	for _, d := range status.Destinations {
+		names = append(names, d.Name)
+	}
+	if slices.Contains(names, o.Destination) { // two names may differ only in their letter case
+		return nil
+	}
+	if i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, o.Destination) }); i >= 0 {
+		o.Destination = names[i]
+		return nil
+	}
+	err := fmt.Errorf("%w: there is no destination %q; the settings have %s",
+		ErrUnknownDestination, human.Clip(o.Destination, 80), cmp.Or(strings.Join(names, ", "), "none"))
+	return &HintedError{Err: err, Hint: "name one of them, or none", Cause: v1.CauseNoTarget}
+}
 
 // try makes the leader retry an unreachable server now.
 func (s *server) try(r *http.Request, _ string, o v1.TryOrder) (writeResult, error) {
-	if o.What != v1.TryLAM && o.What != v1.TrySCOM {
-		return writeResult{}, fmt.Errorf(`%w: what must be "lam" or "scom", not %q`, errBadRequest, human.Clip(o.What, 40))
-	}
-	if o.What == v1.TrySCOM && o.Destination != "" {
-		return writeResult{}, fmt.Errorf(`%w: with a destination, what must be "lam"`, errBadRequest)
+	if err := resolveTry(s.deps.Status(), &o); err != nil {
+		return writeResult{}, err
 	}
 	tried, err := s.deps.Actions.Try(r.Context(), o)
-	return writeResult{body: tried, auditText: "try " + o.What + ": " + tried.Text}, err
+	outcome := page.Outcome{Away: !tried.Works, Text: tried.Text}
+	return writeResult{body: tried, auditText: "try " + o.What + ": " + tried.Text, outcome: outcome}, err
 }
 
-// previewTry returns the effects of a manual retry.
-func previewTry(_ *server, status v1.Status, f formValues) ([]string, error) {
+func planTry(_ *server, status v1.Status, f formValues) ([]string, error) {
+	order := f.tryOrder()
+	if err := resolveTry(status, &order); err != nil {
+		return nil, err
+	}
+
 	var text []string
-	for _, next := range status.NextTries {
-		if next.What != f["what"] {
-			continue
-		}
+	for _, next := range order.Select(status.NextTries) {
 		text = append(text, page.NextTryText(next, status.Time))
 		if next.IsLogonPaused() {
 			text = append(text, v1.LogOnWarning(next.LogOn))
 		}
 	}
-
 	switch {
-	case f["what"] != v1.TryLAM && f["what"] != v1.TrySCOM:
-		return nil, fmt.Errorf(`%w: what must be lam or scom, not %q`, errBadRequest, human.Clip(f["what"], 40))
 	case len(text) == 0:
-		return nil, fmt.Errorf("%w, as far as %s knows", errNothingDown, status.Node)
-	case f["what"] == v1.TryLAM:
-		return append(text,
-			"The leader sends the oldest waiting alert now, and this page waits up to 30 s for the result."), nil
+		return []string{"No server is down, as far as " + status.Node + " knows. The leader retries only a server that is down."}, nil
+	case order.What == v1.TryLAM:
+		return append(text, "The leader sends the oldest waiting alert now. The result takes up to 30 s."), nil
 	}
-	return append(text, "The leader queries SCOM now, and this page waits up to 30 s for the result."), nil
+	return append(text, "The leader queries SCOM now. The result takes up to 30 s."), nil
 }
 
 // unlockedCheckbox returns the checkbox that must be ticked before a rejected log-on is retried. If
 // f is nil it always returns the checkbox, so that the field is allowed in the form.
 func unlockedCheckbox(status v1.Status, f formValues) []page.Choice {
-	_, isRequired := v1.TryOrder{What: f["what"]}.PausedLogon(status.NextTries)
+	_, isRequired := f.tryOrder().PausedLogon(status.NextTries)
 	box := page.Choice{
 		Name:     "unlocked",
 		Label:    "The account was unlocked, or its password corrected in the directory.",
 		Required: isRequired,
 	}
-	logonRejected := slices.ContainsFunc(status.NextTries, func(n v1.NextTry) bool {
-		return n.What == f["what"] && n.IsLogonPaused()
-	})
-	if f == nil || logonRejected {
+	if f == nil || slices.ContainsFunc(f.tryOrder().Select(status.NextTries), v1.NextTry.IsLogonPaused) {
 		return []page.Choice{box}
 	}
 	return nil

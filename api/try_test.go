@@ -81,7 +81,7 @@ func TestTryingOnThePage(t *testing.T) {
 		}
 	}
 	n.status = healthy()
-	for target, code := range map[string]int{target: 409, "/act/try?what=tea": 400, "/act/try": 400} {
+	for target, code := range map[string]int{"/act/try?what=lam&destination=old": 422, "/act/try?what=tea": 400, "/act/try": 400} {
 		if w := openAct(h, target); w.Code != code || strings.Contains(w.Body.String(), `method="post"`) {
 			t.Errorf("%s of a healthy cluster: got %d %s, want %d and no button", target, w.Code, text(w.Body.String()), code)
 		}

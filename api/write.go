@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"scomconnector/api/page"
 	"scomconnector/poller/kit/human"
 )
 
@@ -30,6 +31,7 @@ type writeResult struct {
 	body      any    // encoded as JSON; nil gives status 204
 	auditText string // must not contain a secret
 	etag      string
+	outcome   page.Outcome // shown instead of body if a form was submitted
 
 	warnings []string // each gets a line in the audit log
 }

@@ -3,9 +3,16 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	v1 "scomconnector/api/v1"
 )
+
+// Plan returns what an action would do, and changes nothing. The actions and the fields of their
+// orders are listed in openapi.yaml.
+func (c *Client) Plan(ctx context.Context, action string, order url.Values) (v1.Plan, error) {
+	return get[v1.Plan](ctx, c, "/api/v1/plans/"+url.PathEscape(action)+"?"+order.Encode())
+}
 
 // ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone, and
 // returns how many were waiting for confirmation. Any node but the leader responds with 409.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
 )
 
 // The command line uses the functions of this file, so that its wording agrees with the pages.
@@ -38,12 +39,11 @@ func EndpointState(s *v1.Status, l v1.LAM) string {
 		slices.ContainsFunc(s.LAMs, func(o v1.LAM) bool { return o.InUse && o.Destination == l.Destination })).Word
 }
 
-// ExceptStillMuted returns a clause to append to the count of m's alerts if another active mute may
-// cover some of them. The count includes such alerts.
-func ExceptStillMuted(m v1.Mute, all []v1.Mute) string {
-	mayOverlap := func(other v1.Mute) bool { return other.ID != m.ID && other.Active && other.MutesAlerts() }
-	if slices.ContainsFunc(all, mayOverlap) {
-		return ", except any that another mute covers"
+// MuteEnded describes the result of ending a mute.
+func MuteEnded(m v1.Mute) string {
+	text := "Mute " + m.ID + " has ended."
+	if count, _ := v1.HeldBackBy([]v1.Mute{m}); count > 0 {
+		text += " It held back " + human.Count(count, "open alert", "open alerts") + "."
 	}
-	return ""
+	return text
 }

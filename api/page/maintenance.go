@@ -21,17 +21,17 @@ type Maintenance struct {
 // maintenanceView is the data for maintenance.html.
 type maintenanceView struct {
 	v1.Status
-	Form          Maintenance
-	Selected      maintenancePreview   // the action that the form submits
-	Others        []maintenancePreview // the actions for the other nodes
-	Notice        string               // set if the URL names an unknown node or action
-	TakeoverRisks []string             // see TakeoverLoss
+	Form            Maintenance
+	Selected        maintenancePreview   // the action that the form submits
+	Others          []maintenancePreview // the actions for the other nodes
+	Notice          string               // set if the URL names an unknown node or action
+	TakeoverEffects []string
 }
 
 // Maintenance renders the page that previews, starts and ends a node's maintenance, and offers a
 // takeover.
 func (p *Pages) Maintenance(m Maintenance) (string, error) {
-	view := maintenanceView{Status: m.Status, Form: m, TakeoverRisks: TakeoverLoss(m.Status)}
+	view := maintenanceView{Status: m.Status, Form: m, TakeoverEffects: TakeoverEffects(m.Status)}
 	if member, err := v1.FindMember(m.Members, m.Node); m.Node != "" && err == nil {
 		m.Node = member.Node
 	}

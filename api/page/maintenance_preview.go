@@ -8,15 +8,22 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// TakeoverLoss returns sentences on the data that may be lost or sent twice if the node of this
-// status is forced to lead without a quorum. They do not include s.Takeover.Warnings.
-func TakeoverLoss(s v1.Status) []string {
+// TakeoverEffects returns sentences on what happens, and on the data that may be lost or sent twice,
+// if the node of this status is forced to lead without a quorum. They do not include
+// s.Takeover.Warnings.
+func TakeoverEffects(s v1.Status) []string {
+	summary := s.Node + " becomes the leader without a majority. " +
+		"First make sure that the other nodes are really down: if one of them is still the leader, both deliver."
+	if at := s.Takeover.At; !at.IsZero() {
+		summary += fmt.Sprintf(" It takes over automatically %s, at %s.", human.Ago(s.Time, at), human.UTC(at))
+	}
 	age := "This node has not heard from a leader since it started, so the age of its copy of the state is not known."
 	if lastContact := s.Takeover.LastHeard; !lastContact.IsZero() {
 		age = fmt.Sprintf("This node's copy of the state is as old as its last contact with a leader: %s, from %s.",
 			human.Duration(s.Time.Sub(lastContact)), human.UTC(lastContact))
 	}
 	return []string{
+		summary,
 		age,
 		"Alerts that the other node has delivered since then are sent again, with the same signatures.",
 		"Close requests that the other node has accepted since then and not yet carried out wait until it returns; if it never does, they are lost.",
@@ -65,14 +72,22 @@ func maintenancePreviews(s v1.Status) []maintenancePreview {
 	return previews
 }
 
-// HandoverPreview returns the effects of a planned failover. The cluster must have a leader, and
-// another node that could lead.
-func HandoverPreview(s v1.Status) []string {
-	successor, _ := safety.Successor(&s, s.Leader)
-	text := []string{
-		failoverText(s.Leader, successor.Label()) + " No node enters maintenance.", readinessCheckText(successor.Node),
+// MaintenancePreview returns the page's text for the order, and whether the order would be rejected.
+// The order must name its node by the NodeID.
+func MaintenancePreview(s v1.Status, order v1.MaintenanceOrder) (text string, refused bool) {
+	preview, _ := selectPreview(maintenancePreviews(s), s.Leader, order.Node, order.Action)
+	if preview.Node == "" {
+		return order.Node + " cannot become leader, so it needs no maintenance.", true
 	}
-	if blocker := safety.CheckTakeover(&s, successor); blocker != nil {
+	return preview.Text, preview.Refused && !order.Force
+}
+
+// HandoverPreview returns the effects of a planned failover. blocker may be nil.
+func HandoverPreview(leader string, successor v1.Member, blocker *safety.Blocker) []string {
+	text := []string{
+		failoverText(leader, successor.Label()) + " No node enters maintenance.", readinessCheckText(successor.Node),
+	}
+	if blocker != nil {
 		text = append(text, rejectionText(blocker))
 	}
 	return text
@@ -128,27 +143,27 @@ func previewLeaveMaintenance(s v1.Status, m v1.Member) string {
 	return text + "."
 }
 
-// MaintenanceResult describes the result of an action on the maintenance page, and the next step.
-func MaintenanceResult(action, node string, sticky bool, result v1.Leadership, s v1.Status) (text, next string) {
-	leader := result.Leader
-	leaderText := "There is no leader at the moment"
-	if leader != "" {
-		leaderText = leader + " is the leader"
+// LeaderText returns a sentence that names the leader, which may be empty.
+func LeaderText(leader string) string {
+	if leader == "" {
+		return "There is no leader at the moment."
 	}
+	return leader + " is the leader."
+}
+
+// MaintenanceResult describes the result of an order on the maintenance page, and the next step.
+func MaintenanceResult(order v1.MaintenanceOrder, result v1.Leadership, s v1.Status) (text, next string) {
+	node := order.Node
+	text = node + " is in maintenance. " + LeaderText(result.Leader)
 	switch {
-	case action == "takeover":
-		return leaderText + ".", "When the other node returns, check on the Cluster page what was merged from it."
-	case action == "leave":
-		return fmt.Sprintf("%s has left maintenance and can become leader again. %s.", node, leaderText), ""
+	case order.Action == "leave":
+		return node + " has left maintenance and can become leader again. " + LeaderText(result.Leader), ""
 	case result.Warning != "":
-		return fmt.Sprintf("%s is in maintenance. %s.",
-			node, leaderText), "Fix that before you stop " + node + ", or end its maintenance."
-	case leader == "" || leader == node:
-		return fmt.Sprintf("%s is in maintenance. %s.",
-			node, leaderText), "Do not stop it until the other node is the leader; the status page shows that."
+		return text, "Fix that before you stop " + node + ", or end its maintenance."
+	case result.Leader == "" || result.Leader == node:
+		return text, "Do not stop it until the other node is the leader; the status page shows that."
 	}
-	return fmt.Sprintf("%s is in maintenance. %s.",
-		node, leaderText), fmt.Sprintf("You can stop %s now. %s", node, maintenanceEndText(isSticky(s, node, sticky)))
+	return text, fmt.Sprintf("You can stop %s now. %s", node, maintenanceEndText(isSticky(s, node, order.Sticky)))
 }
 
 // isSticky reports whether the node's maintenance survives a restart. If the status does not show

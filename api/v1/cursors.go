@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"fmt"
 	"strings"
 	"time"
 )
@@ -25,29 +24,9 @@ type Cursor struct {
 	Again int `json:"again"`
 }
 
-// RewindSlack is how far before Cursor.Earliest a rewind is still accepted. Earliest moves with the
-// clock, and a displayed time or "7d" should stay valid while the operator decides.
-const RewindSlack = time.Hour
-
 // OfEvents reports whether the cursor's pipeline carries SCOM's events rather than its alerts. The
 // cluster does not remember sent events, so Again does not count them.
 func (c Cursor) OfEvents() bool { return strings.HasPrefix(c.Pipeline, "events/") }
-
-// Accepts returns nil if the cursor can be rewound to the given time. Otherwise the error gives the
-// reason and the valid range.
-func (c Cursor) Accepts(to, now time.Time) error {
-	const layout = "2006-01-02T15:04:05Z"
-	hint := fmt.Sprintf("use a time between %s and now", c.Earliest.UTC().Format(layout))
-	switch {
-	case to.After(now):
-		return fmt.Errorf("%s is in the future, and a cursor cannot skip undelivered alerts; %s",
-			to.UTC().Format(layout), hint)
-	case to.Before(c.Earliest.Add(-RewindSlack)):
-		return fmt.Errorf("%s is too long ago: SCOM has groomed the alerts that were resolved then; %s",
-			to.UTC().Format(layout), hint)
-	}
-	return nil
-}
 
 // RewindOrder is the body of POST /api/v1/cursors/rewind.
 type RewindOrder struct {

@@ -12,5 +12,9 @@ type Error struct {
 // settings.
 const CauseInvalidSettings = "invalid settings"
 
+// CauseNoTarget is the Error.Cause of a rewind that selects no single pipeline, and of a retry of an
+// unknown destination. A command reports it as an error in its usage.
+const CauseNoTarget = "no target"
+
 // CauseRetired is the Error.Cause in the responses of a machine that has left the cluster.
 const CauseRetired = "retired"

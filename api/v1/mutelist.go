@@ -10,6 +10,9 @@ import (
 // RemindersNote is displayed after the number of alerts that are sent at the end of a mute.
 const RemindersNote = "Postponed reminders are counted. More reminders follow for alerts that were already sent, if their faults last."
 
+// CloseFirstAdvice is for an operator whose mute holds back alerts of faults that are already over.
+const CloseFirstAdvice = "Alerts of rules do not close themselves. To keep an alert from being sent, close it in SCOM first."
+
 // ActiveMutes returns the mutes that have begun, the most important first, for lists that may be
 // truncated. Mutes of the connector's own alarms come first, because they hide an outage. Mutes of
 // all alerts follow. Within each group, mutes that suppress more alerts come first.

@@ -119,14 +119,20 @@ func (p MutePreview) spellingAdvice() string {
 	return advice
 }
 
+// MutedAlertEffects returns sentences on the effects that any mute of alerts has while it lasts.
+func MutedAlertEffects() []string {
+	return []string{
+		"A muted alert is not sent.",
+		"Alerts already sent get no reminders, but are still updated and closed. A mute does not withdraw a page that was made.",
+		RepeatsNote,
+		"Alerts that are already queued for a slow destination are still sent, except to a pager.",
+	}
+}
+
 // Effects returns sentences on the effects and the limits of the mute.
 func (p MutePreview) Effects() (effects []string) {
 	if p.Mute.MutesAlerts() {
-		effects = append(effects,
-			"A muted alert is not sent. "+p.Mute.AtEnd.Effect(),
-			"Alerts already sent stay open, and are still updated and closed. A mute does not withdraw a page that was made.",
-			RepeatsNote,
-			"Alerts that are already queued for a slow destination are still sent, except to a pager.")
+		effects = append(MutedAlertEffects(), p.Mute.AtEnd.Effect())
 	}
 	if p.Mute.Alarms {
 		effects = append(effects,

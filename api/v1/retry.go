@@ -3,6 +3,7 @@ package v1
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"scomconnector/poller/kit/human"
@@ -25,12 +26,19 @@ type TryOrder struct {
 	Unlocked bool `json:"unlocked,omitempty"`
 }
 
+// Select returns the servers that the order retries.
+func (o TryOrder) Select(tries []NextTry) []NextTry {
+	return slices.DeleteFunc(slices.Clone(tries), func(n NextTry) bool {
+		isOtherDestination := o.Destination != "" && o.Destination != Pipeline{Name: n.Pipeline}.Destination()
+		return n.What != o.What || isOtherDestination
+	})
+}
+
 // PausedLogon returns the server whose paused logon makes the order need Unlocked. An order for
 // several destinations does not need it while one of them can be retried without.
 func (o TryOrder) PausedLogon(tries []NextTry) (paused NextTry, found bool) {
-	for _, n := range tries {
+	for _, n := range o.Select(tries) {
 		switch {
-		case n.What != o.What, o.Destination != "" && o.Destination != (Pipeline{Name: n.Pipeline}).Destination():
 		case n.IsLogonPaused():
 			paused, found = n, true
 		case o.What == TryLAM:

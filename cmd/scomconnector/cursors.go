@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -74,81 +74,16 @@ func rewindCursor(t terminal, n *nodeClient, pipeline, typed string) error {
 	if err != nil {
 		return err
 	}
-	list, err := n.Cursors(context.Background(), to)
-	if err != nil {
+	order := url.Values{"pipeline": {pipeline}, "to": {to.Format(time.RFC3339Nano)}}
+	if err := n.confirmPlan(t, "rewind", order, "Rewind now?"); err != nil {
 		return err
 	}
-	cursor, err := selectCursor(list, pipeline)
-	if err != nil {
-		return err
-	}
-	if err := cursor.Accepts(to, time.Now()); err != nil {
-		return hintedError{
-			err:  fmt.Errorf("--to %s: %w", clip(typed, 60), err),
-			hint: "nothing was changed; scomconnector cursors show lists how far each pipeline can be rewound",
-		}
-	}
-
-	if !n.json {
-		printRewindPreview(t, cursor, to)
-	}
-	if err := n.confirm(t, "Rewind "+clip(cursor.Pipeline, 80)+"?"); err != nil {
-		return err
-	}
-
-	// Send the pipeline's name as it was typed. The node decides whether a name is required.
 	rewound, err := n.Rewind(context.Background(), v1.RewindOrder{Pipeline: pipeline, To: to})
 	if err != nil {
 		return err
 	}
 	return n.printResult(t,
 		rewound, fmt.Sprintf("Rewound to %s; cursors show and the status page show its progress.", formatTime(rewound.To)))
-}
-
-// printRewindPreview explains which alerts or events a rewind will send again.
-func printRewindPreview(t terminal, cursor v1.Cursor, to time.Time) {
-	fmt.Fprintf(t.out, "%s has delivered up to %s.\n", cell(cursor.Pipeline, 80), formatTime(cursor.Cursor))
-	if cursor.OfEvents() {
-		fmt.Fprintf(t.out,
-			"All events that SCOM has collected since %s are sent again. The destination counts them again.\n", formatTime(to))
-		return
-	}
-	fmt.Fprintf(t.out,
-		"Everything that changed in SCOM since %s is sent again: %d of the open alerts that were sent before,\n",
-		formatTime(to), cursor.Again)
-	fmt.Fprintln(t.out,
-		"and the alerts that were closed since. A destination that merges by signature shows no duplicates.")
-	fmt.Fprintln(t.out,
-		"But a pager can page for these alerts, and a chat posts them again. Alerts of that time that FirstStart has skipped are also sent.")
-}
-
-// selectCursor returns the cursor of the named pipeline. If name is empty, it returns the only
-// cursor, or else the only cursor for alerts.
-func selectCursor(list []v1.Cursor, name string) (v1.Cursor, error) {
-	alerts := list
-	if len(list) > 1 {
-		alerts = slices.DeleteFunc(slices.Clone(list), v1.Cursor.OfEvents)
-	}
-	if name == "" && len(alerts) == 1 {
-		return alerts[0], nil
-	}
-	if len(list) == 0 {
-		return v1.Cursor{}, usageError{errors.New("there is no pipeline yet: scomconnector status says why")}
-	}
-	names := ""
-	for _, p := range list {
-		if p.Pipeline == name {
-			return p, nil
-		}
-		names += " " + cell(p.Pipeline, 80)
-	}
-	if name == "" {
-		return v1.Cursor{}, usageError{fmt.Errorf("there are several pipelines; name one after rewind:%s", names)}
-	}
-	return v1.Cursor{}, hintedError{
-		err:  fmt.Errorf("no pipeline is called %q", clip(name, 100)),
-		hint: "there are:" + names,
-	}
 }
 
 // parseRewindTime parses the value of --to, which is a time or a duration before now.

@@ -151,11 +151,19 @@ func (s *scene) List(to time.Time) []v1.Cursor {
 	return all
 }
 
-func (s *scene) Rewind(_ context.Context, o v1.RewindOrder, _ string) (v1.Rewound, error) {
-	if err := s.List(o.To)[0].Accepts(o.To, sceneTime); err != nil {
-		return v1.Rewound{}, fmt.Errorf("%w: %w", api.ErrInvalidRewind, err)
+func (s *scene) CheckRewind(o v1.RewindOrder) (v1.Rewound, error) {
+	switch {
+	case o.Pipeline == "" && len(s.List(o.To)) > 1:
+		return v1.Rewound{}, &api.HintedError{Err: fmt.Errorf("%w: name the pipeline", api.ErrInvalidRewind), Cause: v1.CauseNoTarget}
+	case o.To.After(sceneTime):
+		return v1.Rewound{}, fmt.Errorf("%w: that is in the future", api.ErrInvalidRewind)
 	}
-	return v1.Rewound{Pipeline: cmp.Or(o.Pipeline, "alerts/default"), From: sceneTime, To: o.To, Again: 33}, s.err
+	return v1.Rewound{Pipeline: cmp.Or(o.Pipeline, "alerts/default"), From: sceneTime, To: o.To, Again: 33}, nil
+}
+
+func (s *scene) Rewind(_ context.Context, o v1.RewindOrder, _ string) (v1.Rewound, error) {
+	rewound, err := s.CheckRewind(o)
+	return rewound, cmp.Or(err, s.err)
 }
 
 func (s *scene) RemoveMember(_ context.Context, id, _ string) error {
@@ -245,7 +253,7 @@ func TestChangesThatAskFirst(t *testing.T) {
 		{"", "takeover --url NODE/calm", 1, "Take over on secondary? [y/N] "},
 		{"yes\n", "takeover --url NODE/calm", 0, "Take over on secondary? [y/N] secondary is the leader.\n"},
 		{"y\n", "takeover --force --url NODE/lone", 0, "Take over on secondary? [y/N] secondary is the leader.\n"},
-		{"n\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 1, "Rewind alerts/default? [y/N] Nothing was changed.\n"},
+		{"n\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 1, "Rewind now? [y/N] Nothing was changed.\n"},
 		{"y\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 0,
 			"Rewound to 2026-01-02 01:00:00Z; cursors show and the status page show its progress.\n"},
 		{"no\n", "members remove witness --url NODE/pair", 1, "[y/N] Nothing was changed.\n"},

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -111,6 +113,8 @@ func changeMaintenance(cmd *cobra.Command, request *v1.MaintenanceOrder) *cobra.
 			request.Node = cmp.Or(target, status.Node) // send the unknown name, so that the node rejects and audits it
 		}
 
+		n.announcePlan(t, "maintenance",
+			url.Values{"node": {request.Node}, "action": {request.Action}, "force": {strconv.FormatBool(request.Force)}})
 		leadership, err := n.Maintain(context.Background(), *request)
 		if err != nil {
 			return err

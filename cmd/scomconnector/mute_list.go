@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
 	"slices"
-	"strings"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
@@ -14,21 +14,15 @@ import (
 
 // mutedAlertsAdvice explains how to keep alerts of rules, such as those from a nightly reboot, from
 // paging when a mute ends.
-const mutedAlertsAdvice = "Alerts of rules do not close themselves. To keep an alert from being sent, close it in SCOM first. " +
-	`Next time, --at-end monitors, or "AtEnd": "monitors" in a window, lets a rule page only at its next failure.`
+const mutedAlertsAdvice = v1.CloseFirstAdvice +
+	` Next time, --at-end monitors, or "AtEnd": "monitors" in a window, lets a rule page only at its next failure.`
 
-// fetchMutes returns the mutes. It warns if there is no leader, because a restarted node gets the
-// newest state only from a leader.
-func fetchMutes(t terminal, n *nodeClient) ([]v1.Mute, error) {
+func listMutes(t terminal, n *nodeClient, _ string) error {
 	all, err := n.Mutes(context.Background())
+	// A restarted node gets the newest state only from a leader.
 	if s, statusErr := n.Status(context.Background()); statusErr == nil && s.Leader == "" {
 		fmt.Fprintln(t.err, "warning: there is no leader, so this node may not know all mutes")
 	}
-	return all, err
-}
-
-func listMutes(t terminal, n *nodeClient, _ string) error {
-	all, err := fetchMutes(t, n)
 	switch {
 	case err != nil:
 		return err
@@ -89,70 +83,13 @@ func mayPageForRules(m v1.Mute) bool {
 }
 
 func removeMute(t terminal, n *nodeClient, id string) error {
-	all, err := fetchMutes(t, n)
-	if err != nil {
+	if err := n.confirmPlan(t, "end-mute", url.Values{"id": {id}}, "End it now?"); err != nil {
 		return err
 	}
-	i := slices.IndexFunc(all, func(m v1.Mute) bool { return strings.EqualFold(m.ID, id) })
-	if i < 0 {
-		return hintedError{
-			err:  fmt.Errorf("there is no mute %q, or it has ended", clip(id, 40)),
-			hint: "scomconnector mute list shows the mutes and their IDs",
-		}
-	}
-	mute := all[i]
-	// A weekly window needs no confirmation. The node rejects its removal, and names its place in
-	// the settings.
-	if mute.Schedule == "" {
-		if !n.json {
-			fmt.Fprintf(t.out, "Mute %s covers %s.\nIt lasts %s.\n", v1.OneLine(mute.ID), mute.MuteSelection, mutePeriod(mute))
-			fmt.Fprintln(t.out, human.Wrap(describeEarlyEnd(mute, all), 0, helpWidth))
-		}
-		if err := n.confirm(t, "End it now?"); err != nil {
-			return err
-		}
-	}
-	ended, err := n.EndMute(context.Background(), mute.ID)
+	ended, err := n.EndMute(context.Background(), id)
 	if err != nil {
 		return err
 	}
 	printMuteWarning(t, ended)
-
-	text := "Mute " + ended.ID + " has ended."
-	if ended.HeldBack != nil && *ended.HeldBack > 0 {
-		text += " The leader now sends " + formatOpenAlerts(*ended.HeldBack) + page.ExceptStillMuted(mute, all) + "."
-	}
-	return n.printResult(t, ended, text)
-}
-
-// describeEarlyEnd explains what is sent if the mute ends now.
-func describeEarlyEnd(m v1.Mute, all []v1.Mute) string {
-	if !m.Active {
-		return "It has not begun, so it holds back nothing."
-	}
-
-	var sentences []string
-	if m.MutesAlerts() {
-		sentences = append(sentences, describeReleasedAlerts(m, all), v1.RemindersNote)
-		if m.AtEnd == v1.AtEndMonitors {
-			sentences = append(sentences, m.AtEnd.Effect())
-		} else if m.HeldBack == nil || *m.HeldBack > 0 {
-			sentences = append(sentences, mutedAlertsAdvice)
-		}
-	}
-	if m.Alarms {
-		sentences = append(sentences,
-			"If SCOM cannot be read, a destination is down, or there is no leader, that alarm is sent.")
-	}
-	return strings.Join(sentences, " ")
-}
-
-func describeReleasedAlerts(m v1.Mute, all []v1.Mute) string {
-	switch {
-	case m.HeldBack == nil:
-		return "Ending it sends the open alerts that it holds back. This node does not know their number."
-	case *m.HeldBack == 0:
-		return "It holds back no open alert that would be sent."
-	}
-	return "Ending it sends " + formatOpenAlerts(*m.HeldBack) + page.ExceptStillMuted(m, all) + "."
+	return n.printResult(t, ended, page.MuteEnded(ended))
 }

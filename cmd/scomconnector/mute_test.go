@@ -54,9 +54,9 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	eventually(t, "the list counts the alert", func() bool {
 		return strings.Contains(says("", "mute list", exitOK, m.ID, "disk swap"), "do not close themselves")
 	})
-	says("n\n", "mute remove "+m.ID, exitFail, "Ending it sends 1 open alert.", "More reminders follow", "do not close themselves", "Nothing was changed.")
-	says("y\n", "mute remove "+m.ID, exitOK, "has ended. The leader now sends 1 open alert.")
-	says("", "mute remove "+m.ID, exitFail, "or it has ended")
+	says("n\n", "mute remove "+m.ID, exitFail, "1 open alert is then sent.", "More reminders follow", "do not close themselves", "Nothing was changed.")
+	says("y\n", "mute remove "+strings.ToUpper(m.ID), exitOK, "has ended. It held back 1 open alert.")
+	says("", "mute remove --yes "+m.ID, exitFail, "may have ended already")
 
 	says("y\n", "mute --host mute03 --object C: --at-end monitors --for 8h", exitOK, "a pager gets the open alerts of monitors")
 	var list v1.MuteList
@@ -71,7 +71,6 @@ func TestAScriptsMuteReadsNoAlertsAndPrintsTheNodesWarning(t *testing.T) {
 	const mute = `{"id": "1a2b3c4d", "host": "web01", "warning": "secondary has not received it"}`
 	node := http.NewServeMux()
 	node.HandleFunc("/api/v1/mutes/preview", func(http.ResponseWriter, *http.Request) { t.Error("the command requested a preview") })
-	node.HandleFunc("GET /api/v1/mutes", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"mutes": [{"id": "1a2b3c4d"}]}`) })
 	node.HandleFunc("POST /api/v1/mutes", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, mute) })
 	node.HandleFunc("/api/v1/mutes/1a2b3c4d", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, mute) })
 	server := httptest.NewServer(node)

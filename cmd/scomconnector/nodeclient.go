@@ -181,6 +181,9 @@ func withHint(err error) error {
 	if _, has := errors.AsType[hintedError](err); !ok || has {
 		return err
 	}
+	if apiErr.Cause == v1.CauseNoTarget {
+		return usageError{err}
+	}
 	switch apiErr.Code {
 	case http.StatusUnauthorized:
 		return hintedError{

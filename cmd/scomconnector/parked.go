@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -268,29 +269,22 @@ func removeParked(t terminal, n *nodeClient, key string) error {
 		return err
 	}
 
-	question := "Remove it? It is not sent again."
-	message := ""
-	if item.request != nil {
-		question = "Remove it? It is not sent to SCOM again."
-		message = "Removed the close request " + item.request.ID + "."
-	}
-	if !n.json && !n.yes {
-		item.printDetails(t)
-	}
-	if err := n.confirm(t, question); err != nil {
-		return err
+	if r := item.request; r != nil {
+		if err := n.confirmPlan(t, "remove-request", url.Values{"id": {r.ID}}, "Remove it?"); err != nil {
+			return err
+		}
+		if err := n.RemoveRequest(context.Background(), r.ID); err != nil {
+			return err
+		}
+		return n.printResult(t, r, "Removed the close request "+r.ID+".")
 	}
 
-	var result any = item.request
-	if item.event != nil {
-		result = item.event
-		message = fmt.Sprintf("Removed %s from %s.", item.event.Key, item.event.Pipeline)
-		err = n.RemoveParked(context.Background(), item.event.Pipeline, item.event.Key)
-	} else {
-		err = n.RemoveRequest(context.Background(), item.request.ID)
-	}
-	if err != nil {
+	e := item.event
+	if err := n.confirmPlan(t, "remove-alert", url.Values{"pipeline": {e.Pipeline}, "key": {e.Key}}, "Remove it?"); err != nil {
 		return err
 	}
-	return n.printResult(t, result, message)
+	if err := n.RemoveParked(context.Background(), e.Pipeline, e.Key); err != nil {
+		return err
+	}
+	return n.printResult(t, e, fmt.Sprintf("Removed %s from %s.", e.Key, e.Pipeline))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 
 	v1 "scomconnector/api/v1"
@@ -51,6 +52,7 @@ func retryParked(t terminal, n *nodeClient, key string) error {
 	if item.event != nil {
 		return retryEvent(t, n, item.event)
 	}
+	n.announcePlan(t, "retry-request", url.Values{"id": {item.request.ID}})
 	if err := n.RetryRequest(context.Background(), item.request.ID); err != nil {
 		return err
 	}
@@ -60,6 +62,7 @@ func retryParked(t terminal, n *nodeClient, key string) error {
 }
 
 func retryEvent(t terminal, n *nodeClient, e *v1.ParkedEntry) error {
+	n.announcePlan(t, "retry-alert", url.Values{"pipeline": {e.Pipeline}, "key": {e.Key}})
 	r, err := n.RetryParked(context.Background(), e.Pipeline, e.Key)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,6 +54,7 @@ Exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 		if id == "" {
 			return sendOpen(t, n, v1.OpenOrder{Destination: *to, Ended: *ended, DryRun: true})
 		}
+		n.announcePlan(t, "send", url.Values{"id": {id}, "destination": {*to}})
 		sent, err := n.Send(context.Background(), v1.SendOrder{Alert: id, Destination: *to})
 		if err != nil {
 			return err

@@ -5,15 +5,15 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"net/url"
 	"slices"
-	"strings"
+	"strconv"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"scomconnector/api/client"
-	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 )
@@ -72,34 +72,16 @@ func takeOver(t terminal, n *nodeClient, force bool) error {
 	return nil
 }
 
-// confirmTakeover checks that no reachable member reports a leader, prints what may be lost, and
-// asks for confirmation. It returns nil if the takeover may proceed.
+// confirmTakeover returns nil if the takeover may proceed. It adds one check to the node's own,
+// because this machine may reach a leader from which the node is cut off.
 func (n *nodeClient) confirmTakeover(t terminal, status v1.Status, force bool) error {
-	const leaderExistsHint = "there is nothing to take over: scomconnector transfer makes another node the leader, and maintenance prepares one for a stop"
-	if status.Leader != "" {
-		return hintedError{err: fmt.Errorf("the cluster has a leader: %s", status.Leader), hint: leaderExistsHint}
-	}
 	if leader := findLeaderAmongOthers(status); leader != "" {
-		return hintedError{err: fmt.Errorf("the cluster has a leader: %s", leader), hint: leaderExistsHint}
-	}
-	if !status.Takeover.Possible {
 		return hintedError{
-			err:  fmt.Errorf("%s cannot take over: %s", status.Node, v1.Harmless(status.Takeover.Refusal)),
-			hint: "scomconnector status shows what it waits for",
+			err:  fmt.Errorf("the cluster has a leader: %s", leader),
+			hint: "there is nothing to take over: scomconnector transfer makes another node the leader, and maintenance prepares one for a stop",
 		}
 	}
-
-	if !n.json {
-		printTakeoverRisks(t, status)
-	}
-	if len(status.Takeover.Warnings) > 0 && !force {
-		return hintedError{
-			err: fmt.Errorf("nothing was changed, since this needs --force: %s",
-				v1.Harmless(strings.Join(status.Takeover.Warnings, "; "))),
-			hint: "start the other node if you can: then nothing is lost; if not, accept the loss with --force",
-		}
-	}
-	return n.confirm(t, "Take over on "+status.Node+"?")
+	return n.confirmPlan(t, "takeover", url.Values{"force": {strconv.FormatBool(force)}}, "Take over on "+status.Node+"?")
 }
 
 // findLeaderAmongOthers queries the other members, and describes the leader if one of them leads or
@@ -129,8 +111,8 @@ func queryMembers(ctx context.Context, members []v1.Member, query func(context.C
 // newUnverifiedClient returns a client that sends no token and accepts any certificate, so that it
 // can reach a member whose CA is unknown here. Use its responses only to prevent an action, never
 // to permit one.
-func newUnverifiedClient(url string) *client.Client {
-	c := client.New(url, "")
+func newUnverifiedClient(base string) *client.Client {
+	c := client.New(base, "")
 	c.Trust(&tls.Config{InsecureSkipVerify: true})
 	return c
 }
@@ -151,18 +133,4 @@ func queryLeader(ctx context.Context, m v1.Member) string {
 		return ""
 	}
 	return v1.Harmless(s.Leader) + ", as " + m.Node + " says"
-}
-
-func printTakeoverRisks(t terminal, s v1.Status) {
-	fmt.Fprintf(t.out, "%s would become the leader without a majority. Make sure that the other nodes are really down.\n",
-		v1.OneLine(s.Node))
-	if !s.Takeover.At.IsZero() {
-		fmt.Fprintf(t.out, "It takes over automatically at %s if nothing changes.\n", formatTime(s.Takeover.At))
-	}
-	for _, line := range page.TakeoverLoss(s) {
-		fmt.Fprintf(t.out, "  - %s\n", v1.OneLine(line))
-	}
-	for _, warning := range s.Takeover.Warnings {
-		fmt.Fprintf(t.out, "  - warning: %s\n", v1.OneLine(warning))
-	}
 }

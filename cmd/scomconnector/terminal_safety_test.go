@@ -84,6 +84,8 @@ func hostileNode(t *testing.T) string {
 			w.WriteHeader(http.StatusConflict)
 		case strings.HasPrefix(r.URL.Path, "/api/v1/parked/"):
 			answer = v1.ParkedPayload{}
+		case strings.HasPrefix(r.URL.Path, "/api/v1/plans/"):
+			answer = struct{ Effects []string }{}
 		case !known:
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/url"
 
 	"github.com/spf13/cobra"
 
@@ -32,6 +33,7 @@ Exit code: 0 once that node is the leader; 1 if it was refused.`,
 		if to != "" && to != request.To {
 			return usageError{errors.New("name the new leader only once")}
 		}
+		n.announcePlan(t, "transfer", url.Values{"to": {request.To}})
 		leadership, err := n.Transfer(context.Background(), request)
 		if err != nil {
 			return err

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
+	"net/url"
 
 	"github.com/spf13/cobra"
 
@@ -31,35 +31,14 @@ Exit code: 0 if it works, 1 if it fails or could not be retried.`,
 	return readCommand(cmd, func(t terminal, n *nodeClient, target string) error {
 		request := v1.TryOrder{What: target, Unlocked: *unlocked}
 		if target != v1.TryLAM && target != v1.TrySCOM {
-			name, err := n.findDestination(target)
-			if err != nil {
-				return err
-			}
 			request.What = v1.TryLAM
-			request.Destination = name
+			request.Destination = target
 		}
+		n.announcePlan(t, "try", url.Values{"what": {request.What}, "destination": {request.Destination}})
 		result, err := n.Try(context.Background(), request)
 		if err != nil {
 			return err
 		}
 		return printOutcome(t, n.json, result, result.Works, func() { fmt.Fprintln(t.out, v1.OneLine(result.Text)) })
 	})
-}
-
-// findDestination returns the name of the destination that matches typed in any letter case. It
-// prefers an exact match.
-func (n *nodeClient) findDestination(typed string) (name string, err error) {
-	status, err := n.Status(context.Background())
-	var names []string
-	for _, d := range status.Destinations {
-		names = append(names, d.Name)
-		if name != typed && strings.EqualFold(d.Name, typed) {
-			name = d.Name
-		}
-	}
-	if name == "" && err == nil {
-		err = usageError{fmt.Errorf("try %q: expected lam, scom or a destination: %s",
-			clip(typed, 40), strings.Join(names, ", "))}
-	}
-	return name, err
 }

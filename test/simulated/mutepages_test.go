@@ -225,6 +225,10 @@ func TestAnOperatorMutesAHealthyServerFromTheMutesPage(t *testing.T) {
 		w.raise(1)
 		w.awaitDelivered(time.Minute)
 		button := w.linkTo(w.get("primary", "/mutes"), "/act/new-mute")
+		for host, want := range map[string]string{" ": "give a host", "*": "give a narrower host", "*.*": "give a narrower host"} {
+			_, result := w.submitAct("primary", button, url.Values{"host": {host}, "for": {"1 hour"}})
+			w.textHas(result, "nothing was muted", want)
+		}
 		typed := url.Values{"host": {"sql07 "}, "object": {"C:"}, "for": {"8 hours"}, "end": {"monitors"}, "author": {"<b>Ann</b>"}}
 		_, result := w.submitAct("primary", button, typed)
 		w.textHas(result, "is active until", "No alert matches")

@@ -43,12 +43,6 @@ type tryResponse struct {
 // Try implements api.Actions. The leader ends its backoff, and retries SCOM or the destinations at
 // once.
 func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	named := func(d v1.Destination) bool { return d.Name == o.Destination }
-	if o.Destination != "" && !slices.ContainsFunc(a.status().Destinations, named) {
-		return v1.Tried{}, fmt.Errorf("%w: there is no destination %q",
-			api.ErrUnknownDestination, human.Clip(o.Destination, 80))
-	}
-
 	req := jobRequest{ID: newID(), What: o.What, Unlocked: o.Unlocked, Destination: o.Destination}
 	start := time.Now()
 	begun := false

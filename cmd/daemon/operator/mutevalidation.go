@@ -102,11 +102,11 @@ func checkMuteSelection(s settings.MuteSelection, cfg *settings.Cluster) error {
 	switch {
 	case !s.MutesAlerts() && !s.Alarms:
 		return invalidMuteError(
-			"it selects nothing: give a host, an alert's name, an object or a destination, or --alarms or --all")
+			"it selects nothing: give a host, an alert's name or an object; scomconnector mute also has --destination, --alarms and --all")
 	case s.All && narrowed:
 		return invalidMuteError("--all means every alert, so it cannot be combined with a host, an alert's name or an object")
 	case matchesAllImplicitly && s.Destination == "":
-		return invalidMuteError("the host %q matches every alert: if you mean that, use --all instead",
+		return invalidMuteError("the host %q matches every alert: give a narrower host, or use --all with scomconnector mute",
 			settings.ClipRedacted(s.Host))
 	case matchesAllImplicitly && len(cfg.AlertPipelines()) == 1:
 		return invalidMuteError(

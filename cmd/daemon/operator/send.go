@@ -136,6 +136,12 @@ func (a *Actions) newestParked(pipeline string, id alert.ID) state.Parked {
 	return all[i]
 }
 
+// ResolveDestination implements api.Actions.
+func (a *Actions) ResolveDestination(name string) (string, error) {
+	dest, err := a.findDestination(name)
+	return dest.Name, err
+}
+
 // findDestination returns the destination of alerts with the given name. The name may be empty only
 // if there is just one, because a wrong guess could page somebody.
 func (a *Actions) findDestination(name string) (settings.Destination, error) {

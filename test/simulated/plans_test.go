@@ -1,0 +1,86 @@
+package simulated
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+)
+
+// callAPI sends a request as an operator on the node's machine, and returns the response.
+func (w *world) callAPI(node, method, path, body string) (code int, text string) {
+	w.t.Helper()
+	req, err := http.NewRequestWithContext(w.t.Context(), method, "http://"+host(node)+":8085"+path, strings.NewReader(body))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	resp, err := w.operator(node).HTTP.Do(req)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	read, err := io.ReadAll(resp.Body)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return resp.StatusCode, string(read)
+}
+
+func TestThePageThePlanAndTheAPIAcceptTheSameOrders(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		id := w.group.Raise(diskFull)
+		w.awaitDelivered(time.Minute)
+
+		agree := func(order, route, body string, want int) {
+			t.Helper()
+			pageCode, page := w.callAPI("secondary", http.MethodGet, "/act/"+order, "")
+			_, planText := w.callAPI("secondary", http.MethodGet, "/api/v1/plans/"+order, "")
+			code, response := w.callAPI("secondary", http.MethodPost, route, body)
+			if hasForm := strings.Contains(page, `method="post"`); pageCode != want || code != want || hasForm != (want == http.StatusOK) {
+				t.Errorf("%s: got %d from the page and %d from the API, want %d", order, pageCode, code, want)
+			}
+
+			var plan v1.Plan
+			if err := json.Unmarshal([]byte(planText), &plan); err != nil {
+				t.Fatal(err)
+			}
+			if want == http.StatusOK {
+				if plan.Refusal != nil || len(plan.Effects) == 0 {
+					t.Errorf("%s: got the plan %s, want effects", order, planText)
+				}
+				w.textHas(mainText(page), plan.Effects...)
+				return
+			}
+			var refusal v1.Error
+			if err := json.Unmarshal([]byte(response), &refusal); err != nil || plan.Refusal == nil || *plan.Refusal != refusal {
+				t.Errorf("%s: got the plan %s, want the refusal %s", order, planText, response)
+			}
+		}
+		rewind := func(pipeline string, ago time.Duration, want int) {
+			t.Helper()
+			w.pass(time.Minute)
+			to := time.Now().Add(-ago).UTC().Format(time.RFC3339)
+			agree("rewind?pipeline="+pipeline+"&to="+to, "/api/v1/cursors/rewind", fmt.Sprintf(`{"pipeline": %q, "to": %q}`, pipeline, to), want)
+		}
+
+		const week = 7 * 24 * time.Hour
+		rewind("alerts/default", 10*time.Second, http.StatusOK) // the cursor is earlier than that
+		rewind("alerts/default", week+10*time.Minute, http.StatusOK)
+		rewind("", time.Hour, http.StatusOK)
+		rewind("alerts/default", week+2*time.Hour, http.StatusUnprocessableEntity)
+		rewind("alerts/default", -time.Hour, http.StatusUnprocessableEntity)
+		rewind("alerts/old", time.Hour, http.StatusNotFound)
+		agree("try?what=lam", "/api/v1/try", `{"what": "lam"}`, http.StatusOK) // nothing is down
+		agree("try?what=lam&destination=old", "/api/v1/try", `{"what": "lam", "destination": "old"}`, http.StatusUnprocessableEntity)
+		agree("send?id="+id, "/api/v1/alerts/"+id+"/send", "", http.StatusOK)
+		agree("send?destination=old&id="+id, "/api/v1/alerts/"+id+"/send?destination=old", "", http.StatusUnprocessableEntity)
+		agree("transfer?to=nobody", "/api/v1/transfer", `{"to": "nobody"}`, http.StatusBadRequest)
+		agree("transfer?to=secondary", "/api/v1/transfer", `{"to": "secondary"}`, http.StatusOK)
+	})
+}
