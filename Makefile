@@ -68,7 +68,7 @@ figures-noise: BenchmarkNoise
 
 BenchmarkThroughput BenchmarkEtcdThroughput: RUNS = 3
 BenchmarkOverload: BENCHFLAGS = -overload 5m
-BenchmarkALargeListOfComputers: PACKAGE = ./cmd/daemon/delivery
+BenchmarkALargeListOfComputers: PACKAGE = ./poller/source
 BenchmarkALargeListOfComputers: RUNS = 10
 BenchmarkNoise: PACKAGE = ./cmd/daemon/trial
 BenchmarkAgentsList: PACKAGE = ./cmd/scomconnector

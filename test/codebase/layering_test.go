@@ -22,7 +22,7 @@ var mayImport = map[string][]string{
 	"poller/window":       {"poller/decide"},
 	"poller/stored":       {"poller/decide"},
 	"poller/alarms":       {},
-	"poller/computers":    {},
+	"poller/source":       {"poller/pipeline", "publisher/normalise"},
 	"poller/share":        {"poller/window"},
 	"poller/pipeline":     {"poller/decide", "poller/rejections", "poller/window", "poller/share", "poller/stored", "poller/alarms"},
 	"poller/scom":         {},

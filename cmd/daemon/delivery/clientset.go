@@ -12,9 +12,10 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/computers"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
+	"scomconnector/poller/source"
+	"scomconnector/poller/source/computers"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
 )
@@ -31,8 +32,8 @@ type clientSet struct {
 	consoleFault error       // why the secrets of some consoles are unreadable; nil if all are readable
 	specs        []*pipelineSpec
 
-	computers   *computers.Lists             // SCOM's lists of computers, read through the SCOM client
-	deadServers map[string]*deadServerReader // readers of the alerts about dead servers, by pipelineSpec.selectionKey
+	computers   *computers.Lists               // SCOM's lists of computers, read through the SCOM client
+	deadServers map[string]*source.DeadServers // readers of the alerts about dead servers, by pipelineSpec.selectionKey
 }
 
 // pipelineSpec holds the configuration of one pipeline, and the client for its destination.
@@ -54,7 +55,7 @@ type pipelineSpec struct {
 // running. A new client would also have to log on again, and would forget its pause after a rejected
 // logon.
 func newClientSet(r *Runner, version uint64, cfg *settings.Cluster, previous *clientSet) (*clientSet, error) {
-	clients := &clientSet{version: version, cfg: cfg, deadServers: map[string]*deadServerReader{}}
+	clients := &clientSet{version: version, cfg: cfg, deadServers: map[string]*source.DeadServers{}}
 	if err := clients.openScom(r, previous); err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func newClientSet(r *Runner, version uint64, cfg *settings.Cluster, previous *cl
 			return nil, err
 		}
 		clients.specs = append(clients.specs, spec)
-		clients.deadServers[spec.selectionKey()] = &deadServerReader{lists: clients.computers}
+		clients.deadServers[spec.selectionKey()] = &source.DeadServers{Lists: clients.computers}
 	}
 	if !slices.ContainsFunc(clients.specs, func(spec *pipelineSpec) bool { return !spec.isUnusable }) &&
 		len(clients.specs) > 0 {

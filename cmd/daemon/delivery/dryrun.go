@@ -15,7 +15,7 @@ import (
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/computers"
+	"scomconnector/poller/source/computers"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/publisher/graze"

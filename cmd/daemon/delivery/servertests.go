@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -21,7 +22,9 @@ import (
 	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom"
+	"scomconnector/poller/source"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // Limits on the failed logons that tests of new settings may cause. They are needed because the
@@ -410,4 +413,37 @@ func (r *Runner) newSyncBackTest(s settings.SyncBackConfig) *serverTest {
 		}
 	}
 	return test
+}
+
+// testNewGroups checks that SCOM knows the groups that the next settings add. It uses the session of
+// the running pipelines, so it needs no logon.
+func (r *Runner) testNewGroups(ctx context.Context, inUse, next *settings.Cluster) (all []v1.ServerTest) {
+	known := inUse.AllGroups()
+	added := slices.DeleteFunc(next.AllGroups(), func(name string) bool { return slices.Contains(known, name) })
+	if len(added) == 0 {
+		return nil
+	}
+	client, err := r.SCOMClient()
+	if err != nil {
+		return []v1.ServerTest{untestable("Groups", err).ServerTest}
+	}
+
+	listed := client.GroupNames(ctx)
+	for _, name := range added {
+		t := v1.ServerTest{Server: "group " + strconv.Quote(name), Result: v1.TestPassed, Text: "SCOM has it"}
+		switch _, err := client.Poll(ctx, alert.Query{IDs: []alert.ID{{}}, Group: name}, func(alert.Row) error { return nil }); {
+		case source.IsUnknownGroup(err):
+			t.Result = v1.TestRejected
+			t.Text = err.Error()
+			t.NeedsForce = true
+			if nearest, typos := normalise.NearestName(name, listed); nearest != "" && typos > 0 {
+				t.Text += fmt.Sprintf(" (nearest: %q)", nearest)
+			}
+		case err != nil:
+			t.Result = v1.TestFailed
+			t.Text = err.Error()
+		}
+		all = append(all, t)
+	}
+	return all
 }

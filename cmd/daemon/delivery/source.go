@@ -1,28 +1,31 @@
 package delivery
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/share"
+	"scomconnector/poller/source"
 	"scomconnector/publisher/normalise"
 )
 
 // newSource assembles the source from which a pipeline reads SCOM. The innermost layer is an
-// eventSource or a hostSource. A scomGroupSource wraps it if the destination selects SCOM groups.
+// eventSource or a source.Hosts. It is limited to SCOM groups if the destination selects some.
 // The outermost layer is a managementGroupSource.
 func (c *clientSet) newSource(r *Runner, spec *pipelineSpec, encoder *pipelineEncoder) *managementGroupSource {
-	var source pipeline.Source
+	var inner pipeline.Source
 	if spec.isEventStream() {
-		source = eventSource{c.scom}
-		source = limitToGroups(source, spec.destination.Groups, nil)
+		inner = eventSource{c.scom}
+		inner = source.LimitToGroups(inner, spec.destination.Groups, nil)
 	} else {
-		source = hostSource{Source: c.scom, lists: c.computers}
-		source = limitToGroups(source, spec.destination.Groups, c.deadServers[spec.selectionKey()])
+		inner = source.Hosts{Source: c.scom, Lists: c.computers}
+		inner = source.LimitToGroups(inner, spec.destination.Groups, c.deadServers[spec.selectionKey()])
 	}
 	return &managementGroupSource{
-		Source:  source,
+		Source:  inner,
 		encoder: encoder,
 		log:     r.Log.Named("read").With("pipeline", spec.name),
 	}
@@ -49,11 +52,35 @@ func (s *pipelineSpec) selectionKey() string {
 // newSource assembles the source of a dry run. It resolves the alerts' hosts as a pipeline does. It
 // also looks up each alert's workflow (its rule or monitor), which a pipeline would do itself.
 func (r *DryRun) newSource(encoders ...*normalise.Normaliser) *workflowSource {
-	hosts := hostSource{Source: r.scom, lists: r.computers, listTimeout: dryRunListTimeout}
+	hosts := source.Hosts{Source: r.scom, Lists: r.computers, ListTimeout: dryRunListTimeout}
 	return &workflowSource{Source: hosts, workflows: r.scom, encoders: encoders}
 }
 
 // limitToGroups limits a source to the named SCOM groups, in the same way as for a pipeline.
 func (r *DryRun) limitToGroups(s pipeline.Source, names []string) pipeline.Source {
-	return limitToGroups(s, names, &deadServerReader{lists: r.computers, listTimeout: dryRunListTimeout})
+	return source.LimitToGroups(s, names, &source.DeadServers{Lists: r.computers, ListTimeout: dryRunListTimeout})
+}
+
+// How long an operator's query waits for a list of computers. Most of the query's time must be left
+// for reading the alerts.
+const (
+	dryRunListTimeout = 10 * time.Second
+	traceListTimeout  = 2 * time.Second
+)
+
+// AlertSource returns a source of SCOM's alerts for an operator's query. It resolves the alerts'
+// hosts as the pipelines do. It fails in the same cases as Runner.SCOMClient.
+func (r *Runner) AlertSource() (pipeline.Source, error) {
+	clients, err := r.readableClientSet()
+	if err != nil {
+		return nil, err
+	}
+	return source.Hosts{Source: clients.scom, Lists: clients.computers, ListTimeout: traceListTimeout}, nil
+}
+
+// HasComputer reports whether any name in SCOM's list of computers matches. It is false if the list
+// cannot be read.
+func (r *Runner) HasComputer(ctx context.Context, matches func(name string) bool) bool {
+	clients, err := r.readableClientSet()
+	return err == nil && clients.computers.HasMatch(ctx, matches)
 }

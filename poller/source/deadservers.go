@@ -1,4 +1,4 @@
-package delivery
+package source
 
 import (
 	"cmp"
@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/computers"
 	"scomconnector/poller/pipeline"
+	"scomconnector/poller/source/computers"
 	"scomconnector/publisher/normalise"
 )
 
 const (
 	// watcherIdleTimeout is how long the query for dead servers' alerts (the watcher query, see
-	// deadServerReader) may go without returning a row. A long timeout delays the other alerts, but
+	// DeadServers) may go without returning a row. A long timeout delays the other alerts, but
 	// any response from SCOM may take this long. The method addToResponse extends the timeout by
 	// twice the time that the preceding queries for the SCOM groups took.
 	watcherIdleTimeout = time.Minute
@@ -38,16 +38,16 @@ const (
 	maxFirstWatcherBackoff = 5 * time.Second
 )
 
-// deadServerReader adds the alerts of dead servers to the responses for SCOM's groups of computers.
+// DeadServers adds the alerts of dead servers to the responses for SCOM's groups of computers.
 // It is safe for concurrent use.
 //
 // SCOM raises a dead server's alerts not on the server, but on a separate object that watches it.
 // This watcher object is in no group of computers, so a query for a group misses these alerts. An
 // extra query, the watcher query, therefore reads the alerts of all watchers, and only those about
 // the groups' computers are kept. A failure of that query is only a warning.
-type deadServerReader struct {
-	lists       *computers.Lists
-	listTimeout time.Duration // how long to wait for a list of computers; zero for a pipeline, which does not wait
+type DeadServers struct {
+	Lists       *computers.Lists
+	ListTimeout time.Duration // how long to wait for a list of computers; zero for a pipeline, which does not wait
 
 	mu sync.Mutex // guards the fields below
 	// There are two watcher queries: for changed alerts, and for all open alerts. The second costs
@@ -69,7 +69,7 @@ func (s *watcherQueryState) hasFailedFor(d time.Duration) bool {
 
 // addToResponse runs the watcher query if it is due. It adds the query's counts, duration and
 // failures to total, the combined response for the SCOM groups.
-func (d *deadServerReader) addToResponse(
+func (d *DeadServers) addToResponse(
 	ctx context.Context, s pipeline.Source, groups []string, q alert.Query, row func(alert.Row) error,
 	total *alert.Response,
 ) error {
@@ -103,14 +103,14 @@ func (d *deadServerReader) addToResponse(
 
 // reportFailures adds the failures of the watcher queries to the response. A recent failure marks a
 // poll as Incomplete, so that the pipeline reads the same period again. A transient error therefore
-// loses no short-lived alert. A lasting failure becomes a warning. In a dry run (listTimeout is
+// loses no short-lived alert. A lasting failure becomes a warning. In a dry run (ListTimeout is
 // set), any failure does.
-func (d *deadServerReader) reportFailures(q alert.Query, total *alert.Response) {
+func (d *DeadServers) reportFailures(q alert.Query, total *alert.Response) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var fault error
 	switch {
-	case d.listTimeout > 0:
+	case d.ListTimeout > 0:
 		fault = cmp.Or(d.changesQuery.err, d.openQuery.err)
 	case d.changesQuery.hasFailedFor(computers.FirstReadTimeout):
 		fault = d.changesQuery.err
@@ -131,17 +131,17 @@ func (d *deadServerReader) reportFailures(q alert.Query, total *alert.Response) 
 
 // mayHaveComputers reports whether the groups may contain a computer. If a group's list of computers
 // cannot be read, it stores the reason in hosts.WatchersFault.
-func (d *deadServerReader) mayHaveComputers(ctx context.Context, groups []string, hosts *alert.HostStatus) (found bool) {
+func (d *DeadServers) mayHaveComputers(ctx context.Context, groups []string, hosts *alert.HostStatus) (found bool) {
 	for _, group := range groups {
-		d.lists.StartFirstRead(group)
+		d.Lists.StartFirstRead(group)
 	}
 	for _, group := range slices.Sorted(slices.Values(groups)) {
-		if d.listTimeout > 0 {
-			d.lists.Await(ctx, group, d.listTimeout)
+		if d.ListTimeout > 0 {
+			d.Lists.Await(ctx, group, d.ListTimeout)
 		}
-		list := d.lists.Renew(group)
+		list := d.Lists.Renew(group)
 		found = found || list.Pending || list.Computers > 0
-		if fault := listFault(list, d.listTimeout); fault != "" {
+		if fault := listFault(list, d.ListTimeout); fault != "" {
 			hosts.WatchersFault = cmp.Or(hosts.WatchersFault,
 				fmt.Sprintf("the computers of the group %q cannot be read: %s", group, fault))
 		}
@@ -150,7 +150,7 @@ func (d *deadServerReader) mayHaveComputers(ctx context.Context, groups []string
 }
 
 // isDue reports whether this kind of watcher query may be sent now.
-func (d *deadServerReader) isDue(query *watcherQueryState) bool {
+func (d *DeadServers) isDue(query *watcherQueryState) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	// While the query for changes fails, skip the query for open alerts. It would fail too, and
@@ -161,7 +161,7 @@ func (d *deadServerReader) isDue(query *watcherQueryState) bool {
 	return !time.Now().Before(query.nextAttempt)
 }
 
-func (d *deadServerReader) idleTimeout() time.Duration {
+func (d *DeadServers) idleTimeout() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.changesQuery.err != nil || d.openQuery.err != nil {
@@ -171,7 +171,7 @@ func (d *deadServerReader) idleTimeout() time.Duration {
 }
 
 // recordResult resets the query's retry state after a success, or starts its backoff after a fault.
-func (d *deadServerReader) recordResult(query *watcherQueryState, fault error, took time.Duration) {
+func (d *DeadServers) recordResult(query *watcherQueryState, fault error, took time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if fault == nil {
@@ -192,7 +192,7 @@ var errWatcherTimeout = errors.New("SCOM does not answer it in time")
 
 // poll runs the watcher query. The result fault is a failure of the query itself. The result err is
 // an error from the row callback or the context.
-func (d *deadServerReader) poll(
+func (d *DeadServers) poll(
 	ctx context.Context, s pipeline.Source, groups []string, q alert.Query, row func(alert.Row) error, idleTimeout time.Duration,
 ) (response alert.Response, fault, err error) {
 	queryCtx, cancel := context.WithCancelCause(ctx)
@@ -219,15 +219,15 @@ func (d *deadServerReader) poll(
 
 // classifyRow keeps an alert if it is about the watcher of a computer in one of the groups. If
 // mayWait is set, it postpones an alert while a group's list of computers is still being read.
-func (d *deadServerReader) classifyRow(a *alert.Alert, groups []string, mayWait bool) rowAction {
+func (d *DeadServers) classifyRow(a *alert.Alert, groups []string, mayWait bool) rowAction {
 	if !a.IsAboutWatcher() { // SCOM has ignored the query's condition
 		return omitRow
 	}
 	// Check for pending lists before searching the lists. In the other order, a list that arrives
 	// between the two steps would be neither searched nor waited for.
-	pending := slices.ContainsFunc(groups, d.lists.StartFirstRead)
+	pending := slices.ContainsFunc(groups, d.Lists.StartFirstRead)
 	switch host := normalise.HostOf(a); {
-	case slices.ContainsFunc(groups, func(group string) bool { return d.lists.Has(group, host) }):
+	case slices.ContainsFunc(groups, func(group string) bool { return d.Lists.Has(group, host) }):
 		return keepRow
 	case pending && mayWait:
 		return postponeRow

@@ -1,4 +1,4 @@
-package delivery
+package source
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/computers"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/source/computers"
 )
 
 // BenchmarkALargeListOfComputers reports the memory that 15,000 computers take once each has had an alert, and how long a poll of an
@@ -50,7 +50,7 @@ func BenchmarkALargeListOfComputers(b *testing.B) {
 		lists := computers.New(client, hclog.NewNullLogger())
 		alone += timePoll(b.Context(), b, client)
 		lists.StartFirstRead(computers.AllComputers)
-		beside += timePoll(b.Context(), b, hostSource{Source: client, lists: lists})
+		beside += timePoll(b.Context(), b, Hosts{Source: client, Lists: lists})
 		lists.Await(b.Context(), computers.AllComputers, time.Minute)
 		for _, name := range names {
 			if lists.Has(computers.AllComputers, name+".SALES") || !lists.Has(computers.AllComputers, name) {

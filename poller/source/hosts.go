@@ -1,29 +1,29 @@
-package delivery
+package source
 
 import (
 	"context"
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/computers"
 	"scomconnector/poller/pipeline"
+	"scomconnector/poller/source/computers"
 	"scomconnector/publisher/normalise"
 )
 
-// hostSource is a pipeline.Source that sets the Computer of alerts whose host name is ambiguous,
+// Hosts is a pipeline.Source that sets the Computer of alerts whose host name is ambiguous,
 // using SCOM's list of computers.
-type hostSource struct {
+type Hosts struct {
 	pipeline.Source
-	lists *computers.Lists
-	// listTimeout is how long a query may wait for the first read of the list of computers. It is
+	Lists *computers.Lists
+	// ListTimeout is how long a query may wait for the first read of the list of computers. It is
 	// set for an operator's query, which runs only once. It is zero for a pipeline, which polls
 	// again instead of waiting.
-	listTimeout time.Duration
+	ListTimeout time.Duration
 }
 
 // Poll runs the query, and sets the Computer of each returned alert whose host name is ambiguous.
-func (s hostSource) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
-	isListed := func(name string) bool { return s.lists.Has(computers.AllComputers, name) }
+func (s Hosts) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
+	isListed := func(name string) bool { return s.Lists.Has(computers.AllComputers, name) }
 	response, err := pollWithPostponing(ctx, s.Source, q, row, func(a *alert.Alert) rowAction {
 		name := normalise.AmbiguousHostName(a)
 		if name == "" {
@@ -31,12 +31,12 @@ func (s hostSource) Poll(ctx context.Context, q alert.Query, row func(alert.Row)
 		}
 		// A query by id never postpones a row. A postponed row may be dropped, and an alert that is
 		// missing from the response to such a query would count as deleted from SCOM.
-		if s.listTimeout > 0 {
-			s.lists.Await(ctx, computers.AllComputers, s.listTimeout)
-		} else if s.lists.StartFirstRead(computers.AllComputers) && len(q.IDs) == 0 {
+		if s.ListTimeout > 0 {
+			s.Lists.Await(ctx, computers.AllComputers, s.ListTimeout)
+		} else if s.Lists.StartFirstRead(computers.AllComputers) && len(q.IDs) == 0 {
 			return postponeRow
 		}
-		a.NoComputerList = !s.lists.IsLoaded(computers.AllComputers)
+		a.NoComputerList = !s.Lists.IsLoaded(computers.AllComputers)
 		a.Computer = normalise.ListedComputer(name, isListed)
 		return keepRow
 	})
@@ -44,9 +44,9 @@ func (s hostSource) Poll(ctx context.Context, q alert.Query, row func(alert.Row)
 		return response, err
 	}
 
-	list := s.lists.Renew(computers.AllComputers)
+	list := s.Lists.Renew(computers.AllComputers)
 	response.HostStatus.Revision = list.Revision
-	response.HostStatus.ListFault = listFault(list, s.listTimeout)
+	response.HostStatus.ListFault = listFault(list, s.ListTimeout)
 	return response, nil
 }
 
@@ -58,30 +58,6 @@ func listFault(list computers.State, listTimeout time.Duration) string {
 		return ""
 	}
 	return list.Fault.Error()
-}
-
-// How long an operator's query waits for a list of computers. Most of the query's time must be left
-// for reading the alerts.
-const (
-	dryRunListTimeout = 10 * time.Second
-	traceListTimeout  = 2 * time.Second
-)
-
-// AlertSource returns a source of SCOM's alerts for an operator's query. It resolves the alerts'
-// hosts as the pipelines do. It fails in the same cases as Runner.SCOMClient.
-func (r *Runner) AlertSource() (pipeline.Source, error) {
-	clients, err := r.readableClientSet()
-	if err != nil {
-		return nil, err
-	}
-	return hostSource{Source: clients.scom, lists: clients.computers, listTimeout: traceListTimeout}, nil
-}
-
-// HasComputer reports whether any name in SCOM's list of computers matches. It is false if the list
-// cannot be read.
-func (r *Runner) HasComputer(ctx context.Context, matches func(name string) bool) bool {
-	clients, err := r.readableClientSet()
-	return err == nil && clients.computers.HasMatch(ctx, matches)
 }
 
 // rowAction tells pollWithPostponing how to treat a row.

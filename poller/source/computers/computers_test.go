@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller/computers"
+	"scomconnector/poller/source/computers"
 )
 
 // site is a SCOM with one list.
