@@ -70,7 +70,7 @@ BenchmarkThroughput BenchmarkEtcdThroughput: RUNS = 3
 BenchmarkOverload: BENCHFLAGS = -overload 5m
 BenchmarkALargeListOfComputers: PACKAGE = ./poller/source
 BenchmarkALargeListOfComputers: RUNS = 10
-BenchmarkNoise: PACKAGE = ./cmd/daemon/trial
+BenchmarkNoise: PACKAGE = ./cmd/daemon/preview
 BenchmarkAgentsList: PACKAGE = ./cmd/scomconnector
 
 # With SCOMCONNECTOR_REAL, a benchmark fails without its etcd or Mono, instead of leaving its figure out.

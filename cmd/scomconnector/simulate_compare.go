@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/daemon/preview"
 	"scomconnector/poller/kit/human"
 	"scomconnector/publisher/graze"
 )
@@ -21,7 +21,7 @@ var differenceConsequences = map[string]string{
 
 // printComparison prints how this connector's events differ from the alerts that Moogsoft's
 // connector has sent.
-func printComparison(t terminal, c *trial.ComparisonResult, s *simulation) {
+func printComparison(t terminal, c *preview.ComparisonResult, s *simulation) {
 	fmt.Fprintf(t.out, "\nMoogsoft, compared with destination %s\n", v1.OneLine(c.Destination))
 	if c.IsSample {
 		fmt.Fprintln(t.out, "This is a sample: not all of Moogsoft's alerts were read. --moogsoft-limit reads more.")
@@ -49,9 +49,9 @@ func printComparison(t terminal, c *trial.ComparisonResult, s *simulation) {
 	printNotSent(t, c.NotSent, s.query.List)
 }
 
-func printDifferences(t terminal, c *trial.ComparisonResult) {
+func printDifferences(t terminal, c *preview.ComparisonResult) {
 	fmt.Fprintln(t.out)
-	if !slices.ContainsFunc(c.Fields, func(d trial.FieldDifference) bool { return d.Field == "signature" }) {
+	if !slices.ContainsFunc(c.Fields, func(d preview.FieldDifference) bool { return d.Field == "signature" }) {
 		fmt.Fprintf(t.out, "signature is the same in all %d: Moogsoft merges our events into these alerts.\n", c.Sent)
 	}
 	for _, d := range c.Fields {
@@ -70,10 +70,10 @@ func printDifferences(t terminal, c *trial.ComparisonResult) {
 
 // printNotSent prints the alerts that would not be sent, grouped by reason. They must be sorted by
 // reason.
-func printNotSent(t terminal, all []trial.UnsentAlert, listAll bool) {
+func printNotSent(t terminal, all []preview.UnsentAlert, listAll bool) {
 	const maxExamples = 3
 	for len(all) > 0 {
-		groupSize := slices.IndexFunc(all, func(a trial.UnsentAlert) bool { return a.Reason != all[0].Reason })
+		groupSize := slices.IndexFunc(all, func(a preview.UnsentAlert) bool { return a.Reason != all[0].Reason })
 		if groupSize < 0 {
 			groupSize = len(all)
 		}

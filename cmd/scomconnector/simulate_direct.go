@@ -13,8 +13,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/delivery"
-	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/daemon/preview"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/scom/rest"
@@ -35,8 +34,8 @@ const scomConnectionHint = "scomconnector doctor tests each step of the connecti
 // directResult is the output of simulate --json if this process has read SCOM.
 type directResult struct {
 	v1.Simulation
-	Direct   bool                    `json:"direct"`
-	Moogsoft *trial.ComparisonResult `json:"moogsoft,omitempty"`
+	Direct   bool                      `json:"direct"`
+	Moogsoft *preview.ComparisonResult `json:"moogsoft,omitempty"`
 }
 
 // runDirectly simulates by reading SCOM from this process. status is the running node's status, or
@@ -174,7 +173,7 @@ func (s *simulation) readAndSimulate(
 	ctx context.Context, progress *progressLine, local *settings.Node, inUse, proposed *settings.Cluster,
 ) (directResult, error) {
 	result := directResult{Direct: true}
-	var moogsoftAlerts delivery.MoogsoftAlerts
+	var moogsoftAlerts preview.MoogsoftAlerts
 	if s.graze.URL != nil {
 		progress.show("reading Moogsoft's alerts")
 		destination, client, err := proposed.NewGrazeClient(s.graze, s.destination)
@@ -193,7 +192,7 @@ func (s *simulation) readAndSimulate(
 	progress.show("reading SCOM")
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
-	run, err := delivery.OpenDryRun(ctx, local, inUse, proposed)
+	run, err := preview.OpenDryRun(ctx, local, inUse, proposed)
 	if err != nil {
 		return result, hintedError{err: err, hint: scomConnectionHint}
 	}

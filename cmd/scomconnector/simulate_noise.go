@@ -9,8 +9,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/delivery"
-	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/daemon/preview"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/human"
 )
@@ -19,20 +18,20 @@ import (
 // large site takes long, and the user can press Ctrl-C.
 func (s *simulation) readNoise(
 	ctx context.Context, progress *progressLine, local *settings.Node, inUse, proposed *settings.Cluster,
-) (trial.NoiseReport, error) {
+) (preview.NoiseReport, error) {
 	defer progress.finish()
 	progress.show("logging on to SCOM")
-	run, err := delivery.OpenDryRun(ctx, local, inUse, proposed)
+	run, err := preview.OpenDryRun(ctx, local, inUse, proposed)
 	if err != nil {
-		return trial.NoiseReport{}, err
+		return preview.NoiseReport{}, err
 	}
 	defer run.Close()
-	return run.NoiseReport(ctx, cmp.Or(s.days, trial.NoiseDays), func(percent, alerts int) {
+	return run.NoiseReport(ctx, cmp.Or(s.days, preview.NoiseDays), func(percent, alerts int) {
 		progress.show(fmt.Sprintf("reading SCOM: %d%%, %s", percent, human.Count(alerts, "alert", "alerts")))
 	})
 }
 
-func printNoise(w io.Writer, report trial.NoiseReport, settingsName string) {
+func printNoise(w io.Writer, report preview.NoiseReport, settingsName string) {
 	fmt.Fprintf(w, "Read %s raised since %s, with %s. Nothing was sent or changed.\n",
 		human.Count(report.Read, "alert", "alerts"), human.UTC(report.Since), settingsName)
 	if report.Truncated {
@@ -48,14 +47,14 @@ func printNoise(w io.Writer, report trial.NoiseReport, settingsName string) {
 	for _, d := range report.Destinations {
 		printDestinationNoise(w, d)
 	}
-	if slices.ContainsFunc(report.Destinations, func(d trial.DestinationNoise) bool { return d.Selected > 0 }) {
+	if slices.ContainsFunc(report.Destinations, func(d preview.DestinationNoise) bool { return d.Selected > 0 }) {
 		fmt.Fprintln(w, "\nTo silence alerts at every destination, put this at the top level of the settings:")
 		fmt.Fprintf(w, "  \"GlobalFilter\": \"%s\"\n", escapeJSON(report.GlobalTemplate))
 		fmt.Fprintln(w, "Replace CLAUSE by one or more clauses joined with \"and\" (docs/noise.md).")
 	}
 }
 
-func printDestinationNoise(w io.Writer, d trial.DestinationNoise) {
+func printDestinationNoise(w io.Writer, d preview.DestinationNoise) {
 	fmt.Fprintf(w, "\nDestination %s: %s would be sent, including %s.\n",
 		v1.OneLine(d.Name), human.Count(d.Sent.Alerts, "alert", "alerts"), human.Count(d.Sent.Errors, "error", "errors"))
 	if d.InexactReason != "" {
@@ -70,7 +69,7 @@ func printDestinationNoise(w io.Writer, d trial.DestinationNoise) {
 
 	printClauses(w, "Most frequent alerts", d.Names)
 	printClauses(w, "Most frequent hosts", d.Hosts)
-	printClauses(w, fmt.Sprintf("Coming back: raised %d or more times for one object", trial.MinRecurrences), d.Recurring)
+	printClauses(w, fmt.Sprintf("Coming back: raised %d or more times for one object", preview.MinRecurrences), d.Recurring)
 	fmt.Fprintf(w, "\n"+noiseRowFormat, "ALERTS", "ERRORS", "Short-lived alerts")
 	for _, h := range d.Holds {
 		setting := fmt.Sprintf(`"HoldSeconds": %g`, h.HoldSeconds)
@@ -86,11 +85,11 @@ func printDestinationNoise(w io.Writer, d trial.DestinationNoise) {
 
 const noiseRowFormat = "%9s %7s  %s\n"
 
-func printNoiseRow(w io.Writer, removed trial.Tally, suggestion string) {
+func printNoiseRow(w io.Writer, removed preview.Tally, suggestion string) {
 	fmt.Fprintf(w, noiseRowFormat, human.Number(removed.Alerts), human.Number(removed.Errors), suggestion)
 }
 
-func printClauses(w io.Writer, title string, clauses []trial.ClauseSuggestion) {
+func printClauses(w io.Writer, title string, clauses []preview.ClauseSuggestion) {
 	if len(clauses) > 0 {
 		fmt.Fprintf(w, "\n"+noiseRowFormat, "ALERTS", "ERRORS", title)
 	}

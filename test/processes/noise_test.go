@@ -11,7 +11,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/daemon/preview"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/rig"
 )
@@ -120,13 +120,13 @@ func TestTheNoiseReportCountsWhatEachDestinationSelects(t *testing.T) {
 		return "simulate --noise " + file
 	}
 	check := s.unchanged()
-	for keys, want := range map[string]trial.Tally{
+	for keys, want := range map[string]preview.Tally{
 		`"Groups": ["SQL", "EMEA"]`:              {Alerts: 3, Errors: 3},
 		`"Computers": ["web*"]`:                  {Alerts: 2},
 		`"HoldSeconds": 120`:                     {Alerts: 4, Errors: 2},
 		`"Filter": "not closed and owner == ''"`: {Alerts: 5, Errors: 3},
 	} {
-		if got := printed[trial.NoiseReport](s, with(keys)); got.Read != 5 || got.Destinations[0].Sent.Alerts != 5 || got.Destinations[1].Sent != want {
+		if got := printed[preview.NoiseReport](s, with(keys)); got.Read != 5 || got.Destinations[0].Sent.Alerts != 5 || got.Destinations[1].Sent != want {
 			t.Errorf("%s: got %+v, want %+v of 5", keys, got, want)
 		}
 	}
@@ -138,10 +138,10 @@ func TestTheNoiseReportCountsWhatEachDestinationSelects(t *testing.T) {
 	}
 	check()
 
-	want := printed[trial.NoiseReport](s, "simulate --noise").Destinations
+	want := printed[preview.NoiseReport](s, "simulate --noise").Destinations
 	s.Procs[0].Start()
 	rig.Await(t, "the node delivers", time.Minute, func() bool { return s.arrived() > 0 })
-	if got := printed[trial.NoiseReport](s, "simulate --noise").Destinations; !reflect.DeepEqual(got, want) {
+	if got := printed[preview.NoiseReport](s, "simulate --noise").Destinations; !reflect.DeepEqual(got, want) {
 		t.Errorf("beside a running node: got %+v, want %+v", got, want)
 	}
 	s.Group.Raise(scomtest.Alert{Name: "broken", Broken: scomtest.BadDate})

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/daemon/preview"
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -46,7 +46,7 @@ func TestSimulateSaysWhyAlertsOfTheOldConnectorAreNotSent(t *testing.T) {
 	var result struct {
 		Tried    int
 		Direct   bool
-		Moogsoft trial.ComparisonResult
+		Moogsoft preview.ComparisonResult
 	}
 	_, out, _ = strings.Cut(s.run(compareLine+" --json", 0), "\n") // the first line warns of http://
 	if err := json.Unmarshal([]byte(out), &result); err != nil || !result.Direct || result.Tried == 0 ||

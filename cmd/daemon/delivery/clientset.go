@@ -184,7 +184,7 @@ func newPipelineSpec(r *Runner, cfg *settings.Cluster, d settings.Destination, p
 		}
 	}
 
-	spec.pollerConfig = pipelineConfig(cfg, d, spec.destClient.Capacity())
+	spec.pollerConfig = PipelineConfig(cfg, d, spec.destClient.Capacity())
 	if spec.destClient.OneEventPerRequest() {
 		spec.pollerConfig.MaxBatchEvents = min(spec.pollerConfig.MaxBatchEvents, maxSingleEventBatch)
 	}
@@ -228,8 +228,8 @@ func (s *pipelineSpec) openDestination(r *Runner, cfg publisher.Config, old *pip
 	return nil
 }
 
-// pipelineConfig translates the settings into the configuration of d's pipeline.
-func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes int) pipeline.Config {
+// PipelineConfig translates the settings into the configuration of d's pipeline.
+func PipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes int) pipeline.Config {
 	c := pipeline.Defaults()
 	c.Name = d.Pipeline()
 	c.Cycle = cfg.AlertPollCycleTime
@@ -275,14 +275,14 @@ func (c *clientSet) compileNormaliser(r *Runner, group string, spec *pipelineSpe
 	return normalise.Compile(c.encoderConfig(r, group, spec))
 }
 
-// encoderConfig returns the eventConfig of a pipeline, in which an event must fit into one batch.
+// encoderConfig returns the EventConfig of a pipeline, in which an event must fit into one batch.
 func (c *clientSet) encoderConfig(r *Runner, group string, spec *pipelineSpec) normalise.Config {
 	// One byte of the batch is reserved for the comma after the event.
-	return eventConfig(r.Node, c.cfg, group, spec.destination, spec.pollerConfig.MaxBatchBytes-1)
+	return EventConfig(r.Node, c.cfg, group, spec.destination, spec.pollerConfig.MaxBatchBytes-1)
 }
 
-// eventConfig returns the configuration with which a node creates the events of a destination.
-func eventConfig(node *settings.Node, cfg *settings.Cluster, group string, d settings.Destination, maxBytes int) normalise.Config {
+// EventConfig returns the configuration with which a node creates the events of a destination.
+func EventConfig(node *settings.Node, cfg *settings.Cluster, group string, d settings.Destination, maxBytes int) normalise.Config {
 	return normalise.Config{
 		ManagementGroup:  group,
 		Cluster:          cfg.ClusterName(group, node.Primary()),

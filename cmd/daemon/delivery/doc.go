@@ -18,6 +18,5 @@
 // source.go assembles the source from which a pipeline reads. The types ledger, outbox and
 // logonStore are views of the replicated state.
 //
-// Two features try settings before they are applied: a DryRun predicts their effect on SCOM's
-// alerts, and Runner.TestSettings tests their new addresses and secrets.
+// Runner.TestSettings tests the new addresses and secrets of settings before they are applied.
 package delivery

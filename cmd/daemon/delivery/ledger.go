@@ -9,8 +9,10 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/pipeline"
 )
 
@@ -256,4 +258,11 @@ func (s sendRequests) List() (ids []alert.ID) {
 // Cancel removes the send requests for these alerts.
 func (s sendRequests) Cancel(ctx context.Context, ids []alert.ID) error {
 	return s.propose(ctx, state.CancelSend{Pipeline: s.pipeline, Alerts: ids})
+}
+
+// NewForecast returns a forecast of what a pipeline would send with cfg, if it continued the progress
+// that st holds for the named pipeline.
+func NewForecast(st *state.State, name string, cfg pipeline.Config, filter decide.Filter, mutes *mute.Set) *pipeline.Forecast {
+	progress := &ledger{state: st, pipeline: name}
+	return pipeline.NewForecast(cfg, filter, progress.Position(), progress.Sent, asPollerMutes(mutes))
 }

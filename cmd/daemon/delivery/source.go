@@ -6,10 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/pipeline"
+	"scomconnector/poller/scom"
 	"scomconnector/poller/share"
 	"scomconnector/poller/source"
-	"scomconnector/publisher/normalise"
+	"scomconnector/poller/source/computers"
 )
 
 // newSource assembles the source from which a pipeline reads SCOM. The innermost layer is an
@@ -49,24 +52,9 @@ func (s *pipelineSpec) selectionKey() string {
 	return fmt.Sprintf("%t %q", s.isEventStream(), slices.Sorted(slices.Values(s.destination.Groups)))
 }
 
-// newSource assembles the source of a dry run. It resolves the alerts' hosts as a pipeline does. It
-// also looks up each alert's workflow (its rule or monitor), which a pipeline would do itself.
-func (r *DryRun) newSource(encoders ...*normalise.Normaliser) *workflowSource {
-	hosts := source.Hosts{Source: r.scom, Lists: r.computers, ListTimeout: dryRunListTimeout}
-	return &workflowSource{Source: hosts, workflows: r.scom, encoders: encoders}
-}
-
-// limitToGroups limits a source to the named SCOM groups, in the same way as for a pipeline.
-func (r *DryRun) limitToGroups(s pipeline.Source, names []string) pipeline.Source {
-	return source.LimitToGroups(s, names, &source.DeadServers{Lists: r.computers, ListTimeout: dryRunListTimeout})
-}
-
-// How long an operator's query waits for a list of computers. Most of the query's time must be left
-// for reading the alerts.
-const (
-	dryRunListTimeout = 10 * time.Second
-	traceListTimeout  = 2 * time.Second
-)
+// traceListTimeout is how long an operator's query waits for a list of computers. Most of the query's
+// time must be left for reading the alerts.
+const traceListTimeout = 2 * time.Second
 
 // AlertSource returns a source of SCOM's alerts for an operator's query. It resolves the alerts'
 // hosts as the pipelines do. It fails in the same cases as Runner.SCOMClient.
@@ -83,4 +71,30 @@ func (r *Runner) AlertSource() (pipeline.Source, error) {
 func (r *Runner) HasComputer(ctx context.Context, matches func(name string) bool) bool {
 	clients, err := r.readableClientSet()
 	return err == nil && clients.computers.HasMatch(ctx, matches)
+}
+
+// Session is the leader's connection to SCOM, with all else that a preview reads from the leader.
+type Session struct {
+	SCOM       *scom.Client
+	Computers  *computers.Lists
+	OpenedWith *settings.Cluster // the settings for which the SCOM client was opened
+	Node       *settings.Node
+	Settings   *settings.Current
+	State      *state.State
+}
+
+// Session returns the leader's session. It fails in the same cases as Runner.SCOMClient.
+func (r *Runner) Session() (Session, error) {
+	clients, err := r.readableClientSet()
+	if err != nil {
+		return Session{}, err
+	}
+	return Session{
+		SCOM:       clients.scom,
+		Computers:  clients.computers,
+		OpenedWith: clients.cfg,
+		Node:       r.Node,
+		Settings:   r.Settings,
+		State:      r.state,
+	}, nil
 }

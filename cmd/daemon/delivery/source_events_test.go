@@ -19,7 +19,7 @@ func TestEventsBeginAtEventStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, d := range cfg.Pipelines() {
-		c := pipelineConfig(cfg, d, 1<<20)
+		c := PipelineConfig(cfg, d, 1<<20)
 		if late := alert.MillisOf(start).Sub(c.EventsSince); c.Stream == pipeline.StreamEvents && (late < 0 || late > 2*time.Minute) {
 			t.Errorf("events begin at %v, want %v or a little before", c.EventsSince, start)
 		}

@@ -10,7 +10,7 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/rpc"
-	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/daemon/preview"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"
 )
@@ -75,7 +75,7 @@ func (a *Actions) serveSimulate(_ context.Context, req dryRunRequest) (simulateR
 			defer a.isSimulating.Store(false)
 			ctx, cancel := context.WithTimeout(context.Background(), simulateTimeout)
 			defer cancel()
-			result, err := a.delivery.Simulate(ctx, req.Settings, v1.SimulateQuery{List: req.List, Alert: req.Key})
+			result, err := preview.Simulate(ctx, a.delivery, req.Settings, v1.SimulateQuery{List: req.List, Alert: req.Key})
 			if _, invalid := errors.AsType[settings.Faults](err); invalid {
 				return simulateResponse{Fault: err.Error(), Cause: v1.CauseInvalidSettings}
 			}
@@ -96,7 +96,7 @@ func (a *Actions) serveSimulate(_ context.Context, req dryRunRequest) (simulateR
 func truncateForRemote(destinations []v1.SimulatedDestination) {
 	for i := range destinations {
 		dest := &destinations[i]
-		limit := trial.MaxListedRemote / len(destinations)
+		limit := preview.MaxListedRemote / len(destinations)
 		if len(dest.Alerts) > limit {
 			dest.More += len(dest.Alerts) - limit
 			dest.Alerts = dest.Alerts[:limit]

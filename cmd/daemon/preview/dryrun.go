@@ -1,4 +1,4 @@
-package delivery
+package preview
 
 import (
 	"cmp"
@@ -11,13 +11,13 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/mute"
-	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/source/computers"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/sdk"
+	"scomconnector/poller/source/computers"
 	"scomconnector/publisher/graze"
 	"scomconnector/publisher/normalise"
 )
@@ -110,9 +110,9 @@ type MoogsoftAlerts struct {
 
 // Compare compares the alerts in Moogsoft with the alerts that the connector would send at its first
 // start.
-func (r *DryRun) Compare(ctx context.Context, moogsoft MoogsoftAlerts) (*trial.ComparisonResult, error) {
+func (r *DryRun) Compare(ctx context.Context, moogsoft MoogsoftAlerts) (*ComparisonResult, error) {
 	d := moogsoft.Destination
-	normaliser, err := normalise.Compile(eventConfig(r.node, r.tried, r.triedGroup, d, normalise.MaxEventBytes))
+	normaliser, err := normalise.Compile(delivery.EventConfig(r.node, r.tried, r.triedGroup, d, normalise.MaxEventBytes))
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (r *DryRun) Compare(ctx context.Context, moogsoft MoogsoftAlerts) (*trial.C
 		skipped = `FirstStart is "now": sent only once it changes`
 	}
 
-	comparison := trial.NewComparison(moogsoft.Alerts, moogsoft.More, moogsoft.Hide, normaliser)
+	comparison := NewComparison(moogsoft.Alerts, moogsoft.More, moogsoft.Hide, normaliser)
 	rowHandler := func(skippedIfOpen string) func(alert.Row) error {
 		return func(row alert.Row) error {
 			switch a := row.Alert; {

@@ -1,4 +1,4 @@
-package trial
+package preview
 
 import (
 	"encoding/json"
@@ -34,7 +34,7 @@ func TestATrialShowsNoPasswordOfAnExpression(t *testing.T) {
 		"error":   compile(t, "", map[string]string{"custom_info.number": "int(" + portalWithPassword + " + owner)"}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, trial := range []*DryRun{New("added", plain, secret), New("removed", secret, plain)} {
+			for _, trial := range []*Trial{NewTrial("added", plain, secret), NewTrial("removed", secret, plain)} {
 				trial.EnableListing(true, true, 1)
 				trial.Add(&alert.Alert{ID: alert.ID{1}, Name: "disk"})
 				wantHiddenPassword(t, trial.Result())

@@ -1,9 +1,4 @@
-// Package trial predicts what settings would do with SCOM's alerts, without sending anything. A
-// DryRun compares proposed settings with the current settings, and an Example renders a sample
-// message. A Comparison compares with the alerts that another connector has sent to Moogsoft. A
-// NoiseCounter finds frequent alerts that settings could remove. The command line and the packages
-// delivery and operator use it. Start with dryrun.go.
-package trial
+package preview
 
 import (
 	"bytes"
@@ -44,10 +39,10 @@ const (
 	maxEventLength = 32 << 10
 )
 
-// DryRun compares the current and the proposed settings of one destination. In the result, "Now"
+// Trial compares the current and the proposed settings of one destination. In the result, "Now"
 // stands for the current settings and "Then" for the proposed settings. It is not safe for
 // concurrent use.
-type DryRun struct {
+type Trial struct {
 	name              string
 	terms             vocabulary
 	current, proposed *normalise.Normaliser // current is nil for a new destination
@@ -88,9 +83,9 @@ var (
 	}
 )
 
-// New returns a DryRun for the named destination. current is nil if the destination is new.
-func New(name string, current, proposed *normalise.Normaliser) *DryRun {
-	return &DryRun{
+// NewTrial returns a Trial for the named destination. current is nil if the destination is new.
+func NewTrial(name string, current, proposed *normalise.Normaliser) *Trial {
+	return &Trial{
 		name:             name,
 		terms:            alertTerms,
 		current:          current,
@@ -102,9 +97,9 @@ func New(name string, current, proposed *normalise.Normaliser) *DryRun {
 	}
 }
 
-// NewForEvents is New for SCOM's events.
-func NewForEvents(name string, current, proposed *normalise.Normaliser) *DryRun {
-	d := New(name, current, proposed)
+// NewEventTrial is NewTrial for SCOM's events.
+func NewEventTrial(name string, current, proposed *normalise.Normaliser) *Trial {
+	d := NewTrial(name, current, proposed)
 	d.terms = eventTerms
 	return d
 }
@@ -119,7 +114,7 @@ func nameOf(a *alert.Alert) string {
 
 // EnableListing makes the result list up to limit alerts, if either flag is set. withEvents also
 // lists their events, and is meant for a run with a single alert.
-func (d *DryRun) EnableListing(listAlerts, withEvents bool, limit int) {
+func (d *Trial) EnableListing(listAlerts, withEvents bool, limit int) {
 	if listAlerts || withEvents {
 		d.maxListedAlerts = max(limit, 1)
 		d.listsEvents = withEvents
@@ -127,25 +122,25 @@ func (d *DryRun) EnableListing(listAlerts, withEvents bool, limit int) {
 }
 
 // Encoders returns the encoders that Add uses.
-func (d *DryRun) Encoders() []*normalise.Normaliser {
+func (d *Trial) Encoders() []*normalise.Normaliser {
 	return []*normalise.Normaliser{d.proposed, cmp.Or(d.current, d.proposed)}
 }
 
 // Filter returns the proposed filter.
-func (d *DryRun) Filter() decide.Filter { return d.proposed }
+func (d *Trial) Filter() decide.Filter { return d.proposed }
 
 // FilterInUse returns the current filter, and false if the destination is new.
-func (d *DryRun) FilterInUse() (decide.Filter, bool) { return d.current, d.current != nil }
+func (d *Trial) FilterInUse() (decide.Filter, bool) { return d.current, d.current != nil }
 
 // SetPolicy makes the dry run apply a pipeline's rules. The policy's Filter must be the proposed
 // filter.
-func (d *DryRun) SetPolicy(p decide.Policy) {
+func (d *Trial) SetPolicy(p decide.Policy) {
 	d.policy = p
 	d.result.HoldSeconds = p.Hold.Seconds()
 }
 
 // addToListing adds an alert's outcome to the list for the result, unless that list is full.
-func (d *DryRun) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
+func (d *Trial) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
 	listed := v1.SimulatedAlert{
 		Alert:        a.ID.String(),
 		Name:         human.Clip(nameOf(a), maxValueBytes),
@@ -197,7 +192,7 @@ func eventOf(n *normalise.Normaliser, a *alert.Alert) string {
 
 // Add evaluates one alert. An alert that has ended is evaluated as it was while it was new, since a
 // Filter is applied to new alerts.
-func (d *DryRun) Add(row *alert.Alert) {
+func (d *Trial) Add(row *alert.Alert) {
 	isOpen := !row.Closed()
 	closedInHold := d.policy.ClosedInHold(row, &decide.Times{QueryStart: row.ClosedAt()})
 	d.tried++
@@ -249,12 +244,12 @@ func (d *DryRun) Add(row *alert.Alert) {
 	}
 }
 
-func (d *DryRun) isWithheldAsAcknowledged(a *alert.Alert) bool {
+func (d *Trial) isWithheldAsAcknowledged(a *alert.Alert) bool {
 	return d.policy.WithholdsAcknowledged() && a.ResolutionState == alert.StateAcknowledged
 }
 
 // countExclusion counts the first condition of the proposed Filter that excludes the alert.
-func (d *DryRun) countExclusion(a *alert.Alert) {
+func (d *Trial) countExclusion(a *alert.Alert) {
 	part := "the " + d.terms.filter
 	if why := d.proposed.WhyFiltered(a); len(why) > 0 {
 		part = why[0].Label()
@@ -269,7 +264,7 @@ func (d *DryRun) countExclusion(a *alert.Alert) {
 
 // ChangesEvent reports whether the proposed settings give the alert a different event. It returns
 // false for a new destination, and if either event cannot be built.
-func (d *DryRun) ChangesEvent(a *alert.Alert) bool {
+func (d *Trial) ChangesEvent(a *alert.Alert) bool {
 	if d.current == nil {
 		return false
 	}
@@ -280,7 +275,7 @@ func (d *DryRun) ChangesEvent(a *alert.Alert) bool {
 }
 
 // countChangedFields counts the fields of the alert's event that the proposed settings change.
-func (d *DryRun) countChangedFields(a *alert.Alert, isOpen bool) {
+func (d *Trial) countChangedFields(a *alert.Alert, isOpen bool) {
 	if !d.ChangesEvent(a) {
 		return
 	}
@@ -361,7 +356,7 @@ func outcomeRank(a v1.SimulatedAlert) int {
 }
 
 // causeOfNothingSent names the filters that together exclude every alert.
-func (d *DryRun) causeOfNothingSent() string {
+func (d *Trial) causeOfNothingSent() string {
 	switch d.globallyExcluded {
 	case 0:
 		return d.terms.filter
@@ -372,7 +367,7 @@ func (d *DryRun) causeOfNothingSent() string {
 }
 
 // Result returns the comparison, with warnings about likely mistakes.
-func (d *DryRun) Result() v1.SimulatedDestination {
+func (d *Trial) Result() v1.SimulatedDestination {
 	result := d.result
 	result.Name = d.name
 	result.Reasons = []v1.SimulatedReason{}
@@ -402,7 +397,7 @@ func (d *DryRun) Result() v1.SimulatedDestination {
 }
 
 // warnings describes the likely mistakes in the proposed settings. The result is never nil.
-func (d *DryRun) warnings() []string {
+func (d *Trial) warnings() []string {
 	result := &d.result
 	warnings := []string{}
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }

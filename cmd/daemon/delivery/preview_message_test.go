@@ -1,4 +1,4 @@
-package delivery
+package delivery_test
 
 import (
 	"slices"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/delivery"
+	"scomconnector/cmd/daemon/preview"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -17,14 +19,14 @@ const hookKeys = `"Name": "hook", "Type": "webhook", "Body": "object", "Url": "h
 func previewed(t *testing.T, before, after string, alerts ...scomtest.Alert) (m *v1.SimulatedMessage) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := newSite(t, `"Destinations": [`+before+`],`)
-		defer s.lead()()
+		s := delivery.NewSite(t, `"Destinations": [`+before+`],`)
+		defer s.BeginTerm()()
 		for _, a := range alerts {
-			s.group.Raise(a)
-			s.pass(2 * time.Second)
+			s.Raise(a)
+			s.Pass(2 * time.Second)
 		}
-		s.pass(time.Minute)
-		got, err := s.Simulate(t.Context(), siteSettings(`"Destinations": [`+after+`],`), v1.SimulateQuery{})
+		s.Pass(time.Minute)
+		got, err := preview.Simulate(t.Context(), s, delivery.SiteSettings(`"Destinations": [`+after+`],`), v1.SimulateQuery{})
 		if err != nil {
 			t.Fatal(err)
 		}

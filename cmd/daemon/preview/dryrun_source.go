@@ -1,4 +1,4 @@
-package delivery
+package preview
 
 import (
 	"context"
@@ -9,8 +9,25 @@ import (
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/pipeline"
+	"scomconnector/poller/source"
 	"scomconnector/publisher/normalise"
 )
+
+// dryRunListTimeout is how long a dry run waits for a list of computers. Most of its time must be left
+// for reading the alerts.
+const dryRunListTimeout = 10 * time.Second
+
+// newSource assembles the source of a dry run. It resolves the alerts' hosts as a pipeline does. It
+// also looks up each alert's workflow (its rule or monitor), which a pipeline would do itself.
+func (r *DryRun) newSource(encoders ...*normalise.Normaliser) *workflowSource {
+	hosts := source.Hosts{Source: r.scom, Lists: r.computers, ListTimeout: dryRunListTimeout}
+	return &workflowSource{Source: hosts, workflows: r.scom, encoders: encoders}
+}
+
+// limitToGroups limits a source to the named SCOM groups, in the same way as for a pipeline.
+func (r *DryRun) limitToGroups(s pipeline.Source, names []string) pipeline.Source {
+	return source.LimitToGroups(s, names, &source.DeadServers{Lists: r.computers, ListTimeout: dryRunListTimeout})
+}
 
 // workflowSource is a pipeline.Source for dry runs. It adds the workflow (the SCOM rule or monitor
 // that raised the alert) to each alert for which the encoders need it. It is not safe for concurrent

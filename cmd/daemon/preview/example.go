@@ -1,4 +1,4 @@
-package trial
+package preview
 
 import (
 	"bytes"
@@ -28,7 +28,7 @@ const (
 // Example picks the alert that best illustrates what a destination would get, and renders its
 // message. It is not safe for concurrent use. A nil *Example has no message.
 type Example struct {
-	dryRun            *DryRun
+	trial             *Trial
 	current, proposed settings.Destination
 
 	best          *v1.SimulatedMessage // without Text and GoneFields; nil until an alert is picked
@@ -38,10 +38,10 @@ type Example struct {
 	proposedEvent alert.Event
 }
 
-// NewExample returns an Example that uses the encoders and rules of dryRun. Do not show that
-// DryRun's result, because it would count the Example's failed expressions too.
-func NewExample(dryRun *DryRun, current, proposed settings.Destination) *Example {
-	return &Example{dryRun: dryRun, current: current, proposed: proposed}
+// NewExample returns an Example that uses the encoders and rules of trial. Do not show that
+// Trial's result, because it would count the Example's failed expressions too.
+func NewExample(trial *Trial, current, proposed settings.Destination) *Example {
+	return &Example{trial: trial, current: current, proposed: proposed}
 }
 
 // Add considers an alert as the example. Among equally good alerts, the latest wins. inGroups says
@@ -51,15 +51,15 @@ func (x *Example) Add(row *alert.Alert, inGroups bool) {
 		return
 	}
 
-	dryRun := x.dryRun
-	a, selected := dryRun.policy.AsEvaluated(row)
+	trial := x.trial
+	a, selected := trial.policy.AsEvaluated(row)
 	if !inGroups && !row.Closed() {
 		selected = false
 	}
 
 	score := 0
 	// The most important first.
-	for _, good := range []bool{selected, inGroups, dryRun.ChangesEvent(a), !row.Closed(),
+	for _, good := range []bool{selected, inGroups, trial.ChangesEvent(a), !row.Closed(),
 		a.ResolutionState == alert.StateNew} {
 		score *= 2
 		if good {
@@ -71,7 +71,7 @@ func (x *Example) Add(row *alert.Alert, inGroups bool) {
 	if x.best != nil && score <= x.bestScore && !winsTie {
 		return
 	}
-	body, err := dryRun.proposed.Append(nil, a)
+	body, err := trial.proposed.Append(nil, a)
 	if err != nil { // an alert that cannot be encoded is never sent, so it is no example
 		return
 	}
@@ -86,8 +86,8 @@ func (x *Example) Add(row *alert.Alert, inGroups bool) {
 		Object:      strings.Clone(human.Clip(normalise.ObjectOf(a), maxValueBytes)),
 		FilteredOut: !selected,
 	}
-	if dryRun.current != nil {
-		x.currentBody, _ = dryRun.current.Append(nil, a) // after an error, no field is reported as gone
+	if trial.current != nil {
+		x.currentBody, _ = trial.current.Append(nil, a) // after an error, no field is reported as gone
 	}
 }
 

@@ -1,4 +1,4 @@
-package delivery
+package preview
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/pipeline"
 	"scomconnector/publisher/normalise"
@@ -18,27 +18,27 @@ const noiseQuerySpan = 6 * time.Hour
 
 // NoiseReport analyses the alerts that were raised in the given number of past days. As it reads
 // them, it calls progress with the percentage of that period and the number of alerts read so far.
-func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percent, alerts int)) (trial.NoiseReport, error) {
+func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percent, alerts int)) (NoiseReport, error) {
 	if !r.tried.HasDestination() {
-		return trial.NoiseReport{}, errors.New("the noise report needs a destination: add one with scomconnector destination add TYPE")
+		return NoiseReport{}, errors.New("the noise report needs a destination: add one with scomconnector destination add TYPE")
 	}
 
-	var selections []trial.Selection
+	var selections []Selection
 	// byGroup holds, for each SCOM group, the indexes of the destinations that get its alerts. The
 	// key "" stands for all alerts.
 	byGroup := map[string][]int{}
 	source := r.newSource()
 	for i, d := range r.tried.AlertPipelines() {
 		d.Mapping = nil // the Mapping only formats events, so skip the SCOM queries that its fields need
-		filter, err := normalise.Compile(eventConfig(r.node, r.tried, r.triedGroup, d, normalise.MaxEventBytes))
+		filter, err := normalise.Compile(delivery.EventConfig(r.node, r.tried, r.triedGroup, d, normalise.MaxEventBytes))
 		if err != nil {
-			return trial.NoiseReport{}, err
+			return NoiseReport{}, err
 		}
 		source.encoders = append(source.encoders, filter)
-		selections = append(selections, trial.Selection{
+		selections = append(selections, Selection{
 			Name:   d.Name,
 			Filter: d.Filter,
-			Policy: pipelineConfig(r.tried, d, 0).Policy(filter),
+			Policy: delivery.PipelineConfig(r.tried, d, 0).Policy(filter),
 		})
 		if len(d.Groups) == 0 {
 			byGroup[""] = append(byGroup[""], i)
@@ -53,7 +53,7 @@ func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percen
 	}
 
 	since := time.Now().UTC().Truncate(time.Second).AddDate(0, 0, -days)
-	noise := trial.NewNoiseCounter(since, selections)
+	noise := NewNoiseCounter(since, selections)
 	// Read the oldest time range first, and leave the last range open-ended. The ranges select by
 	// the time of the last change, so an alert that changes meanwhile moves to a range that is still
 	// to be read.
@@ -74,16 +74,16 @@ read:
 				}
 				return noise.Add(row, destinations)
 			})
-			if errors.Is(err, trial.ErrTooManyAlerts) {
+			if errors.Is(err, ErrTooManyAlerts) {
 				break read
 			} else if err != nil {
-				return trial.NoiseReport{}, fmt.Errorf("read SCOM's alerts: %w", err)
+				return NoiseReport{}, fmt.Errorf("read SCOM's alerts: %w", err)
 			}
 		}
 	}
 
 	report := noise.Result()
-	report.GlobalTemplate = trial.FilterTemplate(r.tried.GlobalFilter)
+	report.GlobalTemplate = FilterTemplate(r.tried.GlobalFilter)
 	for i, filter := range source.encoders {
 		if source.affects(filter) {
 			report.Destinations[i].InexactReason = source.warning()

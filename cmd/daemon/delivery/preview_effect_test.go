@@ -1,4 +1,4 @@
-package delivery
+package delivery_test
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/delivery"
+	"scomconnector/cmd/daemon/preview"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -32,13 +34,13 @@ func TestWhatAChangeDoesAtOnce(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(c.before, " to ", c.after), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newSite(t, entry(c.before))
-				defer s.lead()()
+				s := delivery.NewSite(t, entry(c.before))
+				defer s.BeginTerm()()
 				for _, a := range []scomtest.Alert{{}, {ObjectID: "11111111-0000-0000-0000-000000000001"}, {ResolutionState: 249}, {ResolutionState: 255}} {
-					s.group.Raise(a)
+					s.Raise(a)
 				}
-				s.pass(time.Minute)
-				got, err := s.Simulate(t.Context(), siteSettings(entry(c.after)), v1.SimulateQuery{})
+				s.Pass(time.Minute)
+				got, err := preview.Simulate(t.Context(), s, delivery.SiteSettings(entry(c.after)), v1.SimulateQuery{})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -1,4 +1,4 @@
-package trial
+package preview
 
 import (
 	"reflect"
@@ -40,7 +40,7 @@ func TestWhatOtherSettingsWouldDo(t *testing.T) {
 				"and the old ones will not be closed."}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			trial := New("default", compile(t, c.now, nil), compile(t, c.then, c.mapping))
+			trial := NewTrial("default", compile(t, c.now, nil), compile(t, c.then, c.mapping))
 			for i := range 40 {
 				a := alert.Alert{ID: alert.ID{15: byte(i)}, Name: "disk", Priority: alert.Priority(i%2 - 1), Severity: alert.Warning}
 				if i%4 == 0 {
@@ -68,7 +68,7 @@ func TestWhatOtherSettingsWouldDo(t *testing.T) {
 }
 
 func TestTheListMarksEndedAlerts(t *testing.T) {
-	trial := New("default", nil, compile(t, "", nil))
+	trial := NewTrial("default", nil, compile(t, "", nil))
 	trial.EnableListing(true, false, MaxListedRemote)
 	trial.Add(&alert.Alert{})
 	trial.Add(&alert.Alert{ResolutionState: alert.StateClosed})
@@ -78,7 +78,7 @@ func TestTheListMarksEndedAlerts(t *testing.T) {
 }
 
 func TestTheListIsSortedByOutcomeAndTitle(t *testing.T) {
-	trial := New("default", compile(t, "name != 'new' and name != 'never'", nil), compile(t, "name != 'old' and name != 'never'", nil))
+	trial := NewTrial("default", compile(t, "name != 'new' and name != 'never'", nil), compile(t, "name != 'old' and name != 'never'", nil))
 	trial.EnableListing(true, false, MaxListedRemote)
 	for _, title := range [][2]string{{"never", "a"}, {"disk", "b"}, {"new", "a"}, {"disk", "a"}, {"old", "a"}, {"cpu", "c"}} {
 		trial.Add(&alert.Alert{Name: title[0], PrincipalName: title[1]})
@@ -93,7 +93,7 @@ func TestTheListIsSortedByOutcomeAndTitle(t *testing.T) {
 }
 
 func TestTheListHasTheObjectOfTheTitle(t *testing.T) {
-	trial := New("default", nil, compile(t, "", nil))
+	trial := NewTrial("default", nil, compile(t, "", nil))
 	trial.EnableListing(true, false, MaxListedRemote)
 	trial.Add(&alert.Alert{PrincipalName: "sql07", ObjectPath: "sql07;MSSQLSERVER;HR", ObjectDisplayName: "PRIMARY"})
 	if got := trial.Result().Alerts[0].Object; got != "PRIMARY (HR)" {
@@ -110,7 +110,7 @@ func TestTheWarningOfNothingSentNamesTheGlobalFilter(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		trial := New("default", nil, then)
+		trial := NewTrial("default", nil, then)
 		trial.Add(&alert.Alert{Name: "disk"})
 		trial.Add(&alert.Alert{Name: "cpu"})
 		want := "NOTHING WOULD BE SENT. " + cause + " lets none of 2 alerts through."

@@ -1,4 +1,4 @@
-package delivery
+package preview
 
 import (
 	"cmp"
@@ -8,42 +8,47 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/mute"
-	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/publisher/normalise"
 )
 
-// errEnoughAlerts aborts a query once trial.MaxAlerts rows have been read.
+// errEnoughAlerts aborts a query once MaxAlerts rows have been read.
 var errEnoughAlerts = errors.New("there are enough alerts")
 
+// Leader lends its session at SCOM. A delivery.Runner implements it.
+type Leader interface {
+	Session() (delivery.Session, error)
+}
+
 // Simulate runs a dry run of the settings in text, using the leader's session at SCOM.
-func (r *Runner) Simulate(ctx context.Context, text []byte, query v1.SimulateQuery) (v1.Simulation, error) {
-	clients, err := r.readableClientSet()
+func Simulate(ctx context.Context, leader Leader, text []byte, query v1.SimulateQuery) (v1.Simulation, error) {
+	session, err := leader.Session()
 	if err != nil {
 		return v1.Simulation{}, err
 	}
-	cfg, faults := settings.ParseCluster(settings.ClusterFileName, settings.Unmasked(text, r.state.Config().Text),
-		settings.Options{Dir: r.Node.Dir})
+	cfg, faults := settings.ParseCluster(settings.ClusterFileName, settings.Unmasked(text, session.State.Config().Text),
+		settings.Options{Dir: session.Node.Dir})
 	if err := faults.Err(); err != nil {
 		return v1.Simulation{}, err
 	}
 
-	group := r.state.ManagementGroup()
-	history := r.Settings.History().With(cfg)
+	group := session.State.ManagementGroup()
+	history := session.Settings.History().With(cfg)
 	run := DryRun{
-		node:         r.Node,
-		scom:         clients.scom,
-		computers:    clients.computers,
+		node:         session.Node,
+		scom:         session.SCOM,
+		computers:    session.Computers,
 		tried:        cfg,
-		origins:      r.Settings.OriginsOf(cfg),
-		state:        r.state,
+		origins:      session.Settings.OriginsOf(cfg),
+		state:        session.State,
 		triedGroup:   cmp.Or(cfg.ManagementGroup, group),
-		triedMutes:   mute.NewList(r.state.Mutes(), history),
+		triedMutes:   mute.NewList(session.State.Mutes(), history),
 		triedVersion: history[0].Number,
-		mutesInUse:   mute.NewList(r.state.Mutes(), r.Settings.History()),
+		mutesInUse:   mute.NewList(session.State.Mutes(), session.Settings.History()),
 	}
 	// The name of the management group (the SCOM installation) is unknown until the first
 	// destination is added, because only a running pipeline commits it. So query SCOM for it.
@@ -52,15 +57,15 @@ func (r *Runner) Simulate(ctx context.Context, text []byte, query v1.SimulateQue
 			return v1.Simulation{}, fmt.Errorf("SCOM does not respond: %w", err)
 		}
 	}
-	run.groupInUse = cmp.Or(group, clients.cfg.ManagementGroup, run.triedGroup)
+	run.groupInUse = cmp.Or(group, session.OpenedWith.ManagementGroup, run.triedGroup)
 	return run.Simulate(ctx, query)
 }
 
 // Simulate compares how the settings in use and the tried (proposed) settings treat SCOM's alerts.
-// It reads the open alerts and those that changed in the last day, up to trial.MaxAlerts, and then
+// It reads the open alerts and those that changed in the last day, up to MaxAlerts, and then
 // does the same for SCOM's events. If query names an alert, it reads only that alert.
 func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simulation, error) {
-	simulation := v1.Simulation{Hours: trial.LookbackHours}
+	simulation := v1.Simulation{Hours: LookbackHours}
 	trials, err := r.newTrials(r.tried.AlertPipelines())
 	if err != nil {
 		return simulation, err
@@ -68,12 +73,12 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 	q := alert.Query{
 		Open:          true,
 		OpenOrChanged: true,
-		From:          alert.MillisOf(time.Now().Add(-trial.LookbackHours * time.Hour)),
+		From:          alert.MillisOf(time.Now().Add(-LookbackHours * time.Hour)),
 	}
 	source := r.newSource()
 	for _, t := range trials {
 		source.encoders = append(source.encoders, t.Encoders()...)
-		t.EnableListing(query.List, query.Alert != "", trial.MaxListedLocal/len(trials))
+		t.EnableListing(query.List, query.Alert != "", MaxListedLocal/len(trials))
 	}
 	if query.Alert != "" {
 		id, err := alert.ParseID(query.Alert)
@@ -83,7 +88,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		q = alert.Query{IDs: []alert.ID{id}}
 	}
 
-	examples := make([]*trial.Example, len(trials))
+	examples := make([]*Example, len(trials))
 	effects := make([]*effectCounter, len(trials))
 	warnings := make([]error, len(trials))
 	for i, d := range r.tried.AlertPipelines() {
@@ -102,7 +107,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 			return nil
 		}
 		seen[row.Alert.ID] = true
-		if simulation.Tried == trial.MaxAlerts {
+		if simulation.Tried == MaxAlerts {
 			return errEnoughAlerts
 		}
 		simulation.Tried++
@@ -140,7 +145,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		if source.affects(trials[i].Encoders()...) {
 			result.Warnings = append(result.Warnings, source.warning())
 		}
-		if fault := response.HostStatus.ListFault; fault != "" && pipelineConfig(r.tried, d, 0).UsesHost {
+		if fault := response.HostStatus.ListFault; fault != "" && delivery.PipelineConfig(r.tried, d, 0).UsesHost {
 			result.Warnings = append(result.Warnings,
 				human.Sentence("The servers of SQL instances are guessed, without SCOM's list of computers: "+fault))
 		}
@@ -171,9 +176,9 @@ func (r *DryRun) simulateEvents(ctx context.Context, list bool) (*v1.SimulatedEv
 	if err != nil {
 		return nil, err
 	}
-	examples := make([]*trial.Example, len(trials))
+	examples := make([]*Example, len(trials))
 	for i, t := range trials {
-		t.EnableListing(list, false, trial.MaxListedRemote/len(trials))
+		t.EnableListing(list, false, MaxListedRemote/len(trials))
 		examples[i] = r.exampleFor(destinations[i])
 	}
 	if end, ok := ctx.Deadline(); ok {
@@ -185,7 +190,7 @@ func (r *DryRun) simulateEvents(ctx context.Context, list bool) (*v1.SimulatedEv
 	out := &v1.SimulatedEvents{Destinations: []v1.SimulatedDestination{}}
 	now := time.Now()
 	seen := map[alert.ID]bool{} // SCOM compares whole seconds, so adjacent hours overlap
-	for hour := range trial.LookbackHours {
+	for hour := range LookbackHours {
 		q := alert.Query{From: alert.MillisOf(now.Add(-time.Duration(hour+1) * time.Hour))}
 		if hour > 0 { // the latest hour has no end, because SCOM's clock may be ahead
 			q.To = alert.MillisOf(now.Add(-time.Duration(hour) * time.Hour))
@@ -194,7 +199,7 @@ func (r *DryRun) simulateEvents(ctx context.Context, list bool) (*v1.SimulatedEv
 			if row.Alert == nil || seen[row.Alert.ID] {
 				return nil
 			}
-			if out.Tried == trial.MaxAlerts {
+			if out.Tried == MaxAlerts {
 				return errEnoughAlerts
 			}
 			seen[row.Alert.ID] = true
@@ -223,8 +228,8 @@ func (r *DryRun) simulateEvents(ctx context.Context, list bool) (*v1.SimulatedEv
 }
 
 // newTrials calls newTrial for each of the given destinations of the tried settings.
-func (r *DryRun) newTrials(destinations []settings.Destination) ([]*trial.DryRun, error) {
-	var all []*trial.DryRun
+func (r *DryRun) newTrials(destinations []settings.Destination) ([]*Trial, error) {
+	var all []*Trial
 	for _, d := range destinations {
 		t, err := r.newTrial(d, r.originInUse(d))
 		if err != nil {
@@ -246,7 +251,7 @@ func (r *DryRun) originInUse(d settings.Destination) settings.Origin {
 
 // exampleFor returns a collector that picks one example of the destination's messages. It returns
 // nil if the tried settings do not change the form of those messages.
-func (r *DryRun) exampleFor(d settings.Destination) *trial.Example {
+func (r *DryRun) exampleFor(d settings.Destination) *Example {
 	if !r.origins.HasNewMessages(d) {
 		return nil
 	}
@@ -255,28 +260,29 @@ func (r *DryRun) exampleFor(d settings.Destination) *trial.Example {
 	if err != nil { // newTrials has already reported the error
 		return nil
 	}
-	return trial.NewExample(t, from.Destination, d)
+	return NewExample(t, from.Destination, d)
 }
 
 // newTrial returns a trial, which compares the destination's events under the tried settings with
 // those of its predecessor, from. It compiles its own encoders. If it shared those of a running
 // pipeline, its failed expressions would appear in that pipeline's error count.
-func (r *DryRun) newTrial(d settings.Destination, from settings.Origin) (*trial.DryRun, error) {
-	tried, err := normalise.Compile(eventConfig(r.node, r.tried, r.triedGroup, d, normalise.MaxEventBytes))
+func (r *DryRun) newTrial(d settings.Destination, from settings.Origin) (*Trial, error) {
+	tried, err := normalise.Compile(delivery.EventConfig(r.node, r.tried, r.triedGroup, d, normalise.MaxEventBytes))
 	if err != nil {
 		return nil, err
 	}
 	var inUse *normalise.Normaliser
 	if from.LastSettings != nil {
-		if inUse, err = normalise.Compile(eventConfig(r.node, from.LastSettings, r.groupInUse, from.Destination, normalise.MaxEventBytes)); err != nil {
+		inUse, err = normalise.Compile(delivery.EventConfig(r.node, from.LastSettings, r.groupInUse, from.Destination, normalise.MaxEventBytes))
+		if err != nil {
 			return nil, err
 		}
 	}
-	compare := trial.New
+	compare := NewTrial
 	if d.Stream == settings.StreamEvents {
-		compare = trial.NewForEvents
+		compare = NewEventTrial
 	}
 	t := compare(d.Name, inUse, tried)
-	t.SetPolicy(pipelineConfig(r.tried, d, 0).Policy(tried))
+	t.SetPolicy(delivery.PipelineConfig(r.tried, d, 0).Policy(tried))
 	return t, nil
 }

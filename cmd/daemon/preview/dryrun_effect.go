@@ -1,4 +1,4 @@
-package delivery
+package preview
 
 import (
 	"context"
@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
@@ -22,7 +22,7 @@ type effectCounter struct {
 	// forecastInUse predicts what the settings in use would send. It is nil if they send nothing to
 	// this receiver, or if the SCOM groups that they select cannot be read.
 	forecastInUse      *pipeline.Forecast
-	trial              *trial.DryRun     // compares an alert's event under the two settings
+	trial              *Trial            // compares an alert's event under the two settings
 	inGroups           map[alert.ID]bool // the open alerts in the SCOM groups that the tried settings select; nil means all alerts
 	resendsAll         bool              // the destination is sent all its open alerts: periodically, or because it has a new receiver
 	lacksAllAlerts     bool              // the destination has lost its open alerts, or never had them
@@ -45,8 +45,8 @@ func (r *DryRun) affects(d settings.Destination, from settings.Origin) bool {
 	return from.Pipeline != d.Pipeline() || isReceiverUnserved(d, from) || d.SelectionText() != old.SelectionText() ||
 		r.tried.SendPolicy(d) != from.LastSettings.SendPolicy(old) ||
 		!slices.Equal(r.tried.DescribeMuteWindows(d), from.LastSettings.DescribeMuteWindows(old)) ||
-		!reflect.DeepEqual(eventConfig(r.node, r.tried, r.triedGroup, d, 0),
-			eventConfig(r.node, from.LastSettings, r.groupInUse, old, 0))
+		!reflect.DeepEqual(delivery.EventConfig(r.node, r.tried, r.triedGroup, d, 0),
+			delivery.EventConfig(r.node, from.LastSettings, r.groupInUse, old, 0))
 }
 
 // newEffectCounter returns a counter for the destination. It returns nil if the destination is not
@@ -61,25 +61,24 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 		return nil, err
 	}
 
-	cfg := pipelineConfig(r.tried, d, 0)
-	ledger := &ledger{state: r.state, pipeline: from.Pipeline}
-	mutes := asPollerMutes(r.triedMutes.ForDestination(d.Name, r.triedVersion))
+	cfg := delivery.PipelineConfig(r.tried, d, 0)
+	mutes := r.triedMutes.ForDestination(d.Name, r.triedVersion)
 	moves := d.ResendsAfterMove() && !d.SameReceiver(from.Destination)
 	e = &effectCounter{
-		forecast:   pipeline.NewForecast(cfg, t.Filter(), ledger.Position(), ledger.Sent, mutes),
+		forecast:   delivery.NewForecast(r.state, from.Pipeline, cfg, t.Filter(), mutes),
 		trial:      t,
 		resendsAll: cfg.LifeCycle.NeedsRefresh || moves,
 	}
 	e.Pager = d.Paging() == settings.PagesForEveryEvent
 	e.lacksAllAlerts = isReceiverUnserved(d, from)
 	if from.LastSettings != nil {
-		e.missedStateChanges = pipelineConfig(from.LastSettings, from.Destination, 0).Changes == decide.ChangesOpenClose &&
+		e.missedStateChanges = delivery.PipelineConfig(from.LastSettings, from.Destination, 0).Changes == decide.ChangesOpenClose &&
 			cfg.Changes != decide.ChangesOpenClose
 	}
 	if filter, inUse := t.FilterInUse(); inUse && !e.lacksAllAlerts {
-		cfgInUse := pipelineConfig(from.LastSettings, from.Destination, 0)
-		mutesInUse := asPollerMutes(r.mutesInUse.ForDestination(from.Destination.Name, r.triedVersion-1))
-		e.forecastInUse = pipeline.NewForecast(cfgInUse, filter, ledger.Position(), ledger.Sent, mutesInUse)
+		cfgInUse := delivery.PipelineConfig(from.LastSettings, from.Destination, 0)
+		mutesInUse := r.mutesInUse.ForDestination(from.Destination.Name, r.triedVersion-1)
+		e.forecastInUse = delivery.NewForecast(r.state, from.Pipeline, cfgInUse, filter, mutesInUse)
 		e.shortensHold = cfg.Hold < cfgInUse.Hold
 	}
 
