@@ -209,7 +209,7 @@ func (s *simulation) readAndSimulate(
 	result.Simulation, err = run.Simulate(ctx, s.query)
 	result.Moves = []v1.Move{}
 	for _, m := range inUse.OriginsOf(proposed).Moves(proposed) {
-		result.Moves = append(result.Moves, v1.Move{Destination: m.To.Name, Resent: m.To.ResendsAfterMove()})
+		result.Moves = append(result.Moves, v1.Move{Destination: m.To.Name, Resent: m.To.DropsDuplicates()})
 	}
 	return result, err
 }

@@ -28,11 +28,11 @@ func (o Origins) Moves(next *Cluster) (all []Move) {
 	return all
 }
 
-// ResendsAfterMove reports whether a new receiver is sent the alerts that are open at the old one.
-// The two may really be one system, so the receiver must drop duplicates. A chat cannot, nor can a
-// receiver that gets no closes. A webhook counts as a chat if it has a secret address, pages nobody,
-// and gets only the changes that people read.
-func (d Destination) ResendsAfterMove() bool {
+// DropsDuplicates reports whether the receiver ignores a second event for an open alert. Only then
+// is a new receiver sent the alerts that are open at the old one, as the two may really be one system.
+// A chat cannot drop duplicates, nor can a receiver that gets no closes. A webhook counts as a chat if
+// it has a secret address, pages nobody, and gets only the changes that people read.
+func (d Destination) DropsDuplicates() bool {
 	lifeCycle := d.LifeCycle()
 	isChatWebhook := lifeCycle.PeopleReadEnds && !lifeCycle.IsPager && !d.entry.UrlSecret.IsZero()
 	return !lifeCycle.IsChat() && !isChatWebhook && !lifeCycle.CreateOnly

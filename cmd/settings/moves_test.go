@@ -65,7 +65,7 @@ func TestWhichWebhooksAreSentTheOpenAlertsAfterANewSecret(t *testing.T) {
 		}
 		before, after := with("a"), with("b")
 		moved := before.ReceiverChecksums() != after.ReceiverChecksums()
-		if got := moved && after.ResendsAfterMove(); got != want || moved == before.SameReceiver(after) {
+		if got := moved && after.DropsDuplicates(); got != want || moved == before.SameReceiver(after) {
 			t.Errorf("%s: resent is %t, want %t; moved is %t", keys, got, want, moved)
 		}
 	}

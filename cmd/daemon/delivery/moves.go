@@ -28,7 +28,7 @@ func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
 	moved := slices.ContainsFunc(earlier, func(receiver string) bool {
 		return receiver != "" && !slices.ContainsFunc(strings.Fields(receiver), isPresent)
 	})
-	if moved && w.spec.destination.ResendsAfterMove() {
+	if moved && w.spec.destination.DropsDuplicates() {
 		count, err := w.pipeline.ResendAfterMove(ctx)
 		if err != nil {
 			return fmt.Errorf("mark the open alerts of %s for its new receiver: %w", w.name, err)

@@ -33,7 +33,7 @@ func (c Cluster) serveMoves(_ context.Context, req settingsRequest) (all []v1.Mo
 		all = append(all, v1.Move{
 			Destination: m.To.Name,
 			Open:        new(c.countOpenAt(m.From.Destination)),
-			Resent:      m.To.ResendsAfterMove(),
+			Resent:      m.To.DropsDuplicates(),
 		})
 	}
 	return all, nil

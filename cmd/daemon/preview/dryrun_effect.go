@@ -63,7 +63,7 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 
 	cfg := delivery.PipelineConfig(r.tried, d, 0)
 	mutes := r.triedMutes.ForDestination(d.Name, r.triedVersion)
-	moves := d.ResendsAfterMove() && !d.SameReceiver(from.Destination)
+	moves := d.DropsDuplicates() && !d.SameReceiver(from.Destination)
 	e = &effectCounter{
 		forecast:   delivery.NewForecast(r.state, from.Pipeline, cfg, t.Filter(), mutes),
 		trial:      t,
