@@ -8,6 +8,7 @@
 //   - delivery runs the pipelines while this node leads.
 //   - recorder stores the outcome of each alert.
 //   - health computes the node's status.
+//   - alarm sends the alarms that no pipeline can send.
 //   - failover decides when another node should lead.
 //   - operator carries out operators' requests.
 //   - rpc carries the calls between nodes.

@@ -129,13 +129,13 @@ func TestADestinationThatHangsDelaysNoAlarmElsewhere(t *testing.T) {
 		f.lead("", "")
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
-		go func() { defer close(done); newNoLeaderAlarm(nodeOf(f, wire.Dialer("secondary"))).run(ctx) }()
+		go func() { defer close(done); nodeOf(f, wire.Dialer("secondary")).alarms.Run(ctx) }()
 		pass(defaultPatience + 5*time.Second)
 		if got, _ := alarmsAt(works); len(got) != 1 {
 			t.Errorf("it was told %d times, want once", len(got))
 		}
 		hangs.SetFaults(publishertest.Faults{})
-		pass(2 * noLeaderPostTimeout)
+		pass(2 * time.Minute)
 		if got, _ := alarmsAt(hangs); len(got) != 1 { // although a spare's password cannot be read
 			t.Errorf("the other one was told %d times later, want once", len(got))
 		}

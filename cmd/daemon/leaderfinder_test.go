@@ -54,7 +54,7 @@ func withStandby(t *testing.T, members int, f func(t *testing.T, s *standby)) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		running.Go(func() { s.leaderFinder.run(ctx) })
-		running.Go(func() { newNoLeaderAlarm(s.node).run(ctx) })
+		running.Go(func() { s.alarms.Run(ctx) })
 		pass(time.Minute + 100*time.Millisecond)
 		f(t, s)
 	})
@@ -103,7 +103,7 @@ func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
 				s.wantAlarms(t, "OutageAlertAfter after the Primary has stopped", 5)
 
 				leads(s, true)
-				pass(minStableTerm + 3*time.Second)
+				pass(stableTerm + 3*time.Second)
 				s.wantAlarms(t, "once it leads again", 5, 0)
 			})
 		})
@@ -126,7 +126,7 @@ func TestShortTermsDoNotRestartTheWaitForTheAlarm(t *testing.T) {
 				t.Errorf("the alarm: got %s, %v; want the action for a leader that keeps changing", e.Body, err)
 			}
 		}
-		pass(minStableTerm)
+		pass(stableTerm)
 		s.wantAlarms(t, "once a term has lasted", 5, 0)
 	})
 }

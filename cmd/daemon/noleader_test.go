@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/alarm"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/publisher/publishertest"
@@ -20,6 +20,9 @@ import (
 
 // defaultPatience is the default of OutageAlertAfter.
 const defaultPatience = 5 * time.Minute
+
+// stableTerm is how long a term must last to end an outage.
+const stableTerm = 10 * time.Second
 
 // pipes is a listener in memory: in a bubble real sockets do not settle.
 type pipes struct {
@@ -76,7 +79,7 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 			n.opts.Node.DataDir = dir
 			ctx, cancel := context.WithCancel(context.Background())
 			done := make(chan struct{})
-			go func() { defer close(done); newNoLeaderAlarm(n).run(ctx) }()
+			go func() { defer close(done); n.alarms.Run(ctx) }()
 			return func() { cancel(); <-done }
 		}
 		want := func(what string, severities ...int) {
@@ -108,7 +111,7 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 		f.apply(state.SetConfig{ExpectedVersion: 2, Text: []byte(text), At: time.Now()})
 		f.mu.Unlock()
 		end = life()
-		pass(minStableTerm + 2*time.Second)
+		pass(stableTerm + 2*time.Second)
 		want("once there is a leader", 5, 0)
 		end()
 		end = life()
@@ -133,7 +136,7 @@ func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), d)
 				defer cancel()
 				go n.persistActiveCopy(ctx)
-				newNoLeaderAlarm(n).run(ctx)
+				n.alarms.Run(ctx)
 				return n
 			}
 			before := newFakeCluster(t, 3, "secondary", "primary").seeded("")
@@ -165,27 +168,44 @@ func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings(t *testing.T) {
 	}
 }
 
-// The file as version 7742a0b wrote it: a node that is upgraded during an outage clears the alarm that the old version raised.
-func TestTheAlarmsFileOfAnOlderVersionIsRead(t *testing.T) {
-	const old = `{"cluster":"prod","at":{"default":"2026-11-30T23:59:58.123456789Z","east":"0001-01-01T00:00:00Z"}}`
-	n := nodeOf(newFakeCluster(t, 3, "secondary", "primary"), nil)
-	n.opts.Node.DataDir = t.TempDir()
-	a := newNoLeaderAlarm(n)
-	if err := os.WriteFile(string(a.file), []byte(old), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := a.file.read(&a.recipients); err != nil {
-		t.Fatal(err)
-	}
-	want := alarmRecipients{Cluster: "prod", NotifiedAt: map[string]time.Time{"default": time.Date(2026, 11, 30, 23, 59, 58, 123456789, time.UTC), "east": {}}}
-	if !reflect.DeepEqual(a.recipients, want) {
-		t.Errorf("got %+v, want %+v", a.recipients, want)
-	}
-	if err := a.file.write(a.recipients, len(a.recipients.NotifiedAt)); err != nil {
-		t.Fatal(err)
-	}
-	if saved, err := os.ReadFile(string(a.file)); string(saved) != old {
-		t.Errorf("saved again it is %s, %v; want %s", saved, err, old)
+func TestTheAlarmsThatRelease070LeftOpenAreCleared(t *testing.T) {
+	for name, c := range map[string]struct {
+		live func(context.Context, *node)
+		want []string
+	}{
+		"a member": {
+			live: func(ctx context.Context, n *node) { n.alarms.Run(ctx) },
+			want: []string{"prod::noleader", "prod::stopped-secondary", "test::stopped-primary"},
+		},
+		"a retired machine": {
+			live: func(ctx context.Context, n *node) { alarm.WithdrawAll(ctx, n.alarmSenderConfig(), n.settingsOnDisk()) },
+			want: []string{"prod::noleader", "prod::scom-outage", "test::stopped-primary"},
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			wire, lam, dir := newPipes(), publishertest.New(publishertest.Options{}), t.TempDir()
+			lam.Serve(wire)
+			defer lam.Close()
+			if err := os.CopyFS(dir, os.DirFS("alarm/testdata/files/v0.7.0")); err != nil {
+				t.Fatal(err)
+			}
+			for range 2 { // the second start repeats no clear
+				n := nodeOf(newFakeCluster(t, 3, "primary", "primary").seeded(""), wire.dial)
+				n.opts.Node.DataDir = dir
+				n.opts.ClusterText = []byte(settingsText(""))
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				c.live(ctx, n)
+				cancel()
+			}
+			severities, ids := alarmsAt(lam)
+			for i := range ids {
+				ids[i] = strings.TrimPrefix(ids[i], "scomconnector::")
+			}
+			slices.Sort(ids)
+			if !slices.Equal(ids, c.want) || !slices.Equal(severities, []int{0, 0, 0}) {
+				t.Errorf("%s: got %v of %q, want one clear of each of %q", name, severities, ids, c.want)
+			}
+		})
 	}
 }
 
@@ -204,7 +224,7 @@ func TestTheNoLeaderAlarmWaitsForOutageAlertAfterAndAtLeastAMinute(t *testing.T)
 			f.lead("", "")
 			ctx, cancel := context.WithCancel(t.Context())
 			done := make(chan struct{})
-			go func() { defer close(done); newNoLeaderAlarm(nodeOf(f, wire.dial)).run(ctx) }()
+			go func() { defer close(done); nodeOf(f, wire.dial).alarms.Run(ctx) }()
 			pass(want - time.Second)
 			before, _ := alarmsAt(lam)
 			pass(3 * time.Second)
@@ -227,12 +247,12 @@ func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 		n := nodeOf(f, wire.dial)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
-		go func() { defer close(done); newNoLeaderAlarm(n).run(ctx) }()
+		go func() { defer close(done); n.alarms.Run(ctx) }()
 		for range 5 {
 			f.lead("", "")
 			pass(defaultPatience - 10*time.Second)
 			f.lead("primary", cluster.CauseReelected)
-			pass(minStableTerm + 2*time.Second)
+			pass(stableTerm + 2*time.Second)
 		}
 		n.stopping.Store(true)
 		f.lead("", "")

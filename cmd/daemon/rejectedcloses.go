@@ -15,17 +15,17 @@ const rejectedClosesFileName = "refused-closes.json"
 // single node has no peer to copy them from. Any client can cause a rejection, so the file is
 // written at most once a second.
 func (n *node) persistRejectedCloses(ctx context.Context) {
-	file := newAlarmFile(n.opts, rejectedClosesFileName)
+	file := n.dataFile(rejectedClosesFileName)
 	if file == "" {
 		return
 	}
 
 	var saved []senders.Request
-	if err := file.read(&saved); err != nil {
+	if err := file.Read(&saved); err != nil {
 		n.log.Warn("the close requests that were refused before this start are unknown; look for them in the audit log",
 			"error", err)
 		saved = nil
-		_ = file.write(nil, 0) // otherwise the next start warns again
+		_ = file.Write(nil, 0) // otherwise the next start warns again
 	}
 
 	if !n.awaitLeader(ctx) {
@@ -43,7 +43,7 @@ func (n *node) persistRejectedCloses(ctx context.Context) {
 		if slices.Equal(requests, saved) {
 			continue
 		}
-		if err := file.write(requests, len(requests)); err == nil {
+		if err := file.Write(requests, len(requests)); err == nil {
 			saved = requests
 			warned = false
 		} else if !warned {

@@ -19,7 +19,7 @@ func runStopAlarms(n *node, dir string) (end func()) {
 	n.opts.Node.DataDir = dir
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	go func() { defer close(done); n.stopAlarms.run(ctx) }()
+	go func() { defer close(done); n.alarms.Run(ctx) }()
 	pass(time.Minute)
 	return func() { cancel(); <-done }
 }
@@ -41,7 +41,7 @@ func TestTheStopAlarmIsClearedThoughTheDiskCouldNotRecordIt(t *testing.T) {
 		if err := os.CopyFS(unchanged, os.DirFS(dir)); err != nil {
 			t.Fatal(err)
 		}
-		n.stopAlarms.onFatalError(t.Context(), errors.New("input/output error"))
+		n.alarms.OnFatalError(t.Context(), errors.New("input/output error"))
 		end()
 		want("at the end", 5)
 		wantText(t, "the alarm", string(lam.Received()[0].Body), alert.CauseNodeStopped.Headline("", "primary"), "http://secondary:8085")
@@ -69,7 +69,7 @@ func TestTheNextLeaderClearsTheAlarmOfANodeThatNeverReturns(t *testing.T) {
 		lam.Serve(wire)
 		defer lam.Close()
 		n := nodeOf(newFakeCluster(t, 3, "secondary", "secondary").seeded(""), wire.dial)
-		if _, err := clearStopCall.Request(t.Context(), n.peers, "secondary", clearStopRequest{stopAlarm{Node: "primary"}}); err != nil {
+		if _, err := n.serveRequest(t.Context(), "primary", []byte(`{"ask":"clear-stop","stopped":{"node":"primary"}}`)); err != nil {
 			t.Fatal(err)
 		}
 		runStopAlarms(n, "")()
@@ -104,7 +104,7 @@ func TestANodeThatWaitsForDiskSpaceAndThenExitsDoesNotCountAsStuck(t *testing.T)
 		f := newFakeCluster(t, 2, "primary", "primary").seeded("")
 		life, cancel := context.WithTimeout(t.Context(), 10*time.Second+leaveTimeout)
 		defer cancel()
-		nodeIn(hungStore{f}, f.View(), wire.dial).stopAlarms.watchStore(life)
+		nodeIn(hungStore{f}, f.View(), wire.dial).alarms.Run(life)
 		if got, _ := alarmsAt(lam); len(got) > 0 {
 			t.Errorf("got %v, want no alarm", got)
 		}
@@ -119,7 +119,7 @@ func TestADestinationThatHangsDoesNotKeepANodeFromEnding(t *testing.T) {
 		})
 		defer runStopAlarms(n, "")()
 		began := time.Now()
-		n.stopAlarms.onFatalError(t.Context(), errors.New("no space left on device"))
+		n.alarms.OnFatalError(t.Context(), errors.New("no space left on device"))
 		if took := time.Since(began); took == 0 || took > leaveTimeout {
 			t.Errorf("the alarm took %v of simulated time, want at most %v", took, leaveTimeout)
 		}

@@ -21,7 +21,7 @@ var samples = append([]sample{
 	{"cluster/etcdnode/testdata/keys", ".json.gz", "TestAFullPrefixIsReadBack", "-keep-keys"},
 	{"cluster/peer/testdata/machines", "", "TestMachineFilesOfEveryReleaseOpenWhole", "-keep-machines"},
 	{"cluster/state/testdata/frozen", "", "TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere", "-keep-commands"},
-	{"cmd/daemon/testdata/alarm-mutes", "", "TestAlarmMutesOfEveryReleaseKeepTheirEffect", "-keep-alarm-mutes"},
+	{"cmd/daemon/alarm/testdata/files", "", "TestAlarmFilesOfEveryReleaseOpenWhole", "-keep-alarms"},
 	{"cmd/daemon/trace/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
 	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
 	{"test/simulated/testdata/nodes/pager", ".zip", "TestANodeResumesFromTheFolderOfEveryReleaseWithAPager", "-keep-node"},
