@@ -17,6 +17,7 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 )
 
 // Migration moves a stopped cluster's state from one backend to the other.
@@ -150,7 +151,7 @@ func (m Migration) toRaft(ctx context.Context) (MigrationSummary, error) {
 
 // etcdConfig returns the etcd configuration without the witness, which etcd makes unnecessary.
 func (m Migration) etcdConfig() etcdnode.Config {
-	cfg := m.Node.EtcdConfig(m.Version)
+	cfg := preflight.EtcdConfig(m.Node, m.Version)
 	cfg.Members = slices.DeleteFunc(slices.Clone(cfg.Members), func(o cluster.Member) bool {
 		return o.Role == cluster.Witness
 	})

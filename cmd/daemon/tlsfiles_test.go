@@ -23,6 +23,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
 	"scomconnector/test/freeport"
@@ -106,7 +107,7 @@ func TestCheckAndANodeAgreeOnEveryCertificateFile(t *testing.T) {
 	for _, k := range certificateKeys {
 		for form, f := range files {
 			write(k, f.content)
-			report := settings.CheckFiles(filepath.Join(dir, "node.json"), "", nil)
+			report := preflight.CheckFiles(filepath.Join(dir, "node.json"), "", nil)
 			err := loadAsANode(t, dir, k)
 			want := f.usable && (f.withKey || k != webhookPair && k != azurePair) && (k != azurePair || form != "bundle, broken")
 			if report.OK() != want || (err == nil) != want {
@@ -155,8 +156,8 @@ func loadAsANode(t *testing.T, dir, key string) error {
 	note := func(_ any, err error) { all = append(all, err) }
 	note(serverTLS(n.Tls, hclog.NewNullLogger()))
 	note(n.LocalTLS())
-	note(n.EtcdConfig("").TLS())
-	note(n.EtcdConfig("").ClusterTLS.Server())
+	note(preflight.EtcdConfig(n, "").TLS())
+	note(preflight.EtcdConfig(n, "").ClusterTLS.Server())
 	if _, unread := (&certWatcher{node: n}).local(); len(unread) > 0 {
 		all = append(all, errors.New(unread[0]))
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 )
 
 func newCheckCommand() *cobra.Command {
@@ -28,7 +29,7 @@ The JSON is {"tested", "ok", "errors", "warnings", "notes"}.`,
 	asJSON := jsonFlag(flags)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		t := terminalOf(cmd)
-		report := settings.Check(cmp.Or(f.node, defaultNodeFile()), f.cluster)
+		report := preflight.Check(cmp.Or(f.node, defaultNodeFile()), f.cluster)
 		return printOutcome(t, *asJSON, checkReportJSON(&report), report.OK(), func() { report.Print(t.out) })
 	}
 	return cmd

@@ -15,6 +15,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/kit/human"
 )
 
@@ -144,7 +145,7 @@ func (p *settingsChange) validate(t terminal, errorPrefix string) error {
 	}
 
 	unchanged := parsed.UnchangedInvalidValues(func() []state.ConfigVersion {
-		return settings.FetchHistory(context.Background(), p.node.Client)
+		return preflight.FetchHistory(context.Background(), p.node.Client)
 	})
 	for _, f := range parsed.InvalidValues() {
 		switch excused := slices.Contains(unchanged, f); {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 )
 
 // arbitrarySettings adds texts and comments that look like secrets, many of them alike once they are masked.
@@ -40,7 +41,7 @@ func TestAnEditChangesOnlyWhatWasEdited(t *testing.T) {
 	nodeFile := filepath.Join(s.nodes[0].dir, "node.json")
 	own, _ := settings.LoadNode(nodeFile)
 	stored := func(t *testing.T) string {
-		active, err := settings.ReadInUse(own)
+		active, err := preflight.ReadInUse(own)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 )
 
 // applySettings applies the text on all nodes. Without --url, it also tries to update the local
@@ -23,7 +24,7 @@ func (n *nodeClient) applySettings(
 		return applied, err
 	}
 
-	active, err := settings.ReadInUse(n.localNode)
+	active, err := preflight.ReadInUse(n.localNode)
 	if err != nil {
 		return applied, nil //nolint:nilerr // the settings are changed, and an older file does no harm
 	}
@@ -77,7 +78,7 @@ func (n *nodeClient) updateFile(file *os.File, active *settings.Active) error {
 	}
 	// ReadInUse waits briefly until the node has seen the file, so that the user can edit it again
 	// at once.
-	_, err = settings.ReadInUse(n.localNode)
+	_, err = preflight.ReadInUse(n.localNode)
 	return err
 }
 
@@ -122,7 +123,7 @@ func (n *nodeClient) refreshLocalFile(t terminal, out string) (bool, error) {
 		return false, nil //nolint:nilerr // out is not the node's file
 	}
 
-	active, err := settings.ReadInUse(n.localNode)
+	active, err := preflight.ReadInUse(n.localNode)
 	if err != nil {
 		return true, err
 	}

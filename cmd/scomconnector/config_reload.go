@@ -15,6 +15,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -36,7 +37,7 @@ func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 		return n.printResult(t, unchanged, "A witness has no settings file to reload.")
 	}
 
-	active, err := settings.ReadInUse(n.localNode)
+	active, err := preflight.ReadInUse(n.localNode)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )
@@ -70,7 +70,7 @@ func runSimulators(ctx context.Context, out io.Writer, host string) error {
 		ln, err := lc.Listen(ctx, "tcp", net.JoinHostPort(host, port))
 		if err != nil {
 			hint := "--simulators takes an address of this machine, such as 127.0.0.1"
-			if settings.IsPortInUse(err) {
+			if preflight.IsPortInUse(err) {
 				hint = "another program uses that port: stop it, or give --simulators another address of this machine; the ports are 8080, 8081 and 8082"
 			}
 			return hintedError{err: fmt.Errorf("the simulators listen: %w", err), hint: hint}

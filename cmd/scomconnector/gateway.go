@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/cmd/tools/gateway"
 	"scomconnector/deploy/service"
 	"scomconnector/poller/kit/logging"
@@ -127,7 +128,7 @@ func (g *gatewayOptions) run(ctx context.Context, t terminal, starter service.St
 }
 
 func gatewayHint(err error) error {
-	if settings.IsPortInUse(err) {
+	if preflight.IsPortInUse(err) {
 		return hintedError{
 			err:  err,
 			hint: "another program, or another SDK gateway, already listens there: stop it, or name another address with --listen",

@@ -23,6 +23,7 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/deploy/service"
 	"scomconnector/poller/kit/logging"
 )
@@ -116,7 +117,7 @@ func closeLog(t terminal, log *logging.Log) {
 // startHint adds a remedy to common errors at startup. isService is true if a service manager
 // started this process.
 func startHint(err error, isService bool) error {
-	if settings.IsPortInUse(err) {
+	if preflight.IsPortInUse(err) {
 		return hintedError{
 			err:  err,
 			hint: "another program, or this node itself, already listens there: stop it, or change that address in node.json",
@@ -182,7 +183,7 @@ func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
 	if len(problems) > 0 && len(nodeFaults) == 0 {
 		// If the cluster already has settings, the file must not prevent the start. The status
 		// reports it.
-		if _, err := node.ReadInUseVia(nil); err == nil {
+		if _, err := preflight.ReadInUseVia(node, nil); err == nil {
 			opts.ClusterText = nil
 			problems = nil
 		}

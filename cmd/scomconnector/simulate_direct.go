@@ -15,6 +15,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/preview"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/scom/rest"
 	"scomconnector/publisher/graze"
@@ -141,9 +142,9 @@ func (s *simulation) confirmLogon(t terminal, n *nodeClient, receivers []setting
 // loadSettings returns the settings in use, the settings to simulate, and a name for the latter.
 // Before the node's first start, its settings file counts as in use.
 func (s *simulation) loadSettings(local *settings.Node) (inUse, proposed *settings.Cluster, name string, err error) {
-	active, err := settings.ReadInUse(local)
+	active, err := preflight.ReadInUse(local)
 	name = fmt.Sprintf("settings version %d", active.Version)
-	if errors.Is(err, settings.ErrNoneInUse) {
+	if errors.Is(err, preflight.ErrNoneInUse) {
 		name = filepath.Join(local.Dir, settings.ClusterFileName)
 		active.Text, err = settings.ReadBounded(name, settings.MaxFileBytes)
 	}

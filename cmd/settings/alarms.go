@@ -30,16 +30,16 @@ func (n *EntryBuilder) EarlierPagerWithAlarms() string {
 // warnOfNoAlarms warns if there are destinations but none gets the connector's alarms, or if some
 // page but none of those gets them. The parser does not raise this warning, because the status
 // would then show it permanently at a site that wants no alarms.
-func (c *checker) warnOfNoAlarms(s *Cluster) {
+func (c *Checker) warnOfNoAlarms(s *Cluster) {
 	if s.HasDestination() && !slices.ContainsFunc(s.AllDestinations(), Destination.GetsAlarms) {
-		c.warn("Destinations", `no destination gets the connector's own alarms, so nobody is told of an outage: `+
+		c.Warn("Destinations", `no destination gets the connector's own alarms, so nobody is told of an outage: `+
 			`remove "%s": false from an entry, or add a destination of another type than %s`, AlarmsKey, TypeAzure)
 		return
 	}
 
 	pagesForAlarms := func(d Destination) bool { return d.Pages() && d.GetsAlarms() }
 	if s.hasPager() && !slices.ContainsFunc(s.AllDestinations(), pagesForAlarms) {
-		c.warn("Destinations",
+		c.Warn("Destinations",
 			`no destination that pages gets the connector's own alarms, so an outage of SCOM pages nobody: `+
 				`remove "%s": false from the entry of one that pages`, AlarmsKey)
 	}

@@ -77,13 +77,13 @@ func (e *DestinationEntry) postsTo(pattern *regexp.Regexp) bool {
 
 // checkChatAddress warns of a Slack workflow or an Office 365 connector. These are not faults,
 // because such addresses can work.
-func (e *DestinationEntry) checkChatAddress(c *checker, path string) {
+func (e *DestinationEntry) checkChatAddress(c *Checker, path string) {
 	switch {
 	case e.postsTo(slackWorkflow):
-		c.warn(path+".UrlSecret",
+		c.Warn(path+".UrlSecret",
 			"starts a Slack workflow, which shows alerts only if it posts a variable named text: use an incoming webhook (/services/...)")
 	case e.postsTo(teamsConnector):
-		c.warn(path+".Url",
+		c.Warn(path+".Url",
 			"is an Office 365 connector, which Microsoft is retiring: use the URL of a workflow from the Workflows app")
 	}
 }

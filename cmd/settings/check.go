@@ -4,14 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
-	"scomconnector/api/client"
-	"scomconnector/cluster"
-	"scomconnector/cluster/etcdnode"
-	"scomconnector/deploy/service"
 	"scomconnector/poller/kit/human"
 	"scomconnector/publisher"
 )
@@ -23,7 +17,7 @@ const ClusterFileName = "SCOMConnectorConfig.json"
 // Placeholder is the text that init writes for values that the operator must fill in.
 const Placeholder = "EDIT-ME"
 
-// Report is the result of Check.
+// Report is the result of preflight.Check.
 type Report struct {
 	Subject string // which settings were checked, and whether they are in use
 	// Node and Cluster are the checked settings. Each is nil if it is unusable or was not checked.
@@ -34,7 +28,7 @@ type Report struct {
 	Warnings Warnings
 	Notes    []string     // the checks that passed
 	Expiries []CertExpiry // expiry times of the certificate files
-	lenient  bool         // report invalid values as warnings, not as faults
+	Lenient  bool         // report invalid values as warnings, not as faults
 }
 
 // CertExpiry is the expiry time of the certificate in a file. Key is the settings key that names
@@ -73,8 +67,8 @@ func (r *Report) Print(w io.Writer) {
 	}
 }
 
-// checker collects the findings about one file.
-type checker struct {
+// Checker collects the findings about one file.
+type Checker struct {
 	report    *Report
 	file      string
 	lineOfKey func(key string) int // returns the line of a key in the file
@@ -85,127 +79,75 @@ type checker struct {
 	checksChange bool
 }
 
-func (c *checker) addFault(key, format string, args ...any) {
+// AddFault reports a fault of the key.
+func (c *Checker) AddFault(key, format string, args ...any) {
 	c.report.Faults = append(c.report.Faults, c.newFault(key, format, args...))
 }
 
-func (c *checker) warn(key, format string, args ...any) {
+// Warn reports a warning about the key.
+func (c *Checker) Warn(key, format string, args ...any) {
 	c.report.Warnings = append(c.report.Warnings, c.newFault(key, format, args...))
 }
 
-func (c *checker) newFault(key, format string, args ...any) Fault {
+func (c *Checker) newFault(key, format string, args ...any) Fault {
 	return Fault{File: c.file, Line: c.lineOfKey(key), Key: key, Message: fmt.Sprintf(format, args...)}
 }
 
-func (c *checker) addNote(format string, args ...any) {
+// AddNote reports a check that has passed.
+func (c *Checker) AddNote(format string, args ...any) {
 	c.report.Notes = append(c.report.Notes, fmt.Sprintf(format, args...))
 }
 
-// Check reads the settings and checks the secrets, certificates, tokens, ports and folders that
-// they name on this machine. It starts nothing, logs on only to this node and to etcd, and leaves
-// nothing behind. If clusterPath is empty, it checks an edit that a reload would apply, else the
-// settings in use, else the node's own file.
-func Check(nodePath, clusterPath string) Report {
-	var report Report
-	report.check(nodePath, clusterPath, nil, service.AccessCheckerOf(nodePath))
-	return report
+// CheckNode checks the certificates, tokens and secrets that node.json names. It returns the Checker
+// for further findings about that file.
+func (r *Report) CheckNode(n *Node) *Checker {
+	text, _ := ReadFile(n.Path)
+	c := &Checker{report: r, file: n.Path, lineOfKey: lineFinder(text, new(Node).table()), dataDir: n.DataDir}
+	c.AddNote("node.json: %s is the %s of %s", n.NodeID, n.Role, human.Count(len(n.Members), "member", "members"))
+
+	c.checkHTTPS(n)
+	c.checkCertFile("Tls.CaFile", n.Tls.CaFile)
+	c.checkKeyPairWithin("ClusterTls.CertFile", n.ClusterTls.CertFile, n.ClusterTls.KeyFile, NodeCertWarningPeriod)
+	c.checkCertFile("ClusterTls.CaFile", n.ClusterTls.CaFile)
+	c.checkPeerCert(n)
+	c.warnOfEarliestExpiry("Tls.CaFile", n.Tls.CaFile, NodeCertWarningPeriod)
+	c.warnOfEarliestExpiry("ClusterTls.CaFile", n.ClusterTls.CaFile, NodeCertWarningPeriod)
+
+	c.checkTokenFile("Auth.OperatorTokenFile", n.Auth.OperatorTokenFile)
+	c.checkTokenFile("Auth.CallbackTokenFile", n.Auth.CallbackTokenFile)
+	c.checkTokenFile("Auth.ReadTokenFile", n.Auth.ReadTokenFile)
+
+	if p := n.Etcd.Password; !p.IsZero() {
+		c.checkSecret(SecretRef{Key: "Etcd.Password", Secret: p})
+	}
+	if n.Coordination == "etcd" {
+		c.checkCertFile("Etcd.CaFile", n.Etcd.CaFile)
+		c.checkKeyPair("Etcd.CertFile", n.Etcd.CertFile, n.Etcd.KeyFile)
+	}
+	return c
 }
 
-// CheckFiles is Check for a caller that tests all servers itself, including etcd. A value that can
-// never work is then only a warning, because other servers may work. c is the client for querying
-// the node; if it is nil, the node's local address is used.
-func CheckFiles(nodePath, clusterPath string, c *client.Client) Report {
-	report := Report{lenient: true}
-	report.check(nodePath, clusterPath, c, service.AccessCheckerOf(nodePath))
-	return report
-}
-
-func (r *Report) check(nodePath, clusterPath string, nodeClient *client.Client, account service.AccessChecker) {
-	node, faults := LoadNode(nodePath)
-	r.add(faults, node.Warnings)
-
-	active := Active{}
-	inUseErr := errors.New("the settings in use are not known without a valid node.json")
-	if len(faults) == 0 {
-		r.Node = node
-		active, inUseErr = node.ReadInUseVia(nodeClient)
-		text, _ := readFile(node.Path)
-		c := &checker{report: r, file: node.Path, lineOfKey: lineFinder(text, new(Node).table()), dataDir: node.DataDir}
-		c.checkNode(node)
-		c.checkServiceAccess(account, active.Running, node.files())
-		if active.Running && active.NeedsRestart(node) {
-			c.warn("", "it %s", RestartAdvice)
-		}
-		if !r.lenient && node.Coordination == "etcd" {
-			c.checkEtcdAccess(node)
-		}
-	}
-
-	sortByLine(r.Faults)
-	sortByLine(r.Warnings)
-	nodeFaults := len(r.Faults)
-	nodeWarnings := len(r.Warnings)
-
-	if node.Role == cluster.Witness {
-		r.Subject = "only " + node.Path
-		r.Notes = append(r.Notes, "a witness needs no "+ClusterFileName+": it does not poll or send")
-		return
-	}
-
-	tested := r.chooseSubject(node, clusterPath, &active, inUseErr)
-	r.add(tested.faults, nil)
-	if tested.name == "" || len(tested.faults) > 0 {
-		return
-	}
-
-	cfg, faults := ParseCluster(tested.name, tested.text, Options{Dir: node.Dir})
-	if inUseErr != nil { // the node would start with its own file
-		active.Text, _ = readFile(active.FilePath(node))
-		active.History = active.singleVersionHistory
-	} else if len(faults) == 0 {
-		faults = cfg.CheckKeepsDestination(tested.name, active.Text)
-	}
-	// A leak is a fault, not a warning, so that the doctor command never logs on to a server with
-	// one of the node's own secrets.
-	faults = append(faults, node.CheckLeaksNodeSecrets(cfg, tested.name, active.History)...)
-	r.add(faults, cfg.Warnings)
-	if inUseErr == nil {
-		r.downgradeToWarnings(cfg.UnchangedInvalidValues(active.History))
-	}
-
-	if len(faults) == 0 {
-		r.Cluster = cfg
-		c := &checker{
-			report:    r,
-			file:      tested.name,
-			lineOfKey: lineFinder(cfg.Text, new(Cluster).table()),
-			dataDir:   node.DataDir,
-		}
-		c.checkCluster(cfg)
-		c.checkSDKInstalled(node, cfg)
-		files := cfg.files()
-		if tested.name == active.FilePath(node) {
-			files = append(files, Dependency{Path: tested.name})
-		}
-		c.checkServiceAccess(account, active.Running, files)
-	}
-
-	sortByLine(r.Faults[nodeFaults:])
-	sortByLine(r.Warnings[nodeWarnings:])
+// CheckCluster checks what the cluster's settings, from the named file, need on this node. It returns
+// the Checker for further findings about that file.
+func (r *Report) CheckCluster(n *Node, cfg *Cluster, file string) *Checker {
+	c := &Checker{report: r, file: file, lineOfKey: lineFinder(cfg.Text, new(Cluster).table()), dataDir: n.DataDir}
+	c.checkCluster(cfg)
+	c.checkSDKInstalled(n, cfg)
+	return c
 }
 
 // CheckLocalFiles checks the secrets and certificates that valid settings name on this machine. If
 // any is missing, this node could lead but not deliver. The result also includes InvalidValues.
 func (c *Cluster) CheckLocalFiles(name string) Faults {
 	report := c.localFilesReport(name)
-	addRemedies(report.Faults, c.files())
-	report.add(c.InvalidValues(), nil)
-	sortByLine(report.Faults)
+	addRemedies(report.Faults, c.Files())
+	report.Add(c.InvalidValues(), nil)
+	SortByLine(report.Faults)
 	return report.Faults
 }
 
 func (c *Cluster) localFilesReport(name string) (report Report) {
-	fileChecker := &checker{
+	fileChecker := &Checker{
 		report:       &report,
 		file:         name,
 		lineOfKey:    lineFinder(c.Text, new(Cluster).table()),
@@ -230,37 +172,15 @@ func (c *Cluster) NewWarnings(before *Cluster) []string {
 // UnchangedInvalidValues.
 func (c *Cluster) InvalidValues() Faults { return c.Warnings.invalidValues() }
 
-// add adds the findings of one file. Invalid values count as faults unless the report is lenient.
-func (r *Report) add(faults Faults, warnings Warnings) {
-	if r.lenient {
+// Add adds the findings of one file. Invalid values count as faults unless the report is lenient.
+func (r *Report) Add(faults Faults, warnings Warnings) {
+	if r.Lenient {
 		r.Faults = append(r.Faults, faults...)
 		r.Warnings = append(r.Warnings, warnings...)
 		return
 	}
 	r.Faults = append(append(r.Faults, faults...), warnings.invalidValues()...)
 	r.Warnings = append(r.Warnings, warnings.withoutInvalidValues()...)
-}
-
-// reportMissingClusterFile reports that the cluster's file is missing. That is a fault only on the
-// node that forms a new cluster.
-func reportMissingClusterFile(report *Report, n *Node, path string) {
-	f := Fault{File: path, Message: "there is no such file: this node uses the cluster's settings"}
-	if n.IsBootstrapNode() && !n.hasState() {
-		f.Message = "there is no such file, and a new cluster takes its settings from the Primary's file"
-		report.Faults = append(report.Faults, f)
-		return
-	}
-	report.Warnings = append(report.Warnings, f)
-}
-
-// hasState reports whether this node belongs to a cluster already.
-func (n *Node) hasState() bool {
-	if n.Coordination == "etcd" {
-		o, err := etcdnode.Owner(n.DataDir)
-		return err == nil && o.ClusterID != ""
-	}
-	entries, err := os.ReadDir(filepath.Join(n.DataDir, "raft"))
-	return err == nil && len(entries) > 0
 }
 
 // lineFinder returns a function that looks up a key's line in the text, for faults that are found
@@ -273,12 +193,12 @@ func lineFinder(text []byte, table []key) func(key string) int {
 	return func(key string) int { return r.line(r.offset(key)) }
 }
 
-func (c *checker) checkCluster(cfg *Cluster) {
-	c.addNote("%s: %s, %s", ClusterFileName,
+func (c *Checker) checkCluster(cfg *Cluster) {
+	c.AddNote("%s: %s, %s", ClusterFileName,
 		human.Count(len(cfg.ScomServers), "SCOM server", "SCOM servers"), human.Count(len(cfg.AllDestinations()),
 			"destination", "destinations"))
 	if !cfg.HasDestination() && len(cfg.ScomServers) > 0 { // a file that is not JSON has neither
-		c.warn("Destinations", NoDestinationWarning)
+		c.Warn("Destinations", NoDestinationWarning)
 	}
 	c.warnOfNoAlarms(cfg)
 
@@ -289,7 +209,7 @@ func (c *checker) checkCluster(cfg *Cluster) {
 	for _, scom := range cfg.ScomServers {
 		path := fmt.Sprintf("ScomServers[%d]", scom.index)
 		if scom.UserId == Placeholder {
-			c.addFault(path+".UserId", "still says %s: name the account that reads alerts", Placeholder)
+			c.AddFault(path+".UserId", "still says %s: name the account that reads alerts", Placeholder)
 		}
 		c.checkCertFile(path+".CaFile", scom.CaFile)
 		c.checkKerberosFiles(path, scom)
@@ -302,7 +222,7 @@ func (c *checker) checkCluster(cfg *Cluster) {
 	}
 
 	for _, conflict := range cfg.PasswordConflicts() {
-		c.warn("", "%s", conflict)
+		c.Warn("", "%s", conflict)
 	}
 
 	c.checkClientCerts(cfg)
@@ -313,7 +233,7 @@ func (c *checker) checkCluster(cfg *Cluster) {
 	}
 }
 
-func (c *checker) checkDestinationSecrets(d *DestinationEntry, path string) {
+func (c *Checker) checkDestinationSecrets(d *DestinationEntry, path string) {
 	if check := typeNamed(d.Type).checkSecrets; check != nil {
 		check(d, c, path)
 	}
@@ -322,8 +242,8 @@ func (c *checker) checkDestinationSecrets(d *DestinationEntry, path string) {
 	}
 	_, err := d.resolveURLSecret()
 	if problem, ok := errors.AsType[publisher.URLSecretError](err); ok {
-		c.addFault(path+".UrlSecret", "%s", string(problem))
+		c.AddFault(path+".UrlSecret", "%s", string(problem))
 	} else if err != nil {
-		c.addFault(path+".UrlSecret", "%v", err)
+		c.AddFault(path+".UrlSecret", "%v", err)
 	}
 }

@@ -22,19 +22,19 @@ const (
 	NodeCertWarningPeriod = 60 * 24 * time.Hour
 )
 
-func (c *checker) checkKeyPair(key, certFile, keyFile string) {
+func (c *Checker) checkKeyPair(key, certFile, keyFile string) {
 	c.checkKeyPairWithin(key, certFile, keyFile, certWarningPeriod)
 }
 
 // checkKeyPairWithin checks a certificate and its private key, and warns if the certificate expires
 // within warningPeriod.
-func (c *checker) checkKeyPairWithin(key, certFile, keyFile string, warningPeriod time.Duration) {
+func (c *Checker) checkKeyPairWithin(key, certFile, keyFile string, warningPeriod time.Duration) {
 	if keyFile == "" || c.checkCertFile(key, certFile) == nil {
 		return
 	}
 	p, err := certfile.LoadKeyPair(certFile, keyFile)
 	if err != nil {
-		c.addFault(key, "%v", err)
+		c.AddFault(key, "%v", err)
 		return
 	}
 	c.checkExpiry(key, certFile, p.Leaf, warningPeriod)
@@ -45,7 +45,7 @@ func (c *checker) checkKeyPairWithin(key, certFile, keyFile string, warningPerio
 // checkHTTPS checks the certificate that serves the API and the pages. If that is the cluster's
 // certificate, it is checked under ClusterTls, and only its host name is checked here, because
 // other nodes ignore that name.
-func (c *checker) checkHTTPS(n *Node) {
+func (c *Checker) checkHTTPS(n *Node) {
 	remedy := "cert renew adds the host of ClusterAddress; another name needs a certificate of your own"
 	if !n.ServesClusterCert() {
 		remedy = "write the certificate's host name in AdvertiseUrl and in Members"
@@ -53,20 +53,20 @@ func (c *checker) checkHTTPS(n *Node) {
 	}
 	certs, readErr := certfile.Certificates(n.Tls.CertFile)
 	if u, err := url.Parse(n.AdvertiseUrl); readErr == nil && err == nil && certs[0].VerifyHostname(u.Hostname()) != nil {
-		c.warn("Tls.CertFile", "the certificate does not name %s, so clients reject it, unless that is a proxy: %s",
+		c.Warn("Tls.CertFile", "the certificate does not name %s, so clients reject it, unless that is a proxy: %s",
 			u.Hostname(), remedy)
 	}
 }
 
 // checkAzureCert checks the certificate file with which a node logs on to Azure. The file may also
 // be PFX.
-func (c *checker) checkAzureCert(key, path string) {
+func (c *Checker) checkAzureCert(key, path string) {
 	if path == "" {
 		return
 	}
 	chain, _, err := azure.LoadCertificate(path)
 	if err != nil {
-		c.addFault(key, "%v", err)
+		c.AddFault(key, "%v", err)
 		return
 	}
 	c.checkExpiry(key, path, chain[0], certWarningPeriod)
@@ -75,17 +75,17 @@ func (c *checker) checkAzureCert(key, path string) {
 
 // checkCertFile checks a file of certificates. It returns the first certificate, or nil if there is
 // none.
-func (c *checker) checkCertFile(key, path string) *x509.Certificate {
+func (c *Checker) checkCertFile(key, path string) *x509.Certificate {
 	if path == "" {
 		return nil
 	}
 	certs, skipped, err := certfile.Inspect(path)
 	if err != nil {
-		c.addFault(key, "%v", err)
+		c.AddFault(key, "%v", err)
 		return nil
 	}
 	if skipped > 0 {
-		c.warn(key, "%d of the %d certificates in %s cannot be read: replace or remove the broken ones",
+		c.Warn(key, "%d of the %d certificates in %s cannot be read: replace or remove the broken ones",
 			skipped, skipped+len(certs), path)
 	}
 	return certs[0]
@@ -93,7 +93,7 @@ func (c *checker) checkCertFile(key, path string) *x509.Certificate {
 
 // checkPeerCert checks the node-to-node certificate as the other nodes will. It must name the
 // NodeID, be signed by the cluster's authority, and be valid for both ends of a connection.
-func (c *checker) checkPeerCert(n *Node) {
+func (c *Checker) checkPeerCert(n *Node) {
 	pair, err := certfile.LoadKeyPair(n.ClusterTls.CertFile, n.ClusterTls.KeyFile)
 	if err != nil || pair.Leaf == nil {
 		return // reported already, or there is none
@@ -101,7 +101,7 @@ func (c *checker) checkPeerCert(n *Node) {
 
 	const key = "ClusterTls.CertFile"
 	if pair.Leaf.VerifyHostname(n.NodeID) != nil {
-		c.addFault(key, "the certificate must name the NodeID %q as DNS name", n.NodeID)
+		c.AddFault(key, "the certificate must name the NodeID %q as DNS name", n.NodeID)
 	}
 
 	roots, err := certfile.Pool(n.ClusterTls.CaFile)
@@ -123,13 +123,13 @@ func (c *checker) checkPeerCert(n *Node) {
 	for _, role := range roles {
 		o := x509.VerifyOptions{Roots: roots, Intermediates: chain, KeyUsages: []x509.ExtKeyUsage{role.usage}}
 		if _, err := pair.Leaf.Verify(o); err != nil {
-			c.addFault(key, "CaFile does not accept it as a %s: %v", role.name, err)
+			c.AddFault(key, "CaFile does not accept it as a %s: %v", role.name, err)
 		}
 	}
 }
 
 // checkAuthorityExpiry warns before the authority expires, since all its certificates become invalid then.
-func (c *checker) checkAuthorityExpiry(path string, leaf *x509.Certificate, roots, chain *x509.CertPool) {
+func (c *Checker) checkAuthorityExpiry(path string, leaf *x509.Certificate, roots, chain *x509.CertPool) {
 	// CaFile may hold two authorities while one replaces the other. Only the authority that signed
 	// the leaf matters.
 	chains, err := leaf.Verify(x509.VerifyOptions{
@@ -146,7 +146,7 @@ func (c *checker) checkAuthorityExpiry(path string, leaf *x509.Certificate, root
 // checkTrustedCert checks the file by which a destination's certificate is trusted. An expired
 // certificate is only a warning, because the date does not matter for a pinned key. whose names the
 // server in that warning, such as "LAM's".
-func (c *checker) checkTrustedCert(key, path, whose string) {
+func (c *Checker) checkTrustedCert(key, path, whose string) {
 	cert := c.checkCertFile(key, path)
 	if cert == nil || time.Until(cert.NotAfter) >= 0 {
 		c.checkExpiry(key, path, cert, certWarningPeriod)
@@ -159,13 +159,13 @@ func (c *checker) checkTrustedCert(key, path, whose string) {
 		At:          cert.NotAfter.UTC(),
 		ExpiresSoon: true,
 	})
-	c.warn(key, "the certificate expired on %s: it still works as the %s own certificate, but not as a CA certificate",
+	c.Warn(key, "the certificate expired on %s: it still works as the %s own certificate, but not as a CA certificate",
 		cert.NotAfter.UTC().Format(time.DateOnly), whose)
 }
 
 // checkExpiry records the certificate's expiry time, and reports a certificate that has expired or
 // will expire within warningPeriod.
-func (c *checker) checkExpiry(key, path string, cert *x509.Certificate, warningPeriod time.Duration) {
+func (c *Checker) checkExpiry(key, path string, cert *x509.Certificate, warningPeriod time.Duration) {
 	if cert == nil {
 		return
 	}
@@ -179,18 +179,18 @@ func (c *checker) checkExpiry(key, path string, cert *x509.Certificate, warningP
 	until := cert.NotAfter.UTC().Format(time.DateOnly)
 	switch left := time.Until(cert.NotAfter); {
 	case left < 0 && c.checksChange:
-		c.warn(key, "the certificate expired on %s", until)
+		c.Warn(key, "the certificate expired on %s", until)
 	case left < 0:
-		c.addFault(key, "the certificate expired on %s%s", until, renewalAdvice(key))
+		c.AddFault(key, "the certificate expired on %s%s", until, renewalAdvice(key))
 	case left < warningPeriod:
-		c.warn(key, "the certificate expires on %s%s", until, renewalAdvice(key))
+		c.Warn(key, "the certificate expires on %s%s", until, renewalAdvice(key))
 	}
 }
 
 // warnOfEarliestExpiry warns if any certificate in the file expires within warningPeriod, as the
 // node's status does. It skips a key whose expiry has already been reported. This is not a fault,
 // because the file may work without that certificate.
-func (c *checker) warnOfEarliestExpiry(key, path string, warningPeriod time.Duration) {
+func (c *Checker) warnOfEarliestExpiry(key, path string, warningPeriod time.Duration) {
 	certs, err := certfile.Certificates(path)
 	if err != nil ||
 		slices.ContainsFunc(c.report.Expiries, func(e CertExpiry) bool { return e.Key == key && e.ExpiresSoon }) {
@@ -198,12 +198,12 @@ func (c *checker) warnOfEarliestExpiry(key, path string, warningPeriod time.Dura
 	}
 	if expiry := certfile.FirstExpiry(certs); time.Until(expiry) < warningPeriod {
 		c.report.Expiries = append(c.report.Expiries, CertExpiry{Key: key, Path: path, At: expiry, ExpiresSoon: true})
-		c.warn(key, "a certificate in the file is valid only until %s%s", expiry.Format(time.DateOnly), renewalAdvice(key))
+		c.Warn(key, "a certificate in the file is valid only until %s%s", expiry.Format(time.DateOnly), renewalAdvice(key))
 	}
 }
 
 // checkClientCerts checks the certificates with which a node logs on to destinations.
-func (c *checker) checkClientCerts(s *Cluster) {
+func (c *Checker) checkClientCerts(s *Cluster) {
 	for i, m := range s.MoogServers {
 		if m.Address != "" {
 			c.checkKeyPair(fmt.Sprintf("MoogServers[%d].ClientCertFile", i), m.ClientCertFile, m.ClientKeyFile)
@@ -221,7 +221,7 @@ func (c *checker) checkClientCerts(s *Cluster) {
 // ExpiringClientCertificates returns the client certificates for etcd and for destinations that
 // have expired or will expire soon. s may be nil.
 func (n *Node) ExpiringClientCertificates(s *Cluster) []CertExpiry {
-	c := &checker{report: &Report{}, lineOfKey: func(string) int { return 0 }}
+	c := &Checker{report: &Report{}, lineOfKey: func(string) int { return 0 }}
 	if n.Coordination == "etcd" {
 		c.checkKeyPair("Etcd.CertFile", n.Etcd.CertFile, n.Etcd.KeyFile)
 	}

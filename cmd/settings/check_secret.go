@@ -15,7 +15,7 @@ import (
 
 // checkSecretInUse checks a secret, unless it belongs to a LAM that is ignored for lack of an
 // address.
-func (c *checker) checkSecretInUse(s *Cluster, ref SecretRef) {
+func (c *Checker) checkSecretInUse(s *Cluster, ref SecretRef) {
 	for i, m := range s.MoogServers {
 		if m.Address == "" && strings.HasPrefix(ref.Key, fmt.Sprintf("MoogServers[%d].", i)) {
 			return
@@ -26,10 +26,10 @@ func (c *checker) checkSecretInUse(s *Cluster, ref SecretRef) {
 
 // checkSecret resolves a secret, looks for common mistakes in its text, and checks who else can
 // read its file.
-func (c *checker) checkSecret(ref SecretRef) {
+func (c *Checker) checkSecret(ref SecretRef) {
 	text, err := ref.Secret.Resolve()
 	if err != nil {
-		c.addFault(ref.Key, "%v", err)
+		c.AddFault(ref.Key, "%v", err)
 		c.report.Faults[len(c.report.Faults)-1].lacksSecretKey = errors.Is(err, errNoKey)
 		return
 	}
@@ -43,20 +43,20 @@ func (c *checker) checkSecret(ref SecretRef) {
 	switch {
 	case trimmed(text) == text:
 	case inFile:
-		c.warn(ref.Key,
+		c.Warn(ref.Key,
 			"the text in %s begins or ends with a space, which `echo WORD > FILE` adds in cmd.exe: remove it, unless it is part of the secret", path)
 	default:
-		c.warn(ref.Key, "the secret begins or ends with a space: remove it, unless it is part of the secret")
+		c.Warn(ref.Key, "the secret begins or ends with a space: remove it, unless it is part of the secret")
 	}
 	if HasSeveralWords(ref.Key, text) {
-		c.warn(ref.Key, SeveralWordsWarning)
+		c.Warn(ref.Key, SeveralWordsWarning)
 	}
 	if InQuotes(text) {
-		c.warn(ref.Key,
+		c.Warn(ref.Key,
 			"the secret begins and ends with a quotation mark, which `echo \"WORD\" > FILE` keeps in cmd.exe: remove them, unless they are part of the secret")
 	}
 	if !utf8.ValidString(text) {
-		c.warn(ref.Key,
+		c.Warn(ref.Key,
 			"%v; until then its bytes are sent unchanged, and only a server with the same code page accepts them",
 			notUTF8Error(cmp.Or(path, "the secret")))
 	}
@@ -64,21 +64,21 @@ func (c *checker) checkSecret(ref SecretRef) {
 	switch proxy := parseProxy(text); {
 	case !strings.HasSuffix(ref.Key, ".ProxyUrl"):
 	case hasPath(proxy):
-		c.warn(ref.Key, proxyPathWarning)
+		c.Warn(ref.Key, proxyPathWarning)
 	case proxy == nil:
-		c.addFault(ref.Key, "is not a reference to a proxy's address: http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT")
+		c.AddFault(ref.Key, "is not a reference to a proxy's address: http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT")
 	}
 
 	if keyFile, ok := ref.Secret.sealed(); ok {
 		c.warnIfNotPrivate(ref.Key, keyFile)
 		if c.dataDir != "" && isWithin(keyFile, c.dataDir) {
-			c.warn(ref.Key, "its key %s is in DataDir, so a backup would contain both: move node.json and %s elsewhere",
+			c.Warn(ref.Key, "its key %s is in DataDir, so a backup would contain both: move node.json and %s elsewhere",
 				keyFile, SecretKeyFileName)
 		}
 	}
 	if ref.Secret.isPlain() {
 		// The file may have masks in place of its plain secrets.
-		if file, _ := readFile(c.file); Digest(file) != Digest(Masked(AsUTF8(file))) {
+		if file, _ := ReadFile(c.file); Digest(file) != Digest(Masked(AsUTF8(file))) {
 			c.warnIfNotPrivate(ref.Key, c.file)
 		}
 	}
@@ -98,19 +98,19 @@ func TrimSecret(key, secret string) string {
 
 // warnIfNotPrivate warns if other accounts can read a secret's file. Windows has no such permission
 // bits.
-func (c *checker) warnIfNotPrivate(key, path string) {
+func (c *Checker) warnIfNotPrivate(key, path string) {
 	if runtime.GOOS == "windows" {
 		return
 	}
 	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o077 != 0 {
-		c.warn(key, "other accounts on this machine can read %s: run chmod 600 on it", path)
+		c.Warn(key, "other accounts on this machine can read %s: run chmod 600 on it", path)
 	}
 }
 
 // minTokenLength is the shortest token that is considered safe from guessing.
 const minTokenLength = 16
 
-func (c *checker) checkTokenFile(key, path string) {
+func (c *Checker) checkTokenFile(key, path string) {
 	if path == "" {
 		return
 	}
@@ -120,21 +120,21 @@ func (c *checker) checkTokenFile(key, path string) {
 		err = notUTF8Error(path)
 	}
 	if err == nil && StrayTextWarning(tokens[0]) != "" {
-		c.warn(key, "the whole first line of %s is the token, although %s: leave only the token in that line",
+		c.Warn(key, "the whole first line of %s is the token, although %s: leave only the token in that line",
 			path, StrayTextWarning(tokens[0]))
 	}
 	if problem := StrayLineWarning(tokens); problem != "" {
-		c.warn(key, "a starting node ignores the second line of %s, because %s: remove that line", path, problem)
+		c.Warn(key, "a starting node ignores the second line of %s, because %s: remove that line", path, problem)
 		tokens = tokens[:1]
 	}
 
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		c.addFault(key, "read the secret: %v: write it into that file, as its only line", err)
+		c.AddFault(key, "read the secret: %v: write it into that file, as its only line", err)
 	case err != nil:
-		c.addFault(key, "read the secret: %v", err)
+		c.AddFault(key, "read the secret: %v", err)
 	case slices.ContainsFunc(tokens, func(token string) bool { return len(token) < minTokenLength }):
-		c.warn(key, "%s has fewer than %d characters, so the token can be guessed", path, minTokenLength)
+		c.Warn(key, "%s has fewer than %d characters, so the token can be guessed", path, minTokenLength)
 	default:
 		c.warnIfNotPrivate(key, path)
 	}

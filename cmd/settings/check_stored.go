@@ -67,14 +67,3 @@ func (c *Cluster) invalidValuesByFault() map[Fault]invalidValue {
 	}
 	return all
 }
-
-// downgradeToWarnings turns the given faults into warnings.
-func (r *Report) downgradeToWarnings(faults Faults) {
-	r.Faults = slices.DeleteFunc(r.Faults, func(f Fault) bool {
-		if !slices.Contains(faults, f) {
-			return false
-		}
-		r.Warnings = append(r.Warnings, f)
-		return true
-	})
-}

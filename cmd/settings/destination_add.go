@@ -233,7 +233,7 @@ func (n *EntryBuilder) Check(name string) error {
 		return errors.New(n.Label(name) + ": is not a whole address that begins with https://")
 	}
 	if last := len(c.Destinations) - 1; last >= 0 && n.typ.name != TypeLAM {
-		secretChecker := &checker{report: &report, lineOfKey: func(string) int { return 0 }}
+		secretChecker := &Checker{report: &report, lineOfKey: func(string) int { return 0 }}
 		secretChecker.checkDestinationSecrets(&c.Destinations[last], n.path)
 	}
 

@@ -115,7 +115,7 @@ func TestAListTakesPlainValues(t *testing.T) {
 func TestOnlySpacesThatAreSentCauseAWarning(t *testing.T) {
 	secret, _ := ParseSecret("plain: key ", "")
 	for key, want := range map[string]int{"RoutingKey": 0, "ApiKey": 0, "UrlSecret": 0, "Password": 1} {
-		c := checker{report: new(Report), lineOfKey: func(string) int { return 0 }}
+		c := Checker{report: new(Report), lineOfKey: func(string) int { return 0 }}
 		if c.checkSecret(SecretRef{Key: "Destinations[0]." + key, Secret: secret}); len(c.report.Warnings) != want {
 			t.Errorf("%s: got %v, want %d warnings", key, c.report.Warnings, want)
 		}

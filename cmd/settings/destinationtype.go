@@ -33,7 +33,7 @@ type destinationType struct {
 	// check applies the rules between the type's keys. Url has been checked before it is called.
 	check func(e *DestinationEntry, r *reader, path string)
 	// checkSecrets examines the resolved values of the entry's secrets. It may be nil.
-	checkSecrets func(e *DestinationEntry, c *checker, path string)
+	checkSecrets func(e *DestinationEntry, c *Checker, path string)
 	// kind creates the type's sender, with all secrets resolved.
 	kind func(e *DestinationEntry, stream string) (publisher.Kind, error)
 	// message renders an event for Destination.MessageOf. If it is nil, the event's body is shown

@@ -7,8 +7,8 @@
 // that gives every key's name, its accepted values and the field that stores it. The reader walks
 // the syntax tree with that table, so that faults have line numbers and are reported together.
 // Unknown keys are rejected, because people would assume that they have an effect. The rules
-// between keys start in the *_validate.go files. The check*.go files test the secrets,
-// certificates, ports and folders that the settings name on this machine. The JSON Schemas for
+// between keys start in the *_validate.go files. The check*.go files test the secrets and
+// certificates that the settings name, and the package preflight the rest. The JSON Schemas for
 // editors (jsonschema.go) are generated from the same tables.
 //
 // Durations are time.Duration in Go. In the file, a number has the key's unit (seconds, unless the

@@ -124,7 +124,7 @@ func TestEveryInputHasALimit(t *testing.T) {
 	_, err := ReadToken(huge)
 	_, keys := ReadSecretKey(huge)
 	_, node := LoadNode(huge)
-	text, _ := readFile(huge)
+	text, _ := ReadFile(huge)
 	_, cluster := ParseCluster(huge, text, Options{})
 	_, pair := certfile.LoadKeyPair(huge, huge)
 	for what, err := range map[string]error{

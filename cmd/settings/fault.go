@@ -103,6 +103,7 @@ func (w Warnings) Definite() Warnings {
 	return slices.DeleteFunc(slices.Clone(w), func(f Fault) bool { return f.mayBeIntended })
 }
 
-func sortByLine(f []Fault) {
+// SortByLine sorts faults by their line, and keeps the order within a line.
+func SortByLine(f []Fault) {
 	slices.SortStableFunc(f, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
 }

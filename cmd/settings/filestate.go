@@ -129,9 +129,9 @@ func (a *Active) CompareFile(n *Node) (FileState, FileDigests) {
 	return FileDiverged, a.FileDigests
 }
 
-// digestsAreCurrent is false if the node's file equals the settings in use, but FileDigests does
+// DigestsAreCurrent is false if the node's file equals the settings in use, but FileDigests does
 // not record that yet. Reloading the next edit depends on that record.
-func (a *Active) digestsAreCurrent(n *Node) bool {
+func (a *Active) DigestsAreCurrent(n *Node) bool {
 	fileState, digests := a.CompareFile(n)
 	isCurrent := fileState == FileInUse || fileState == FileEquivalent
 	return !isCurrent || digests == a.FileDigests

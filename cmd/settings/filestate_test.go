@@ -70,17 +70,3 @@ func TestTheStateOfANodesFile(t *testing.T) {
 		}
 	}
 }
-
-func TestACopyInAnEmptiedDataFolderIsNotInUse(t *testing.T) {
-	b := newBench(t)
-	n, _ := LoadNode(b.file("node.json", b.node, 0o600))
-	if err := os.Mkdir(n.DataDir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.SaveActiveCopy(&Active{Version: 4, Text: []byte("{}")}); err != nil {
-		t.Fatal(err)
-	}
-	if r, out := b.check(); !r.OK() || !strings.Contains(r.Subject, ErrNoneInUse.Error()) {
-		t.Errorf("got\n%s", out)
-	}
-}

@@ -200,7 +200,7 @@ func LoadNode(path string) (*Node, Faults) {
 	if abs, err := filepath.Abs(path); err == nil {
 		path = abs
 	}
-	text, faults := readFile(path)
+	text, faults := ReadFile(path)
 	if len(faults) > 0 {
 		n := NodeDefaults()
 		n.Path = path

@@ -2,7 +2,6 @@ package settings
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -12,16 +11,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"scomconnector/api/client"
-	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/certfile"
 )
 
-const (
-	localDialTimeout = 5 * time.Second // for connecting to this machine's node
-	// The node responds from memory, but another program on the port may never respond.
-	localResponseTimeout = 2 * time.Second
-)
+const localDialTimeout = 5 * time.Second // for connecting to this machine's node
 
 // ServiceLogFile returns the file to which the node logs when it runs as a service.
 func (n *Node) ServiceLogFile() string {
@@ -40,6 +33,15 @@ func (n *Node) LocalURL() string {
 		host = "127.0.0.1"
 	}
 	return n.scheme() + "://" + net.JoinHostPort(host, port)
+}
+
+// ClusterBindAddress returns the address at which this node listens for the other nodes.
+// ClusterAddress is the address that they connect to, and this node binds only its port.
+func (n *Node) ClusterBindAddress() string {
+	if isLoopback(n.ClusterAddress) {
+		return n.ClusterAddress
+	}
+	return ":" + portOf(n.ClusterAddress)
 }
 
 // LocalTLS returns the TLS configuration for connecting to this machine's node, or nil if the node
@@ -118,20 +120,4 @@ func (n *Node) LocalToken() string {
 		}
 	}
 	return ""
-}
-
-// localClient returns a client for the node that listens at ListenAddress.
-func (n *Node) localClient() *client.Client {
-	c := client.New(n.LocalURL(), n.LocalToken())
-	c.HTTP.Transport = n.LocalTransport()
-	return c
-}
-
-// localStatus returns the status of the node that listens at ListenAddress. ok is false if no node
-// responds there, or if the node rejects the request.
-func (n *Node) localStatus() (status v1.Status, ok bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), localResponseTimeout)
-	defer cancel()
-	status, err := n.localClient().Status(ctx)
-	return status, err == nil && status.Node != ""
 }

@@ -22,10 +22,10 @@ func (n *Node) check(r *reader) {
 	n.checkClusterAddresses(r)
 	n.checkTls(r)
 	n.checkEtcd(r)
-	if n.Timing == "fast" && n.isPairWithoutWitness() {
+	if n.Timing == "fast" && n.IsPairWithoutWitness() {
 		r.addFault("Timing", "lan, relaxed", "with fast, a pair without a witness could mistake a slow node for a failed one")
 	}
-	if n.PairTakeover == "claim" && n.ClaimDir == "" && n.isPairWithoutWitness() {
+	if n.PairTakeover == "claim" && n.ClaimDir == "" && n.IsPairWithoutWitness() {
 		r.addFaultAt(r.offset("PairTakeover"), "ClaimDir", "", "PairTakeover claim needs a folder that both nodes reach")
 	}
 	n.checkAdvertisedAddresses(r)
@@ -41,8 +41,8 @@ func (n *Node) check(r *reader) {
 	}
 }
 
-// isPairWithoutWitness reports whether the cluster is a Raft pair, whose quorum needs both members.
-func (n *Node) isPairWithoutWitness() bool {
+// IsPairWithoutWitness reports whether the cluster is a Raft pair, whose quorum needs both members.
+func (n *Node) IsPairWithoutWitness() bool {
 	return n.Coordination != "etcd" && len(n.Members) == 2 && n.countRole(cluster.Witness) == 0
 }
 
@@ -218,8 +218,8 @@ func pathProblem(goos, key, path string) string {
 	return ""
 }
 
-// isOnOneMachine reports whether all nodes are on the same machine, as in a trial installation.
-func (n *Node) isOnOneMachine() bool {
+// IsOnOneMachine reports whether all nodes are on the same machine, as in a trial installation.
+func (n *Node) IsOnOneMachine() bool {
 	return !slices.ContainsFunc(n.Members, func(m cluster.Member) bool {
 		return !sameHost(m.ClusterAddress, n.ClusterAddress)
 	})

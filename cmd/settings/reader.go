@@ -268,12 +268,12 @@ func lineOf(text []byte, offset int) int {
 }
 
 func (r *reader) sortedFaults() Faults {
-	sortByLine(r.faults)
+	SortByLine(r.faults)
 	return r.faults
 }
 
 func (r *reader) sortedWarnings() Warnings {
-	sortByLine(r.warnings)
+	SortByLine(r.warnings)
 	return r.warnings
 }
 

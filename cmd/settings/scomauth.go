@@ -168,7 +168,7 @@ func (e keyError) Unwrap() error { return e.error }
 const maxKerberosFileBytes = 1 << 20
 
 // checkKerberosFiles checks the files of a server with Auth kerberos.
-func (c *checker) checkKerberosFiles(path string, s ScomServer) {
+func (c *Checker) checkKerberosFiles(path string, s ScomServer) {
 	if s.Auth != scom.AuthKerberos {
 		return
 	}
@@ -182,7 +182,7 @@ func (c *checker) checkKerberosFiles(path string, s ScomServer) {
 		err = scom.CheckKerberos(s.Domain, s.UserId, keytab, conf)
 	}
 	if err != nil {
-		c.addFault(key, "%v", err)
+		c.AddFault(key, "%v", err)
 		return
 	}
 	if s.KeytabFile != "" {

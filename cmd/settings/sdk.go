@@ -156,7 +156,7 @@ func (c *Cluster) CheckSDK(n *Node) error {
 }
 
 // checkSDKInstalled checks whether this machine can query the servers with Api sdk.
-func (c *checker) checkSDKInstalled(n *Node, s *Cluster) {
+func (c *Checker) checkSDKInstalled(n *Node, s *Cluster) {
 	servers, hasOthers := s.SDKServers()
 	if len(servers) == 0 {
 		return
@@ -165,11 +165,11 @@ func (c *checker) checkSDKInstalled(n *Node, s *Cluster) {
 	found, err := sdk.Find(n.SDKConfig(servers[0].Name, hclog.NewNullLogger()))
 	switch {
 	case err == nil:
-		c.addNote("SCOM's SDK %s in %s is called through %s",
+		c.AddNote("SCOM's SDK %s in %s is called through %s",
 			found.Version, found.Folder, strings.Join(found.BridgeCommand, " "))
 	case hasOthers:
-		c.warn(key, "this node cannot query %s: %v", servers[0].Name, err)
+		c.Warn(key, "this node cannot query %s: %v", servers[0].Name, err)
 	default:
-		c.addFault(key, "this node cannot read alerts: %v", err)
+		c.AddFault(key, "this node cannot read alerts: %v", err)
 	}
 }

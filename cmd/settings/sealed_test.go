@@ -1,12 +1,10 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -104,49 +102,6 @@ func TestWhatCannotBeOpenedSaysWhy(t *testing.T) {
 		if err != nil && (strings.Contains(err.Error(), "hunter2") || strings.Contains(err.Error(), "SECRET-KEY-1Q")) {
 			t.Errorf("%s: the error shows a secret: %v", c.name, err)
 		}
-	}
-}
-
-// check names key and line of what cannot be opened, and warns of a key that others can read or that is saved with what it opens.
-func TestCheckKnowsSealedSecrets(t *testing.T) {
-	dir, public := machine(t)
-	put := func(name, text string) {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	nodeFile := func(data string) string {
-		return fmt.Sprintf(`{"NodeID": "n1", "Role": "Primary", "ListenAddress": "127.0.0.1:18085", "ClusterAddress": "127.0.0.1:18086", "DataDir": %q,
-			"Members": [{"NodeID": "n1", "Role": "Primary", "ClusterAddress": "127.0.0.1:18086"}]}`, data)
-	}
-	put("node.json", nodeFile("data"))
-	put(ClusterFileName, "{\n\"ScomServers\": [{\"ScomAddressHost\": \"s\", \"UserId\": \"u\",\n\"Password\": \""+sealFor(t, public)+"\"}],\n\"MoogServers\": [{\"MoogUrl\": \"https://m/e\"}]}")
-	check := func() string {
-		report := Check(filepath.Join(dir, "node.json"), "")
-		var out bytes.Buffer
-		report.Print(&out)
-		return out.String()
-	}
-	if out := check(); strings.Contains(out, "Password") {
-		t.Errorf("check finds something in a good sealed secret:\n%s", out)
-	}
-	put("node.json", nodeFile("."))
-	if out := check(); !strings.Contains(out, "warning: ") || !strings.Contains(out, "is in DataDir") {
-		t.Errorf("check says nothing of a key in DataDir:\n%s", out)
-	}
-	key := filepath.Join(dir, SecretKeyFileName)
-	if runtime.GOOS != "windows" {
-		if err := os.Chmod(key, 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if out := check(); !strings.Contains(out, "other accounts on this machine can read "+key) {
-			t.Errorf("check says nothing of a key that everybody can read:\n%s", out)
-		}
-	}
-	os.Remove(key)
-	want := "error: " + filepath.Join(dir, ClusterFileName) + ":3: ScomServers[0].Password: open the sealed secret: there is no key file " + key
-	if out := check(); !strings.Contains(out, want) {
-		t.Errorf("got\n%s\nwant %s", out, want)
 	}
 }
 

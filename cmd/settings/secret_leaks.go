@@ -17,7 +17,7 @@ import (
 func (n *Node) CheckLeaksNodeSecrets(c *Cluster, name string, stored func() []state.ConfigVersion) (faults Faults) {
 	nodeFiles := slices.Clone(n.dependencies)
 	for _, path := range []string{n.Path, filepath.Join(n.Dir, SecretKeyFileName), filepath.Join(n.Dir, ClusterFileName),
-		filepath.Join(n.DataDir, activeCopyName)} {
+		filepath.Join(n.DataDir, ActiveCopyName)} {
 		nodeFiles = append(nodeFiles, Dependency{Key: filepath.Base(path), Path: path})
 	}
 

@@ -121,7 +121,7 @@ func TestANewFileValueCannotNameTheNodesOwnSecrets(t *testing.T) {
 	if len(faults) > 0 {
 		t.Fatal(faults)
 	}
-	for _, name := range []string{"token", SecretKeyFileName, activeCopyName, "key"} {
+	for _, name := range []string{"token", SecretKeyFileName, ActiveCopyName, "key"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("one line"), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +131,7 @@ func TestANewFileValueCannotNameTheNodesOwnSecrets(t *testing.T) {
 	}
 	inUse := siteWith(t, dir, "plain:x", "plain:lam-token", "file:token")
 	stored := func() []state.ConfigVersion { return []state.ConfigVersion{{Text: inUse.Text}} }
-	for file, want := range map[string]int{"token": 1, "./link": 1, SecretKeyFileName: 1, activeCopyName: 1, "key": 0, "missing": 0} {
+	for file, want := range map[string]int{"token": 1, "./link": 1, SecretKeyFileName: 1, ActiveCopyName: 1, "key": 0, "missing": 0} {
 		next := siteWith(t, dir, "plain:x", "plain:lam-token", "file:token", "plain:hook-key", "file:"+file)
 		if got := n.CheckLeaksNodeSecrets(next, "", stored); len(got) != want || want > 0 && got[0].Key != "Destinations[0].Headers.X-Key" {
 			t.Errorf("%s: got %v, want %d faults, and none for the value in use", file, got, want)

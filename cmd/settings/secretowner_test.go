@@ -122,7 +122,7 @@ func TestAHiddenSecretStaysWithoutANewReceiver(t *testing.T) {
 		{`"c"`, `"c", "ProxyUrl": "env:P"`, false},
 	} {
 		text := strings.Replace(stored, c.old, c.edited, 1)
-		if got := Unmasked(Masked([]byte(text)), []byte(stored)); c.stays != (string(got) == text) || c.stays == hasMasks(got) {
+		if got := Unmasked(Masked([]byte(text)), []byte(stored)); c.stays != (string(got) == text) || c.stays == HasMasks(got) {
 			t.Errorf("%s -> %s: got %s", c.old, c.edited, got)
 		}
 	}

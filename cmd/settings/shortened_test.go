@@ -41,7 +41,7 @@ func TestAShortenedTextHidesAndRestoresSealedValues(t *testing.T) {
 			}
 		}
 		for _, edit := range [][]string{{"scom1", "scom2"}, {`"two"`, `"three"`}, {`"two"`, `"one", "PreviousName": "two"`}} {
-			if !hasMasks(Unmasked([]byte(strings.NewReplacer(edit...).Replace(short)), whole)) {
+			if !HasMasks(Unmasked([]byte(strings.NewReplacer(edit...).Replace(short)), whole)) {
 				t.Errorf("after the edit %q, a secret was guessed", edit)
 			}
 		}

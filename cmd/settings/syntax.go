@@ -20,8 +20,8 @@ import (
 // command, which may have 64 KiB including its envelope.
 const MaxFileBytes = 60 << 10
 
-// readFile reads a settings file of bounded size.
-func readFile(path string) ([]byte, Faults) {
+// ReadFile reads a settings file of bounded size.
+func ReadFile(path string) ([]byte, Faults) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, Faults{{File: path, Message: fileErrorText(err)}}

@@ -20,8 +20,8 @@ func WithDummySecrets(text []byte) []byte {
 // HasMaskedText reports whether anything is masked, even in an expression or a comment.
 func HasMaskedText(text []byte) bool { return bytes.Contains(text, []byte(hiddenMarker)) }
 
-// hasMasks reports whether a secret or a path is hidden in the text. Comments do not count.
-func hasMasks(text []byte) bool {
+// HasMasks reports whether a secret or a path is hidden in the text. Comments do not count.
+func HasMasks(text []byte) bool {
 	root, fault := ParseJSON("", text)
 	if fault != nil {
 		return false

@@ -64,18 +64,10 @@ func TestARepairOutdatesTheNodesFile(t *testing.T) {
 		if err := os.WriteFile(a.FilePath(n), damaged, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		a.History = a.singleVersionHistory
+		a.History = a.SingleVersionHistory
 		if got, _ := a.CompareFile(n); got != FileOlder {
 			t.Errorf("%s: state %d", account, got)
 		}
-	}
-}
-
-func TestCheckNamesAMaskInAFilter(t *testing.T) {
-	b := newBench(t)
-	b.cluster = strings.Replace(b.cluster, `"ScomServers"`, `"Filter": "name != 'ssh://(hidden)@h'", "ScomServers"`, 1)
-	if _, out := b.check(); !strings.Contains(out, "Filter: "+maskedAccountMessage) {
-		t.Errorf("got\n%s", out)
 	}
 }
 

@@ -77,7 +77,7 @@ func TestCheckExplainsAChatsAddressOfTheWrongKind(t *testing.T) {
 	} {
 		cfg, _ := ParseCluster("f", []byte(someDestinations(`{"Name": "d", `+entry+"}")), Options{})
 		var report Report
-		(&checker{&report, "f", lineFinder(cfg.Text, new(Cluster).table()), "", false}).checkCluster(cfg)
+		(&Checker{&report, "f", lineFinder(cfg.Text, new(Cluster).table()), "", false}).checkCluster(cfg)
 		if got := fmt.Sprint(report.Warnings); !strings.Contains(got, want) || want == "" && len(report.Warnings) > 0 || strings.Contains(got, "s3cret") {
 			t.Errorf("%s: got %s, want %q", entry, got, want)
 		}

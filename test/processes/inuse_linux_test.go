@@ -14,6 +14,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/deploy/service"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/etcdrig"
@@ -439,12 +440,12 @@ func TestTheSettingsInUseAreKnownDespiteAStaleCopy(t *testing.T) {
 			node, _ := settings.LoadNode(d.node)
 			inUse := func(version uint64, class string) {
 				t.Helper()
-				a, err := settings.ReadInUse(node)
+				a, err := preflight.ReadInUse(node)
 				if err != nil || a.Version != version || !bytes.Contains(a.Text, []byte(class)) || !bytes.Contains(a.Text, []byte("plain:simulated")) {
 					t.Errorf("version %d, %v; want version %d with %s and its secret", a.Version, err, version, class)
 				}
 			}
-			if _, err := settings.ReadInUse(node); !errors.Is(err, settings.ErrNoneInUse) {
+			if _, err := preflight.ReadInUse(node); !errors.Is(err, preflight.ErrNoneInUse) {
 				t.Errorf("before the first start: %v", err)
 			}
 			p.StartWithFlow()

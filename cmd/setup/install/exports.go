@@ -11,6 +11,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/setup/scaffold"
 	"scomconnector/deploy/moogsoft"
@@ -195,8 +196,8 @@ func ReadSettings(node *settings.Node) ([]byte, error) {
 	if node.Role == cluster.Witness {
 		return nil, nil
 	}
-	active, err := settings.ReadInUse(node)
-	if !errors.Is(err, settings.ErrNoneInUse) {
+	active, err := preflight.ReadInUse(node)
+	if !errors.Is(err, preflight.ErrNoneInUse) {
 		return active.Text, err
 	}
 	text, err := settings.ReadBounded(filepath.Join(node.Dir, settings.ClusterFileName), settings.MaxFileBytes)

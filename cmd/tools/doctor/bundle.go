@@ -25,6 +25,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/kit/logging"
 	"scomconnector/poller/scom/capture"
 )
@@ -142,7 +143,7 @@ func (b *Bundle) addSettings(node *settings.Node, local *client.Client, clusterF
 	if node.Role == cluster.Witness {
 		return
 	}
-	inUse, err := node.ReadInUseVia(local)
+	inUse, err := preflight.ReadInUseVia(node, local)
 	b.add("settings/in-use.json", fmt.Sprintf("the settings in use, version %d", inUse.Version),
 		withoutSecrets(inUse.Text), err)
 

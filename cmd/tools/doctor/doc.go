@@ -11,7 +11,7 @@
 // are marked as tests, and with Options.Moogsoft such an event is read back and cleared. A check
 // that was not tried is reported as such, with the reason, and never as "ok".
 //
-// settings.CheckFiles checks the settings files. Consoles, destinations and etcd are tested with
+// preflight.CheckFiles checks the settings files. Consoles, destinations and etcd are tested with
 // the same clients that a node uses. Facts about the cluster come from the status of the running
 // node. Observing is separate from interpreting: the functions named evaluate... turn observations
 // into findings, and do no I/O.

@@ -11,6 +11,7 @@ import (
 	"scomconnector/api/client"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/scom/capture"
 	"scomconnector/poller/scom/rest"
@@ -215,7 +216,7 @@ func (run *checkRun) loadSettings() settings.Report {
 		explicitClient, _ = run.opt.localClient(n)
 	}
 
-	checked := settings.CheckFiles(run.opt.NodeFile, run.opt.ClusterFile, explicitClient)
+	checked := preflight.CheckFiles(run.opt.NodeFile, run.opt.ClusterFile, explicitClient)
 	run.node = checked.Node
 	run.cluster = checked.Cluster
 	switch {
@@ -227,7 +228,7 @@ func (run *checkRun) loadSettings() settings.Report {
 	return checked
 }
 
-// settingsPart converts the result of settings.CheckFiles to checks.
+// settingsPart converts the result of preflight.CheckFiles to checks.
 func (run *checkRun) settingsPart(checked settings.Report) *reportPart {
 	p := run.newPart("settings", "")
 	p.add("tested", passed("%s", checked.Subject))
@@ -251,7 +252,7 @@ func (run *checkRun) settingsPart(checked settings.Report) *reportPart {
 	return p
 }
 
-// certificatePart lists when the certificates in the configured files expire. settings.CheckFiles
+// certificatePart lists when the certificates in the configured files expire. preflight.CheckFiles
 // has already decided which expire soon.
 func (run *checkRun) certificatePart(expiries []settings.CertExpiry) *reportPart {
 	p := run.newPart("certificate", "")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/etcdnode"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
@@ -22,7 +23,7 @@ var (
 // etcdParts returns a part for each endpoint and one for etcd as a whole, and the job that checks
 // them as a node does.
 func (run *checkRun) etcdParts(ctx context.Context) (parts []*reportPart, job func()) {
-	cfg := run.node.EtcdConfig(run.opt.Version)
+	cfg := preflight.EtcdConfig(run.node, run.opt.Version)
 	whole := run.newPart("etcd", "")
 	for _, u := range cfg.Endpoints {
 		p := run.newPart("etcd", u)

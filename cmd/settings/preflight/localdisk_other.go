@@ -1,6 +1,6 @@
 //go:build !linux
 
-package settings
+package preflight
 
 // onLocalDisk reports whether the folder is certainly not on a network share. Outside Linux it
 // cannot tell; on Windows, pathProblem checks the path instead.

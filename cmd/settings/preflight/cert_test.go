@@ -1,4 +1,4 @@
-package settings
+package preflight
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"scomconnector/cmd/settings"
 )
 
 // What a client can use must not keep the job from running, and what it cannot use is refused with the reason.
@@ -48,14 +50,14 @@ func TestCheckReadsCertificatesAsTheClientsDo(t *testing.T) {
 }
 
 func TestCheckWarnsOfTheHTTPSFilesWhenTheStatusDoes(t *testing.T) {
-	for _, left := range []time.Duration{NodeCertWarningPeriod - time.Hour, NodeCertWarningPeriod + time.Hour} {
+	for _, left := range []time.Duration{settings.NodeCertWarningPeriod - time.Hour, settings.NodeCertWarningPeriod + time.Hour} {
 		b := newBench(t)
 		certificates(t, b.dir, "primary", left, time.Now().Add(left))
 		b.nodeKeys(`"Tls": {"CertFile": "cluster.crt", "KeyFile": "cluster.key", "CaFile": "cluster-ca.crt"},`)
 		r, out := b.check()
 		for _, key := range []string{"Tls.CertFile", "Tls.CaFile"} {
-			if warned := slices.ContainsFunc(r.Expiries, func(e CertExpiry) bool { return e.Key == key && e.ExpiresSoon }); warned != (left < NodeCertWarningPeriod) ||
-				!r.OK() {
+			warned := slices.ContainsFunc(r.Expiries, func(e settings.CertExpiry) bool { return e.Key == key && e.ExpiresSoon })
+			if warned != (left < settings.NodeCertWarningPeriod) || !r.OK() {
 				t.Errorf("%s with %v left: got\n%s", key, left, out)
 			}
 		}

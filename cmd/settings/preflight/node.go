@@ -1,4 +1,4 @@
-package settings
+package preflight
 
 import (
 	"context"
@@ -10,42 +10,23 @@ import (
 	"syscall"
 	"time"
 
+	"scomconnector/cmd/settings"
+
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/raftnode/claims"
-	"scomconnector/poller/kit/human"
 )
 
-func (c *checker) checkNode(n *Node) {
-	c.addNote("node.json: %s is the %s of %s", n.NodeID, n.Role, human.Count(len(n.Members), "member", "members"))
-
-	c.checkHTTPS(n)
-	c.checkCertFile("Tls.CaFile", n.Tls.CaFile)
-	c.checkKeyPairWithin("ClusterTls.CertFile", n.ClusterTls.CertFile, n.ClusterTls.KeyFile, NodeCertWarningPeriod)
-	c.checkCertFile("ClusterTls.CaFile", n.ClusterTls.CaFile)
-	c.checkPeerCert(n)
-	c.warnOfEarliestExpiry("Tls.CaFile", n.Tls.CaFile, NodeCertWarningPeriod)
-	c.warnOfEarliestExpiry("ClusterTls.CaFile", n.ClusterTls.CaFile, NodeCertWarningPeriod)
-
-	c.checkTokenFile("Auth.OperatorTokenFile", n.Auth.OperatorTokenFile)
-	c.checkTokenFile("Auth.CallbackTokenFile", n.Auth.CallbackTokenFile)
-	c.checkTokenFile("Auth.ReadTokenFile", n.Auth.ReadTokenFile)
-
+// checkMachine checks the ports and folders that node.json names.
+func (c checker) checkMachine(n *settings.Node) {
 	c.checkPorts(n, c.checkDataOwner(n))
 	c.checkDataDir(n)
 
-	if p := n.Etcd.Password; !p.IsZero() {
-		c.checkSecret(SecretRef{Key: "Etcd.Password", Secret: p})
-	}
-	if n.Coordination == "etcd" {
-		c.checkCertFile("Etcd.CaFile", n.Etcd.CaFile)
-		c.checkKeyPair("Etcd.CertFile", n.Etcd.CertFile, n.Etcd.KeyFile)
-	}
-	if n.PairTakeover == "claim" && n.isPairWithoutWitness() {
+	if n.PairTakeover == "claim" && n.IsPairWithoutWitness() {
 		c.checkClaimDir(n)
 	}
 
 	if info, err := os.Stat(n.Log.File); err == nil && info.IsDir() {
-		c.addFault("Log.File", "%s is a folder: name a file in it", n.Log.File)
+		c.AddFault("Log.File", "%s is a folder: name a file in it", n.Log.File)
 	} else if n.Log.File != "" {
 		c.checkFolder("Log.File", filepath.Dir(n.Log.File))
 	}
@@ -53,20 +34,20 @@ func (c *checker) checkNode(n *Node) {
 
 // checkDataOwner checks that DataDir does not belong to another node. It returns the folder's
 // owner, or nil if that is unknown.
-func (c *checker) checkDataOwner(n *Node) *datadir.Owner {
-	owner, err := n.dataOwner()
+func (c checker) checkDataOwner(n *settings.Node) *datadir.Owner {
+	owner, err := dataOwner(n)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		c.warn("DataDir",
+		c.Warn("DataDir",
 			"this account may not read it, so it is not known which node it belongs to: run check with the account that runs the node, or with sudo")
 		return nil
 	case errors.Is(err, syscall.ENOTDIR):
 		return nil // checkFolder reports this error
 	case err != nil:
-		c.addFault("DataDir", "cannot find out which node it belongs to: %v; the node would not start", err)
+		c.AddFault("DataDir", "cannot find out which node it belongs to: %v; the node would not start", err)
 		return nil
 	case owner.NodeID != "" && owner.NodeID != n.NodeID:
-		c.addFault("DataDir", "%v; a node cannot use another node's data: name an empty folder, which the other nodes fill",
+		c.AddFault("DataDir", "%v; a node cannot use another node's data: name an empty folder, which the other nodes fill",
 			&datadir.ForeignError{Dir: n.DataDir, Owner: owner.NodeID, NodeID: n.NodeID})
 	}
 	return &owner
@@ -81,17 +62,12 @@ func IsPortInUse(err error) bool {
 
 // checkPorts checks whether the node can listen on its addresses. A port that is in use is not a
 // fault, because this node may be running.
-func (c *checker) checkPorts(n *Node, owner *datadir.Owner) {
-	// ClusterAddress is the address that other nodes connect to. This node binds only its port.
-	bind := ":" + portOf(n.ClusterAddress)
-	if isLoopback(n.ClusterAddress) {
-		bind = n.ClusterAddress
-	}
-
+func (c checker) checkPorts(n *settings.Node, owner *datadir.Owner) {
+	bind := n.ClusterBindAddress()
 	apiInUse := c.addressInUse("ListenAddress", n.ListenAddress)
 	clusterInUse := c.addressInUse("ClusterAddress", bind)
 	if apiInUse {
-		status, responds := n.localStatus()
+		status, responds := localStatus(n)
 		other := ""
 		switch {
 		case responds && status.Node != n.NodeID:
@@ -99,11 +75,11 @@ func (c *checker) checkPorts(n *Node, owner *datadir.Owner) {
 		case responds && owner != nil && status.ClusterID != "" && status.ClusterID != owner.ClusterID:
 			other = "a node of another cluster, which is also called " + status.Node + ","
 		case responds:
-			c.addNote("%s is running at %s", n.NodeID, n.LocalURL())
+			c.AddNote("%s is running at %s", n.NodeID, n.LocalURL())
 			return // the cluster port is then in use by this node too
 		}
 		if other != "" {
-			c.warn("ListenAddress",
+			c.Warn("ListenAddress",
 				"%s is running at %s, so this node cannot start: stop the other one, or use another port", other, n.LocalURL())
 			apiInUse = false
 		}
@@ -111,16 +87,16 @@ func (c *checker) checkPorts(n *Node, owner *datadir.Owner) {
 
 	const portInUseWarning = "something already listens on %s: fine if it is this node or the connector that it replaces, else use another port"
 	if apiInUse {
-		c.warn("ListenAddress", portInUseWarning, n.ListenAddress)
+		c.Warn("ListenAddress", portInUseWarning, n.ListenAddress)
 	}
 	if clusterInUse {
-		c.warn("ClusterAddress", portInUseWarning, bind)
+		c.Warn("ClusterAddress", portInUseWarning, bind)
 	}
 }
 
 // addressInUse reports whether another listener has the address. Any other failure to listen is
 // added as a fault.
-func (c *checker) addressInUse(key, address string) bool {
+func (c checker) addressInUse(key, address string) bool {
 	l, err := net.Listen("tcp", address) //nolint:noctx // returns at once
 	switch {
 	case err == nil:
@@ -128,7 +104,7 @@ func (c *checker) addressInUse(key, address string) bool {
 	case IsPortInUse(err):
 		return true
 	default:
-		c.addFault(key, "cannot listen on %s: %v", address, errors.Unwrap(err))
+		c.AddFault(key, "cannot listen on %s: %v", address, errors.Unwrap(err))
 	}
 	return false
 }
@@ -138,25 +114,25 @@ const shareTimeout = 10 * time.Second
 
 // checkClaimDir checks the shared folder in which a node of a pair claims the right to lead alone.
 // Unlike other folders, ClaimDir is not created when the node starts.
-func (c *checker) checkClaimDir(n *Node) {
+func (c checker) checkClaimDir(n *settings.Node) {
 	ctx, cancel := context.WithTimeout(context.Background(), shareTimeout)
 	defer cancel()
 	if err := claims.Check(ctx, n.ClaimDir); err != nil {
-		c.addFault("ClaimDir", "%v", err)
-	} else if !n.isOnOneMachine() && onLocalDisk(n.ClaimDir) {
-		c.addFault("ClaimDir",
+		c.AddFault("ClaimDir", "%v", err)
+	} else if !n.IsOnOneMachine() && onLocalDisk(n.ClaimDir) {
+		c.AddFault("ClaimDir",
 			"%s is on a disk of this machine, so the other node could not see a claim there, and both would become leaders: "+
 				"name a folder on a share that both reach", n.ClaimDir)
 	}
 }
 
 // checkFolder checks whether a folder can be written to, or created if it does not exist.
-func (c *checker) checkFolder(key, path string) {
+func (c checker) checkFolder(key, path string) {
 	dir := path
 	for {
 		info, err := os.Stat(dir)
 		if err == nil && !info.IsDir() {
-			c.addFault(key, "%s is a file, not a folder", dir)
+			c.AddFault(key, "%s is a file, not a folder", dir)
 			return
 		}
 		if err == nil {
@@ -164,7 +140,7 @@ func (c *checker) checkFolder(key, path string) {
 		}
 		parent := filepath.Dir(dir)
 		if !errors.Is(err, os.ErrNotExist) || parent == dir {
-			c.addFault(key, "cannot reach %s: %v", dir, err)
+			c.AddFault(key, "cannot reach %s: %v", dir, err)
 			return
 		}
 		dir = parent
@@ -172,7 +148,7 @@ func (c *checker) checkFolder(key, path string) {
 
 	probe, err := os.MkdirTemp(dir, ".scomconnector-check-")
 	if err != nil {
-		c.addFault(key, "this account may not write in %s", dir)
+		c.AddFault(key, "this account may not write in %s", dir)
 		return
 	}
 	os.Remove(probe)

@@ -1,4 +1,4 @@
-package settings
+package preflight
 
 import (
 	"bytes"
@@ -23,12 +23,23 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/cmd/settings"
+
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"scomconnector/cluster"
 	"scomconnector/test/freeport"
 	"scomconnector/test/testmain"
 )
+
+const goodCluster = `{
+	"ScomServers": [
+		{"ScomAddressHost": "scom1", "Domain": "CONTOSO", "UserId": "reader", "Password": "env:SCOM"},
+	],
+	"MoogServers": [
+		{"MoogUrl": "https://moog/events/scom"},
+	],
+}`
 
 // bench is a folder with both files, and ports that nobody listens on.
 type bench struct {
@@ -40,7 +51,7 @@ type bench struct {
 func newBench(t *testing.T) *bench {
 	t.Helper()
 	dir := t.TempDir()
-	listen, peer := portOf(freeport.Reserve(t)), portOf(freeport.Reserve(t))
+	listen, peer := freePort(t), freePort(t)
 	b := &bench{t: t, dir: dir}
 	b.node = fmt.Sprintf(`{
 	"NodeID": "primary", "Role": "Primary", "DataDir": "data",
@@ -50,6 +61,11 @@ func newBench(t *testing.T) *bench {
 	b.cluster = strings.Replace(goodCluster, "env:SCOM", "file:pw", 1)
 	b.file("pw", "secret\n", 0o600)
 	return b
+}
+
+func freePort(t *testing.T) string {
+	_, port, _ := net.SplitHostPort(freeport.Reserve(t))
+	return port
 }
 
 func (b *bench) file(name, text string, mode os.FileMode) string {
@@ -67,11 +83,11 @@ func (b *bench) clusterKeys(old, keys string) {
 }
 
 // check writes both files and returns the report, with the folder's name taken out.
-func (b *bench) check() (Report, string) {
+func (b *bench) check() (settings.Report, string) {
 	b.t.Helper()
 	b.file("node.json", b.node, 0o600)
 	if b.cluster != "" {
-		b.file(ClusterFileName, b.cluster, 0o600)
+		b.file(settings.ClusterFileName, b.cluster, 0o600)
 	}
 	before := listing(b.t, b.dir)
 	r := Check(filepath.Join(b.dir, "node.json"), "")
@@ -111,6 +127,7 @@ The settings are valid.
 func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 	absent := syscall.ENOENT.Error() // in the system's words
 	_, noFolder := os.Stat("absent")
+	const proxyPathWarning = "has a path, which is ignored. PAC files and WPAD are not supported: write the proxy's own http://HOST:PORT"
 	const noClaimDir = "error: node.json:5: ClaimDir: the folder absent is not there: mount the share, and make the folder if it is new"
 	const mapped = `; a service does not see the drive letters that people have mapped: if {drive} is one, name the share itself, \\SERVER\SHARE`
 	for _, c := range []struct {
@@ -152,7 +169,7 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 		{"a word before a key", func(b *bench) {
 			b.file("key", "Bearer s3cret", 0o600)
 			b.clusterKeys(`"MoogServers"`, `"AuthTokenRequired": true, "AuthTokenCode": "file:key", "MoogServers"`)
-		}, "AuthTokenCode: " + SeveralWordsWarning, ""},
+		}, "AuthTokenCode: " + settings.SeveralWordsWarning, ""},
 		{"an account in quotation marks", func(b *bench) { b.clusterKeys(`"reader"`, `"\"reader\""`) },
 			"ScomServers[0].UserId: SCOM gets the account with the quotation marks in Domain or UserId: remove them", ""},
 		{"a token that is missing", func(b *bench) { b.nodeKeys(`"Auth": {"ReadTokenFile": "absent"},`) },
@@ -221,7 +238,11 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 func TestCheckReadsACertificateThatPowerShellHasWritten(t *testing.T) {
 	b := newBench(t)
 	ca, _ := sign(t, &x509.Certificate{Subject: pkix.Name{CommonName: "ca"}, NotAfter: time.Now().Add(time.Hour * 24 * 365)}, nil, nil)
-	b.file("ca", string(asUTF16(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw})), binary.LittleEndian)), 0o600)
+	asUTF16 := binary.LittleEndian.AppendUint16(nil, 0xfeff)
+	for _, char := range pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw}) {
+		asUTF16 = binary.LittleEndian.AppendUint16(asUTF16, uint16(char))
+	}
+	b.file("ca", string(asUTF16), 0o600)
 	b.clusterKeys(`"reader"`, `"reader", "CaFile": "ca"`)
 	if r, out := b.check(); !r.OK() {
 		t.Errorf("got\n%s", out)
@@ -236,7 +257,7 @@ func TestCheckOfAPortInUseIsAWarning(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	n, _ := ParseNode("f", []byte(b.node), "")
+	n, _ := settings.ParseNode("f", []byte(b.node), "")
 	b.node = strings.ReplaceAll(b.node, n.ListenAddress, l.Addr().String())
 	r, out := b.check()
 	if want := "warning: node.json:3: ListenAddress: something already listens on " + l.Addr().String(); !r.OK() || !strings.Contains(out, want) {
@@ -268,7 +289,7 @@ func TestCheckKnowsTheNodeThatRunsHere(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer l.Close()
-		n, _ := ParseNode("f", []byte(b.node), "")
+		n, _ := settings.ParseNode("f", []byte(b.node), "")
 		b.node = strings.ReplaceAll(b.node, n.ListenAddress, node.Listener.Addr().String())
 		b.node = strings.ReplaceAll(b.node, n.ClusterAddress, l.Addr().String())
 		b.identity("identity.json", "primary", "ours")
@@ -324,7 +345,7 @@ func TestCheckKnowsWhoseDataFolderItIs(t *testing.T) {
 		b := newBench(t)
 		c.do(b)
 		b.file("node.json", b.node, 0o600)
-		b.file(ClusterFileName, b.cluster, 0o600)
+		b.file(settings.ClusterFileName, b.cluster, 0o600)
 		r := CheckFiles(filepath.Join(b.dir, "node.json"), "", nil)
 		var out bytes.Buffer
 		r.Print(&out)
@@ -430,23 +451,6 @@ func TestCheckLooksAtNodeCertificatesAsTheOtherNodesWill(t *testing.T) {
 	}
 }
 
-func TestFoldersThatAreNotWhatTheySeem(t *testing.T) {
-	for _, c := range []struct{ system, key, path, want string }{
-		{"linux", "DataDir", `C:\ProgramData\scomconnector`, "is a Windows path"},
-		{"linux", "ClaimDir", `\\files\claims`, "is a Windows path"},
-		{"linux", "DataDir", "/var/lib/scomconnector", ""},
-		{"windows", "DataDir", `D:\data`, ""},
-		{"windows", "ClaimDir", `\\files\claims`, ""},
-		{"windows", "ClaimDir", `C:\ClusterStorage\Volume1\claims`, ""},
-		{"windows", "ClaimDir", `Z:\claims`, "is on drive Z:"},
-		{"windows", "ClaimDir", "", ""},
-	} {
-		if got := pathProblem(c.system, c.key, c.path); !strings.Contains(got, c.want) || got != "" && c.want == "" {
-			t.Errorf("%+v: got %q", c, got)
-		}
-	}
-}
-
 // A pair that claims on its own disks would have two leaders.
 func TestAClaimDirOnAnOwnDisk(t *testing.T) {
 	b := newBench(t)
@@ -454,10 +458,11 @@ func TestAClaimDirOnAnOwnDisk(t *testing.T) {
 		t.Log("this folder may be a share")
 		return
 	}
-	n := &Node{ClusterAddress: "scomc1:8086", ClaimDir: b.dir, Members: []cluster.Member{{ClusterAddress: "scomc1:8086"}, {ClusterAddress: "scomc2:8086"}}}
+	members := []cluster.Member{{ClusterAddress: "scomc1:8086"}, {ClusterAddress: "scomc2:8086"}}
+	n := &settings.Node{ClusterAddress: "scomc1:8086", ClaimDir: b.dir, Members: members}
 	for _, want := range []int{1, 0} {
-		var r Report
-		c := &checker{report: &r, lineOfKey: func(string) int { return 0 }}
+		var r settings.Report
+		c := checker{r.CheckNode(n)}
 		c.checkClaimDir(n)
 		if len(r.Faults) != want {
 			t.Errorf("got %v, want %d faults", r.Faults, want)
@@ -470,7 +475,7 @@ func TestAClaimDirOnAnOwnDisk(t *testing.T) {
 func TestWhoRefusesWhatCanNeverWork(t *testing.T) {
 	b := newBench(t)
 	b.clusterKeys(`"scom1"`, `"scom1:5724"`)
-	c, faults := ParseCluster("f", []byte(b.cluster), Options{Dir: b.dir})
+	c, faults := settings.ParseCluster("f", []byte(b.cluster), settings.Options{Dir: b.dir})
 	if len(faults) > 0 {
 		t.Fatal(faults)
 	}
