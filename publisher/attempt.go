@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,6 +80,8 @@ func newAttempt(dest *Destination, batch []alert.Event, options alert.PublishOpt
 // run decides the events that need no request, and then offers the others to each endpoint until
 // none is pending.
 func (a *attempt) run(ctx context.Context) {
+	first := a.dest.endpoints[0] // a destination with a CloseUrl has no other
+	first.failedURLStatus = cmp.Or(first.failedURLStatus, a.options.FailedURLStatus)
 	a.decideUnpostableCloses()
 	a.skipFalls()
 	a.rejectOversized()
@@ -244,6 +247,9 @@ func (a *attempt) fail(ctx context.Context, ep *endpoint, out result) {
 // delivery returns the result of the attempt for the caller of Publish.
 func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 	out := alert.Delivery{Unconfirmed: a.unconfirmed, Results: a.results, Receipts: a.receipts}
+	if a.dest.format.CloseURL != nil {
+		out.FailedURLStatus = a.dest.endpoints[0].failedURLStatus
+	}
 	if a.lastAcceptor != nil {
 		out.Endpoint = a.lastAcceptor.name
 		out.OnlyClosesWork = !a.destinationWorks

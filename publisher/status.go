@@ -14,6 +14,7 @@ import (
 // EndpointStatus is the state of one endpoint. It contains no secret.
 type EndpointStatus struct {
 	Name  string
+	Label string // Name with its kind: "LAM moog1", "destination hook"
 	URL   string // without credentials and query; only a LAM's has the path
 	InUse bool
 	// State is "ok", "failing", "unknown" or "reachable". A reachable endpoint has failed and was
@@ -32,6 +33,8 @@ type EndpointStatus struct {
 	LastFailed                    time.Time
 	Certificate, TokenCertificate netfault.Expiry
 	TokenServer                   string // host of an OAuth2 token endpoint, if it is not the endpoint's own
+	// Connects is set if the last probe has succeeded, and no delivery has failed since.
+	Connects bool
 	// UnreachableSince is set once the probes have failed for long enough to count as an outage.
 	UnreachableSince                time.Time
 	seemsRecovered, onlyProbeFailed bool
@@ -91,6 +94,7 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 
 	status := EndpointStatus{
 		Name:      ep.name,
+		Label:     ep.displayName(),
 		URL:       ep.displayURL,
 		State:     health.state(),
 		LastOK:    health.lastOK,
@@ -104,6 +108,7 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 		status.TokenServer = ep.tokenServer.Hostname()
 		status.TokenCertificate = ep.certs.tokenCert.Expiry(ep.tokenServer.Scheme == "https")
 	}
+	status.Connects = health.probeSucceeded
 	status.UnreachableSince = health.unreachableSince(now)
 	status.onlyProbeFailed = !health.breakerOpen && health.probeErr != ""
 

@@ -158,9 +158,15 @@ type Deps struct {
 	// OrphanedAlarms returns the kinds of the open alarms that no later pipeline can clear. It is
 	// called once, after Drain. It may be nil.
 	OrphanedAlarms func() []string
-	// IsUnreachable reports whether connection tests show an outage of the destination. It must not
-	// block. It may be nil.
-	IsUnreachable func() bool
+	// Connection returns the results of the connection tests. failure.Since is set if they show an
+	// outage of the destination. It must not block. It may be nil.
+	Connection func() (failure stored.Fault, connects bool)
+	// Faults are the stored faults of the previous pipeline. SettingsChecksum shows whether the
+	// destination's settings have changed since.
+	Faults           stored.Faults
+	SettingsChecksum uint16
+	// OnRecovery is called when the fault of the posts ends. It must not block. It may be nil.
+	OnRecovery func()
 
 	Record       Record       // may be nil
 	SendRequests SendRequests // may be nil
@@ -177,7 +183,6 @@ type Deps struct {
 	// pipeline had not closed yet. They may still need an operator's confirmation. See
 	// stored.Flags.
 	InheritedVanished int
-	EarlierOutages    EarlierOutages
 	// FindTitles looks up the names and hosts of alerts that SCOM no longer returns. It is set for
 	// a destination, such as a chat, that needs them to close such an alert. It may block until ctx
 	// ends. It may be nil.
@@ -214,8 +219,10 @@ type Pipeline struct {
 	sharing      share.Config
 	firing       *firingCache // nil unless the destination needs its alerts refreshed
 
-	mayCloseBack  func(alert.ID) bool
-	isUnreachable func() bool
+	mayCloseBack     func(alert.ID) bool
+	connection       func() (failure stored.Fault, connects bool)
+	onRecovery       func()
+	settingsChecksum uint16
 
 	live              liveStatus          // the data behind Status
 	vanishedConfirmed atomic.Bool         // an operator has confirmed that vanished alerts are gone
@@ -257,8 +264,10 @@ func New(cfg Config, deps Deps) *Pipeline {
 		tryDestination: make(chan struct{}),
 		commitLock:     make(chan struct{}, 1),
 		mayCloseBack:   deps.MayCloseBack,
-		isUnreachable:  deps.IsUnreachable,
+		connection:     deps.Connection,
+		onRecovery:     deps.OnRecovery,
 	}
+	p.settingsChecksum = deps.SettingsChecksum
 	p.workflowNeeds = deps.WorkflowNeeds
 	p.workflows = deps.Workflows
 	p.policy.StrictFilter = deps.StrictFilter
@@ -319,14 +328,15 @@ func New(cfg Config, deps Deps) *Pipeline {
 // initStatus sets the first status, with the unresolved problems that the previous pipeline has
 // left.
 func (p *Pipeline) initStatus(deps Deps) {
+	p.live.faultsCountedAt = time.Now()
 	p.live.set(func(s *Status) {
 		s.Phase = PhaseIdle
 		s.Filter.Since = time.Now().UTC()
 		s.Starting = true
 		s.OverdueAt = time.Now().Add(maxDeliveryDelay)
 		s.Vanished = deps.InheritedVanished
-		s.DestinationUntested = p.ledger.IsRaised(stored.FlagPostsFail)
-		s.EarlierOutages = deps.EarlierOutages
+		s.Faults = deps.Faults.Inherit(time.Now())
+		s.DestinationUntested = s.Faults.Post.IsActive()
 		s.ReconcileFails = p.ledger.IsRaised(stored.FlagReconcileFails)
 	})
 }

@@ -44,13 +44,11 @@ func (r *reader) recordOutage(since, now time.Time) {
 	if now.Sub(since) < minRecordedOutage {
 		return
 	}
-	why := ""
-	r.pipeline.live.set(func(s *Status) { why = s.SCOMErrorSummary })
 	r.pipeline.record.AddChange(alert.Change{
 		Version: alert.Version{LastModified: alert.MillisOf(since)},
 		Outcome: alert.OutcomeSCOMDown,
 		At:      alert.MillisOf(now),
-		Detail:  why,
+		Detail:  r.pipeline.live.faults().Poll.Summary,
 	})
 }
 

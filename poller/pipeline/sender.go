@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -87,10 +86,13 @@ func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *que
 	if !p.policy.NoTestEvents {
 		s.options.TestEvent = s.testEvent
 	}
-	if p.Status().DestinationUntested {
-		// Count the previous pipeline's failure, so that postTestEvent checks the destination even
+	if fault := p.live.faults().Post; fault.IsActive() {
+		// Count the previous pipeline's failure, so that testDestination checks the destination even
 		// if no alert is waiting.
 		s.outage.failedPosts = 1
+		if fault.Settings == p.settingsChecksum {
+			s.options.FailedURLStatus = fault.URLStatus
+		}
 	}
 
 	s.selfEvents.Tracker = alarms.New(alarms.Config{
@@ -339,13 +341,8 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (pending []aler
 	}
 
 	delivery = s.publish(ctx, events)
-
-	accepted := slices.Contains(delivery.Results, alert.EventAccepted) && !delivery.OnlyClosesWork
-	if accepted || slices.ContainsFunc(delivery.Rejections, func(r alert.Rejection) bool { return !r.Unproven }) {
-		// The destination is up, even if it rejected events. End the outage before the results are
-		// processed, so that this batch counts as delayed by the outage too.
-		s.onDestinationUp(accepted)
-	}
+	// End an outage before the results are processed, so that this batch counts as delayed by it too.
+	s.endFaultsIfProven(events, delivery)
 	return s.processResults(events, delivery), delivery
 }
 
@@ -359,6 +356,7 @@ func (s *sender) publish(ctx context.Context, events []alert.Event) alert.Delive
 	postCtx, done := s.postContext(ctx)
 	d := s.pipeline.sink.Publish(postCtx, events, s.options)
 	done()
+	s.options.FailedURLStatus = 0 // the Sink keeps it from now on
 	return d
 }
 

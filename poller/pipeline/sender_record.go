@@ -59,11 +59,12 @@ func (s *sender) recordRejected(e *alert.Event, rejection alert.Rejection, outco
 
 // recordOutage records an outage of the destination that has lasted until now.
 func (s *sender) recordOutage(now time.Time) {
+	fault := s.pipeline.live.faults().Post
 	s.pipeline.record.AddChange(alert.Change{
 		Version:  alert.Version{LastModified: alert.MillisOf(s.outage.downSince)},
 		Outcome:  alert.OutcomeDestinationDown,
 		At:       alert.MillisOf(now),
-		Endpoint: s.outage.lastEndpoint,
-		Detail:   s.outage.summary,
+		Endpoint: fault.Server,
+		Detail:   fault.Summary,
 	})
 }

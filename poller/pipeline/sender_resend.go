@@ -226,7 +226,7 @@ func (s *sender) resendParked(ctx context.Context, r *resendRequest) (ResendResu
 	switch {
 	case len(delivery.Rejections) > 0:
 		if !delivery.Rejections[0].Unproven {
-			s.onDestinationUp(false)
+			s.onDestinationUp()
 		}
 		return s.onResendRejected(ctx, entry, delivery.Rejections[0])
 	case delivery.Err != nil && len(delivery.Err.Suspects) > 0:
@@ -295,7 +295,7 @@ func (s *sender) onResendAccepted(r *resendRequest, delivery alert.Delivery) {
 	s.pipeline.firing.onAccepted(&r.event, s.pipeline.encoder)
 	s.recordDelivered(&r.event, delivery.Endpoint, delivery.Receipt(0), s.clock.now(), alert.MillisOf(time.Now()))
 	if !delivery.OnlyClosesWork {
-		s.onDestinationUp(true)
+		s.onDestinationUp()
 	}
 	s.log.Info("a parked event was retried and accepted", "alert", r.entry.Version.ID.String())
 }

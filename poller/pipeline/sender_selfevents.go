@@ -66,7 +66,7 @@ func (s *sender) onTick(ctx context.Context) error {
 	if err := s.refreshFiring(ctx); err != nil {
 		return err
 	}
-	return s.postTestEvent(ctx)
+	return s.testDestination(ctx)
 }
 
 // sendDueSelfEvents posts the alarms, heartbeats and reports that are due, and commits the raised
@@ -82,6 +82,16 @@ func (s *sender) sendDueSelfEvents(ctx context.Context) error {
 		s.pipeline.TrySCOM()
 	}
 	return s.sendSelfEvents(ctx, now, plan.Events, Commit{Raised: plan.Raised, Cleared: plan.Cleared})
+}
+
+// AlarmsMutedUntil returns until when an operator has muted the alarms of the pipeline's
+// destination, or zero if never. The time may be in the past. Mutes that have not begun are
+// ignored. It is safe to call at any time.
+func (p *Pipeline) AlarmsMutedUntil(now time.Time) time.Time {
+	if mutes := p.mutes(); mutes != nil {
+		return mutes.AlarmsMutedUntil(now)
+	}
+	return time.Time{}
 }
 
 // alarmInput gathers the facts from which the Tracker decides which self events are due.

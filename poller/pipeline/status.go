@@ -5,6 +5,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/rejections"
+	"scomconnector/poller/stored"
 )
 
 // The values of Status.Phase, which are displayed to operators.
@@ -43,7 +44,10 @@ type Status struct {
 	// DestinationUntested is set if the destination was down under the previous pipeline, and this
 	// one has no result of a post yet. Starting stays true as long as it is set.
 	DestinationUntested bool
-	EarlierOutages      EarlierOutages
+	// Faults lists the outages of SCOM and of the destination, under this pipeline and earlier ones.
+	// The status, the log and the alarms read it. Poll is active as soon as no other console is left
+	// to try, even if a smaller query may still succeed.
+	Faults stored.Faults
 
 	// Cursor is the time, by SCOM's clock, up to which all changes are delivered.
 	Cursor alert.Millis
@@ -60,22 +64,10 @@ type Status struct {
 	LastAlert time.Time
 
 	Phase     string
-	Progress  string // progress of the phase, such as "03:15-03:30, 12 slices left"
-	LastError string // in plain words, the newest error that persists; empty if there is none
-	SCOMError string // why the last query to SCOM failed; empty if it succeeded
-	// Details of SCOMError. SCOMFault is its class, SCOMErrorSummary says it in a few words,
-	// SCOMConsole is the web console that was queried, and SCOMResponseText is the console's
-	// response or the query's error.
-	SCOMFault                                       alert.FaultClass
-	SCOMCause                                       alert.Cause // selects the remedy for the operator
-	SCOMErrorSummary, SCOMConsole, SCOMResponseText string
-	// Details of the destination's outage. DestinationErrorSummary says why it is down in a few
-	// words, LastEndpoint is the endpoint that was tried last, and DestinationResponseText is its
-	// response or the request's error. DestinationCause and DestinationResponseText are empty if
-	// they are unknown.
-	DestinationErrorSummary, LastEndpoint, DestinationResponseText string
-	DestinationCause                                               alert.Cause
-	DestinationHTTPStatus                                          int // 0 if there was no response
+	Progress  string           // progress of the phase, such as "03:15-03:30, 12 slices left"
+	LastError string           // in plain words, the newest error that persists; empty if there is none
+	SCOMError string           // why the last query to SCOM failed; empty if it succeeded
+	SCOMFault alert.FaultClass // the class of SCOMError
 	// SCOMTries counts the consecutive failed queries to SCOM, and DestinationTries the consecutive
 	// posts that no endpoint accepted.
 	SCOMTries, DestinationTries int
@@ -83,18 +75,14 @@ type Status struct {
 	// SCOMNextTry and DestinationNextTry are when the backoff after the last failure ends, or zero
 	// if there is none.
 	SCOMNextTry, DestinationNextTry time.Time
-	DestinationLastTry              time.Time // when the last failed post began, with its monotonic reading
-	// SCOMLastTry is when the last poll began, if it failed. SCOMRecovered is when a poll last
-	// succeeded after a failure.
-	SCOMLastTry, SCOMRecovered time.Time
+	SCOMRecovered                   time.Time // when a poll last succeeded after a failure
 
+	// The next two times count only this pipeline's own requests, so they can justify a failover.
 	// ConsolesDownSince is when polls began to fail. It is set only once that counts as an outage:
 	// every console has failed, polls have failed for scomDownDelay, or the alarm is due. One
 	// failed poll is an error, but not an outage, if another console is left.
 	ConsolesDownSince time.Time
-	// PollsFailingSince is when polls began to fail. It is set as soon as no other console is left
-	// to try, even if a smaller query may still succeed.
-	PollsFailingSince    time.Time
+	// DestinationDownSince is when posts began to fail. It is set only while they are retried.
 	DestinationDownSince time.Time
 	// RateLimitedBy names the destination or endpoint whose rate limit delays the undelivered
 	// changes. RateLimitedSince is when that delay began.
@@ -172,6 +160,7 @@ type FlowCounts struct {
 func (p *Pipeline) Status() Status {
 	live := &p.live
 	live.mu.Lock()
+	live.faultsLocked()
 	s := live.status
 	for _, key := range warningKeys {
 		if text := live.warnings[key]; text != "" {
@@ -220,6 +209,9 @@ func (p *Pipeline) Status() Status {
 	return s
 }
 
+// IsSCOMDown reports whether the fault of the polls counts as an outage.
+func (s Status) IsSCOMDown() bool { return s.Faults.Poll.Inherited || !s.ConsolesDownSince.IsZero() }
+
 // overridePhase replaces the reader's phase if something keeps the pipeline from working.
 func (s *Status) overridePhase(commitFails bool) {
 	switch {
@@ -227,13 +219,13 @@ func (s *Status) overridePhase(commitFails bool) {
 	case commitFails:
 		s.Phase = PhaseClusterDown
 		s.Progress = ""
-	case !s.DestinationDownSince.IsZero():
+	case s.Faults.Post.IsActive():
 		s.Phase = PhaseDestinationDown
 		s.Progress = ""
 	case s.Blocked != "":
 		s.Phase = PhaseBlocked
 		s.Progress = ""
-	case !s.ConsolesDownSince.IsZero():
+	case s.IsSCOMDown():
 		s.Phase = PhaseSCOMDown
 		s.Progress = ""
 	case s.RateLimitedBy != "":

@@ -11,6 +11,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/stored"
 )
 
 // liveStatus is the mutable state from which Pipeline.Status makes its snapshots. It is safe for
@@ -23,6 +24,8 @@ type liveStatus struct {
 	inFlight *inFlight    // versions that were read but are not committed; nil before Run
 	clock    *clock       // estimates SCOM's time; nil before Run
 	readUpTo alert.Millis // how far SCOM has been read; zero if up to the present
+	// faultsCountedAt is when faultsLocked last updated the durations of the faults.
+	faultsCountedAt time.Time
 	// The current run of failed polls.
 	failedPolls       int       // consecutive failures
 	firstFailureAt    time.Time // when the first failed poll began, with its monotonic reading
@@ -108,15 +111,19 @@ func (live *liveStatus) onPollFailed(
 	text := faultText(f)
 	live.mu.Lock()
 	defer live.mu.Unlock()
-	s := &live.status
-	s.SCOMFault = f.Class
-	s.SCOMCause = f.Cause
-	s.SCOMConsole = f.Console
-	s.SCOMResponseText = f.Err.Error()
-	s.SCOMErrorSummary = text
-	if f.Summary != "" {
-		s.SCOMErrorSummary = "SCOM console " + f.Console + " " + f.Summary
+	live.status.SCOMFault = f.Class
+	failure := stored.Fault{
+		Since:        startedAt,
+		Cause:        f.Cause,
+		LastTry:      startedAt,
+		Server:       f.Console,
+		Summary:      text,
+		ResponseText: f.Err.Error(),
 	}
+	if f.Summary != "" {
+		failure.Summary = "SCOM console " + f.Console + " " + f.Summary
+	}
+	recordFailure(&live.faultsLocked().Poll, failure)
 
 	live.failedPolls++
 	if live.failedPolls == 1 {
@@ -131,7 +138,6 @@ func (live *liveStatus) onPollFailed(
 	live.allConsolesFailed = live.allConsolesFailed || f.AllConsolesFailed
 	live.allQueriesFailed = live.allQueriesFailed || f.AllConsolesFailed && !narrowed
 	live.readUpTo = readUpTo
-	s.SCOMLastTry = startedAt
 	isNew = live.errors[errorOfSCOM] != text
 	live.setErrorLocked(errorOfSCOM, text)
 	return isNew
@@ -144,7 +150,6 @@ func (live *liveStatus) onPollSucceeded(now time.Time) time.Time {
 	defer live.mu.Unlock()
 	since := live.firstFailureAt
 	if live.failedPolls > 0 {
-		live.status.SCOMLastTry = time.Time{}
 		live.status.SCOMRecovered = now
 	}
 	live.failedPolls = 0
@@ -152,7 +157,8 @@ func (live *liveStatus) onPollSucceeded(now time.Time) time.Time {
 	live.allQueriesFailed = false
 	live.allConsolesFailed = false
 	live.readOnce = true
-	live.status.EarlierOutages.SCOM = 0
+	last := live.status.Faults.Poll // its details remain for the texts about the recovery
+	live.status.Faults.Poll = stored.Fault{Cause: last.Cause, Server: last.Server, Summary: last.Summary}
 	live.status.LastPoll = now.UTC()
 	live.status.Flow.Polls++
 	live.setErrorLocked(errorOfSCOM, "")
@@ -181,7 +187,7 @@ func (live *liveStatus) isSCOMAlarmDue(cfg Config, now time.Time) bool {
 	return tooOften || tooLong
 }
 
-// reportOutage adds the start times of SCOM's outage to the status. The caller must hold live.mu.
+// reportOutage decides whether the failed polls count as an outage. The caller must hold live.mu.
 func (live *liveStatus) reportOutage(s *Status, cfg Config, now time.Time) {
 	if live.failedPolls == 0 {
 		return
@@ -189,8 +195,8 @@ func (live *liveStatus) reportOutage(s *Status, cfg Config, now time.Time) {
 	if live.allQueriesFailed || now.Sub(live.firstFailureAt) >= scomDownDelay || live.isSCOMAlarmDue(cfg, now) {
 		s.ConsolesDownSince = live.firstFailureAt.UTC()
 	}
-	if live.allConsolesFailed {
-		s.PollsFailingSince = live.firstFailureAt.UTC()
+	if !live.allConsolesFailed && !s.IsSCOMDown() { // another console may still respond
+		s.Faults.Poll.Lasted = 0
 	}
 }
 
@@ -238,9 +244,10 @@ func (live *liveStatus) alarmInput(cfg Config, now time.Time) (in alarms.Input, 
 	live.mu.Lock()
 	defer live.mu.Unlock()
 	s := &live.status
+	poll := s.Faults.Poll
 	advice := "delivery resumes when a web console responds. Check the web consoles and the connector's account"
-	if s.SCOMCause.IsAboutGroups() {
-		advice = s.SCOMCause.Remedy()
+	if poll.Cause.IsAboutGroups() {
+		advice = poll.Cause.Remedy()
 	}
 	in = alarms.Input{
 		Now:             now,
@@ -251,10 +258,10 @@ func (live *liveStatus) alarmInput(cfg Config, now time.Time) (in alarms.Input, 
 	in.SCOMDownConfirmed = live.isSCOMAlarmDue(cfg, live.unreadableUntil.Add(lastRetryMargin))
 	in.SCOMDown = alarms.Alarm{
 		Kind:     alarms.KindSCOMOutage,
-		Headline: alert.CauseSCOMDown.Headline(s.SCOMCause, s.SCOMConsole),
-		LastTry:  s.SCOMLastTry,
+		Headline: alert.CauseSCOMDown.Headline(poll.Cause, poll.Server),
+		LastTry:  poll.LastTry,
 		Text: fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: %s. Last error: %s",
-			human.UTC(live.scomDownSinceLocked()), advice, s.SCOMError),
+			human.UTC(poll.Since), advice, s.SCOMError),
 		ClearedText: "SCOM can be read again; the backlog is being delivered.",
 	}
 	in.Logon = alarms.Alarm{
@@ -263,7 +270,7 @@ func (live *liveStatus) alarmInput(cfg Config, now time.Time) (in alarms.Input, 
 	}
 	// If the fault is in the SCOM groups that this pipeline selects, other pipelines still work, so
 	// only this destination gets the alarm.
-	in.SCOMDown.DestinationOnly = s.SCOMCause.IsAboutGroups()
+	in.SCOMDown.DestinationOnly = poll.Cause.IsAboutGroups()
 
 	why := cmp.Or(live.blockages[:]...).text()
 	in.Blocked = alarms.Alarm{

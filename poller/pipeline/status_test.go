@@ -117,8 +117,8 @@ func TestAFailedPollWithAnotherConsoleLeftIsNoOutage(t *testing.T) {
 				if s.LastError == "" || s.SCOMError != s.LastError || !s.ConsolesDownSince.IsZero() != c.down || (s.Phase == PhaseSCOMDown) != c.down {
 					t.Errorf("after one failed poll the status says %+v, want down: %v", s, c.down)
 				}
-				if !s.PollsFailingSince.IsZero() != c.alone {
-					t.Errorf("unanswered since %v, want it set: %v", s.PollsFailingSince, c.alone)
+				if s.Faults.Poll.IsActive() != c.alone {
+					t.Errorf("got %+v, want it active: %v", s.Faults.Poll, c.alone)
 				}
 				r.pass(scomDownDelay)
 				if s := r.p.Status(); s.ConsolesDownSince.IsZero() || s.Phase != PhaseSCOMDown {
@@ -133,7 +133,7 @@ func TestAFailedPollWithAnotherConsoleLeftIsNoOutage(t *testing.T) {
 				r.wantOwn("scom-outage 5")
 				r.scom.setFault(nil)
 				r.pass(time.Minute)
-				if s := r.p.Status(); !s.ConsolesDownSince.IsZero() || !s.PollsFailingSince.IsZero() || s.SCOMError != "" || s.LastError != "" {
+				if s := r.p.Status(); !s.ConsolesDownSince.IsZero() || s.Faults.Poll.IsActive() || s.SCOMError != "" || s.LastError != "" {
 					t.Errorf("afterwards the status says %+v", s)
 				}
 				r.end()
@@ -177,7 +177,7 @@ func TestSCOMAndLAMKeepTheirOwnErrors(t *testing.T) {
 			t.Helper()
 			s := r.p.Status()
 			for _, c := range []struct{ what, got, want string }{{"SCOMError", s.SCOMError, scom},
-				{"LAMBrief", s.DestinationErrorSummary, lam}, {"LastError", s.LastError, last}} {
+				{"LAMBrief", s.Faults.Post.Summary, lam}, {"LastError", s.LastError, last}} {
 				if (c.got == "") != (c.want == "") || !strings.Contains(c.got, c.want) {
 					t.Errorf("%s: %s is %q, want %q", when, c.what, c.got, c.want)
 				}

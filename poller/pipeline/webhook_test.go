@@ -205,7 +205,7 @@ func TestAWebhooksOutageParksNothing(t *testing.T) {
 			}
 			r.setRange(5, 5+waiting, 0)
 			r.pass(6 * time.Minute)
-			if s := r.p.Status(); time.Since(s.DestinationDownSince) < 5*time.Minute || s.DestinationCause != cause.ForNonLAM() ||
+			if s := r.p.Status(); time.Since(s.DestinationDownSince) < 5*time.Minute || s.Faults.Post.Cause != cause.ForNonLAM() ||
 				s.Blocked != "" || s.DestinationTries > 80 {
 				r.t.Errorf("got %+v, want one outage with the cause %q", s, cause)
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"scomconnector/poller/alert"
 )
@@ -23,13 +24,8 @@ type Flags struct {
 	// ReconcileFails is set while reconciles keep failing. It is stored because a restart does not
 	// repair them.
 	ReconcileFails bool
-	// PostsFail is set while posts to the destination fail. The next pipeline then probes the
-	// destination, even if no alert is waiting.
-	PostsFail bool
-	// SCOMDownSeconds and DestinationDownSeconds are how long pipelines have observed the current
-	// outage of SCOM and of the destination. They are durations and not start times: an outage may
-	// have ended and begun again while no node was running, and the nodes' clocks may differ.
-	SCOMDownSeconds, DestinationDownSeconds int
+	// Faults are the current outages of SCOM and of the destination.
+	Faults Faults
 	// Vanished counts the alerts that have vanished from SCOM and wait for an operator's
 	// confirmation, or are confirmed but not closed yet. Their IDs are not stored, so the next
 	// pipeline needs a new confirmation.
@@ -68,40 +64,49 @@ const (
 	FlagNewFilter      = flagPrefix + "new-filter"
 	FlagMoved          = flagPrefix + "moved"
 	FlagReconcileFails = flagPrefix + "reconcile-fails"
-	FlagPostsFail      = flagPrefix + "posts-fail"
+	flagPostsFail      = flagPrefix + "posts-fail"
 )
 
 // These flags are followed by a value.
 const (
-	flagVanished           = flagPrefix + "vanished-"
-	flagSkipped            = flagPrefix + "skipped-"
-	flagSelection          = flagPrefix + "selection-"
-	flagClosesSince        = flagPrefix + "closes-since-"
-	flagKnownAlert         = flagPrefix + "shown-"
-	flagConsole            = flagPrefix + "console-"
-	flagReceiver           = flagPrefix + "receiver-"
-	flagSCOMDownFor        = flagPrefix + "unread-for-"
-	flagDestinationDownFor = flagPrefix + "away-for-"
+	flagVanished       = flagPrefix + "vanished-"
+	flagSkipped        = flagPrefix + "skipped-"
+	flagSelection      = flagPrefix + "selection-"
+	flagClosesSince    = flagPrefix + "closes-since-"
+	flagKnownAlert     = flagPrefix + "shown-"
+	flagConsole        = flagPrefix + "console-"
+	flagReceiver       = flagPrefix + "receiver-"
+	flagPollLasted     = flagPrefix + "unread-for-"
+	flagPostLasted     = flagPrefix + "away-for-"
+	flagConnectLasted  = flagPrefix + "cut-for-"
+	flagPollDetails    = flagPrefix + "poll:"
+	flagPostDetails    = flagPrefix + "post:"
+	flagConnectDetails = flagPrefix + "cut:"
 )
 
 // DecodeFlags decodes a pipeline's stored set of strings. If a merge of two nodes' states has left
 // several numbers for one flag, the highest counts.
 func DecodeFlags(set []string) Flags {
 	f := Flags{
-		Replay:                 slices.Contains(set, FlagReplay),
-		NewFilter:              slices.Contains(set, FlagNewFilter),
-		Moved:                  slices.Contains(set, FlagMoved),
-		ReconcileFails:         slices.Contains(set, FlagReconcileFails),
-		PostsFail:              slices.Contains(set, FlagPostsFail),
-		SCOMDownSeconds:        maxFlagValue(set, flagSCOMDownFor),
-		DestinationDownSeconds: maxFlagValue(set, flagDestinationDownFor),
-		Vanished:               maxFlagValue(set, flagVanished),
-		Restored:               len(flagValues(set, flagSkipped)) > 0,
-		Skipped:                maxFlagValue(set, flagSkipped),
-		SelectionChecksum:      maxFlagValue(set, flagSelection),
-		ClosesSince:            maxFlagValue(set, flagClosesSince),
-		Consoles:               flagValues(set, flagConsole),
-		Receivers:              flagValues(set, flagReceiver),
+		Replay:            slices.Contains(set, FlagReplay),
+		NewFilter:         slices.Contains(set, FlagNewFilter),
+		Moved:             slices.Contains(set, FlagMoved),
+		ReconcileFails:    slices.Contains(set, FlagReconcileFails),
+		Vanished:          maxFlagValue(set, flagVanished),
+		Restored:          len(flagValues(set, flagSkipped)) > 0,
+		Skipped:           maxFlagValue(set, flagSkipped),
+		SelectionChecksum: maxFlagValue(set, flagSelection),
+		ClosesSince:       maxFlagValue(set, flagClosesSince),
+		Consoles:          flagValues(set, flagConsole),
+		Receivers:         flagValues(set, flagReceiver),
+	}
+	f.Faults = Faults{
+		Poll:    decodeFault(set, flagPollLasted, flagPollDetails),
+		Post:    decodeFault(set, flagPostLasted, flagPostDetails),
+		Connect: decodeFault(set, flagConnectLasted, flagConnectDetails),
+	}
+	if slices.Contains(set, flagPostsFail) { // it may have been stored without a duration
+		f.Faults.Post.Lasted = max(f.Faults.Post.Lasted, time.Second)
 	}
 	if ids := flagValues(set, flagKnownAlert); len(ids) > 0 {
 		f.KnownAlert, _ = alert.ParseID(ids[0]) // valid, because Flags.encode wrote it
@@ -111,28 +116,32 @@ func DecodeFlags(set []string) Flags {
 
 // encode returns the values of each flag by its name. A flag that is not set has no values.
 func (f Flags) encode() map[string][]string {
-	when := func(set bool, value string) []string {
-		if !set {
-			return nil
-		}
-		return []string{value}
+	values := map[string][]string{
+		FlagReplay:         when(f.Replay, ""),
+		FlagNewFilter:      when(f.NewFilter, ""),
+		FlagMoved:          when(f.Moved, ""),
+		FlagReconcileFails: when(f.ReconcileFails, ""),
+		flagPostsFail:      when(f.Faults.Post.IsActive(), ""),
+		flagVanished:       when(f.Vanished > 0, strconv.Itoa(f.Vanished)),
+		flagSkipped:        when(f.Restored, strconv.Itoa(f.Skipped)),
+		flagSelection:      when(f.SelectionChecksum > 0, strconv.Itoa(f.SelectionChecksum)),
+		flagClosesSince:    when(f.ClosesSince > 0, strconv.Itoa(f.ClosesSince)),
+		flagKnownAlert:     when(!f.KnownAlert.IsZero(), f.KnownAlert.String()),
+		flagConsole:        f.Consoles,
+		flagReceiver:       f.Receivers,
 	}
-	return map[string][]string{
-		FlagReplay:             when(f.Replay, ""),
-		FlagNewFilter:          when(f.NewFilter, ""),
-		FlagMoved:              when(f.Moved, ""),
-		FlagReconcileFails:     when(f.ReconcileFails, ""),
-		FlagPostsFail:          when(f.PostsFail, ""),
-		flagSCOMDownFor:        when(f.SCOMDownSeconds > 0, strconv.Itoa(f.SCOMDownSeconds)),
-		flagDestinationDownFor: when(f.DestinationDownSeconds > 0, strconv.Itoa(f.DestinationDownSeconds)),
-		flagVanished:           when(f.Vanished > 0, strconv.Itoa(f.Vanished)),
-		flagSkipped:            when(f.Restored, strconv.Itoa(f.Skipped)),
-		flagSelection:          when(f.SelectionChecksum > 0, strconv.Itoa(f.SelectionChecksum)),
-		flagClosesSince:        when(f.ClosesSince > 0, strconv.Itoa(f.ClosesSince)),
-		flagKnownAlert:         when(!f.KnownAlert.IsZero(), f.KnownAlert.String()),
-		flagConsole:            f.Consoles,
-		flagReceiver:           f.Receivers,
+	f.Faults.Poll.encode(values, flagPollLasted, flagPollDetails)
+	f.Faults.Post.encode(values, flagPostLasted, flagPostDetails)
+	f.Faults.Connect.encode(values, flagConnectLasted, flagConnectDetails)
+	return values
+}
+
+// when returns the values of a flag that has at most one.
+func when(set bool, value string) []string {
+	if !set {
+		return nil
 	}
+	return []string{value}
 }
 
 // EditFlags applies edit to the flags in set, and returns the strings to add and to remove.

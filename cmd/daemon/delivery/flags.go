@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
-	"time"
 
 	"scomconnector/cluster/state"
 	"scomconnector/poller/pipeline"
@@ -60,9 +59,7 @@ func (s *supervisor) updateFlags(ctx context.Context) {
 		}
 		status := w.pipeline.Status()
 		err := s.setFlags(ctx, s.term.Propose, w.name, func(f *stored.Flags) {
-			f.PostsFail = status.DestinationUntested || !status.DestinationDownSince.IsZero()
-			f.SCOMDownSeconds = outageSeconds(f.SCOMDownSeconds, status.SCOMDownFor())
-			f.DestinationDownSeconds = outageSeconds(f.DestinationDownSeconds, status.DestinationDownFor())
+			f.Faults.Update(status.Faults)
 			f.Vanished = max(status.Vanished, status.VanishedConfirmed)
 			f.ReconcileFails = status.ReconcileFails
 			// Store which consoles (SCOM servers) belong to the management group. A console proves
@@ -73,24 +70,6 @@ func (s *supervisor) updateFlags(ctx context.Context) {
 		if err := cmp.Or(err, s.storeSkippedCount(ctx, w), s.resendAfterMove(ctx, w)); err != nil { // the next call retries
 			s.Log.Debug("a flag was not recorded", "error", err)
 		}
-	}
-}
-
-// outageSeconds returns the duration to store for an outage. It keeps the recorded value until that
-// is behind by a tenth or by a minute, so that a long outage costs few commits.
-func outageSeconds(recorded int, lasted time.Duration) int {
-	seconds := int(lasted / time.Second)
-	if seconds > recorded && seconds-recorded < min(recorded/10, 60) {
-		return recorded
-	}
-	return seconds
-}
-
-// earlierOutages returns how long the current outages had lasted under earlier pipelines.
-func earlierOutages(f stored.Flags) pipeline.EarlierOutages {
-	return pipeline.EarlierOutages{
-		SCOM:        time.Duration(f.SCOMDownSeconds) * time.Second,
-		Destination: time.Duration(f.DestinationDownSeconds) * time.Second,
 	}
 }
 

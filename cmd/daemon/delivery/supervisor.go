@@ -13,6 +13,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/pipeline"
+	"scomconnector/poller/stored"
 	"scomconnector/poller/writeback"
 )
 
@@ -36,7 +37,7 @@ type supervisor struct {
 	registeredAt      time.Time // zero makes the next registerPipelines commit even unchanged names
 	needsRegistration bool      // since then, the clientSet has changed or a removed pipeline has stopped
 
-	workerStopped chan struct{}  // signals that a worker has stopped; capacity 1
+	workerChanged chan struct{}  // signals that a worker has stopped, or its destination has recovered; capacity 1
 	goroutines    sync.WaitGroup // the workers and their helper goroutines; abort waits for them
 }
 
@@ -46,7 +47,7 @@ func newSupervisor(r *Runner, term cluster.Term) *supervisor {
 		term:          term,
 		termStart:     time.Now(),
 		workers:       map[string]*worker{},
-		workerStopped: make(chan struct{}, 1),
+		workerChanged: make(chan struct{}, 1),
 	}
 }
 
@@ -157,6 +158,12 @@ func (s *pipelineSpec) mustStopBefore(next *pipelineSpec, removed bool, from set
 
 // startWorker starts the worker of a plan. It replaces the stopped worker of the same name, if any.
 func (s *supervisor) startWorker(ctx context.Context, clients *clientSet, p plan) error {
+	if old := s.workers[p.name]; old != nil && old.pipeline != nil { // its last request may have ended a fault
+		err := s.setFlags(ctx, s.term.Propose, p.name, func(f *stored.Flags) { f.Faults.Update(old.pipeline.Status().Faults) })
+		if err != nil {
+			return err
+		}
+	}
 	if p.spec != nil {
 		if err := errors.Join(s.flagRestored(ctx, clients, p.spec), s.flagChangedSelection(ctx, p.spec)); err != nil {
 			return err
@@ -177,7 +184,7 @@ func (s *supervisor) startWorker(ctx context.Context, clients *clientSet, p plan
 		defer w.cancel()
 		w.err = w.run(ctx)
 		close(w.done)
-		retry.Wake(s.workerStopped)
+		retry.Wake(s.workerChanged)
 	})
 	return nil
 }

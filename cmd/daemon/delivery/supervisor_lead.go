@@ -57,7 +57,7 @@ func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 		case <-ctx.Done():
 		case <-term.Finish:
 		case <-changed:
-		case <-s.workerStopped:
+		case <-s.workerChanged:
 		case <-tick.C:
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
@@ -113,7 +114,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 		OnFiltered:     filtered.onFiltered,
 		Alarms:         func() []alarms.Alarm { return r.sharedAlarms(clients, spec.name) },
 		OrphanedAlarms: func() []string { return r.orphanedAlarms(clients, spec) },
-		IsUnreachable:  spec.isUnreachable,
+		Connection:     spec.connection,
 	}
 	// To close an alert that has vanished from SCOM, only these destinations need its title looked
 	// up. Others find the alert by its key, and display its name from earlier events.
@@ -125,7 +126,10 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 	deps.Mutes = func() pipeline.Mutes { return asPollerMutes(r.Mutes.List().ForDestination(destination, version)) }
 	flags := r.flags(spec.name)
 	deps.InheritedVanished = flags.Vanished
-	deps.EarlierOutages = earlierOutages(flags)
+	deps.Faults = flags.Faults
+	deps.SettingsChecksum = spec.destination.Checksum()
+	// Store the recovery at once. After a crash, the next pipeline may have no event to prove it.
+	deps.OnRecovery = func() { retry.Wake(s.workerChanged) }
 	deps.MayCloseBack = func(id alert.ID) bool { return r.mayCloseBack(spec.destination.Name, id) }
 
 	echoes := w.values.echoPolicy

@@ -77,7 +77,7 @@ func firstReadFinding(p pipeline.Status) finding {
 
 // IsStarting reports whether the verdict is only that the first read is in progress.
 func (a Assessment) IsStarting() bool {
-	return a.Key.faultKey() == startingKey || a.Key == relayedKey(alert.CauseLeaderReports, a.leader, startingKey)
+	return a.Key.faultKey() == startingKey || a.Key == relayedKey(alert.CauseLeaderReports, a.leader, startingKey.encode())
 }
 
 func hasPassed(deadline time.Time) bool { return isPastDeadline(deadline, time.Now()) }
@@ -94,7 +94,11 @@ func (in verdictInput) expectedPipelines() []pipeline.Status {
 	}
 	for _, d := range in.Settings.Pipelines() {
 		if d.Stream == settings.StreamEvents || in.Settings.IsActiveAlertPolling {
-			all = append(all, pipeline.Status{Name: d.Pipeline(), Starting: true, Phase: pipeline.PhaseStopped})
+			p := pipeline.Status{Name: d.Pipeline(), Stream: d.Stream, Starting: true, Phase: pipeline.PhaseStopped}
+			if d.Type != settings.TypeLAM {
+				p.Receiver = d.Name
+			}
+			all = append(all, p)
 		}
 	}
 	return all

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -27,17 +26,17 @@ func (m *Monitor) collectFindings(s *v1.Status, in verdictInput) []finding {
 	if in.View.Leading && in.PipelineBlocker.Cause != "" {
 		out = append(out, in.PipelineBlocker.finding())
 	}
-	out = append(out, m.trackPipelineFindings(in.View, in.leaderReport, in.main, lastResponseAt(in.Consoles))...)
+	out = append(out, in.deliveryFindings()...)
 	gradeOutages(in.Settings, out)
 	out = append(out, eventFindings(in.events, in.main)...)
 	out = append(out, logonFindings(in.RejectedAccounts)...)
 	if in.View.Leading {
 		out = append(out, in.dataLossFindings()...) // before the skipped alerts, which are its result
 		out = append(out, skippedFindings(in)...)
-		out = append(out, m.noAlertsFindings(in.Settings, in.Consoles)...)
+		out = append(out, noAlertsFindings(in.Settings, in.Consoles)...)
 	}
 	out = append(out, standbyFindings(s, in)...)
-	out = append(out, m.standbyCutOffFindings(s, in.View.Leading)...)
+	out = append(out, standbyCutOffFindings(s, in.View.Leading)...)
 	out = append(out, in.leaderReport.findings()...)
 	out = append(out, clusterFindings(s, in)...)
 	out = append(out, m.backlogFindings(in)...)
@@ -156,16 +155,7 @@ func pipelineFindings(p pipeline.Status) []finding {
 		f.reason = p.BlockedCause
 		out = append(out, f.withWording(wording.Facts{Detail: p.Blocked, Advice: p.BlockedRemedy}))
 	}
-	if !p.DestinationDownSince.IsZero() {
-		out = append(out, destinationDownFinding(p))
-	}
-
-	facts := wording.Facts{Detail: cmp.Or(p.SCOMErrorSummary, p.SCOMError)}
-	if !p.ConsolesDownSince.IsZero() {
-		out = append(out, scomFault(p, alert.CauseSCOMDown, v1.Stopped, p.ConsolesDownSince).withWording(facts))
-	} else if !p.PollsFailingSince.IsZero() {
-		out = append(out, scomFault(p, alert.CauseLastPollFailed, v1.Degraded, p.PollsFailingSince).withWording(facts))
-	}
+	out = append(out, outageFindings(p)...)
 
 	if p.Vanished > 0 {
 		out = append(out, degradedFinding(Key{

@@ -33,35 +33,11 @@ func lamDestinationLabel(destination string) string {
 }
 
 func destinationDownFinding(p pipeline.Status) finding {
-	f := finding{
-		Key:       destinationKey(p.Name),
-		level:     v1.Stopped,
-		since:     p.DestinationDownSince,
-		tries:     p.DestinationTries,
-		logFields: responseLogFields(p.DestinationResponseText),
-	}
-	f.reason = p.DestinationCause
-	f.server = p.LastEndpoint
-	f.httpStatus = p.DestinationHTTPStatus
+	fault := p.Faults.Destination()
+	f := faultFinding(destinationKey(p.Name), fault, p.DestinationTries)
 	f.destination = destinationLabel(p)
-	return f.withWording(wording.Facts{Detail: p.DestinationErrorSummary, Receiver: p.Receiver})
-}
-
-// withIdleOutage adds to p an outage that only the connection tests show, because the pipeline has
-// nothing to post. It affects only the verdict, because an alarm or a failover needs a failed post.
-// Only the pipeline of a pager provokes such a post, with a test event.
-func (in *Snapshot) withIdleOutage(p pipeline.Status) pipeline.Status {
-	for _, l := range in.Endpoints {
-		if l.Destination == destinationOf(p.Name) && l.InUse && !l.UnreachableSince.IsZero() &&
-			p.DestinationDownSince.IsZero() {
-			p.DestinationDownSince = l.UnreachableSince.UTC()
-			p.LastEndpoint = l.Name
-			p.DestinationCause = l.Cause
-			p.DestinationResponseText = l.ResponseText
-			p.DestinationErrorSummary = endpointNoun(l.Type) + " " + l.Name + " " + cmp.Or(l.ShortError, "is down: "+l.LastError)
-		}
-	}
-	return p
+	summary := cmp.Or(fault.Summary, wording.StillDown.Fill(wording.Facts{Subject: f.destination}))
+	return f.withWording(wording.Facts{Detail: summary, Receiver: p.Receiver})
 }
 
 func hasNonLAMDestination(cfg *settings.Cluster) bool {

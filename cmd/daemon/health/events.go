@@ -1,10 +1,8 @@
 package health
 
 import (
-	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -58,14 +56,14 @@ func eventFindings(events, alerts []pipeline.Status) []finding {
 	var out []finding
 	for _, p := range events {
 		alertsAlsoDown := slices.ContainsFunc(alerts, func(a pipeline.Status) bool {
-			return destinationOf(a.Name) == destinationOf(p.Name) && !a.DestinationDownSince.IsZero()
+			return destinationOf(a.Name) == destinationOf(p.Name) && a.Faults.Destination().IsActive()
 		})
-		if !p.DestinationDownSince.IsZero() && !alertsAlsoDown {
+		if p.Faults.Destination().IsActive() && !alertsAlsoDown {
 			f := destinationDownFinding(p)
 			f.Cause = alert.CauseEventsUndelivered
 			f.level = v1.Degraded
 			f.stillDelivering = true
-			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.DestinationErrorSummary)}))
+			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(f.text)}))
 		}
 
 		if !slices.ContainsFunc(alerts, func(a pipeline.Status) bool {
@@ -84,24 +82,17 @@ func eventFindings(events, alerts []pipeline.Status) []finding {
 			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.Blocked), Advice: p.BlockedRemedy}))
 		}
 
-		if since := eventsUnreadSince(p); !since.IsZero() {
-			f := scomFault(p, alert.CauseEventsUnread, v1.Degraded, since)
-			if p.SCOMCause == alert.CauseNoEvents { // unrelated to an outage of SCOM
+		if p.Faults.Poll.IsActive() {
+			f := faultFinding(Key{Area: AreaSCOM, Cause: alert.CauseEventsUnread, Subject: p.Name}, p.Faults.Poll, p.SCOMTries)
+			f.level = v1.Degraded
+			if f.reason == alert.CauseNoEvents { // unrelated to an outage of SCOM
 				f.Area = AreaOther
 			}
 			f.stillDelivering = true
-			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(cmp.Or(p.SCOMErrorSummary, p.SCOMError))}))
+			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.Faults.Poll.Summary)}))
 		}
 	}
 	return out
-}
-
-// eventsUnreadSince returns since when a pipeline of events has failed to read SCOM, or zero.
-func eventsUnreadSince(p pipeline.Status) time.Time {
-	if !p.ConsolesDownSince.IsZero() {
-		return p.ConsolesDownSince
-	}
-	return p.PollsFailingSince
 }
 
 // eventsAlarmKind is part of the alarm's signature.
@@ -119,29 +110,29 @@ func EventsAlarms(name string, running []pipeline.Status, cfg *settings.Cluster)
 	}
 	receiver := statusOf(name, running)
 	events := statusOf(pipeline.StreamEvents+"/"+destinationOf(name), running)
-	since := eventsUnreadSince(events)
+	poll := events.Faults.Poll
 	switch {
 	case receiver.Name == "":
 		return nil
 	case events.Name == "", events.SCOMTries == 0 && !events.LastPoll.IsZero():
 		return []alarms.Alarm{alarm}
-	case since.IsZero(), events.SCOMDownFor() < cfg.OutageAlertAfter:
+	case events.SCOMTries == 0, poll.Lasted < cfg.OutageAlertAfter:
 		return nil
 		// An outage of all of SCOM has its own alarm.
-	case receiver.SCOMTries > 0, events.SCOMLastTry.Before(receiver.SCOMRecovered):
+	case receiver.SCOMTries > 0, poll.LastTry.Before(receiver.SCOMRecovered):
 		return nil
 	}
 
 	alarm.Raised = true
-	alarm.Headline = alert.CauseEventsUnread.Headline(events.SCOMCause, events.SCOMConsole)
-	alarm.LastTry = events.SCOMLastTry
+	alarm.Headline = alert.CauseEventsUnread.Headline(poll.Cause, poll.Server)
+	alarm.LastTry = poll.LastTry
 	// Only destinations of events get this alarm. If none of them takes general alarms, it must go
 	// to the affected destination itself, as an alarm about its Groups does.
-	alarm.DestinationOnly = events.SCOMCause.IsAboutGroups() ||
+	alarm.DestinationOnly = poll.Cause.IsAboutGroups() ||
 		!slices.ContainsFunc(cfg.EventPipelines(), settings.Destination.GetsAlarms)
 	alarm.Text = row.Alarm.Fill(wording.Facts{
-		Time:   human.UTC(since.Add(-events.EarlierOutages.SCOM)),
-		Detail: human.Sentence(cmp.Or(events.SCOMErrorSummary, events.SCOMError)), Advice: ConsoleRemedy(events.SCOMCause),
+		Time:   human.UTC(poll.Since),
+		Detail: human.Sentence(poll.Summary), Advice: ConsoleRemedy(poll.Cause),
 	})
 	return []alarms.Alarm{alarm}
 }

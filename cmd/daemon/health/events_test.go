@@ -9,6 +9,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/pipeline"
+	"scomconnector/poller/stored"
 )
 
 // Events never turn the page red, and what stops alerts, too, is said once.
@@ -16,7 +17,7 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 	ago := time.Now().Add(-time.Hour)
 	well := pipeline.Status{Name: "alerts/default", Stream: pipeline.StreamAlerts, LastPoll: time.Now(), LastSent: time.Now()}
 	away := well
-	away.DestinationDownSince, away.DestinationErrorSummary = ago, "LAM lam1 cannot be reached."
+	away.Faults.Post = faultSince(ago, "LAM lam1 cannot be reached.")
 	events := func(change func(*pipeline.Status)) pipeline.Status {
 		p := pipeline.Status{Name: "events/default", Stream: pipeline.StreamEvents, LastPoll: time.Now()}
 		change(&p)
@@ -28,11 +29,11 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 	}{
 		"well": {well, events(func(*pipeline.Status) {}), nil},
 		"a web console": {well, events(func(p *pipeline.Status) {
-			p.ConsolesDownSince, p.SCOMCause, p.SCOMErrorSummary = ago, alert.CauseNoEvents, "SCOM console web is a web console, which has no events"
+			p.Faults.Poll = stored.Fault{Since: ago, Lasted: time.Hour, Cause: alert.CauseNoEvents}
 		}), []alert.Cause{alert.CauseEventsUnread}},
-		"the LAM is away for both": {away, events(func(p *pipeline.Status) { p.DestinationDownSince = ago }), nil},
+		"the LAM is away for both": {away, events(func(p *pipeline.Status) { p.Faults.Post = faultSince(ago, "") }), nil},
 		"it takes alerts, no events": {well, events(func(p *pipeline.Status) {
-			p.DestinationDownSince, p.DestinationErrorSummary = ago, "LAM lam1 refuses all"
+			p.Faults.Post = faultSince(ago, "LAM lam1 refuses all")
 		}),
 			[]alert.Cause{alert.CauseEventsUndelivered}},
 		"full": {well, events(func(p *pipeline.Status) { p.Blocked = "more events come than fit" }), []alert.Cause{alert.CauseEventsBlocked}},
@@ -44,7 +45,7 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 			continue
 		}
 		for i, f := range found {
-			if f.level != v1.Degraded || f.Cause != c.want[i] || f.reason != c.events.SCOMCause {
+			if f.level != v1.Degraded || f.Cause != c.want[i] || f.reason != c.events.Faults.Poll.Cause {
 				t.Errorf("%s: got %+v, want %s", name, f, c.want[i])
 			}
 		}
@@ -66,15 +67,16 @@ func TestMoogsoftIsToldThatEventsAreNotRead(t *testing.T) {
 		"those of another destination": {func(_, e *status) { e.Name = "events/second" }, "cleared"},
 		"events are read":              {func(_, e *status) { *e = status{Name: e.Name, Stream: e.Stream, LastPoll: now} }, "cleared"},
 		"before the first poll":        {func(_, e *status) { *e = status{Name: e.Name, Stream: e.Stream} }, ""},
-		"a minute after a restart":     {func(_, e *status) { e.ConsolesDownSince = now.Add(-time.Minute) }, ""},
+		"a minute after a restart":     {func(_, e *status) { e.Faults.Poll.Lasted = time.Minute }, ""},
 		"alerts fail too":              {func(a, _ *status) { a.SCOMTries = 1 }, ""},
 		"not tried since SCOM is back": {func(a, _ *status) { a.SCOMRecovered = now.Add(time.Second) }, ""},
 		"failed since SCOM is back":    {func(a, _ *status) { a.SCOMRecovered = now.Add(-time.Second) }, "raised"},
 	} {
 		alerts, events := status{Name: "alerts/default"}, status{
-			Name: "events/default", Stream: pipeline.StreamEvents, ConsolesDownSince: now.Add(-time.Hour),
-			SCOMTries: 9, SCOMLastTry: now, SCOMErrorSummary: "SCOM console s hangs",
+			Name: "events/default", Stream: pipeline.StreamEvents, Faults: stored.Faults{Poll: faultSince(now.Add(-time.Hour), "SCOM console s hangs")},
+			SCOMTries: 9,
 		}
+		events.Faults.Poll.LastTry = now
 		c.change(&alerts, &events)
 		got := ""
 		for _, a := range EventsAlarms(alerts.Name, []status{alerts, events}, &cfg) {
@@ -91,7 +93,8 @@ func TestMoogsoftIsToldThatEventsAreNotRead(t *testing.T) {
 
 func TestUnreadEventsAreToldDespiteAlarmsFalseIfNobodyElseIsTold(t *testing.T) {
 	running := []pipeline.Status{{Name: "alerts/team"}, {
-		Name: "events/team", Stream: pipeline.StreamEvents, ConsolesDownSince: time.Now().Add(-time.Hour), SCOMTries: 9, SCOMLastTry: time.Now(),
+		Name: "events/team", Stream: pipeline.StreamEvents, Faults: stored.Faults{Poll: faultSince(time.Now().Add(-time.Hour), "")},
+		SCOMTries: 9,
 	}}
 	both := []string{settings.StreamAlerts, settings.StreamEvents}
 	for _, othersStreams := range [][]string{both, {settings.StreamAlerts}} {

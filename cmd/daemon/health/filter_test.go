@@ -72,24 +72,21 @@ func TestWhatAFilterHoldsBackIsCountedOverTerms(t *testing.T) {
 // An account to which SCOM shows nothing is not well, however well everything works.
 func TestAnAccountThatSeesNothingIsTold(t *testing.T) {
 	cfg := &settings.Cluster{ScomServers: []settings.ScomServer{{Domain: "D", UserId: "u"}}}
-	m := New(time.Now())
 	ago := func(d time.Duration) time.Time { return time.Now().Add(-d) }
 	for name, c := range map[string]scom.ConsoleStatus{
 		"it shows alerts": {InUse: true},
 		"a spare":         {NoAlertsSince: ago(time.Hour)},
 		"just begun":      {InUse: true, NoAlertsSince: ago(noAlertsDelay / 2)},
 	} {
-		if got := m.noAlertsFindings(cfg, []scom.ConsoleStatus{c}); got != nil {
+		if got := noAlertsFindings(cfg, []scom.ConsoleStatus{c}); got != nil {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}
 	begin := ago(time.Hour)
-	for _, since := range []time.Time{begin, begin.Add(50 * time.Minute)} { // the second is a new leader's, or that of new settings
-		got := m.noAlertsFindings(cfg, []scom.ConsoleStatus{{}, {InUse: true, NoAlertsSince: since}})
-		want := explain(alert.CauseNoAlertsVisible, wording.Facts{Detail: `D\u`, Time: clockTime(begin)})
-		if len(got) != 1 || got[0].text != want || !got[0].since.Equal(begin) {
-			t.Errorf("got %+v, want %s", got, want)
-		}
+	got := noAlertsFindings(cfg, []scom.ConsoleStatus{{}, {InUse: true, NoAlertsSince: begin}})
+	want := explain(alert.CauseNoAlertsVisible, wording.Facts{Detail: `D\u`, Time: clockTime(begin)})
+	if len(got) != 1 || got[0].text != want || !got[0].since.Equal(begin) {
+		t.Errorf("got %+v, want %s", got, want)
 	}
 }
 

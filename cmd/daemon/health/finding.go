@@ -63,27 +63,12 @@ func destinationKey(pipeline string) Key {
 	return Key{Area: AreaDestination, Cause: alert.CauseDestinationDown, Subject: pipeline}
 }
 
-// encode returns the fault as a Report.Cause. Every release parses the strings that decodeKey
-// recognizes, and only compares the others.
+// encode returns the fault as a Report.Cause.
 func (k Key) encode() string { return strings.TrimSpace(string(k.faultKey().Cause) + " " + k.Subject) }
 
-// decodeKey parses a Report.Cause. It recognizes the faults that the next leader continues to
-// track. Any other string becomes a cause of its own.
-func decodeKey(encoded string) Key {
-	switch cause, subject, _ := strings.Cut(encoded, " "); alert.Cause(cause) {
-	case alert.CauseSCOMDown:
-		return scomKey(subject)
-	case alert.CauseDestinationDown:
-		return destinationKey(subject)
-	case alert.CauseNoAlertsVisible:
-		return Key{Area: AreaSCOM, Cause: alert.CauseNoAlertsVisible}
-	}
-	return Key{Cause: alert.Cause(encoded)}
-}
-
 // relayedKey returns the key under which this node shows a finding of the leader.
-func relayedKey(cause alert.Cause, leader string, theirs Key) Key {
-	return Key{Area: AreaOther, Cause: cause, Subject: leader + " " + theirs.encode()}
+func relayedKey(cause alert.Cause, leader, encodedKey string) Key {
+	return Key{Area: AreaOther, Cause: cause, Subject: leader + " " + encodedKey}
 }
 
 // finding is one problem. The worst finding becomes the verdict.
@@ -91,12 +76,13 @@ type finding struct {
 	Key
 	dedupKey
 	level           v1.Level
-	since           time.Time // zero means since it was first seen
-	stillDelivering bool      // alerts are delivered nevertheless
-	loggedElsewhere bool      // FindingLogger skips it, usually because another line or node reports it
-	alsoWarning     bool      // show it as a warning if another finding is the verdict
-	tries           int       // failed attempts so far
-	logFields       []any     // keys and values for the log, such as a server's response
+	since           time.Time     // if it is zero, firstSeen sets it
+	grace           time.Duration // how long the finding must last before it counts
+	stillDelivering bool          // alerts are delivered nevertheless
+	loggedElsewhere bool          // FindingLogger skips it, usually because another line or node reports it
+	alsoWarning     bool          // show it as a warning if another finding is the verdict
+	tries           int           // failed attempts so far
+	logFields       []any         // keys and values for the log, such as a server's response
 
 	destination string // named by the headline, in place of a server or a pipeline
 
@@ -105,6 +91,35 @@ type finding struct {
 	topic                                         string // name of the most specific cause's row
 
 	notReadyReason string // why this node could not lead, if the finding implies that
+}
+
+// firstSeen dates the findings that only this process observes, such as a full disk. The outages of
+// SCOM and of the destinations have their dates from stored.Faults.
+type firstSeen struct {
+	at        map[Key]time.Time // by Key.faultKey
+	updatedAt time.Time
+}
+
+// maxVerdictGap is the longest pause between two verdicts across which a finding counts as
+// continuous. A suspended process has no data for that time.
+const maxVerdictGap = 10 * time.Second
+
+// date sets the beginning of each current finding, and returns those that have outlasted their grace.
+func (seen *firstSeen) date(now time.Time, current []finding) (out []finding) {
+	now = now.UTC().Round(0) // the monotonic clock may have been suspended
+	before := seen.at
+	if gap := now.Sub(seen.updatedAt); gap < 0 || gap > maxVerdictGap {
+		before = nil
+	}
+	*seen = firstSeen{at: map[Key]time.Time{}, updatedAt: now}
+	for _, f := range current {
+		seen.at[f.faultKey()] = cmp.Or(before[f.faultKey()], now)
+		f.since = cmp.Or(f.since.UTC(), seen.at[f.faultKey()])
+		if f.grace == 0 || now.Sub(f.since) >= f.grace {
+			out = append(out, f)
+		}
+	}
+	return out
 }
 
 // dedupKey holds the details of a fault whose change deserves a new log line. It excludes the

@@ -27,7 +27,7 @@ func healthyFinding(in verdictInput) finding {
 			suffix = " " + wording.LeaderReports.Fill(wording.Facts{Detail: in.leaderReport.Explanation})
 		}
 		f := followerFinding(in.View, suffix)
-		f.Key = relayedKey(f.Cause, in.View.Leader, decodeKey(in.leaderReport.Cause))
+		f.Key = relayedKey(f.Cause, in.View.Leader, in.leaderReport.Cause)
 		f.since = in.leaderReport.Since
 		f.text += notice
 		return f

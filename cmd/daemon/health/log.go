@@ -27,6 +27,9 @@ const (
 	// repeatInterval, because some faults come in bursts minutes apart.
 	minStableTime = time.Minute
 	quietPeriod   = 5 * time.Minute
+	// maxProofDelay is how long the line about a fault's end waits for proof; see
+	// Assessment.recovered. A new term's first query to a hung console may take a minute.
+	maxProofDelay = 2 * time.Minute
 	// maxLoggedVariants limits the variants that are remembered for one fault.
 	maxLoggedVariants = 100
 )
@@ -39,6 +42,7 @@ type Assessment struct {
 	// Headline is the verdict in a few words. It has no tense, so it can also describe a past
 	// fault.
 	Headline        string
+	text            string // of the verdict, without the time
 	onlyDestination string // set if the worst finding stops delivery to just this destination
 	leading         bool
 	leader          string
@@ -128,7 +132,7 @@ func (l *FindingLogger) Observe(now time.Time, assessment Assessment) {
 		switch {
 		case fault.active || recovered || !needsProof:
 			l.logIfChanged(now, fault, assessment)
-		case now.Sub(fault.changedAt) >= maxOutageGap: // no proof has come; log the current state instead
+		case now.Sub(fault.changedAt) >= maxProofDelay: // no proof has come; log the current state instead
 			if fault.lastLine != lineEnded {
 				l.healthy.loggedCause = Key{}
 			}
@@ -216,17 +220,12 @@ func (l *FindingLogger) track(now time.Time, f finding) {
 		l.faults[f.logKey()] = fault
 	}
 
-	if !fault.active && fault.lastLine != lineActive {
-		fault.beganAt = now
-	}
 	if !fault.active {
 		fault.occurrences++
 	}
 	fault.setActive(now, true)
-	if !f.since.IsZero() {
-		if f.since.Before(fault.beganAt) || fault.lastLine != lineActive {
-			fault.beganAt = f.since
-		}
+	if f.since.Before(fault.beganAt) || fault.lastLine != lineActive {
+		fault.beganAt = f.since
 	}
 
 	if variant := (faultVariant{level: f.level, cause: f.Cause, dedupKey: f.dedupKey}); variant != fault.variant {

@@ -24,6 +24,7 @@ type diary struct {
 	now  time.Time
 	calm finding
 	role Assessment
+	seen firstSeen
 }
 
 func newDiary(leading bool) *diary {
@@ -44,7 +45,7 @@ func (d *diary) pass(seconds int, found ...finding) string {
 	for range seconds {
 		d.now = d.now.Add(time.Second)
 		p := d.role
-		p.healthy, p.findings, p.recovered = d.calm, found, map[Key]bool{destinationKey("x"): len(found) == 0, scomKey(""): len(found) == 0}
+		p.healthy, p.findings, p.recovered = d.calm, d.seen.date(d.now, found), map[Key]bool{destinationKey("x"): len(found) == 0, scomKey(""): len(found) == 0}
 		d.Observe(d.now, p)
 	}
 	return d.out.String()
@@ -267,7 +268,7 @@ func TestDeliveryGoesOnWhenTheLastOutageIsOver(t *testing.T) {
 	for range 600 {
 		d.now = d.now.Add(time.Second)
 		p := d.role
-		p.healthy, p.findings, p.recovered = d.calm, []finding{scom, member}, map[Key]bool{destinationKey("x"): true}
+		p.healthy, p.findings, p.recovered = d.calm, d.seen.date(d.now, []finding{scom, member}), map[Key]bool{destinationKey("x"): true}
 		d.out.Reset()
 		d.Observe(d.now, p)
 		got += d.out.String()

@@ -28,7 +28,9 @@ func TestTheNextTryNamesARefusedAccount(t *testing.T) {
 		"another fault":         {"scom1", 0, alert.FaultTransport, v1.NextTry{At: until}},
 	} {
 		c.want.What, c.want.Name, c.want.Try = v1.TrySCOM, c.console, 2
-		p := pipeline.Status{SCOMConsole: c.console, SCOMFault: c.fault, SCOMTries: 1, SCOMNextTry: until.Add(c.next), ConsolesDownSince: until.Add(-time.Hour)}
+		p := pipeline.Status{SCOMFault: c.fault, SCOMTries: 1, SCOMNextTry: until.Add(c.next)}
+		p.Faults.Poll.Lasted = time.Hour
+		p.Faults.Poll.Server = c.console
 		if got := nextTries([]Pipeline{{Status: p}}, refused); len(got) != 1 || got[0] != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}

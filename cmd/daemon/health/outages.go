@@ -1,95 +1,78 @@
 package health
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cluster"
-	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
+	"scomconnector/poller/stored"
 )
 
-// maxOutageGap is how long an outage may go unobserved, during a change of leader or settings, and
-// still count as the same outage. A new term's first query to a hung console may take a minute.
-const maxOutageGap = 2 * time.Minute
-
-// outageHistory records when the outages of SCOM and of the destinations began. A pipeline restarts
-// with each term, and with each change of the settings that affects it, so an outage may be older.
-type outageHistory map[Key]outage // by Key.faultKey
-
-type outage struct {
-	since, lastSeen time.Time
-	finding         finding // as last seen
-}
-
-// applyLeaderReport replaces the history with the fault in the leader's report. It does nothing if
-// there is no report, or if that leader has only just started.
-func (o outageHistory) applyLeaderReport(r Report) {
-	key := decodeKey(r.Cause)
-	if r.from == "" || key == startingKey {
-		return
-	}
-	clear(o)
-	if r.Level == v1.OK || r.Since.IsZero() {
-		return
-	}
-
-	var facts wording.Facts
-	name := destinationOf(key.Subject)
-	if slices.ContainsFunc(r.Endpoints, func(l v1.LAM) bool {
-		return l.Destination == name && l.Type != settings.TypeLAM
-	}) {
-		facts.Receiver = name
-	}
-	f := finding{Key: key, level: r.Level, since: r.Since}.withWording(facts)
-	f.text = r.Text
-	f.remedy = r.Remedy
-	f.onlyDestination = r.OnlyDestination
-	// The key lacks the underlying cause, so prefer the leader's wording.
-	f.headline = cmp.Or(r.Headline, f.headline)
-	f.topic = cmp.Or(r.Topic, f.topic)
-	o[key] = outage{since: r.Since, lastSeen: r.receivedAt, finding: f}
-}
-
-// stoppingFindings returns the recent outages that stop delivery. It omits AreaOther, for which the
-// next leader makes its own findings. The result is never nil.
-func (o outageHistory) stoppingFindings(now time.Time) []finding {
-	out := []finding{}
-	for _, old := range o {
-		if old.finding.level == v1.Stopped && old.finding.Area != AreaOther && now.Sub(old.lastSeen) < maxOutageGap {
-			f := old.finding
-			f.since = old.since
-			out = append(out, f)
+// deliveryFindings returns the findings of the main pipelines. While none runs on this node, and no
+// leader reports, the stored faults stand in for them.
+func (in verdictInput) deliveryFindings() (out []finding) {
+	switch view := in.View; {
+	case len(in.main) > 0:
+		for _, p := range in.main {
+			out = append(out, pipelineFindings(p)...)
+			out = append(out, firstPollFindings(p, lastResponseAt(in.Consoles))...)
+		}
+	case view.Leading:
+		return in.storedOutages()
+	case view.Leader != "" && in.leaderReport.from == "":
+		for _, old := range in.storedOutages() {
+			f := finding{
+				Key:             relayedKey(alert.CauseEarlierOutage, view.Leader, old.encode()),
+				level:           v1.Degraded,
+				since:           old.since,
+				loggedElsewhere: true,
+			}
+			out = append(out, f.withWording(wording.Facts{Node: view.Leader, Detail: old.text, Advice: old.remedy}))
 		}
 	}
 	return out
 }
 
-// recordAndBackdate stores f in the history. If f continues a recent outage, it moves f.since back
-// to that outage's beginning.
-func (o outageHistory) recordAndBackdate(f *finding, now time.Time) {
-	if f.since.IsZero() {
-		return
+// storedOutages returns the outages that the replicated state has for the main pipelines.
+func (in verdictInput) storedOutages() (out []finding) {
+	main, _ := splitByStream(in.expectedPipelines())
+	for _, p := range main {
+		info, _ := in.View.State.Pipeline(p.Name)
+		p.Faults = stored.DecodeFlags(info.Raised).Faults.Inherit(time.Now())
+		out = append(out, outageFindings(p)...)
 	}
-	if old, ok := o[f.faultKey()]; ok && now.Sub(old.lastSeen) < maxOutageGap && old.since.Before(f.since) {
-		f.since = old.since
-	}
-	o[f.faultKey()] = outage{since: f.since, lastSeen: now, finding: *f}
+	return out
 }
 
-// dropEnded drops the outages that the pipeline shows to have ended.
-func (o outageHistory) dropEnded(p pipeline.Status) {
-	if p.ConsolesDownSince.IsZero() && p.PollsFailingSince.IsZero() && !p.LastPoll.IsZero() {
-		delete(o, scomKey(p.Name))
+// outageFindings returns a finding for the pipeline's destination and for SCOM, if they have a fault.
+func outageFindings(p pipeline.Status) (out []finding) {
+	if p.Faults.Destination().IsActive() {
+		out = append(out, destinationDownFinding(p))
 	}
-	if p.DestinationDownSince.IsZero() && !p.LastSent.IsZero() {
-		delete(o, destinationKey(p.Name))
+	if poll := p.Faults.Poll; poll.IsActive() {
+		f := faultFinding(scomKey(p.Name), poll, p.SCOMTries)
+		if !p.IsSCOMDown() {
+			f.Cause = alert.CauseLastPollFailed
+			f.level = v1.Degraded
+		}
+		out = append(out, f.withWording(wording.Facts{Detail: poll.Summary}))
+	}
+	return out
+}
+
+// faultFinding returns a finding of level Stopped about a pipeline's fault, without its texts.
+func faultFinding(key Key, fault stored.Fault, tries int) finding {
+	return finding{
+		Key:       key,
+		dedupKey:  dedupKey{reason: fault.Cause, server: fault.Server, httpStatus: fault.HTTPStatus},
+		level:     v1.Stopped,
+		since:     fault.Since,
+		tries:     tries,
+		logFields: responseLogFields(fault.ResponseText),
 	}
 }
 
@@ -105,16 +88,13 @@ func recoveredFaults(s *v1.Status, pipes, events []pipeline.Status) map[Key]bool
 		recovered[Key{Area: AreaDestination, Cause: alert.CauseSpareEndpointDown, Subject: l.Name}] = isWorkingState(l.State)
 	}
 
-	allRead := len(pipes) > 0
-	for _, p := range pipes {
-		allRead = allRead && p.ConsolesDownSince.IsZero() && p.PollsFailingSince.IsZero() && !p.LastPoll.IsZero()
-		recovered[destinationKey(p.Name)] = p.DestinationDownSince.IsZero() && !p.LastSent.IsZero()
-	}
-	recovered[scomKey("")] = allRead
+	isUnread := func(p pipeline.Status) bool { return p.Faults.Poll.IsActive() || p.LastPoll.IsZero() }
+	recovered[scomKey("")] = len(pipes) > 0 && !slices.ContainsFunc(pipes, isUnread)
 	if len(events) > 0 {
-		recovered[eventsLogKey] = !slices.ContainsFunc(events, func(p pipeline.Status) bool {
-			return !eventsUnreadSince(p).IsZero() || p.LastPoll.IsZero()
-		})
+		recovered[eventsLogKey] = !slices.ContainsFunc(events, isUnread)
+	}
+	for _, p := range pipes {
+		recovered[destinationKey(p.Name)] = !p.Faults.Destination().IsActive() && !p.LastSent.IsZero()
 	}
 	return recovered
 }
@@ -122,25 +102,13 @@ func recoveredFaults(s *v1.Status, pipes, events []pipeline.Status) map[Key]bool
 // isWorkingState reports whether a server's state shows a successful request or connection test.
 func isWorkingState(state string) bool { return state == "ok" || state == "reachable" }
 
-// firstPollFindings covers the time before a term's first response from SCOM, which may be minutes.
-// It returns the previous term's outage, or else reports a slow first poll. m.mu must be held.
-func (m *Monitor) firstPollFindings(p pipeline.Status, lastResponse, now time.Time) []finding {
-	if !p.LastPoll.IsZero() || !p.LastSent.IsZero() || !p.ConsolesDownSince.IsZero() || !p.PollsFailingSince.IsZero() ||
-		!p.DestinationDownSince.IsZero() || p.Blocked != "" {
-		delete(m.firstQuerySince, p.Name)
-		return nil
-	}
-
-	if m.firstQuerySince == nil {
-		m.firstQuerySince = map[string]time.Time{}
-	}
-	began, ok := m.firstQuerySince[p.Name]
-	if old, known := m.outages[scomKey(p.Name)]; !ok && known && now.Sub(old.lastSeen) < maxOutageGap {
-		old.finding.since = old.since
-		return []finding{old.finding}
-	}
-	if !ok {
-		m.firstQuerySince[p.Name] = now
+// firstPollFindings reports that a pipeline has been waiting long for its first response from SCOM.
+// lastResponse is when a console last completed a query.
+func firstPollFindings(p pipeline.Status, lastResponse time.Time) []finding {
+	began := p.Filter.Since
+	hasResult := !p.LastPoll.IsZero() || !p.LastSent.IsZero() || p.Faults.Poll.IsActive() ||
+		!p.DestinationDownSince.IsZero() || p.Blocked != ""
+	if hasResult || began.IsZero() {
 		return nil
 	}
 
@@ -149,32 +117,14 @@ func (m *Monitor) firstPollFindings(p pipeline.Status, lastResponse, now time.Ti
 		level: v1.Degraded,
 		since: began,
 	}
-	switch waited := now.Sub(began); {
+	switch waited := time.Since(began); {
 	case waited < gracePeriod:
 		return nil
-	case waited >= maxFirstPollTime && now.Sub(lastResponse) >= maxFirstPollTime:
+	case waited >= maxFirstPollTime && time.Since(lastResponse) >= maxFirstPollTime:
 		f.level = v1.Stopped
 		f.Cause = alert.CauseFirstPollNoResponse
 	}
 	return []finding{f.withWording(wording.Facts{Advice: alert.CauseSlow.Remedy()})}
-}
-
-// inheritedDestinationOutage returns the previous term's outage of a destination, as long as this
-// term may have something to post and has not posted yet. m.mu must be held.
-func (m *Monitor) inheritedDestinationOutage(p pipeline.Status, now time.Time) []finding {
-	old, known := m.outages[destinationKey(p.Name)]
-	if !known || now.Sub(old.lastSeen) >= maxOutageGap {
-		return nil
-	}
-	scomFails := !p.PollsFailingSince.IsZero() || !p.ConsolesDownSince.IsZero()
-	hasTriedToPost := !p.DestinationDownSince.IsZero() || !p.LastSent.IsZero()
-	hasNothingToPost := !p.LastPoll.IsZero() && p.Undelivered == 0
-	if scomFails || hasTriedToPost || hasNothingToPost {
-		return nil
-	}
-
-	old.finding.since = old.since
-	return []finding{old.finding}
 }
 
 // maxFirstPollTime is how long the first poll may go without a result before that is an outage. The
@@ -187,60 +137,4 @@ func lastResponseAt(consoles []scom.ConsoleStatus) (last time.Time) {
 		last = later(last, c.LastOK)
 	}
 	return last
-}
-
-// trackPipelineFindings returns the pipelines' findings, dated from their beginning in any term,
-// and updates the history. lastResponse is when a console last completed a query. m.mu must be
-// held.
-func (m *Monitor) trackPipelineFindings(
-	v cluster.View, leader Report, pipes []pipeline.Status, lastResponse time.Time,
-) []finding {
-	if m.outages == nil {
-		m.outages = outageHistory{}
-	}
-	if !v.Leading {
-		m.outages.applyLeaderReport(leader)
-		m.firstQuerySince = nil
-		m.inheritedOutages = nil
-	} else if m.inheritedOutages == nil {
-		m.inheritedOutages = m.outages.stoppingFindings(time.Now())
-	}
-
-	var out []finding
-	for _, p := range pipes {
-		m.outages.dropEnded(p)
-		found := pipelineFindings(p)
-		if v.Leading {
-			found = append(found, m.firstPollFindings(p, lastResponse, time.Now())...)
-			found = append(found, m.inheritedDestinationOutage(p, time.Now())...)
-		}
-		for _, f := range found {
-			m.outages.recordAndBackdate(&f, time.Now())
-			out = append(out, f)
-		}
-	}
-
-	if !v.Leading && v.Leader != "" && leader.from == "" {
-		out = append(out, m.outages.earlierOutageFindings(v.Leader, time.Now())...)
-	}
-	return out
-}
-
-// earlierOutageFindings reports the outages of earlier terms, until the current leader's report
-// arrives.
-func (o outageHistory) earlierOutageFindings(leader string, now time.Time) []finding {
-	var out []finding
-	for key, old := range o {
-		if now.Sub(old.lastSeen) < maxOutageGap {
-			f := finding{
-				Key:             relayedKey(alert.CauseEarlierOutage, leader, key),
-				level:           v1.Degraded,
-				since:           old.since,
-				loggedElsewhere: true,
-			}
-			out = append(out, f.withWording(wording.Facts{Node: leader, Detail: old.finding.text, Advice: old.finding.remedy}))
-		}
-	}
-	slices.SortFunc(out, func(a, b finding) int { return strings.Compare(a.Subject, b.Subject) })
-	return out
 }

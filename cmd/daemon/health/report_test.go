@@ -5,7 +5,6 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/pipeline"
@@ -106,26 +105,6 @@ func TestRatesOfARowBelongTogether(t *testing.T) {
 	}
 }
 
-// A leader that is handing over has stopped its pipelines and finds nothing wrong with them. That is not the end of an outage.
-func TestALeaderThatHandsOverEndsNoOutage(t *testing.T) {
-	began := time.Now().Add(-time.Minute)
-	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}},
-		main: []pipeline.Status{{Name: "alerts/default", DestinationDownSince: began, DestinationErrorSummary: "LAM lam1 cannot be reached."}}}
-	old, next := New(began), New(began)
-	for range 2 {
-		s := v1.Status{Node: "a", Leader: "a", Store: v1.Store{FreeBytes: -1}}
-		s.Verdict = old.verdict(&s, in)
-		heard := old.Report(s)
-		heard.from, heard.receivedAt = "a", time.Now()
-		next.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "a"}, heard, nil, time.Time{})
-		in.View.Leading, in.main = false, nil
-	}
-	next.trackPipelineFindings(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, nil, time.Time{})
-	if len(next.inheritedOutages) != 1 || next.inheritedOutages[0].Key != destinationKey("alerts/default") {
-		t.Errorf("the next leader knows of %+v, want the outage", next.inheritedOutages)
-	}
-}
-
 // Released versions read these strings in Report.Cause, and send them.
 func TestCausesOnTheWireAreThoseOfReleasedVersions(t *testing.T) {
 	for wire, key := range map[string]Key{
@@ -137,12 +116,6 @@ func TestCausesOnTheWireAreThoseOfReleasedVersions(t *testing.T) {
 		if got := key.encode(); got != wire {
 			t.Errorf("%v is sent as %q, want %q", key, got, wire)
 		}
-		if got := decodeKey(wire); got != key.faultKey() {
-			t.Errorf("%q is read as %v, want %v", wire, got, key.faultKey())
-		}
-	}
-	if got := decodeKey("events lam events/default"); got.Area != AreaOther {
-		t.Errorf("a fault of events is read as the outage %v", got)
 	}
 }
 

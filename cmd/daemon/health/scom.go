@@ -19,20 +19,6 @@ import (
 // ConsoleRemedy returns the remedy for a web console that failed with the given cause.
 func ConsoleRemedy(c alert.Cause) string { return cmp.Or(c.Remedy(), alert.CauseUnreachable.Remedy()) }
 
-// scomFault returns a finding about a pipeline's failed query, without its texts.
-func scomFault(p pipeline.Status, cause alert.Cause, level v1.Level, since time.Time) finding {
-	f := finding{
-		Key:       Key{Area: AreaSCOM, Cause: cause, Subject: p.Name},
-		level:     level,
-		since:     since,
-		tries:     p.SCOMTries,
-		logFields: responseLogFields(p.SCOMResponseText),
-	}
-	f.reason = p.SCOMCause
-	f.server = p.SCOMConsole
-	return f
-}
-
 // missingGroupFindings reports a pipeline that reads only some of its Groups.
 func missingGroupFindings(p pipeline.Status) []finding {
 	if p.MissingGroups == "" {
@@ -176,8 +162,8 @@ func logonFindings(rejected []scom.RejectedAccount) []finding {
 const noAlertsDelay = time.Minute
 
 // noAlertsFindings reports an account to which SCOM shows no alerts at all, which would otherwise
-// look healthy. m.mu must be held.
-func (m *Monitor) noAlertsFindings(cfg *settings.Cluster, consoles []scom.ConsoleStatus) []finding {
+// look healthy.
+func noAlertsFindings(cfg *settings.Cluster, consoles []scom.ConsoleStatus) []finding {
 	now := time.Now()
 	for _, c := range consoles {
 		if !c.InUse || c.NoAlertsSince.IsZero() || now.Sub(c.NoAlertsSince) < noAlertsDelay {
@@ -188,13 +174,7 @@ func (m *Monitor) noAlertsFindings(cfg *settings.Cluster, consoles []scom.Consol
 			level: v1.Degraded,
 			since: c.NoAlertsSince.UTC(),
 		}
-		if m.outages == nil {
-			m.outages = outageHistory{}
-		}
-		m.outages.recordAndBackdate(&f, now) // it may have begun in another term
-		f = f.withWording(wording.Facts{Detail: accountOf(cfg), Time: clockTime(f.since)})
-		m.outages.recordAndBackdate(&f, now) // again, to store the texts for the time until the next leader reports
-		return []finding{f}
+		return []finding{f.withWording(wording.Facts{Detail: accountOf(cfg), Time: clockTime(f.since)})}
 	}
 	return nil
 }

@@ -114,28 +114,28 @@ func consoleFeatures(c scom.ConsoleStatus) *v1.ConsoleFeatures {
 func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 	out := []v1.NextTry{}
 	for _, p := range pipes {
-		if !p.DestinationDownSince.IsZero() {
+		if fault := p.Faults.Post; !p.DestinationDownSince.IsZero() {
 			// An endpoint that returns an HTTP status already has an open port.
-			watched := p.DestinationHTTPStatus == 0 && p.PortWatched
-			next := v1.NextTry{What: v1.TryLAM, Name: p.LastEndpoint, Pipeline: p.Name, At: p.DestinationNextTry,
+			watched := fault.HTTPStatus == 0 && p.PortWatched
+			next := v1.NextTry{What: v1.TryLAM, Name: fault.Server, Pipeline: p.Name, At: p.DestinationNextTry,
 				Try: p.DestinationTries + 1, Watched: watched, LogOn: p.DestinationLogOn,
-				Since: p.DestinationDownSince.UTC(), Why: p.DestinationErrorSummary}
-			if p.DestinationHTTPStatus != 0 { // otherwise the text is a network error
-				next.Response = p.DestinationResponseText
+				Since: fault.Since, Why: fault.Summary}
+			if fault.HTTPStatus != 0 { // otherwise the text is a network error
+				next.Response = fault.ResponseText
 			}
 			out = append(out, next)
 		}
 
-		if p.ConsolesDownSince.IsZero() && p.PollsFailingSince.IsZero() {
+		if !p.Faults.Poll.IsActive() || p.SCOMTries == 0 {
 			continue
 		}
 		next := v1.NextTry{
 			What:       v1.TrySCOM,
-			Name:       p.SCOMConsole,
+			Name:       p.Faults.Poll.Server,
 			Pipeline:   p.Name,
 			At:         p.SCOMNextTry,
 			Try:        p.SCOMTries + 1,
-			OnlyGroups: p.SCOMCause.IsAboutGroups(),
+			OnlyGroups: p.Faults.Poll.Cause.IsAboutGroups(),
 		}
 		if p.SCOMFault == alert.FaultAuth {
 			next = withRejectedAccount(next, rejected)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/stored"
 )
 
 // stateOf is a state in which a node called a leads, and these have been committed.
@@ -21,4 +22,8 @@ func stateOf(t *testing.T, ops ...state.Op) *state.State {
 		}
 	}
 	return st
+}
+
+func faultSince(since time.Time, summary string) stored.Fault {
+	return stored.Fault{Since: since, Lasted: max(time.Since(since), time.Nanosecond), Summary: summary}
 }

@@ -14,6 +14,7 @@ import (
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/pipeline"
+	"scomconnector/poller/stored"
 )
 
 func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
@@ -24,10 +25,12 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 	sending := pipe
 	sending.LastSent = time.Now()
 	late, down := sending, pipe
-	late.PollsFailingSince, late.SCOMError, late.Phase = time.Now(), "no answer in 60 s", pipeline.PhaseCatchingUp
-	down.PollsFailingSince, down.ConsolesDownSince, down.SCOMError = time.Now(), time.Now(), "no answer in 60 s"
+	late.Phase = pipeline.PhaseCatchingUp
+	down.ConsolesDownSince = time.Now()
 	first := pipe
-	first.PollsFailingSince = time.Now()
+	first.Faults.Poll = faultSince(time.Now(), "")
+	late.Faults = first.Faults
+	down.Faults = first.Faults
 	noSpace := cluster.Health{StoreFault: "no space"}
 	on := func(v cluster.View, h cluster.Health) verdictInput {
 		return verdictInput{Snapshot: Snapshot{View: v, Cluster: h}}
@@ -65,15 +68,13 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 func TestBothSidesAreNamedWhenBothAreAway(t *testing.T) {
 	since := time.Now().Add(-time.Minute)
 	away := pipeline.Status{
-		Name:                    "alerts/default",
-		DestinationDownSince:    since,
-		DestinationErrorSummary: "LAM lam1 cannot be reached.",
-		ConsolesDownSince:       since,
-		SCOMErrorSummary:        "SCOM cannot be reached.",
+		Name:              "alerts/default",
+		Faults:            stored.Faults{Poll: faultSince(since, "SCOM cannot be reached."), Post: faultSince(since, "LAM lam1 cannot be reached.")},
+		ConsolesDownSince: since,
 	}
 	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}, main: []pipeline.Status{away}}
 	got := New(since).verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}, in).Text
-	if !strings.Contains(got, away.DestinationErrorSummary) || !strings.Contains(got, away.SCOMErrorSummary) {
+	if !strings.Contains(got, away.Faults.Post.Summary) || !strings.Contains(got, away.Faults.Poll.Summary) {
 		t.Errorf("got %q", got)
 	}
 }
@@ -146,13 +147,9 @@ func TestAHeadlineNamesItsSubjectUnchanged(t *testing.T) {
 
 // A standby shows the leader's fault in the leader's words, unless the leader's release sends none.
 func TestAStandbyShowsTheLeadersHeadlineAndCause(t *testing.T) {
-	down := pipeline.Status{
-		Name:                    "alerts/default",
-		DestinationDownSince:    time.Now(),
-		LastEndpoint:            "lam1",
-		DestinationCause:        alert.CauseEndpointPortClosed,
-		DestinationErrorSummary: "LAM lam1 is down",
-	}
+	down := pipeline.Status{Name: "alerts/default"}
+	down.Faults.Post = faultSince(time.Now(), "LAM lam1 is down")
+	down.Faults.Post.Cause = alert.CauseEndpointPortClosed
 	leader, s := New(time.Now()), v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}
 	view := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}
 	s.Verdict = leader.verdict(&s, verdictInput{Snapshot: Snapshot{View: view}, main: []pipeline.Status{down}})
@@ -163,7 +160,7 @@ func TestAStandbyShowsTheLeadersHeadlineAndCause(t *testing.T) {
 	r := leader.Report(s)
 	got := onStandby(r)
 	if got.Headline != s.Verdict.Headline || got.Cause != wording.Anchor(alert.CauseEndpointPortClosed) ||
-		!strings.Contains(got.Explanation, down.DestinationErrorSummary) {
+		!strings.Contains(got.Explanation, down.Faults.Post.Summary) {
 		t.Errorf("got %+v, want the parts of %+v", got, s.Verdict)
 	}
 }

@@ -174,17 +174,17 @@ func tryDestination(ctx context.Context, p *pipeline.Pipeline) tryResponse {
 	p.TryDestination()
 	return awaitTry(ctx, p, func(s pipeline.Status) (tryResponse, bool) {
 		switch {
-		case s.DestinationDownSince.IsZero():
-			text := before.LastEndpoint + " accepts events again"
+		case !s.Faults.Post.IsActive():
+			text := before.Faults.Post.Server + " accepts events again"
 			if s.Undelivered > 0 {
 				text += ": " + human.Count(s.Undelivered, "is being sent", "are being sent")
 			}
 			return tryResponse{Works: true, Text: text + "."}, true
 		case failedAgain(before.DestinationTries, s.DestinationTries, before.DestinationNextTry, s.DestinationNextTry):
-			return tryResponse{Text: retryFailedText(s.DestinationErrorSummary, " The next retry is",
+			return tryResponse{Text: retryFailedText(s.Faults.Post.Summary, " The next retry is",
 				s.DestinationNextTry)}, true
 		}
-		return tryResponse{Text: before.LastEndpoint + " has not responded yet; the status page will show the result."}, false
+		return tryResponse{Text: before.Faults.Post.Server + " has not responded yet; the status page will show the result."}, false
 	})
 }
 
@@ -199,15 +199,15 @@ func trySCOM(ctx context.Context, p *pipeline.Pipeline) tryResponse {
 	return awaitTry(ctx, p, func(s pipeline.Status) (tryResponse, bool) {
 		switch {
 		case s.SCOMTries == 0:
-			return tryResponse{Works: true, Text: before.SCOMConsole + " is reachable again and is being polled."}, true
+			return tryResponse{Works: true, Text: before.Faults.Poll.Server + " is reachable again and is being polled."}, true
 		case failedAgain(before.SCOMTries, s.SCOMTries, before.SCOMNextTry, s.SCOMNextTry):
 			next := s.SCOMNextTry
 			if s.SCOMFault == alert.FaultAuth { // its summary already has the time of the next logon
 				next = time.Time{}
 			}
-			return tryResponse{Text: retryFailedText(s.SCOMErrorSummary, " The next poll is", next)}, true
+			return tryResponse{Text: retryFailedText(s.Faults.Poll.Summary, " The next poll is", next)}, true
 		}
-		return tryResponse{Text: before.SCOMConsole + " has not responded yet; the status page will show the result."}, false
+		return tryResponse{Text: before.Faults.Poll.Server + " has not responded yet; the status page will show the result."}, false
 	})
 }
 

@@ -12,6 +12,7 @@ const (
 	WhatToDo                 Phrase = "phrase: what to do"
 	Recurring                Phrase = "phrase: recurring"
 	NotDeliveringAtTimes     Phrase = "phrase: not delivering at times"
+	StillDown                Phrase = "phrase: still down"
 	Brief                    Phrase = "phrase: brief"
 	Over                     Phrase = "phrase: over"
 	Ended                    Phrase = "phrase: ended"

@@ -26,6 +26,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/pipeline"
+	"scomconnector/poller/stored"
 	"scomconnector/test/testmain"
 )
 
@@ -91,8 +92,8 @@ type step struct {
 func lamDown(pipeline int, cause alert.Cause, status int) func(*health.Snapshot, time.Time) {
 	return func(in *health.Snapshot, began time.Time) {
 		p := &in.Pipelines[pipeline]
-		p.DestinationDownSince, p.DestinationCause, p.DestinationHTTPStatus, p.LastEndpoint = began, cause, status, cmp.Or(p.Receiver, "lam1")
-		p.DestinationErrorSummary = fmt.Sprintf("%s fails for %v", p.LastEndpoint, time.Since(began)) // changes each second
+		p.Faults.Post = stored.Fault{Since: began, Lasted: time.Second, Cause: cause, HTTPStatus: status, Server: cmp.Or(p.Receiver, "lam1")}
+		p.Faults.Post.Summary = fmt.Sprintf("%s fails for %v", p.Faults.Post.Server, time.Since(began)) // changes each second
 	}
 }
 
@@ -100,7 +101,8 @@ func scomDown(cause alert.Cause, pipelines ...int) func(*health.Snapshot, time.T
 	return func(in *health.Snapshot, began time.Time) {
 		for _, i := range pipelines {
 			p := &in.Pipelines[i]
-			p.ConsolesDownSince, p.SCOMCause, p.SCOMConsole, p.SCOMErrorSummary = began, cause, "scom1", "scom1 fails"
+			p.ConsolesDownSince = began
+			p.Faults.Poll = stored.Fault{Since: began, Lasted: time.Second, Cause: cause, Server: "scom1", Summary: "scom1 fails"}
 		}
 	}
 }

@@ -1,0 +1,55 @@
+package pipeline
+
+import (
+	"time"
+
+	"scomconnector/poller/stored"
+)
+
+// faultsLocked returns the pipeline's faults, with their durations brought up to date. The caller
+// must hold live.mu.
+func (live *liveStatus) faultsLocked() *stored.Faults {
+	now := time.Now()
+	for _, fault := range live.status.Faults.All() {
+		if fault.IsActive() {
+			fault.Lasted += now.Sub(live.faultsCountedAt)
+		}
+	}
+	live.faultsCountedAt = now
+	return &live.status.Faults
+}
+
+// editFaults calls edit with the lock held, and returns the result.
+func (live *liveStatus) editFaults(edit func(*stored.Faults)) stored.Faults {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	edit(live.faultsLocked())
+	return live.status.Faults
+}
+
+func (live *liveStatus) faults() stored.Faults { return live.editFaults(func(*stored.Faults) {}) }
+
+// recordFailure stores the details of a failed request in fault. Unless the fault is already
+// active, it begins at failure.Since.
+func recordFailure(fault *stored.Fault, failure stored.Fault) {
+	if fault.IsActive() {
+		failure.Since = fault.Since
+		failure.Lasted = fault.Lasted
+		failure.Inherited = fault.Inherited
+	} else {
+		failure.Lasted = max(time.Since(failure.Since), time.Nanosecond) // zero would mean no fault
+		failure.Since = failure.Since.UTC()
+	}
+	*fault = failure
+}
+
+// scomDownSinceLocked returns the time from which SCOM's outage counts towards its alarm, or zero
+// if the last poll did not fail. The outage under previous pipelines counts only once all of SCOM's
+// web consoles have failed, because this node may reach a console that the last leader could not.
+// The caller must hold live.mu.
+func (live *liveStatus) scomDownSinceLocked() time.Time {
+	if !live.allConsolesFailed || !live.status.Faults.Poll.Inherited {
+		return live.firstFailureAt
+	}
+	return live.faultsCountedAt.Add(-live.status.Faults.Poll.Lasted)
+}

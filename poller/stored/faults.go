@@ -1,0 +1,106 @@
+package stored
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// Faults lists the kinds of requests that fail for a pipeline. It is the only record of when an
+// outage began. Each pipeline continues the list of the previous one, so a restart or a failover
+// neither ends an outage nor restarts the wait for its alarm.
+type Faults struct {
+	Poll    Fault // queries to SCOM
+	Post    Fault // posts to the destination
+	Connect Fault // connection tests of the destination, which raise no alarm
+}
+
+// Fault says that a kind of request has failed, and has not succeeded since.
+type Fault struct {
+	Since time.Time // for display
+	// Lasted is how long pipelines have observed the fault, or zero if there is no fault. Alarms
+	// wait for it and not for Since: an outage may have ended and begun again while no node was
+	// running, and the nodes' clocks may differ.
+	Lasted     time.Duration
+	Cause      alert.Cause // may be empty
+	HTTPStatus int         // 0 if there was no response
+	URLStatus  int         // see alert.Delivery.FailedURLStatus
+	Settings   uint16      // checksum of the destination's settings at the last failure
+
+	// The remaining fields are not stored.
+	Inherited    bool      // the fault began under an earlier pipeline
+	LastTry      time.Time // when the last failed request began; zero if it was an earlier pipeline's
+	Server       string    // the console or endpoint that was tried last
+	Summary      string    // what has failed, in a few words
+	ResponseText string    // the response, or the request's error
+}
+
+// IsActive reports whether there is a fault.
+func (f Fault) IsActive() bool { return f.Lasted > 0 }
+
+// All returns the three faults, active or not.
+func (f *Faults) All() []*Fault { return []*Fault{&f.Poll, &f.Post, &f.Connect} }
+
+// Destination returns the outage of the destination, whether posts or only connection tests fail.
+func (f Faults) Destination() Fault {
+	if !f.Post.IsActive() {
+		return f.Connect
+	}
+	if f.Connect.IsActive() && f.Connect.Since.Before(f.Post.Since) {
+		f.Post.Since = f.Connect.Since
+	}
+	return f.Post
+}
+
+// Inherit returns the stored faults as a pipeline that starts now continues them.
+func (f Faults) Inherit(now time.Time) Faults {
+	for _, fault := range f.All() {
+		if !fault.IsActive() {
+			*fault = Fault{}
+			continue
+		}
+		fault.Inherited = true
+		if fault.Since.IsZero() || fault.Since.After(now) {
+			fault.Since = now.Add(-fault.Lasted).UTC()
+		}
+	}
+	return f
+}
+
+// Update replaces the stored faults by the current ones. It keeps a stored duration until that is
+// behind by a tenth or by a minute, so that a long outage costs few commits.
+func (f *Faults) Update(current Faults) {
+	for i, recorded := range f.All() {
+		fault := *current.All()[i]
+		if !fault.IsActive() {
+			fault = Fault{}
+		} else if behind := fault.Lasted - recorded.Lasted; behind > 0 && behind < min(recorded.Lasted/10, time.Minute) {
+			fault.Lasted = recorded.Lasted
+		}
+		*recorded = fault
+	}
+}
+
+// detailsFormat has a fault's Unix time, HTTPStatus, URLStatus, Settings and Cause.
+const detailsFormat = "%d %d %d %d %q"
+
+// decodeFault decodes a fault from the flags with its duration and its details.
+func decodeFault(set []string, lastedFlag, detailsFlag string) Fault {
+	f := Fault{Lasted: time.Duration(maxFlagValue(set, lastedFlag)) * time.Second}
+	if details := flagValues(set, detailsFlag); len(details) > 0 {
+		var since int64
+		// Only a cause that encode has cut off makes the scan end early.
+		_, _ = fmt.Sscanf(details[0], detailsFormat, &since, &f.HTTPStatus, &f.URLStatus, &f.Settings, &f.Cause)
+		f.Since = time.Unix(since, 0).UTC()
+	}
+	return f
+}
+
+// encode adds the values of the flags with the fault's duration and its details.
+func (f Fault) encode(values map[string][]string, lastedFlag, detailsFlag string) {
+	values[lastedFlag] = when(f.IsActive(), strconv.Itoa(max(int(f.Lasted.Seconds()), 1)))
+	details := fmt.Sprintf(detailsFormat, f.Since.Unix(), f.HTTPStatus, f.URLStatus, f.Settings, f.Cause)
+	values[detailsFlag] = when(!f.Since.IsZero(), details[:min(len(details), MaxAlarmKindBytes-len(detailsFlag))])
+}
