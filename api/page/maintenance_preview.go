@@ -41,11 +41,12 @@ func maintenanceEndText(sticky bool) string {
 // maintenancePreview holds the effects of starting or ending a node's maintenance, as far as this
 // node can tell.
 type maintenancePreview struct {
-	Node    string
-	Action  string // "leave" if the node is in maintenance, otherwise "enter"; see selectPreview for exceptions
-	Text    string
-	Refused bool   // the request would be rejected
-	label   string // the node's name with its host
+	Node      string
+	Action    string // "leave" if the node is in maintenance, otherwise "enter"; see selectPreview for exceptions
+	Text      string
+	Refused   bool   // the request would be rejected
+	forceable bool   // force would overcome that
+	label     string // the node's name with its host
 }
 
 // Title returns the heading for the action.
@@ -64,8 +65,13 @@ func maintenancePreviews(s v1.Status) []maintenancePreview {
 		if m.Maintenance {
 			p.Action = "leave"
 			p.Text = previewLeaveMaintenance(s, m)
+			p.Refused = s.Leader == ""
+		} else if blocker := safety.CheckStop(&s, m); blocker != nil {
+			p.Text = fmt.Sprintf("It is not safe to stop %s. %s", m.Node, rejectionText(blocker))
+			p.Refused = true
+			p.forceable = blocker.Forceable
 		} else {
-			p.Text, p.Refused = previewEnterMaintenance(s, m)
+			p.Text = previewEnterMaintenance(s, m)
 		}
 		previews = append(previews, p)
 	}
@@ -79,7 +85,8 @@ func MaintenancePreview(s v1.Status, order v1.MaintenanceOrder) (text string, re
 	if preview.Node == "" {
 		return order.Node + " cannot become leader, so it needs no maintenance.", true
 	}
-	return preview.Text, preview.Refused && !order.Force
+	isForced := order.Force && preview.forceable
+	return preview.Text, preview.Refused && !isForced
 }
 
 // HandoverPreview returns the effects of a planned failover. blocker may be nil.
@@ -110,26 +117,23 @@ func readinessCheckText(node string) string {
 	return fmt.Sprintf("If %s cannot reach SCOM and a destination, this is refused unless forced.", node)
 }
 
-// previewEnterMaintenance returns the effects of starting a node's maintenance, and whether the
-// request would be rejected.
-func previewEnterMaintenance(s v1.Status, m v1.Member) (text string, refused bool) {
-	if blocker := safety.CheckStop(&s, m); blocker != nil {
-		return fmt.Sprintf("It is not safe to stop %s. %s", m.Node, rejectionText(blocker)), true
-	}
+// previewEnterMaintenance returns the effects of starting the maintenance of a node that is safe to
+// stop.
+func previewEnterMaintenance(s v1.Status, m v1.Member) string {
 	if s.Leader != m.Node {
 		return fmt.Sprintf(
 			"%s remains the leader, and you can stop %s. There is no failover to %[2]s until its maintenance ends.",
-			s.Leader, m.Node), false
+			s.Leader, m.Node)
 	}
 
 	successor, _ := safety.Successor(&s, m.Node)
-	text = fmt.Sprintf("%s You can then stop %s. %s",
+	text := fmt.Sprintf("%s You can then stop %s. %s",
 		failoverText(m.Node, successor.Node), m.Node, readinessCheckText(successor.Node))
 	if successor.Behind > 0 {
 		text += fmt.Sprintf(" At the moment %s is %s behind and catches up first.",
 			successor.Node, human.Count(successor.Behind, "entry", "entries"))
 	}
-	return text, false
+	return text
 }
 
 func previewLeaveMaintenance(s v1.Status, m v1.Member) string {

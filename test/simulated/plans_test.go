@@ -84,3 +84,26 @@ func TestThePageThePlanAndTheAPIAcceptTheSameOrders(t *testing.T) {
 		agree("transfer?to=secondary", "/api/v1/transfer", `{"to": "secondary"}`, http.StatusOK)
 	})
 }
+
+func TestThePlanOfMaintenanceRefusesWhatForceCannotOvercome(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		refuses := func(via, node, action string) {
+			t.Helper()
+			_, plan := w.callAPI(via, http.MethodGet, "/api/v1/plans/maintenance?force=true&node="+node+"&action="+action, "")
+			code, _ := w.callAPI(via, http.MethodPost, "/api/v1/maintenance", fmt.Sprintf(`{"node": %q, "action": %q, "force": true}`, node, action))
+			if !strings.Contains(plan, `"refusal"`) || code == http.StatusOK {
+				t.Errorf("%s %s: got the plan %s and the code %d, want two refusals", action, node, plan, code)
+			}
+		}
+
+		w.callAPI("primary", http.MethodPost, "/api/v1/maintenance", `{"node": "secondary", "action": "enter"}`)
+		w.pass(10 * time.Second)
+		refuses("primary", "primary", "enter")
+
+		w.stop("witness")
+		w.stop("primary")
+		w.pass(30 * time.Second)
+		refuses("secondary", "secondary", "leave")
+	})
+}
