@@ -19,8 +19,9 @@ func TestAReceiverThatCannotDropDuplicatesGetsTheNoLeaderAlarmOnce(t *testing.T)
 		keys   string
 		clears int32
 	}{
-		"incidents": {keys: `"Type": "webhook", "Body": "object", "CloseUrl": "none"`},
-		"a chat":    {keys: `"Type": "slack"`, clears: 1},
+		"incidents":                 {keys: `"Type": "webhook", "Body": "object", "CloseUrl": "none"`},
+		"a pager without reminders": {keys: `"Type": "webhook", "Body": "object", "Pages": true`, clears: 1},
+		"a chat":                    {keys: `"Type": "slack"`, clears: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -38,6 +38,13 @@ func (d Destination) DropsDuplicates() bool {
 	return !lifeCycle.IsChat() && !isChatWebhook && !lifeCycle.CreateOnly
 }
 
+// IgnoresRepeatedAlarms reports whether an alarm may be sent again without waking anybody anew. A
+// paging webhook must have shown that it drops duplicates, by a CloseUrl or by reminders.
+func (d Destination) IgnoresRepeatedAlarms() bool {
+	pagesEachEvent := d.Type == TypeWebhook && d.entry.Pages && d.entry.CloseUrl == "" && d.entry.RemindMinutes == 0
+	return d.DropsDuplicates() && !pagesEachEvent
+}
+
 // SameReceiver reports whether the alerts that were sent to one destination are open at the other,
 // because both have the same type and address, and the same keys that select a receiver there, such
 // as RoutingKey. User names are not compared. Two destinations with LAMs are the same if they share

@@ -169,7 +169,7 @@ func (s *sender) planRaise(in Settings, a alarm) (posts []post) {
 			}
 			// A repeat would be a new incident or message. It counts as sent, so that the age
 			// grows only while this node is down, and then waits for OutageAlertAfter.
-			if !d.DropsDuplicates() && age < maxAbsence+in.Cluster.OutageAlertAfter {
+			if !d.IgnoresRepeatedAlarms() && age < maxAbsence+in.Cluster.OutageAlertAfter {
 				p.raisedAt = time.Now().UTC()
 				continue
 			}
