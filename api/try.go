@@ -93,7 +93,7 @@ func planTry(_ *server, status v1.Status, f formValues) ([]string, error) {
 	}
 	switch {
 	case len(text) == 0:
-		return []string{"No server is down, as far as " + status.Node + " knows. The leader retries only a server that is down."}, nil
+		return []string{"No request waits for a retry, as far as " + status.Node + " knows. The leader repeats only such a request."}, nil
 	case order.What == v1.TryLAM:
 		return append(text, "The leader sends the oldest waiting alert now. The result takes up to 30 s."), nil
 	}

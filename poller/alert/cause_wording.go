@@ -19,6 +19,12 @@ func (c Cause) ForNonLAM() Cause {
 	return c
 }
 
+// IsNoConnection reports whether an endpoint's host, or its proxy, could not be reached at all.
+func (c Cause) IsNoConnection() bool {
+	c = Cause(strings.TrimPrefix(string(c), nonLAMPrefix))
+	return c == CauseEndpointUnknownName || c == CauseEndpointUnreachable || c == CauseEndpointPortClosed
+}
+
 // Wording returns the cause's texts from the table of package wording. They are empty for the empty
 // cause.
 func (c Cause) Wording() wording.Row {

@@ -12,9 +12,9 @@ import (
 )
 
 // This file begins and ends the faults of the destination (see stored.Faults). A fault ends only
-// with proof: the request that failed has succeeded, or the destination's settings have changed. So
-// it can outlast the run of failed posts (outageState), which also ends when nothing is left to
-// post.
+// with proof: the step that failed has succeeded, or the destination's settings have changed. That
+// step is a post, which may be a test event, or else the connection. So a fault can outlast the run
+// of failed posts (outageState), which also ends when nothing is left to post.
 
 // recordPostFailure begins or continues the fault of the posts.
 func (s *sender) recordPostFailure(failure stored.Fault) stored.Fault {
@@ -66,64 +66,80 @@ func (s *sender) endFaultsIfProven(events []alert.Event, delivery alert.Delivery
 	}
 }
 
-// applyConnectionTests updates the faults from the connection tests. It reports whether these tests
-// show an outage.
-func (s *sender) applyConnectionTests() (unreachable bool) {
+// applyConnectionTests updates the fault of the connection tests, and returns their result.
+func (s *sender) applyConnectionTests() (unreachable, connects bool) {
 	if s.pipeline.connection == nil {
-		return false
+		return false, false
 	}
 	failure, connects := s.pipeline.connection()
 	unreachable = !failure.Since.IsZero()
-	post := s.pipeline.live.editFaults(func(f *stored.Faults) {
+	s.pipeline.live.editFaults(func(f *stored.Faults) {
 		if unreachable {
 			recordFailure(&f.Connect, failure)
 		} else if connects {
 			f.Connect = stored.Fault{}
 		}
-	}).Post
-
-	// If the last post got no connection and nothing is left to post, a connection is the proof.
-	hung := post.Cause == alert.CauseEndpointServerError || post.Cause == alert.CauseEndpointServerError.ForNonLAM()
-	if connects && post.HTTPStatus == 0 && !hung && s.caughtUp && !s.outage.isDown() {
-		s.endPostFault()
-	}
-	return unreachable
+	})
+	return unreachable, connects
 }
 
-// testDestination posts a harmless event if the destination may be down and no other event is
-// waiting. Otherwise the pipeline would not notice that the destination has recovered.
+// checkDestination looks for a fault or a recovery that no alert will show, because none is waiting.
+func (s *sender) checkDestination(ctx context.Context) error {
+	unreachable, connects := s.applyConnectionTests()
+	if s.selfEvents.retryPending || s.retryQueue.HasProbe() {
+		return nil
+	}
+	if s.needsTest(unreachable) {
+		if err := s.testDestination(ctx); err != nil {
+			return err
+		}
+	}
+
+	fault := s.pipeline.live.faults().Post
+	switch {
+	case !fault.IsActive(), s.outage.isDown(), !s.caughtUp:
+	case connects && fault.Cause.IsNoConnection() && fault.URLStatus == 0:
+		s.endPostFault()
+	case fault.MayPassByItself():
+		s.pipeline.live.editFaults(func(f *stored.Faults) { f.Post.Unconfirmed = true })
+	}
+	return nil
+}
+
+// testDestination posts a harmless event. A pager that has rejected an alert is down unless it
+// accepts that event.
 //
 // Some destinations, such as chats and webhooks with a Mapping, get no test event, or its result
 // proves nothing. The sender then returns to normal posts, but the fault stays until one of them is
-// accepted.
+// accepted, or the settings change.
 func (s *sender) testDestination(ctx context.Context) error {
-	if !s.needsTest(s.applyConnectionTests()) || s.selfEvents.retryPending || s.retryQueue.HasProbe() {
-		return nil
-	}
 	rejectedPage := s.outage.rejectedPage
 	s.outage.rejectedPage = nil
-	responds := false
-	if body := s.testEvent(); len(body) > 0 {
+	body := s.testEvent()
+	hasTest := len(body) > 0
+	testRejected := false
+	if hasTest {
 		pending, delivery := s.post(ctx, []alert.Event{{Kind: alarms.KindTest, Body: body, Precaution: true}})
 		if len(pending) > 0 {
 			return s.waitForDestination(ctx, delivery.Err)
 		}
-		responds = len(delivery.Rejections) == 0
+		testRejected = len(delivery.Rejections) > 0
 	}
 	if s.outage.isDown() {
 		s.pipeline.sink.ForgetFailure()
 		s.resumePosting()
 	}
 
-	if rejectedPage != nil && !responds {
+	if rejectedPage != nil && (testRejected || !hasTest) {
 		s.recordPostFailure(stored.Fault{
 			Since:        time.Now(),
 			Cause:        alert.CauseEndpointRejectsAll.ForNonLAM(),
 			HTTPStatus:   rejectedPage.Status,
 			Server:       rejectedPage.Endpoint,
+			Summary:      rejectedPage.Summary,
 			ResponseText: rejectedPage.ResponseText,
 		})
-	} else if s.pipeline.live.faults().Post.Settings != s.pipeline.settingsChecksum {
+	} else if !testRejected && s.pipeline.live.faults().Post.Settings != s.pipeline.settingsChecksum {
 		s.endPostFault()
 	}
 	return nil
@@ -131,12 +147,13 @@ func (s *sender) testDestination(ctx context.Context) error {
 
 // needsTest reports whether a test event is due. A pager may get no post all day, and only a failed
 // post leads to an alarm. So a pager is also tested while its connection tests fail, when it has
-// rejected an alert, and for as long as its fault lasts.
+// rejected an alert, and for as long as it has a fault that a test could end.
 func (s *sender) needsTest(unreachable bool) bool {
 	if s.outage.isDown() || s.outage.rejectedPage != nil {
 		return true
 	}
-	isRetestDue := s.pipeline.live.faults().Post.IsActive() && time.Since(s.outage.lastPostAt) >= retestInterval
+	fault := s.pipeline.live.faults().Post
+	isRetestDue := fault.IsActive() && fault.URLStatus == 0 && time.Since(s.outage.lastPostAt) >= retestInterval
 	return s.pipeline.policy.TestEventsInOutage && (unreachable || isRetestDue)
 }
 

@@ -66,7 +66,7 @@ func (s *sender) onTick(ctx context.Context) error {
 	if err := s.refreshFiring(ctx); err != nil {
 		return err
 	}
-	return s.testDestination(ctx)
+	return s.checkDestination(ctx)
 }
 
 // sendDueSelfEvents posts the alarms, heartbeats and reports that are due, and commits the raised

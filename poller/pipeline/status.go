@@ -219,7 +219,7 @@ func (s *Status) overridePhase(commitFails bool) {
 	case commitFails:
 		s.Phase = PhaseClusterDown
 		s.Progress = ""
-	case s.Faults.Post.IsActive():
+	case s.Faults.Post.IsActive() && !s.Faults.Post.Unconfirmed:
 		s.Phase = PhaseDestinationDown
 		s.Progress = ""
 	case s.Blocked != "":

@@ -11,7 +11,7 @@ import (
 func (live *liveStatus) faultsLocked() *stored.Faults {
 	now := time.Now()
 	for _, fault := range live.status.Faults.All() {
-		if fault.IsActive() {
+		if fault.IsActive() && !fault.Unconfirmed {
 			fault.Lasted += now.Sub(live.faultsCountedAt)
 		}
 	}

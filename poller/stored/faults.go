@@ -1,16 +1,18 @@
 package stored
 
 import (
+	"cmp"
 	"fmt"
+	"net/http"
 	"strconv"
 	"time"
 
 	"scomconnector/poller/alert"
 )
 
-// Faults lists the kinds of requests that fail for a pipeline. It is the only record of when an
-// outage began. Each pipeline continues the list of the previous one, so a restart or a failover
-// neither ends an outage nor restarts the wait for its alarm.
+// Faults lists the kinds of requests that fail for a pipeline. The status, the log and the alarms
+// date an outage by it. Each pipeline continues the list of the previous one, so a restart or a
+// failover neither ends an outage nor restarts the wait for its alarm.
 type Faults struct {
 	Poll    Fault // queries to SCOM
 	Post    Fault // posts to the destination
@@ -30,6 +32,10 @@ type Fault struct {
 	Settings   uint16      // checksum of the destination's settings at the last failure
 
 	// The remaining fields are not stored.
+
+	// Unconfirmed is set if the fault may have passed by itself, but no request is left that could
+	// show it. The fault then raises no alarm, and Lasted stands still.
+	Unconfirmed  bool
 	Inherited    bool      // the fault began under an earlier pipeline
 	LastTry      time.Time // when the last failed request began; zero if it was an earlier pipeline's
 	Server       string    // the console or endpoint that was tried last
@@ -40,12 +46,19 @@ type Fault struct {
 // IsActive reports whether there is a fault.
 func (f Fault) IsActive() bool { return f.Lasted > 0 }
 
+// MayPassByItself reports whether the failure is of a kind that often ends without anybody's help,
+// unlike a wrong address or key.
+func (f Fault) MayPassByItself() bool {
+	status := cmp.Or(f.URLStatus, f.HTTPStatus)
+	return status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
+}
+
 // All returns the three faults, active or not.
 func (f *Faults) All() []*Fault { return []*Fault{&f.Poll, &f.Post, &f.Connect} }
 
 // Destination returns the outage of the destination, whether posts or only connection tests fail.
 func (f Faults) Destination() Fault {
-	if !f.Post.IsActive() {
+	if !f.Post.IsActive() || f.Post.Unconfirmed && f.Connect.IsActive() {
 		return f.Connect
 	}
 	if f.Connect.IsActive() && f.Connect.Since.Before(f.Post.Since) {

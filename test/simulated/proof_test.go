@@ -3,10 +3,13 @@ package simulated
 import (
 	"bytes"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -28,32 +31,44 @@ func (w *world) keepsLevel(when string, d time.Duration, want v1.Level) {
 	}
 }
 
-// rejectsOpenAlerts fails the requests that withWrongURL's webhook posts to its Url.
+// rejectsOpenAlerts fails the requests that afterFailedPage's webhook posts to its Url.
 func rejectsOpenAlerts(status int) publishertest.Faults {
 	opens := func(event []byte) bool { return bytes.Contains(event, []byte(`"open":true`)) }
 	return publishertest.Faults{RejectRules: []publishertest.RejectRule{{If: opens, Status: status}}}
 }
 
-// withWrongURL runs f after a paging webhook has responded to an alert with 404, and the alert has closed.
-func withWrongURL(t *testing.T, closeURL string, nodes int, f func(v *vendorSite)) {
+const ticketsAlarm = "destination-outage-tickets"
+
+var closeURLs = map[string]string{"closes work": "https://tickets.contoso.com/api/events", "no closes": "none"}
+
+// afterFailedPage runs f once an alert has closed that a paging webhook has not accepted.
+func afterFailedPage(t *testing.T, closeURL string, nodes int, fail func(v *vendorSite), f func(v *vendorSite)) {
 	r := printedRecipe(t, "tickets")
 	r["Pages"] = true
 	r["CloseUrl"] = closeURL
+	r["Filter"] = "name != 'excluded'"
 	r["Mapping"] = map[string]string{"key": "event.signature", "open": "!closed && event.severity > 0"}
 	withRecipe(t, r, site{nodes: nodes, settings: `"OutageAlertAfter": 120,`}, func(v *vendorSite) {
 		v.awaitVoters()
-		v.server.SetFaults(rejectsOpenAlerts(http.StatusNotFound))
+		fail(v)
 		id := v.group.Raise(diskFull)
 		v.pass(30 * time.Second)
 		v.closeInSCOM(id)
+		f(v)
+	})
+}
+
+// withWrongURL runs f after a paging webhook has responded to an alert with 404, and the alert has closed.
+func withWrongURL(t *testing.T, closeURL string, nodes int, f func(v *vendorSite)) {
+	fail := func(v *vendorSite) { v.server.SetFaults(rejectsOpenAlerts(http.StatusNotFound)) }
+	afterFailedPage(t, closeURL, nodes, fail, func(v *vendorSite) {
 		v.keepsLevel("after the close", 40*time.Second, v1.Stopped)
 		f(v)
 	})
 }
 
 func TestAWrongURLIsAnOutageUntilItAcceptsAnAlert(t *testing.T) {
-	const alarm = "destination-outage-tickets"
-	for name, closeURL := range map[string]string{"closes work": "https://tickets.contoso.com/api/events", "no closes": "none"} {
+	for name, closeURL := range closeURLs {
 		for event, replace := range newPipelines {
 			t.Run(name+"/"+event, func(t *testing.T) {
 				withWrongURL(t, closeURL, 2, func(v *vendorSite) {
@@ -63,12 +78,12 @@ func TestAWrongURLIsAnOutageUntilItAcceptsAnAlert(t *testing.T) {
 					if after := v.expectLevel("after "+event, v1.Stopped); before.Since.Sub(after.Since).Abs() > time.Second {
 						v.t.Errorf("got an outage since %v, want %v", after.Since, before.Since)
 					}
-					v.expectMoogsoftAlarms("after "+event, alarm, 5)
+					v.expectMoogsoftAlarms("after "+event, ticketsAlarm, 5)
 
 					v.server.SetFaults(publishertest.Faults{})
 					v.group.Raise(diskFull)
 					v.pass(30 * time.Second)
-					v.expectMoogsoftAlarms("after an accepted alert", alarm, 5, 0)
+					v.expectMoogsoftAlarms("after an accepted alert", ticketsAlarm, 5, 0)
 				})
 			})
 		}
@@ -81,18 +96,57 @@ func TestACorrectedURLEndsItsOutageWithoutAnAlert(t *testing.T) {
 		v.change("primary", vendorHost+"/api/events", vendorHost+"/api/v2/events")
 		v.pass(30 * time.Second)
 		v.expectLevel("after the correction", v1.OK)
-		v.expectMoogsoftAlarms("after the correction", "destination-outage-tickets", 5, 0)
+		v.expectMoogsoftAlarms("after the correction", ticketsAlarm, 5, 0)
 	})
 }
 
+func TestANewFilterDoesNotCorrectAWrongURL(t *testing.T) {
+	withWrongURL(t, "none", 1, func(v *vendorSite) {
+		v.change("primary", "'excluded'", "'another'")
+		v.keepsLevel("after the change", time.Minute, v1.Stopped)
+		if _, tried := v.callAPI("primary", http.MethodPost, "/api/v1/try", `{"what": "lam"}`); !strings.Contains(tried, "no alert waits") {
+			v.t.Errorf("got %s from try, want that nothing can be retried", tried)
+		}
+	})
+}
+
+func TestAFailureThatMayHavePassedIsAmberAndWakesNobody(t *testing.T) {
+	for name, c := range map[string]struct {
+		closeURL string
+		status   int
+	}{
+		"503, closes work":             {closeURL: closeURLs["closes work"], status: http.StatusServiceUnavailable},
+		"503, no closes":               {closeURL: "none", status: http.StatusServiceUnavailable},
+		"broken connection, no closes": {closeURL: "none"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fail := func(v *vendorSite) { v.server.SetFaults(rejectsOpenAlerts(c.status)) }
+			afterFailedPage(t, c.closeURL, 1, fail, func(v *vendorSite) {
+				v.pass(time.Minute)
+				v.keepsLevel("after the close", 5*time.Minute, v1.Degraded)
+				v.crashAndStart("primary")
+				v.pass(3 * time.Minute)
+				verdict := v.expectLevel("after a restart", v1.Degraded)
+				if !wordingtest.HasExplanation(verdict.Text, alert.CauseRecoveryUnconfirmed) {
+					v.t.Errorf("got %q, want that the recovery is not confirmed", verdict.Text)
+				}
+				v.expectMoogsoftAlarms("while nothing waits", ticketsAlarm)
+
+				v.group.Raise(diskFull)
+				v.pass(2 * time.Minute)
+				v.expectMoogsoftAlarms("after the next failure", ticketsAlarm, 5)
+				v.server.SetFaults(publishertest.Faults{})
+				v.pass(5 * time.Minute)
+				v.expectLevel("after the repair", v1.OK)
+			})
+		})
+	}
+}
+
 func TestAConnectionProvesTheRecoveryOfAPagerThatHadNone(t *testing.T) {
-	r := printedRecipe(t, "ntfy")
-	withRecipe(t, r, site{}, func(v *vendorSite) {
-		v.net.Cut(host("primary"), vendorHost)
-		id := v.group.Raise(diskFull)
-		v.pass(30 * time.Second)
-		v.closeInSCOM(id)
-		v.keepsLevel("after the close", time.Minute, v1.Stopped)
+	afterFailedPage(t, "none", 1, func(v *vendorSite) { v.net.Cut(host("primary"), vendorHost) }, func(v *vendorSite) {
+		v.pass(3 * time.Minute)
+		v.expectLevel("after the close", v1.Stopped)
 		v.reconnectPager()
 		v.pass(30 * time.Second)
 		v.expectLevel("after the repair", v1.OK)

@@ -36,6 +36,11 @@ func destinationDownFinding(p pipeline.Status) finding {
 	fault := p.Faults.Destination()
 	f := faultFinding(destinationKey(p.Name), fault, p.DestinationTries)
 	f.destination = destinationLabel(p)
+	if fault.Unconfirmed {
+		f.Cause = alert.CauseRecoveryUnconfirmed
+		f.level = v1.Degraded
+		return f.withWording(wording.Facts{Detail: fault.Summary, Receiver: p.Receiver})
+	}
 	summary := cmp.Or(fault.Summary, wording.StillDown.Fill(wording.Facts{Subject: f.destination}))
 	return f.withWording(wording.Facts{Detail: summary, Receiver: p.Receiver})
 }

@@ -168,8 +168,12 @@ func tryAll(ctx context.Context, req jobRequest, running []*pipeline.Pipeline) t
 // value if the destination is up.
 func tryDestination(ctx context.Context, p *pipeline.Pipeline) tryResponse {
 	before := p.Status()
-	if before.DestinationDownSince.IsZero() {
+	if !before.Faults.Destination().IsActive() {
 		return tryResponse{}
+	}
+	if before.DestinationDownSince.IsZero() {
+		name := v1.Pipeline{Name: before.Name}.Destination()
+		return tryResponse{Text: "Destination " + name + " has failed, but no alert waits for it. To test it, send one with the command send."}
 	}
 	p.TryDestination()
 	return awaitTry(ctx, p, func(s pipeline.Status) (tryResponse, bool) {
