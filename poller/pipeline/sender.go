@@ -389,9 +389,7 @@ func (s *sender) processResults(events []alert.Event, delivery alert.Delivery) (
 			}
 		case alert.EventUnneeded:
 			if e.Kind == "" {
-				s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, e.Version)
-				s.queueSeverityUpdate(e)
-				s.recordUnneeded(e, scomNow, localNow)
+				s.onUnneeded(e, scomNow, localNow)
 			}
 		case alert.EventPending:
 			pending = append(pending, *e)

@@ -1,12 +1,14 @@
 package pipeline
 
 import (
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
 )
 
-// This file has the sender's bookkeeping for events that the destination has accepted.
+// This file has the sender's bookkeeping for events that the destination has accepted, or does not
+// need.
 
 // onChangeAccepted adds an accepted change of an alert to the next commit, the local record of
 // alerts, and the metrics. scomNow is the time by SCOM's clock, and localNow by this node's.
@@ -19,6 +21,19 @@ func (s *sender) onChangeAccepted(e *alert.Event, endpoint, receipt string, scom
 		s.pipeline.metrics.deliveryLag.Observe(delaySince(scomNow, max(e.LastModified, e.DueAt)).Seconds())
 	}
 	s.selfEvents.CountIfLate(e.Version)
+}
+
+// onUnneeded adds an event that the destination does not need to the next commit and the record. If
+// an operator has requested an ended alert, it is committed as sent, because only that ends the
+// request.
+func (s *sender) onUnneeded(e *alert.Event, scomNow, localNow alert.Millis) {
+	if s.pipeline.policy.IsEndState(e.State) && slices.Contains(s.pipeline.sendRequests.List(), e.ID) {
+		s.uncommitted.sent = append(s.uncommitted.sent, e.Version)
+	} else {
+		s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, e.Version)
+	}
+	s.queueSeverityUpdate(e)
+	s.recordUnneeded(e, scomNow, localNow)
 }
 
 // onReminderAccepted adds an accepted reminder to the next commit and the record. It is committed
