@@ -25,6 +25,9 @@ func TestAnAlertThatEndsDuringAnOutageIsNotOpenedAfterwards(t *testing.T) {
 				for _, a := range brief {
 					s.expect(to, a, want)
 				}
+				if want == "" { // nothing was posted that could prove the recovery
+					s.delivered()
+				}
 				if _, status := s.leader(); status.Verdict.Level != v1.OK {
 					s.t.Errorf("the status is %+v", status.Verdict)
 				}
