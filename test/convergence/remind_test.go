@@ -173,7 +173,8 @@ func (d difference) maySendTwice(before, e event) bool {
 	d.received = []event{before}
 	rewound := d.rewound.After(before.at.Add(-moment)) && d.restarts.overlap(between)
 	merged := d.split.overlap(between) || d.olderCopy.overlap(between)
-	moved := before.port != e.port
+	mayHaveMovedBack := d.restarts.overlap(between) && d.everHad(func(o destination) bool { return o.moves != e.port })
+	moved := before.port != e.port || mayHaveMovedBack
 	return !d.confirmed() || rewound || merged || moved || strings.Contains(e.text, poison)
 }
 
