@@ -18,7 +18,7 @@ import (
 type operatorAction struct {
 	// plan returns sentences on the action's effects. Its error is the reason why the order would
 	// be rejected, and comes from the checks that do makes too. It changes nothing and calls no
-	// other node, so that a leader of the previous release cannot mistake it for an order.
+	// other node.
 	plan func(s *server, now v1.Status, f formValues) ([]string, error)
 	// do performs the action. by names the operator.
 	do      func(s *server, r *http.Request, by string, f formValues) (writeResult, error)

@@ -74,8 +74,8 @@ func planTransfer(_ *server, status v1.Status, f formValues) ([]string, error) {
 	return page.HandoverPreview(status.Leader, successor, blocker), nil
 }
 
-// transferChoices names the new leader in the form, so that a form which is submitted after another
-// failover does not undo it.
+// transferChoices writes the intended leader into the form. Otherwise, if that node became the leader
+// while the form was open, submitting the form would fail over again.
 func transferChoices(status v1.Status, f formValues) []page.Choice {
 	successor, _ := safety.Successor(&status, status.Leader)
 	return []page.Choice{

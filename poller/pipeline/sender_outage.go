@@ -17,8 +17,8 @@ import (
 // correct the destination's address.
 const drainPostTimeout = time.Second
 
-// outageState describes the current run of failed posts, which decides what is posted and when. The
-// fault that the status shows may last longer; see sender_faults.go.
+// outageState describes the current run of failed posts, and controls their retries. The fault that
+// the status shows may last longer; see sender_faults.go.
 type outageState struct {
 	failedPosts int // consecutive posts that no endpoint accepted
 	lastStatus  int // HTTP status of the last failed post; 0 if it got no response

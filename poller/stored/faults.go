@@ -58,7 +58,8 @@ func (f *Faults) All() []*Fault { return []*Fault{&f.Poll, &f.Post, &f.Connect} 
 
 // Destination returns the outage of the destination, whether posts or only connection tests fail.
 func (f Faults) Destination() Fault {
-	if !f.Post.IsActive() || f.Post.Unconfirmed && f.Connect.IsActive() {
+	onlyConnectIsCertain := f.Post.Unconfirmed && f.Connect.IsActive()
+	if !f.Post.IsActive() || onlyConnectIsCertain {
 		return f.Connect
 	}
 	if f.Connect.IsActive() && f.Connect.Since.Before(f.Post.Since) {

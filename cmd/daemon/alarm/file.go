@@ -16,8 +16,9 @@ const (
 	oldMutesFile    = "alarm-mutes.json"
 )
 
-// content is what a process leaves to the next. The other nodes may have no record of it, so if this
-// node stays down, or has missed a new address or key, a person must close its alarms.
+// content holds the alarms and mutes that must survive a restart. The other nodes may have no record
+// of these alarms. So if this node stays down, or has missed a new address or key, a person must close
+// them.
 type content struct {
 	Open     []entry     `json:"open,omitempty"`
 	Unshared []open      `json:"unshared,omitempty"`

@@ -31,7 +31,7 @@ const (
 	maxAbsence = time.Hour
 )
 
-// SenderConfig holds what is needed to post alarms without a pipeline, and to remember them.
+// SenderConfig holds the dependencies for posting and saving alarms without a pipeline.
 type SenderConfig struct {
 	Node    *settings.Node
 	File    func(name string) datadir.JSONFile // returns a file in DataDir
@@ -47,7 +47,7 @@ type Settings struct {
 	ManagementGroup string
 }
 
-// alarm is what a condition wants the destinations to have: an alarm, or with severity 0 its clear.
+// alarm is an event that the destinations should get. With severity 0, it clears the alarm.
 type alarm struct {
 	alert.SelfEvent
 	node     string                        // the event's source; empty for this node

@@ -121,8 +121,8 @@ func (w *Watcher) anotherKeepsRunning(ctx context.Context) bool {
 	return false
 }
 
-// raiseStop posts the alarm, and requests the other nodes to clear it later. It waits for no disk, and
-// logs last, because a write to the log file may hang.
+// raiseStop posts the alarm, and asks the other nodes to clear it later. The disk may hang, so it
+// saves nothing, and writes to the log only at the end.
 func (w *Watcher) raiseStop(ctx context.Context, reason string) {
 	cfg, err := w.InUse.Get()
 	if err != nil {

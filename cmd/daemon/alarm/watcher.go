@@ -21,7 +21,7 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// Config holds what a Watcher needs of its node.
+// Config holds the parts of the node that a Watcher uses.
 type Config struct {
 	SenderConfig
 	Cluster cluster.Coordinator
