@@ -6,15 +6,15 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 func TestAReconcileRenewsABaselineThatExpiresSoon(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		want := decide.Baseline{Kind: decide.BaselineAcknowledged, Severity: alert.Warning}
 		now := time.Now()
-		expires := stored.EncodeBaseline(want, alert.MillisOf(now.Add(time.Hour)))
-		expiring := alert.Version{ID: stored.BaselineKey(id(0)), LastModified: expires, State: alert.StateClosed}
+		expires := ledger.EncodeBaseline(want, alert.MillisOf(now.Add(time.Hour)))
+		expiring := alert.Version{ID: ledger.BaselineKey(id(0)), LastModified: expires, State: alert.StateClosed}
 		r := newPager(t, func(r *rig) {
 			r.cfg.ReconcileInterval = time.Minute
 			if err := r.state.ledger().Commit(t.Context(), Commit{Handled: []alert.Version{expiring}}); err != nil {
@@ -25,8 +25,8 @@ func TestAReconcileRenewsABaselineThatExpiresSoon(t *testing.T) {
 		r.scom.put(alert.Alert{ID: id(0), ResolutionState: alert.StateAcknowledged, Severity: alert.Warning, TimeAdded: longAgo, LastModified: longAgo}, 0)
 		r.pass(3 * time.Minute)
 		r.end()
-		if got, _ := r.state.ledgerOf().Sent(expiring.ID); stored.DecodeBaseline(got.LastModified) != want || got.LastModified.Time().Sub(now) < parkedRowTTL {
-			t.Errorf("got %+v until %s, want %+v for another %v", stored.DecodeBaseline(got.LastModified), got.LastModified, want, parkedRowTTL)
+		if got, _ := r.state.ledgerOf().Sent(expiring.ID); ledger.DecodeBaseline(got.LastModified) != want || got.LastModified.Time().Sub(now) < parkedRowTTL {
+			t.Errorf("got %+v until %s, want %+v for another %v", ledger.DecodeBaseline(got.LastModified), got.LastModified, want, parkedRowTTL)
 		}
 	})
 }

@@ -5,7 +5,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // Forecast predicts how a pipeline that starts now would treat open alerts.
@@ -27,7 +27,7 @@ func NewForecast(
 	if !pos.Started && cfg.FirstStart == FirstStartNow {
 		pos.Floor = start
 	}
-	evaluated, _ := sent(stored.EvaluatedUpToKey)
+	evaluated, _ := sent(ledger.EvaluatedUpToKey)
 	times := decide.Times{
 		QueryStart:    start,
 		PipelineStart: start,
@@ -51,7 +51,7 @@ type Prediction struct {
 // Predict returns the prediction for one alert. inGroups is whether the alert belongs to one of the
 // SCOM groups that the pipeline is limited to.
 func (f *Forecast) Predict(a *alert.Alert, inGroups bool) Prediction {
-	known := decide.Known{Baseline: stored.ReadBaseline(a.ID, f.sent), MayBeOutsideGroups: !inGroups}
+	known := decide.Known{Baseline: ledger.ReadBaseline(a.ID, f.sent), MayBeOutsideGroups: !inGroups}
 	known.Last, known.HasLast = f.sent(a.ID)
 	if now := time.Now(); f.mutes != nil {
 		known.Muted = f.mutes.LastPeriod(a, now).End.After(now)

@@ -15,8 +15,8 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/share"
-	"scomconnector/poller/stored"
 )
 
 // The kinds of rows that a pipeline can carry. These values are also labels of the metrics.
@@ -160,10 +160,10 @@ type Deps struct {
 	OrphanedAlarms func() []string
 	// Connection returns the results of the connection tests. failure.Since is set if they show an
 	// outage of the destination. It must not block. It may be nil.
-	Connection func() (failure stored.Fault, connects bool)
+	Connection func() (failure ledger.Fault, connects bool)
 	// Faults are the stored faults of the previous pipeline. SettingsChecksum shows whether the
 	// destination's settings have changed since.
-	Faults           stored.Faults
+	Faults           ledger.Faults
 	SettingsChecksum uint16
 	// OnRecovery is called when the fault of the posts ends. It must not block. It may be nil.
 	OnRecovery func()
@@ -181,7 +181,7 @@ type Deps struct {
 	Sharing share.Config
 	// InheritedVanished counts the sent alerts that SCOM no longer returns, and that the previous
 	// pipeline had not closed yet. They may still need an operator's confirmation. See
-	// stored.Flags.
+	// ledger.Flags.
 	InheritedVanished int
 	// FindTitles looks up the names and hosts of alerts that SCOM no longer returns. It is set for
 	// a destination, such as a chat, that needs them to close such an alert. It may block until ctx
@@ -220,7 +220,7 @@ type Pipeline struct {
 	firing       *firingCache // nil unless the destination needs its alerts refreshed
 
 	mayCloseBack     func(alert.ID) bool
-	connection       func() (failure stored.Fault, connects bool)
+	connection       func() (failure ledger.Fault, connects bool)
 	onRecovery       func()
 	settingsChecksum uint16
 
@@ -337,7 +337,7 @@ func (p *Pipeline) initStatus(deps Deps) {
 		s.Vanished = deps.InheritedVanished
 		s.Faults = deps.Faults.Inherit(time.Now())
 		s.DestinationUntested = s.Faults.Post.IsActive()
-		s.ReconcileFails = p.ledger.IsRaised(stored.FlagReconcileFails)
+		s.ReconcileFails = p.ledger.IsRaised(ledger.FlagReconcileFails)
 	})
 }
 
@@ -436,7 +436,7 @@ func (p *Pipeline) TryDestination() bool { return retry.Wake(p.tryDestination) }
 // committed before it returns, so a later pipeline sends the alerts if this one stops. It is safe
 // to call at any time, and has the errors of Ledger.Commit. As a person's order, it ignores mutes.
 func (p *Pipeline) ResendOpen(ctx context.Context, chosen func(alert.ID) bool) (int, error) {
-	return p.markForResend(ctx, chosen, Commit{Cleared: []string{stored.FlagMoved}})
+	return p.markForResend(ctx, chosen, Commit{Cleared: []string{ledger.FlagMoved}})
 }
 
 // ResendAfterMove is like ResendOpen for all alerts, but each waits for the end of its mute or
@@ -444,7 +444,7 @@ func (p *Pipeline) ResendOpen(ctx context.Context, chosen func(alert.ID) bool) (
 func (p *Pipeline) ResendAfterMove(ctx context.Context) (int, error) {
 	var c Commit
 	if !p.policy.NeedsRefresh {
-		c.Raised = []string{stored.FlagMoved}
+		c.Raised = []string{ledger.FlagMoved}
 	}
 	return p.markForResend(ctx, func(alert.ID) bool { return true }, c)
 }

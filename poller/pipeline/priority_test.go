@@ -7,7 +7,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // newPager is a begun pipeline with the defaults of the type pagerduty, whose requests take half a second.
@@ -205,11 +205,11 @@ func TestPeopleHearOnlyNews(t *testing.T) {
 					}
 					r.scom.put(a, 0)
 					r.pass(5 * time.Second)
-					r.state.get(func(s *fakeState) { s.raised[stored.FlagReplay] = c.replay })
+					r.state.get(func(s *fakeState) { s.raised[ledger.FlagReplay] = c.replay })
 					r.restart()
 					r.pass(3 * time.Minute)
 					r.end()
-					if r.wantStates(0, want...); r.state.raised[stored.FlagReplay] {
+					if r.wantStates(0, want...); r.state.raised[ledger.FlagReplay] {
 						t.Error("the flag of the rewind stays")
 					}
 				})

@@ -9,8 +9,8 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/share"
-	"scomconnector/poller/stored"
 	"scomconnector/poller/window"
 )
 
@@ -93,12 +93,12 @@ func newReader(p *Pipeline, c *clock, f *inFlight, q *queue, g *gate) *reader {
 	r.window = newWindow(cfg, pos)
 	r.start = readStart{
 		earliestRead:     r.window.EarliestRead(),
-		evaluatedUpTo:    max(pos.Cursor, p.known(stored.EvaluatedUpToKey).Last.LastModified),
+		evaluatedUpTo:    max(pos.Cursor, p.known(ledger.EvaluatedUpToKey).Last.LastModified),
 		startedAt:        time.Now(),
 		rewound:          pos.Rewound,
-		isReplay:         p.ledger.IsRaised(stored.FlagReplay),
+		isReplay:         p.ledger.IsRaised(ledger.FlagReplay),
 		resumed:          pos.Started,
-		selectionChanged: p.ledger.IsRaised(stored.FlagNewFilter),
+		selectionChanged: p.ledger.IsRaised(ledger.FlagNewFilter),
 	}
 
 	r.lookups.byAlert = map[alert.ID]*lookup{}

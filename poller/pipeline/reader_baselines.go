@@ -9,7 +9,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // A baseline stores the severity, the repeat count and the time of the last repeat of an alert that
@@ -19,7 +19,7 @@ import (
 
 // storedBaseline returns the alert's baseline from the delivered map.
 func (p *Pipeline) storedBaseline(id alert.ID) decide.Baseline {
-	return stored.ReadBaseline(id, p.ledger.Sent)
+	return ledger.ReadBaseline(id, p.ledger.Sent)
 }
 
 // maxNewBaselines is how many baselines may wait for a commit. It limits the memory of the first
@@ -28,7 +28,7 @@ const maxNewBaselines = 5000
 
 // baseline returns the alert's newest baseline, which may not be committed yet.
 func (r *reader) baseline(id alert.ID) decide.Baseline {
-	return stored.ReadBaseline(id, r.baselineEntry)
+	return ledger.ReadBaseline(id, r.baselineEntry)
 }
 
 // baselineEntry looks up key among the uncommitted entries, and then in the delivered map.
@@ -57,7 +57,7 @@ func (r *reader) updateBaseline(ctx context.Context, a *alert.Alert, known decid
 	if next.KnowsRepeats() {
 		next.RepeatedAt = max(next.RepeatedAt, known.Baseline.RepeatedAt) // the delivered map ignores an earlier time
 	}
-	key := stored.BaselineKey(a.ID)
+	key := ledger.BaselineKey(a.ID)
 	entry, _ := r.baselineEntry(key)
 	expires := entry.LastModified
 	now := max(r.query.times.QueryStart, alert.MillisOf(time.Now()))
@@ -69,9 +69,9 @@ func (r *reader) updateBaseline(ctx context.Context, a *alert.Alert, known decid
 	}
 
 	countBefore := len(r.newBaselines)
-	r.addBaselineEntry(key, stored.EncodeBaseline(next, max(now.Add(parkedRowTTL), expires)))
+	r.addBaselineEntry(key, ledger.EncodeBaseline(next, max(now.Add(parkedRowTTL), expires)))
 	if next.RepeatedAt > known.Baseline.RepeatedAt {
-		r.addBaselineEntry(stored.BaselineRepeatKey(a.ID), stored.EncodeBaselineRepeat(next.RepeatedAt))
+		r.addBaselineEntry(ledger.BaselineRepeatKey(a.ID), ledger.EncodeBaselineRepeat(next.RepeatedAt))
 	}
 	r.commitBaselinesIfMany(ctx, countBefore)
 }
@@ -85,8 +85,8 @@ func (r *reader) storeSentRepeat(ctx context.Context, a *alert.Alert, known deci
 	if !seen || state.IsMonitorAlert || state.RepeatCount == 0 || known.InFlight {
 		return
 	}
-	key := stored.SentRepeatKey(a.ID)
-	encoded := stored.EncodeSentRepeat(state.LastRepeat())
+	key := ledger.SentRepeatKey(a.ID)
+	encoded := ledger.EncodeSentRepeat(state.LastRepeat())
 	entry, found := r.baselineEntry(key)
 	if encoded <= entry.LastModified || encoded <= r.scomNow() {
 		return

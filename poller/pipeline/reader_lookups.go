@@ -11,7 +11,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // A lookup fetches an alert's workflow (its rule or monitor) from SCOM. A row that needs its
@@ -85,7 +85,7 @@ func (x *lookup) uncountedTime() time.Duration {
 type lookups struct {
 	byAlert                 map[alert.ID]*lookup
 	cachedRowBytes          int            // estimated size of all cached rows
-	evaluatedUpTo           alert.Millis   // value to commit under stored.EvaluatedUpToKey; zero once it is in a batch
+	evaluatedUpTo           alert.Millis   // value to commit under ledger.EvaluatedUpToKey; zero once it is in a batch
 	successfulLookupTime    time.Duration  // Workflows.SuccessfulLookupTime at the last advanceLookups
 	calls                   sync.WaitGroup // the running calls to SCOM
 	urgentCalls, otherCalls atomic.Int32   // number of running calls
@@ -158,7 +158,7 @@ func (r *reader) commitEvaluatedUpTo(ctx context.Context) error {
 		len(r.lookups.byAlert) > 0 && times.PipelineStart > times.EarliestRead {
 		r.lookups.evaluatedUpTo = max(r.lookups.evaluatedUpTo, times.PipelineStart-1)
 	}
-	v := alert.Version{ID: stored.EvaluatedUpToKey, LastModified: r.lookups.evaluatedUpTo, State: alert.StateClosed}
+	v := alert.Version{ID: ledger.EvaluatedUpToKey, LastModified: r.lookups.evaluatedUpTo, State: alert.StateClosed}
 	if _, pending := r.inFlight.newest(v.ID); pending ||
 		v.LastModified <= r.pipeline.known(v.ID).Last.LastModified || !r.capacity.reserve() {
 		return nil

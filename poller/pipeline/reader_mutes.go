@@ -5,7 +5,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // This file applies mutes to rows. A muted row is not committed as handled, but the cursor (the
@@ -97,7 +97,7 @@ func (r *reader) postponeResendAfterMove(a *alert.Alert, known decide.Known, dec
 	policy := &r.pipeline.policy
 	switch {
 	case known.Last.State != alert.StateResend, decision.Action == decide.VerifyOlder,
-		policy.IsEndState(a.ResolutionState), !r.pipeline.ledger.IsRaised(stored.FlagMoved):
+		policy.IsEndState(a.ResolutionState), !r.pipeline.ledger.IsRaised(ledger.FlagMoved):
 	case a.InMaintenance && !policy.Filter.Wants(a):
 		return decide.Decision{Action: decide.WatchMaintenance}
 	case r.isMuted(a):

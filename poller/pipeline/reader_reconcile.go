@@ -10,8 +10,8 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/share"
-	"scomconnector/poller/stored"
 	"scomconnector/poller/window"
 )
 
@@ -137,7 +137,7 @@ func newReconciler(
 	mayHaveAwaitedLookup := pos.Started && p.workflowNeeds != alert.WorkflowNeeds{}
 	firstReadUnfinished := !pos.Started && len(open) > 0
 	if mayHaveAwaitedLookup || firstReadUnfinished || slices.ContainsFunc(open, isUnreadResend) ||
-		p.ledger.IsRaised(stored.FlagNewFilter) {
+		p.ledger.IsRaised(ledger.FlagNewFilter) {
 		c.requirePass()
 	}
 	return c

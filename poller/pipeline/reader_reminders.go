@@ -7,7 +7,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // This file schedules reminders, which send an open alert again while its fault lasts. Package
@@ -93,7 +93,7 @@ func initialLastSeen(
 	if a.IsMonitorAlert || a.RepeatCount == 0 {
 		return seen
 	}
-	return seen.CorrectedBy(stored.ReadSentRepeat(a.ID, sent), a)
+	return seen.CorrectedBy(ledger.ReadSentRepeat(a.ID, sent), a)
 }
 
 // evaluateReminder reports whether the row must be sent as a reminder now. It postpones the

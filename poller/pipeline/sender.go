@@ -11,8 +11,8 @@ import (
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/rejections"
-	"scomconnector/poller/stored"
 )
 
 const (
@@ -52,9 +52,9 @@ type sender struct {
 
 	// Two stored flags that this pipeline must clear. The field after each flag is the condition
 	// for clearing that flag. The retry queue must also be empty.
-	replayPending    bool // stored.FlagReplay was set at the start, and is still set
+	replayPending    bool // ledger.FlagReplay was set at the start, and is still set
 	caughtUp         bool // a poll has read SCOM up to the present
-	newFilterPending bool // stored.FlagNewFilter was set at the start, and is still set
+	newFilterPending bool // ledger.FlagNewFilter was set at the start, and is still set
 	noReconcileDue   bool // the last poll finished while no reconcile (check of all open alerts) was required
 
 	// Current failures, and the alarms that report them.
@@ -106,8 +106,8 @@ func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *que
 	s.selfEvents.rejected = map[string]rejectedSelfEvent{}
 
 	s.target = p.ledger.Position()
-	s.replayPending = p.ledger.IsRaised(stored.FlagReplay)
-	s.newFilterPending = p.ledger.IsRaised(stored.FlagNewFilter)
+	s.replayPending = p.ledger.IsRaised(ledger.FlagReplay)
+	s.newFilterPending = p.ledger.IsRaised(ledger.FlagNewFilter)
 	p.live.mu.Lock()
 	p.live.inFlight = versions
 	p.live.clock = scomClock

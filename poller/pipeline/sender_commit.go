@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // closedRetentionMargin is extra time for which the delivered map (the last delivered version of
@@ -99,11 +99,11 @@ func (s *sender) addPosition(c *Commit, pos Position) {
 // addClearedFlags makes the commit clear the stored flags whose work is complete.
 func (s *sender) addClearedFlags(c *Commit) {
 	if s.replayPending && s.caughtUp && s.retryQueueLen() == 0 {
-		c.Cleared = []string{stored.FlagReplay}
+		c.Cleared = []string{ledger.FlagReplay}
 		s.replayPending = false
 	}
 	if s.newFilterPending && s.noReconcileDue && s.retryQueueLen() == 0 {
-		c.Cleared = append(c.Cleared, stored.FlagNewFilter)
+		c.Cleared = append(c.Cleared, ledger.FlagNewFilter)
 		s.newFilterPending = false
 	}
 }

@@ -8,18 +8,18 @@ import (
 
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
-// This file begins and ends the faults of the destination (see stored.Faults). A fault ends only
+// This file begins and ends the faults of the destination (see ledger.Faults). A fault ends only
 // with proof: the step that failed has succeeded, or the destination's settings have changed. That
 // step is a post, which may be a test event, or else the connection. So a fault can outlast the run
 // of failed posts (outageState), which also ends when nothing is left to post.
 
 // recordPostFailure begins or continues the fault of the posts.
-func (s *sender) recordPostFailure(failure stored.Fault) stored.Fault {
+func (s *sender) recordPostFailure(failure ledger.Fault) ledger.Fault {
 	failure.LastTry = s.outage.lastPostAt
-	return s.pipeline.live.editFaults(func(f *stored.Faults) {
+	return s.pipeline.live.editFaults(func(f *ledger.Faults) {
 		failure.URLStatus = f.Post.URLStatus
 		failure.Settings = s.pipeline.settingsChecksum
 		recordFailure(&f.Post, failure)
@@ -33,7 +33,7 @@ func (s *sender) endPostFault() {
 	if !fault.IsActive() {
 		return
 	}
-	live.editFaults(func(f *stored.Faults) { f.Post = stored.Fault{} })
+	live.editFaults(func(f *ledger.Faults) { f.Post = ledger.Fault{} })
 	live.setError(errorOfDestination, "")
 	if s.pipeline.onRecovery != nil {
 		s.pipeline.onRecovery()
@@ -50,7 +50,7 @@ func (s *sender) endPostFault() {
 // endFaultsIfProven ends the destination's faults if the result of a post proves its recovery. A
 // destination that rejects some events and accepts others is up.
 func (s *sender) endFaultsIfProven(events []alert.Event, delivery alert.Delivery) {
-	fault := s.pipeline.live.editFaults(func(f *stored.Faults) { f.Post.URLStatus = delivery.FailedURLStatus }).Post
+	fault := s.pipeline.live.editFaults(func(f *ledger.Faults) { f.Post.URLStatus = delivery.FailedURLStatus }).Post
 	accepted := slices.Contains(delivery.Results, alert.EventAccepted) && !delivery.OnlyClosesWork
 	acceptsOthers := slices.ContainsFunc(delivery.Rejections, func(r alert.Rejection) bool { return !r.Unproven })
 	// A working receiver may respond to the close of an unknown alert with 404, but so does a wrong
@@ -73,11 +73,11 @@ func (s *sender) applyConnectionTests() (unreachable, connects bool) {
 	}
 	failure, connects := s.pipeline.connection()
 	unreachable = !failure.Since.IsZero()
-	s.pipeline.live.editFaults(func(f *stored.Faults) {
+	s.pipeline.live.editFaults(func(f *ledger.Faults) {
 		if unreachable {
 			recordFailure(&f.Connect, failure)
 		} else if connects {
-			f.Connect = stored.Fault{}
+			f.Connect = ledger.Fault{}
 		}
 	})
 	return unreachable, connects
@@ -101,7 +101,7 @@ func (s *sender) checkDestination(ctx context.Context) error {
 	case connects && fault.Cause.IsNoConnection() && fault.URLStatus == 0:
 		s.endPostFault()
 	case fault.MayPassByItself():
-		s.pipeline.live.editFaults(func(f *stored.Faults) { f.Post.Unconfirmed = true })
+		s.pipeline.live.editFaults(func(f *ledger.Faults) { f.Post.Unconfirmed = true })
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (s *sender) testDestination(ctx context.Context) error {
 	}
 
 	if rejectedPage != nil && (testRejected || !hasTest) {
-		s.recordPostFailure(stored.Fault{
+		s.recordPostFailure(ledger.Fault{
 			Since:        time.Now(),
 			Cause:        alert.CauseEndpointRejectsAll.ForNonLAM(),
 			HTTPStatus:   rejectedPage.Status,

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 const (
@@ -232,7 +232,7 @@ func (s *sender) refreshBody(cache *firingCache, e alert.Event) []byte {
 		alarm := cache.alarms[e.Kind]
 		justCleared := s.pipeline.encoder.HasEnded(alarm.body) && time.Since(alarm.cachedAt) <= maxEndRefreshAge
 		isOver := !s.pipeline.ledger.IsRaised(e.Kind) && !justCleared
-		if isOver || s.pipeline.ledger.IsRaised(stored.UnconfirmedKind(e.Kind)) {
+		if isOver || s.pipeline.ledger.IsRaised(ledger.UnconfirmedKind(e.Kind)) {
 			return nil
 		}
 		return alarm.body

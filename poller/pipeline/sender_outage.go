@@ -8,8 +8,8 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/rejections"
-	"scomconnector/poller/stored"
 )
 
 // drainPostTimeout is how long a graceful stop (Pipeline.Drain) waits for a post if the previous
@@ -117,7 +117,7 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 	if failure.Summary != "" {
 		summary = failure.DisplayName() + " " + failure.Summary
 	}
-	fault := s.recordPostFailure(stored.Fault{
+	fault := s.recordPostFailure(ledger.Fault{
 		Since:        s.outage.downSince,
 		Cause:        failure.Cause,
 		HTTPStatus:   failure.Status,
@@ -164,7 +164,7 @@ func (s *sender) onDestinationUp() {
 	s.outage.rejectedPage = nil
 	s.resumePosting()
 	s.endPostFault()
-	s.pipeline.live.editFaults(func(f *stored.Faults) { f.Connect = stored.Fault{} })
+	s.pipeline.live.editFaults(func(f *ledger.Faults) { f.Connect = ledger.Fault{} })
 }
 
 // resumePosting ends the run of failed posts, if there is one.

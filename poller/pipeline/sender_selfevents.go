@@ -8,7 +8,7 @@ import (
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 const (
@@ -112,7 +112,7 @@ func (s *sender) alarmInput(now time.Time) alarms.Input {
 		retryState := s.selfEvents.rejected[kind]
 		return alarms.AlarmState{
 			Open:         s.pipeline.ledger.IsRaised(kind),
-			Unconfirmed:  s.pipeline.ledger.IsRaised(stored.UnconfirmedKind(kind)),
+			Unconfirmed:  s.pipeline.ledger.IsRaised(ledger.UnconfirmedKind(kind)),
 			MissingEvent: s.pipeline.firing.isAlarmMissing(kind),
 			Rejected:     retryState.count > 0,
 			NotBefore:    retryState.notBefore,
@@ -258,8 +258,8 @@ const clearOrphansTimeout = 5 * time.Second
 func (s *sender) markUnconfirmed(ctx context.Context, c Commit) error {
 	var marks []string
 	for _, kind := range slices.Concat(c.Raised, c.Cleared) {
-		if !s.pipeline.ledger.IsRaised(stored.UnconfirmedKind(kind)) {
-			marks = append(marks, stored.UnconfirmedKind(kind))
+		if !s.pipeline.ledger.IsRaised(ledger.UnconfirmedKind(kind)) {
+			marks = append(marks, ledger.UnconfirmedKind(kind))
 		}
 	}
 	if len(marks) == 0 {
@@ -282,8 +282,8 @@ func (s *sender) commitAlarms(ctx context.Context, c Commit) error {
 		return nil
 	}
 	for _, kind := range kinds {
-		if s.pipeline.ledger.IsRaised(stored.UnconfirmedKind(kind)) {
-			c.Cleared = append(c.Cleared, stored.UnconfirmedKind(kind))
+		if s.pipeline.ledger.IsRaised(ledger.UnconfirmedKind(kind)) {
+			c.Cleared = append(c.Cleared, ledger.UnconfirmedKind(kind))
 		}
 	}
 	return s.commit(ctx, c)

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/rejections"
-	"scomconnector/poller/stored"
 )
 
 // The values of Status.Phase, which are displayed to operators.
@@ -47,7 +47,7 @@ type Status struct {
 	// Faults lists the outages of SCOM and of the destination, under this pipeline and earlier ones.
 	// The status, the log and the alarms read it. Poll is active as soon as no other console is left
 	// to try, even if a smaller query may still succeed.
-	Faults stored.Faults
+	Faults ledger.Faults
 
 	// Cursor is the time, by SCOM's clock, up to which all changes are delivered.
 	Cursor alert.Millis

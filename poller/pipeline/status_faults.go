@@ -3,12 +3,12 @@ package pipeline
 import (
 	"time"
 
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // faultsLocked returns the pipeline's faults, with their durations brought up to date. The caller
 // must hold live.mu.
-func (live *liveStatus) faultsLocked() *stored.Faults {
+func (live *liveStatus) faultsLocked() *ledger.Faults {
 	now := time.Now()
 	for _, fault := range live.status.Faults.All() {
 		if fault.IsActive() && !fault.Unconfirmed {
@@ -20,18 +20,18 @@ func (live *liveStatus) faultsLocked() *stored.Faults {
 }
 
 // editFaults calls edit with the lock held, and returns the result.
-func (live *liveStatus) editFaults(edit func(*stored.Faults)) stored.Faults {
+func (live *liveStatus) editFaults(edit func(*ledger.Faults)) ledger.Faults {
 	live.mu.Lock()
 	defer live.mu.Unlock()
 	edit(live.faultsLocked())
 	return live.status.Faults
 }
 
-func (live *liveStatus) faults() stored.Faults { return live.editFaults(func(*stored.Faults) {}) }
+func (live *liveStatus) faults() ledger.Faults { return live.editFaults(func(*ledger.Faults) {}) }
 
 // recordFailure stores the details of a failed request in fault. Unless the fault is already
 // active, it begins at failure.Since.
-func recordFailure(fault *stored.Fault, failure stored.Fault) {
+func recordFailure(fault *ledger.Fault, failure ledger.Fault) {
 	if fault.IsActive() {
 		failure.Since = fault.Since
 		failure.Lasted = fault.Lasted

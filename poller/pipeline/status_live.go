@@ -11,7 +11,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // liveStatus is the mutable state from which Pipeline.Status makes its snapshots. It is safe for
@@ -112,7 +112,7 @@ func (live *liveStatus) onPollFailed(
 	live.mu.Lock()
 	defer live.mu.Unlock()
 	live.status.SCOMFault = f.Class
-	failure := stored.Fault{
+	failure := ledger.Fault{
 		Since:        startedAt,
 		Cause:        f.Cause,
 		LastTry:      startedAt,
@@ -158,7 +158,7 @@ func (live *liveStatus) onPollSucceeded(now time.Time) time.Time {
 	live.allConsolesFailed = false
 	live.readOnce = true
 	last := live.status.Faults.Poll // its details remain for the texts about the recovery
-	live.status.Faults.Poll = stored.Fault{Cause: last.Cause, Server: last.Server, Summary: last.Summary}
+	live.status.Faults.Poll = ledger.Fault{Cause: last.Cause, Server: last.Server, Summary: last.Summary}
 	live.status.LastPoll = now.UTC()
 	live.status.Flow.Polls++
 	live.setErrorLocked(errorOfSCOM, "")

@@ -16,8 +16,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/stored"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
@@ -241,8 +241,8 @@ var frozenSelection = frozenFact{
 		v.start("primary")
 		v.pass(time.Minute)
 		v.stop("primary")
-		if v.hasStored(stored.FlagNewFilter) {
-			v.t.Errorf("the node has stored %q, although its settings are unchanged", stored.FlagNewFilter)
+		if v.hasStored(ledger.FlagNewFilter) {
+			v.t.Errorf("the node has stored %q, although its settings are unchanged", ledger.FlagNewFilter)
 		}
 	},
 }

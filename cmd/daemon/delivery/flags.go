@@ -7,19 +7,19 @@ import (
 	"hash/crc32"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
-	"scomconnector/poller/stored"
 )
 
 // setFlags edits a pipeline's flags: the facts about it that the replicated state keeps across
 // restarts and failovers. It proposes nothing if the edit changes nothing.
 func (r *Runner) setFlags(
 	ctx context.Context, propose func(context.Context, state.Op) (state.Result, error),
-	pipeline string, edit func(*stored.Flags),
+	pipeline string, edit func(*ledger.Flags),
 ) error {
 	p, _ := r.state.Pipeline(pipeline)
 	op := state.Commit{Pipeline: pipeline, Rewinds: p.Rewinds}
-	op.Raised, op.Cleared = stored.EditFlags(p.Raised, edit)
+	op.Raised, op.Cleared = ledger.EditFlags(p.Raised, edit)
 	if len(op.Raised)+len(op.Cleared) == 0 {
 		return nil
 	}
@@ -30,9 +30,9 @@ func (r *Runner) setFlags(
 }
 
 // flags returns the facts about a pipeline that the replicated state keeps; see setFlags.
-func (r *Runner) flags(pipeline string) stored.Flags {
+func (r *Runner) flags(pipeline string) ledger.Flags {
 	p, _ := r.state.Pipeline(pipeline)
-	return stored.DecodeFlags(p.Raised)
+	return ledger.DecodeFlags(p.Raised)
 }
 
 // flagChangedSelection makes a pipeline evaluate the open alerts again if the settings that select
@@ -44,7 +44,7 @@ func (s *supervisor) flagChangedSelection(ctx context.Context, spec *pipelineSpe
 	if sum == s.flags(spec.name).SelectionChecksum || spec.isEventStream() {
 		return nil
 	}
-	return s.setFlags(ctx, s.term.Propose, spec.name, func(f *stored.Flags) {
+	return s.setFlags(ctx, s.term.Propose, spec.name, func(f *ledger.Flags) {
 		f.SelectionChecksum = sum
 		f.NewFilter = f.NewFilter || p.Started
 	})
@@ -58,7 +58,7 @@ func (s *supervisor) updateFlags(ctx context.Context) {
 			continue
 		}
 		status := w.pipeline.Status()
-		err := s.setFlags(ctx, s.term.Propose, w.name, func(f *stored.Flags) {
+		err := s.setFlags(ctx, s.term.Propose, w.name, func(f *ledger.Flags) {
 			f.Faults.Update(status.Faults)
 			f.Vanished = max(status.Vanished, status.VanishedConfirmed)
 			f.ReconcileFails = status.ReconcileFails
@@ -78,7 +78,7 @@ func (s *supervisor) updateFlags(ctx context.Context) {
 func (r *Runner) admittedConsoles() (all []string) {
 	for _, p := range r.state.Pipelines() {
 		if p.RemovedAt.IsZero() { // the flags of a removed pipeline are outdated
-			all = append(all, stored.DecodeFlags(p.Raised).Consoles...)
+			all = append(all, ledger.DecodeFlags(p.Raised).Consoles...)
 		}
 	}
 	return all
@@ -96,7 +96,7 @@ func (s *supervisor) flagRestored(ctx context.Context, clients *clientSet, spec 
 	if !s.versionThatAdded(clients, spec).IsRestored() {
 		return nil
 	}
-	return s.setFlags(ctx, s.term.Propose, spec.name, func(f *stored.Flags) { f.Restored = true })
+	return s.setFlags(ctx, s.term.Propose, spec.name, func(f *ledger.Flags) { f.Restored = true })
 }
 
 // storeSkippedCount commits how many open alerts a pipeline has skipped after a restore from a
@@ -109,7 +109,7 @@ func (s *supervisor) storeSkippedCount(ctx context.Context, w *worker) error {
 	if !s.flags(w.name).Restored || !w.recorder.HasReconciled() || len(w.pipeline.Status().Lookups.Waiting) > 0 {
 		return nil
 	}
-	return s.setFlags(ctx, s.term.Propose, w.name, func(f *stored.Flags) {
+	return s.setFlags(ctx, s.term.Propose, w.name, func(f *ledger.Flags) {
 		f.Skipped = w.pipeline.Status().Skipped
 		f.Restored = f.Skipped > 0
 	})
@@ -124,7 +124,7 @@ func (r *Runner) AcceptSkipped(ctx context.Context) (accepted int, err error) {
 	running, _ := r.Statuses()
 	for _, s := range running {
 		if flags := r.flags(s.Name); flags.Restored && max(flags.Skipped, s.Skipped) > 0 {
-			if err := r.setFlags(ctx, r.Cluster.Propose, s.Name, func(f *stored.Flags) { f.Restored = false }); err != nil {
+			if err := r.setFlags(ctx, r.Cluster.Propose, s.Name, func(f *ledger.Flags) { f.Restored = false }); err != nil {
 				return accepted, err
 			}
 			accepted += max(flags.Skipped, s.Skipped)

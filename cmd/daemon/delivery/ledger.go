@@ -16,11 +16,11 @@ import (
 	"scomconnector/poller/pipeline"
 )
 
-// ledger is one pipeline's part of the replicated state, and implements pipeline.Ledger. Above all it
+// termLedger is one pipeline's part of the replicated state, and implements pipeline.Ledger. Above all it
 // holds the cursor (the time up to which all changes are delivered) and the last sent version of
 // each alert. It is valid until the leader's term ends or an operator rewinds the pipeline, that is,
 // moves its cursor back.
-type ledger struct {
+type termLedger struct {
 	term              cluster.Term
 	state             *state.State
 	pipeline          string
@@ -28,9 +28,9 @@ type ledger struct {
 	lastUnplannedTerm time.Time // when a leader's term last began without a planned handover
 }
 
-func newLedger(term cluster.Term, st *state.State, pipeline string) *ledger {
+func newLedger(term cluster.Term, st *state.State, pipeline string) *termLedger {
 	p, _ := st.Pipeline(pipeline)
-	l := &ledger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds}
+	l := &termLedger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds}
 	for _, c := range st.LeaderChanges() { // newest first
 		l.lastUnplannedTerm = c.At
 		if !cluster.Cause(c.Cause).IsHandover() {
@@ -45,7 +45,7 @@ func newLedger(term cluster.Term, st *state.State, pipeline string) *ledger {
 // Every term that began without a planned handover counts as a possible loss, because nodes that
 // were all restored from backups look like nodes that were only restarted. A merge (see LastMerge)
 // counts too, because a stored merge may lack the alerts that the rejoining node had sent alone.
-func (l *ledger) LastDataLoss() time.Time {
+func (l *termLedger) LastDataLoss() time.Time {
 	if merged := l.LastMerge(); merged.After(l.lastUnplannedTerm) {
 		return merged
 	}
@@ -55,7 +55,7 @@ func (l *ledger) LastDataLoss() time.Time {
 // LastMerge returns the time of the last merge, in which a node that had run alone rejoined and
 // added its sent alerts. It is the time of the newest note, because every merge ends by committing a
 // note for operators.
-func (l *ledger) LastMerge() time.Time {
+func (l *termLedger) LastMerge() time.Time {
 	if notes := l.state.Notes(); len(notes) > 0 {
 		return notes[0].At
 	}
@@ -63,30 +63,30 @@ func (l *ledger) LastMerge() time.Time {
 }
 
 // Position returns how far the pipeline has delivered.
-func (l *ledger) Position() pipeline.Position {
+func (l *termLedger) Position() pipeline.Position {
 	p, _ := l.state.Pipeline(l.pipeline)
 	return pipeline.Position{Started: p.Started, Cursor: p.Cursor, Floor: p.Floor, Rewound: p.Rewinds > 0}
 }
 
 // Sent returns the last sent version of an alert. It may be marked as unconfirmed or as due to be
 // sent again; see alert.Version.
-func (l *ledger) Sent(id alert.ID) (alert.Version, bool) { return l.state.Sent(l.pipeline, id) }
+func (l *termLedger) Sent(id alert.ID) (alert.Version, bool) { return l.state.Sent(l.pipeline, id) }
 
 // Open returns the alerts that were sent and have not been closed since.
-func (l *ledger) Open() []alert.Version { return l.state.OpenAlerts(l.pipeline) }
+func (l *termLedger) Open() []alert.Version { return l.state.OpenAlerts(l.pipeline) }
 
 // RemainingCapacity returns for how many more alerts a sent version can be stored.
-func (l *ledger) RemainingCapacity() int { return l.state.RemainingCapacity(l.pipeline) }
+func (l *termLedger) RemainingCapacity() int { return l.state.RemainingCapacity(l.pipeline) }
 
 // IsParked reports whether the entry is parked, that is, set aside for an operator as undeliverable.
-func (l *ledger) IsParked(key alert.ID) bool { return l.state.HasParked(l.pipeline, key) }
+func (l *termLedger) IsParked(key alert.ID) bool { return l.state.HasParked(l.pipeline, key) }
 
 // Severity returns the stored severity that an alert must exceed to count as more severe.
-func (l *ledger) Severity(id alert.ID) alert.Severity { return l.state.Severity(l.pipeline, id) }
+func (l *termLedger) Severity(id alert.ID) alert.Severity { return l.state.Severity(l.pipeline, id) }
 
 // Amend commits the corrections that Commit cannot make, such as a lower cursor. It uses as many
 // commands as it needs.
-func (l *ledger) Amend(ctx context.Context, a pipeline.Amendment) error {
+func (l *termLedger) Amend(ctx context.Context, a pipeline.Amendment) error {
 	for {
 		replaced := min(len(a.Replaced), state.MaxAmendEntries)
 		severities := min(len(a.Severities), state.MaxAmendEntries)
@@ -109,7 +109,7 @@ func (l *ledger) Amend(ctx context.Context, a pipeline.Amendment) error {
 }
 
 // ParkedEntry returns the undeliverable event or row that was set aside under this key.
-func (l *ledger) ParkedEntry(key alert.ID) (pipeline.ParkedEntry, bool) {
+func (l *termLedger) ParkedEntry(key alert.ID) (pipeline.ParkedEntry, bool) {
 	e, ok := l.state.ParkedEntry(l.pipeline, key)
 	if !ok {
 		return pipeline.ParkedEntry{}, false
@@ -132,7 +132,7 @@ func (l *ledger) ParkedEntry(key alert.ID) (pipeline.ParkedEntry, bool) {
 
 // Unpark removes the parked entries (undeliverable events, set aside for an operator) that are
 // obsolete because the same or a newer version of their alert has been delivered.
-func (l *ledger) Unpark(ctx context.Context, delivered []alert.Version) error {
+func (l *termLedger) Unpark(ctx context.Context, delivered []alert.Version) error {
 	keys := l.state.OutdatedParkedKeys(l.pipeline, delivered)
 	if len(keys) == 0 {
 		return nil
@@ -145,14 +145,14 @@ func (l *ledger) Unpark(ctx context.Context, delivered []alert.Version) error {
 }
 
 // IsRaised reports whether the alarm or stored flag of this kind is raised and not yet cleared.
-func (l *ledger) IsRaised(kind string) bool {
+func (l *termLedger) IsRaised(kind string) bool {
 	return l.state.IsRaised(l.pipeline, kind)
 }
 
 // Commit stores the pipeline's progress, in as many commands as it needs. The cursor is in the last
 // command. So a crash between two commands leaves the cursor behind the committed alerts, and never
 // ahead of them.
-func (l *ledger) Commit(ctx context.Context, c pipeline.Commit) error {
+func (l *termLedger) Commit(ctx context.Context, c pipeline.Commit) error {
 	op := state.Commit{
 		Pipeline: l.pipeline,
 		Start:    c.FirstReadDone,
@@ -204,7 +204,7 @@ func (l *ledger) Commit(ctx context.Context, c pipeline.Commit) error {
 // lists a newly opened alert only as posted without confirmation. The Filter still applies to such
 // an unconfirmed alert, and could exclude its updates. So this method marks each one as open and due
 // to be sent again, which is also what the operator intends.
-func (l *ledger) commitOpenedAlerts(ctx context.Context, sent []alert.Version) error {
+func (l *termLedger) commitOpenedAlerts(ctx context.Context, sent []alert.Version) error {
 	var marks []alert.Version
 	for _, v := range sent {
 		if entry, _ := l.Sent(v.ID); entry.IsAttempt() && v.State != alert.StateClosed {
@@ -218,7 +218,7 @@ func (l *ledger) commitOpenedAlerts(ctx context.Context, sent []alert.Version) e
 }
 
 // propose commits op in the ledger's term, and translates the cluster's errors into the poller's.
-func (l *ledger) propose(ctx context.Context, op state.Op) error {
+func (l *termLedger) propose(ctx context.Context, op state.Op) error {
 	res, err := l.term.Propose(ctx, op)
 	err = cmp.Or(err, res.Err)
 	switch {
@@ -239,7 +239,7 @@ func (l *ledger) propose(ctx context.Context, op state.Op) error {
 // sendRequests implements pipeline.SendRequests. It lists the alerts that operators want sent to one
 // destination regardless of its Filter.
 type sendRequests struct {
-	*ledger
+	*termLedger
 	recorder *trace.PipelineRecorder
 }
 
@@ -263,6 +263,6 @@ func (s sendRequests) Cancel(ctx context.Context, ids []alert.ID) error {
 // NewForecast returns a forecast of what a pipeline would send with cfg, if it continued the progress
 // that st holds for the named pipeline.
 func NewForecast(st *state.State, name string, cfg pipeline.Config, filter decide.Filter, mutes *mute.Set) *pipeline.Forecast {
-	progress := &ledger{state: st, pipeline: name}
+	progress := &termLedger{state: st, pipeline: name}
 	return pipeline.NewForecast(cfg, filter, progress.Position(), progress.Sent, asPollerMutes(mutes))
 }

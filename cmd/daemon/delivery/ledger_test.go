@@ -12,7 +12,7 @@ import (
 )
 
 // testLedger is a ledger whose proposals are applied at once.
-func testLedger(t *testing.T) *ledger {
+func testLedger(t *testing.T) *termLedger {
 	c := newSolo(t)
 	return newLedger(cluster.Term{Token: c.state.Token(), Propose: c.Propose}, c.state, "alerts/default")
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // resendAfterMove marks a pipeline's open alerts to be sent again if they may have gone to another
@@ -35,7 +35,7 @@ func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
 		}
 		s.ChangeLog.Info("the new address or key is sent the open alerts", "pipeline", w.name, "alerts", count)
 	}
-	return s.setFlags(ctx, s.term.Propose, w.name, func(f *stored.Flags) {
+	return s.setFlags(ctx, s.term.Propose, w.name, func(f *ledger.Flags) {
 		f.Receivers = []string{present}
 		isMarked := func(v alert.Version) bool { return v.State == alert.StateResend }
 		f.Moved = f.Moved && slices.ContainsFunc(newLedger(s.term, s.state, w.name).Open(), isMarked)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/stored"
 )
 
 // Each case happens between two terms, after the webhook has got 3 alerts.
@@ -19,7 +19,7 @@ func TestOpenAlertsAreSentAgainOnlyIfTheyWentToAnotherReceiver(t *testing.T) {
 		s.createdAt = time.Now()
 	}
 	upgrade := func(s *site) {
-		if err := s.setFlags(s.t.Context(), s.cluster.Propose, pipeline, func(f *stored.Flags) { f.Receivers = nil }); err != nil {
+		if err := s.setFlags(s.t.Context(), s.cluster.Propose, pipeline, func(f *ledger.Flags) { f.Receivers = nil }); err != nil {
 			s.t.Fatal(err)
 		}
 		restart(s)

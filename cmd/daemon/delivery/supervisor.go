@@ -12,8 +12,8 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
-	"scomconnector/poller/stored"
 	"scomconnector/poller/writeback"
 )
 
@@ -159,7 +159,7 @@ func (s *pipelineSpec) mustStopBefore(next *pipelineSpec, removed bool, from set
 // startWorker starts the worker of a plan. It replaces the stopped worker of the same name, if any.
 func (s *supervisor) startWorker(ctx context.Context, clients *clientSet, p plan) error {
 	if old := s.workers[p.name]; old != nil && old.pipeline != nil { // its last request may have ended a fault
-		err := s.setFlags(ctx, s.term.Propose, p.name, func(f *stored.Flags) { f.Faults.Update(old.pipeline.Status().Faults) })
+		err := s.setFlags(ctx, s.term.Propose, p.name, func(f *ledger.Flags) { f.Faults.Update(old.pipeline.Status().Faults) })
 		if err != nil {
 			return err
 		}

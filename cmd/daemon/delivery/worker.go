@@ -99,8 +99,8 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 		Encoder: encoder,
 		Ledger:  ledger,
 		SendRequests: sendRequests{
-			ledger:   ledger,
-			recorder: pipelineRecorder,
+			termLedger: ledger,
+			recorder:   pipelineRecorder,
 		},
 		Record:         pipelineRecorder.Record(),
 		Log:            r.Log.Named("poller"),

@@ -8,8 +8,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
-	"scomconnector/poller/stored"
 )
 
 // Events never turn the page red, and what stops alerts, too, is said once.
@@ -29,7 +29,7 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 	}{
 		"well": {well, events(func(*pipeline.Status) {}), nil},
 		"a web console": {well, events(func(p *pipeline.Status) {
-			p.Faults.Poll = stored.Fault{Since: ago, Lasted: time.Hour, Cause: alert.CauseNoEvents}
+			p.Faults.Poll = ledger.Fault{Since: ago, Lasted: time.Hour, Cause: alert.CauseNoEvents}
 		}), []alert.Cause{alert.CauseEventsUnread}},
 		"the LAM is away for both": {away, events(func(p *pipeline.Status) { p.Faults.Post = faultSince(ago, "") }), nil},
 		"it takes alerts, no events": {well, events(func(p *pipeline.Status) {
@@ -73,7 +73,7 @@ func TestMoogsoftIsToldThatEventsAreNotRead(t *testing.T) {
 		"failed since SCOM is back":    {func(a, _ *status) { a.SCOMRecovered = now.Add(-time.Second) }, "raised"},
 	} {
 		alerts, events := status{Name: "alerts/default"}, status{
-			Name: "events/default", Stream: pipeline.StreamEvents, Faults: stored.Faults{Poll: faultSince(now.Add(-time.Hour), "SCOM console s hangs")},
+			Name: "events/default", Stream: pipeline.StreamEvents, Faults: ledger.Faults{Poll: faultSince(now.Add(-time.Hour), "SCOM console s hangs")},
 			SCOMTries: 9,
 		}
 		events.Faults.Poll.LastTry = now
@@ -93,7 +93,7 @@ func TestMoogsoftIsToldThatEventsAreNotRead(t *testing.T) {
 
 func TestUnreadEventsAreToldDespiteAlarmsFalseIfNobodyElseIsTold(t *testing.T) {
 	running := []pipeline.Status{{Name: "alerts/team"}, {
-		Name: "events/team", Stream: pipeline.StreamEvents, Faults: stored.Faults{Poll: faultSince(time.Now().Add(-time.Hour), "")},
+		Name: "events/team", Stream: pipeline.StreamEvents, Faults: ledger.Faults{Poll: faultSince(time.Now().Add(-time.Hour), "")},
 		SCOMTries: 9,
 	}}
 	both := []string{settings.StreamAlerts, settings.StreamEvents}

@@ -94,7 +94,7 @@ type finding struct {
 }
 
 // firstSeen dates the findings that only this process observes, such as a full disk. The outages of
-// SCOM and of the destinations have their dates from stored.Faults.
+// SCOM and of the destinations have their dates from ledger.Faults.
 type firstSeen struct {
 	at        map[Key]time.Time // by Key.faultKey
 	updatedAt time.Time

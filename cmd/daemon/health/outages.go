@@ -7,9 +7,9 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
-	"scomconnector/poller/stored"
 )
 
 // deliveryFindings returns the findings of the main pipelines. While none runs on this node, and no
@@ -42,7 +42,7 @@ func (in verdictInput) storedOutages() (out []finding) {
 	main, _ := splitByStream(in.expectedPipelines())
 	for _, p := range main {
 		info, _ := in.View.State.Pipeline(p.Name)
-		p.Faults = stored.DecodeFlags(info.Raised).Faults.Inherit(time.Now())
+		p.Faults = ledger.DecodeFlags(info.Raised).Faults.Inherit(time.Now())
 		out = append(out, outageFindings(p)...)
 	}
 	return out
@@ -65,7 +65,7 @@ func outageFindings(p pipeline.Status) (out []finding) {
 }
 
 // faultFinding returns a finding of level Stopped about a pipeline's fault, without its texts.
-func faultFinding(key Key, fault stored.Fault, tries int) finding {
+func faultFinding(key Key, fault ledger.Fault, tries int) finding {
 	return finding{
 		Key:       key,
 		dedupKey:  dedupKey{reason: fault.Cause, server: fault.Server, httpStatus: fault.HTTPStatus},

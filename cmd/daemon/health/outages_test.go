@@ -10,15 +10,15 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
-	"scomconnector/poller/stored"
 )
 
 // A node without pipelines shows the stored outage, whether it has just become the leader or awaits the new leader's report.
 func TestAStoredOutageIsShownUntilAPipelineOrTheLeaderReports(t *testing.T) {
 	began := time.Now().Add(-time.Hour).Truncate(time.Second)
-	flags, _ := stored.EditFlags(nil, func(f *stored.Flags) {
-		f.Faults.Poll = stored.Fault{Since: began, Lasted: time.Minute, Cause: alert.CauseLogonRejected}
+	flags, _ := ledger.EditFlags(nil, func(f *ledger.Flags) {
+		f.Faults.Poll = ledger.Fault{Since: began, Lasted: time.Minute, Cause: alert.CauseLogonRejected}
 	})
 	in := leaderOf(t, "lam")
 	in.View.State = stateOf(t, state.Commit{Pipeline: "alerts/d0", Raised: flags})

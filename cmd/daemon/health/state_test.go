@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
-	"scomconnector/poller/stored"
+	"scomconnector/poller/ledger"
 )
 
 // stateOf is a state in which a node called a leads, and these have been committed.
@@ -24,6 +24,6 @@ func stateOf(t *testing.T, ops ...state.Op) *state.State {
 	return st
 }
 
-func faultSince(since time.Time, summary string) stored.Fault {
-	return stored.Fault{Since: since, Lasted: max(time.Since(since), time.Nanosecond), Summary: summary}
+func faultSince(since time.Time, summary string) ledger.Fault {
+	return ledger.Fault{Since: since, Lasted: max(time.Since(since), time.Nanosecond), Summary: summary}
 }

@@ -13,8 +13,8 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
-	"scomconnector/poller/stored"
 )
 
 func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
@@ -69,7 +69,7 @@ func TestBothSidesAreNamedWhenBothAreAway(t *testing.T) {
 	since := time.Now().Add(-time.Minute)
 	away := pipeline.Status{
 		Name:              "alerts/default",
-		Faults:            stored.Faults{Poll: faultSince(since, "SCOM cannot be reached."), Post: faultSince(since, "LAM lam1 cannot be reached.")},
+		Faults:            ledger.Faults{Poll: faultSince(since, "SCOM cannot be reached."), Post: faultSince(since, "LAM lam1 cannot be reached.")},
 		ConsolesDownSince: since,
 	}
 	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}, main: []pipeline.Status{away}}

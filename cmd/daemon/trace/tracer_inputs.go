@@ -11,8 +11,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
-	"scomconnector/poller/stored"
 )
 
 // traceInputs collects the state and the settings that package explain needs in addition to the
@@ -52,7 +52,7 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 	for _, d := range cfg.Pipelines() {
 		name := d.Pipeline()
 		position, _ := t.state.Pipeline(name)
-		vanished := stored.DecodeFlags(position.Raised).Vanished
+		vanished := ledger.DecodeFlags(position.Raised).Vanished
 		policy := reminderPolicy(cfg, d)
 		inputs.Destinations = append(inputs.Destinations, explain.Destination{
 			Pipeline:          name,

@@ -25,8 +25,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
-	"scomconnector/poller/stored"
 	"scomconnector/test/testmain"
 )
 
@@ -92,7 +92,7 @@ type step struct {
 func lamDown(pipeline int, cause alert.Cause, status int) func(*health.Snapshot, time.Time) {
 	return func(in *health.Snapshot, began time.Time) {
 		p := &in.Pipelines[pipeline]
-		p.Faults.Post = stored.Fault{Since: began, Lasted: time.Second, Cause: cause, HTTPStatus: status, Server: cmp.Or(p.Receiver, "lam1")}
+		p.Faults.Post = ledger.Fault{Since: began, Lasted: time.Second, Cause: cause, HTTPStatus: status, Server: cmp.Or(p.Receiver, "lam1")}
 		p.Faults.Post.Summary = fmt.Sprintf("%s fails for %v", p.Faults.Post.Server, time.Since(began)) // changes each second
 	}
 }
@@ -102,7 +102,7 @@ func scomDown(cause alert.Cause, pipelines ...int) func(*health.Snapshot, time.T
 		for _, i := range pipelines {
 			p := &in.Pipelines[i]
 			p.ConsolesDownSince = began
-			p.Faults.Poll = stored.Fault{Since: began, Lasted: time.Second, Cause: cause, Server: "scom1", Summary: "scom1 fails"}
+			p.Faults.Poll = ledger.Fault{Since: began, Lasted: time.Second, Cause: cause, Server: "scom1", Summary: "scom1 fails"}
 		}
 	}
 }

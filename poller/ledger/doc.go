@@ -1,4 +1,4 @@
-// Package stored encodes facts about a pipeline for the replicated state. Package pipeline and the
+// Package ledger encodes facts about a pipeline for the replicated state. Package pipeline and the
 // node in cmd/daemon use it. Read flags.go first.
 //
 // The state has two containers for a pipeline: a set of at most 64 strings, designed for open
@@ -58,4 +58,4 @@
 //
 // A rewind marks each version after the new cursor for a resend, but leaves an attempt unchanged. A
 // merge marks an alert for a resend if the other node may have posted it last.
-package stored
+package ledger
